@@ -8,6 +8,7 @@
 //!   version   known to              adds
 //!   1         0.1.0 and later       -
 //!   2         later than 0.1.0      LockGrants, Definitions
+//!   3         later than 0.1.0      Planner
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it (`engine/src/node/version.rs`). Here is the
 //! switch that all layers ask: one atomic number, shared by everybody who has a [`crate::StoreHandle`].
@@ -24,7 +25,7 @@ use std::sync::atomic::{AtomicU16, Ordering};
 /// The version of clusters in which nobody has announced any.
 pub const OLDEST: u16 = 1;
 /// The newest version that this release knows.
-pub const NEWEST: u16 = 2;
+pub const NEWEST: u16 = 3;
 
 /// Something that older releases do not understand.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,6 +34,8 @@ pub enum Feature {
     LockGrants,
     /// Refreshes that ask whether a definition means the same.
     Definitions,
+    /// One planner for replicas and leaders, the reports that nodes send it, and the settings of the cluster.
+    Planner,
 }
 
 impl Feature {
@@ -41,6 +44,7 @@ impl Feature {
     pub const fn since(self) -> u16 {
         match self {
             Feature::LockGrants | Feature::Definitions => 2,
+            Feature::Planner => 3,
         }
     }
 }
