@@ -12,13 +12,7 @@
 //! Not a test: it judges nothing. Latencies are medians of what was measured in turn, a tenth of a second at a time, so that
 //! whatever else the machine does meets all of them; rates are medians of three rounds, taken in turn.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::panic,
-    missing_docs,
-    reason = "a benchmark stops at the first surprise"
-)]
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a benchmark stops at the first surprise")]
 
 use quorate::Node;
 use quorate_bench::target::{Connection, Embedded, Target as _};

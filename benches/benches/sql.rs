@@ -1,12 +1,6 @@
 //! SQL in process on one node in memory: parse and plan, with and without the plan cache, and point queries.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::panic,
-    missing_docs,
-    reason = "a test stops at the first surprise"
-)]
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
 
 use criterion::{Criterion, criterion_group, criterion_main};
 use quorate::node::{Node, NodeOptions};

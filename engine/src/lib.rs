@@ -31,12 +31,15 @@
 //! Invariant: SQL never sees nodes, ranges or the network; the node knows no SQL but the catalog's first rows.
 //! Invariant: every error carries a SQLSTATE that PostgreSQL (or, for distributed conditions, CockroachDB) gave it.
 
+#![warn(missing_docs)]
+
 pub mod database;
 pub mod error;
 mod interrupt;
 pub mod node;
 pub mod server;
 pub mod session;
+#[allow(missing_docs, reason = "syntax trees and plans: most variants are named after the SQL that they stand for")]
 pub mod sql;
 mod stack;
 

@@ -5,6 +5,7 @@
 //!   what:  transport (Transport, Handler, Message, NetError)  frame (bytes on a stream)             codec (bincode, bounded)
 //!   how:   quic (real sockets)                                loopback (one process, no sockets)
 //!   when:  runtime (the only source of time, tasks and randomness)           process (whose they are, in a simulation)
+//!          backoff (pauses between retries)
 //! ```
 //!
 //! A node binds one UDP socket. Between two nodes there is one connection, used in both directions. It carries two
@@ -21,6 +22,7 @@
 //! Invariant: a slow or dead peer never blocks a sender: queues are bounded, one-way messages are dropped, calls have deadlines.
 //! Invariant: time, tasks and randomness come from [`Runtime`] only.
 
+mod backoff;
 pub mod codec;
 mod endpoint;
 pub mod frame;
@@ -34,6 +36,7 @@ mod stream;
 pub mod token;
 pub mod transport;
 
+pub use backoff::Backoff;
 pub use identity::{ClusterAuthority, ClusterId, Identity, IdentityError, NodeKey};
 pub use join::{JoinError, JoinHandler, JoinReply, JoinRequest};
 pub use loopback::Hub;

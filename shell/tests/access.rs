@@ -3,13 +3,7 @@
 //! The test starts itself again in a network namespace of its own, whose loopback device has an address that is none of
 //! loopback's: whoever comes from there comes from elsewhere, as far as the server can tell.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::panic,
-    missing_docs,
-    reason = "a test stops at the first surprise"
-)]
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
 
 mod support;
 

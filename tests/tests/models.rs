@@ -1,12 +1,6 @@
 //! The models of the commit protocol hold in every state within their bounds, and a rule left out is missed.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::panic,
-    missing_docs,
-    reason = "a test stops at the first surprise"
-)]
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
 
 use quorate_tests::models::fast::{self, Fast};
 use quorate_tests::models::leases::{self, Change, Leases};

@@ -1,12 +1,6 @@
 //! The rules of the house hold, and a file that breaks one is found.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::panic,
-    missing_docs,
-    reason = "a test stops at the first surprise"
-)]
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
 
 use quorate_tests::tidy::findings;
 use std::path::{Path, PathBuf};

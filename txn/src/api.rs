@@ -325,8 +325,8 @@ pub struct Prepare {
     /// An earlier attempt of the transaction over the same ranges, with the same writes, that was refused for ever: the vote
     /// ends it in this range, and takes the place of what it holds.
     pub supersedes: Option<Attempt>,
-    /// The key of the record that decides this attempt, if it is held for a later statement (see [`crate::held`]).
-    pub held: Option<Vec<u8>>,
+    /// The key of the record that decides this attempt, if it is detached for a later statement (see [`crate::detached`]).
+    pub detached: Option<Vec<u8>>,
     /// The votes of all participants, if their ranges lie on the same nodes; set when they are asked for.
     pub siblings: Option<Siblings>,
 }
@@ -514,7 +514,7 @@ pub struct Register {
     /// The commit ID, once one is known. PREPARED with a commit ID is a vote on path FAST: it holds for this ID alone.
     pub commit_id: TxnId,
     /// The commit ID must not be below it (readers below it have passed the intents).
-    pub min_c: TxnId,
+    pub min_commit_id: TxnId,
     /// All participants' part keys.
     pub participants: Vec<Vec<u8>>,
     /// The deciding ones.
@@ -523,8 +523,8 @@ pub struct Register {
     pub foreign_reads: bool,
     /// The newest change of the catalog that recovery may commit it after.
     pub catalog_id: TxnId,
-    /// See [`Prepare::held`].
-    pub held: bool,
+    /// See [`Prepare::detached`].
+    pub detached: bool,
     /// The reads to refresh if recovery commits.
     pub reads: Box<[ReadSpan]>,
     /// S of the attempt, where all `reads` are valid that do not say otherwise.

@@ -16,7 +16,7 @@
 //! Invariant: a timer may start recovery; it never decides an outcome.
 //! Invariant: latches and read caches are lost with the leader, and nothing becomes wrong by it; nobody who has lost a lock
 //! commits.
-//! Invariant: an attempt that is held is ended by the word of its record, and by nothing else.
+//! Invariant: a detached attempt is ended by the word of its record, and by nothing else.
 //! Invariant: nothing in here knows SQL.
 
 pub mod api;
@@ -24,8 +24,8 @@ mod columns;
 pub mod commit;
 pub mod coordinator;
 pub mod deadlock;
+pub mod detached;
 mod error;
-pub mod held;
 mod ids;
 pub mod inspect;
 pub mod lock;
@@ -36,6 +36,7 @@ pub mod record;
 pub mod router;
 pub mod service;
 mod tasks;
+pub mod timing;
 pub mod token;
 pub mod trace;
 pub mod transaction;
@@ -48,6 +49,7 @@ pub use ids::{Attempt, Ballot, StartId, TxnId};
 pub use token::{CommitToken, TokenError, TxnStatus};
 pub use trace::{CommitPath, CommitTrace, Reason};
 pub use transaction::{
-    Client, CommitProtocol, Committed, Finish, First, Hold, Isolation, Mark, Page, Scan, Setup, Transaction, TxnOptions,
+    Client, CommitProtocol, Committed, Detach, Finish, First, Isolation, Mark, Page, Scan, Setup, Transaction,
+    TxnOptions,
 };
 pub use usage::Usage;

@@ -12,9 +12,10 @@
 
 use crate::error::{Error, Result};
 use crate::tasks::Tasks;
+use crate::timing::{SERVICE_CALL, UNAVAILABLE_AFTER};
 use bincode::{Decode, Encode};
 use bytes::Bytes;
-use quorate_net::{Message, PeerId, Runtime, Transport, codec};
+use quorate_net::{Backoff, Message, PeerId, Runtime, Transport, codec};
 use quorate_storage::{NodeId, RangeId, Role, StoreHandle};
 use std::future::Future;
 use std::sync::Arc;
@@ -41,10 +42,8 @@ pub mod kind {
 
 /// Largest payload of a request or a reply that is decoded.
 pub const MOST_BYTES: usize = 16 << 20;
-/// How long a range may be without a leader before its users are told.
-pub const PATIENCE: Duration = Duration::from_secs(10);
-/// How long one call to a service may take.
-const CALL: Duration = Duration::from_secs(1);
+/// Pauses of a request that is looking for a leader.
+pub const REQUEST_BACKOFF: Backoff = Backoff::new(Duration::from_millis(2), Duration::from_millis(250));
 
 /// What a node that was asked has to say.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -70,34 +69,6 @@ pub trait Service: Send + Sync + 'static {
 
     /// Answers a request on this node.
     fn serve(&self, request: &Self::Request) -> impl Future<Output = Answer<Self::Reply>> + Send;
-}
-
-/// Waits between tries: doubling, with jitter, bounded.
-#[derive(Debug)]
-pub struct Backoff {
-    runtime: Runtime,
-    next: Duration,
-    most: Duration,
-}
-
-impl Backoff {
-    /// Waits of about `first`, then longer up to `most`.
-    pub fn new(runtime: &Runtime, first: Duration, most: Duration) -> Backoff {
-        Backoff { runtime: runtime.clone(), next: first, most }
-    }
-
-    /// The waits of a request on its way to a leader.
-    pub fn for_requests(runtime: &Runtime) -> Backoff {
-        Backoff::new(runtime, Duration::from_millis(2), Duration::from_millis(250))
-    }
-
-    /// Waits between half of and the whole next step.
-    pub async fn wait(&mut self) {
-        let step = u64::try_from(self.next.as_micros()).unwrap_or(u64::MAX).max(2);
-        let jitter = self.runtime.random_u64() % (step / 2);
-        self.runtime.sleep(Duration::from_micros(step / 2 + jitter)).await;
-        self.next = (self.next * 2).min(self.most);
-    }
 }
 
 /// Asks a service, wherever its leader is.
@@ -177,11 +148,11 @@ impl<S: Service> Caller<S> {
     /// Asks until a leader has answered.
     ///
     /// # Errors
-    /// [`Error::Unavailable`] when none did for [`PATIENCE`]; [`Error::Stopped`] when the answer is nonsense.
+    /// [`Error::Unavailable`] when none did for [`UNAVAILABLE_AFTER`]; [`Error::Stopped`] when the answer is nonsense.
     pub async fn ask(&self, request: &S::Request) -> Result<S::Reply> {
         let runtime = &self.peers.runtime;
         let start = runtime.now();
-        let mut backoff = Backoff::for_requests(runtime);
+        let mut backoff = REQUEST_BACKOFF;
         let mut tries = 0;
         loop {
             let answer = match self.target(tries) {
@@ -199,10 +170,10 @@ impl<S: Service> Caller<S> {
                 Answer::NotLeader(_) => self.hint.store(0, Ordering::Relaxed),
                 Answer::NotReady => {}
             }
-            if runtime.now() - start > PATIENCE || self.peers.is_over() {
+            if runtime.now() - start > UNAVAILABLE_AFTER || self.peers.is_over() {
                 return Err(Error::Unavailable(Some(S::RANGE)));
             }
-            backoff.wait().await;
+            backoff.wait(runtime).await;
         }
     }
 
@@ -223,7 +194,7 @@ impl<S: Service> Caller<S> {
             return Ok(Answer::NotReady);
         };
         let message = Message { kind: S::KIND, payload: Bytes::from(codec::encode(request)) };
-        match transport.call(PeerId(node.0), message, CALL).await {
+        match transport.call(PeerId(node.0), message, SERVICE_CALL).await {
             Ok(bytes) => codec::decode(&bytes, MOST_BYTES)
                 .map_err(|error| Error::Stopped(format!("the answer of {node} cannot be read: {error}"))),
             Err(_) => Ok(Answer::NotLeader(None)),

@@ -21,12 +21,13 @@ use super::handle::Database;
 use super::transaction::Transaction;
 use crate::error::{Error, Result, SqlState};
 use futures::future::BoxFuture;
+use quorate_net::Backoff;
 use quorate_net::runtime::Instant;
 use quorate_txn::{CommitToken, Error as TxnError, TxnStatus};
 use std::sync::Arc;
 use std::time::Duration;
 
-const FIRST_PAUSE: Duration = Duration::from_millis(1);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(1), LONGEST_PAUSE);
 const LONGEST_PAUSE: Duration = Duration::from_millis(100);
 /// How long a commit with unknown outcome is asked for.
 const RESOLVING: Duration = Duration::from_secs(20);
@@ -210,7 +211,7 @@ impl Database {
                 Ok(value) => return Ok(value),
                 Err((error, kept)) => (error.with_attempts(attempt), kept),
             };
-            let pause = pause(attempt, runtime.random_u64());
+            let pause = BACKOFF.after(attempt - 1).full_jitter(runtime.random_u64());
             if kept || !options.retries(&error) || attempt >= options.max_attempts || late(runtime.now(), pause, until)
             {
                 return Err(error);
@@ -292,14 +293,6 @@ fn late(now: Instant, pause: Duration, until: Instant) -> bool {
     now + pause >= until
 }
 
-/// Full jitter: any time up to a bound that doubles with each attempt.
-fn pause(attempt: u32, random: u64) -> Duration {
-    let doublings = (attempt - 1).min(16);
-    let bound = LONGEST_PAUSE.min(FIRST_PAUSE * (1 << doublings));
-    let bound_us = u64::try_from(bound.as_micros()).unwrap_or(u64::MAX);
-    Duration::from_micros(random % (bound_us + 1))
-}
-
 fn tell(options: &TxOptions, error: &Error, attempt: u32) {
     if attempt > MANY_ATTEMPTS {
         tracing::warn!(attempt, %error, "a transaction is run again, and was many times before");
@@ -314,15 +307,6 @@ fn tell(options: &TxOptions, error: &Error, attempt: u32) {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn pauses_double_up_to_a_bound() {
-        let longest = |attempt| (0..2000u64).map(|random| pause(attempt, random * 101)).max().unwrap_or_default();
-        assert_eq!(pause(1, 0), Duration::ZERO);
-        assert_eq!(longest(1), Duration::from_millis(1));
-        assert!(longest(3) <= Duration::from_millis(4) && longest(3) > Duration::from_millis(3));
-        assert!(longest(40) <= LONGEST_PAUSE && longest(40) > Duration::from_millis(50));
-    }
 
     #[tokio::test]
     async fn an_unknown_outcome_is_found_out() {

@@ -7,7 +7,7 @@ use super::storage::storage_error;
 use super::version;
 use crate::error::{Error, Result, SqlState};
 use crate::session::{ClusterInfo, NodeStatus, RangeStatus, gives_out};
-use crate::sql::catalog::held::{PreparedTransaction, held_span, prepared};
+use crate::sql::catalog::detached::{PreparedTransaction, detached_span, prepared};
 use crate::sql::exec::cluster::no_authority;
 use async_trait::async_trait;
 use quorate_net::identity::ServerCertificate;
@@ -111,7 +111,7 @@ impl ClusterInfo for Inner {
     }
 
     async fn prepared(&self) -> Result<Vec<PreparedTransaction>> {
-        prepared(&self.running.client.all_held(&held_span()).await?)
+        prepared(&self.running.client.all_detached(&detached_span()).await?)
     }
 
     async fn inspect(&self) -> Result<Vec<(u64, Inspection)>> {

@@ -178,18 +178,18 @@ impl Node {
     /// Holds the next commit over several ranges that this node coordinates, between its votes and its outcome, until
     /// [`Node::release_commits`]: to watch what the others do then.
     pub fn hold_next_commit(&self) {
-        self.gateway.client.coordinator().brake().pull();
+        self.gateway.client.coordinator().commit_pause().arm();
     }
 
     /// The transaction that is held, as soon as one is; `None` once nothing is to be held.
     pub async fn held_commit(&self) -> Option<String> {
-        let held = self.gateway.client.coordinator().brake().held().await;
+        let held = self.gateway.client.coordinator().commit_pause().paused().await;
         held.map(|attempt| attempt.to_string())
     }
 
     /// What is held goes on.
     pub fn release_commits(&self) {
-        self.gateway.client.coordinator().brake().release();
+        self.gateway.client.coordinator().commit_pause().release();
     }
 
     /// How long the ranges that this node leads keep rows after they were changed or deleted, from now on

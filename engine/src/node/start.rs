@@ -13,7 +13,7 @@ use super::version::{self, Noted};
 use super::{Inner, Node, identity, images, threads, upkeep};
 use crate::error::{Error, Result, SqlState};
 use crate::session::Gateway;
-use crate::sql::catalog::held::held_span;
+use crate::sql::catalog::detached::detached_span;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use quorate_net::runtime::Runtime;
@@ -112,10 +112,8 @@ async fn start_real(mut options: NodeOptions, release: u16, runtime: Runtime) ->
             identity::join(token, network, &opened.place, release, &runtime).await?
         }
     };
-    // Elections after 1 to 2 s without a leader; few wake-ups while nothing happens.
-    let (heartbeat_ticks, election_ticks) = (3, 10);
     let (seed, leases) = (runtime.random_u64(), options.leases);
-    let settings = StoreSettings { seed, heartbeat_ticks, election_ticks, leases, ..StoreSettings::default() };
+    let settings = StoreSettings { seed, leases, ..StoreSettings::default() };
     let founds = known.is_none() && options.join.is_none();
     let (observer, retention, runs) = (None, Some(options.retention), StoreRuns::Threads);
     let ground = Ground { opened, id, founds, known: release, cluster, settings, runtime, observer, retention, runs };
@@ -186,7 +184,7 @@ async fn put_together(ground: Ground, net: Option<Net>) -> Result<Node> {
     tasks.spawn(run_participants(participants.clone()));
     tasks.spawn(run_client(client.clone()));
     tasks.spawn(watch_locks(client.clone()));
-    tasks.spawn(look_after_held(client.clone()));
+    tasks.spawn(look_after_detached(client.clone()));
 
     let (network_lives, threads) = (Mutex::default(), Mutex::new(threads));
     let place = Arc::new(opened.place);
@@ -304,8 +302,8 @@ async fn watch_locks(client: Client) {
     client.watch_locks().await;
 }
 
-async fn look_after_held(client: Client) {
-    client.look_after_held(held_span()).await;
+async fn look_after_detached(client: Client) {
+    client.look_after_detached(detached_span()).await;
 }
 
 /// Ends the engine's threads when the thread that writes it ends, or was never started.

@@ -17,12 +17,11 @@ use quorate_storage::range::ReplicaChange;
 use quorate_storage::store::{ChangeOutcome, Event, ReplicaView};
 use quorate_storage::{FIRST_USER_RANGE, ORACLE_RANGE, RangeDescriptor, RangeId, Role, StoreHandle, codec};
 use quorate_txn::router::{DirectoryReply, DirectoryRequest};
+use quorate_txn::timing::RAFT_TICK;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-/// Raft's unit of time.
-const TICK: Duration = Duration::from_millis(100);
 /// How often a node looks at its ranges: when nothing was to be done, and while something is.
 const PLACEMENT: (Duration, Duration) = (Duration::from_millis(500), Duration::from_millis(100));
 /// How long a node may take to say how many ranges it leads.
@@ -36,7 +35,7 @@ const ORPHANED: Duration = Duration::from_secs(10);
 /// Lets time pass for the store.
 pub(super) async fn ticks(store: StoreHandle, runtime: Runtime) {
     loop {
-        runtime.sleep(TICK).await;
+        runtime.sleep(RAFT_TICK).await;
         tell(&store, Event::Tick);
     }
 }
@@ -236,7 +235,7 @@ impl Inner {
             if !asked {
                 return;
             }
-            self.runtime.sleep(TICK).await;
+            self.runtime.sleep(RAFT_TICK).await;
         }
     }
 }

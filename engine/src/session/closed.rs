@@ -7,11 +7,12 @@ use super::Session;
 use crate::error::{Error, SqlState};
 use crate::sql::catalog::TableId;
 use crate::sql::exec::open_abandoned;
+use quorate_net::Backoff;
 use quorate_txn::Error as TxnError;
 use std::time::Duration;
 
-/// First and longest pause between two looks at the table.
-const PAUSES: [Duration; 2] = [Duration::from_millis(1), Duration::from_millis(50)];
+/// Pauses between two looks at the table.
+const PAUSES: Backoff = Backoff::new(Duration::from_millis(1), Duration::from_millis(50));
 /// How long a table may be closed before somebody looks whether that goes on.
 const PATIENCE: Duration = Duration::from_millis(500);
 
@@ -30,7 +31,7 @@ impl Session {
         let runtime = self.gateway.runtime.clone();
         let limit = Duration::from_millis(self.settings.derived().lock_timeout);
         let began = runtime.now();
-        let (mut pause, mut look) = (PAUSES[0], PATIENCE);
+        let (mut pause, mut look) = (PAUSES, PATIENCE);
         while self.current_catalog().await?.table(table).is_some_and(|table| table.closed) {
             let waited = runtime.now() - began;
             if !limit.is_zero() && waited >= limit {
@@ -40,8 +41,8 @@ impl Session {
                 open_abandoned(&self.gateway.client, table).await?;
                 look = waited + PATIENCE;
             }
-            runtime.sleep(pause).await;
-            pause = (pause * 2).min(PAUSES[1]);
+            runtime.sleep(pause.step()).await;
+            pause = pause.after(1);
         }
         self.advance().await
     }

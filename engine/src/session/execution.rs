@@ -18,6 +18,7 @@ use crate::sql::parser::StatementKind;
 use crate::sql::plan::{Plan, PlanBody};
 use crate::sql::types::Value;
 use futures::future::BoxFuture;
+use quorate_net::Backoff;
 use quorate_net::runtime::{Runtime, boxed};
 use quorate_txn::{First, Mark};
 use std::collections::VecDeque;
@@ -31,7 +32,7 @@ const ATTEMPTS: u32 = 100;
 /// Rows that are pulled before the first is shown, so that small results end (and commit) at once.
 const FIRST_ROWS: usize = 256;
 /// Longest wait between attempts.
-const MAX_BACKOFF: Duration = Duration::from_millis(100);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(1), Duration::from_millis(100));
 
 /// When an implicit transaction ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -202,12 +203,11 @@ impl Session {
         Ok(())
     }
 
-    /// Full jitter, 1 ms doubling.
+    /// The first retry follows at once.
     async fn back_off(&self, attempt: u32) {
-        let longest = MAX_BACKOFF.min(Duration::from_millis(1 << attempt.min(10)));
-        let micros = self.gateway.runtime.random_u64() % (longest.as_micros() as u64 + 1);
+        let pause = BACKOFF.after(attempt).full_jitter(self.gateway.runtime.random_u64());
         if attempt > 1 {
-            self.gateway.runtime.sleep(Duration::from_micros(micros)).await;
+            self.gateway.runtime.sleep(pause).await;
         }
     }
 

@@ -14,10 +14,10 @@
 
 use super::{CommandTag, Session};
 use crate::error::{Error, SqlState};
-use crate::sql::catalog::held::{About, check_gid, held_key};
+use crate::sql::catalog::detached::{About, check_gid, detached_key};
 use crate::sql::exec::wall_to_pg;
-use quorate_txn::held::Stage;
-use quorate_txn::{Error as TxnError, Finish, Hold};
+use quorate_txn::detached::Stage;
+use quorate_txn::{Detach, Error as TxnError, Finish};
 
 impl Session {
     /// PREPARE TRANSACTION; of a failed transaction, ROLLBACK.
@@ -62,9 +62,9 @@ impl Session {
             owner: self.identity.actor.name.to_string(),
             database: self.database.to_string(),
         };
-        match txn.hold(&held_key(gid), about.encode()).await {
-            Ok(Hold::Prepared(_)) => Ok(()),
-            Ok(Hold::NameTaken) => {
+        match txn.detach(&detached_key(gid), about.encode()).await {
+            Ok(Detach::Prepared(_)) => Ok(()),
+            Ok(Detach::NameTaken) => {
                 let message = format!("transaction identifier \"{gid}\" is already in use");
                 Err(Error::new(SqlState::DUPLICATE_OBJECT, message))
             }
@@ -80,20 +80,21 @@ impl Session {
     /// COMMIT PREPARED, ROLLBACK PREPARED.
     pub(super) async fn finish_prepared(&mut self, gid: &str, commit: bool) -> Result<CommandTag, Error> {
         let verb = if commit { "COMMIT PREPARED" } else { "ROLLBACK PREPARED" };
-        match self.finish_held(gid, commit).await {
+        match self.finish_detached(gid, commit).await {
             Ok(()) => Ok(CommandTag::new(verb)),
             Err(error) => Err(self.gateway.told(error)),
         }
     }
 
-    async fn finish_held(&self, gid: &str, commit: bool) -> Result<(), Error> {
+    async fn finish_detached(&self, gid: &str, commit: bool) -> Result<(), Error> {
         let unknown = || {
             let message = format!("prepared transaction with identifier \"{gid}\" does not exist");
             Error::new(SqlState::UNDEFINED_OBJECT, message)
         };
-        let (client, key) = (&self.gateway.client, held_key(gid));
-        let held = client.held(&key).await?.filter(|held| held.stage != Stage::Preparing).ok_or_else(unknown)?;
-        let About { owner, database, prepared: _ } = About::of(&held)?;
+        let (client, key) = (&self.gateway.client, detached_key(gid));
+        let detached =
+            client.detached(&key).await?.filter(|detached| detached.stage != Stage::Preparing).ok_or_else(unknown)?;
+        let About { owner, database, prepared: _ } = About::of(&detached)?;
         let actor = &self.identity.actor;
         if !actor.superuser && *owner != *actor.name {
             let message = "permission denied to finish prepared transaction";
@@ -107,7 +108,7 @@ impl Session {
                 "Connect to the database where the transaction was prepared to finish it.",
             ));
         }
-        match client.end_held(&key, held.attempt, commit).await {
+        match client.end_detached(&key, detached.attempt, commit).await {
             Ok(Finish::Done) => Ok(()),
             Ok(Finish::Unknown) => Err(unknown()),
             Ok(Finish::Committing) => {

@@ -9,6 +9,7 @@
 //!
 //! The node with the higher id holds back a little, so that one of two connections is made in the common case.
 
+use crate::Backoff;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -29,8 +30,7 @@ use crate::stream::{FrameReader, StreamError};
 use crate::transport::{Class, NetError, PeerId, Versions};
 
 const DIAL_TIMEOUT: Duration = Duration::from_millis(1500);
-const BACKOFF_FIRST: Duration = Duration::from_millis(50);
-const BACKOFF_LAST: Duration = Duration::from_secs(1);
+const REDIAL: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(1));
 /// Between two attempts, however many calls ask.
 const BACKOFF_LEAST: Duration = Duration::from_millis(20);
 /// How long the higher id lets the lower one dial first.
@@ -174,7 +174,7 @@ impl Peer {
 
 async fn dial_for_ever(core: &Arc<Core>, peer: &Arc<Peer>) {
     let mut rng = core.runtime.rng(peer.id.0);
-    let mut backoff = BACKOFF_FIRST;
+    let mut backoff = REDIAL;
     loop {
         peer.until_unlinked().await;
         if core.id > peer.id {
@@ -184,13 +184,13 @@ async fn dial_for_ever(core: &Arc<Core>, peer: &Arc<Peer>) {
             }
         }
         match dial_all(core, peer).await {
-            Ok(()) => backoff = BACKOFF_FIRST,
+            Ok(()) => backoff = REDIAL,
             Err(failure) => {
                 peer.failed(failure);
                 core.runtime.sleep(BACKOFF_LEAST).await;
-                let pause = backoff.mul_f64(rng.random_range(0.5..1.0));
+                let pause = backoff.half_jitter(rng.random());
                 if core.runtime.timeout(pause, peer.hurry.notified()).await.is_none() {
-                    backoff = (backoff * 2).min(BACKOFF_LAST);
+                    backoff = backoff.after(1);
                 }
             }
         }

@@ -163,41 +163,41 @@ pub trait Pace: Send {
 
 /// Effects that wait for an append to become durable.
 #[derive(Default)]
-struct Held {
+struct Deferred {
     waits: bool,
-    effects: Vec<HeldEffect>,
+    effects: Vec<DeferredEffect>,
 }
 
-enum HeldEffect {
+enum DeferredEffect {
     Send(NodeId, Vec<RaftMessage>),
     Notice(Notice),
 }
 
 /// Lets effects pass until the log appends, and keeps those after it.
-struct Holding<'a, S> {
+struct DeferringSink<'a, S> {
     sink: &'a mut S,
-    held: &'a mut Held,
+    deferred: &'a mut Deferred,
 }
 
-impl<S: EffectSink> EffectSink for Holding<'_, S> {
+impl<S: EffectSink> EffectSink for DeferringSink<'_, S> {
     fn send(&mut self, to: NodeId, messages: Vec<RaftMessage>) {
-        if self.held.waits {
-            self.held.effects.push(HeldEffect::Send(to, messages));
+        if self.deferred.waits {
+            self.deferred.effects.push(DeferredEffect::Send(to, messages));
         } else {
             self.sink.send(to, messages);
         }
     }
 
     fn notice(&mut self, notice: Notice) {
-        if self.held.waits {
-            self.held.effects.push(HeldEffect::Notice(notice));
+        if self.deferred.waits {
+            self.deferred.effects.push(DeferredEffect::Notice(notice));
         } else {
             self.sink.notice(notice);
         }
     }
 
     fn appended(&mut self) {
-        self.held.waits = true;
+        self.deferred.waits = true;
     }
 }
 
@@ -214,16 +214,16 @@ pub async fn raft_task<S: EffectSink>(
 ) -> Result<(), Error> {
     let views = store.views.clone();
     loop {
-        let mut held = Held::default();
-        let passed = guarded(|| store.process(&mut Holding { sink, held: &mut held }));
+        let mut deferred = Deferred::default();
+        let passed = guarded(|| store.process(&mut DeferringSink { sink, deferred: &mut deferred }));
         let work = passed.inspect_err(|error| views.fail(error))?;
-        if held.waits {
+        if deferred.waits {
             pace.appended().await;
         }
-        for effect in held.effects {
+        for effect in deferred.effects {
             match effect {
-                HeldEffect::Send(to, messages) => sink.send(to, messages),
-                HeldEffect::Notice(notice) => sink.notice(notice),
+                DeferredEffect::Send(to, messages) => sink.send(to, messages),
+                DeferredEffect::Notice(notice) => sink.notice(notice),
             }
         }
         if store.is_stopped() {

@@ -36,8 +36,8 @@ impl Default for StoreSettings {
     fn default() -> StoreSettings {
         StoreSettings {
             seed: 0,
-            heartbeat_ticks: 2,
-            election_ticks: 20,
+            heartbeat_ticks: 3,
+            election_ticks: StoreSettings::ELECTION_TICKS,
             max_message_bytes: 256 << 10,
             max_inflight: 64,
             max_uncommitted_bytes: 64 << 20,
@@ -52,6 +52,9 @@ impl Default for StoreSettings {
 }
 
 impl StoreSettings {
+    /// The default of `election_ticks`: 1 to 2 s at a node's tick. The time-outs of transactions are checked against it.
+    pub const ELECTION_TICKS: usize = 10;
+
     /// The first contradiction among the settings, as a sentence; `None` if there is none.
     pub fn check(&self) -> Option<&'static str> {
         if self.heartbeat_ticks == 0 {

@@ -120,13 +120,13 @@ impl Cell {
 
     fn core(self) -> Core {
         // IDs are drawn after the votes, hence above every lower bound: 1 stands for all of these.
-        let min_c = TxnId(u64::from(self.is_open()));
+        let min_commit_id = TxnId(u64::from(self.is_open()));
         Core {
             state: self.state().unwrap_or_default(),
             promised: ballot(self.bits(3)),
             accepted: ballot(self.bits(6)),
             commit_id: TxnId(self.bits(9).into()),
-            min_c,
+            min_commit_id,
         }
     }
 
@@ -136,18 +136,18 @@ impl Cell {
     }
 
     fn register(self) -> Register {
-        let Core { state, promised, accepted, commit_id, min_c } = self.core();
+        let Core { state, promised, accepted, commit_id, min_commit_id } = self.core();
         Register {
             state,
             promised,
             accepted,
             commit_id,
-            min_c,
+            min_commit_id,
             participants: Vec::new(),
             acceptors: Vec::new(),
             foreign_reads: false,
             catalog_id: TxnId(u64::MAX),
-            held: false,
+            detached: false,
             reads: Box::default(),
             read_id: TxnId(0),
             start: StartId::default(),

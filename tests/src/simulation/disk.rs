@@ -13,7 +13,7 @@
 //!
 //! Invariant: a disk that has failed once takes nothing more until the node starts again.
 
-use super::omniscient::Omniscient;
+use super::observer::ClusterObserver;
 use async_trait::async_trait;
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -54,7 +54,7 @@ pub struct Trouble {
 pub struct Disk {
     node: u64,
     shared: Arc<Mutex<Shared>>,
-    omniscient: Arc<Omniscient>,
+    observer: Arc<ClusterObserver>,
 }
 
 #[derive(Debug)]
@@ -72,7 +72,7 @@ struct Shared {
 impl Disk {
     /// An empty disk of a node, whose state is observed.
     #[must_use]
-    pub fn new(node: u64, seed: u64, omniscient: Arc<Omniscient>) -> Disk {
+    pub fn new(node: u64, seed: u64, observer: Arc<ClusterObserver>) -> Disk {
         let shared = Shared {
             rng: StdRng::seed_from_u64(seed),
             engine: Arc::new(MemoryEngine::with_crashes()),
@@ -82,7 +82,7 @@ impl Disk {
             trouble: Trouble::default(),
             failed: false,
         };
-        Disk { node, shared: Arc::new(Mutex::new(shared)), omniscient }
+        Disk { node, shared: Arc::new(Mutex::new(shared)), observer }
     }
 
     /// Changes what is wrong with it.
@@ -110,7 +110,7 @@ impl Disk {
         shared.failed = false;
         shared.trouble.fsync_fails = false;
         shared.trouble.read_fails = None;
-        self.omniscient.crashed(self.node, &shared.engine);
+        self.observer.crashed(self.node, &shared.engine);
     }
 
     /// The last entry of a range that a crash would leave; 0 if there is none.
@@ -261,7 +261,7 @@ impl Engine for SimulatedEngine {
 
     fn write(&self, ops: Vec<Op>) -> Result<(), Error> {
         self.disk.write()?;
-        self.disk.omniscient.writes(self.disk.node, &ops);
+        self.disk.observer.writes(self.disk.node, &ops);
         self.engine.write(ops)
     }
 

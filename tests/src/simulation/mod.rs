@@ -8,7 +8,7 @@
 //!       trip     steps of the commit protocol on the links, for faults to strike at
 //!       client     SQL sessions inside the nodes' processes
 //!     fault      what goes wrong, planned from the seed
-//!     omniscient what no node sees: every batch, every message
+//!     observer   what no node sees: every batch, every message
 //!     trace      what happened, as a hash and as a story (story: messages in words)
 //!     witnessed  every transaction                                    behind txn::Observer
 //!     state      every version on the disks in the end
@@ -23,7 +23,7 @@ mod disk;
 pub mod fault;
 mod mutations;
 mod network;
-mod omniscient;
+mod observer;
 mod run;
 mod state;
 mod story;
@@ -35,7 +35,7 @@ mod world;
 pub use disk::{Disk, Trouble};
 pub use mutations::{MUTATIONS, Mutation};
 pub use network::{Network, Weather};
-pub use omniscient::{Omniscient, Spoken};
+pub use observer::{ClusterObserver, MessageObserver};
 pub use run::{Plan, Report, run};
 pub use state::State;
 pub use trace::Trace;

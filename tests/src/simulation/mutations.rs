@@ -310,7 +310,7 @@ pub const MUTATIONS: &[Mutation] = &[
         within: Some(200),
     },
     Mutation {
-        name: "held-terminated",
+        name: "detached-terminated",
         what: "silence ends a transaction that was prepared under a name",
         workload: "prepared",
         seed: Some(0),

@@ -10,7 +10,7 @@
 //!
 //! Invariant: every draw comes from the network's own generator, in the order of sending.
 
-use super::omniscient::Spoken;
+use super::observer::MessageObserver;
 use super::trace::Trace;
 use super::trip::{Side, Trips};
 use async_trait::async_trait;
@@ -55,7 +55,7 @@ pub struct Network {
 
 struct Shared {
     trace: Trace,
-    spoken: Arc<Spoken>,
+    message_observer: Arc<MessageObserver>,
     state: Mutex<State>,
 }
 
@@ -95,7 +95,7 @@ enum Loss {
 impl Network {
     /// A network without nodes, on which somebody listens.
     #[must_use]
-    pub fn new(seed: u64, trace: Trace, spoken: Arc<Spoken>) -> Network {
+    pub fn new(seed: u64, trace: Trace, message_observer: Arc<MessageObserver>) -> Network {
         let state = State {
             rng: StdRng::seed_from_u64(seed),
             nodes: BTreeMap::new(),
@@ -104,7 +104,7 @@ impl Network {
             sent: 0,
             trips: Trips::default(),
         };
-        Network { shared: Arc::new(Shared { trace, spoken, state: Mutex::new(state) }) }
+        Network { shared: Arc::new(Shared { trace, message_observer, state: Mutex::new(state) }) }
     }
 
     /// Connects a node, in place of an earlier life of it.
@@ -253,7 +253,7 @@ impl Link {
             shared.passes(to, Side::Receives, &question);
             let answer = callee.timeout(deadline + LINGER, handler.on_call(from, message)).await;
             let Some(answer) = answer else { return };
-            shared.spoken.answers(to, &question, &answer);
+            shared.message_observer.answers(to, &question, &answer);
             shared.passes(to, Side::Answers, &question);
             let back = shared.state.lock().route(to, from, true);
             let Ok(back) = back else { return };
@@ -281,7 +281,7 @@ fn story(what: &str, from: PeerId, to: PeerId, message: &Message) -> String {
 #[async_trait]
 impl Transport for Link {
     fn send(&self, to: PeerId, message: Message) {
-        self.shared.spoken.says(self.id, &message);
+        self.shared.message_observer.says(self.id, &message);
         let Ok(arrival) = self.route(to, false) else {
             return self.shared.trace.note(|| format!("n{} ─✕ n{to}  message lost", self.id));
         };

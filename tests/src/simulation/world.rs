@@ -6,14 +6,14 @@
 //!     ├── Network       every link
 //!     ├── Trace         what happened
 //!     ├── Witnessed     every transaction of every node
-//!     └── Omniscient    every batch of every disk; Spoken: every message
+//!     └── ClusterObserver  every batch of every disk; MessageObserver: every message
 //! ```
 //! Everything random in a node follows from the seed, its id and the number of its life.
 
 use super::Plan;
 use super::disk::Disk;
 use super::network::Network;
-use super::omniscient::{Omniscient, Spoken};
+use super::observer::{ClusterObserver, MessageObserver};
 use super::state::State;
 use super::trace::Trace;
 use super::witnessed::Witnessed;
@@ -40,8 +40,8 @@ pub struct World {
     network: Network,
     trace: Trace,
     witnessed: Arc<Witnessed>,
-    omniscient: Arc<Omniscient>,
-    spoken: Arc<Spoken>,
+    observer: Arc<ClusterObserver>,
+    message_observer: Arc<MessageObserver>,
     places: Mutex<Vec<Place>>,
     /// After how long silent nodes are replaced, if that was said.
     dead_after: Mutex<Option<Duration>>,
@@ -68,8 +68,6 @@ struct Life {
 fn settings(leases: bool) -> StoreSettings {
     StoreSettings {
         leases,
-        heartbeat_ticks: 3,
-        election_ticks: 10,
         checkpoint_bytes: 48 << 10,
         keep_entries: 16,
         follower_budget: 200,
@@ -93,16 +91,16 @@ impl World {
     pub async fn form_of(plan: &Plan, release: u16) -> Result<Arc<World>, String> {
         let Plan { seed, nodes, tells, .. } = *plan;
         let trace = Trace::new(tells);
-        let omniscient = Arc::new(Omniscient::new(trace.clone()));
-        let spoken = Arc::new(Spoken::new(omniscient.clone()));
+        let observer = Arc::new(ClusterObserver::new(trace.clone()));
+        let message_observer = Arc::new(MessageObserver::new(observer.clone()));
         let world = Arc::new(World {
             seed,
             settings: settings(plan.leases),
-            network: Network::new(seed ^ 0x006e_6574, trace.clone(), spoken.clone()),
+            network: Network::new(seed ^ 0x006e_6574, trace.clone(), message_observer.clone()),
             trace,
             witnessed: Arc::new(Witnessed::default()),
-            omniscient,
-            spoken,
+            observer,
+            message_observer,
             places: Mutex::default(),
             dead_after: Mutex::default(),
         });
@@ -124,8 +122,8 @@ impl World {
             let mut places = self.places.lock();
             let at = places.len();
             let node = at as u64 + 1;
-            let disk = Disk::new(node, self.seed ^ node << 32, self.omniscient.clone());
-            self.spoken.joins(disk.clone());
+            let disk = Disk::new(node, self.seed ^ node << 32, self.observer.clone());
+            self.message_observer.joins(disk.clone());
             places.push(Place { disk, files: Arc::default(), release, lives: 0, life: None });
             at
         };
@@ -165,7 +163,7 @@ impl World {
             observer: Some(self.witnessed.clone()),
         };
         self.trace.event("start", [id, lives], &[], || format!("n{id}        starts"));
-        self.spoken.lives(id, None);
+        self.message_observer.lives(id, None);
         let started = runtime.spawn(Node::start_simulated(simulated)).await;
         let node = match started {
             Ok(Ok(node)) => node,
@@ -178,7 +176,7 @@ impl World {
             }
             Err(_) => return Err(format!("node {id} was killed while it started")),
         };
-        self.spoken.lives(id, Some(node.store().clone()));
+        self.message_observer.lives(id, Some(node.store().clone()));
         if let Some(silence) = *self.dead_after.lock() {
             node.replace_after(silence);
         }
@@ -302,14 +300,14 @@ impl World {
     /// What disks and messages showed that must not be, in words.
     #[must_use]
     pub fn observed(&self) -> Vec<String> {
-        let mut findings = self.omniscient.take();
-        findings.extend(self.spoken.take());
+        let mut findings = self.observer.take();
+        findings.extend(self.message_observer.take());
         findings
     }
 
     /// Adds what was collected to what the disks hold in the end.
     pub fn complete(&self, state: &mut State) {
-        self.omniscient.complete(state);
+        self.observer.complete(state);
     }
 
     /// Takes the whole world apart.

@@ -28,7 +28,7 @@ pub struct Survey<'a> {
     pub ballot: Ballot,
     /// Registers by part key; those that could not be reached are missing.
     pub replies: &'a BTreeMap<Vec<u8>, Register>,
-    /// What the record of an attempt that is held says it shall become, if it says so.
+    /// What the record of a detached attempt says it shall become, if it says so.
     pub word: Option<Value>,
 }
 
@@ -88,7 +88,7 @@ impl Survey<'_> {
         let proposed = promised.iter().filter(|register| proposal(register).is_some());
         match proposed.max_by_key(|register| register.accepted).and_then(|register| proposal(register)) {
             Some(value) => Decision::Propose(value),
-            None if self.is_held() => self.word.map_or(Decision::Wait, Decision::Propose),
+            None if self.is_detached() => self.word.map_or(Decision::Wait, Decision::Propose),
             None if self.all_prepared_without_foreign_reads() => Decision::ProposeIfReadsHold,
             None => Decision::Propose(Value::Abort),
         }
@@ -121,9 +121,9 @@ impl Survey<'_> {
     }
 
     /// Whether the outcome is the word of the record that holds the attempt, and nobody else's.
-    fn is_held(&self) -> bool {
-        let held = self.word.is_some() || self.replies.values().any(|register| register.held);
-        held && !planted("held-terminated")
+    fn is_detached(&self) -> bool {
+        let detached = self.word.is_some() || self.replies.values().any(|register| register.detached);
+        detached && !planted("detached-terminated")
     }
 
     fn acceptor_replies(&self) -> impl Iterator<Item = &Register> {
@@ -159,12 +159,12 @@ mod tests {
             promised: BALLOT,
             accepted: Ballot { round: accepted, terminator: (0, 0) },
             commit_id: if matches!(state, PreCommit | Committed) { TxnId(70) } else { TxnId(0) },
-            min_c: TxnId(0),
+            min_commit_id: TxnId(0),
             participants: Vec::new(),
             acceptors: Vec::new(),
             foreign_reads: false,
             catalog_id: TxnId(u64::MAX),
-            held: false,
+            detached: false,
             reads: Box::default(),
             read_id: TxnId(0),
             start: crate::StartId::default(),
@@ -199,17 +199,21 @@ mod tests {
     }
 
     #[test]
-    fn what_is_held_waits_for_the_word_of_its_record() {
-        let held = |state| Some(Register { held: true, ..register(state, 0) });
+    fn what_is_detached_waits_for_the_word_of_its_record() {
+        let detached = |state| Some(Register { detached: true, ..register(state, 0) });
         let (commit, other) = (Value::Commit(TxnId(70)), Value::Commit(TxnId(71)));
-        let voted = || [held(Prepared), held(Prepared), held(Prepared)];
+        let voted = || [detached(Prepared), detached(Prepared), detached(Prepared)];
         assert_eq!(decide(voted()), Decision::Wait);
-        assert_eq!(decide([held(Prepared), held(Prepared), None]), Decision::Wait);
+        assert_eq!(decide([detached(Prepared), detached(Prepared), None]), Decision::Wait);
         assert_eq!(told(voted(), Some(commit)), Decision::Propose(commit));
         assert_eq!(told(voted(), Some(Value::Abort)), Decision::Propose(Value::Abort));
-        assert_eq!(told([held(PreCommit), held(Prepared), None], Some(other)), Decision::Propose(commit), "as ever");
-        assert_eq!(told([held(Prepared), held(Aborted), None], Some(commit)), Decision::Finish(Value::Abort));
-        assert_eq!(told([held(Prepared), None, None], Some(commit)), Decision::Wait, "no quorum");
+        assert_eq!(
+            told([detached(PreCommit), detached(Prepared), None], Some(other)),
+            Decision::Propose(commit),
+            "as ever"
+        );
+        assert_eq!(told([detached(Prepared), detached(Aborted), None], Some(commit)), Decision::Finish(Value::Abort));
+        assert_eq!(told([detached(Prepared), None, None], Some(commit)), Decision::Wait, "no quorum");
     }
 
     #[test]

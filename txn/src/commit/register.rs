@@ -16,7 +16,7 @@ pub struct Core {
     /// Commit ID of the accepted proposal, or the final one; of a FAST vote, the one it is for.
     pub commit_id: TxnId,
     /// Lower bound of the commit ID.
-    pub min_c: TxnId,
+    pub min_commit_id: TxnId,
 }
 
 impl Core {
@@ -73,7 +73,7 @@ pub fn step(now: Core, message: Message) -> Step {
     match message {
         Message::Inquire { .. } | Message::PreCommit { .. } | Message::PreAbort { .. } if now.is_fast() => Step::Keep,
         Message::Inquire { ballot } => inquire(now, ballot),
-        Message::PreCommit { commit_id, .. } if is_open(now.state) && commit_id < now.min_c => Step::Corrupt,
+        Message::PreCommit { commit_id, .. } if is_open(now.state) && commit_id < now.min_commit_id => Step::Corrupt,
         Message::PreCommit { ballot, commit_id } => propose(now, ballot, RegisterState::PreCommit, commit_id),
         Message::PreAbort { ballot } => propose(now, ballot, RegisterState::PreAbort, TxnId(0)),
         Message::DoCommit { commit_id } => commit(now, commit_id),
@@ -114,14 +114,14 @@ fn propose(now: Core, ballot: Ballot, state: RegisterState, commit_id: TxnId) ->
     if !is_open(now.state) || (ballot < now.promised && !planted("fence-ignored")) || used {
         return Step::Keep;
     }
-    Step::Become(Core { state, promised: ballot, accepted: ballot, commit_id, min_c: now.min_c })
+    Step::Become(Core { state, promised: ballot, accepted: ballot, commit_id, min_commit_id: now.min_commit_id })
 }
 
 fn commit(now: Core, commit_id: TxnId) -> Step {
     match now.state {
         RegisterState::Committed if now.commit_id == commit_id => Step::Keep,
         RegisterState::Prepared if now.is_fast() && now.commit_id != commit_id => Step::Corrupt,
-        state if is_open(state) && commit_id >= now.min_c => {
+        state if is_open(state) && commit_id >= now.min_commit_id => {
             Step::Become(Core { state: RegisterState::Committed, commit_id, ..now })
         }
         _ => Step::Corrupt,
@@ -143,7 +143,7 @@ mod tests {
 
     fn core(state: RegisterState) -> Core {
         let commit_id = if matches!(state, PreCommit | Committed) { TxnId(20) } else { TxnId(0) };
-        Core { state, promised: ballot(2), accepted: ballot(1), commit_id, min_c: TxnId(10) }
+        Core { state, promised: ballot(2), accepted: ballot(1), commit_id, min_commit_id: TxnId(10) }
     }
 
     /// The state after `message` in each state; `Err` is corruption.
@@ -198,7 +198,7 @@ mod tests {
 
     #[test]
     fn a_fast_vote_waits_for_the_outcome_at_its_own_id() {
-        let vote = Core { state: Prepared, commit_id: TxnId(20), min_c: TxnId(20), ..Core::default() };
+        let vote = Core { state: Prepared, commit_id: TxnId(20), min_commit_id: TxnId(20), ..Core::default() };
         for message in [
             Message::Inquire { ballot: ballot(3) },
             Message::PreCommit { ballot: ballot(3), commit_id: TxnId(20) },

@@ -49,7 +49,7 @@ pub(super) fn enlisting(
         catalog_id: None,
         token: None,
         supersedes: None,
-        held: None,
+        detached: None,
         siblings: None,
     }
 }

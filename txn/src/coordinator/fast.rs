@@ -62,7 +62,7 @@ impl Coordinator {
         let few = prepares.iter().map(|(_, prepare)| prepare.writes.len()).sum::<usize>() <= MOST_TOGETHER;
         match if few { self.router.together(votes).await } else { votes.await } {
             Ok(_) => {
-                self.hold(attempt, &participants).await;
+                self.pause_if_armed(attempt, &participants).await;
                 self.spread(attempt, participants, Some(commit_id));
                 Ok((Decision::Committed(commit_id), None))
             }

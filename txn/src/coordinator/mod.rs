@@ -19,7 +19,7 @@
 //! A transaction that read in ranges where it does not write, or that changes the catalog, is marked `foreign_reads`:
 //! recovery does not commit it on its own (nobody could refresh those reads, or tell the oracle of the change).
 //!
-//! An attempt that is *held* stops after the first phase, at a commit ID where all reads hold: its record ([`crate::held`])
+//! An attempt that is *detached* stops after the first phase, at a commit ID where all reads hold: its record ([`crate::detached`])
 //! has the word, whoever drives it.
 //!
 //! Invariant: PreCommit is sent only after every participant has voted yes and all reads were refreshed at C.
@@ -28,17 +28,17 @@
 //! Invariant: a timer starts recovery or resends; it never decides.
 
 mod arbiter;
-mod brake;
+mod detached;
 mod fast;
-mod held;
 mod outcome;
+mod pause;
 mod status;
 mod terminate;
 mod three_phase;
 mod votes;
 
-pub use brake::Brake;
 pub(crate) use fast::Refused;
 pub(crate) use outcome::unexpected;
 pub use outcome::{Abort, Coordinator};
+pub use pause::CommitPause;
 pub use three_phase::{Decision, Plan};

@@ -1,15 +1,14 @@
 //! What coordinator and terminator share: sending to registers, refreshing reads, spreading the outcome.
 
-use super::brake::Brake;
+use super::pause::CommitPause;
 use crate::api::{Holding, RecordKey, Register, RegisterState, Reply, Request, TxnMeta};
 use crate::error::{Error, Result, RetryReason};
 use crate::oracle::OracleClient;
 use crate::router::{Answer, Route, Router};
-use crate::service::Backoff;
 use crate::trace::{Phase, Recorder};
 use crate::{Attempt, ReadSpan, TxnId, TxnStatus};
 use futures::future::{join_all, try_join_all};
-use quorate_net::Runtime;
+use quorate_net::{Backoff, Runtime};
 use quorate_storage::Span;
 use std::sync::Arc;
 use std::time::Duration;
@@ -55,18 +54,18 @@ pub(super) enum Heard {
 pub struct Coordinator {
     pub(super) router: Arc<Router>,
     pub(super) oracle: OracleClient,
-    pub(super) brake: Arc<Brake>,
+    pub(super) pause: Arc<CommitPause>,
 }
 
 impl Coordinator {
     /// A coordinator that sends through `router`.
     pub fn new(router: Arc<Router>, oracle: OracleClient) -> Coordinator {
-        Coordinator { router, oracle, brake: Arc::default() }
+        Coordinator { router, oracle, pause: Arc::default() }
     }
 
     /// Holds commits of this gateway, to be watched.
-    pub fn brake(&self) -> &Brake {
-        &self.brake
+    pub fn commit_pause(&self) -> &CommitPause {
+        &self.pause
     }
 
     /// The router that it sends through.
@@ -194,7 +193,7 @@ impl Coordinator {
     }
 
     async fn tell(&self, record: RecordKey, commit_id: Option<TxnId>) -> bool {
-        let mut backoff = Backoff::new(self.runtime(), Duration::from_millis(20), SLOWEST_SPREAD);
+        let mut backoff = Backoff::new(Duration::from_millis(20), SLOWEST_SPREAD);
         let make = || match commit_id {
             Some(commit_id) => Request::DoCommit { record: record.clone(), commit_id },
             None => Request::DoAbort { record: record.clone() },
@@ -207,7 +206,7 @@ impl Coordinator {
                 Ok(_) => return true,
                 Err(_) => {}
             }
-            backoff.wait().await;
+            backoff.wait(self.runtime()).await;
         }
         false
     }
@@ -274,12 +273,12 @@ pub(super) fn register(state: RegisterState, commit_id: TxnId) -> Register {
         promised: crate::Ballot::default(),
         accepted: crate::Ballot::default(),
         commit_id,
-        min_c: TxnId(0),
+        min_commit_id: TxnId(0),
         participants: Vec::new(),
         acceptors: Vec::new(),
         foreign_reads: false,
         catalog_id: TxnId(u64::MAX),
-        held: false,
+        detached: false,
         reads: Box::default(),
         read_id: TxnId(0),
         start: crate::StartId::default(),

@@ -12,15 +12,14 @@ use crate::api::{RecordKey, Register, RegisterState, Request, TxnMeta};
 use crate::commit::{Decision, Survey, Value};
 use crate::error::Error;
 use crate::oracle::CommitIds;
-use crate::service::{Backoff, PATIENCE};
+use crate::timing::{RECOVERY_ROUND, UNAVAILABLE_AFTER};
 use crate::{Attempt, Ballot, StartId, TxnId};
 use futures::stream::{FuturesUnordered, StreamExt};
+use quorate_net::Backoff;
 use quorate_storage::mutation::planted;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// How long one round waits for a register.
-const ASKING: Duration = Duration::from_secs(2);
 /// How long it waits for the others once it could go on.
 const STRAGGLING: Duration = Duration::from_millis(200);
 
@@ -36,7 +35,7 @@ impl Coordinator {
     }
 
     /// Drives the attempt to its outcome; also names the participants, whom nobody has told. `word`: what the record of
-    /// an attempt that is held says.
+    /// a detached attempt says.
     pub(super) async fn drive(
         &self,
         attempt: Attempt,
@@ -44,7 +43,7 @@ impl Coordinator {
         word: Option<Value>,
     ) -> Option<(Value, Vec<Vec<u8>>)> {
         let start = self.runtime().now();
-        let mut backoff = Backoff::new(self.runtime(), Duration::from_millis(20), Duration::from_secs(1));
+        let mut backoff = Backoff::new(Duration::from_millis(20), Duration::from_secs(1));
         let mut round = Round {
             attempt,
             participants: participants.to_vec(),
@@ -55,14 +54,14 @@ impl Coordinator {
             forgotten: BTreeSet::new(),
             word,
         };
-        while self.runtime().now() - start < PATIENCE && !self.router.tasks().is_closed() {
+        while self.runtime().now() - start < UNAVAILABLE_AFTER && !self.router.tasks().is_closed() {
             if let Some(value) = self.run(&mut round).await {
                 return Some((value, round.members()));
             }
             if round.is_forgotten() {
                 return None;
             }
-            backoff.wait().await;
+            backoff.wait(self.runtime()).await;
         }
         None
     }
@@ -142,7 +141,7 @@ impl Coordinator {
         let mut asked: FuturesUnordered<_> = members.into_iter().map(ask).collect();
         round.registers.clear();
         let mut forgotten = BTreeSet::new();
-        let mut until = self.runtime().now() + ASKING;
+        let mut until = self.runtime().now() + RECOVERY_ROUND;
         let mut had_enough = false;
         loop {
             let left = until.saturating_duration_since(self.runtime().now());

@@ -9,6 +9,7 @@ use crate::commit::{Survey, Value, choose_acceptors};
 use crate::error::{Error, Result, RetryReason};
 use crate::oracle::CommitIds;
 use crate::router::Route;
+use crate::timing::COORDINATOR_HEARTBEAT;
 use crate::trace::{Event, Phase, Recorder};
 use crate::{Attempt, Ballot, ReadSpan, TxnId};
 use futures::future::BoxFuture;
@@ -25,9 +26,6 @@ const OWN: Ballot = Ballot { round: 0, terminator: (0, 0) };
 
 /// How long participants may take to accept before the arbiter is asked.
 const RESERVE: Duration = Duration::from_millis(25);
-
-/// How often participants hear of a coordinator that is busy elsewhere: more often than they take it for dead.
-const SIGN_OF_LIFE: Duration = Duration::from_secs(1);
 
 /// What a coordinator needs to know of a transaction.
 #[derive(Debug)]
@@ -100,11 +98,11 @@ impl Plan {
         Plan { drawn, ..self }
     }
 
-    /// The same for an attempt that the record under `held` decides.
+    /// The same for an attempt that the record under `detached` decides.
     #[must_use]
-    pub fn held(mut self, held: &[u8]) -> Plan {
+    pub fn detached(mut self, detached: &[u8]) -> Plan {
         for (_, prepare) in &mut self.prepares {
-            prepare.held = Some(held.to_vec());
+            prepare.detached = Some(detached.to_vec());
         }
         self
     }
@@ -132,14 +130,14 @@ impl Coordinator {
             }
             Err(Refusal::Open(abort)) => return self.end_plan(&plan, abort, recorder).await,
         };
-        self.hold(plan.attempt(), &plan.participants).await;
+        self.pause_if_armed(plan.attempt(), &plan.participants).await;
         match self.fix_commit_id(&plan, bound, recorder).await {
             Ok(commit_id) => self.pre_commit(&plan, commit_id, recorder).await,
             Err(abort) => self.pre_abort(&plan, abort, recorder).await,
         }
     }
 
-    /// The first phase of an attempt that is held: everybody has voted yes, and all reads hold at the ID that is returned.
+    /// The first phase of a detached attempt: everybody has voted yes, and all reads hold at the ID that is returned.
     /// The commit at that ID cannot be refused any more: intents protect the writes, promises the reads, and every
     /// later leader's floor is above it. Nothing is proposed.
     pub(crate) async fn prepare(&self, plan: &Plan, recorder: &Recorder) -> Result<TxnId, Abort> {
@@ -189,7 +187,7 @@ impl Coordinator {
     async fn with_signs_of_life<T>(&self, plan: &Plan, work: impl Future<Output = T>) -> T {
         let mut work = pin!(work);
         loop {
-            if let Some(done) = self.runtime().timeout(SIGN_OF_LIFE, work.as_mut()).await {
+            if let Some(done) = self.runtime().timeout(COORDINATOR_HEARTBEAT, work.as_mut()).await {
                 return done;
             }
             for (_, prepare) in &plan.prepares {

@@ -4,6 +4,7 @@ use super::outcome::{Abort, Coordinator};
 use crate::api::{Prepare, RegisterState, Reply, Request};
 use crate::error::RetryReason;
 use crate::router::{Answer, Delivery, Route};
+use crate::timing::VOTE_TIMEOUT;
 use crate::trace::{Phase, Recorder};
 use crate::{Attempt, TxnId};
 use futures::future::try_join_all;
@@ -11,11 +12,6 @@ use quorate_storage::RangeDescriptor;
 use quorate_storage::mutation::planted;
 use quorate_storage::store::Siblings;
 use std::sync::Arc;
-use std::time::Duration;
-
-/// How long votes may take, waiting for other transactions included. Participants start recovery on their own a little
-/// later than this.
-const VOTING: Duration = Duration::from_millis(1_200);
 
 /// Why there are not all votes.
 pub(super) enum Refusal {
@@ -46,7 +42,7 @@ impl Coordinator {
         // Those that have a way to go leave first: what is evaluated here keeps none of them waiting.
         let (here, away): (Vec<_>, Vec<_>) =
             prepares.iter().partition(|(route, _)| self.router.is_local(route.descriptor.id));
-        match self.runtime().timeout(VOTING, try_join_all(away.into_iter().chain(here).map(vote))).await {
+        match self.runtime().timeout(VOTE_TIMEOUT, try_join_all(away.into_iter().chain(here).map(vote))).await {
             Some(votes) => votes.map(|bounds| bounds.into_iter().max().unwrap_or_default()),
             None => Err(Refusal::Open(Abort::Conflict(RetryReason::Aborted))),
         }
@@ -71,7 +67,7 @@ fn vote_in(delivery: Delivery, prepare: &Prepare) -> Result<TxnId, Refusal> {
     let silent = || Err(Refusal::Open(Abort::Conflict(RetryReason::Aborted)));
     match delivery.answer {
         Answer::Reply(Reply::Register(register)) => match register.state {
-            RegisterState::Prepared | RegisterState::PreCommit | RegisterState::PreAbort => Ok(register.min_c),
+            RegisterState::Prepared | RegisterState::PreCommit | RegisterState::PreAbort => Ok(register.min_commit_id),
             RegisterState::Aborted => no(RetryReason::Aborted),
             _ => silent(),
         },

@@ -4,6 +4,7 @@ use super::graph::{Wait, victims};
 use crate::Attempt;
 use crate::lock::Ticket;
 use crate::service::{Answer, Service, kind};
+use crate::timing::WAITS_EXPIRE;
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
 use quorate_net::Runtime;
@@ -11,10 +12,6 @@ use quorate_net::runtime::Instant;
 use quorate_storage::mutation::planted;
 use quorate_storage::{NodeId, ORACLE_RANGE, RangeId, Role, StoreHandle};
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
-
-/// What a node has told counts for so long: it tells much more often while anybody waits there.
-const FRESH: Duration = Duration::from_secs(1);
 
 /// Everybody who waits for volatile locks in the ranges that a node leads.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -74,7 +71,7 @@ impl Detector {
         if planted("waits-of-others-unseen") {
             told.clear();
         }
-        told.retain(|node, (at, _)| *node != report.node && now.saturating_duration_since(*at) < FRESH);
+        told.retain(|node, (at, _)| *node != report.node && now.saturating_duration_since(*at) < WAITS_EXPIRE);
         if report.waits.is_empty() {
             return Vec::new();
         }

@@ -3,12 +3,9 @@
 use super::detector::{Detector, Report};
 use crate::participant::Participants;
 use crate::service::Caller;
+use crate::timing::WAITS_REPORT;
 use quorate_net::Runtime;
 use std::sync::Arc;
-use std::time::Duration;
-
-/// How long somebody waits before that is told, and how often it is told again. Most locks are granted within it.
-const PERIOD: Duration = Duration::from_millis(50);
 
 /// Tells of waits, for ever.
 pub(crate) async fn watch(participants: Arc<Participants>, detector: &Caller<Detector>, runtime: &Runtime) {
@@ -16,7 +13,7 @@ pub(crate) async fn watch(participants: Arc<Participants>, detector: &Caller<Det
         participants.somebody_waits().await;
         let mut told = false;
         loop {
-            runtime.sleep(PERIOD).await;
+            runtime.sleep(WAITS_REPORT).await;
             let waits = participants.waits();
             let over = waits.is_empty();
             if over && !told {

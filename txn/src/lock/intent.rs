@@ -33,11 +33,11 @@ pub struct Holder {
     /// State of its register as applied.
     pub state: RegisterState,
     /// Lower bound of its commit ID.
-    pub min_c: TxnId,
+    pub min_commit_id: TxnId,
     /// The commit ID that its register holds, if any.
     pub commit_id: Option<TxnId>,
     /// Whether it may stay prepared for as long as its client likes.
-    pub held: bool,
+    pub detached: bool,
     /// Its vote was one of these.
     pub siblings: Option<Siblings>,
     /// Its keys in this range.
@@ -47,7 +47,7 @@ pub struct Holder {
 impl Holder {
     /// Reads below it need not wait.
     pub fn visible_from(&self) -> TxnId {
-        self.commit_id.unwrap_or(self.min_c)
+        self.commit_id.unwrap_or(self.min_commit_id)
     }
 
     /// Whether a read at `at` must wait for it.
@@ -95,7 +95,7 @@ impl Intents {
 
     /// Whether the holder of `key` is prepared for as long as its client likes.
     pub fn is_put_aside(&self, key: &[u8]) -> bool {
-        self.holder_of(key).is_some_and(|(_, holder)| holder.held && holder.commit_id.is_none())
+        self.holder_of(key).is_some_and(|(_, holder)| holder.detached && holder.commit_id.is_none())
     }
 
     /// Who holds `key`, if it is none of `own`.
@@ -260,9 +260,9 @@ mod tests {
             record: RecordKey { part_key: vec![0], attempt },
             start: StartId::default(),
             state,
-            min_c: TxnId(10),
+            min_commit_id: TxnId(10),
             commit_id: None,
-            held: false,
+            detached: false,
             siblings: None,
             keys: keys.map(|key| key.to_be_bytes().to_vec()).collect::<Vec<_>>().into(),
         }

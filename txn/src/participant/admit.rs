@@ -38,7 +38,7 @@ pub(super) enum Block {
 /// have a commit ID. A FAST attempt never waits for one that has no commit ID yet, so no circle leads over both.
 #[derive(Clone, Copy, Debug)]
 enum Patience<'a> {
-    /// It holds no intents itself: for everybody's, but for what is held, perhaps for days, while its client sees a COMMIT that
+    /// It holds no intents itself: for everybody's, but for what is detached, perhaps for days, while its client sees a COMMIT that
     /// nothing can cancel.
     Unprepared,
     /// It is, or wants to be, prepared by three-phase commit.
@@ -243,9 +243,9 @@ impl State {
     pub fn admit_prepare(&mut self, prepare: &Prepare, record: &[u8]) -> Result<TxnId, Block> {
         self.keys_free(prepare, record, Patience::Older(&prepare.meta), Over::Applied)?;
         self.saw(prepare.meta.read_id);
-        let min_c = TxnId(self.max_seen.max(self.floor).0 + 1);
-        self.latch(prepare, record, min_c);
-        Ok(if prepare.writes.is_empty() { TxnId(0) } else { min_c })
+        let min_commit_id = TxnId(self.max_seen.max(self.floor).0 + 1);
+        self.latch(prepare, record, min_commit_id);
+        Ok(if prepare.writes.is_empty() { TxnId(0) } else { min_commit_id })
     }
 
     /// Nobody else writes the keys of `prepare`, unless that is proposed already and this may be evaluated over it.
@@ -340,9 +340,9 @@ impl State {
 /// What an intent means for a request.
 fn intent_block(key: &[u8], holder: &Holder, patience: Patience<'_>) -> Block {
     let may_wait = match patience {
-        Patience::Unprepared => holder.commit_id.is_some() || !holder.held,
-        // What is held may be so for days, and who is prepared must not be as long.
-        Patience::Older(meta) => holder.commit_id.is_some() || (holder.start <= meta.start && !holder.held),
+        Patience::Unprepared => holder.commit_id.is_some() || !holder.detached,
+        // What is detached may be so for days, and who is prepared must not be as long.
+        Patience::Older(meta) => holder.commit_id.is_some() || (holder.start <= meta.start && !holder.detached),
         Patience::Below(at) => holder.commit_id.is_some_and(|id| id < at),
     };
     if may_wait { Block::Intent(key.to_vec()) } else { Block::Held(key.to_vec(), holder.visible_from()) }

@@ -1,5 +1,6 @@
 //! What is heard of gateways: that they live, which of their attempts hold locks or lay intents, how far back they read.
 
+use crate::timing::GATEWAY_SILENCE;
 use crate::{Attempt, TxnId};
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
@@ -7,11 +8,6 @@ use quorate_net::runtime::{Instant, Runtime};
 use quorate_storage::NodeId;
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
-use std::time::Duration;
-
-/// Volatile locks of another node's gateway that was not heard of for so long are released, and its transactions no
-/// longer keep old versions from being collected. One that lives after all is told so before it commits.
-const GATEWAY_SILENCE: Duration = Duration::from_millis(2500);
 
 /// A gateway tells that it lives.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]

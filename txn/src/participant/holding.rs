@@ -25,6 +25,7 @@ use crate::Attempt;
 use crate::api::{Holding, LockMode, LockWait, Read, Reply, TxnMeta};
 use crate::lock::{Grant, Travelling};
 use crate::mvcc::Batch;
+use crate::timing::LEADER_TRANSFER;
 use bincode::{Decode, Encode};
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
@@ -38,8 +39,6 @@ const LOCKS: &[u8] = b"floor/locks";
 const MOST_BYTES: usize = 1 << 20;
 /// How long writes that are under way may keep a hand-over waiting.
 const QUIET: Duration = Duration::from_millis(250);
-/// How long the next leader may take to be elected; longer than Raft tries.
-const TAKING_OVER: Duration = Duration::from_millis(1500);
 const LOOK: Duration = Duration::from_millis(20);
 
 /// What [`LOCKS`] holds.
@@ -186,7 +185,7 @@ impl Participant {
 
     /// Keeps the range still until it is led elsewhere. If it never is, the locks are this leadership's own again.
     async fn await_successor(self: Arc<Self>, latched: Latched, wrote: bool) {
-        let deadline = self.runtime.now() + TAKING_OVER;
+        let deadline = self.runtime.now() + LEADER_TRANSFER;
         while !self.is_stopped() {
             self.runtime.sleep(LOOK).await;
             if self.runtime.now() < deadline {

@@ -7,18 +7,13 @@ use crate::api::{RecordKey, RegisterState};
 use crate::deadlock::Wait;
 use crate::inspect::{InDoubt, Inspection, Locked, MOST};
 use crate::lock::Holder;
+use crate::timing::{PENDING_SILENCE, PREPARED_SILENCE, PROPOSED_SILENCE};
 use quorate_net::runtime::Instant;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// A vote without news for so long (and up to half as long again) is recovered.
-const PREPARED_SILENCE: Duration = Duration::from_millis(1500);
-/// A proposal without news: its decision is probably made, only not yet told.
-const PROPOSED_SILENCE: Duration = Duration::from_millis(500);
-/// Chunks of intents that nobody adds to, of a gateway that is silent too: it may be busy with those of other ranges.
-const PENDING_SILENCE: Duration = Duration::from_secs(10);
 /// Pause before it is asked again what shall become of an attempt that its client holds. It decides nothing.
-const HELD_PAUSE: Duration = Duration::from_secs(5);
+const DETACHED_PAUSE: Duration = Duration::from_secs(5);
 
 impl Participant {
     /// One look at everything that may have been left behind.
@@ -116,7 +111,7 @@ impl Participant {
         let mut state = self.state.lock();
         state.terminating.remove(&record);
         // The next try counts from here.
-        let pause = if ended == Ended::Held { HELD_PAUSE } else { Duration::ZERO };
+        let pause = if ended == Ended::Detached { DETACHED_PAUSE } else { Duration::ZERO };
         let now = self.runtime.now().max(began) + pause;
         if let Some(news) = state.news.get_mut(&record) {
             *news = now;
@@ -139,7 +134,7 @@ impl Participant {
             plan.participants = vec![record.part_key.clone()];
             plan.acceptors = plan.participants.clone();
         }
-        if plan.held.is_none() {
+        if plan.detached.is_none() {
             tracing::info!(range = %self.range, attempt = %record.attempt, "recovering a silent transaction");
         }
         resolver.terminate(record.clone(), plan).await

@@ -137,7 +137,7 @@ impl Participant {
         };
         locker.waited = true;
         // What frees the lock may be on its way.
-        self.convoy.leave();
+        self.batcher.flush();
         self.seams.waiting.notify_one();
         waiting.woken().await?;
         self.current(view.descriptor.generation)?;

@@ -46,10 +46,10 @@
 
 mod admit;
 mod ahead;
+mod batcher;
 mod collect;
 mod commit_one;
 mod confirm;
-mod convoy;
 mod gateways;
 mod holding;
 mod horizon;

@@ -117,16 +117,16 @@ impl Participant {
         }
         self.still_has(holding)?;
         self.unchanged(&prepare.reads, changes, (prepare.meta.read_id, commit_id))?;
-        let core = Core { state: RegisterState::Prepared, commit_id, min_c: commit_id, ..Core::default() };
+        let core = Core { state: RegisterState::Prepared, commit_id, min_commit_id: commit_id, ..Core::default() };
         let header = Header { seq: 1, core, start: prepare.meta.start, read_id: prepare.meta.read_id };
         let batch = self.intents(record, prepare, None, &header)?;
         let holder = Holder {
             record: record.clone(),
             start: header.start,
             state: core.state,
-            min_c: core.min_c,
+            min_commit_id: core.min_commit_id,
             commit_id: Some(commit_id),
-            held: false,
+            detached: false,
             siblings: prepare.siblings,
             keys: keys.into(),
         };
@@ -168,7 +168,7 @@ impl Participant {
         becomes: RegisterState,
     ) -> Result<Reply, Halt> {
         let latch = latch_key(record);
-        let min_c = self.admit(view, record.attempt, |state| state.admit_prepare(&prepare, &latch)).await?;
+        let min_commit_id = self.admit(view, record.attempt, |state| state.admit_prepare(&prepare, &latch)).await?;
         let keys: Vec<Vec<u8>> = prepare.writes.iter().map(|write| write.key.clone()).collect();
         let latches = keys.iter().cloned().chain(superseded_latch(&prepare)).collect();
         let latched = Latched::new(self, latch, latches);
@@ -176,16 +176,16 @@ impl Participant {
         if let Some(header) = before.filter(|header| header.core.state != RegisterState::Pending) {
             return Ok(vote(&header));
         }
-        let header = next_header(before.as_ref(), &prepare, min_c, becomes);
+        let header = next_header(before.as_ref(), &prepare, min_commit_id, becomes);
         let batch = self.intents(record, &prepare, before.as_ref(), &header)?;
         let core = header.core;
         let holder = Holder {
             record: record.clone(),
             start: header.start,
             state: becomes,
-            min_c: core.min_c,
+            min_commit_id: core.min_commit_id,
             commit_id: None,
-            held: prepare.held.is_some(),
+            detached: prepare.detached.is_some(),
             siblings: prepare.siblings,
             keys: keys.into(),
         };
@@ -328,13 +328,13 @@ fn plan_of(prepare: &Prepare) -> Plan {
         reads: prepare.reads.clone(),
         foreign_reads: prepare.foreign_reads,
         catalog_id: prepare.catalog_id,
-        held: prepare.held.clone(),
+        detached: prepare.detached.clone(),
     }
 }
 
-fn next_header(before: Option<&Header>, prepare: &Prepare, min_c: TxnId, state: RegisterState) -> Header {
-    let min_c = before.map_or(min_c, |header| header.core.min_c.max(min_c));
-    let core = Core { state, min_c, ..Core::default() };
+fn next_header(before: Option<&Header>, prepare: &Prepare, min_commit_id: TxnId, state: RegisterState) -> Header {
+    let min_commit_id = before.map_or(min_commit_id, |header| header.core.min_commit_id.max(min_commit_id));
+    let core = Core { state, min_commit_id, ..Core::default() };
     Header {
         seq: before.map_or(1, |header| header.seq + 1),
         core,

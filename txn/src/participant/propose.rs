@@ -156,9 +156,9 @@ impl Participant {
         let command = Command { generation, term: self.term, guards, ops, admin };
         let seen = self.state.lock().max_seen;
         let outcome = if patient {
-            self.convoy.travel(self.range, command, &self.runtime).await
+            self.batcher.propose_lazily(self.range, command, &self.runtime).await
         } else {
-            let answer = self.convoy.propose(self.range, command, siblings);
+            let answer = self.batcher.propose(self.range, command, siblings);
             if let (Some(latched), Some(id), Some((attempt, versions))) = (&mut latched, wrote, open) {
                 latched.proposed = Some(attempt);
                 self.state.lock().proposed(attempt, id, versions);

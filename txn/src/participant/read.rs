@@ -96,7 +96,7 @@ impl Participant {
                 let admitted = admission(&mut state);
                 if admitted.is_err() {
                     // What is in the way may be an intent that has been decided.
-                    self.convoy.leave();
+                    self.batcher.flush();
                 }
                 match admitted {
                     Ok(admitted) => return Ok(admitted),

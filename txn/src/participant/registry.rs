@@ -1,11 +1,12 @@
 //! The participants of a node: one per range that it leads.
 
-use super::convoy::Convoy;
+use super::batcher::ProposalBatcher;
 use super::gateways::{Alive, Gateways};
 use super::horizon::{Due, Horizon};
 use super::service::{Halt, Ids, Participant, Parts, Resolver, Seams};
 use crate::deadlock::{Refusal, Wait};
 use crate::inspect::{Inspection, MOST};
+use crate::timing::HOUSEKEEPING_TICK;
 use crate::{Attempt, Compare, TxnId, Usage};
 use parking_lot::{Mutex, RwLock};
 use quorate_net::runtime::Runtime;
@@ -14,9 +15,6 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
-
-/// How often participants are looked after.
-const TICK: Duration = Duration::from_millis(250);
 
 /// The participants of a node.
 #[derive(Debug)]
@@ -35,8 +33,8 @@ impl Participants {
     pub fn new(node: NodeId, engine: Arc<dyn Engine>, store: StoreHandle, runtime: Runtime) -> Participants {
         let gateways = Arc::new(Gateways::new(node, runtime.clone()));
         let seams = Arc::new(Seams::default());
-        let convoy = Arc::new(Convoy::new(store.clone()));
-        let parts = Parts { node, engine, store, runtime, gateways, convoy, seams };
+        let batcher = Arc::new(ProposalBatcher::new(store.clone()));
+        let parts = Parts { node, engine, store, runtime, gateways, batcher, seams };
         let horizon = Mutex::new(Horizon::default());
         Participants { parts, map: RwLock::default(), horizon, collecting: AtomicBool::new(false) }
     }
@@ -68,7 +66,7 @@ impl Participants {
 
     /// Runs `future`; the entries that it has this node propose in one poll are written with one fsync.
     pub(crate) async fn together<T>(&self, future: impl Future<Output = T>) -> T {
-        self.parts.convoy.gather(future).await
+        self.parts.batcher.gather(future).await
     }
 
     /// A replica's role changed (or may have): begins and ends participants. Must be called inside a tokio runtime.
@@ -112,7 +110,7 @@ impl Participants {
     /// Looks after silent attempts, lost gateways and garbage, for ever; the node runs it as a task.
     pub async fn run(self: &Arc<Self>) {
         loop {
-            self.parts.runtime.sleep(TICK).await;
+            self.parts.runtime.sleep(HOUSEKEEPING_TICK).await;
             let participants: Vec<_> = self.map.read().values().cloned().collect();
             for participant in participants {
                 participant.tick();

@@ -1,6 +1,6 @@
 //! The participant itself: what it is made of, and the way of a request to its evaluation.
 
-use super::convoy::Convoy;
+use super::batcher::ProposalBatcher;
 use super::gateways::Gateways;
 use super::holding::Locking;
 use super::read::Refresh;
@@ -40,7 +40,7 @@ pub enum Ended {
     /// Its outcome is on the way, or could not be learned: ask again soon.
     Perhaps,
     /// It stays prepared until its client has decided: there is no hurry.
-    Held,
+    Detached,
 }
 
 /// The oracle, as a new leader asks it; the oracle's client implements it.
@@ -82,7 +82,7 @@ pub(super) struct Parts {
     pub store: StoreHandle,
     pub runtime: Runtime,
     pub gateways: Arc<Gateways>,
-    pub convoy: Arc<Convoy>,
+    pub batcher: Arc<ProposalBatcher>,
     pub seams: Arc<Seams>,
 }
 
@@ -97,7 +97,7 @@ pub struct Participant {
     pub(super) runtime: Runtime,
     pub(super) gateways: Arc<Gateways>,
     /// That of the node.
-    pub(super) convoy: Arc<Convoy>,
+    pub(super) batcher: Arc<ProposalBatcher>,
     pub(super) seams: Arc<Seams>,
     /// What a quorum has granted to this leadership.
     pub(super) lease: Arc<Lease>,
@@ -119,7 +119,7 @@ pub struct Participant {
 
 impl Participant {
     pub(super) fn new(parts: Parts, range: RangeId, lease: Arc<Lease>) -> Participant {
-        let Parts { node, engine, store, runtime, gateways, convoy, seams } = parts;
+        let Parts { node, engine, store, runtime, gateways, batcher, seams } = parts;
         let since = runtime.now();
         let mut state = State::new();
         state.locks = LockTable::of(range, lease.term());
@@ -131,7 +131,7 @@ impl Participant {
             store,
             runtime,
             gateways,
-            convoy,
+            batcher,
             seams,
             lease,
             confirmed: AtomicU64::new(0),

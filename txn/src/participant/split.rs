@@ -12,6 +12,7 @@ use super::state::{State, WHOLE_RANGE};
 use super::wait::Waiting;
 use crate::api::{RecordKey, Reply};
 use crate::lock::{Holder, LockTable};
+use crate::timing::SPLIT_WAIT;
 use quorate_storage::RangeId;
 use quorate_storage::mutation::planted;
 use quorate_storage::range::Admin;
@@ -19,9 +20,6 @@ use quorate_storage::store::ReplicaView;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long transactions with keys on both sides may hold up a split before it is called off. Its caller waits longer for the
-/// answer.
-const PATIENCE: Duration = Duration::from_secs(3);
 /// How long requests wait at most while writes that were under way end: much longer than these take, and short for who waits.
 const STANDSTILL: Duration = Duration::from_millis(500);
 
@@ -38,10 +36,10 @@ impl Participant {
             // Somebody else split here, or this is a second try after an answer that was lost.
             return Ok(Reply::Ok);
         }
-        if let Some(key) = self.state.lock().held_astride(&key) {
+        if let Some(key) = self.state.lock().detached_astride(&key) {
             return Err(Box::new(Reply::LockNotAvailable { key }));
         }
-        let Some(latched) = self.runtime.timeout(PATIENCE, self.stand_still(&key)).await.transpose()? else {
+        let Some(latched) = self.runtime.timeout(SPLIT_WAIT, self.stand_still(&key)).await.transpose()? else {
             let astride = self.state.lock().astride(&key).next().map(|holder| holder.record.part_key.clone());
             return Err(Box::new(astride.map_or(Reply::NotReady, |key| Reply::LockNotAvailable { key })));
         };
@@ -118,8 +116,8 @@ impl State {
     }
 
     /// A key of an attempt that is prepared on both sides of `key` for as long as its client likes.
-    fn held_astride(&self, key: &[u8]) -> Option<Vec<u8>> {
-        self.astride(key).find(|holder| holder.held).map(|holder| holder.record.part_key.clone())
+    fn detached_astride(&self, key: &[u8]) -> Option<Vec<u8>> {
+        self.astride(key).find(|holder| holder.detached).map(|holder| holder.record.part_key.clone())
     }
 
     /// The keys from `key` on belong to another range now, and so do the locks on them.

@@ -125,9 +125,9 @@ impl Participant {
             return Err(Error::Damaged(format!("{}: intents without a record", record.attempt)));
         };
         let commit_id = (core.commit_id > TxnId(0)).then_some(core.commit_id);
-        let held = self.plan(&record)?.held.is_some();
-        let (state, min_c, keys) = (core.state, core.min_c, keys.into());
-        Ok(Holder { record, start, state, min_c, commit_id, held, siblings: None, keys })
+        let detached = self.plan(&record)?.detached.is_some();
+        let (state, min_commit_id, keys) = (core.state, core.min_commit_id, keys.into());
+        Ok(Holder { record, start, state, min_commit_id, commit_id, detached, siblings: None, keys })
     }
 
     fn install(&self, floor: TxnId, floors: Floors, holders: Vec<Holder>, locks: Vec<Travelling>) {

@@ -56,7 +56,7 @@ pub struct Header {
 struct Undecided {
     promised: Ballot,
     accepted: Ballot,
-    min_c: TxnId,
+    min_commit_id: TxnId,
     start: StartId,
     read_id: TxnId,
 }
@@ -74,8 +74,8 @@ pub struct Plan {
     pub foreign_reads: bool,
     /// What it knew of the catalog, if recovery may choose its commit ID.
     pub catalog_id: Option<TxnId>,
-    /// The key of the record that decides the attempt, if it is held for a later statement.
-    pub held: Option<Vec<u8>>,
+    /// The key of the record that decides the attempt, if it is detached for a later statement.
+    pub detached: Option<Vec<u8>>,
 }
 
 /// The record of a commit token.
@@ -217,8 +217,8 @@ impl Header {
         bytes.push(state_byte(self.core.state));
         bytes.extend_from_slice(&self.core.commit_id.0.to_be_bytes());
         if !self.core.state.is_decided() {
-            let Core { promised, accepted, min_c, .. } = self.core;
-            let rest = Undecided { promised, accepted, min_c, start: self.start, read_id: self.read_id };
+            let Core { promised, accepted, min_commit_id, .. } = self.core;
+            let rest = Undecided { promised, accepted, min_commit_id, start: self.start, read_id: self.read_id };
             bytes.extend_from_slice(&codec::encode(&rest));
         }
         bytes
@@ -236,7 +236,7 @@ impl Header {
             return if rest.is_empty() { Ok(Header::decided(seq, core)) } else { Err(damaged("record")) };
         }
         let rest: Undecided = codec::decode(rest)?;
-        core = Core { promised: rest.promised, accepted: rest.accepted, min_c: rest.min_c, ..core };
+        core = Core { promised: rest.promised, accepted: rest.accepted, min_commit_id: rest.min_commit_id, ..core };
         Ok(Header { seq, core, start: rest.start, read_id: rest.read_id })
     }
 
@@ -253,12 +253,12 @@ impl Header {
             promised: core.promised,
             accepted: core.accepted,
             commit_id: core.commit_id,
-            min_c: core.min_c,
+            min_commit_id: core.min_commit_id,
             participants: plan.participants,
             acceptors: plan.acceptors,
             foreign_reads: plan.foreign_reads,
             catalog_id: plan.catalog_id.unwrap_or(TxnId(u64::MAX)),
-            held: plan.held.is_some(),
+            detached: plan.detached.is_some(),
             reads: plan.reads.into(),
             read_id: header.map_or(TxnId(0), |header| header.read_id),
             start: header.map_or(StartId::default(), |header| header.start),

@@ -23,7 +23,7 @@ fn an_undecided_header_keeps_everything() {
         promised: ballot(4),
         accepted: ballot(3),
         commit_id: TxnId(9),
-        min_c: TxnId(8),
+        min_commit_id: TxnId(8),
     };
     let start = StartId { read_id: TxnId(5), first: attempt() };
     let header = Header { seq: 3, core, start, read_id: TxnId(6) };

@@ -5,12 +5,11 @@
 
 use super::cache::Route;
 use super::send::Router;
+use crate::timing::UNSTABLE_FOR;
 use quorate_net::PeerId;
 use quorate_storage::ReplicaRole;
 use std::time::Duration;
 
-/// A range whose leader was lost or changed within this time is not relied on: about two elections.
-const RECENTLY: Duration = Duration::from_secs(2);
 /// A leader farther away than this lies in another failure domain.
 const FAR: Duration = Duration::from_millis(10);
 
@@ -28,7 +27,7 @@ pub enum Suspicion {
 impl Router {
     /// What speaks against relying on the range, if anything does.
     pub fn suspicion(&self, route: &Route) -> Option<Suspicion> {
-        if route.last_trouble().is_some_and(|at| self.runtime().now().saturating_duration_since(at) < RECENTLY) {
+        if route.last_trouble().is_some_and(|at| self.runtime().now().saturating_duration_since(at) < UNSTABLE_FOR) {
             return Some(Suspicion::LeaderChanged);
         }
         let transport = self.transport()?;

@@ -7,26 +7,21 @@ use crate::columns::ReadSpan;
 use crate::error::{Error, Result};
 use crate::inspect::Inspection;
 use crate::participant::{Alive, Participants};
-use crate::service::{Backoff, Caller, MOST_BYTES, PATIENCE, Peers, kind};
+use crate::service::{Caller, MOST_BYTES, Peers, REQUEST_BACKOFF, kind};
 use crate::tasks::Tasks;
+use crate::timing::{LEADER_CHECK, RANGE_CALL, UNAVAILABLE_AFTER};
 use bytes::Bytes;
 use futures::future::join_all;
 use parking_lot::RwLock;
-use quorate_net::{Message, NetError, PeerId, Runtime, Transport, codec};
+use quorate_net::{Backoff, Message, NetError, PeerId, Runtime, Transport, codec};
 use quorate_storage::mutation::planted;
 use quorate_storage::{ClusterVersion, NodeId, RangeDescriptor, RangeId, ReplicaRole, Role, Span};
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long a call to a participant may take before it is sent again.
-const CALL: Duration = Duration::from_secs(5);
 /// The same for reads that wait for volatile locks.
 const LOCKING_CALL: Duration = Duration::from_secs(60);
-
-/// How often a call that has no answer yet looks whether another node leads the range by now. A node that was killed says
-/// nothing, and its connection is given up only after seconds.
-const LOOK: Duration = Duration::from_millis(500);
 
 /// How long a node may take to hear that this gateway lives.
 const ANNOUNCING: Duration = Duration::from_secs(1);
@@ -58,7 +53,7 @@ pub enum Answer {
     Reply(Reply),
     /// The range is another one now; what is known about it has been replaced. Locate the keys again.
     Moved,
-    /// No leaseholder answered for [`PATIENCE`].
+    /// No leaseholder answered for [`UNAVAILABLE_AFTER`].
     Unavailable,
 }
 
@@ -141,7 +136,7 @@ impl Router {
         question: DirectoryRequest,
     ) -> Result<Arc<Route>> {
         let start = self.runtime().now();
-        let mut backoff = Backoff::for_requests(self.runtime());
+        let mut backoff = REQUEST_BACKOFF;
         loop {
             if let Some(route) = cached(&self.cache.read()) {
                 return Ok(route);
@@ -159,10 +154,10 @@ impl Router {
             if let Some(route) = cached(&self.cache.read()) {
                 return Ok(route);
             }
-            if self.runtime().now() - start > PATIENCE || self.peers.is_over() {
+            if self.runtime().now() - start > UNAVAILABLE_AFTER || self.peers.is_over() {
                 return Err(Error::Unavailable(None));
             }
-            backoff.wait().await;
+            backoff.wait(self.runtime()).await;
         }
     }
 
@@ -199,7 +194,7 @@ impl Router {
     /// Sends a request that is addressed by a key (a record's, say) and follows the key over splits.
     ///
     /// # Errors
-    /// [`Error::Unavailable`] when no leaseholder answers, or none keeps the key for [`PATIENCE`].
+    /// [`Error::Unavailable`] when no leaseholder answers, or none keeps the key for [`UNAVAILABLE_AFTER`].
     pub async fn send_to_key(&self, key: &[u8], make: impl Fn() -> Request) -> Result<Reply> {
         let (range, delivery) = self.deliver_to_key(key, make).await?;
         match delivery.answer {
@@ -214,7 +209,7 @@ impl Router {
         loop {
             let route = self.locate(key).await?;
             let delivery = self.send(&route, &make).await;
-            if !matches!(delivery.answer, Answer::Moved) || self.runtime().now() - start >= PATIENCE {
+            if !matches!(delivery.answer, Answer::Moved) || self.runtime().now() - start >= UNAVAILABLE_AFTER {
                 return Ok((route.descriptor.id, delivery));
             }
         }
@@ -324,7 +319,7 @@ impl Router {
         let message = Message { kind: kind::RANGE, payload: Bytes::from(codec::encode(request)) };
         let mut answer = pin!(transport.call(PeerId(node.0), message, call_deadline(&request.request)));
         let bytes = loop {
-            match self.runtime().timeout(LOOK, &mut answer).await {
+            match self.runtime().timeout(LEADER_CHECK, &mut answer).await {
                 Some(answer) => break answer?,
                 None if self.is_led_elsewhere(request.range, node) => return Err(NetError::Deadline),
                 None => {}
@@ -413,12 +408,12 @@ impl Tries {
             self.waiting = None;
             return None;
         }
-        let (since, backoff) = self.waiting.get_or_insert_with(|| (runtime.now(), Backoff::for_requests(runtime)));
-        if runtime.now() - *since > PATIENCE {
+        let (since, backoff) = self.waiting.get_or_insert_with(|| (runtime.now(), REQUEST_BACKOFF));
+        if runtime.now() - *since > UNAVAILABLE_AFTER {
             return Some(Answer::Unavailable);
         }
         if !std::mem::take(&mut self.hurry) || self.count.is_multiple_of(8) {
-            backoff.wait().await;
+            backoff.wait(runtime).await;
         }
         None
     }
@@ -427,6 +422,6 @@ impl Tries {
 fn call_deadline(request: &Request) -> Duration {
     match request {
         Request::Read { lock: Some(_), .. } | Request::Lock { .. } => LOCKING_CALL,
-        _ => CALL,
+        _ => RANGE_CALL,
     }
 }

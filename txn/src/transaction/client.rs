@@ -1,7 +1,7 @@
 //! The way into the map: what a node needs to run transactions, put together.
 
+use super::detached::Recovery;
 use super::handle::Transaction;
-use super::held::Recovery;
 use super::memory::WriteMemory;
 use super::observer::{Observer, Watch};
 use super::options::{First, Isolation, TxnOptions};
@@ -14,6 +14,7 @@ use crate::participant::{Alive, Ids, Participants, Resolver};
 use crate::router::{DirectoryService, Router, Server};
 use crate::service::{Caller, Peers};
 use crate::tasks::Tasks;
+use crate::timing::GATEWAY_HEARTBEAT;
 use crate::{Attempt, CommitPath, CommitToken, StartId, TxnId, TxnStatus};
 use parking_lot::Mutex;
 use quorate_net::{Runtime, Transport};
@@ -23,9 +24,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
-
-/// How often other nodes hear that a gateway with locks lives; they wait several times as long.
-const ANNOUNCE: Duration = Duration::from_millis(500);
 
 /// Memory for the writes of open transactions, in bytes, unless the node says otherwise.
 pub const WRITE_MEMORY: u64 = 2 << 30;
@@ -151,7 +149,7 @@ impl Client {
         // The oldest transaction at the announcement before: one that ends sooner than that need not be known of.
         let mut before = None;
         loop {
-            self.router().runtime().sleep(ANNOUNCE).await;
+            self.router().runtime().sleep(GATEWAY_HEARTBEAT).await;
             let (locking, active, news) = self.locking();
             let oldest = self.shared.open.oldest();
             if news || (oldest.is_some() && oldest == before) {

@@ -23,11 +23,11 @@ use crate::coordinator::{Abort, Decision, Plan, Refused, unexpected};
 use crate::error::{Error, Result, RetryReason};
 use crate::oracle::CommitIds;
 use crate::router::{Answer, Route};
-use crate::service::Backoff;
 use crate::trace::{CommitPath, Event, Phase, Recorder};
 use crate::{Attempt, ReadSpan, TxnId};
 use bytes::Bytes;
 use futures::future::join;
+use quorate_net::Backoff;
 use quorate_net::runtime::boxed;
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
@@ -98,7 +98,7 @@ impl Part {
             catalog_id: None,
             token: self.token,
             supersedes: self.supersedes,
-            held: None,
+            detached: None,
             siblings: None,
         };
         (self.route, prepare)
@@ -126,7 +126,7 @@ impl Transaction {
         };
         self.finished = true;
         if result.is_ok() {
-            self.speculation_held();
+            self.speculation_confirmed();
         }
         if let Some(watch) = &mut self.watch {
             watch.ends(match &result {
@@ -321,11 +321,10 @@ impl Transaction {
         (in_doubt, recorder): (&mut bool, &Recorder),
     ) -> Result<Decision> {
         let conflict = |reason| Ok(Decision::Aborted(Abort::Conflict(reason)));
-        let mut backoff =
-            Backoff::new(self.client.router().runtime(), Duration::from_micros(200), Duration::from_millis(5));
+        let mut backoff = Backoff::new(Duration::from_micros(200), Duration::from_millis(5));
         for pushes in 0..MOST_IDS {
             if pushes > 2 {
-                backoff.wait().await;
+                backoff.wait(self.client.router().runtime()).await;
             }
             let ids = self.commit_ids(prepare.commit_id, recorder).await?;
             if !self.planned_for(ids).await? {
@@ -485,19 +484,19 @@ impl Transaction {
         Ok(decision)
     }
 
-    /// The plan of an attempt, after the intents that do not fit into a proposal were laid. One that the record `held`
+    /// The plan of an attempt, after the intents that do not fit into a proposal were laid. One that the record `detached`
     /// decides needs no arbiter.
     pub(super) async fn lay(
         &mut self,
         parts: Vec<Part>,
         outside: Vec<ReadSpan>,
-        held: Option<&[u8]>,
+        detached: Option<&[u8]>,
         recorder: &Recorder,
     ) -> Result<Result<Plan, Abort>> {
         let meta = self.meta();
         let foreign_reads = self.changes_catalog || !outside.is_empty();
         let part_keys: Vec<_> = parts.iter().map(Part::part_key).collect();
-        if (held.is_some() || parts.iter().any(Part::is_large)) && self.locker.is_none() {
+        if (detached.is_some() || parts.iter().any(Part::is_large)) && self.locker.is_none() {
             self.locker = Some(self.attempt);
             self.client.begin_laying(self.attempt);
         }
@@ -512,12 +511,12 @@ impl Transaction {
             prepares.push((route, prepare));
         }
         let coordinator = self.client.coordinator();
-        let arbiter = if held.is_none() { coordinator.arbiter(self.attempt, &prepares).await } else { None };
+        let arbiter = if detached.is_none() { coordinator.arbiter(self.attempt, &prepares).await } else { None };
         let locks = self.holdings().map(|(span, holding)| (span.clone(), holding)).collect();
         let catalog = (self.catalog.id, if self.changes_catalog { Vec::new() } else { self.relied() });
         let plan = Plan::new(meta, (prepares, arbiter), outside, catalog, self.changes_catalog).holding(locks);
-        Ok(Ok(match held {
-            Some(name) => plan.held(name),
+        Ok(Ok(match detached {
+            Some(name) => plan.detached(name),
             None => plan,
         }))
     }

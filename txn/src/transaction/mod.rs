@@ -20,7 +20,7 @@
 //! ```
 //! A row that many lock one after the other may be read before it is applied (`speculation`).
 //!
-//! `hold` stops after the votes and leaves the rest to whoever knows the name (`held`).
+//! `detach` stops after the votes and leaves the rest to whoever knows the name (`detached`).
 //!
 //! What is written, and at SERIALIZABLE everything that was read, is validated again at commit whatever was locked. Still a lock
 //! excludes others until the transaction ends: one that has lost a lock with its leader cannot commit, and is told so when it
@@ -34,8 +34,8 @@
 mod catalog;
 mod client;
 mod commit;
+mod detached;
 mod handle;
-mod held;
 mod known;
 mod memory;
 mod observer;
@@ -48,8 +48,8 @@ mod speculation;
 mod spilled;
 
 pub use client::{Client, Setup, WRITE_MEMORY};
+pub use detached::{Detach, Finish};
 pub use handle::Transaction;
-pub use held::{Finish, Hold};
 pub use observer::{End, Observed, ObservedRead, Observer};
 pub use options::{CommitProtocol, Committed, First, Isolation, Mark, Page, Scan, TxnOptions};
 

@@ -58,7 +58,7 @@ impl Transaction {
             if rows.results != [ReadResult::Value(speculated.value.clone().map(Blob))] {
                 return Err(Error::Retry(RetryReason::ReadConflict));
             }
-            self.speculation_held();
+            self.speculation_confirmed();
         }
         Ok(())
     }
@@ -74,7 +74,7 @@ impl Transaction {
     }
 
     /// What was speculated on has turned out to be there.
-    pub(super) fn speculation_held(&mut self) {
+    pub(super) fn speculation_confirmed(&mut self) {
         if let Some(Speculated { key, value, columns, .. }) = self.speculated.take()
             && let Some(watch) = &mut self.watch
         {

@@ -239,24 +239,24 @@ async fn the_token_of_a_commit_comes_before_it_is_carried_out() {
         raw.send(query(sql)).await;
         raw.until(b'Z').await;
     }
-    let brake = server.node.gateway();
-    let brake = brake.client.coordinator().brake();
+    let pause = server.node.gateway();
+    let pause = pause.client.coordinator().commit_pause();
     for extended in [false, true] {
         let first = if extended { 2 } else { 1 };
         raw.send(query(&format!("BEGIN; INSERT INTO t VALUES ({first}), ({})", first + 10))).await;
         // The token of the first one is over when the second begins.
         let told = if extended { "S(txn_token) " } else { "" };
         assert_eq!(raw.until(b'Z').await, format!("{told}C(BEGIN) C(INSERT 0 2) S(txn_token) Z(T)"));
-        brake.pull();
+        pause.arm();
         raw.send(if extended { [run("COMMIT", 0), SYNC.to_vec()].concat() } else { query("COMMIT") }).await;
         if extended {
             assert_eq!(raw.until(b'n').await, "1 2 n");
         }
         let token = token(&mut raw).await;
-        assert!(brake.held().await.is_some(), "the commit is not over");
+        assert!(pause.paused().await.is_some(), "the commit is not over");
         let client = server.connect().await;
         let status = client.query_one("SELECT quorate.txn_status($1)", &[&token]).await.unwrap();
-        brake.release();
+        pause.release();
         assert_eq!(raw.until(b'Z').await, "C(COMMIT) Z(I)");
         let committed = status.get::<_, String>(0);
         let id = committed.strip_prefix("committed(").and_then(|rest| rest.strip_suffix(')')).unwrap();
@@ -287,7 +287,7 @@ async fn who_loses_the_connection_in_a_commit_learns_from_the_token_how_it_ended
     let table = "CREATE TABLE t (a INT PRIMARY KEY); ALTER TABLE t SPLIT AT VALUES (100)";
     client.batch_execute(table).await.unwrap();
     let gateway = server.node.gateway();
-    let brake = gateway.client.coordinator().brake();
+    let pause = gateway.client.coordinator().commit_pause();
     // Lost while the commit is held between votes and outcome; or at some moment of its own.
     for n in 1..=20 {
         let held = n % 4 == 0;
@@ -297,16 +297,16 @@ async fn who_loses_the_connection_in_a_commit_learns_from_the_token_how_it_ended
         raw.send(query(&format!("BEGIN; INSERT INTO t VALUES ({n}), ({})", n + 100))).await;
         assert_eq!(raw.until(b'Z').await, "C(BEGIN) C(INSERT 0 2) S(txn_token) Z(T)");
         if held {
-            brake.pull();
+            pause.arm();
         }
         raw.send(query("COMMIT")).await;
         let token = token(&mut raw).await;
         if held {
-            assert!(brake.held().await.is_some());
+            assert!(pause.paused().await.is_some());
         }
         drop(raw);
         let status = client.query_one("SELECT quorate.txn_status($1)", &[&token]).await.unwrap();
-        brake.release();
+        pause.release();
         let again = client.query_one("SELECT quorate.txn_status($1)", &[&token]).await.unwrap();
         let [status, again] = [status, again].map(|row| row.get::<_, String>(0));
         assert_eq!(status, again, "it is final");

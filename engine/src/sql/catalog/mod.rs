@@ -15,7 +15,7 @@ mod codec;
 mod compare;
 pub mod definition;
 mod descriptor;
-pub mod held;
+pub mod detached;
 pub mod names;
 pub mod rights;
 mod role;

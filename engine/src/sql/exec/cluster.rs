@@ -14,7 +14,7 @@
 
 use super::{Row, wall_to_pg};
 use crate::error::{Error, Result, SqlState};
-use crate::sql::catalog::held::PreparedTransaction;
+use crate::sql::catalog::detached::PreparedTransaction;
 use crate::sql::catalog::{CatalogView, Index, IndexId, Table, TableId};
 use crate::sql::row::{TableKey, decode_key};
 use crate::sql::types::{Array, Interval, Text, Type, Value};
@@ -196,7 +196,7 @@ pub async fn rows(name: &str, cluster: &dyn ClusterInfo, view: &CatalogView) -> 
             Ok(all.iter().flat_map(|(_, shown)| lock_rows(shown, view, &sessions)).collect())
         }
         "in_doubt" => {
-            let named = cluster.prepared().await?.into_iter().map(|held| (held.attempt, held.gid)).collect();
+            let named = cluster.prepared().await?.into_iter().map(|txn| (txn.attempt, txn.gid)).collect();
             let shown = cluster.inspect().await?;
             Ok(shown.iter().flat_map(|(_, shown)| in_doubt_rows(shown, view, &named)).collect())
         }
@@ -283,8 +283,8 @@ fn lock_rows(shown: &Inspection, view: &CatalogView, sessions: &BTreeMap<Attempt
 
 /// Rows of `quorate.in_doubt` of one node; `named` are the prepared transactions.
 fn in_doubt_rows(shown: &Inspection, view: &CatalogView, named: &BTreeMap<Attempt, String>) -> Vec<Row> {
-    let row = |held: &InDoubt| {
-        let state = match (held.state, held.commit_id) {
+    let row = |txn: &InDoubt| {
+        let state = match (txn.state, txn.commit_id) {
             (RegisterState::Pending, _) => "laying intents",
             (RegisterState::Prepared, None) => "prepared",
             (RegisterState::Prepared, Some(_)) => "prepared for one round",
@@ -294,18 +294,18 @@ fn in_doubt_rows(shown: &Inspection, view: &CatalogView, named: &BTreeMap<Attemp
             (RegisterState::Aborted, _) => "aborted",
             (RegisterState::None, _) => "unknown",
         };
-        let silent = i64::try_from(held.silence.as_millis()).unwrap_or(i64::MAX / 1000) * 1000;
+        let silent = i64::try_from(txn.silence.as_millis()).unwrap_or(i64::MAX / 1000) * 1000;
         vec![
-            number(held.range.0),
-            text(held.record.attempt.to_string()),
-            number(held.record.attempt.gateway),
+            number(txn.range.0),
+            text(txn.record.attempt.to_string()),
+            number(txn.record.attempt.gateway),
             text(state),
-            held.commit_id.map_or(Value::Null, |id| number(id.0)),
-            number(held.keys),
-            text(key_text(view, &held.record.part_key)),
+            txn.commit_id.map_or(Value::Null, |id| number(id.0)),
+            number(txn.keys),
+            text(key_text(view, &txn.record.part_key)),
             Value::Interval(Interval { months: 0, days: 0, micros: silent }),
-            Value::Bool(held.recovering),
-            named.get(&held.record.attempt).map_or(Value::Null, |gid| text(gid.as_str())),
+            Value::Bool(txn.recovering),
+            named.get(&txn.record.attempt).map_or(Value::Null, |gid| text(gid.as_str())),
         ]
     };
     shown.in_doubt.iter().map(row).collect()
@@ -316,13 +316,13 @@ fn in_doubt_rows(shown: &Inspection, view: &CatalogView, named: &BTreeMap<Attemp
 /// # Errors
 /// Those of the cluster.
 pub async fn prepared_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
-    let row = |held: PreparedTransaction| {
+    let row = |txn: PreparedTransaction| {
         vec![
-            Value::Oid(held.commit_id.0 as u32),
-            text(held.gid),
-            Value::Timestamptz(held.about.prepared),
-            text(held.about.owner),
-            text(held.about.database),
+            Value::Oid(txn.commit_id.0 as u32),
+            text(txn.gid),
+            Value::Timestamptz(txn.about.prepared),
+            text(txn.about.owner),
+            text(txn.about.database),
         ]
     };
     Ok(cluster.prepared().await?.into_iter().map(row).collect())

@@ -18,7 +18,13 @@ use tokio::sync::oneshot::{Receiver, channel};
 pub const R: RangeId = RangeId(4);
 
 pub fn settings() -> StoreSettings {
-    StoreSettings { checkpoint_bytes: 1 << 20, keep_entries: 0, ..StoreSettings::default() }
+    StoreSettings {
+        checkpoint_bytes: 1 << 20,
+        keep_entries: 0,
+        heartbeat_ticks: 2,
+        election_ticks: 20,
+        ..StoreSettings::default()
+    }
 }
 
 pub fn descriptor(nodes: &[u64]) -> RangeDescriptor {

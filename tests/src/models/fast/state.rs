@@ -36,7 +36,7 @@ pub enum Promise {
     #[default]
     None,
     /// In the memory of a leader.
-    Held,
+    Unconfirmed,
     /// Given under a leadership that was confirmed afterwards: every later leader's floor is above it.
     Fixed,
 }

@@ -45,7 +45,7 @@ impl Fast {
             match column.promise {
                 Promise::None if !self.may_promise(column.registers[0]) => {}
                 Promise::None => actions.push(Action::Promise(member)),
-                Promise::Held => actions.push(Action::Lead(member)),
+                Promise::Unconfirmed => actions.push(Action::Lead(member)),
                 Promise::Fixed => {}
             }
         }
@@ -125,7 +125,7 @@ impl Fast {
                     self.deliver(state, attempt, member, told);
                 }
             }
-            Action::Promise(member) => state.columns[member].promise = Promise::Held,
+            Action::Promise(member) => state.columns[member].promise = Promise::Unconfirmed,
             Action::Lead(member) => state.columns[member].promise = Promise::None,
             Action::Block(member) => state.columns[member].refusing = true,
             Action::Refuse(member) => {

@@ -30,7 +30,7 @@ async fn readers_wait_for_a_prepared_key_only_from_its_lower_bound_on() {
     let before = world.begin(9);
     world.ask(LEFT, get(before, 0x20)).await;
     let (txn, register) = prepared(&world, 0x20, 1).await;
-    assert_eq!(register.min_c, TxnId(before.read_id.0 + 1));
+    assert_eq!(register.min_commit_id, TxnId(before.read_id.0 + 1));
     assert_eq!(world.ask(LEFT, get(before, 0x20)).await, rows(Some("old"), None));
 
     world.commit_id();
@@ -83,7 +83,7 @@ async fn a_writer_waits_for_a_prepared_key_and_a_prepared_one_only_for_older_one
     let waiting = world.start(LEFT, Request::CommitOne(one.clone())).await;
     let younger = world.start(LEFT, Request::CanCommit(two)).await;
     let older = world.ask(LEFT, Request::CanCommit(prepare(world.begin(4), 0x20, "x"))).await;
-    assert_eq!(older, Reply::WriteConflict { key: vec![0x20], newest: register.min_c });
+    assert_eq!(older, Reply::WriteConflict { key: vec![0x20], newest: register.min_commit_id });
     let refresh = |counter, prepared| {
         let (meta, spans) = (world.begin(counter), vec![Span::new([0x20], [0x21]).into()]);
         Request::Refresh { meta, spans, from: meta.read_id, to: world.read_id(), prepared }
@@ -149,7 +149,10 @@ async fn a_new_leader_knows_the_intents_and_has_silent_ones_recovered() {
     {
         let state = new.state.lock();
         let holder = state.intents.get(&record(&txn)).unwrap();
-        assert_eq!((holder.keys.len(), holder.keys.first(), holder.min_c), (1, Some(&vec![0x20]), register.min_c));
+        assert_eq!(
+            (holder.keys.len(), holder.keys.first(), holder.min_commit_id),
+            (1, Some(&vec![0x20]), register.min_commit_id)
+        );
     }
     assert!(!reader.is_finished());
     let asked = || world.seam.terminated.lock().contains(&record(&txn));

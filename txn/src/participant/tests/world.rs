@@ -57,7 +57,7 @@ impl Ids for Seam {
 impl Resolver for Seam {
     async fn terminate(&self, record: RecordKey, plan: Plan) -> Ended {
         self.terminated.lock().push(record);
-        if plan.held.is_some() { Ended::Held } else { Ended::Perhaps }
+        if plan.detached.is_some() { Ended::Detached } else { Ended::Perhaps }
     }
 
     async fn ended(&self, records: Vec<RecordKey>) -> Vec<bool> {
@@ -229,7 +229,7 @@ pub fn prepare(meta: TxnMeta, key: u8, value: &str) -> Prepare {
         catalog_id: None,
         token: None,
         supersedes: None,
-        held: None,
+        detached: None,
         siblings: None,
     }
 }

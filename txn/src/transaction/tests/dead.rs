@@ -98,18 +98,18 @@ async fn with_a_range_cut_off_three_phases_free_the_others_and_one_round_waits()
 #[tokio::test(start_paused = true)]
 async fn with_one_of_two_ranges_cut_off_the_arbiter_frees_the_other() {
     let world = World::with_a_range_apart(64, 3).await;
-    let brake = world.clients[0].coordinator().brake();
-    brake.pull();
+    let pause = world.clients[0].coordinator().commit_pause();
+    pause.arm();
     let mut txn = world.begin().await;
     txn.set_commit_protocol(CommitProtocol::ThreePhase);
     for range in [0, 2] {
         txn.put(key(range, "a"), b"new".to_vec());
     }
-    let held = tokio::select! {
-        ended = txn.commit() => panic!("not held: {ended:?}"),
-        held = brake.held() => held,
+    let paused = tokio::select! {
+        ended = txn.commit() => panic!("not paused: {ended:?}"),
+        paused = pause.paused() => paused,
     };
-    assert!(held.is_some());
+    assert!(paused.is_some());
     drop(txn);
     world.cut_off(4);
     let (values, took) = read(&world, &[0], "a").await;
@@ -127,17 +127,17 @@ async fn with_one_of_two_ranges_cut_off_the_arbiter_frees_the_other() {
 #[tokio::test(start_paused = true)]
 async fn a_client_is_answered_though_one_of_two_ranges_is_lost() {
     let world = World::with_a_range_apart(65, 3).await;
-    world.clients[0].coordinator().brake().pull();
+    world.clients[0].coordinator().commit_pause().arm();
     let mut txn = world.begin().await;
     txn.set_commit_protocol(CommitProtocol::ThreePhase);
     for range in [0, 2] {
         txn.put(key(range, "a"), b"new".to_vec());
     }
     let committing = tokio::spawn(async move { txn.commit().await.map(|committed| committed.commit_id.is_some()) });
-    assert!(world.clients[0].coordinator().brake().held().await.is_some());
+    assert!(world.clients[0].coordinator().commit_pause().paused().await.is_some());
     world.cut_off(4);
     let began = world.runtime.now();
-    world.clients[0].coordinator().brake().release();
+    world.clients[0].coordinator().commit_pause().release();
     assert_eq!(committing.await.unwrap(), Ok(true));
     let took = world.runtime.now() - began;
     assert!(took < Duration::from_millis(500), "{took:?}");

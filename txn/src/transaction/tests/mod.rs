@@ -6,7 +6,7 @@ mod catalog;
 mod counters;
 mod dead;
 mod deadlock;
-mod held;
+mod detached;
 mod oracle;
 mod ranges;
 mod recovery;

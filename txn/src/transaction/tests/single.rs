@@ -476,24 +476,24 @@ async fn old_versions_are_collected_but_not_under_an_open_transaction() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_commit_that_is_held_shows_and_goes_on() {
+async fn a_paused_commit_shows_and_goes_on() {
     let world = World::new(1, 1).await;
     let client = world.clients[0].clone();
     let (a, b) = (key(0, "a"), key(1, "b"));
-    client.coordinator().brake().pull();
+    client.coordinator().commit_pause().arm();
     let mut txn = world.begin().await;
     txn.set_commit_protocol(CommitProtocol::ThreePhase);
     txn.put(a.clone(), b"1".to_vec());
     txn.put(b.clone(), b"1".to_vec());
     let attempt = txn.attempt();
     let committing = tokio::spawn(async move { txn.commit().await.map(|committed| committed.commit_id) });
-    assert_eq!(client.coordinator().brake().held().await, Some(attempt));
+    assert_eq!(client.coordinator().commit_pause().paused().await, Some(attempt));
     world.runtime.sleep(std::time::Duration::from_secs(10)).await;
     let shown = client.inspect().await.remove(0).1;
     let in_doubt: Vec<_> = shown.in_doubt.iter().map(|held| held.record.attempt).collect();
     assert_eq!(in_doubt, [attempt; 2]);
     assert!(shown.locks.iter().all(|lock| lock.granted && lock.attempt == attempt && lock.mode.is_none()));
-    client.coordinator().brake().release();
+    client.coordinator().commit_pause().release();
     assert!(committing.await.unwrap().unwrap().is_some());
     world.runtime.sleep(std::time::Duration::from_secs(1)).await;
     let shown = client.inspect().await.remove(0).1;

@@ -179,7 +179,7 @@ impl World {
 
 fn start(hub: &Hub, runtime: &Runtime, node: NodeId, ranges: &[RangeDescriptor], seed: u64) -> Client {
     let engine = Arc::new(MemoryEngine::new());
-    let settings = StoreSettings { seed, ..StoreSettings::default() };
+    let settings = StoreSettings { seed, heartbeat_ticks: 2, election_ticks: 20, ..StoreSettings::default() };
     let opened = Store::open(node, engine.clone(), Arc::new(MemoryLog::new()), settings).unwrap();
     let Opened { mut store, applier, inbox, handle } = opened;
     let own = |range: &&RangeDescriptor| range.replicas.iter().any(|replica| replica.node == node);
@@ -269,7 +269,7 @@ pub fn vote(txn: &Transaction, participants: &[Vec<u8>], at: usize, fast: Option
         catalog_id: None,
         token: None,
         supersedes: None,
-        held: None,
+        detached: None,
         siblings: None,
     };
     if fast.is_some() { Request::PrepareFast(prepare) } else { Request::CanCommit(prepare) }

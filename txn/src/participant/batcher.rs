@@ -5,7 +5,7 @@
 //!   DoCommit ─► join ─────────────────┤            what waited, then the entry itself: one batch of the store
 //!   any other entry of this node ─► propose
 //!     while somebody gathers what one transaction proposes here ─► once it is all there
-//!   somebody waits for an intent, or nothing came for a while ─► leave
+//!   somebody waits for an intent, or nothing came for a while ─► flush
 //! ```
 //! Only what nobody waits for joins: the outcome has been answered, and its intents are in nobody's way. Without this the
 //! entry that turns the intents of one transaction into versions delays the votes of the next.
@@ -31,7 +31,7 @@ const FULL: usize = 64;
 
 /// The entries of a node that wait.
 #[derive(Debug)]
-pub(super) struct Convoy {
+pub(super) struct ProposalBatcher {
     store: StoreHandle,
     /// Held for one change, and while what waits is handed to the store.
     waiting: Mutex<Waiting>,
@@ -45,23 +45,23 @@ struct Waiting {
 }
 
 /// Nothing leaves until it is dropped.
-struct Gathering<'a>(&'a Convoy);
+struct Gathering<'a>(&'a ProposalBatcher);
 
 impl Drop for Gathering<'_> {
     fn drop(&mut self) {
         self.0.waiting.lock().gathering -= 1;
-        self.0.leave();
+        self.0.flush();
     }
 }
 
-impl Convoy {
+impl ProposalBatcher {
     /// Nobody waits yet.
-    pub fn new(store: StoreHandle) -> Convoy {
-        Convoy { store, waiting: Mutex::default() }
+    pub fn new(store: StoreHandle) -> ProposalBatcher {
+        ProposalBatcher { store, waiting: Mutex::default() }
     }
 
     /// Proposes what waits, unless somebody gathers.
-    pub fn leave(&self) {
+    pub fn flush(&self) {
         let mut waiting = self.waiting.lock();
         if waiting.gathering == 0 && !waiting.entries.is_empty() {
             self.store.propose_all(std::mem::take(&mut waiting.entries));
@@ -71,7 +71,7 @@ impl Convoy {
     /// Proposes an entry, and what waits with it. Whatever is proposed after this call comes behind it in the log.
     pub fn propose(&self, range: RangeId, command: Command, siblings: Option<Siblings>) -> Receiver<Outcome> {
         let answer = self.join(range, command, siblings);
-        self.leave();
+        self.flush();
         answer
     }
 
@@ -87,12 +87,12 @@ impl Convoy {
     }
 
     /// Proposes an entry together with the next one of this node, or a moment later.
-    pub async fn travel(&self, range: RangeId, command: Command, runtime: &Runtime) -> Outcome {
+    pub async fn propose_lazily(&self, range: RangeId, command: Command, runtime: &Runtime) -> Outcome {
         let mut answer = self.join(range, command, None);
         let outcome = match runtime.timeout(LINGER, &mut answer).await {
             Some(outcome) => outcome,
             None => {
-                self.leave();
+                self.flush();
                 answer.await
             }
         };
@@ -106,7 +106,7 @@ impl Convoy {
         let full = waiting.entries.len() >= FULL;
         drop(waiting);
         if full {
-            self.leave();
+            self.flush();
         }
         answer
     }

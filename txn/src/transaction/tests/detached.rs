@@ -1,9 +1,9 @@
-//! Transactions that are held: they survive everybody, and are ended by their record alone.
+//! Transactions that are detached: they survive everybody, and are ended by their record alone.
 
 use super::world::{World, key, poll_some};
 use crate::api::{Reply, Request};
-use crate::held::{Held, Stage};
-use crate::{Attempt, CommitProtocol, Error, Finish, Hold, RetryReason, Transaction, TxnOptions};
+use crate::detached::{Detached, Stage};
+use crate::{Attempt, CommitProtocol, Detach, Error, Finish, RetryReason, Transaction, TxnOptions};
 use bytes::Bytes;
 use quorate_net::PeerId;
 use quorate_storage::Span;
@@ -21,7 +21,7 @@ fn value(text: &str) -> Option<Bytes> {
 async fn world(seed: u64, nodes: u64) -> World {
     let world = World::new(seed, nodes).await;
     for client in world.clients.clone() {
-        world.runtime.spawn(async move { client.look_after_held(Span::new([0x03], [0x10])).await });
+        world.runtime.spawn(async move { client.look_after_detached(Span::new([0x03], [0x10])).await });
     }
     world
 }
@@ -37,12 +37,12 @@ async fn writing(world: &World, ranges: usize, text: &str) -> Transaction {
 
 async fn prepared(world: &World, ranges: usize, text: &str) -> Attempt {
     let mut txn = writing(world, ranges, text).await;
-    assert!(matches!(txn.hold(NAME, Vec::new()).await, Ok(Hold::Prepared(_))));
+    assert!(matches!(txn.detach(NAME, Vec::new()).await, Ok(Detach::Prepared(_))));
     txn.attempt()
 }
 
-async fn record(world: &World) -> Option<Held> {
-    world.clients[0].held(NAME).await.unwrap()
+async fn record(world: &World) -> Option<Detached> {
+    world.clients[0].detached(NAME).await.unwrap()
 }
 
 /// What can be read of `k` in the first `ranges` ranges, past what is undecided; `None` if that takes long.
@@ -77,14 +77,14 @@ async fn it_outlives_silence_and_leaders_and_is_committed_from_another_node() {
         let attempt = prepared(&world, ranges, "new").await;
         everybody_is_cut_off_once(&world, 3).await;
         world.runtime.sleep(LONG).await;
-        let Some(Held { stage: Stage::Prepared(commit_id), .. }) = record(&world).await else { panic!() };
+        let Some(Detached { stage: Stage::Prepared(commit_id), .. }) = record(&world).await else { panic!() };
         assert_eq!(values(&world, ranges).await, None, "whoever reads what it wrote waits");
         let newer = world.write(&[(&key(2, "other"), "1")]).await.commit_id.unwrap();
         assert!(newer > commit_id);
-        assert_eq!(world.clients[2].end_held(NAME, attempt, true).await, Ok(Finish::Done));
+        assert_eq!(world.clients[2].end_detached(NAME, attempt, true).await, Ok(Finish::Done));
         assert_eq!(values(&world, ranges).await, Some(vec![value("new"); ranges]));
         assert_eq!(record(&world).await, None);
-        assert_eq!(world.clients[1].end_held(NAME, attempt, true).await, Ok(Finish::Unknown));
+        assert_eq!(world.clients[1].end_detached(NAME, attempt, true).await, Ok(Finish::Unknown));
     }
 }
 
@@ -93,13 +93,13 @@ async fn it_is_rolled_back_and_its_name_is_free() {
     let world = world(72, 3).await;
     let attempt = prepared(&world, 3, "new").await;
     let mut second = writing(&world, 0, "").await;
-    assert_eq!(second.hold(NAME, Vec::new()).await, Ok(Hold::NameTaken));
-    assert_eq!(world.clients[1].end_held(NAME, attempt, false).await, Ok(Finish::Done));
+    assert_eq!(second.detach(NAME, Vec::new()).await, Ok(Detach::NameTaken));
+    assert_eq!(world.clients[1].end_detached(NAME, attempt, false).await, Ok(Finish::Done));
     assert_eq!(values(&world, 3).await, Some(vec![None; 3]));
-    assert_eq!(world.clients[1].end_held(NAME, attempt, true).await, Ok(Finish::Unknown));
+    assert_eq!(world.clients[1].end_detached(NAME, attempt, true).await, Ok(Finish::Unknown));
     let next = prepared(&world, 0, "").await;
-    assert_eq!(world.clients[1].end_held(NAME, attempt, true).await, Ok(Finish::Unknown), "another has the name");
-    assert_eq!(world.clients[1].end_held(NAME, next, true).await, Ok(Finish::Done));
+    assert_eq!(world.clients[1].end_detached(NAME, attempt, true).await, Ok(Finish::Unknown), "another has the name");
+    assert_eq!(world.clients[1].end_detached(NAME, next, true).await, Ok(Finish::Done));
 }
 
 /// Who prepares dies: afterwards it is prepared, with everything locked, or nothing is left.
@@ -109,14 +109,14 @@ async fn who_prepares_may_die_at_any_step() {
     for polls in 1.. {
         let world = world(73, 3).await;
         let mut txn = writing(&world, 3, "new").await;
-        let finished = poll_some(&mut std::pin::pin!(txn.hold(NAME, Vec::new())), polls).await;
+        let finished = poll_some(&mut std::pin::pin!(txn.detach(NAME, Vec::new())), polls).await;
         drop(txn);
         world.runtime.sleep(LONG).await;
         match record(&world).await {
-            Some(Held { stage: Stage::Prepared(_), attempt, .. }) => {
+            Some(Detached { stage: Stage::Prepared(_), attempt, .. }) => {
                 kept += 1;
                 assert_eq!(values(&world, 3).await, None);
-                assert_eq!(world.clients[1].end_held(NAME, attempt, true).await, Ok(Finish::Done));
+                assert_eq!(world.clients[1].end_detached(NAME, attempt, true).await, Ok(Finish::Done));
                 assert_eq!(values(&world, 3).await, Some(vec![value("new"); 3]));
             }
             Some(other) => panic!("after {polls} polls: {other:?}"),
@@ -137,13 +137,13 @@ async fn who_prepares_may_die_at_any_step() {
 async fn a_large_one_is_prepared_for_as_long_as_it_takes() {
     let world = World::with_all_ranges_apart(79).await;
     let looking = world.clients[0].clone();
-    world.runtime.spawn(async move { looking.look_after_held(Span::new([0x03], [0x10])).await });
+    world.runtime.spawn(async move { looking.look_after_detached(Span::new([0x03], [0x10])).await });
     world.runtime.sleep(Duration::from_secs(9)).await;
     let mut txn = world.writing_slowly("k").await;
     let began = world.runtime.now();
-    assert!(matches!(txn.hold(NAME, Vec::new()).await, Ok(Hold::Prepared(_))));
+    assert!(matches!(txn.detach(NAME, Vec::new()).await, Ok(Detach::Prepared(_))));
     assert!(world.runtime.now() - began > Duration::from_secs(15), "it was looked at twice");
-    assert_eq!(world.clients[0].end_held(NAME, txn.attempt(), true).await, Ok(Finish::Done));
+    assert_eq!(world.clients[0].end_detached(NAME, txn.attempt(), true).await, Ok(Finish::Done));
     assert!(world.value(&key(2, "k")).await.is_some());
 }
 
@@ -153,8 +153,9 @@ async fn who_ends_it_may_die(seed: u64, commit: bool) -> usize {
     for polls in 1.. {
         let world = world(seed, 3).await;
         let attempt = prepared(&world, 3, "new").await;
-        let finished = poll_some(&mut std::pin::pin!(world.clients[1].end_held(NAME, attempt, commit)), polls).await;
-        let is_decided = match record(&world).await.map(|held| held.stage) {
+        let finished =
+            poll_some(&mut std::pin::pin!(world.clients[1].end_detached(NAME, attempt, commit)), polls).await;
+        let is_decided = match record(&world).await.map(|detached| detached.stage) {
             Some(Stage::Prepared(_)) => false,
             Some(Stage::Committing(_)) => commit,
             Some(Stage::Preparing) => panic!(),
@@ -166,7 +167,7 @@ async fn who_ends_it_may_die(seed: u64, commit: bool) -> usize {
             let outcome = if commit { value("new") } else { None };
             assert_eq!(values(&world, 3).await, Some(vec![outcome; 3]), "after {polls} polls");
             assert_eq!(record(&world).await, None);
-        } else if let Some(Held { stage: Stage::Prepared(_), .. }) = record(&world).await {
+        } else if let Some(Detached { stage: Stage::Prepared(_), .. }) = record(&world).await {
             assert!(finished.is_none());
             assert_eq!(values(&world, 3).await, None);
         }
@@ -194,23 +195,23 @@ async fn what_it_read_may_be_overwritten_behind_it() {
     world.write(&[(&key(1, "read"), "old")]).await;
     let mut txn = writing(&world, 1, "new").await;
     assert_eq!(txn.get(&key(1, "read"), None).await.unwrap(), value("old"));
-    let Ok(Hold::Prepared(commit_id)) = txn.hold(NAME, Vec::new()).await else { panic!() };
+    let Ok(Detach::Prepared(commit_id)) = txn.detach(NAME, Vec::new()).await else { panic!() };
     let attempt = txn.attempt();
     drop(txn);
     let overwritten = world.write(&[(&key(1, "read"), "young")]).await.commit_id.unwrap();
     assert!(overwritten > commit_id);
-    assert_eq!(world.clients[2].end_held(NAME, attempt, true).await, Ok(Finish::Done));
+    assert_eq!(world.clients[2].end_detached(NAME, attempt, true).await, Ok(Finish::Done));
     assert_eq!(values(&world, 1).await, Some(vec![value("new")]));
 
     let mut late = writing(&world, 1, "late").await;
     late.get(&key(1, "read"), None).await.unwrap();
     world.write(&[(&key(1, "read"), "younger")]).await;
     let refused = Err(Error::Retry(RetryReason::ReadConflict));
-    assert_eq!(late.hold(NAME, Vec::new()).await, refused);
+    assert_eq!(late.detach(NAME, Vec::new()).await, refused);
     assert_eq!(record(&world).await, None);
 }
 
-/// A transaction that is prepared itself must not wait for one that may be held for days.
+/// A transaction that is prepared itself must not wait for one that may be detached for days.
 #[tokio::test(start_paused = true)]
 async fn others_that_are_prepared_give_up_instead_of_waiting() {
     let world = world(77, 3).await;
@@ -218,7 +219,7 @@ async fn others_that_are_prepared_give_up_instead_of_waiting() {
         let mut writer = world.begin().await;
         let mut reader = world.clients[1].begin(TxnOptions::default()).await.unwrap();
         reader.get(&key(0, "k"), None).await.unwrap();
-        let held = prepared(&world, 2, "held").await;
+        let detached = prepared(&world, 2, "detached").await;
         for txn in [&mut writer, &mut reader] {
             txn.set_commit_protocol(protocol);
             txn.put(key(2, "k"), b"other".to_vec());
@@ -231,7 +232,7 @@ async fn others_that_are_prepared_give_up_instead_of_waiting() {
             assert!(matches!(result, Some(Err(Error::Retry(_)))), "{protocol:?}: {result:?}");
             assert!(world.runtime.now() - began < Duration::from_secs(3));
         }
-        assert_eq!(world.clients[0].end_held(NAME, held, false).await, Ok(Finish::Done));
+        assert_eq!(world.clients[0].end_detached(NAME, detached, false).await, Ok(Finish::Done));
         assert_eq!(values(&world, 3).await, Some(vec![None; 3]));
     }
 }
@@ -241,7 +242,7 @@ async fn a_range_is_not_split_through_it() {
     let world = world(78, 1).await;
     let mut txn = writing(&world, 1, "new").await;
     txn.put(key(0, "z"), b"new".to_vec());
-    assert!(matches!(txn.hold(NAME, Vec::new()).await, Ok(Hold::Prepared(_))));
+    assert!(matches!(txn.detach(NAME, Vec::new()).await, Ok(Detach::Prepared(_))));
     let (router, began) = (world.clients[0].router(), world.runtime.now());
     let right = router.new_range_id().await.unwrap();
     for (at, refused) in [("m", true), ("zz", false)] {
@@ -253,7 +254,7 @@ async fn a_range_is_not_split_through_it() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_commit_waits_for_nobody_who_may_be_held_for_days() {
+async fn a_commit_waits_for_nobody_who_may_be_detached_for_days() {
     for ranges in [1, 2] {
         let world = world(58, 1).await;
         let mut txn = world.begin().await;
@@ -261,10 +262,10 @@ async fn a_commit_waits_for_nobody_who_may_be_held_for_days() {
         for range in 0..ranges {
             txn.put(key(range, "other"), b"new".to_vec());
         }
-        let attempt = prepared(&world, 1, "held").await;
+        let attempt = prepared(&world, 1, "detached").await;
         let ended = world.runtime.timeout(Duration::from_secs(5), txn.commit()).await;
         assert!(matches!(ended, Some(Err(Error::Retry(_)))), "{ended:?}");
-        assert_eq!(world.clients[0].end_held(NAME, attempt, false).await, Ok(Finish::Done));
+        assert_eq!(world.clients[0].end_detached(NAME, attempt, false).await, Ok(Finish::Done));
         assert_eq!(world.value(&key(0, "other")).await, None, "no late copy of the commit is taken");
     }
 }

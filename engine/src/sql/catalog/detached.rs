@@ -1,7 +1,7 @@
 //! Prepared transactions as SQL names them: by their gid, with who prepared them and where.
 //!
 //! ```text
-//!   03 'b' gid     quorate_txn::held::Held; its `about` is an `About`
+//!   03 'b' gid     quorate_txn::detached::Detached; its `about` is an `About`
 //! ```
 //! They come before the descriptors, as all that changes without a change of the catalog does (see `store`).
 
@@ -10,10 +10,10 @@ use bincode::{Decode, Encode};
 use quorate_net::codec;
 use quorate_storage::Span;
 use quorate_storage::keys::CATALOG_PREFIX;
-use quorate_txn::held::{Held, Stage};
+use quorate_txn::detached::{Detached, Stage};
 use quorate_txn::{Attempt, TxnId};
 
-const HELD: u8 = b'b';
+const DETACHED: u8 = b'b';
 /// Most bytes of a gid, as in PostgreSQL.
 const MOST_GID: usize = 199;
 /// Bound on one `About`.
@@ -53,8 +53,8 @@ impl About {
     ///
     /// # Errors
     /// XX001 when it is damaged.
-    pub fn of(held: &Held) -> Result<About> {
-        codec::decode(&held.about, MOST_ABOUT).map_err(|error| {
+    pub fn of(detached: &Detached) -> Result<About> {
+        codec::decode(&detached.about, MOST_ABOUT).map_err(|error| {
             Error::new(
                 SqlState::DATA_CORRUPTED,
                 format!("the record of a prepared transaction cannot be read: {error}"),
@@ -64,13 +64,13 @@ impl About {
 }
 
 /// The key of a prepared transaction.
-pub fn held_key(gid: &str) -> Vec<u8> {
-    [&[CATALOG_PREFIX, HELD], gid.as_bytes()].concat()
+pub fn detached_key(gid: &str) -> Vec<u8> {
+    [&[CATALOG_PREFIX, DETACHED], gid.as_bytes()].concat()
 }
 
 /// All of them.
-pub fn held_span() -> Span {
-    Span::prefix(&[CATALOG_PREFIX, HELD])
+pub fn detached_span() -> Span {
+    Span::prefix(&[CATALOG_PREFIX, DETACHED])
 }
 
 /// Whether a gid may be used.
@@ -89,12 +89,12 @@ pub fn check_gid(gid: &str) -> Result<()> {
 ///
 /// # Errors
 /// XX001 when a record is damaged.
-pub fn prepared(all: &[(Vec<u8>, Held)]) -> Result<Vec<PreparedTransaction>> {
+pub fn prepared(all: &[(Vec<u8>, Detached)]) -> Result<Vec<PreparedTransaction>> {
     let mut prepared = Vec::new();
-    for (key, held) in all {
-        let (Stage::Prepared(commit_id), Some(gid)) = (held.stage, key.get(2..)) else { continue };
-        let (gid, about) = (String::from_utf8_lossy(gid).into_owned(), About::of(held)?);
-        prepared.push(PreparedTransaction { gid, attempt: held.attempt, commit_id, about });
+    for (key, detached) in all {
+        let (Stage::Prepared(commit_id), Some(gid)) = (detached.stage, key.get(2..)) else { continue };
+        let (gid, about) = (String::from_utf8_lossy(gid).into_owned(), About::of(detached)?);
+        prepared.push(PreparedTransaction { gid, attempt: detached.attempt, commit_id, about });
     }
     Ok(prepared)
 }

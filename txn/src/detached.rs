@@ -1,4 +1,4 @@
-//! The record of a transaction that is held: prepared under a name, to be committed or rolled back later, by anybody.
+//! The record of a detached transaction: prepared under a name, to be committed or rolled back later, by anybody.
 //!
 //! It is an ordinary key of the map, written by ordinary transactions, so it is replicated, serializable, and seen from
 //! all nodes. It is the one place where the attempt is decided; the registers of the participants follow it.
@@ -18,14 +18,14 @@
 //!
 //! Invariant: `Committing` follows `Prepared` at the same C, and nothing else; it is removed only when every participant has
 //! acknowledged the commit.
-//! Invariant: PreCommit is proposed for a held attempt only at the C of a record in `Committing`.
+//! Invariant: PreCommit is proposed for a detached attempt only at the C of a record in `Committing`.
 
 use crate::commit::Value;
 use crate::{Attempt, TxnId};
 use bincode::{Decode, Encode};
 use quorate_storage::{Error, codec};
 
-/// How far an attempt that is held has come.
+/// How far a detached attempt has come.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Stage {
     /// Its participants are being asked for their votes.
@@ -38,7 +38,7 @@ pub enum Stage {
 
 /// The record. No key of it says whose it is: that is its own key in the map.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Held {
+pub struct Detached {
     /// The attempt.
     pub attempt: Attempt,
     /// How far it has come.
@@ -62,7 +62,7 @@ pub enum Word {
     Is(Value),
 }
 
-impl Held {
+impl Detached {
     /// Its bytes.
     pub fn encode(&self) -> Vec<u8> {
         codec::encode(self)
@@ -72,14 +72,14 @@ impl Held {
     ///
     /// # Errors
     /// They are none.
-    pub fn decode(bytes: &[u8]) -> Result<Held, Error> {
+    pub fn decode(bytes: &[u8]) -> Result<Detached, Error> {
         codec::decode(bytes)
     }
 }
 
 /// What the record under an attempt's name says about that attempt.
-pub fn word(record: Option<&Held>, attempt: Attempt) -> Word {
-    match record.filter(|held| held.attempt == attempt).map(|held| held.stage) {
+pub fn word(record: Option<&Detached>, attempt: Attempt) -> Word {
+    match record.filter(|detached| detached.attempt == attempt).map(|detached| detached.stage) {
         None => Word::Is(Value::Abort),
         Some(Stage::Preparing) => Word::Open,
         Some(Stage::Prepared(_)) => Word::Wait,
@@ -94,18 +94,18 @@ mod tests {
     #[test]
     fn the_record_says_what_becomes_of_its_own_attempt_and_that_others_are_aborted() {
         let attempt = |counter| Attempt { gateway: 1, incarnation: 2, counter, birth: TxnId(1) };
-        let held = |stage| Held {
+        let detached = |stage| Detached {
             attempt: attempt(7),
             stage,
             participants: vec![vec![1], vec![2]],
             acceptors: vec![vec![1]],
             about: b"who".to_vec(),
         };
-        let prepared = held(Stage::Prepared(TxnId(9)));
-        assert_eq!(Held::decode(&prepared.encode()).unwrap(), prepared);
+        let prepared = detached(Stage::Prepared(TxnId(9)));
+        assert_eq!(Detached::decode(&prepared.encode()).unwrap(), prepared);
         assert_eq!(word(Some(&prepared), attempt(7)), Word::Wait);
-        assert_eq!(word(Some(&held(Stage::Preparing)), attempt(7)), Word::Open);
-        let committing = held(Stage::Committing(TxnId(9)));
+        assert_eq!(word(Some(&detached(Stage::Preparing)), attempt(7)), Word::Open);
+        let committing = detached(Stage::Committing(TxnId(9)));
         assert_eq!(word(Some(&committing), attempt(7)), Word::Is(Value::Commit(TxnId(9))));
         assert_eq!(word(Some(&committing), attempt(8)), Word::Is(Value::Abort), "the name was given anew");
         assert_eq!(word(None, attempt(7)), Word::Is(Value::Abort));

@@ -1,6 +1,6 @@
-//! Ends an attempt that is held: its record has the word, and the registers are brought to it.
+//! Ends a detached attempt: its record has the word, and the registers are brought to it.
 //!
-//! The word is the record's alone ([`crate::held`]), so every ballot carries the same value; the registers then say it to
+//! The word is the record's alone ([`crate::detached`]), so every ballot carries the same value; the registers then say it to
 //! whoever asks them.
 
 use super::outcome::Coordinator;

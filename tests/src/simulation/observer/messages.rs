@@ -10,7 +10,7 @@
 //!   an oracle's answer         its commit IDs were never given out before
 //! ```
 
-use super::{MOST, Omniscient};
+use super::{ClusterObserver, MOST};
 use crate::simulation::disk::Disk;
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -25,8 +25,8 @@ use std::sync::Arc;
 
 /// Sees every message of a world before it leaves.
 #[derive(Debug)]
-pub struct Spoken {
-    omniscient: Arc<Omniscient>,
+pub struct MessageObserver {
+    observer: Arc<ClusterObserver>,
     state: Mutex<State>,
 }
 
@@ -43,11 +43,11 @@ struct State {
     findings: Vec<String>,
 }
 
-impl Spoken {
+impl MessageObserver {
     /// Nothing was said yet.
     #[must_use]
-    pub fn new(omniscient: Arc<Omniscient>) -> Spoken {
-        Spoken { omniscient, state: Mutex::default() }
+    pub fn new(observer: Arc<ClusterObserver>) -> MessageObserver {
+        MessageObserver { observer, state: Mutex::default() }
     }
 
     /// The next node has this disk.
@@ -71,7 +71,7 @@ impl Spoken {
         }
         let mut state = self.state.lock();
         match quorate_storage::codec::decode::<Vec<RaftMessage>>(&message.payload) {
-            Ok(messages) => messages.iter().for_each(|message| state.raft(&self.omniscient, from.0, message)),
+            Ok(messages) => messages.iter().for_each(|message| state.raft(&self.observer, from.0, message)),
             Err(error) => state.found(format!("n{from} sends Raft messages that nobody can read: {error}")),
         }
     }
@@ -102,9 +102,9 @@ impl State {
         }
     }
 
-    fn raft(&mut self, omniscient: &Omniscient, from: u64, message: &RaftMessage) {
+    fn raft(&mut self, observer: &ClusterObserver, from: u64, message: &RaftMessage) {
         let (range, term) = (message.range, message.term);
-        let tombstone = omniscient.tombstone(from, range);
+        let tombstone = observer.tombstone(from, range);
         // Members pass on what a replica asks that was removed elsewhere.
         let passed_on = matches!(message.body, RaftBody::AskMembership { node } if node.0 != from);
         if !passed_on && tombstone.is_some_and(|smallest| message.from < smallest) {
@@ -120,7 +120,7 @@ impl State {
             self.found(format!("n{from} votes in term {term} of {range}, and tells others that it is in {public}"));
         }
         match message.body {
-            RaftBody::AppendReply { index, reject: None, .. } if !self.holds(omniscient, from, range, index) => {
+            RaftBody::AppendReply { index, reject: None, .. } if !self.holds(observer, from, range, index) => {
                 self.found(format!("n{from} acknowledges entry {index} of {range}, which is not durable there"));
             }
             RaftBody::VoteReply { pre: false, reject: false, .. } if !self.has_term(from, range, term) => {
@@ -130,7 +130,7 @@ impl State {
                 self.found(format!("n{from} acknowledges the bound {granted} of {range}, which is not durable there"));
             }
             RaftBody::Append { commit, .. } | RaftBody::Heartbeat { commit, .. } => {
-                self.committed(omniscient, from, range, commit);
+                self.committed(observer, from, range, commit);
             }
             _ => {}
         }
@@ -141,10 +141,10 @@ impl State {
     }
 
     /// Whether a node would still have an entry after a crash. What lies before a range's first entry is no entry.
-    fn holds(&self, omniscient: &Omniscient, node: u64, range: RangeId, index: u64) -> bool {
+    fn holds(&self, observer: &ClusterObserver, node: u64, range: RangeId, index: u64) -> bool {
         index <= FIRST_INDEX
             || self.disk(node).is_some_and(|disk| disk.durable_last(range) >= index)
-            || omniscient.applied(node, range) >= index
+            || observer.applied(node, range) >= index
     }
 
     /// The greatest bound of reads that a node would still take itself to have granted after a crash.
@@ -156,12 +156,12 @@ impl State {
         self.disk(node).is_some_and(|disk| disk.durable_term(range) >= term)
     }
 
-    fn committed(&mut self, omniscient: &Omniscient, leader: u64, range: RangeId, commit: u64) {
+    fn committed(&mut self, observer: &ClusterObserver, leader: u64, range: RangeId, commit: u64) {
         if self.committed.get(&range).is_some_and(|known| *known >= commit) {
             return;
         }
-        let Some(voters) = omniscient.voters(leader, range) else { return };
-        let holding = voters.iter().filter(|node| self.holds(omniscient, node.0, range, commit)).count();
+        let Some(voters) = observer.voters(leader, range) else { return };
+        let holding = voters.iter().filter(|node| self.holds(observer, node.0, range, commit)).count();
         if holding * 2 > voters.len() {
             self.committed.insert(range, commit);
         } else {
@@ -188,7 +188,7 @@ impl State {
     }
 }
 
-impl Omniscient {
+impl ClusterObserver {
     fn applied(&self, node: u64, range: RangeId) -> u64 {
         self.replicas.lock().here(node, range).map_or(0, |here| here.local.applied.index)
     }
@@ -227,9 +227,9 @@ mod tests {
 
     /// Three nodes with a replica each, that have entry 11 of term 6 in their logs: node 1 durably, node 2 on its way.
     #[tokio::main(flavor = "current_thread")]
-    async fn cluster() -> (Spoken, Vec<Disk>) {
-        let omniscient = Arc::new(Omniscient::new(Trace::new(false)));
-        let spoken = Spoken::new(omniscient.clone());
+    async fn cluster() -> (MessageObserver, Vec<Disk>) {
+        let observer = Arc::new(ClusterObserver::new(Trace::new(false)));
+        let message_observer = MessageObserver::new(observer.clone());
         let member =
             |node| ReplicaDescriptor { node: NodeId(node), replica: ReplicaId(node), role: ReplicaRole::Voter };
         let descriptor = RangeDescriptor {
@@ -240,11 +240,11 @@ mod tests {
             replicas: (1..=3).map(member).collect(),
             next_replica: ReplicaId(4),
         };
-        let disks: Vec<Disk> = (1..=3).map(|node| Disk::new(node, node, omniscient.clone())).collect();
+        let disks: Vec<Disk> = (1..=3).map(|node| Disk::new(node, node, observer.clone())).collect();
         for disk in &disks {
             let ops = vec![put_descriptor(&descriptor), put_applied(RANGE, Position::FIRST)];
             disk.engine().write(ops).unwrap();
-            spoken.joins(disk.clone());
+            message_observer.joins(disk.clone());
         }
         for disk in &disks[..2] {
             let entries = vec![Entry { index: FIRST_INDEX + 1, term: 6, ..Entry::default() }];
@@ -256,15 +256,15 @@ mod tests {
             disk.log().append(batch, true).unwrap();
         }
         disks[0].settle();
-        (spoken, disks)
+        (message_observer, disks)
     }
 
-    fn say(spoken: &Spoken, node: u64, body: RaftBody) -> Vec<String> {
+    fn say(message_observer: &MessageObserver, node: u64, body: RaftBody) -> Vec<String> {
         let (range, to, from) = (RANGE, ReplicaId(node % 3 + 1), ReplicaId(node));
         let messages = vec![RaftMessage { range, to, from, term: 6, body }];
         let payload = quorate_storage::codec::encode(&messages).into();
-        spoken.says(PeerId(node), &Message { kind: quorate::node::RAFT_MESSAGE, payload });
-        spoken.take()
+        message_observer.says(PeerId(node), &Message { kind: quorate::node::RAFT_MESSAGE, payload });
+        message_observer.take()
     }
 
     #[track_caller]
@@ -274,50 +274,50 @@ mod tests {
 
     #[test]
     fn acknowledged_is_durable() {
-        let (spoken, disks) = cluster();
+        let (message_observer, disks) = cluster();
         let acknowledge = |index| RaftBody::AppendReply { index, commit: 0, reject: None };
         let vote = || RaftBody::VoteReply { pre: false, reject: false, commit: 0, commit_term: 0, granted: 0 };
         let none = Vec::<String>::new();
-        assert_eq!(say(&spoken, 1, acknowledge(11)), none);
-        assert_eq!(say(&spoken, 1, vote()), none);
-        assert_eq!(say(&spoken, 3, acknowledge(FIRST_INDEX)), none, "the range began there");
-        finds(&say(&spoken, 1, acknowledge(12)), "n1 acknowledges entry 12");
-        finds(&say(&spoken, 2, acknowledge(11)), "n2 acknowledges entry 11");
-        finds(&say(&spoken, 2, vote()), "n2 votes in term 6");
+        assert_eq!(say(&message_observer, 1, acknowledge(11)), none);
+        assert_eq!(say(&message_observer, 1, vote()), none);
+        assert_eq!(say(&message_observer, 3, acknowledge(FIRST_INDEX)), none, "the range began there");
+        finds(&say(&message_observer, 1, acknowledge(12)), "n1 acknowledges entry 12");
+        finds(&say(&message_observer, 2, acknowledge(11)), "n2 acknowledges entry 11");
+        finds(&say(&message_observer, 2, vote()), "n2 votes in term 6");
         let refuses = RaftBody::AppendReply { index: 11, commit: 0, reject: Some((10, 5)) };
-        assert_eq!(say(&spoken, 2, refuses), none);
+        assert_eq!(say(&message_observer, 2, refuses), none);
         disks[1].settle();
-        assert_eq!(say(&spoken, 2, acknowledge(11)), none);
+        assert_eq!(say(&message_observer, 2, acknowledge(11)), none);
 
         let grant = |granted| RaftBody::HeartbeatReply { commit: 0, round: None, granted };
         disks[1].log().append(LogBatch { granted: Some(70), ..LogBatch::default() }, true).unwrap();
-        finds(&say(&spoken, 2, grant(70)), "n2 acknowledges the bound 70");
+        finds(&say(&message_observer, 2, grant(70)), "n2 acknowledges the bound 70");
         disks[1].settle();
-        assert_eq!(say(&spoken, 2, grant(70)), none);
-        finds(&say(&spoken, 2, grant(71)), "n2 acknowledges the bound 71");
+        assert_eq!(say(&message_observer, 2, grant(70)), none);
+        finds(&say(&message_observer, 2, grant(71)), "n2 acknowledges the bound 71");
     }
 
     #[test]
     fn committed_is_durable_on_a_quorum() {
-        let (spoken, disks) = cluster();
+        let (message_observer, disks) = cluster();
         let beat = |commit| RaftBody::Heartbeat { commit, round: None, grant: 0 };
-        finds(&say(&spoken, 1, beat(11)), "durable on 1 of 3 voters");
+        finds(&say(&message_observer, 1, beat(11)), "durable on 1 of 3 voters");
         disks[1].settle();
-        assert_eq!(say(&spoken, 1, beat(11)), Vec::<String>::new());
-        finds(&say(&spoken, 1, beat(12)), "durable on 0 of 3 voters");
+        assert_eq!(say(&message_observer, 1, beat(11)), Vec::<String>::new());
+        finds(&say(&message_observer, 1, beat(12)), "durable on 0 of 3 voters");
     }
 
     #[test]
     fn removed_replicas_are_silent() {
-        let (spoken, disks) = cluster();
+        let (message_observer, disks) = cluster();
         disks[2].engine().write(vec![put_tombstone(RANGE, ReplicaId(4))]).unwrap();
-        finds(&say(&spoken, 3, RaftBody::TimeoutNow), "n3 has removed");
-        assert_eq!(say(&spoken, 1, RaftBody::TimeoutNow), Vec::<String>::new());
+        finds(&say(&message_observer, 3, RaftBody::TimeoutNow), "n3 has removed");
+        assert_eq!(say(&message_observer, 1, RaftBody::TimeoutNow), Vec::<String>::new());
     }
 
     #[test]
     fn no_id_is_given_out_twice() {
-        let (spoken, _) = cluster();
+        let (message_observer, _) = cluster();
         let give = |commits, first| {
             let payload = codec::encode(&Ask { commits, ..Ask::default() });
             let given = Allocation {
@@ -327,8 +327,8 @@ mod tests {
                 witness: None,
             };
             let question = Message { kind: kind::ORACLE, payload: payload.into() };
-            spoken.answers(PeerId(1), &question, &codec::encode(&Answer::Done(given)).into());
-            spoken.take()
+            message_observer.answers(PeerId(1), &question, &codec::encode(&Answer::Done(given)).into());
+            message_observer.take()
         };
         assert_eq!(give(3, 10), Vec::<String>::new());
         assert_eq!(give(0, 11), Vec::<String>::new(), "no commit ID was asked for");

@@ -5,44 +5,44 @@
 //!           ─► replicas      a batch carries the position that covers it; commits lie above the
 //!                            floor; for each key one range, the newest                           (atomicity, coverage)
 //!           ─► collected     only garbage is deleted                                             (retention)
-//!   message ─► spoken        acknowledged is durable; raft-committed is durable on a quorum;
+//!   message ─► messages      acknowledged is durable; raft-committed is durable on a quorum;
 //!                            removed replicas are silent; no ID is given out twice               (durability)
 //! ```
 //! The final state would show most of this as well, but not when and why, and a step that happens to do no harm would not
 //! show at all. What reads were promised needs no observer: the witness compares every read with the final state.
 
 mod collected;
+mod messages;
 mod registers;
 mod replicas;
-mod spoken;
 
 use self::collected::Collected;
 use self::registers::Registers;
 use self::replicas::Replicas;
 use super::State;
 use super::trace::Trace;
+pub use messages::MessageObserver;
 use parking_lot::Mutex;
 use quorate_storage::Op;
 use quorate_storage::engine::MemoryEngine;
-pub use spoken::Spoken;
 
 /// Findings of one part beyond this many are left out.
 const MOST: usize = 20;
 
 /// Sees what is written to the engines of a world.
 #[derive(Debug)]
-pub struct Omniscient {
+pub struct ClusterObserver {
     trace: Trace,
     registers: Mutex<Registers>,
     replicas: Mutex<Replicas>,
     collected: Mutex<Collected>,
 }
 
-impl Omniscient {
+impl ClusterObserver {
     /// An observer that has seen nothing yet, and tells the story of every register.
     #[must_use]
-    pub fn new(trace: Trace) -> Omniscient {
-        Omniscient { trace, registers: Mutex::default(), replicas: Mutex::default(), collected: Mutex::default() }
+    pub fn new(trace: Trace) -> ClusterObserver {
+        ClusterObserver { trace, registers: Mutex::default(), replicas: Mutex::default(), collected: Mutex::default() }
     }
 
     /// Node `node` is about to write a batch.

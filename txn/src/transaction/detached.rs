@@ -1,19 +1,19 @@
-//! A transaction that is held under a name: prepared by one session, ended by any other, on any node.
+//! A detached transaction under a name: prepared by one session, ended by any other, on any node.
 //!
 //! ```text
-//!   hold      record := Preparing ─► CanCommit, reads hold at C ─► record := Prepared(C)          the client is told
+//!   detach    record := Preparing ─► CanCommit, reads hold at C ─► record := Prepared(C)          the client is told
 //!   commit    record := Committing(C) ─► registers, DoCommit ─► all acknowledged: no record        told after the first
 //!   roll back no record ─► registers, DoAbort                                                      told after the first
 //! ```
 //! Its acceptors are participants only: the decision lies in the record, so that an arbiter would decide nothing.
 //!
 //! Each change of the record is a transaction of its own, so that a commit, a roll-back and recovery exclude each other
-//! ([`crate::held`]). Volatile locks go as at a commit; intents keep the rows that were written.
+//! ([`crate::detached`]). Volatile locks go as at a commit; intents keep the rows that were written.
 //!
 //! Who prepares, commits or rolls back may die at any step. The participants then ask for the word of the record, and a
-//! record that no participant asks about (nobody was prepared, or all have ended) is cleared away by [`Client::look_after_held`].
+//! record that no participant asks about (nobody was prepared, or all have ended) is cleared away by [`Client::look_after_detached`].
 //!
-//! Invariant: [`Hold::Prepared`] is told only when the record says so.
+//! Invariant: [`Detach::Prepared`] is told only when the record says so.
 //! Invariant: an error other than [`Error::Ambiguous`] means that the attempt is not and will never be prepared.
 
 use super::client::{Client, Shared};
@@ -24,14 +24,14 @@ use super::options::{Scan, TxnOptions};
 use crate::api::{LockMode, LockWait, RecordKey};
 use crate::commit::{Value, choose_acceptors};
 use crate::coordinator::{Abort, Coordinator};
+use crate::detached::{Detached, Stage, Word, word};
 use crate::error::{Error, Result, RetryReason};
-use crate::held::{Held, Stage, Word, word};
 use crate::participant::{Ended, Resolver};
 use crate::record::Plan;
-use crate::service::Backoff;
 use crate::trace::Recorder;
 use crate::{Attempt, ReadSpan, TxnId};
 use async_trait::async_trait;
+use quorate_net::Backoff;
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
 use std::collections::BTreeMap;
@@ -46,16 +46,16 @@ const TELLING: Duration = Duration::from_secs(2);
 /// How often records are looked through for what its gateway left behind.
 const SWEEP: Duration = Duration::from_secs(10);
 
-/// What became of a transaction that was to be held.
+/// What became of a transaction that was to be detached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Hold {
+pub enum Detach {
     /// It is prepared, and can be committed at this ID.
     Prepared(TxnId),
     /// The name is in use; nothing is left of the transaction.
     NameTaken,
 }
 
-/// What became of the word on a transaction that is held.
+/// What became of the word on a detached transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Finish {
     /// It is done, for good; a participant that could not be reached learns it later.
@@ -69,48 +69,48 @@ pub enum Finish {
 /// What becomes of a record.
 enum Change {
     Keep,
-    Put(Held),
+    Put(Detached),
     Delete,
 }
 
 impl Transaction {
-    /// Holds the transaction under the record `name` instead of committing it: prepared, it survives this session and this
-    /// node until [`Client::end_held`]. Ends the transaction for its session either way.
+    /// Detaches the transaction under the record `name` instead of committing it: prepared, it survives this session and this
+    /// node until [`Client::end_detached`]. Ends the transaction for its session either way.
     ///
     /// # Errors
     /// As [`Transaction::commit`]; [`Error::Ambiguous`]: it may be prepared, its record tells.
-    pub async fn hold(&mut self, name: &[u8], about: Vec<u8>) -> Result<Hold> {
+    pub async fn detach(&mut self, name: &[u8], about: Vec<u8>) -> Result<Detach> {
         self.check_open()?;
         self.make_room().await?;
         let result = match self.confirm().await {
-            Ok(()) => self.hold_writes(name, about).await,
+            Ok(()) => self.detach_writes(name, about).await,
             Err(error) => Err(error),
         };
         self.finished = true;
         if let Some(watch) = &mut self.watch {
             watch.ends(match &result {
-                Ok(Hold::Prepared(_)) | Err(Error::Ambiguous) => End::Unknown,
-                Ok(Hold::NameTaken) | Err(_) => End::Aborted,
+                Ok(Detach::Prepared(_)) | Err(Error::Ambiguous) => End::Unknown,
+                Ok(Detach::NameTaken) | Err(_) => End::Aborted,
             });
         }
         self.release().await;
         result
     }
 
-    async fn hold_writes(&mut self, name: &[u8], about: Vec<u8>) -> Result<Hold> {
+    async fn detach_writes(&mut self, name: &[u8], about: Vec<u8>) -> Result<Detach> {
         if self.changes_catalog {
-            return Err(Error::Stopped("a change of the catalog cannot be held".into()));
+            return Err(Error::Stopped("a change of the catalog cannot be detached".into()));
         }
         let record = |attempt, stage, participants: Vec<Vec<u8>>| {
             let acceptors = choose_acceptors(&participants, None);
-            Held { attempt, stage, participants, acceptors, about: about.clone() }
+            Detached { attempt, stage, participants, acceptors, about: about.clone() }
         };
         if self.overlay.is_empty() {
             self.check_catalog().await?;
             let commit_id = self.client.oracle().fresh_commit_id().await?.commit_id;
-            let held = record(self.attempt, Stage::Prepared(commit_id), Vec::new());
-            let fresh = self.client.insert_held(name, &held).await?;
-            return Ok(if fresh { Hold::Prepared(commit_id) } else { Hold::NameTaken });
+            let detached = record(self.attempt, Stage::Prepared(commit_id), Vec::new());
+            let fresh = self.client.insert_detached(name, &detached).await?;
+            return Ok(if fresh { Detach::Prepared(commit_id) } else { Detach::NameTaken });
         }
         if self.options.read_only {
             return Err(Error::ReadOnly);
@@ -118,16 +118,16 @@ impl Transaction {
         for _ in 0..MOST_ATTEMPTS {
             self.observe_attempt()?;
             let (parts, outside) = self.cut().await?;
-            let held = record(self.attempt, Stage::Preparing, parts.iter().map(Part::part_key).collect());
-            match self.client.insert_held(name, &held).await {
+            let detached = record(self.attempt, Stage::Preparing, parts.iter().map(Part::part_key).collect());
+            match self.client.insert_detached(name, &detached).await {
                 Ok(true) => {}
-                Ok(false) => return Ok(Hold::NameTaken),
+                Ok(false) => return Ok(Detach::NameTaken),
                 // Nobody has been asked to prepare, so nothing of it can be committed.
                 Err(Error::Ambiguous) => return Err(Error::Unavailable(None)),
                 Err(error) => return Err(error),
             }
-            match self.hold_attempt(name, &held, parts, outside).await? {
-                Ok(commit_id) => return Ok(Hold::Prepared(commit_id)),
+            match self.detach_attempt(name, &detached, parts, outside).await? {
+                Ok(commit_id) => return Ok(Detach::Prepared(commit_id)),
                 Err(Abort::Conflict(reason)) => return Err(Error::Retry(reason)),
                 Err(Abort::TooOld { floor }) => return Err(Error::TooOld { read_id: self.read_id, floor }),
                 // The next commit ID is drawn after the next votes, so it is above whatever was met here.
@@ -140,10 +140,10 @@ impl Transaction {
     }
 
     /// Prepares the attempt of a record that says so, and makes the record say that it is.
-    async fn hold_attempt(
+    async fn detach_attempt(
         &mut self,
         name: &[u8],
-        held: &Held,
+        detached: &Detached,
         parts: Vec<Part>,
         outside: Vec<ReadSpan>,
     ) -> Result<Result<TxnId, Abort>> {
@@ -154,19 +154,19 @@ impl Transaction {
             Err(error) => Err(error),
         };
         let promoted = match voted {
-            Ok(Ok(commit_id)) => self.client.promote_held(name, held.attempt, commit_id).await,
+            Ok(Ok(commit_id)) => self.client.promote_detached(name, detached.attempt, commit_id).await,
             _ => Ok(false),
         };
         match (promoted, voted) {
             (Ok(true), voted) => voted,
-            (Ok(false), voted) => self.client.withdraw_held(name, held).await.and_then(|()| {
+            (Ok(false), voted) => self.client.withdraw_detached(name, detached).await.and_then(|()| {
                 // All had voted, but recovery took the record away.
                 voted.map(|voted| voted.and(Err(Abort::Conflict(RetryReason::Aborted))))
             }),
             (Err(error), Ok(Ok(commit_id))) => {
-                tracing::debug!(attempt = %held.attempt, %error, "whether it is held is unknown");
-                match self.client.held(name).await {
-                    Ok(Some(now)) if now.attempt == held.attempt && now.stage == Stage::Prepared(commit_id) => {
+                tracing::debug!(attempt = %detached.attempt, %error, "whether it is detached is unknown");
+                match self.client.detached(name).await {
+                    Ok(Some(now)) if now.attempt == detached.attempt && now.stage == Stage::Prepared(commit_id) => {
                         Ok(Ok(commit_id))
                     }
                     _ => Err(Error::Ambiguous),
@@ -176,16 +176,16 @@ impl Transaction {
         }
     }
 
-    async fn change_held<T>(&mut self, name: &[u8], decide: impl Fn(Option<Held>) -> (Change, T)) -> Result<T> {
+    async fn change_detached<T>(&mut self, name: &[u8], decide: impl Fn(Option<Detached>) -> (Change, T)) -> Result<T> {
         let stored = self.get(name, Some((LockMode::Update, LockWait::Wait))).await?;
-        let held = stored.map(|stored| read_record(&stored)).transpose()?;
-        let (change, said) = decide(held);
+        let detached = stored.map(|stored| read_record(&stored)).transpose()?;
+        let (change, said) = decide(detached);
         match change {
             Change::Keep => {
                 self.rollback().await;
                 return Ok(said);
             }
-            Change::Put(held) => self.put(name.to_vec(), held.encode()),
+            Change::Put(detached) => self.put(name.to_vec(), detached.encode()),
             Change::Delete => self.delete(name.to_vec()),
         }
         self.commit().await?;
@@ -193,8 +193,8 @@ impl Transaction {
     }
 }
 
-fn read_record(stored: &[u8]) -> Result<Held> {
-    Held::decode(stored).map_err(|error| Error::Stopped(format!("the record of a prepared transaction: {error}")))
+fn read_record(stored: &[u8]) -> Result<Detached> {
+    Detached::decode(stored).map_err(|error| Error::Stopped(format!("the record of a prepared transaction: {error}")))
 }
 
 impl Client {
@@ -202,7 +202,7 @@ impl Client {
     ///
     /// # Errors
     /// [`Error::Unavailable`] when its range cannot be reached.
-    pub async fn held(&self, name: &[u8]) -> Result<Option<Held>> {
+    pub async fn detached(&self, name: &[u8]) -> Result<Option<Detached>> {
         let mut txn = self.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
         let stored = txn.get(name, None).await?;
         stored.map(|stored| read_record(&stored)).transpose()
@@ -212,7 +212,7 @@ impl Client {
     ///
     /// # Errors
     /// [`Error::Unavailable`] when their range cannot be reached.
-    pub async fn all_held(&self, span: &Span) -> Result<Vec<(Vec<u8>, Held)>> {
+    pub async fn all_detached(&self, span: &Span) -> Result<Vec<(Vec<u8>, Detached)>> {
         let mut txn = self.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
         let (mut all, mut next) = (Vec::new(), Some(span.clone()));
         while let Some(span) = next {
@@ -230,25 +230,26 @@ impl Client {
     /// # Errors
     /// [`Error::Ambiguous`] when it is not known whether the word was written: say it again. [`Error::Unavailable`] when
     /// it was not.
-    pub async fn end_held(&self, name: &[u8], attempt: Attempt, commit: bool) -> Result<Finish> {
-        let go = |held: Held, change, value| (change, Ok((held, value)));
-        let said = self.change_held(name, |held| match held.filter(|held| held.attempt == attempt) {
-            Some(held) => match held.stage {
-                Stage::Prepared(commit_id) if commit => {
-                    let committing = Held { stage: Stage::Committing(commit_id), ..held.clone() };
-                    go(held, Change::Put(committing), Value::Commit(commit_id))
-                }
-                Stage::Prepared(_) => go(held, Change::Delete, Value::Abort),
-                // Whoever began it may be gone.
-                Stage::Committing(commit_id) if commit => go(held, Change::Keep, Value::Commit(commit_id)),
-                Stage::Committing(_) => (Change::Keep, Err(Finish::Committing)),
-                Stage::Preparing => (Change::Keep, Err(Finish::Unknown)),
-            },
-            None => (Change::Keep, Err(Finish::Unknown)),
-        });
+    pub async fn end_detached(&self, name: &[u8], attempt: Attempt, commit: bool) -> Result<Finish> {
+        let go = |detached: Detached, change, value| (change, Ok((detached, value)));
+        let said =
+            self.change_detached(name, |detached| match detached.filter(|detached| detached.attempt == attempt) {
+                Some(detached) => match detached.stage {
+                    Stage::Prepared(commit_id) if commit => {
+                        let committing = Detached { stage: Stage::Committing(commit_id), ..detached.clone() };
+                        go(detached, Change::Put(committing), Value::Commit(commit_id))
+                    }
+                    Stage::Prepared(_) => go(detached, Change::Delete, Value::Abort),
+                    // Whoever began it may be gone.
+                    Stage::Committing(commit_id) if commit => go(detached, Change::Keep, Value::Commit(commit_id)),
+                    Stage::Committing(_) => (Change::Keep, Err(Finish::Committing)),
+                    Stage::Preparing => (Change::Keep, Err(Finish::Unknown)),
+                },
+                None => (Change::Keep, Err(Finish::Unknown)),
+            });
         match said.await? {
-            Ok((held, value)) => {
-                self.bring_behind(name, &held, value).await;
+            Ok((detached, value)) => {
+                self.bring_behind(name, &detached, value).await;
                 Ok(Finish::Done)
             }
             Err(finish) => Ok(finish),
@@ -257,7 +258,7 @@ impl Client {
 
     /// Ends what was left behind among the records in `span`, while this node leads their range; for ever. The node runs
     /// it as a task. Only what has not moved from one look to the next is taken for left behind; the records then decide.
-    pub async fn look_after_held(&self, span: Span) {
+    pub async fn look_after_detached(&self, span: Span) {
         let mut before: BTreeMap<Vec<u8>, (Attempt, Stage)> = BTreeMap::new();
         loop {
             self.router().runtime().sleep(SWEEP).await;
@@ -267,15 +268,15 @@ impl Client {
                 before.clear();
                 continue;
             }
-            let Ok(all) = self.all_held(&span).await else { continue };
+            let Ok(all) = self.all_detached(&span).await else { continue };
             let mut open = BTreeMap::new();
-            for (name, held) in all {
-                let now = (held.attempt, held.stage);
-                if matches!(held.stage, Stage::Prepared(_)) {
+            for (name, detached) in all {
+                let now = (detached.attempt, detached.stage);
+                if matches!(detached.stage, Stage::Prepared(_)) {
                     continue;
                 }
                 if before.get(&name) == Some(&now) {
-                    self.end_left_behind(&name, &held).await;
+                    self.end_left_behind(&name, &detached).await;
                 }
                 open.insert(name, now);
             }
@@ -288,28 +289,28 @@ impl Client {
         here.is_ok_and(|route| self.router().is_local(route.descriptor.id))
     }
 
-    async fn end_left_behind(&self, name: &[u8], held: &Held) {
-        match self.word_of(name, held.attempt).await {
-            Ok(Word::Is(value)) => self.bring_behind(name, held, value).await,
+    async fn end_left_behind(&self, name: &[u8], detached: &Detached) {
+        match self.word_of(name, detached.attempt).await {
+            Ok(Word::Is(value)) => self.bring_behind(name, detached, value).await,
             Ok(_) => {}
-            Err(error) => tracing::debug!(attempt = %held.attempt, %error, "a record is looked at again later"),
+            Err(error) => tracing::debug!(attempt = %detached.attempt, %error, "a record is looked at again later"),
         }
     }
 
     /// Writes a record, unless the name is in use.
-    async fn insert_held(&self, name: &[u8], held: &Held) -> Result<bool> {
-        self.change_held(name, |found| match found {
+    async fn insert_detached(&self, name: &[u8], detached: &Detached) -> Result<bool> {
+        self.change_detached(name, |found| match found {
             Some(_) => (Change::Keep, false),
-            None => (Change::Put(held.clone()), true),
+            None => (Change::Put(detached.clone()), true),
         })
         .await
     }
 
     /// All have voted: the record says so, unless it was taken away.
-    async fn promote_held(&self, name: &[u8], attempt: Attempt, commit_id: TxnId) -> Result<bool> {
-        self.change_held(name, |found| match found {
-            Some(held) if held.attempt == attempt && held.stage == Stage::Preparing => {
-                (Change::Put(Held { stage: Stage::Prepared(commit_id), ..held }), true)
+    async fn promote_detached(&self, name: &[u8], attempt: Attempt, commit_id: TxnId) -> Result<bool> {
+        self.change_detached(name, |found| match found {
+            Some(detached) if detached.attempt == attempt && detached.stage == Stage::Preparing => {
+                (Change::Put(Detached { stage: Stage::Prepared(commit_id), ..detached }), true)
             }
             _ => (Change::Keep, false),
         })
@@ -317,18 +318,18 @@ impl Client {
     }
 
     /// The record of an attempt that was not promoted goes, and then whatever it has laid.
-    async fn withdraw_held(&self, name: &[u8], held: &Held) -> Result<()> {
-        self.drop_open(name, held.attempt).await.map_err(|error| {
-            tracing::debug!(attempt = %held.attempt, %error, "the record of a failed attempt is left to recovery");
+    async fn withdraw_detached(&self, name: &[u8], detached: &Detached) -> Result<()> {
+        self.drop_open(name, detached.attempt).await.map_err(|error| {
+            tracing::debug!(attempt = %detached.attempt, %error, "the record of a failed attempt is left to recovery");
             Error::Unavailable(None)
         })?;
-        self.spawn_bringing(name, held, Value::Abort);
+        self.spawn_bringing(name, detached, Value::Abort);
         Ok(())
     }
 
     async fn drop_open(&self, name: &[u8], attempt: Attempt) -> Result<()> {
-        self.change_held(name, |found| match found {
-            Some(held) if held.attempt == attempt && held.stage == Stage::Preparing => (Change::Delete, ()),
+        self.change_detached(name, |found| match found {
+            Some(detached) if detached.attempt == attempt && detached.stage == Stage::Preparing => (Change::Delete, ()),
             _ => (Change::Keep, ()),
         })
         .await
@@ -338,7 +339,7 @@ impl Client {
     /// on with it.
     async fn word_of(&self, name: &[u8], attempt: Attempt) -> Result<Word> {
         loop {
-            match word(self.held(name).await?.as_ref(), attempt) {
+            match word(self.detached(name).await?.as_ref(), attempt) {
                 Word::Open if !self.shared.participants.is_at_work(attempt) => self.drop_open(name, attempt).await?,
                 said => return Ok(said),
             }
@@ -351,8 +352,10 @@ impl Client {
         if !all_know || value == Value::Abort {
             return;
         }
-        let removed = self.change_held(name, |found| match found {
-            Some(held) if held.attempt == attempt && matches!(held.stage, Stage::Committing(_)) => (Change::Delete, ()),
+        let removed = self.change_detached(name, |found| match found {
+            Some(detached) if detached.attempt == attempt && matches!(detached.stage, Stage::Committing(_)) => {
+                (Change::Delete, ())
+            }
             _ => (Change::Keep, ()),
         });
         if let Err(error) = removed.await {
@@ -360,42 +363,42 @@ impl Client {
         }
     }
 
-    fn spawn_bringing(&self, name: &[u8], held: &Held, value: Value) -> oneshot::Receiver<()> {
-        let (client, name, held) = (self.clone(), name.to_vec(), held.clone());
+    fn spawn_bringing(&self, name: &[u8], detached: &Detached, value: Value) -> oneshot::Receiver<()> {
+        let (client, name, detached) = (self.clone(), name.to_vec(), detached.clone());
         let (over, seen) = oneshot::channel();
         self.router().tasks().spawn(async move {
-            client.bring(&name, held.attempt, (&held.participants, &held.acceptors), value).await;
+            client.bring(&name, detached.attempt, (&detached.participants, &detached.acceptors), value).await;
             if over.send(()).is_err() {
-                tracing::trace!(attempt = %held.attempt, "nobody waited for the end of what was held");
+                tracing::trace!(attempt = %detached.attempt, "nobody waited for the end of what was detached");
             }
         });
         seen
     }
 
     /// The same, waiting a while for it: the outcome is certain already.
-    async fn bring_behind(&self, name: &[u8], held: &Held, value: Value) {
-        let over = self.spawn_bringing(name, held, value);
+    async fn bring_behind(&self, name: &[u8], detached: &Detached, value: Value) {
+        let over = self.spawn_bringing(name, detached, value);
         if self.router().runtime().timeout(TELLING, over).await.is_none() {
-            tracing::debug!(attempt = %held.attempt, "not all participants know yet what became of what was held");
+            tracing::debug!(attempt = %detached.attempt, "not all participants know yet what became of what was detached");
         }
     }
 
-    async fn change_held<T>(&self, name: &[u8], decide: impl Fn(Option<Held>) -> (Change, T)) -> Result<T> {
+    async fn change_detached<T>(&self, name: &[u8], decide: impl Fn(Option<Detached>) -> (Change, T)) -> Result<T> {
         let mut options = TxnOptions::default();
-        let mut backoff = Backoff::new(self.router().runtime(), Duration::from_millis(1), Duration::from_millis(100));
+        let mut backoff = Backoff::new(Duration::from_millis(1), Duration::from_millis(100));
         for _ in 0..MOST_CHANGES {
             let mut txn = self.begin(options).await?;
-            match txn.change_held(name, &decide).await {
+            match txn.change_detached(name, &decide).await {
                 Err(Error::Retry(_)) => options.start = Some(txn.start_id()),
                 other => return other,
             }
-            backoff.wait().await;
+            backoff.wait(self.router().runtime()).await;
         }
         Err(Error::Retry(RetryReason::Aborted))
     }
 }
 
-/// Recovery as the participants ask for it: of a silent coordinator's attempts, and of those that are held.
+/// Recovery as the participants ask for it: of a silent coordinator's attempts, and of those that are detached.
 pub(super) struct Recovery {
     pub coordinator: Coordinator,
     /// Weak, because the client holds this.
@@ -406,16 +409,16 @@ pub(super) struct Recovery {
 impl Resolver for Recovery {
     async fn terminate(&self, record: RecordKey, mut plan: Plan) -> Ended {
         let attempt = record.attempt;
-        if let Some(name) = plan.held.as_ref().filter(|_| !planted("held-terminated")) {
+        if let Some(name) = plan.detached.as_ref().filter(|_| !planted("detached-terminated")) {
             let Some(shared) = self.client.upgrade() else { return Ended::Perhaps };
             let client = Client { shared };
             match client.word_of(name, attempt).await {
                 Ok(Word::Is(value)) => {
                     client.bring(name, attempt, (&plan.participants, &plan.acceptors), value).await;
                 }
-                Ok(Word::Wait) => return Ended::Held,
+                Ok(Word::Wait) => return Ended::Detached,
                 Ok(Word::Open) => {}
-                Err(error) => tracing::debug!(%attempt, %error, "what is held cannot be asked for now"),
+                Err(error) => tracing::debug!(%attempt, %error, "what is detached cannot be asked for now"),
             }
             return Ended::Perhaps;
         }
