@@ -15,7 +15,7 @@
 use super::{Row, wall_to_pg};
 use crate::error::{Error, Result, SqlState};
 use crate::sql::catalog::detached::PreparedTransaction;
-use crate::sql::catalog::{CatalogView, Index, IndexId, Table, TableId};
+use crate::sql::catalog::{CatalogView, Index, IndexId, Table, TableId, system};
 use crate::sql::row::{TableKey, decode_key};
 use crate::sql::types::{Array, Interval, Text, Type, Value};
 use async_trait::async_trait;
@@ -205,23 +205,45 @@ pub async fn rows(name: &str, cluster: &dyn ClusterInfo, view: &CatalogView) -> 
     }
 }
 
+/// The columns of a table of the schema `quorate`, in the order of the catalog.
+struct Layout {
+    table: &'static str,
+    columns: Vec<&'static str>,
+}
+
+impl Layout {
+    fn of(table: &'static str) -> Layout {
+        let defined = system::by_name(system::QUORATE_ID, table);
+        Layout { table, columns: defined.iter().flat_map(|table| &table.columns).map(|(name, _)| *name).collect() }
+    }
+
+    /// A row from one value for each column, in any order.
+    fn row<const N: usize>(&self, mut values: [(&str, Value); N]) -> Row {
+        values.sort_by_key(|(name, _)| self.columns.iter().position(|column| column == name));
+        let names = values.each_ref().map(|(name, _)| *name);
+        assert_eq!(self.columns, names, "a row of quorate.{} names each column of the catalog once", self.table);
+        values.into_iter().map(|(_, value)| value).collect()
+    }
+}
+
 /// Rows of `quorate.nodes`.
 ///
 /// # Errors
 /// Those of the cluster.
 pub async fn node_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
+    let layout = Layout::of("nodes");
     let row = |node: NodeStatus| {
-        vec![
-            number(node.id),
-            text(node.address),
-            node.sql_address.map_or(Value::Null, text),
-            text(if node.live { "live" } else { "down" }),
-            number(node.replicas),
-            number(node.leases),
-            text(node.version),
-            Value::Int4(node.max_cluster_version.into()),
-            text(node.standing),
-        ]
+        layout.row([
+            ("node_id", number(node.id)),
+            ("address", text(node.address)),
+            ("sql_address", node.sql_address.map_or(Value::Null, text)),
+            ("status", text(if node.live { "live" } else { "down" })),
+            ("ranges", number(node.replicas)),
+            ("leases", number(node.leases)),
+            ("version", text(node.version)),
+            ("max_cluster_version", Value::Int4(node.max_cluster_version.into())),
+            ("standing", text(node.standing)),
+        ])
     };
     Ok(cluster.nodes().await?.into_iter().map(row).collect())
 }
@@ -232,16 +254,17 @@ pub async fn node_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
 /// Those of the cluster.
 pub async fn range_rows(cluster: &dyn ClusterInfo, view: &CatalogView, table: Option<&Table>) -> Result<Vec<Row>> {
     let span = table.map_or_else(every_key, |table| TableKey::table_span(table.id.0));
+    let layout = Layout::of("ranges");
     let row = |range: RangeStatus| {
-        vec![
-            number(range.id),
-            text(key_text(view, &range.span.start)),
-            text(key_text(view, &range.span.end)),
-            tables_of(view, &range.span).map_or(Value::Null, text),
-            range.leaseholder.map_or(Value::Null, number),
-            numbers(range.voters),
-            numbers(range.learners),
-        ]
+        layout.row([
+            ("range_id", number(range.id)),
+            ("start_key", text(key_text(view, &range.span.start))),
+            ("end_key", text(key_text(view, &range.span.end))),
+            ("table_name", tables_of(view, &range.span).map_or(Value::Null, text)),
+            ("lease_holder", range.leaseholder.map_or(Value::Null, number)),
+            ("replicas", numbers(range.voters)),
+            ("learners", numbers(range.learners)),
+        ])
     };
     Ok(cluster.ranges(&span).await?.into_iter().map(row).collect())
 }
@@ -254,6 +277,7 @@ fn lock_rows(shown: &Inspection, view: &CatalogView, sessions: &BTreeMap<Attempt
     }
     let mut locks: Vec<&Locked> = shown.locks.iter().collect();
     locks.sort_by_key(|lock| (lock.range, &lock.key, !lock.granted));
+    let layout = Layout::of("locks");
     let row = |lock: &Locked| {
         let mode = match (lock.mode, lock.granted) {
             (Some(LockMode::KeyShare), _) => "key share",
@@ -266,23 +290,24 @@ fn lock_rows(shown: &Inspection, view: &CatalogView, sessions: &BTreeMap<Attempt
         let session = sessions.get(&lock.attempt);
         let held_by = holders.get(lock.key.as_slice()).filter(|_| !lock.granted);
         let others = held_by.map(|held_by| held_by.iter().filter(|holder| **holder != lock.attempt));
-        vec![
-            number(lock.range.0),
-            tables_of(view, &Span::point(&lock.key)).map_or(Value::Null, text),
-            text(key_text(view, &lock.key)),
-            text(mode),
-            text(lock.attempt.to_string()),
-            Value::Bool(lock.granted),
-            others.map_or(Value::Null, |others| texts(others.map(Attempt::to_string))),
-            session.map_or(Value::Null, |work| Value::Int4(work.session)),
-            session.map_or(Value::Null, |work| text(work.statement.clone())),
-        ]
+        layout.row([
+            ("range_id", number(lock.range.0)),
+            ("table_name", tables_of(view, &Span::point(&lock.key)).map_or(Value::Null, text)),
+            ("key", text(key_text(view, &lock.key))),
+            ("mode", text(mode)),
+            ("transaction", text(lock.attempt.to_string())),
+            ("granted", Value::Bool(lock.granted)),
+            ("waits_for", others.map_or(Value::Null, |others| texts(others.map(Attempt::to_string)))),
+            ("session", session.map_or(Value::Null, |work| Value::Int4(work.session))),
+            ("statement", session.map_or(Value::Null, |work| text(work.statement.clone()))),
+        ])
     };
     locks.into_iter().map(row).collect()
 }
 
 /// Rows of `quorate.in_doubt` of one node; `named` are the prepared transactions.
 fn in_doubt_rows(shown: &Inspection, view: &CatalogView, named: &BTreeMap<Attempt, String>) -> Vec<Row> {
+    let layout = Layout::of("in_doubt");
     let row = |txn: &InDoubt| {
         let state = match (txn.state, txn.commit_id) {
             (RegisterState::Pending, _) => "laying intents",
@@ -295,18 +320,18 @@ fn in_doubt_rows(shown: &Inspection, view: &CatalogView, named: &BTreeMap<Attemp
             (RegisterState::None, _) => "unknown",
         };
         let silent = i64::try_from(txn.silence.as_millis()).unwrap_or(i64::MAX / 1000) * 1000;
-        vec![
-            number(txn.range.0),
-            text(txn.record.attempt.to_string()),
-            number(txn.record.attempt.gateway),
-            text(state),
-            txn.commit_id.map_or(Value::Null, |id| number(id.0)),
-            number(txn.keys),
-            text(key_text(view, &txn.record.part_key)),
-            Value::Interval(Interval { months: 0, days: 0, micros: silent }),
-            Value::Bool(txn.recovering),
-            named.get(&txn.record.attempt).map_or(Value::Null, |gid| text(gid.as_str())),
-        ]
+        layout.row([
+            ("range_id", number(txn.range.0)),
+            ("transaction", text(txn.record.attempt.to_string())),
+            ("coordinator", number(txn.record.attempt.gateway)),
+            ("state", text(state)),
+            ("commit_id", txn.commit_id.map_or(Value::Null, |id| number(id.0))),
+            ("keys", number(txn.keys)),
+            ("key", text(key_text(view, &txn.record.part_key))),
+            ("silent", Value::Interval(Interval { months: 0, days: 0, micros: silent })),
+            ("recovering", Value::Bool(txn.recovering)),
+            ("gid", named.get(&txn.record.attempt).map_or(Value::Null, |gid| text(gid.as_str()))),
+        ])
     };
     shown.in_doubt.iter().map(row).collect()
 }
@@ -330,15 +355,28 @@ pub async fn prepared_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
 
 /// Rows of `quorate.commits` of one node.
 fn commit_rows((node, shown): (u64, Inspection)) -> Vec<Row> {
+    let layout = Layout::of("commits");
     let row = move |(path, reason, count): (String, Option<String>, u64)| {
-        vec![number(node), text(path), reason.map_or(Value::Null, text), number(count)]
+        layout.row([
+            ("node_id", number(node)),
+            ("path", text(path)),
+            ("reason", reason.map_or(Value::Null, text)),
+            ("transactions", number(count)),
+        ])
     };
     shown.commits.into_iter().map(row).collect()
 }
 
 /// Rows of `quorate.join_tokens`.
 async fn token_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
-    let row = |(id, state, expires_at)| vec![text(id), text(state), Value::Timestamptz(wall_to_pg(expires_at))];
+    let layout = Layout::of("join_tokens");
+    let row = |(id, state, expires_at)| {
+        layout.row([
+            ("id", text(id)),
+            ("state", text(state)),
+            ("expires_at", Value::Timestamptz(wall_to_pg(expires_at))),
+        ])
+    };
     Ok(cluster.join_tokens().await?.into_iter().map(row).collect())
 }
 
