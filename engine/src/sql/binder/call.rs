@@ -7,7 +7,9 @@ use super::{Binder, scope};
 use crate::error::{Error, Result, SqlState};
 use crate::sql::catalog::closest;
 use crate::sql::catalog::system::QUORATE;
-use crate::sql::plan::{AggregateCall, AggregateFunction, Expr, Function, SortKey, TableFunction};
+use crate::sql::plan::{
+    AggregateCall, AggregateFunction, Expr, Function, MathFn, SessionFn, SortKey, TableFunction, TimeFn,
+};
 use crate::sql::types::{CastKind, RowType, Type};
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
@@ -145,7 +147,7 @@ impl Binder<'_> {
         };
         let left = self.coerce(left, &ty, CastKind::Implicit, call.span)?;
         let right = self.coerce(right, &ty, CastKind::Implicit, call.span)?;
-        let value = Expr::Call { function: Function::NullIf, args: vec![left, right], ty: ty.clone() };
+        let value = Expr::Call { function: Function::Math(MathFn::NullIf), args: vec![left, right], ty: ty.clone() };
         if has_own_operator && given != ty {
             return self.coerce(value, &given, CastKind::Explicit, call.span);
         }
@@ -199,14 +201,14 @@ impl Binder<'_> {
     /// CURRENT_TIMESTAMP, CURRENT_USER and the like.
     pub(super) fn call_without_parentheses(&mut self, name: &str) -> Result<Option<Expr>> {
         let (function, ty) = match name {
-            "current_timestamp" => (Function::Now, Type::TIMESTAMPTZ),
-            "localtimestamp" => (Function::LocalTimestamp, Type::TIMESTAMP),
-            "current_date" => (Function::CurrentDate, Type::Date),
-            "localtime" | "current_time" => (Function::CurrentTime, Type::TIME),
-            "current_user" | "user" | "current_role" => (Function::CurrentUser, Type::Name),
-            "session_user" => (Function::SessionUser, Type::Name),
-            "current_catalog" => (Function::CurrentDatabase, Type::Name),
-            "current_schema" => (Function::CurrentSchema, Type::Name),
+            "current_timestamp" => (Function::Time(TimeFn::Now), Type::TIMESTAMPTZ),
+            "localtimestamp" => (Function::Time(TimeFn::LocalTimestamp), Type::TIMESTAMP),
+            "current_date" => (Function::Time(TimeFn::CurrentDate), Type::Date),
+            "localtime" | "current_time" => (Function::Time(TimeFn::CurrentTime), Type::TIME),
+            "current_user" | "user" | "current_role" => (Function::Session(SessionFn::CurrentUser), Type::Name),
+            "session_user" => (Function::Session(SessionFn::SessionUser), Type::Name),
+            "current_catalog" => (Function::Session(SessionFn::CurrentDatabase), Type::Name),
+            "current_schema" => (Function::Session(SessionFn::CurrentSchema), Type::Name),
             _ => return Ok(None),
         };
         Ok(Some(Expr::Call { function, args: Vec::new(), ty }))

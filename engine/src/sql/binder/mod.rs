@@ -49,6 +49,7 @@ mod scope;
 mod select;
 mod sequence;
 mod shown;
+mod signatures;
 mod special;
 mod subquery;
 mod subscript;

@@ -4,7 +4,7 @@ use super::Binder;
 use super::expr::{compare_op, row_fields};
 use crate::error::{Error, Result, SqlState};
 use crate::sql::optimizer::logical::{Query, Subquery, SubqueryKind};
-use crate::sql::plan::{ArrayMatch, CompareOp, Expr, Function};
+use crate::sql::plan::{ArrayMatch, CompareOp, Expr, Function, RegexpFn};
 use crate::sql::types::{CastKind, Type, common_type};
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
@@ -230,7 +230,11 @@ impl Binder<'_> {
         }
         let input = self.coerce(input, &Type::Text, CastKind::Implicit, span)?;
         let patterns = self.coerce(patterns, &Type::array_of(Type::Text), CastKind::Implicit, array.span())?;
-        Ok(Expr::Call { function: Function::MatchArray(matching), args: vec![input, patterns], ty: Type::Bool })
+        Ok(Expr::Call {
+            function: Function::Regexp(RegexpFn::MatchArray(matching)),
+            args: vec![input, patterns],
+            ty: Type::Bool,
+        })
     }
 
     fn quantified_subquery(&mut self, left: &ast::Expr, op: CompareOp, all: bool, query: &ast::Query) -> Result<Expr> {

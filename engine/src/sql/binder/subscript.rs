@@ -11,7 +11,7 @@
 use super::Binder;
 use crate::error::{Error, Result, SqlState};
 use crate::sql::parser::TARGET;
-use crate::sql::plan::{Expr, Function, Operator};
+use crate::sql::plan::{ArrayPartFn, Expr, Function, JsonFn, Operator};
 use crate::sql::types::{CastKind, Type, Value};
 use sqlparser::ast::{self, AccessExpr, Spanned, Subscript};
 use sqlparser::tokenizer::Span;
@@ -63,7 +63,7 @@ impl Binder<'_> {
         if *value.ty() == Type::Jsonb {
             let path = self.jsonb_path(chain, span)?;
             return Ok(Expr::Call {
-                function: Function::JsonExtractPath,
+                function: Function::Json(JsonFn::JsonExtractPath),
                 args: [vec![value], path].concat(),
                 ty: Type::Jsonb,
             });
@@ -86,7 +86,11 @@ impl Binder<'_> {
             return Ok(Expr::Subscript { array: Box::new(value), indexes, ty: element });
         }
         let ty = value.ty().clone();
-        Ok(Expr::Call { function: Function::ArraySlice, args: [vec![value], flat(bounds)].concat(), ty })
+        Ok(Expr::Call {
+            function: Function::ArrayPart(ArrayPartFn::ArraySlice),
+            args: [vec![value], flat(bounds)].concat(),
+            ty,
+        })
     }
 
     /// Lower and upper subscripts. A plain one has no lower; a bound left out of a slice is a literal NULL of unknown type.
@@ -150,7 +154,7 @@ impl Binder<'_> {
             let path = self.jsonb_path(chain, span)?;
             let path = Expr::Array { elements: path, ty: Type::array_of(Type::Text) };
             let part = self.assign_named(bound, &Type::Jsonb, Some(column), span)?;
-            return Ok(Expr::Call { function: Function::JsonbAssign, args: vec![old, path, part], ty });
+            return Ok(Expr::Call { function: Function::Json(JsonFn::JsonbAssign), args: vec![old, path, part], ty });
         }
         let Some(element) = ty.element().cloned() else {
             let message = format!("cannot subscript type {} because it does not support subscripting", ty.sql_name());
@@ -159,7 +163,11 @@ impl Binder<'_> {
         let bounds = self.bounds(chain, span)?;
         let is_slice = bounds.iter().any(|(lower, _)| lower.is_some());
         let part = self.assign_named(bound, if is_slice { &ty } else { &element }, Some(column), span)?;
-        let function = if is_slice { Function::ArrayAssignSlice } else { Function::ArrayAssign };
+        let function = if is_slice {
+            Function::ArrayPart(ArrayPartFn::ArrayAssignSlice)
+        } else {
+            Function::ArrayPart(ArrayPartFn::ArrayAssign)
+        };
         let subscripts = match is_slice {
             true => flat(bounds),
             false => bounds.into_iter().filter_map(|(_, index)| index).collect(),

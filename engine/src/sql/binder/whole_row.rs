@@ -9,7 +9,7 @@
 use super::Binder;
 use super::scope::{ScopeTable, ident};
 use crate::error::{Error, Result, SqlState};
-use crate::sql::plan::{Expr, Function};
+use crate::sql::plan::{Expr, Function, SessionFn};
 use crate::sql::types::{RowType, Type, Value};
 use sqlparser::ast;
 use sqlparser::tokenizer::Span;
@@ -95,7 +95,7 @@ fn field_at(row: &Expr, at: usize, ty: Type) -> Expr {
         return field.clone();
     }
     let place = Expr::literal(Value::Int4(at as i32), Type::Int4);
-    Expr::Call { function: Function::RowField, args: vec![row.clone(), place], ty }
+    Expr::Call { function: Function::Session(SessionFn::RowField), args: vec![row.clone(), place], ty }
 }
 
 /// The type of `ROW(...)`: fields are called `f1`, `f2` and so on.

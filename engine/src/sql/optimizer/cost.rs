@@ -1,7 +1,7 @@
 //! Guesses of row counts and costs. There are no statistics yet: the shape of keys stands for them.
 
 use crate::sql::catalog::Index;
-use crate::sql::plan::{CompareOp, Expr, Function};
+use crate::sql::plan::{CatalogFn, CompareOp, Expr, Function};
 use crate::sql::types::is_binary_coercible;
 
 /// Rows that LIMIT asks for, where it is no constant.
@@ -82,9 +82,9 @@ pub fn cheapest_first(conjuncts: &mut [Expr]) {
 
 /// Functions that search the catalog for each row count as ten.
 fn call(function: Function) -> usize {
-    use Function::{FunctionIsVisible, ObjectIsVisible, TableIsVisible, TypeIsVisible};
+    use CatalogFn::{FunctionIsVisible, ObjectIsVisible, TableIsVisible, TypeIsVisible};
     match function {
-        FunctionIsVisible | ObjectIsVisible | TableIsVisible | TypeIsVisible => 20,
+        Function::Catalog(FunctionIsVisible | ObjectIsVisible | TableIsVisible | TypeIsVisible) => 20,
         _ => 2,
     }
 }

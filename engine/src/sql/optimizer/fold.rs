@@ -6,7 +6,7 @@
 //! ```
 //! PostgreSQL does the same, so that errors come or stay away as there.
 
-use crate::sql::plan::{Expr, Function, Operator};
+use crate::sql::plan::{Expr, Function, MathFn, Operator};
 use crate::sql::types::{Type, Value};
 
 /// Folds an expression whose parts are folded already.
@@ -71,7 +71,7 @@ fn folded(expr: &mut Expr) -> Option<Expr> {
         Expr::And(parts) => connected(parts, false),
         Expr::Or(parts) => connected(parts, true),
         // Constants are computed in any case, and may fail.
-        Expr::Call { function: Function::NullIf, args, .. }
+        Expr::Call { function: Function::Math(MathFn::NullIf), args, .. }
             if is_null(&args[1]) || is_null(&args[0]) && depends_on_row(&args[1]) =>
         {
             Some(args.swap_remove(0))

@@ -7,7 +7,7 @@ use super::build::{Built, Planner, Want};
 use super::logical::Rel;
 use super::scan::locking_scan;
 use crate::error::Result;
-use crate::sql::plan::{Expr, Function, Node, NodeKind, Operator, SortKey};
+use crate::sql::plan::{Expr, Function, MathFn, Node, NodeKind, Operator, SortKey};
 use crate::sql::types::{Type, Value};
 
 impl Planner {
@@ -93,7 +93,7 @@ fn most(limit: &Option<Expr>, offset: &Option<Expr>) -> Option<Expr> {
                 |op, left, right| Expr::Binary { op, left: Box::new(left), right: Box::new(right), ty: Type::Int8 };
             let offset = Expr::Coalesce { args: vec![offset, number(0)], ty: Type::Int8 };
             let room = binary(Operator::Sub, number(i64::MAX), offset.clone());
-            let least = Expr::Call { function: Function::Least, args: vec![limit, room], ty: Type::Int8 };
+            let least = Expr::Call { function: Function::Math(MathFn::Least), args: vec![limit, room], ty: Type::Int8 };
             Some(binary(Operator::Add, least, offset))
         }
     }

@@ -1,7 +1,7 @@
-//! The functions that plans call. The binder knows their names and signatures (`binder::functions`), the executor what
+//! The functions that plans call. The binder knows their names and signatures (`binder::signatures`), the executor what
 //! they do.
 //!
-//! A function is strict (NULL if an argument is NULL) unless its line says otherwise.
+//! A function is strict (NULL if an argument is NULL) unless [`Function::is_strict`] says otherwise.
 
 use crate::sql::catalog::acl::ObjectClass;
 
@@ -18,30 +18,77 @@ pub struct ArrayMatch {
     pub all: bool,
 }
 
-/// Scalar functions.
+/// A scalar function. Each family has one exhaustive `match` in `exec::function`, so a new variant does not compile until it
+/// is implemented.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Function {
-    // Text.
+    Text(TextFn),
+    Regexp(RegexpFn),
+    Math(MathFn),
+    Time(TimeFn),
+    Array(ArrayFn),
+    ArrayPart(ArrayPartFn),
+    JsonBuild(JsonBuildFn),
+    Json(JsonFn),
+    Session(SessionFn),
+    Catalog(CatalogFn),
+    Privilege(PrivilegeFn),
+}
+
+/// Functions of text and bytea.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub enum TextFn {
     /// characters of a text, bytes of a bytea.
     Length,
-    /// octet_length.
     OctetLength,
-    /// bit_length.
     BitLength,
-    /// lower.
     Lower,
-    /// upper.
     Upper,
-    /// initcap.
     Initcap,
     /// btrim(text [, characters]).
     Trim,
-    /// ltrim.
     Ltrim,
-    /// rtrim.
     Rtrim,
     /// substring(text, from [, for]) by numbers.
     Substring,
+    /// strpos(text, part).
+    Position,
+    Replace,
+    Translate,
+    /// overlay(text, part, from [, for]).
+    Overlay,
+    /// concat of any values, NULLs left out.
+    Concat,
+    /// concat_ws (not strict in all but the first).
+    ConcatWs,
+    Left,
+    Right,
+    Lpad,
+    Rpad,
+    Repeat,
+    Reverse,
+    SplitPart,
+    StartsWith,
+    Ascii,
+    Chr,
+    /// md5 of text or bytea.
+    Md5,
+    QuoteIdent,
+    QuoteLiteral,
+    QuoteNullable,
+    Format,
+    ToHex,
+    /// encode(bytea, format).
+    Encode,
+    /// decode(text, format).
+    Decode,
+    /// string_to_array(text, separator [, null text]).
+    StringToArray,
+}
+
+/// Matching against regular expressions and other patterns.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub enum RegexpFn {
     /// substring(text from pattern).
     SubstringRegex,
     /// substring(text from pattern for escape), the pattern being one of SIMILAR TO.
@@ -50,54 +97,6 @@ pub enum Function {
     SimilarEscape,
     /// `text LIKE ANY (array)`, `text !~ ALL (array)` and their relatives.
     MatchArray(ArrayMatch),
-    /// strpos(text, part).
-    Position,
-    /// replace.
-    Replace,
-    /// translate.
-    Translate,
-    /// overlay(text, part, from [, for]).
-    Overlay,
-    /// concat of any values, NULLs left out (not strict).
-    Concat,
-    /// concat_ws (not strict in all but the first).
-    ConcatWs,
-    /// left.
-    Left,
-    /// right.
-    Right,
-    /// lpad.
-    Lpad,
-    /// rpad.
-    Rpad,
-    /// repeat.
-    Repeat,
-    /// reverse.
-    Reverse,
-    /// split_part.
-    SplitPart,
-    /// starts_with.
-    StartsWith,
-    /// ascii.
-    Ascii,
-    /// chr.
-    Chr,
-    /// md5 of text or bytea.
-    Md5,
-    /// quote_ident.
-    QuoteIdent,
-    /// quote_literal.
-    QuoteLiteral,
-    /// quote_nullable (not strict).
-    QuoteNullable,
-    /// format (not strict).
-    Format,
-    /// to_hex.
-    ToHex,
-    /// encode(bytea, format).
-    Encode,
-    /// decode(text, format).
-    Decode,
     /// regexp_replace(text, pattern, replacement [, start [, n]] [, flags]).
     RegexpReplace,
     /// regexp_like(text, pattern [, flags]).
@@ -110,10 +109,59 @@ pub enum Function {
     RegexpSubstr,
     /// regexp_match(text, pattern [, flags]).
     RegexpMatch,
-    /// regexp_split_to_array.
     RegexpSplitToArray,
-    /// string_to_array(text, separator [, null text]) (not strict).
-    StringToArray,
+}
+
+/// Functions of numbers, and those that choose among their arguments.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub enum MathFn {
+    Abs,
+    Ceil,
+    Floor,
+    /// round(x [, digits]).
+    Round,
+    /// trunc(x [, digits]).
+    Trunc,
+    Sqrt,
+    Cbrt,
+    Exp,
+    Ln,
+    /// log (base 10), or log(base, x) of numerics.
+    Log,
+    Power,
+    Mod,
+    /// div of numerics.
+    DivInteger,
+    Sign,
+    Pi,
+    Random,
+    Degrees,
+    Radians,
+    Sin,
+    Cos,
+    Tan,
+    Asin,
+    Acos,
+    Atan,
+    Atan2,
+    Gcd,
+    Lcm,
+    /// scale of a numeric.
+    Scale,
+    Factorial,
+    /// greatest; NULLs left out.
+    Greatest,
+    /// least; NULLs left out.
+    Least,
+    /// nullif(a, b).
+    NullIf,
+    NumNulls,
+    NumNonnulls,
+}
+
+/// Functions of dates, times and intervals, and formatting by a template.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub enum TimeFn {
     /// to_char(value, format).
     ToChar,
     /// to_number(text, format).
@@ -122,88 +170,13 @@ pub enum Function {
     ToDate,
     /// to_timestamp(text, format), or (double precision) of seconds since 1970.
     ToTimestamp,
-    // Numbers.
-    /// abs.
-    Abs,
-    /// ceil.
-    Ceil,
-    /// floor.
-    Floor,
-    /// round(x [, digits]).
-    Round,
-    /// trunc(x [, digits]).
-    Trunc,
-    /// sqrt.
-    Sqrt,
-    /// cbrt.
-    Cbrt,
-    /// exp.
-    Exp,
-    /// ln.
-    Ln,
-    /// log (base 10), or log(base, x) of numerics.
-    Log,
-    /// power.
-    Power,
-    /// mod.
-    Mod,
-    /// div of numerics.
-    DivInteger,
-    /// sign.
-    Sign,
-    /// pi.
-    Pi,
-    /// random.
-    Random,
-    /// degrees.
-    Degrees,
-    /// radians.
-    Radians,
-    /// sin.
-    Sin,
-    /// cos.
-    Cos,
-    /// tan.
-    Tan,
-    /// asin.
-    Asin,
-    /// acos.
-    Acos,
-    /// atan.
-    Atan,
-    /// atan2.
-    Atan2,
-    /// gcd.
-    Gcd,
-    /// lcm.
-    Lcm,
-    /// scale of a numeric.
-    Scale,
-    /// factorial.
-    Factorial,
-    // Choice.
-    /// greatest; NULLs left out (not strict).
-    Greatest,
-    /// least; NULLs left out (not strict).
-    Least,
-    /// nullif(a, b) (not strict).
-    NullIf,
-    /// num_nulls (not strict).
-    NumNulls,
-    /// num_nonnulls (not strict).
-    NumNonnulls,
-    // Time.
     /// now, transaction_timestamp, CURRENT_TIMESTAMP.
     Now,
-    /// statement_timestamp.
     StatementTimestamp,
-    /// clock_timestamp.
     ClockTimestamp,
     /// CURRENT_DATE in the session's zone.
     CurrentDate,
-    /// LOCALTIME.
     CurrentTime,
-    /// LOCALTIMESTAMP.
     LocalTimestamp,
     /// date_part(field, value), a double.
     DatePart,
@@ -213,83 +186,71 @@ pub enum Function {
     DateTrunc,
     /// age(a [, b]).
     Age,
-    /// make_date.
     MakeDate,
-    /// make_time.
     MakeTime,
-    /// make_timestamp.
     MakeTimestamp,
     /// make_interval(years, months, weeks, days, hours, mins, secs).
     MakeInterval,
     /// timezone(zone, value): AT TIME ZONE.
     AtTimeZone,
-    /// isfinite.
     IsFinite,
-    /// justify_days.
     JustifyDays,
-    /// justify_hours.
     JustifyHours,
-    /// justify_interval.
     JustifyInterval,
-    /// timeofday.
     TimeOfDay,
     /// date_bin(stride, source, origin).
     DateBin,
-    /// make_timestamptz.
     MakeTimestamptz,
-    // Arrays.
+    /// `(start, end) OVERLAPS (start, end)`.
+    Overlaps,
+}
+
+/// Functions of whole arrays.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub enum ArrayFn {
     /// array_length(array, dimension).
     ArrayLength,
-    /// array_upper.
     ArrayUpper,
-    /// array_lower.
     ArrayLower,
-    /// array_ndims.
     ArrayNdims,
-    /// cardinality.
     Cardinality,
-    /// array_position(array, element) (not strict).
+    /// array_position(array, element).
     ArrayPosition,
-    /// array_positions (not strict).
     ArrayPositions,
-    /// array_remove (not strict).
     ArrayRemove,
-    /// array_replace (not strict).
     ArrayReplace,
-    /// array_to_string(array, separator [, null text]) (not strict).
+    /// array_to_string(array, separator [, null text]).
     ArrayToString,
-    /// array_append (not strict).
     ArrayAppend,
-    /// array_prepend (not strict).
     ArrayPrepend,
-    /// array_cat (not strict).
     ArrayCat,
-    /// array_fill(value, lengths [, lower bounds]) (not strict).
+}
+
+/// Functions that deal with the bounds and slices of arrays.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub enum ArrayPartFn {
+    /// array_fill(value, lengths [, lower bounds]).
     ArrayFill,
-    /// array_dims.
     ArrayDims,
     /// trim_array(array, n).
     TrimArray,
-    /// `a[1:2]`: the array, then lower and upper bounds in turn; a NULL of unknown type was left out (not strict).
+    /// `a[1:2]`: the array, then lower and upper bounds in turn; a NULL of unknown type was left out.
     ArraySlice,
-    /// The array after `SET a[i] = value`: array, value, subscripts (not strict).
+    /// The array after `SET a[i] = value`: array, value, subscripts.
     ArrayAssign,
-    /// The array after `SET a[i:j] = array`: array, value, bounds (not strict).
+    /// The array after `SET a[i:j] = array`: array, value, bounds.
     ArrayAssignSlice,
-    /// Field n, from 0, of a row.
-    RowField,
-    // Json.
+}
+
+/// Functions that build a JSON value or describe one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub enum JsonBuildFn {
     /// to_json (any value).
     ToJson,
-    /// to_jsonb.
     ToJsonb,
-    /// json_build_object (not strict).
     JsonBuildObject,
-    /// jsonb_build_object (not strict).
     JsonbBuildObject,
-    /// json_build_array (not strict).
     JsonBuildArray,
-    /// jsonb_build_array (not strict).
     JsonbBuildArray,
     /// array_to_json(array [, pretty]).
     ArrayToJson,
@@ -297,17 +258,24 @@ pub enum Function {
     JsonObject,
     /// jsonb_object(texts [, values]).
     JsonbObject,
+    /// json_typeof, jsonb_typeof.
+    JsonTypeof,
+    /// json_array_length, jsonb_array_length.
+    JsonArrayLength,
+    RowToJson,
+}
+
+/// Functions that read or change parts of a JSON value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub enum JsonFn {
     /// json_strip_nulls, jsonb_strip_nulls.
     JsonStripNulls,
     /// json_extract_path, and subscripts of jsonb.
     JsonExtractPath,
-    /// json_extract_path_text.
     JsonExtractPathText,
-    /// jsonb_pretty.
     JsonbPretty,
     /// jsonb_set(target, path, value [, create]).
     JsonbSet,
-    /// jsonb_set_lax (not strict).
     JsonbSetLax,
     /// jsonb_insert(target, path, value [, after]).
     JsonbInsert,
@@ -315,7 +283,7 @@ pub enum Function {
     JsonbDelete,
     /// `#-` of jsonb.
     JsonbDeletePath,
-    /// The jsonb after `SET j['a'] = value`: jsonb, path, value (not strict).
+    /// The jsonb after `SET j['a'] = value`: jsonb, path, value.
     JsonbAssign,
     /// `?|` of jsonb.
     JsonExists,
@@ -325,18 +293,15 @@ pub enum Function {
     JsonPathExists,
     /// jsonb_path_match, `@@`.
     JsonPathMatch,
-    /// jsonb_path_query_array.
     JsonPathArray,
-    /// jsonb_path_query_first.
     JsonPathFirst,
-    /// json_typeof, jsonb_typeof.
-    JsonTypeof,
-    /// json_array_length, jsonb_array_length.
-    JsonArrayLength,
-    /// row_to_json.
-    RowToJson,
-    // Identity.
-    /// gen_random_uuid.
+}
+
+/// Functions of the session, its sequences and the cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub enum SessionFn {
+    /// Field n, from 0, of a row.
+    RowField,
     GenRandomUuid,
     /// nextval(regclass).
     NextVal,
@@ -344,52 +309,34 @@ pub enum Function {
     CurrVal,
     /// setval(regclass, value [, called]).
     SetVal,
-    /// lastval.
     LastVal,
-    // Session.
-    /// version.
     Version,
     /// current_database, current_catalog.
     CurrentDatabase,
-    /// current_schema.
     CurrentSchema,
     /// current_schemas(implicit).
     CurrentSchemas,
     /// current_user, user.
     CurrentUser,
-    /// session_user.
     SessionUser,
     /// current_setting(name [, missing_ok]).
     CurrentSetting,
-    /// set_config(name, value, is_local) (not strict).
+    /// set_config(name, value, is_local).
     SetConfig,
-    /// pg_backend_pid.
     BackendPid,
-    /// pg_sleep.
     Sleep,
-    /// pg_typeof (not strict).
     TypeOf,
     /// txid_current, pg_current_xact_id.
     TxidCurrent,
-    /// pg_is_in_recovery.
     IsInRecovery,
-    /// pg_postmaster_start_time.
     PostmasterStartTime,
-    /// pg_conf_load_time.
     ConfLoadTime,
-    /// pg_client_encoding.
     ClientEncoding,
-    /// inet_client_addr.
     InetClientAddr,
-    /// inet_server_port.
     InetServerPort,
-    /// pg_advisory_unlock_all.
     AdvisoryUnlockAll,
-    /// pg_cancel_backend.
     CancelBackend,
-    /// pg_terminate_backend.
     TerminateBackend,
-    /// pg_blocking_pids.
     BlockingPids,
     /// quorate.create_join_token().
     CreateJoinToken,
@@ -405,8 +352,12 @@ pub enum Function {
     CaCertificate,
     /// quorate.txn_status(token).
     TxnStatus,
-    // Catalog.
-    /// format_type(oid, typmod) (not strict).
+}
+
+/// Functions that describe objects of the catalog.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub enum CatalogFn {
+    /// format_type(oid, typmod).
     FormatType,
     /// pg_get_expr(tree, relation [, pretty]).
     GetExpr,
@@ -422,17 +373,11 @@ pub enum Function {
     GetRuledef,
     /// pg_get_functiondef(function).
     GetFunctiondef,
-    /// pg_get_function_arguments.
     GetFunctionArguments,
-    /// pg_get_function_identity_arguments.
     GetFunctionIdentityArguments,
-    /// pg_get_function_result.
     GetFunctionResult,
-    /// pg_get_partkeydef.
     GetPartkeydef,
-    /// pg_get_statisticsobjdef_columns.
     GetStatisticsobjdefColumns,
-    /// pg_get_userbyid.
     GetUserbyid,
     /// pg_get_serial_sequence(table, column).
     GetSerialSequence,
@@ -442,148 +387,154 @@ pub enum Function {
     ColDescription,
     /// shobj_description(oid, catalog).
     ShobjDescription,
-    /// pg_table_is_visible.
     TableIsVisible,
-    /// pg_type_is_visible.
     TypeIsVisible,
-    /// pg_function_is_visible.
     FunctionIsVisible,
     /// pg_operator_is_visible, pg_opclass_is_visible, pg_collation_is_visible, pg_conversion_is_visible and the like.
     ObjectIsVisible,
-    /// pg_encoding_to_char.
     EncodingToChar,
-    /// pg_char_to_encoding.
     CharToEncoding,
-    /// pg_is_other_temp_schema.
     IsOtherTempSchema,
-    /// pg_my_temp_schema.
     MyTempSchema,
-    /// pg_relation_is_publishable.
     RelationIsPublishable,
     /// pg_relation_size(relation [, fork]).
     RelationSize,
-    /// pg_table_size.
     TableSize,
-    /// pg_indexes_size.
     IndexesSize,
-    /// pg_total_relation_size.
     TotalRelationSize,
     /// pg_database_size (by name or oid).
     DatabaseSize,
-    /// pg_tablespace_size.
     TablespaceSize,
-    /// pg_tablespace_location.
     TablespaceLocation,
-    /// pg_size_pretty.
     SizePretty,
-    /// pg_column_size.
     ColumnSize,
-    /// has_table_privilege, has_schema_privilege, has_database_privilege and the like.
-    HasPrivilege(ObjectClass),
-    /// has_any_column_privilege.
-    HasAnyColumnPrivilege,
-    /// pg_has_role.
-    HasRole,
-    /// to_regclass.
     ToRegclass,
-    /// to_regtype.
     ToRegtype,
-    /// to_regnamespace.
     ToRegnamespace,
-    /// to_regproc.
     ToRegproc,
-    /// to_regrole.
     ToRegrole,
     /// pg_stat_get_... (counters that are not kept: 0).
     StatGet,
-    /// pg_index_column_has_property.
     IndexColumnHasProperty,
-    /// pg_index_has_property.
     IndexHasProperty,
-    /// pg_indexam_has_property.
     IndexamHasProperty,
-    /// pg_sequence_last_value.
     SequenceLastValue,
     /// pg_relation_is_updatable(relation, include_triggers).
     IsUpdatable,
     /// information_schema._pg_char_max_length and its relatives.
     CharMaxLength,
-    /// acldefault.
+}
+
+/// Functions that test or build privileges.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub enum PrivilegeFn {
+    /// has_table_privilege, has_schema_privilege, has_database_privilege and the like.
+    HasPrivilege(ObjectClass),
+    HasAnyColumnPrivilege,
+    HasRole,
     AclDefault,
-    /// makeaclitem.
     MakeAclItem,
-    /// `(start, end) OVERLAPS (start, end)` (not strict).
-    Overlaps,
 }
 
 impl Function {
+    /// The name that EXPLAIN shows.
+    pub fn label(self) -> String {
+        let member: &dyn std::fmt::Debug = match &self {
+            Function::Text(function) => function,
+            Function::Regexp(function) => function,
+            Function::Math(function) => function,
+            Function::Time(function) => function,
+            Function::Array(function) => function,
+            Function::ArrayPart(function) => function,
+            Function::JsonBuild(function) => function,
+            Function::Json(function) => function,
+            Function::Session(function) => function,
+            Function::Catalog(function) => function,
+            Function::Privilege(function) => function,
+        };
+        format!("{member:?}").to_lowercase()
+    }
+
     /// Whether the function answers NULL as soon as one argument is NULL.
     pub fn is_strict(self) -> bool {
-        use Function::*;
-        !matches!(
-            self,
-            Concat
-                | ConcatWs
-                | QuoteNullable
-                | Format
-                | StringToArray
-                | Greatest
-                | Least
-                | NullIf
-                | Overlaps
-                | NumNulls
-                | NumNonnulls
-                | ArrayPosition
-                | ArrayPositions
-                | ArrayRemove
-                | ArrayReplace
-                | ArrayToString
-                | ArrayAppend
-                | ArrayPrepend
-                | ArrayCat
-                | ArrayFill
-                | ArraySlice
-                | ArrayAssign
-                | ArrayAssignSlice
-                | JsonbSetLax
-                | JsonbAssign
-                | JsonBuildObject
-                | JsonbBuildObject
-                | JsonBuildArray
-                | JsonbBuildArray
-                | SetConfig
-                | TypeOf
-                | FormatType
-                | SetVal
-        )
+        match self {
+            Function::Text(function) => !matches!(
+                function,
+                TextFn::Concat | TextFn::ConcatWs | TextFn::QuoteNullable | TextFn::Format | TextFn::StringToArray
+            ),
+            Function::Math(function) => !matches!(
+                function,
+                MathFn::Greatest | MathFn::Least | MathFn::NullIf | MathFn::NumNulls | MathFn::NumNonnulls
+            ),
+            Function::Time(function) => !matches!(function, TimeFn::Overlaps),
+            Function::Array(function) => !matches!(
+                function,
+                ArrayFn::ArrayPosition
+                    | ArrayFn::ArrayPositions
+                    | ArrayFn::ArrayRemove
+                    | ArrayFn::ArrayReplace
+                    | ArrayFn::ArrayToString
+                    | ArrayFn::ArrayAppend
+                    | ArrayFn::ArrayPrepend
+                    | ArrayFn::ArrayCat
+            ),
+            Function::ArrayPart(function) => !matches!(
+                function,
+                ArrayPartFn::ArrayFill
+                    | ArrayPartFn::ArraySlice
+                    | ArrayPartFn::ArrayAssign
+                    | ArrayPartFn::ArrayAssignSlice
+            ),
+            Function::JsonBuild(function) => !matches!(
+                function,
+                JsonBuildFn::JsonBuildObject
+                    | JsonBuildFn::JsonbBuildObject
+                    | JsonBuildFn::JsonBuildArray
+                    | JsonBuildFn::JsonbBuildArray
+            ),
+            Function::Json(function) => !matches!(function, JsonFn::JsonbSetLax | JsonFn::JsonbAssign),
+            Function::Session(function) => {
+                !matches!(function, SessionFn::SetConfig | SessionFn::TypeOf | SessionFn::SetVal)
+            }
+            Function::Catalog(function) => !matches!(function, CatalogFn::FormatType),
+            Function::Regexp(_) | Function::Privilege(_) => true,
+        }
     }
 
     /// Whether two calls within one statement may give different answers, or a call changes something.
     pub fn is_volatile(self) -> bool {
-        use Function::*;
-        matches!(
-            self,
-            Random
-                | ClockTimestamp
-                | TimeOfDay
-                | GenRandomUuid
-                | NextVal
-                | CurrVal
-                | SetVal
-                | LastVal
-                | SetConfig
-                | Sleep
-                | AdvisoryUnlockAll
-                | CancelBackend
-                | TerminateBackend
-                | CreateJoinToken
-                | RevokeJoinToken
-                | DecommissionNode
-                | RecommissionNode
-                | RemoveNode
-                | CaCertificate
-                | TxnStatus
-        )
+        match self {
+            Function::Math(function) => matches!(function, MathFn::Random),
+            Function::Time(function) => matches!(function, TimeFn::ClockTimestamp | TimeFn::TimeOfDay),
+            Function::Session(function) => matches!(
+                function,
+                SessionFn::GenRandomUuid
+                    | SessionFn::NextVal
+                    | SessionFn::CurrVal
+                    | SessionFn::SetVal
+                    | SessionFn::LastVal
+                    | SessionFn::SetConfig
+                    | SessionFn::Sleep
+                    | SessionFn::AdvisoryUnlockAll
+                    | SessionFn::CancelBackend
+                    | SessionFn::TerminateBackend
+                    | SessionFn::CreateJoinToken
+                    | SessionFn::RevokeJoinToken
+                    | SessionFn::DecommissionNode
+                    | SessionFn::RecommissionNode
+                    | SessionFn::RemoveNode
+                    | SessionFn::CaCertificate
+                    | SessionFn::TxnStatus
+            ),
+            Function::Text(_)
+            | Function::Regexp(_)
+            | Function::Array(_)
+            | Function::ArrayPart(_)
+            | Function::JsonBuild(_)
+            | Function::Json(_)
+            | Function::Catalog(_)
+            | Function::Privilege(_) => false,
+        }
     }
 }
 
@@ -598,37 +549,25 @@ pub enum AggregateFunction {
     Sum,
     /// `avg`: of integers and numerics a numeric, of floats a double.
     Avg,
-    /// `min`
     Min,
-    /// `max`
     Max,
     /// `bool_and`, `every`
     BoolAnd,
-    /// `bool_or`
     BoolOr,
     /// `string_agg(text, separator)`
     StringAgg,
-    /// `array_agg`
     ArrayAgg,
-    /// `json_agg`
     JsonAgg,
-    /// `jsonb_agg`
     JsonbAgg,
-    /// `json_object_agg`
     JsonObjectAgg,
-    /// `jsonb_object_agg`
     JsonbObjectAgg,
     /// `stddev`, `stddev_samp`
     StddevSamp,
-    /// `stddev_pop`
     StddevPop,
     /// `variance`, `var_samp`
     VarSamp,
-    /// `var_pop`
     VarPop,
-    /// `bit_and`
     BitAnd,
-    /// `bit_or`
     BitOr,
     /// `grouping`: which of its arguments, places of group keys, the grouping set of the row lacks, as bits.
     Grouping,
@@ -689,7 +628,6 @@ pub enum TableFunction {
     JsonObjectKeys,
     /// `json_to_record(json) AS x(a int)`; behind the document, names and NULLs of the types in turn.
     JsonToRecord,
-    /// `json_to_recordset`
     JsonToRecordset,
     /// `jsonb_path_query(target, path [, variables, silent])`
     JsonPathQuery,

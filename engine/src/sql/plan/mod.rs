@@ -30,7 +30,10 @@ mod show;
 pub use ddl::Ddl;
 pub use dml::{Delete, ForeignKeyAction, ForeignKeyCheck, Insert, OnConflict, TableCheck, Update};
 pub use expr::{AggregateCall, CompareOp, Expr, Operator, SortKey};
-pub use function::{AggregateFunction, ArrayMatch, Function, TableFunction};
+pub use function::{
+    AggregateFunction, ArrayFn, ArrayMatch, ArrayPartFn, CatalogFn, Function, JsonBuildFn, JsonFn, MathFn, PrivilegeFn,
+    RegexpFn, SessionFn, TableFunction, TextFn, TimeFn,
+};
 pub use needs::{Need, Needs};
 pub use node::{ApplyKind, Bound, CteId, IndexSpan, JoinKind, Lock, Node, NodeKind, Scan, SetOperation};
 

@@ -3,46 +3,41 @@
 use super::super::eval::{as_array, same};
 use super::Call;
 use crate::error::{Error, Result, SqlState};
-use crate::sql::plan::Function;
+use crate::sql::plan::ArrayFn;
 use crate::sql::types::{Array, Dimension, Type, Value};
 use std::sync::Arc;
 
-/// The result, if the function is one of arrays.
-pub fn call(call: &Call<'_>) -> Option<Result<Value>> {
-    use Function as F;
-    let first = call.args.first();
-    let value = match call.function {
+pub fn call(function: ArrayFn, call: &Call<'_>) -> Result<Value> {
+    use ArrayFn as F;
+    let first = call.arg(0);
+    match function {
         F::ArrayLength => Ok(dimension(call, |dimension| i64::from(dimension.length))),
         F::ArrayUpper => Ok(dimension(call, |it| i64::from(it.lower) + i64::from(it.length) - 1)),
         F::ArrayLower => Ok(dimension(call, |dimension| i64::from(dimension.lower))),
-        F::ArrayNdims => Ok(match as_array(first?).map(|array| array.dimensions().len()) {
+        F::ArrayNdims => Ok(match as_array(first).map(|array| array.dimensions().len()) {
             Some(0) | None => Value::Null,
             Some(dimensions) => Value::Int4(dimensions as i32),
         }),
-        F::Cardinality => Ok(Value::Int4(as_array(first?).map_or(0, |array| array.values().len() as i32))),
+        F::Cardinality => Ok(Value::Int4(as_array(first).map_or(0, |array| array.values().len() as i32))),
         F::ArrayPosition => positions(call).map(|found| found.into_iter().next().unwrap_or(Value::Null)),
-        F::ArrayPositions if first?.is_null() => Ok(Value::Null),
+        F::ArrayPositions if first.is_null() => Ok(Value::Null),
         F::ArrayPositions => positions(call).map(|found| Value::Array(Arc::new(Array::new(Type::Int4, found)))),
-        F::ArrayRemove if first.and_then(as_array).is_some_and(|array| array.dimensions().len() > 1) => {
-            Err(Error::new(
-                SqlState::FEATURE_NOT_SUPPORTED,
-                "removing elements from multidimensional arrays is not supported",
-            ))
-        }
+        F::ArrayRemove if as_array(first).is_some_and(|array| array.dimensions().len() > 1) => Err(Error::new(
+            SqlState::FEATURE_NOT_SUPPORTED,
+            "removing elements from multidimensional arrays is not supported",
+        )),
         F::ArrayRemove => changed(call, |value, call| (!same(value, &call.args[1])).then(|| value.clone())),
         F::ArrayReplace => changed(call, |value, call| {
             Some(if same(value, &call.args[1]) { call.args[2].clone() } else { value.clone() })
         }),
         F::ArrayToString => Ok(array_to_string(call)),
-        F::ArrayAppend => append(first?, call.given(1)?, call.ty),
-        F::ArrayPrepend => prepend(first?, call.given(1)?, call.ty),
-        F::ArrayCat => match (first?, call.given(1)?) {
+        F::ArrayAppend => append(first, call.arg(1), call.ty),
+        F::ArrayPrepend => prepend(first, call.arg(1), call.ty),
+        F::ArrayCat => match (first, call.arg(1)) {
             (Value::Null, other) | (other, Value::Null) => Ok(other.clone()),
             (left, right) => concat(left, right),
         },
-        _ => return None,
-    };
-    Some(value)
+    }
 }
 
 fn dimension(call: &Call<'_>, of: impl Fn(&Dimension) -> i64) -> Value {

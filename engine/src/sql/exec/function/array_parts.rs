@@ -3,30 +3,28 @@
 use super::{Call, text_value};
 use crate::error::{Error, Result, SqlState};
 use crate::sql::exec::eval::as_array;
-use crate::sql::plan::Function;
+use crate::sql::plan::ArrayPartFn;
 use crate::sql::types::{Array, Dimension, Type, Value};
 use std::sync::Arc;
 
 /// More elements than one assignment or `array_fill` may make.
 const MAX_ELEMENTS: i64 = 1 << 24;
 
-/// The result, if the function is one of these.
-pub fn call(call: &Call<'_>) -> Option<Result<Value>> {
-    Some(match call.function {
-        Function::ArraySlice => slice(call),
-        Function::ArrayAssign => assign(call),
-        Function::ArrayAssignSlice => assign_slice(call),
-        Function::ArrayFill => fill(call),
-        Function::TrimArray => trim(call),
-        Function::ArrayDims => Ok(as_array(call.args.first()?).filter(|array| !array.dimensions().is_empty()).map_or(
-            Value::Null,
-            |array| {
+pub fn call(function: ArrayPartFn, call: &Call<'_>) -> Result<Value> {
+    use ArrayPartFn as F;
+    match function {
+        F::ArraySlice => slice(call),
+        F::ArrayAssign => assign(call),
+        F::ArrayAssignSlice => assign_slice(call),
+        F::ArrayFill => fill(call),
+        F::TrimArray => trim(call),
+        F::ArrayDims => {
+            Ok(as_array(call.arg(0)).filter(|array| !array.dimensions().is_empty()).map_or(Value::Null, |array| {
                 let dims = array.dimensions().iter().map(|dim| format!("[{}:{}]", dim.lower, upper(dim)));
                 text_value(dims.collect::<String>())
-            },
-        )),
-        _ => return None,
-    })
+            }))
+        }
+    }
 }
 
 fn upper(dimension: &Dimension) -> i64 {

@@ -9,14 +9,13 @@ use crate::error::{Error, Result, SqlState};
 use crate::sql::binder::ShownExpression;
 use crate::sql::catalog::names::{parse_qualified, quote_ident};
 use crate::sql::catalog::{CatalogView, ColumnId, Index, Relation, RoleId, Table, TableId, system};
-use crate::sql::plan::Function;
+use crate::sql::plan::CatalogFn;
 use crate::sql::types::{ObjectKind, ObjectNames, Type, Value};
 use std::sync::Arc;
 
-/// The result, if the function is one of the catalog.
-pub fn call(call: &Call<'_>) -> Option<Result<Value>> {
-    use Function as F;
-    let value = match call.function {
+pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
+    use CatalogFn as F;
+    match function {
         F::FormatType => Ok(format_type(call)),
         F::GetExpr => Ok(get_expr(call)),
         F::GetViewdef | F::GetTriggerdef | F::GetRuledef => Ok(Value::Null),
@@ -52,19 +51,11 @@ pub fn call(call: &Call<'_>) -> Option<Result<Value>> {
         F::IsOtherTempSchema => Ok(Value::Bool(false)),
         F::MyTempSchema => Ok(Value::Oid(0)),
         F::RelationIsPublishable => Ok(Value::Bool(false)),
-        _ => return more(call),
-    };
-    Some(value)
-}
-
-fn more(call: &Call<'_>) -> Option<Result<Value>> {
-    use Function as F;
-    let value = match call.function {
         F::RelationSize | F::TableSize | F::IndexesSize | F::TotalRelationSize | F::DatabaseSize => Ok(Value::Int8(0)),
         F::TablespaceSize => Ok(Value::Int8(0)),
         F::TablespaceLocation => Ok(text_value("")),
         F::SizePretty => Ok(text_value(size_pretty(call.float(0)))),
-        F::ColumnSize => Ok(Value::Int4(call.args.first()?.size() as i32)),
+        F::ColumnSize => Ok(Value::Int4(call.arg(0).size() as i32)),
         F::ToRegclass => Ok(named(call, ObjectKind::Relation)),
         F::ToRegnamespace => Ok(named(call, ObjectKind::Schema)),
         F::ToRegrole => Ok(named(call, ObjectKind::Role)),
@@ -91,9 +82,7 @@ fn more(call: &Call<'_>) -> Option<Result<Value>> {
             _ => 0,
         })),
         F::CharMaxLength => Ok(char_max_length(call)),
-        _ => return None,
-    };
-    Some(value)
+    }
 }
 
 fn catalog<'a>(call: &'a Call<'_>) -> &'a Arc<CatalogView> {

@@ -9,23 +9,22 @@ use super::json_write;
 use super::{Call, text_value};
 use crate::error::{Error, Result, SqlState};
 use crate::sql::exec::eval::as_array;
-use crate::sql::plan::Function;
+use crate::sql::plan::{JsonBuildFn, JsonFn};
 use crate::sql::types::json::write_string;
 use crate::sql::types::json_text::{self, Parts, parts, shown};
 use crate::sql::types::{Array, Json, Text, Type, TypeContext, Value, jsonpath};
 use std::sync::Arc;
 
-/// The result, if the function is one of JSON.
-pub fn call(call: &Call<'_>) -> Option<Result<Value>> {
-    use Function as F;
-    let value = match call.function {
+pub fn build(function: JsonBuildFn, call: &Call<'_>) -> Result<Value> {
+    use JsonBuildFn as F;
+    match function {
         F::ToJson | F::RowToJson | F::ArrayToJson => {
             let mut out = String::new();
             let pretty = call.given(1).is_some_and(Value::is_true);
-            json_write::write(call.args.first()?, ty(call, 0), &call.env.types, pretty, &mut out);
+            json_write::write(call.arg(0), ty(call, 0), &call.env.types, pretty, &mut out);
             Ok(as_json(out))
         }
-        F::ToJsonb => Ok(as_jsonb(json_write::tree(call.args.first()?, ty(call, 0), &call.env.types))),
+        F::ToJsonb => Ok(as_jsonb(json_write::tree(call.arg(0), ty(call, 0), &call.env.types))),
         F::JsonBuildObject => build_object(call),
         F::JsonbBuildObject => tree_pairs(call).map(|pairs| as_jsonb(Json::object(pairs))),
         F::JsonBuildArray => Ok(build_array(call)),
@@ -34,30 +33,28 @@ pub fn call(call: &Call<'_>) -> Option<Result<Value>> {
             let elements = elements.map(|(at, value)| json_write::tree(value, ty(call, at), &call.env.types));
             Ok(as_jsonb(Json::Array(elements.collect())))
         }
-        F::JsonObject | F::JsonbObject => object_of_arrays(call),
-        F::JsonTypeof => Ok(text_value(match call.args.first()? {
+        F::JsonObject | F::JsonbObject => object_of_arrays(function, call),
+        F::JsonTypeof => Ok(text_value(match call.arg(0) {
             Value::Jsonb(json) => json.type_name(),
             _ => json_text::type_name(call.text(0)),
         })),
-        F::JsonArrayLength => array_length(call.args.first()?),
-        _ => return more(call),
-    };
-    Some(value)
+        F::JsonArrayLength => array_length(call.arg(0)),
+    }
 }
 
-fn more(call: &Call<'_>) -> Option<Result<Value>> {
-    use Function as F;
+pub fn call(function: JsonFn, call: &Call<'_>) -> Result<Value> {
+    use JsonFn as F;
     let edited = |edit: Edit| {
         let path = call.given(1).and_then(as_array).map(|path| path.values().to_vec()).unwrap_or_default();
         let with = call.given(2).map_or_else(|| Ok(Arc::new(Json::Null)), tree)?;
         json_edit::edit(tree(&call.args[0])?.as_ref(), &path, &with, edit).map(as_jsonb)
     };
     let last_is = |index: usize, otherwise: bool| call.given(index).map_or(otherwise, Value::is_true);
-    Some(match call.function {
-        F::JsonStripNulls => strip_nulls(call.args.first()?),
-        F::JsonExtractPath => get(call.args.first()?, &call.args[1..], false),
-        F::JsonExtractPathText => get(call.args.first()?, &call.args[1..], true),
-        F::JsonbPretty => tree(call.args.first()?).map(|json| {
+    match function {
+        F::JsonStripNulls => strip_nulls(call.arg(0)),
+        F::JsonExtractPath => get(call.arg(0), &call.args[1..], false),
+        F::JsonExtractPathText => get(call.arg(0), &call.args[1..], true),
+        F::JsonbPretty => tree(call.arg(0)).map(|json| {
             let mut out = String::new();
             json_edit::write_pretty(&json, 0, &mut out);
             text_value(out)
@@ -65,16 +62,15 @@ fn more(call: &Call<'_>) -> Option<Result<Value>> {
         F::JsonbSet => edited(if last_is(3, true) { Edit::Set } else { Edit::Replace }),
         F::JsonbSetLax => set_lax(call, &edited),
         F::JsonbInsert => edited(if last_is(3, false) { Edit::InsertAfter } else { Edit::InsertBefore }),
-        F::JsonbDelete => tree(call.args.first()?)
+        F::JsonbDelete => tree(call.arg(0))
             .and_then(|json| json_edit::delete(&json, call.given(1).unwrap_or(&Value::Null)))
             .map(as_jsonb),
         F::JsonbDeletePath => edited(Edit::Delete),
         F::JsonbAssign => assign(call),
         F::JsonExists => exists_all(call, false),
         F::JsonExistsAll => exists_all(call, true),
-        F::JsonPathExists | F::JsonPathMatch | F::JsonPathArray | F::JsonPathFirst => path_function(call),
-        _ => return None,
-    })
+        F::JsonPathExists | F::JsonPathMatch | F::JsonPathArray | F::JsonPathFirst => path_function(function, call),
+    }
 }
 
 fn as_json(text: impl Into<Text>) -> Value {
@@ -104,10 +100,9 @@ fn invalid(message: impl Into<std::borrow::Cow<'static, str>>) -> Error {
     Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
 }
 
-/// Keys and the places of their values.
-fn keys(call: &Call<'_>) -> Result<Vec<(String, usize)>> {
+/// Keys and the places of their values. `name` is the result type, for the hint.
+fn keys(call: &Call<'_>, name: &str) -> Result<Vec<(String, usize)>> {
     if !call.args.len().is_multiple_of(2) {
-        let name = if call.function == Function::JsonBuildObject { "json" } else { "jsonb" };
         let hint = format!("The arguments of {name}_build_object() must consist of alternating keys and values.");
         return Err(invalid("argument list must have even number of elements").with_hint(hint));
     }
@@ -124,7 +119,7 @@ fn keys(call: &Call<'_>) -> Result<Vec<(String, usize)>> {
 
 fn build_object(call: &Call<'_>) -> Result<Value> {
     let mut out = String::from("{");
-    for (at, (key, place)) in keys(call)?.into_iter().enumerate() {
+    for (at, (key, place)) in keys(call, "json")?.into_iter().enumerate() {
         out.push_str(if at > 0 { ", " } else { "" });
         write_string(&key, &mut out);
         out.push_str(" : ");
@@ -136,7 +131,7 @@ fn build_object(call: &Call<'_>) -> Result<Value> {
 
 fn tree_pairs(call: &Call<'_>) -> Result<Vec<(Text, Json)>> {
     let value = |place: usize| json_write::tree(&call.args[place], ty(call, place), &call.env.types);
-    Ok(keys(call)?.into_iter().map(|(key, place)| (Text::from(key), value(place))).collect())
+    Ok(keys(call, "jsonb")?.into_iter().map(|(key, place)| (Text::from(key), value(place))).collect())
 }
 
 fn build_array(call: &Call<'_>) -> Value {
@@ -150,7 +145,7 @@ fn build_array(call: &Call<'_>) -> Value {
 }
 
 /// `json_object('{a,1,b,2}')`, `json_object('{a,b}', '{1,2}')`: all values are strings.
-fn object_of_arrays(call: &Call<'_>) -> Result<Value> {
+fn object_of_arrays(function: JsonBuildFn, call: &Call<'_>) -> Result<Value> {
     let array = |index: usize| call.given(index).and_then(as_array);
     let text = |value: &Value| value.as_str().map(str::to_owned);
     let wrong = |message: &'static str| Err(Error::new(SqlState::ARRAY_SUBSCRIPT_ERROR, message));
@@ -185,7 +180,7 @@ fn object_of_arrays(call: &Call<'_>) -> Result<Value> {
         tree.push((Text::from(key), text(value).map_or(Json::Null, |text| Json::String(text.into()))));
     }
     out.push('}');
-    Ok(if call.function == Function::JsonObject { as_json(out) } else { as_jsonb(Json::object(tree)) })
+    Ok(if function == JsonBuildFn::JsonObject { as_json(out) } else { as_jsonb(Json::object(tree)) })
 }
 
 fn array_length(value: &Value) -> Result<Value> {
@@ -497,19 +492,15 @@ pub fn path_items(call: &Call<'_>, only_first: bool) -> Result<Option<Vec<Json>>
     }
 }
 
-fn path_function(call: &Call<'_>) -> Result<Value> {
-    let is_exists = call.function == Function::JsonPathExists;
-    let Some(items) = path_items(call, is_exists || call.function == Function::JsonPathFirst)? else {
-        return Ok(if call.function == Function::JsonPathArray {
-            as_jsonb(Json::Array(Vec::new()))
-        } else {
-            Value::Null
-        });
+fn path_function(function: JsonFn, call: &Call<'_>) -> Result<Value> {
+    let is_exists = function == JsonFn::JsonPathExists;
+    let Some(items) = path_items(call, is_exists || function == JsonFn::JsonPathFirst)? else {
+        return Ok(if function == JsonFn::JsonPathArray { as_jsonb(Json::Array(Vec::new())) } else { Value::Null });
     };
-    match call.function {
-        Function::JsonPathExists => Ok(Value::Bool(!items.is_empty())),
-        Function::JsonPathArray => Ok(as_jsonb(Json::Array(items))),
-        Function::JsonPathFirst => Ok(items.into_iter().next().map_or(Value::Null, as_jsonb)),
+    match function {
+        JsonFn::JsonPathExists => Ok(Value::Bool(!items.is_empty())),
+        JsonFn::JsonPathArray => Ok(as_jsonb(Json::Array(items))),
+        JsonFn::JsonPathFirst => Ok(items.into_iter().next().map_or(Value::Null, as_jsonb)),
         _ => match items.as_slice() {
             [Json::Bool(value)] => Ok(Value::Bool(*value)),
             [Json::Null] => Ok(Value::Null),

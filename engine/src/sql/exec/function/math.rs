@@ -2,35 +2,34 @@
 
 use super::Call;
 use crate::error::{Error, Result, SqlState};
-use crate::sql::plan::Function;
+use crate::sql::plan::MathFn;
 use crate::sql::types::{Numeric, Value, arith};
 
 fn out_of_range(what: &'static str) -> Error {
     Error::new(SqlState::NUMERIC_VALUE_OUT_OF_RANGE, what)
 }
 
-/// The result, if the function is one of numbers or choices.
-pub fn call(call: &Call<'_>) -> Option<Result<Value>> {
-    use Function as F;
-    let first = call.args.first();
-    let value = match call.function {
-        F::Abs => arith::abs(first?),
-        F::Ceil => rounded(first?, Numeric::ceil, f64::ceil),
-        F::Floor => rounded(first?, Numeric::floor, f64::floor),
+pub fn call(function: MathFn, call: &Call<'_>) -> Result<Value> {
+    use MathFn as F;
+    let first = call.arg(0);
+    match function {
+        F::Abs => arith::abs(first),
+        F::Ceil => rounded(first, Numeric::ceil, f64::ceil),
+        F::Floor => rounded(first, Numeric::floor, f64::floor),
         F::Round => digits(call, Numeric::round, f64::round_ties_even),
         F::Trunc => digits(call, Numeric::trunc, f64::trunc),
-        F::Sqrt => sqrt(first?),
+        F::Sqrt => sqrt(first),
         F::Cbrt => Ok(Value::Float8(call.float(0).cbrt())),
-        F::Exp => exact_or(first?, Numeric::exp, f64::exp),
-        F::Ln => ln(first?),
+        F::Exp => exact_or(first, Numeric::exp, f64::exp),
+        F::Ln => ln(first),
         F::Log => log(call),
-        F::Power => power(first?, call.given(1)?),
-        F::Mod => arith::eval(arith::ArithOp::Rem, first?, call.given(1)?, &call.env.types),
+        F::Power => power(first, call.arg(1)),
+        F::Mod => arith::eval(arith::ArithOp::Rem, first, call.arg(1), &call.env.types),
         F::DivInteger => match (call.number(0), call.number(1)) {
             (Some(left), Some(right)) => left.div_trunc(&right).map(Value::Numeric),
             _ => Ok(Value::Null),
         },
-        F::Sign => Ok(sign(first?)),
+        F::Sign => Ok(sign(first)),
         F::Pi => Ok(Value::Float8(std::f64::consts::PI)),
         F::Random => Ok(Value::Float8((call.env.facts.runtime.random_u64() >> 11) as f64 / (1u64 << 53) as f64)),
         F::Degrees => Ok(Value::Float8(call.float(0).to_degrees())),
@@ -48,15 +47,13 @@ pub fn call(call: &Call<'_>) -> Option<Result<Value>> {
         F::Factorial => factorial(call.int(0)),
         F::Greatest => Ok(best(call.args, std::cmp::Ordering::is_gt)),
         F::Least => Ok(best(call.args, std::cmp::Ordering::is_lt)),
-        F::NullIf => Ok(match (first?, call.given(1)?) {
+        F::NullIf => Ok(match (first, call.arg(1)) {
             (left, right) if !left.is_null() && !right.is_null() && left.compare(right).is_eq() => Value::Null,
             (left, _) => left.clone(),
         }),
         F::NumNulls => Ok(Value::Int4(call.args.iter().filter(|value| value.is_null()).count() as i32)),
         F::NumNonnulls => Ok(Value::Int4(call.args.iter().filter(|value| !value.is_null()).count() as i32)),
-        _ => return None,
-    };
-    Some(value)
+    }
 }
 
 fn best(args: &[Value], better: fn(std::cmp::Ordering) -> bool) -> Value {

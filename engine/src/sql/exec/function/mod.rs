@@ -30,7 +30,7 @@ mod time;
 mod to_char;
 
 use super::Env;
-use crate::error::{Error, Result};
+use crate::error::Result;
 use crate::interrupt;
 use crate::sql::plan::{Expr, Function};
 use crate::sql::types::{Numeric, Text, Type, Value};
@@ -43,8 +43,6 @@ pub use privilege::acl_value;
 
 /// A call under way: the arguments and what they are.
 pub struct Call<'a> {
-    /// The function.
-    pub function: Function,
     /// The arguments' values.
     pub args: &'a [Value],
     /// The arguments, for their types.
@@ -70,24 +68,20 @@ pub fn call_values(env: &Env, function: Function, args: &[Value], exprs: &[Expr]
         return Ok(Value::Null);
     }
     interrupt::spend(args.iter().map(length).sum::<usize>() / 64)?;
-    let call = Call { function, args, exprs, ty, env };
-    for group in [
-        text::call,
-        regexp::call,
-        math::call,
-        time::call,
-        array::call,
-        array_parts::call,
-        json::call,
-        session::call,
-        catalog::call,
-        privilege::call,
-    ] {
-        if let Some(result) = group(&call) {
-            return result;
-        }
+    let call = Call { args, exprs, ty, env };
+    match function {
+        Function::Text(function) => text::call(function, &call),
+        Function::Regexp(function) => regexp::call(function, &call),
+        Function::Math(function) => math::call(function, &call),
+        Function::Time(function) => time::call(function, &call),
+        Function::Array(function) => array::call(function, &call),
+        Function::ArrayPart(function) => array_parts::call(function, &call),
+        Function::JsonBuild(function) => json::build(function, &call),
+        Function::Json(function) => json::call(function, &call),
+        Function::Session(function) => session::call(function, &call),
+        Function::Catalog(function) => catalog::call(function, &call),
+        Function::Privilege(function) => privilege::call(function, &call),
     }
-    Err(Error::unsupported(format!("function {function:?} is not supported"), "Compute the value in the application."))
 }
 
 /// How long it takes to go through a value, in bytes.
@@ -102,6 +96,11 @@ pub fn length(value: &Value) -> usize {
 }
 
 impl Call<'_> {
+    /// Argument `index`, which the signature requires.
+    pub fn arg(&self, index: usize) -> &Value {
+        self.args.get(index).unwrap_or(&Value::Null)
+    }
+
     /// Argument `index` as text; empty if it is absent or none.
     pub fn text(&self, index: usize) -> &str {
         self.args.get(index).and_then(Value::as_str).unwrap_or_default()

@@ -8,21 +8,20 @@ use crate::sql::catalog::acl::{Acl, AclItem, ObjectClass, Rights};
 use crate::sql::catalog::names::parse_qualified;
 use crate::sql::catalog::{Actor, CatalogView, ColumnId, Relation, RoleId, SequenceId, system};
 use crate::sql::exec::{Env, Row};
-use crate::sql::plan::Function;
+use crate::sql::plan::PrivilegeFn;
 use crate::sql::plan::needs::class_of;
 use crate::sql::types::{Array, Type, Value};
 use std::borrow::Cow;
 use std::sync::Arc;
 
-/// The result, if the function is one of these.
-pub fn call(call: &Call<'_>) -> Option<Result<Value>> {
-    match call.function {
-        Function::HasPrivilege(class) => Some(has_privilege(call, class)),
-        Function::HasAnyColumnPrivilege => Some(has_any_column_privilege(call)),
-        Function::HasRole => Some(has_role(call)),
-        Function::AclDefault => Some(Ok(default_access(call))),
-        Function::MakeAclItem => Some(make_item(call)),
-        _ => None,
+pub fn call(function: PrivilegeFn, call: &Call<'_>) -> Result<Value> {
+    use PrivilegeFn as F;
+    match function {
+        F::HasPrivilege(class) => has_privilege(call, class),
+        F::HasAnyColumnPrivilege => has_any_column_privilege(call),
+        F::HasRole => has_role(call),
+        F::AclDefault => Ok(default_access(call)),
+        F::MakeAclItem => make_item(call),
     }
 }
 

@@ -5,14 +5,13 @@ use super::{Call, text_value};
 use crate::error::{Error, Result, SqlState};
 use crate::sql::exec::eval::as_array;
 use crate::sql::exec::regexes::{Flags, Found, Pattern, similar_to};
-use crate::sql::plan::{ArrayMatch, Function};
+use crate::sql::plan::{ArrayMatch, RegexpFn};
 use crate::sql::types::{Value, like};
 use std::sync::Arc;
 
-/// The result, if the function is one of regular expressions or patterns.
-pub fn call(call: &Call<'_>) -> Option<Result<Value>> {
-    use Function as F;
-    Some(match call.function {
+pub fn call(function: RegexpFn, call: &Call<'_>) -> Result<Value> {
+    use RegexpFn as F;
+    match function {
         F::SubstringRegex => substring(call, call.text(1)),
         F::SubstringSimilar => escape(call, 2).and_then(|escape| substring(call, &similar_to(call.text(1), escape)?)),
         F::SimilarEscape => escape(call, 1).and_then(|escape| similar_to(call.text(0), escape)).map(text_value),
@@ -28,8 +27,7 @@ pub fn call(call: &Call<'_>) -> Option<Result<Value>> {
         F::RegexpInstr => position(call),
         F::RegexpSubstr => substr(call),
         F::MatchArray(matching) => match_array(call, matching),
-        _ => return None,
-    })
+    }
 }
 
 /// The options in argument `index`; `g` is refused by functions that return one thing.

@@ -8,7 +8,7 @@ use crate::sql::catalog::acl::Rights;
 use crate::sql::exec::cluster::{ClusterCall, call_is_misplaced};
 use crate::sql::exec::settings::table::SERVER_VERSION;
 use crate::sql::exec::settings::unknown_setting;
-use crate::sql::plan::Function;
+use crate::sql::plan::SessionFn;
 use crate::sql::types::{Array, Type, Value};
 use quorate_txn::{CommitToken, TokenError};
 use std::sync::Arc;
@@ -18,11 +18,10 @@ fn version() -> String {
     format!("PostgreSQL {SERVER_VERSION} (Quorate {})", env!("CARGO_PKG_VERSION"))
 }
 
-/// The result, if the function is one of the session.
-pub fn call(call: &Call<'_>) -> Option<Result<Value>> {
-    use Function as F;
+pub fn call(function: SessionFn, call: &Call<'_>) -> Result<Value> {
+    use SessionFn as F;
     let facts = &call.env.facts;
-    let value = match call.function {
+    match function {
         F::GenRandomUuid => Ok(random_uuid(call)),
         F::NextVal => next_value(call),
         F::CurrVal => current_value(call),
@@ -79,9 +78,7 @@ pub fn call(call: &Call<'_>) -> Option<Result<Value>> {
         F::AdvisoryUnlockAll => Ok(text_value("")),
         F::CancelBackend | F::TerminateBackend => Ok(Value::Bool(false)),
         F::BlockingPids => Ok(Value::Array(Arc::new(Array::new(Type::Int4, Vec::new())))),
-        _ => return None,
-    };
-    Some(value)
+    }
 }
 
 /// A random UUID, version 4.

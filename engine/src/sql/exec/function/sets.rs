@@ -37,7 +37,7 @@ pub fn set_returning(env: &Env, function: TableFunction, args: Vec<Value>, exprs
 }
 
 fn all_rows(env: &Env, function: TableFunction, args: Vec<Value>, exprs: &[Expr]) -> Result<Vec<Row>> {
-    let call = Call { function: crate::sql::plan::Function::Length, args: &args, exprs, ty: &Type::Text, env };
+    let call = Call { args: &args, exprs, ty: &Type::Text, env };
     let column = |values: Vec<Value>| values.into_iter().map(|value| vec![value]).collect();
     Ok(match function {
         TableFunction::GenerateSeries => return Err(Error::internal("a series is made row by row")),

@@ -3,15 +3,14 @@
 use super::string::{self, Ends};
 use super::{Call, md5, text_value};
 use crate::error::Result;
-use crate::sql::plan::Function;
+use crate::sql::plan::TextFn;
 use crate::sql::types::{Array, Type, Value};
 use std::sync::Arc;
 
-/// The result, if the function is one of texts.
-pub fn call(call: &Call<'_>) -> Option<Result<Value>> {
-    use Function as F;
+pub fn call(function: TextFn, call: &Call<'_>) -> Result<Value> {
+    use TextFn as F;
     let text = call.text(0);
-    let value = match call.function {
+    match function {
         F::Length => Ok(Value::Int4(length(call))),
         F::OctetLength => Ok(Value::Int4(bytes(call))),
         F::BitLength => Ok(Value::Int4(bytes(call) * 8)),
@@ -41,15 +40,6 @@ pub fn call(call: &Call<'_>) -> Option<Result<Value>> {
         F::StartsWith => Ok(Value::Bool(text.starts_with(call.text(1)))),
         F::Ascii => Ok(Value::Int4(text.chars().next().map_or(0, |c| c as i32))),
         F::Chr => string::chr(call.int(0)).map(text_value),
-        _ => return more(call),
-    };
-    Some(value)
-}
-
-fn more(call: &Call<'_>) -> Option<Result<Value>> {
-    use Function as F;
-    let text = call.text(0);
-    let value = match call.function {
         F::Md5 => Ok(text_value(md5::md5_hex(match call.args.first() {
             Some(Value::Bytea(bytes)) => bytes,
             _ => text.as_bytes(),
@@ -71,9 +61,7 @@ fn more(call: &Call<'_>) -> Option<Result<Value>> {
         },
         F::Decode => string::decode(text, call.text(1)).map(|bytes| Value::bytea(&bytes)),
         F::StringToArray => Ok(string_to_array(call)),
-        _ => return None,
-    };
-    Some(value)
+    }
 }
 
 /// `text[]`

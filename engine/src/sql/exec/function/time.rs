@@ -3,7 +3,7 @@
 use super::to_char::{self, Digits};
 use super::{Call, text_value};
 use crate::error::{Error, Result, SqlState};
-use crate::sql::plan::Function;
+use crate::sql::plan::TimeFn;
 use crate::sql::types::arith::{self, ArithOp};
 use crate::sql::types::datetime::{
     self, Moment, extract, extract_f64, local_to_utc, split_timestamp, trunc_interval, trunc_timestamp,
@@ -11,12 +11,11 @@ use crate::sql::types::datetime::{
 };
 use crate::sql::types::{CastKind, Interval, Type, Value, Zone, cast};
 
-/// The result, if the function is one of time.
-pub fn call(call: &Call<'_>) -> Option<Result<Value>> {
-    use Function as F;
+pub fn call(function: TimeFn, call: &Call<'_>) -> Result<Value> {
+    use TimeFn as F;
     let env = call.env;
     let now = env.types.now;
-    let value = match call.function {
+    match function {
         F::Now => Ok(Value::Timestamptz(now)),
         F::StatementTimestamp => Ok(Value::Timestamptz(env.statement_time)),
         F::ClockTimestamp => Ok(Value::Timestamptz(env.clock())),
@@ -37,7 +36,7 @@ pub fn call(call: &Call<'_>) -> Option<Result<Value>> {
         F::MakeTimestamp => make_timestamp(call),
         F::MakeInterval => Ok(make_interval(call)),
         F::AtTimeZone => at_time_zone(call),
-        F::IsFinite => Ok(Value::Bool(is_finite(call.args.first()?))),
+        F::IsFinite => Ok(Value::Bool(is_finite(call.arg(0)))),
         F::JustifyDays => interval(call, Interval::justify_days),
         F::JustifyHours => interval(call, Interval::justify_hours),
         F::JustifyInterval => interval(call, Interval::justify_interval),
@@ -52,9 +51,7 @@ pub fn call(call: &Call<'_>) -> Option<Result<Value>> {
         F::Overlaps => overlaps(call),
         F::MakeTimestamptz => make_timestamptz(call),
         F::ToTimestamp => to_timestamp(call),
-        _ => return None,
-    };
-    Some(value)
+    }
 }
 
 /// Now, in the session's zone, as a value of another type.
