@@ -147,7 +147,7 @@ pub async fn request(
             asked.push(address.to_string());
             let (endpoint, connecting) = dial(address, token.pin, runtime)?;
             let outcome = match runtime.timeout(STEP_TIMEOUT, connecting).await {
-                Some(Ok(connection)) => return finish(&endpoint, connection, (&request, known), token, runtime).await,
+                Some(Ok(connection)) => return finish(&endpoint, connection, &request, known, token, runtime).await,
                 Some(Err(error)) => Some(error),
                 None => None,
             };
@@ -179,7 +179,8 @@ fn dial(address: SocketAddr, pin: [u8; 16], runtime: &Runtime) -> Result<(Endpoi
 async fn finish(
     endpoint: &Endpoint,
     connection: Connection,
-    (request, known): (&JoinRequest, u16),
+    request: &JoinRequest,
+    known: u16,
     token: &JoinToken,
     runtime: &Runtime,
 ) -> Result<(JoinReply, u16), JoinError> {

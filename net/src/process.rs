@@ -102,13 +102,6 @@ impl Process {
         waiting.into_iter().for_each(Waker::wake);
     }
 
-    /// Whether it runs: neither paused nor killed.
-    #[must_use]
-    pub fn is_running(&self) -> bool {
-        let state = self.state.lock();
-        !state.paused && !state.killed
-    }
-
     /// From now on its clock runs `rate` times as fast as the simulation's.
     pub fn set_rate(&self, rate: f64) {
         let now = Instant::now();

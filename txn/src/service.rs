@@ -116,7 +116,7 @@ impl Peers {
 enum Target {
     Here,
     Node(NodeId),
-    Nobody,
+    Unknown,
 }
 
 impl<S: Service> Caller<S> {
@@ -158,7 +158,7 @@ impl<S: Service> Caller<S> {
             let answer = match self.target(tries) {
                 Target::Here => self.service.serve(request).await,
                 Target::Node(node) => self.call(node, request).await?,
-                Target::Nobody => Answer::NotReady,
+                Target::Unknown => Answer::NotReady,
             };
             tries += 1;
             match answer {
@@ -184,7 +184,7 @@ impl<S: Service> Caller<S> {
             _ => {}
         }
         match self.hint.load(Ordering::Relaxed) {
-            0 => self.peers.any(tries).map_or(Target::Nobody, Target::Node),
+            0 => self.peers.any(tries).map_or(Target::Unknown, Target::Node),
             hint => Target::Node(NodeId(hint)),
         }
     }

@@ -39,15 +39,6 @@ impl Kind {
         if self == Kind::StockLevel { 20.0 } else { 5.0 }
     }
 
-    /// Least share of the mix in percent (clause 5.2.3); new-order has none.
-    pub fn minimum_percent(self) -> f64 {
-        match self {
-            Kind::NewOrder => 0.0,
-            Kind::Payment => 43.0,
-            _ => 4.0,
-        }
-    }
-
     /// Keying time and mean think time in seconds (clause 5.2.5.7).
     pub fn pace_seconds(self) -> (f64, f64) {
         match self {

@@ -14,6 +14,16 @@ use crate::sql::plan::OutputColumn;
 use crate::sql::types::{Type, Value};
 use std::sync::Arc;
 
+/// An `EXECUTE name (arguments)`.
+#[derive(Clone, Copy)]
+struct ExecuteCall<'a> {
+    name: &'a str,
+    /// The number of arguments.
+    args: usize,
+    statement: &'a Statement,
+    sql: &'a Arc<str>,
+}
+
 impl Session {
     /// Runs a statement of the session.
     pub(super) async fn command(
@@ -45,9 +55,13 @@ impl Session {
                 return Ok(Execution::with_rows(CommandTag::new("SHOW"), Some(commit_trace::columns()), rows));
             }
             K::Prepare { name, types, statement } => self.prepare_named(name, types, statement, sql).await?,
-            K::Execute { name, args } => return self.execute_named(name, args.len(), (statement, sql), mode).await,
+            K::Execute { name, args } => {
+                return self.execute_named(ExecuteCall { name, args: args.len(), statement, sql }, mode).await;
+            }
             K::ExplainExecute { options, name, args } => {
-                return self.explain_named(*options, name, args.len(), (statement, sql), mode).await;
+                return self
+                    .explain_named(*options, ExecuteCall { name, args: args.len(), statement, sql }, mode)
+                    .await;
             }
             K::Fetch { name, count, skip } => return self.fetch_cursor(name, *count, *skip).await,
             K::CloseCursor(name) => self.close_cursor(name.as_deref()).await?,
@@ -96,15 +110,9 @@ impl Session {
         })
     }
 
-    async fn execute_named(
-        &mut self,
-        name: &str,
-        args: usize,
-        (execute, sql): (&Statement, &Arc<str>),
-        mode: ExecuteMode,
-    ) -> Result<Execution, Error> {
-        let prepared = self.named(name)?;
-        let params = self.arguments_of(name, &prepared, args, (execute, sql)).await?;
+    async fn execute_named(&mut self, call: ExecuteCall<'_>, mode: ExecuteMode) -> Result<Execution, Error> {
+        let prepared = self.named(call.name)?;
+        let params = self.arguments_of(&prepared, call).await?;
         self.execute_planned(&prepared, params, mode).await
     }
 
@@ -112,13 +120,11 @@ impl Session {
     async fn explain_named(
         &mut self,
         options: ExplainOptions,
-        name: &str,
-        args: usize,
-        (execute, sql): (&Statement, &Arc<str>),
+        call: ExecuteCall<'_>,
         mode: ExecuteMode,
     ) -> Result<Execution, Error> {
-        let prepared = self.named(name)?;
-        let params = self.arguments_of(name, &prepared, args, (execute, sql)).await?;
+        let prepared = self.named(call.name)?;
+        let params = self.arguments_of(&prepared, call).await?;
         let (start, end) = (prepared.statement.start, prepared.statement.end);
         let kind = StatementKind::Explain { options, statement: Box::new(prepared.statement.clone()) };
         let room = prepared.statement.room;
@@ -129,13 +135,8 @@ impl Session {
     }
 
     /// The arguments of a prepared statement, which must be as many as it wants.
-    async fn arguments_of(
-        &mut self,
-        name: &str,
-        prepared: &Prepared,
-        args: usize,
-        (execute, sql): (&Statement, &Arc<str>),
-    ) -> Result<Vec<Value>, Error> {
+    async fn arguments_of(&mut self, prepared: &Prepared, call: ExecuteCall<'_>) -> Result<Vec<Value>, Error> {
+        let ExecuteCall { name, args, statement: execute, sql } = call;
         if args != prepared.param_types.len() {
             return Err(Error::new(
                 SqlState::SYNTAX_ERROR,

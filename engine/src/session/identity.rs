@@ -40,13 +40,13 @@ pub(super) struct Identity {
 impl Default for Identity {
     /// Nobody yet.
     fn default() -> Identity {
-        let nobody = || (String::new(), RoleId::default());
+        let unset = || (String::new(), RoleId::default());
         Identity {
             login: RoleId::default(),
-            session: nobody(),
-            current: nobody(),
+            session: unset(),
+            current: unset(),
             session_user: "".into(),
-            actor: Arc::new(Actor::everybody()),
+            actor: Arc::new(Actor::public()),
             seen: Weak::new(),
         }
     }
@@ -133,7 +133,7 @@ impl Session {
         let needs = &planned.program.plan.needs;
         match &block.rights {
             None => needs.check(view, &self.identity.actor),
-            Some(now) => needs.check_past((now, view), &self.identity.actor),
+            Some(now) => needs.check_past(now, view, &self.identity.actor),
         }
     }
 

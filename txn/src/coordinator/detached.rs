@@ -4,23 +4,18 @@
 //! whoever asks them.
 
 use super::outcome::Coordinator;
-use super::terminate::commit_id_of;
+use super::terminate::{Members, commit_id_of};
 use crate::Attempt;
 use crate::commit::Value;
 
 impl Coordinator {
     /// Brings the attempt to what its record says, and tells all participants; whether all have acknowledged it. It may be
     /// tried again, by several at once.
-    pub(crate) async fn finish(
-        &self,
-        attempt: Attempt,
-        (participants, acceptors): (&[Vec<u8>], &[Vec<u8>]),
-        word: Value,
-    ) -> bool {
-        if participants.is_empty() {
+    pub(crate) async fn finish(&self, attempt: Attempt, members: Members<'_>, word: Value) -> bool {
+        if members.participants.is_empty() {
             return true;
         }
-        match self.drive(attempt, (participants, acceptors), Some(word)).await {
+        match self.drive(attempt, members, Some(word)).await {
             Some((value, participants)) if value == word => {
                 self.tell_all(attempt, participants, commit_id_of(word)).await
             }

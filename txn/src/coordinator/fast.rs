@@ -18,6 +18,7 @@
 //! Invariant: DoAbort is sent, and an attempt superseded, only after a participant has refused for ever, or is ABORTED.
 
 use super::outcome::{Abort, Coordinator};
+use super::terminate::Members;
 use super::three_phase::Decision;
 use super::votes::Refusal;
 use crate::api::{Holding, Prepare, Request};
@@ -58,7 +59,7 @@ impl Coordinator {
             Some(holding) => Request::PrepareFastHolding(prepare, *holding),
             None => Request::PrepareFast(prepare),
         };
-        let votes = self.votes(&prepares, (Phase::PrepareFast, make), recorder);
+        let votes = self.votes(&prepares, Phase::PrepareFast, make, recorder);
         let few = prepares.iter().map(|(_, prepare)| prepare.writes.len()).sum::<usize>() <= MOST_TOGETHER;
         match if few { self.router.together(votes).await } else { votes.await } {
             Ok(_) => {
@@ -79,7 +80,10 @@ impl Coordinator {
                 let refused = Refused { coordinator: self.clone(), attempt, participants };
                 Ok((Decision::Aborted(Abort::Pushed { above: commit_id }), Some(refused)))
             }
-            Err(Refusal::Open(abort)) => Ok((self.end(attempt, (&participants, &[]), abort, recorder).await?, None)),
+            Err(Refusal::Open(abort)) => {
+                let members = Members { participants: &participants, acceptors: &[] };
+                Ok((self.end(attempt, members, abort, recorder).await?, None))
+            }
         }
     }
 }

@@ -41,4 +41,5 @@ pub(crate) use fast::Refused;
 pub(crate) use outcome::unexpected;
 pub use outcome::{Abort, Coordinator};
 pub use pause::CommitPause;
+pub(crate) use terminate::Members;
 pub use three_phase::{Decision, Plan};

@@ -23,12 +23,21 @@ use std::time::Duration;
 /// How long it waits for the others once it could go on.
 const STRAGGLING: Duration = Duration::from_millis(200);
 
+/// The registers of an attempt, each named by a key of its range.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Members<'a> {
+    /// The ranges that the attempt writes in.
+    pub participants: &'a [Vec<u8>],
+    /// The ranges whose majority decides it; none for a commit in one round.
+    pub acceptors: &'a [Vec<u8>],
+}
+
 impl Coordinator {
     /// Drives the attempt to its outcome and tells it to the participants; `None` if the deciding quorum could not be
     /// reached for a while, or if all of them have forgotten the attempt. The lists may be incomplete (one part key is
     /// enough): registers name the others.
     pub async fn terminate(&self, attempt: Attempt, participants: &[Vec<u8>], acceptors: &[Vec<u8>]) -> Option<Value> {
-        let (value, participants) = self.drive(attempt, (participants, acceptors), None).await?;
+        let (value, participants) = self.drive(attempt, Members { participants, acceptors }, None).await?;
         tracing::info!(%attempt, outcome = ?value, "ended an attempt without its coordinator");
         self.spread(attempt, participants, commit_id_of(value));
         Some(value)
@@ -39,7 +48,7 @@ impl Coordinator {
     pub(super) async fn drive(
         &self,
         attempt: Attempt,
-        (participants, acceptors): (&[Vec<u8>], &[Vec<u8>]),
+        Members { participants, acceptors }: Members<'_>,
         word: Option<Value>,
     ) -> Option<(Value, Vec<Vec<u8>>)> {
         let start = self.runtime().now();

@@ -2,6 +2,7 @@
 
 use super::arbiter::enlisting;
 use super::outcome::{Abort, Coordinator, Heard};
+use super::terminate::Members;
 use super::terminate::commit_id_of;
 use super::votes::Refusal;
 use crate::api::{Holding, Prepare, RecordKey, Register, Request, TxnMeta};
@@ -122,7 +123,7 @@ impl Coordinator {
     /// # Errors
     /// [`Error::Ambiguous`] when the deciding quorum cannot be reached.
     pub(crate) async fn commit(&self, plan: Plan, recorder: &Recorder) -> Result<Decision> {
-        let bound = match self.votes(&plan.prepares, (Phase::CanCommit, Request::CanCommit), recorder).await {
+        let bound = match self.votes(&plan.prepares, Phase::CanCommit, Request::CanCommit, recorder).await {
             Ok(bound) => bound,
             Err(Refusal::No(abort)) => {
                 self.spread(plan.attempt(), plan.participants, None);
@@ -141,7 +142,7 @@ impl Coordinator {
     /// The commit at that ID cannot be refused any more: intents protect the writes, promises the reads, and every
     /// later leader's floor is above it. Nothing is proposed.
     pub(crate) async fn prepare(&self, plan: &Plan, recorder: &Recorder) -> Result<TxnId, Abort> {
-        match self.votes(&plan.prepares, (Phase::CanCommit, Request::CanCommit), recorder).await {
+        match self.votes(&plan.prepares, Phase::CanCommit, Request::CanCommit, recorder).await {
             Ok(bound) => self.fix_commit_id(plan, bound, recorder).await,
             Err(Refusal::No(abort) | Refusal::Open(abort)) => Err(abort),
         }
@@ -291,19 +292,20 @@ impl Coordinator {
     }
 
     async fn end_plan(&self, plan: &Plan, abort: Abort, recorder: &Recorder) -> Result<Decision> {
-        self.end(plan.attempt(), (&plan.participants, &plan.acceptors), abort, recorder).await
+        let members = Members { participants: &plan.participants, acceptors: &plan.acceptors };
+        self.end(plan.attempt(), members, abort, recorder).await
     }
 
     /// Becomes a terminator of the own attempt. If that aborts it, `abort` is why.
     pub(super) async fn end(
         &self,
         attempt: Attempt,
-        (participants, acceptors): (&[Vec<u8>], &[Vec<u8>]),
+        members: Members<'_>,
         abort: Abort,
         recorder: &Recorder,
     ) -> Result<Decision> {
         let at = recorder.now();
-        let decision = match self.terminate(attempt, participants, acceptors).await {
+        let decision = match self.terminate(attempt, members.participants, members.acceptors).await {
             Some(Value::Commit(commit_id)) => Decision::Committed(commit_id),
             Some(Value::Abort) => Decision::Aborted(abort),
             None => return Err(Error::Ambiguous),

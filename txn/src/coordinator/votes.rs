@@ -27,7 +27,8 @@ impl Coordinator {
     pub(super) async fn votes<'a>(
         &'a self,
         prepares: &'a [(Arc<Route>, Prepare)],
-        (phase, make): (Phase, impl Fn(Prepare) -> Request + Copy + Send + Sync + 'a),
+        phase: Phase,
+        make: impl Fn(Prepare) -> Request + Copy + Send + Sync + 'a,
         recorder: &'a Recorder,
     ) -> Result<TxnId, Refusal> {
         recorder.round();

@@ -35,10 +35,9 @@ pub struct Gateways {
     heard: Mutex<BTreeMap<(u64, u64), Heard>>,
 }
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 struct Heard {
-    /// `None`: gone for good.
-    last: Option<Instant>,
+    last: Instant,
     /// Attempts below it hold no locks, unless they are active.
     floor: u64,
     /// Ascending.
@@ -48,6 +47,10 @@ struct Heard {
 }
 
 impl Heard {
+    fn new(now: Instant) -> Heard {
+        Heard { last: now, floor: 0, active: Vec::new(), oldest: None }
+    }
+
     fn is_over(&self, attempt: Attempt) -> bool {
         attempt.counter < self.floor && self.active.binary_search(&attempt.counter).is_err()
     }
@@ -76,37 +79,27 @@ impl Gateways {
         }
         let now = self.runtime.now();
         let mut heard = self.heard.lock();
-        let heard = heard
-            .entry((attempt.gateway, attempt.incarnation))
-            .or_insert(Heard { last: Some(now), ..Heard::default() });
-        if let Some(last) = &mut heard.last {
-            *last = now;
-        }
+        let heard = heard.entry((attempt.gateway, attempt.incarnation)).or_insert(Heard::new(now));
+        heard.last = now;
     }
 
     pub(super) fn announced(&self, alive: Alive) {
         let now = self.runtime.now();
         let mut heard = self.heard.lock();
         let entry = (alive.gateway.0, alive.incarnation);
-        let heard = heard.entry(entry).or_insert(Heard { last: Some(now), ..Heard::default() });
+        let heard = heard.entry(entry).or_insert(Heard::new(now));
         // One that was told before may come after.
         if alive.locking >= heard.floor {
             (heard.floor, heard.active) = (alive.locking, alive.active);
         }
         heard.oldest = alive.oldest;
-        if let Some(last) = &mut heard.last {
-            *last = now;
-        }
+        heard.last = now;
     }
 
     /// What the oldest transaction of all gateways that live reads, as far as they have told.
     pub(super) fn oldest(&self) -> Option<TxnId> {
         let heard = self.heard.lock();
-        heard
-            .values()
-            .filter(|heard| heard.last.is_some_and(|last| self.is_recent(last)))
-            .filter_map(|heard| heard.oldest)
-            .min()
+        heard.values().filter(|heard| self.is_recent(heard.last)).filter_map(|heard| heard.oldest).min()
     }
 
     fn is_recent(&self, last: Instant) -> bool {
@@ -117,7 +110,7 @@ impl Gateways {
     pub(super) fn is_alive(&self, attempt: Attempt) -> bool {
         let heard = self.heard.lock();
         let heard = heard.get(&(attempt.gateway, attempt.incarnation));
-        let last = heard.and_then(|heard| heard.last);
+        let last = heard.map(|heard| heard.last);
         let lives = self.is_own(attempt) || last.is_some_and(|last| self.is_recent(last));
         lives && !heard.is_some_and(|heard| heard.is_over(attempt))
     }
@@ -127,22 +120,13 @@ impl Gateways {
     pub(super) fn is_at_work(&self, attempt: Attempt) -> bool {
         let heard = self.heard.lock();
         let heard = heard.get(&(attempt.gateway, attempt.incarnation));
-        heard.is_some_and(|heard| heard.last.is_some_and(|last| self.is_recent(last)) && !heard.is_over(attempt))
-    }
-
-    /// Whether the attempt's gateway is known to be gone.
-    pub(super) fn is_dead(&self, attempt: Attempt) -> bool {
-        self.heard.lock().get(&(attempt.gateway, attempt.incarnation)).is_some_and(|heard| heard.last.is_none())
-    }
-
-    pub(super) fn died(&self, gateway: NodeId, incarnation: u64) {
-        self.heard.lock().entry((gateway.0, incarnation)).or_default().last = None;
+        heard.is_some_and(|heard| self.is_recent(heard.last) && !heard.is_over(attempt))
     }
 
     pub(super) fn forget_old(&self) {
         let now = self.runtime.now();
         let recent = |last| now.saturating_duration_since(last) < 2 * GATEWAY_SILENCE;
-        self.heard.lock().retain(|_, heard| heard.last.is_none_or(recent));
+        self.heard.lock().retain(|_, heard| recent(heard.last));
     }
 }
 

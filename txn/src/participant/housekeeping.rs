@@ -2,7 +2,7 @@
 //!
 //! Timers start recovery and release volatile locks; they decide nothing.
 
-use super::service::{Ended, Participant, is_local};
+use super::service::{Ended, Participant};
 use crate::api::{RecordKey, RegisterState};
 use crate::deadlock::Wait;
 use crate::inspect::{InDoubt, Inspection, Locked, MOST};
@@ -90,11 +90,9 @@ impl Participant {
 
     fn is_due(&self, holder: &Holder, silence: Duration) -> bool {
         let attempt = holder.record.attempt;
-        let gateway_lost = !is_local(self.node, attempt) && self.gateways.is_dead(attempt);
         let limit = match holder.state {
             RegisterState::Pending if self.gateways.is_at_work(attempt) => return false,
             RegisterState::Pending => PENDING_SILENCE,
-            RegisterState::Prepared if gateway_lost => Duration::ZERO,
             RegisterState::Prepared => PREPARED_SILENCE + self.jitter(PREPARED_SILENCE / 2),
             _ => PROPOSED_SILENCE + self.jitter(PROPOSED_SILENCE / 2),
         };

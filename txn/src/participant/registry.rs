@@ -207,11 +207,6 @@ impl Participants {
         all
     }
 
-    /// A gateway is gone for good: its volatile locks are released, its prepared attempts recovered, soon.
-    pub fn gateway_died(&self, gateway: NodeId, incarnation: u64) {
-        self.parts.gateways.died(gateway, incarnation);
-    }
-
     /// Ends all participants: the node closes.
     pub fn close(&self) {
         for participant in std::mem::take(&mut *self.map.write()).into_values() {

@@ -11,7 +11,7 @@ use crate::commit::Message;
 use crate::lock::LockTable;
 use crate::oracle::CommitIds;
 use crate::record::Plan;
-use crate::{Attempt, TxnId, Usage};
+use crate::{TxnId, Usage};
 use async_trait::async_trait;
 use parking_lot::Mutex;
 use quorate_net::runtime::{Instant, Runtime, boxed};
@@ -385,9 +385,4 @@ impl TxnMeta {
     pub(super) fn owner(&self) -> crate::lock::Owner {
         crate::lock::Owner { attempt: self.attempt, start: self.start }
     }
-}
-
-/// Whether `attempt` runs in this node's own gateway.
-pub(super) fn is_local(node: NodeId, attempt: Attempt) -> bool {
-    attempt.gateway == node.0
 }

@@ -23,7 +23,7 @@ use super::observer::End;
 use super::options::{Scan, TxnOptions};
 use crate::api::{LockMode, LockWait, RecordKey};
 use crate::commit::{Value, choose_acceptors};
-use crate::coordinator::{Abort, Coordinator};
+use crate::coordinator::{Abort, Coordinator, Members};
 use crate::detached::{Detached, Stage, Word, word};
 use crate::error::{Error, Result, RetryReason};
 use crate::participant::{Ended, Resolver};
@@ -347,7 +347,7 @@ impl Client {
     }
 
     /// Brings the attempt to `value`; its record goes when nobody has to ask it any more.
-    async fn bring(&self, name: &[u8], attempt: Attempt, members: (&[Vec<u8>], &[Vec<u8>]), value: Value) {
+    async fn bring(&self, name: &[u8], attempt: Attempt, members: Members<'_>, value: Value) {
         let all_know = self.coordinator().finish(attempt, members, value).await;
         if !all_know || value == Value::Abort {
             return;
@@ -367,7 +367,8 @@ impl Client {
         let (client, name, detached) = (self.clone(), name.to_vec(), detached.clone());
         let (over, seen) = oneshot::channel();
         self.router().tasks().spawn(async move {
-            client.bring(&name, detached.attempt, (&detached.participants, &detached.acceptors), value).await;
+            let members = Members { participants: &detached.participants, acceptors: &detached.acceptors };
+            client.bring(&name, detached.attempt, members, value).await;
             if over.send(()).is_err() {
                 tracing::trace!(attempt = %detached.attempt, "nobody waited for the end of what was detached");
             }
@@ -414,7 +415,8 @@ impl Resolver for Recovery {
             let client = Client { shared };
             match client.word_of(name, attempt).await {
                 Ok(Word::Is(value)) => {
-                    client.bring(name, attempt, (&plan.participants, &plan.acceptors), value).await;
+                    let members = Members { participants: &plan.participants, acceptors: &plan.acceptors };
+                    client.bring(name, attempt, members, value).await;
                 }
                 Ok(Word::Wait) => return Ended::Detached,
                 Ok(Word::Open) => {}

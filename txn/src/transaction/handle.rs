@@ -156,11 +156,6 @@ impl Transaction {
         self.options.isolation
     }
 
-    /// Whether anything has been written.
-    pub fn has_writes(&self) -> bool {
-        !self.overlay.is_empty()
-    }
-
     /// Tells what the transaction is at, to be shown to people: a statement of a session.
     pub fn works_on(&mut self, session: i32, statement: Arc<str>) {
         self.client.open().works_on(self.first, session, statement);

@@ -132,12 +132,12 @@ impl Binder<'_> {
             match (target, value) {
                 (ast::AssignmentTarget::ColumnName(name), value) => {
                     let place = self.written_column(table, alias, name)?;
-                    self.assignment(table, (place, name), value, &mut set)?;
+                    self.assignment(table, place, name, value, &mut set)?;
                 }
                 (ast::AssignmentTarget::Tuple(names), ast::Expr::Tuple(values)) if names.len() == values.len() => {
                     for (name, value) in names.iter().zip(values) {
                         let place = self.written_column(table, alias, name)?;
-                        self.assignment(table, (place, name), value, &mut set)?;
+                        self.assignment(table, place, name, value, &mut set)?;
                     }
                 }
                 (ast::AssignmentTarget::Tuple(names), ast::Expr::Tuple(_)) => {
@@ -158,7 +158,8 @@ impl Binder<'_> {
     fn assignment(
         &mut self,
         table: &Table,
-        (place, name): (usize, &ast::ObjectName),
+        place: usize,
+        name: &ast::ObjectName,
         value: &ast::Expr,
         set: &mut Vec<(usize, Expr)>,
     ) -> Result<()> {

@@ -13,7 +13,8 @@ use sqlparser::tokenizer::Span;
 impl Binder<'_> {
     pub(super) fn copy_from(
         &mut self,
-        (name, columns): (&ast::ObjectName, &[ast::Ident]),
+        name: &ast::ObjectName,
+        columns: &[ast::Ident],
         filter: Option<&ast::Expr>,
         format: &CopyFormat,
     ) -> Result<Bound> {

@@ -272,7 +272,7 @@ impl Binder<'_> {
         }
         column.nullable = declared.nullable.unwrap_or(true);
         let sequence = sequence.map(|options| {
-            let name = self.choose_name(table.schema, (&table.name, Some(&column.name)), "seq", taken);
+            let name = self.choose_name(table.schema, &table.name, Some(&column.name), "seq", taken);
             taken.push(name.clone());
             (name, options)
         });

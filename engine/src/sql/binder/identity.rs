@@ -83,7 +83,7 @@ impl Binder<'_> {
                 (schema, bare)
             }
             None => {
-                let name = self.choose_name(table.schema, (&table.name, Some(&column.name)), "seq", taken);
+                let name = self.choose_name(table.schema, &table.name, Some(&column.name), "seq", taken);
                 (table.schema, name)
             }
         };

@@ -63,7 +63,7 @@ impl Binder<'_> {
         let columns = self.key_columns(&table, columns, KeyKind::Index)?;
         let name = name.unwrap_or_else(|| {
             let names = index_column_names(&table, &columns);
-            self.choose_name(table.schema, (&table.name, Some(&names)), "idx", &[])
+            self.choose_name(table.schema, &table.name, Some(&names), "idx", &[])
         });
         let nulls_equal = *nulls_distinct == Some(false);
         let index = NewIndex { name, columns, unique: *unique, constraint: false, nulls_equal };

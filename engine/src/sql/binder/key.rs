@@ -212,7 +212,8 @@ impl Binder<'_> {
     pub(super) fn choose_name(
         &self,
         schema: SchemaId,
-        (first, second): (&str, Option<&str>),
+        first: &str,
+        second: Option<&str>,
         label: &str,
         taken: &[String],
     ) -> String {

@@ -271,7 +271,7 @@ impl<'a> Binder<'a> {
             }
             StatementKind::Copy(copy) => match &copy.source {
                 CopySource::Table { name, columns } if !copy.to => {
-                    self.copy_from((name, columns), copy.filter.as_deref(), &copy.format)
+                    self.copy_from(name, columns, copy.filter.as_deref(), &copy.format)
                 }
                 source => self.copy_to(source, &copy.format),
             },

@@ -204,6 +204,15 @@ pub struct AclChange {
     pub cascade: bool,
 }
 
+/// The roles that a GRANT or REVOKE involves.
+#[derive(Clone, Copy, Debug)]
+pub struct GrantRoles {
+    pub grantee: RoleId,
+    pub grantor: RoleId,
+    /// The owner of the object.
+    pub owner: RoleId,
+}
+
 impl Acl {
     /// The rights on an object that nobody has granted or revoked anything of.
     pub fn default_of(class: ObjectClass, owner: RoleId) -> Acl {
@@ -235,11 +244,12 @@ impl Acl {
     pub fn change(
         &mut self,
         change: AclChange,
-        (grantee, grantor, owner): (RoleId, RoleId, RoleId),
+        roles: GrantRoles,
         rights: Rights,
         holds: &dyn Fn(RoleId, RoleId) -> bool,
     ) -> Result<()> {
         let AclChange { grant, option, cascade } = change;
+        let GrantRoles { grantee, grantor, owner } = roles;
         if grant && option && grantee == PUBLIC {
             let message = "grant options can only be granted to roles";
             return Err(Error::new(SqlState::INVALID_GRANT_OPERATION, message));
@@ -429,12 +439,12 @@ mod tests {
 
     fn give(acl: &mut Acl, option: bool, grantee: RoleId, grantor: RoleId) -> Result<()> {
         let change = AclChange { grant: true, option, cascade: false };
-        acl.change(change, (grantee, grantor, OWNER), Rights::SELECT, &is_same)
+        acl.change(change, GrantRoles { grantee, grantor, owner: OWNER }, Rights::SELECT, &is_same)
     }
 
     fn revoke(acl: &mut Acl, cascade: bool, grantee: RoleId) -> Result<()> {
         let change = AclChange { grant: false, option: false, cascade };
-        acl.change(change, (grantee, OWNER, OWNER), Rights::SELECT, &is_same)
+        acl.change(change, GrantRoles { grantee, grantor: OWNER, owner: OWNER }, Rights::SELECT, &is_same)
     }
 
     #[test]

@@ -64,7 +64,7 @@ impl Actor {
     }
 
     /// Whoever has no role of his own: what everybody may do.
-    pub fn everybody() -> Actor {
+    pub fn public() -> Actor {
         Actor { role: PUBLIC, name: "public".into(), superuser: false, held: BTreeSet::new() }
     }
 
@@ -123,11 +123,6 @@ impl Actor {
     pub fn owns(&self, view: &CatalogView, class: ObjectClass, id: u32) -> bool {
         self.holds(view.owner(class, id))
     }
-
-    /// Whether it may see what other sessions do.
-    pub fn sees_others(&self) -> bool {
-        self.holds(READ_ALL_STATS)
-    }
 }
 
 impl Ownership {
@@ -175,14 +170,14 @@ impl CatalogView {
         if let Some(acl) = self.ownership(class, id).and_then(|known| known.acl.as_ref()) {
             return Some(Cow::Borrowed(acl));
         }
-        let everybody = |rights| {
+        let for_public = |rights| {
             let owner = self.owner(class, id);
             let item = |grantee, rights| AclItem { grantee, grantor: owner, rights, grantable: Rights::NONE };
             Some(Cow::Owned(Acl(vec![item(owner, class.all()), item(PUBLIC, rights)])))
         };
         match class {
             ObjectClass::Schema if system::schema_name(SchemaId(id)).is_some() || self.is_public(id) => {
-                everybody(Rights::USAGE)
+                for_public(Rights::USAGE)
             }
             ObjectClass::Table => {
                 let table = system::by_oid(id)?;
@@ -192,7 +187,7 @@ impl CatalogView {
                     let is_of_stats = table.schema == system::QUORATE_ID && table.name != "join_tokens";
                     return Some(Cow::Owned(Acl([owner].into_iter().chain(is_of_stats.then_some(reader)).collect())));
                 }
-                everybody(Rights::SELECT)
+                for_public(Rights::SELECT)
             }
             _ => None,
         }

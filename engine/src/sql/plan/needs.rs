@@ -129,7 +129,7 @@ impl Needs {
     ///
     /// # Errors
     /// As for [`Needs::check`].
-    pub fn check_past(&self, (now, then): (&CatalogView, &CatalogView), actor: &Actor) -> Result<()> {
+    pub fn check_past(&self, now: &CatalogView, then: &CatalogView, actor: &Actor) -> Result<()> {
         let is_there = |need: &Need| match need {
             Need::Rows { relation, .. } => now.relation(*relation).is_some(),
             Need::Object { class: ObjectClass::Schema, id, .. } => now.schema(SchemaId(*id)).is_some(),
@@ -297,7 +297,7 @@ mod tests {
     fn who_has_no_role_is_not_taken_for_one_that_was_allowed() {
         let mut needs = Needs::default();
         needs.add(Need::CreateDatabases("permission denied to create database"));
-        let refused = needs.check(&CatalogView::default(), &Actor::everybody()).unwrap_err();
+        let refused = needs.check(&CatalogView::default(), &Actor::public()).unwrap_err();
         assert!(refused.is(SqlState::INSUFFICIENT_PRIVILEGE));
     }
 }

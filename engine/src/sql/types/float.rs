@@ -11,13 +11,13 @@ use crate::error::{Error, Result, SqlState};
 /// Appends a double; `extra` is `extra_float_digits`.
 pub(super) fn write_f64(value: f64, extra: i8, out: &mut String) {
     let rounded = |digits: usize| format!("{value:.*e}", digits);
-    write(value, || format!("{value:e}"), rounded, (15, extra), out);
+    write(value, || format!("{value:e}"), rounded, 15, extra, out);
 }
 
 /// Appends a single.
 pub(super) fn write_f32(value: f32, extra: i8, out: &mut String) {
     let rounded = |digits: usize| format!("{value:.*e}", digits);
-    write(f64::from(value), || format!("{value:e}"), rounded, (6, extra), out);
+    write(f64::from(value), || format!("{value:e}"), rounded, 6, extra, out);
 }
 
 /// `limit` is the number of decimal digits that the type keeps for sure.
@@ -25,7 +25,8 @@ fn write(
     value: f64,
     shortest: impl Fn() -> String,
     rounded: impl Fn(usize) -> String,
-    (limit, extra): (i32, i8),
+    limit: i32,
+    extra: i8,
     out: &mut String,
 ) {
     if value.is_nan() {

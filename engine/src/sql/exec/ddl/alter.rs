@@ -255,12 +255,12 @@ async fn drop_column(
     let name = before.column(column).map_or("", |column| &column.name);
     let what = format!("column {name} of {}", writer.describe(id.0));
     if before.primary.columns.iter().any(|key| key.column == column) {
-        drop_primary_key(writer, id, (&what, &what), cascade).await?;
+        drop_primary_key(writer, id, &what, &what, cascade).await?;
     }
     let table = writer.table(id)?;
     let uses = |index: &&crate::sql::catalog::Index| index.columns.iter().any(|key| key.column == column);
     for index in table.indexes.iter().filter(uses) {
-        drop::free_index(writer, (&table, index.id), (&what, &what), cascade).await?;
+        drop::free_index(writer, &table, index.id, &what, &what, cascade).await?;
     }
     for key in table.foreign_keys.iter().filter(|key| key.columns.contains(&column)) {
         constraint::drop_foreign_key(writer, id, key.id).await?;
@@ -308,9 +308,15 @@ async fn add_primary_key(writer: &mut Writer<'_, '_>, id: TableId, index: &NewIn
     writer.put_table(table).await
 }
 
-async fn drop_primary_key(writer: &mut Writer<'_, '_>, id: TableId, what: (&str, &str), cascade: bool) -> Result<()> {
+async fn drop_primary_key(
+    writer: &mut Writer<'_, '_>,
+    id: TableId,
+    what: &str,
+    needed: &str,
+    cascade: bool,
+) -> Result<()> {
     let before = writer.table(id)?;
-    drop::free_index(writer, (&before, before.primary.id), what, cascade).await?;
+    drop::free_index(writer, &before, before.primary.id, what, needed, cascade).await?;
     let before = writer.table(id)?;
     let mut table = before.as_ref().clone();
     table.primary = create::add_rowid(writer, &mut table).await?;
@@ -325,16 +331,15 @@ async fn drop_primary_key(writer: &mut Writer<'_, '_>, id: TableId, what: (&str,
 
 async fn drop_constraint(writer: &mut Writer<'_, '_>, id: TableId, name: &str, cascade: bool) -> Result<()> {
     let table = writer.table(id)?;
-    let what = (format!("constraint {name} on {}", writer.describe(id.0)), format!("index {name}"));
-    let what = (what.0.as_str(), what.1.as_str());
+    let (what, needed) = (format!("constraint {name} on {}", writer.describe(id.0)), format!("index {name}"));
     if table.has_primary_key() && table.primary.name == name {
-        return drop_primary_key(writer, id, what, cascade).await;
+        return drop_primary_key(writer, id, &what, &needed, cascade).await;
     }
     if let Some(key) = table.foreign_keys.iter().find(|key| key.name == name) {
         return constraint::drop_foreign_key(writer, id, key.id).await;
     }
     if let Some(index) = table.indexes.iter().find(|index| index.constraint && index.name == name) {
-        drop::free_index(writer, (&table, index.id), what, cascade).await?;
+        drop::free_index(writer, &table, index.id, &what, &needed, cascade).await?;
         let mut changed = writer.table(id)?.as_ref().clone();
         changed.indexes.retain(|candidate| candidate.id != index.id);
         return writer.put_table(changed).await;

@@ -150,7 +150,7 @@ pub async fn drop_indexes(writer: &mut Writer<'_, '_>, indexes: &[(Arc<Table>, I
                 .with_hint(format!("You can drop constraint {} on table {} instead.", index.name, before.name)));
         }
         let what = format!("index {}", index.name);
-        free_index(writer, (&before, *id), (&what, &what), cascade).await?;
+        free_index(writer, &before, *id, &what, &what, cascade).await?;
         let mut table = writer.table(table.id)?.as_ref().clone();
         table.indexes.retain(|index| index.id != *id);
         writer.put_table(table).await?;
@@ -162,8 +162,10 @@ pub async fn drop_indexes(writer: &mut Writer<'_, '_>, indexes: &[(Arc<Table>, I
 /// be dropped, and `needed` is what the key relies on, as messages call them.
 pub async fn free_index(
     writer: &mut Writer<'_, '_>,
-    (table, id): (&Table, IndexId),
-    (what, needed): (&str, &str),
+    table: &Table,
+    id: IndexId,
+    what: &str,
+    needed: &str,
     cascade: bool,
 ) -> Result<()> {
     let Some(index) = table.index(id).filter(|index| index.unique) else { return Ok(()) };

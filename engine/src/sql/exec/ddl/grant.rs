@@ -6,7 +6,7 @@
 use super::role::{role_of, roles_of};
 use super::writer::Writer;
 use crate::error::{Error, Result, SqlState};
-use crate::sql::catalog::acl::{Acl, AclChange, ObjectClass, PUBLIC, Rights};
+use crate::sql::catalog::acl::{Acl, AclChange, GrantRoles, ObjectClass, PUBLIC, Rights};
 use crate::sql::catalog::{ColumnId, DefaultAcl, Descriptor, Ownership, Relation, RoleId, SchemaId};
 use crate::sql::exec::Notice;
 use crate::sql::parser::{Grant, GrantedOn, RoleSpec};
@@ -128,7 +128,7 @@ fn changed(
     if !wanted.rights.is_none() {
         let mut acl = whole.clone();
         let on = On { class, id, column: None, owner, options: whole.clone() };
-        change(writer, grant, (wanted.rights, wanted.all), &mut acl, &on, grantees)?;
+        change(writer, grant, wanted.rights, wanted.all, &mut acl, &on, grantees)?;
         ownership.acl = Some(acl);
     }
     if class != ObjectClass::Table {
@@ -147,7 +147,7 @@ fn changed(
         let mut acl = ownership.column_acl(column).cloned().unwrap_or_default();
         let options = Acl(whole.0.iter().chain(&acl.0).copied().collect());
         let on = On { class, id, column: Some((column, &name)), owner, options };
-        change(writer, grant, (rights, rights == ObjectClass::Column.all()), &mut acl, &on, grantees)?;
+        change(writer, grant, rights, rights == ObjectClass::Column.all(), &mut acl, &on, grantees)?;
         ownership.columns.retain(|(known, _)| *known != column);
         if !acl.0.is_empty() {
             ownership.columns.push((column, acl));
@@ -177,7 +177,8 @@ fn column_named(writer: &Writer<'_, '_>, relation: u32, name: &str) -> Result<Co
 fn change(
     writer: &Writer<'_, '_>,
     grant: &Grant,
-    (wanted, all): (Rights, bool),
+    wanted: Rights,
+    all: bool,
     acl: &mut Acl,
     on: &On<'_>,
     grantees: &[RoleId],
@@ -202,7 +203,9 @@ fn change(
     let holds = |role: RoleId, other: RoleId| view.holds(role, other, database);
     let how = AclChange { grant: grant.grant, option: grant.option, cascade: grant.cascade };
     let mut each = grantees.iter().filter(|_| !now.is_none());
-    each.try_for_each(|grantee| acl.change(how, (*grantee, grantor, on.owner), now, &holds))
+    each.try_for_each(|grantee| {
+        acl.change(how, GrantRoles { grantee: *grantee, grantor, owner: on.owner }, now, &holds)
+    })
 }
 
 fn tell(writer: &Writer<'_, '_>, grant: &Grant, nothing: bool, on: &On<'_>) {
@@ -251,7 +254,8 @@ pub fn default_letter(class: ObjectClass) -> char {
 /// ALTER DEFAULT PRIVILEGES.
 pub async fn defaults(
     writer: &mut Writer<'_, '_>,
-    (roles, schemas): (&[RoleSpec], &[String]),
+    roles: &[RoleSpec],
+    schemas: &[String],
     grant: &Grant,
     kind: &str,
 ) -> Result<()> {
@@ -297,7 +301,7 @@ pub async fn defaults(
             };
             let how = AclChange { grant: grant.grant, option: grant.option, cascade: grant.cascade };
             for grantee in &grantees {
-                acl.change(how, (*grantee, role.id, role.id), rights, &holds)?;
+                acl.change(how, GrantRoles { grantee: *grantee, grantor: role.id, owner: role.id }, rights, &holds)?;
             }
             acl.0.sort_by_key(|item| (item.grantee, item.grantor));
             if !acl.is_same(&base) {

@@ -145,9 +145,7 @@ async fn access(writer: &mut Writer<'_, '_>, statement: &Access, objects: &[(Obj
         }
         Access::Membership(grant) => role::membership(writer, grant).await,
         Access::Rights(grant, on) => grant::rights(writer, grant, on, objects).await,
-        Access::Defaults { roles, schemas, grant, kind } => {
-            grant::defaults(writer, (roles, schemas), grant, kind).await
-        }
+        Access::Defaults { roles, schemas, grant, kind } => grant::defaults(writer, roles, schemas, grant, kind).await,
         Access::ReassignOwned { from, to } => owner::reassign(writer, from, to).await,
         Access::DropOwned { roles, cascade } => owner::drop_owned(writer, roles, *cascade).await,
     }

@@ -36,7 +36,7 @@ fn asked<'a>(call: &'a Call<'_>, given: bool) -> Result<Option<Cow<'a, Actor>>> 
         return Ok(Some(Cow::Borrowed(&facts.actor)));
     }
     let role = match call.args.first() {
-        Some(Value::Text(name)) if name.as_str() == "public" => return Ok(Some(Cow::Owned(Actor::everybody()))),
+        Some(Value::Text(name)) if name.as_str() == "public" => return Ok(Some(Cow::Owned(Actor::public()))),
         Some(Value::Text(name)) => role_named(call, name.as_str())?,
         other => RoleId(other.and_then(Value::as_i64).and_then(|oid| u32::try_from(oid).ok()).unwrap_or_default()),
     };

@@ -164,9 +164,9 @@ fn initial(rows: &mut Rows<'_>) {
     for (id, _) in system::schemas() {
         let view = &rows.env.facts.catalog;
         let owner = view.owner(ObjectClass::Schema, id.0);
-        let everybody = AclItem { grantee: PUBLIC, grantor: owner, rights: Rights::USAGE, grantable: Rights::NONE };
+        let public = AclItem { grantee: PUBLIC, grantor: owner, rights: Rights::USAGE, grantable: Rights::NONE };
         let mut acl = Acl::default_of(ObjectClass::Schema, owner);
-        acl.0.push(everybody);
+        acl.0.push(public);
         let access = acl_value(view, &acl);
         rows.push([
             ("objoid", oid(id.0)),

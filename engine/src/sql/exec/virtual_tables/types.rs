@@ -44,17 +44,54 @@ fn types_of(rows: &mut Rows<'_>, owner: &Owner<'_>) {
         return;
     }
     let (row, array) = (system::row_type(owner.id), system::row_array_type(owner.id));
-    push(rows, owner, (row, owner.name.to_owned(), 'c', 'C'), (owner.id, 0, array), ["record", ""]);
-    push(rows, owner, (array, format!("_{}", owner.name), 'b', 'A'), (0, row, 0), ["array", "array_subscript_handler"]);
+    push(
+        rows,
+        owner,
+        Derived {
+            id: row,
+            name: owner.name.to_owned(),
+            kind: 'c',
+            category: 'C',
+            relation: owner.id,
+            element: 0,
+            array,
+            functions: "record",
+            subscript: "",
+        },
+    );
+    push(
+        rows,
+        owner,
+        Derived {
+            id: array,
+            name: format!("_{}", owner.name),
+            kind: 'b',
+            category: 'A',
+            relation: 0,
+            element: row,
+            array: 0,
+            functions: "array",
+            subscript: "array_subscript_handler",
+        },
+    );
 }
 
-fn push(
-    rows: &mut Rows<'_>,
-    owner: &Owner<'_>,
-    (id, name, kind, category): (u32, String, char, char),
-    (relation, element, array): (u32, u32, u32),
-    [functions, subscript]: [&str; 2],
-) {
+/// The columns of `pg_type` in which a row type and its array type differ. An OID of 0 means none.
+struct Derived {
+    id: u32,
+    name: String,
+    kind: char,
+    category: char,
+    relation: u32,
+    element: u32,
+    array: u32,
+    /// Prefix of the names of its input and output functions.
+    functions: &'static str,
+    subscript: &'static str,
+}
+
+fn push(rows: &mut Rows<'_>, owner: &Owner<'_>, derived: Derived) {
+    let Derived { id, name, kind, category, relation, element, array, functions, subscript } = derived;
     let function = |name: &str| oid(system::functions_named(name).first().copied().unwrap_or(0));
     let of = |suffix: &str| function(&format!("{functions}_{suffix}"));
     let analyze = if element == 0 { oid(0) } else { of("typanalyze") };

@@ -127,11 +127,6 @@ impl Numeric {
     pub fn min_scale(&self) -> u16 {
         self.stripped().scale()
     }
-
-    /// The value with [`Numeric::min_scale`] digits after the point.
-    pub fn trim_scale(&self) -> Numeric {
-        self.stripped()
-    }
 }
 
 fn field_overflow(detail: String) -> Error {
