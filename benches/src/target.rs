@@ -25,7 +25,7 @@ pub struct Statement {
 pub struct TargetError {
     /// The SQLSTATE, or `08006` if the connection is gone.
     pub sqlstate: String,
-    /// Text for people.
+    /// The error message.
     pub message: String,
 }
 

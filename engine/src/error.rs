@@ -1,4 +1,4 @@
-//! What goes wrong, told the way PostgreSQL tells it.
+//! Errors, with PostgreSQL's fields and codes.
 //!
 //! One opaque error, one word wide, for the whole crate: a SQL error carries the fields of PostgreSQL's ErrorResponse
 //! (SQLSTATE, message, detail, hint, position, names of the objects concerned); an error of the embedded API carries
@@ -25,7 +25,7 @@ use std::fmt;
 /// Result of this crate.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
-/// What happened, by what the caller does next.
+/// Kinds of errors, grouped by what the caller should do next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum ErrorKind {
@@ -131,7 +131,7 @@ impl Error {
         }))
     }
 
-    /// What happened, by what the caller does next.
+    /// Kinds of errors, grouped by what the caller should do next.
     pub fn kind(&self) -> ErrorKind {
         self.0.kind
     }

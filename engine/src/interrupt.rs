@@ -1,4 +1,4 @@
-//! How a statement ends, and lets others run, while it computes.
+//! Cancellation and cooperative yielding for statements that compute.
 //!
 //! A statement that waits is ended by dropping it. One that computes has to look up from its work:
 //!
@@ -40,7 +40,7 @@ thread_local! {
 /// What all pieces of work for one statement share: its rows may be fetched in many.
 #[derive(Debug, Default)]
 pub(crate) struct Signals {
-    /// Somebody wants the statement to end.
+    /// Cancellation of the statement was requested.
     pub(crate) requested: AtomicBool,
     /// Since when the statement has had its thread, as far as it has looked.
     since: Mutex<Option<Instant>>,
@@ -136,7 +136,7 @@ fn count(steps: usize) -> Result<bool> {
 #[cold]
 fn look() -> Result<bool> {
     let is_over = STATEMENT.try_with(Interrupt::look).unwrap_or(Ok(false))?;
-    // Whoever cannot give way leaves it to the next who can.
+    // Code that cannot yield leaves that to the next check that can.
     LEFT.set(if is_over { 0 } else { STEPS });
     Ok(is_over)
 }

@@ -4,15 +4,15 @@
 //! client's future is polled: a tokio worker has 2 MiB, and an embedder's may have less. So the stack comes with the work:
 //!
 //! ```text
-//!   Room      what the trees of a statement may take, worked out from its tokens before there is a tree; whoever walks a
+//!   Room      what the trees of a statement may take, worked out from its tokens before there is a tree; code that walks a
 //!             whole tree does it inside `Room::provide`
-//!   deeper    one more level of something whose depth nobody has counted: running operators, expressions over rows
+//!   deeper    one more level of a recursion of unknown depth: running operators, expressions over rows
 //! ```
 //! Both run their work in place where the thread has enough, which costs a comparison, and on a stack of its own otherwise.
 //!
 //! Invariant: what has no room within [`Room::MOST`] is refused by the parser, so that depth is an error and never a crash.
 
-/// What a level that nobody has counted must find, with all that it calls except the next level.
+/// The stack needed by one level of a recursion of unknown depth, with all that it calls except the next level.
 const LEVEL_BYTES: usize = 256 << 10;
 /// A new stack for such levels.
 const SEGMENT_BYTES: usize = 4 << 20;

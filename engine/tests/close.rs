@@ -21,7 +21,7 @@ fn close_leaves_no_thread_and_no_file_handle() {
         }
     });
     drop(runtime);
-    // Whoever forgets to close gets the directory back when the runtime has ended.
+    // A database that was never closed releases its directory when the runtime ends.
     for _ in 0..2 {
         let count = on_this_thread().unwrap().block_on(async {
             let db = Database::open(directory.path()).await.unwrap();

@@ -73,7 +73,7 @@ pub struct JoinReply {
     pub node: u64,
     /// The cluster.
     pub cluster: ClusterId,
-    /// Its name for people.
+    /// Its display name.
     pub cluster_name: String,
     /// The joiner's certificate.
     pub certificate_pem: String,
@@ -108,7 +108,7 @@ pub enum JoinError {
     /// No member answers: check the addresses and the network.
     #[error("no member of the cluster answers at {0}")]
     Unreachable(String),
-    /// Somebody else answers: the token is of another cluster, or an impostor listens. The secret was not sent.
+    /// The peer has another authority: the token is of another cluster, or an impostor listens. The secret was not sent.
     #[error("{0} is not a member of the cluster that made this token")]
     WrongCluster(String),
     /// The cluster said no, for instance because the token was used.

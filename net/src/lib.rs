@@ -1,7 +1,7 @@
 //! The network of a Quorate cluster: frames between nodes over QUIC with mutual TLS.
 //!
 //! ```text
-//!   who:   identity (cluster authority, node certificates)   token (one line that admits a node)   join (token -> certificate)
+//!   trust: identity (cluster authority, node certificates)   token (one line that admits a node)   join (token -> certificate)
 //!   what:  transport (Transport, Handler, Message, NetError)  frame (bytes on a stream)             codec (bincode, bounded)
 //!   how:   quic (real sockets)                                loopback (one process, no sockets)
 //!   when:  runtime (the only source of time, tasks and randomness)           process (whose they are, in a simulation)

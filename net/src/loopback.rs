@@ -7,8 +7,9 @@
 //! ```
 //!
 //! The semantics are those of QUIC: one-way messages are dropped when the inbox is full, a call that was cut off on its way
-//! back may have been executed, handlers go on for a while when nobody waits for them. There is no delay and no loss besides
-//! what a test asks for with [`Hub::disconnect`]. On a current-thread runtime the order of events is a function of the program.
+//! back may have been executed, handlers go on for a while after their caller has gone. There is no delay and no loss
+//! besides what a test asks for with [`Hub::disconnect`]. On a current-thread runtime the order of events is a function of
+//! the program.
 //!
 //! Invariant: no lock is held while a handler runs.
 
@@ -38,7 +39,7 @@ pub struct Hub {
 
 struct Shared {
     runtime: Runtime,
-    /// Who is there and who is cut off. Held for a lookup only.
+    /// The attached peers, and the partitions between them. Held for a lookup only.
     net: RwLock<Net>,
 }
 

@@ -32,7 +32,7 @@ pub struct Process {
 struct State {
     paused: bool,
     killed: bool,
-    /// Who wanted to run while the process was paused.
+    /// Tasks that were woken while the process was paused.
     waiting: Vec<Waker>,
     tasks: Vec<AbortHandle>,
     started: usize,

@@ -12,7 +12,7 @@
 //! A simulated runtime belongs to a [`Process`], which can be paused and killed. A test that pauses tokio's clock on a
 //! current-thread runtime therefore decides time as well as randomness, and the same seed gives the same run.
 //!
-//! The tasks of a real runtime run where it was made, or where [`Runtime::on`] says, whoever spawns them.
+//! The tasks of a real runtime run where it was made, or where [`Runtime::on`] says, whichever thread spawns them.
 //!
 //! Invariant: this file is the only one that reads the system's clock or creates an unseeded generator.
 //! Invariant: a seeded runtime never asks the operating system for time or randomness.
@@ -39,7 +39,7 @@ const SEEDED_EPOCH_US: u64 = 1_893_456_000_000_000;
 #[derive(Clone)]
 pub struct Runtime {
     shared: Arc<Shared>,
-    /// Where tasks run; `None` for the tokio runtime of whoever spawns them.
+    /// Where tasks run; `None` for the tokio runtime of the spawning thread.
     home: Option<Handle>,
 }
 
@@ -107,7 +107,7 @@ impl Runtime {
         self.shared.process.as_ref().map_or_else(Instant::now, Process::now)
     }
 
-    /// Microseconds since 1970-01-01 UTC. For people and certificates; nothing orders transactions by it.
+    /// Microseconds since 1970-01-01 UTC. For display and certificates; nothing orders transactions by it.
     #[must_use]
     pub fn wall(&self) -> u64 {
         match &self.shared.wall {

@@ -8,7 +8,7 @@
 //!
 //!   the 42 bytes:   6 token id    names the token in the cluster's table of tokens
 //!                  16 secret      proves that the holder was given the token
-//!                  16 pin         first half of the SHA-256 of the authority's public key: who may be given the secret
+//!                  16 pin         first half of the SHA-256 of the authority's public key: checked before the secret is sent
 //!                   4 CRC-32      of the addresses' text and the 38 bytes before, big-endian
 //! ```
 //!
@@ -42,7 +42,7 @@ pub struct JoinToken {
     pub pin: [u8; 16],
 }
 
-/// Why a text is not a join token. Messages are for the person who pasted it.
+/// Why a text is not a join token. Messages are written for the operator.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TokenError {
     /// It does not begin as tokens do.

@@ -168,7 +168,7 @@ impl ChunkSource for ChunkList {
     }
 }
 
-/// What went wrong, by what the caller does next.
+/// Network errors, grouped by what the caller should do next.
 #[derive(Debug, thiserror::Error)]
 pub enum NetError {
     /// There is no connection to the peer and none could be made. Not delivered; try another replica, or later.

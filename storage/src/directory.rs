@@ -1,4 +1,4 @@
-//! The data directory of a node: who owns it, which format it has, where things are.
+//! The data directory of a node: its lock, its format and its layout.
 //!
 //! ```text
 //!   LOCK       locked while a process has the directory open; holds its process id
@@ -265,7 +265,7 @@ fn check_format(dir: &Path, bytes: &[u8]) -> Result<bool, Error> {
     }
 }
 
-/// What is stored is for nobody else on this machine: rows, and the keys of a cluster.
+/// Other users of this machine must not read the rows or the cluster's keys.
 fn keep_private(path: &Path) {
     #[cfg(unix)]
     if let Err(error) = fs::set_permissions(path, std::os::unix::fs::PermissionsExt::from_mode(0o700)) {

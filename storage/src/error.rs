@@ -16,7 +16,7 @@ pub enum Error {
         /// Its owner; 0 if it could not be read.
         pid: u32,
     },
-    /// The directory holds files of somebody else: choose another one.
+    /// The directory holds unrelated files: choose another one.
     #[error("{} is not empty and holds no Quorate data", dir.display())]
     Foreign {
         /// The directory.

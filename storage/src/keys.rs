@@ -16,7 +16,7 @@
 //!  Data       key                                     newest version of the key, its ID in the value
 //!  History    escape(key) 00 01 | !ID (8, BE)         older versions, newest first
 //!  Lock       key                                     the intent on the key, at most one
-//!  Record     escape(part_key) 00 01 | attempt (24)   participant records and attempt markers
+//!  Record     escape(part_key) 00 01 | attempt (32)   participant records and attempt markers
 //!  Local      range id (8, BE) | suffix               this replica's own state; never part of an image's spans
 //! ```
 //! `escape` writes 00 as 00 ff, so that `escape(k) 00 01` sorts as `k` does and no key is a prefix of another.

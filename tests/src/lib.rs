@@ -9,9 +9,9 @@
 //!     simulation        worlds, networks, disks, faults: how a run is made
 //!     workload          what clients do, and what must hold
 //!     checker           what judges a run; `simulation` itself watches every register of every replica
-//!   bin/simulate.rs     the same for people: any seeds, workloads and faults; `.ci/nightly` runs it for an hour
+//!   bin/simulate.rs     the same as a command: any seeds, workloads and faults; `.ci/nightly` runs it for an hour
 //!   tests/differ.rs     random statements that must have the same answer in every way that there is to find it
-//!     differ            who writes, answers and compares them; `bin/differ.rs` runs any seeds, and against PostgreSQL
+//!     differ            generates, runs and compares them; `bin/differ.rs` runs any seeds, and against PostgreSQL
 //! ```
 //! Bugs can be planted in the code (feature `mutations` of `quorate-storage`); `simulation::MUTATIONS` lists them with a
 //! seed that finds each, and the tests check that it does. [`pitfalls`] tells which bugs of other systems are covered.

@@ -212,8 +212,8 @@ fn a_cluster_comes_to_a_new_version_node_by_node() {
     });
 }
 
-/// Row `n` is locked at the level `n % 3`. Splits and planned hand-overs leave every lock where it was; a crash takes it away, and
-/// whoever had it learns that at COMMIT.
+/// Row `n` is locked at the level `n % 3`. Splits and planned hand-overs leave every lock where it was; a crash takes it
+/// away, and its holder learns that at COMMIT.
 #[test]
 fn a_lock_outlives_hand_overs_and_splits_and_who_loses_it_cannot_commit() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();

@@ -30,7 +30,7 @@ pub struct RangeRequest {
     pub request: Request,
 }
 
-/// Who asks, in requests made on behalf of a transaction.
+/// The transaction on whose behalf a request is made.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct TxnMeta {
     /// The attempt.
@@ -138,10 +138,9 @@ pub enum Read {
 /// A request's body.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Request {
-    /// Reads at `read_id`, promising that nobody commits at or below it later. With `lock`, first locks the keys of
-    /// gets (also absent ones) and the rows that scans find, then reads the newest state: see [`Reply::Rows`].
+    /// Reads at `read_id`, promising that no write commits at or below it later. With `lock`, first locks the keys of gets
+    /// (also absent ones) and the rows that scans find, then reads the newest state: see [`Reply::Rows`].
     Read {
-        /// Who.
         meta: TxnMeta,
         /// What.
         reads: Vec<Read>,
@@ -159,7 +158,6 @@ pub enum Request {
     /// Refresh: are these spans unchanged by others in `(from, to]`? If so, promise them at `to`. What would take long is
     /// answered in parts: see [`Reply::Unfinished`].
     Refresh {
-        /// Who.
         meta: TxnMeta,
         /// What was read.
         spans: Vec<ReadSpan>,
@@ -245,7 +243,6 @@ pub enum Request {
     // From here on: known since `Feature::LockGrants`.
     /// A [`Request::Read`] that locks, of a transaction that keeps track of its locks. Answered by [`Reply::Locked`].
     Lock {
-        /// Who.
         meta: TxnMeta,
         /// What.
         reads: Vec<Read>,
@@ -300,7 +297,7 @@ impl RecordKey {
 /// What one participant is asked to prepare (or to commit at once).
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Prepare {
-    /// Who; `meta.read_id` is S, where all `reads` are valid that do not say otherwise.
+    /// `meta.read_id` is S, where all `reads` are valid that do not say otherwise.
     pub meta: TxnMeta,
     /// This participant's record.
     pub part_key: Vec<u8>,
@@ -316,9 +313,9 @@ pub struct Prepare {
     pub acceptors: Vec<Vec<u8>>,
     /// Whether the transaction read in ranges where it does not write (recovery may not commit on its own then).
     pub foreign_reads: bool,
-    /// What the transaction knows of the catalog, if somebody else may choose its commit ID, as long as the catalog has not
-    /// changed since: on path ONE, if nothing was read elsewhere, a participant that must refuse the one of the prepare; in
-    /// three-phase commit, recovery.
+    /// What the transaction knows of the catalog, if another component may choose its commit ID, as long as the catalog has
+    /// not changed since: on path ONE, if nothing was read elsewhere, a participant that must refuse the one of the
+    /// prepare; in three-phase commit, recovery.
     pub catalog_id: Option<TxnId>,
     /// For the participant of the anchor, in every attempt but the first: the first, which the commit token names.
     pub token: Option<Attempt>,
@@ -425,7 +422,7 @@ pub enum Reply {
     TooMuch,
     /// The request waited for a lock, and transactions waited for each other: abort and run again.
     Deadlock {
-        /// The one who asked, whom it waited for, and so on; the last waited for the first.
+        /// The cycle, starting with the requester: each waited for the next, the last for the first.
         circle: Vec<Attempt>,
     },
     /// `NOWAIT`, or the wait was limited and ran out.
@@ -437,7 +434,7 @@ pub enum Reply {
     Aborted,
     /// This node does not lead the range.
     NotLeader {
-        /// Who does, as far as it knows.
+        /// The current leader, if known.
         leader: Option<NodeId>,
         /// Whether a proposal of this request may still take effect.
         maybe_applied: bool,
@@ -450,7 +447,7 @@ pub enum Reply {
         /// Descriptors of what this node holds there now.
         descriptors: Vec<RangeDescriptor>,
     },
-    /// The store stopped or a bound was met; text for people.
+    /// The store stopped or a limit was reached, with a message.
     Failed(String),
     /// Old versions are gone up to this ID, and the request needs to see them: never possible again, nothing was done.
     TooOld {

@@ -4,8 +4,8 @@
 //! which columns it used, and is still valid where they are the same. What a value is made of only its owner knows: the map
 //! asks [`Compare`].
 //!
-//! Invariant: a read with columns promises its keys as any other: nobody writes there at or below the commit ID afterwards,
-//! whatever the column.
+//! Invariant: a read with columns promises its keys as any other: no transaction writes there at or below the commit ID
+//! afterwards, whatever the column.
 
 use crate::TxnId;
 use bincode::{Decode, Encode};
@@ -16,7 +16,7 @@ use std::sync::Arc;
 /// The columns that a read used, by number, ascending; `None` for all, an empty list if only that the key is there.
 pub type Columns = Option<Arc<[u32]>>;
 
-/// Instead of a column, which are numbered from 1: whether a definition means the same to those who have used it.
+/// Instead of a column, which are numbered from 1: whether a definition means the same to transactions that have used it.
 pub const DEFINITION: u32 = 0;
 
 /// Compares values that the map does not understand.
@@ -54,7 +54,7 @@ impl From<Span> for ReadSpan {
     }
 }
 
-/// For values that nobody can take apart: only the whole is the same as the whole.
+/// For opaque values, which are compared as a whole.
 pub(crate) struct Whole;
 
 impl Compare for Whole {

@@ -1,4 +1,4 @@
-//! The record of a detached transaction: prepared under a name, to be committed or rolled back later, by anybody.
+//! The record of a detached transaction: prepared under a name, to be committed or rolled back later, by any session.
 //!
 //! It is an ordinary key of the map, written by ordinary transactions, so it is replicated, serializable, and seen from
 //! all nodes. It is the one place where the attempt is decided; the registers of the participants follow it.
@@ -11,7 +11,7 @@
 //! ```
 //! Deleting the record is the decision to abort: it is written before any participant is asked to prepare, so an attempt
 //! without a record that is not decided everywhere never will be committed, and its name is free at once. (A state "rolling
-//! back" would be one more that somebody must clear away.)
+//! back" would need a clean-up of its own.)
 //!
 //! The participants keep the key of the record in their plans. Silence makes them ask what it says: nothing, while it is
 //! prepared, for as long as its client likes.
@@ -54,7 +54,7 @@ pub struct Detached {
 /// What a record says about an attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Word {
-    /// Nothing yet: the client has the word.
+    /// Nothing yet: a client is yet to decide.
     Wait,
     /// It is to become `Prepared` or to go; only a transaction on the record can tell.
     Open,

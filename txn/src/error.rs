@@ -42,7 +42,7 @@ pub enum Error {
     /// No leader answered for a while; nothing was committed (SQLSTATE 58C00).
     #[error("range {} cannot be reached", .0.map_or_else(|| "of the key".to_owned(), |range| range.to_string()))]
     Unavailable(Option<RangeId>),
-    /// The commit may or may not have happened, and who knows is away (SQLSTATE 40003).
+    /// The commit may or may not have happened, and the ranges that know are unreachable (SQLSTATE 40003).
     #[error("the outcome of the commit is unknown")]
     Ambiguous,
     /// What the transaction would read was collected as garbage; nothing was committed (SQLSTATE 72000).
@@ -86,7 +86,7 @@ pub enum Error {
     /// The transaction has been committed or rolled back already.
     #[error("the transaction has ended")]
     Finished,
-    /// The store stopped, or an answer made no sense; for people.
+    /// The store stopped, or an answer made no sense.
     #[error("{0}")]
     Stopped(String),
 }
@@ -109,7 +109,7 @@ pub enum RetryReason {
     /// It waited, perhaps over others, for a lock of this attempt, which waited for one of it (SQLSTATE 40P01).
     #[error("deadlock detected")]
     Deadlock {
-        /// This attempt, whom it waited for, and so on; the last waited for this one.
+        /// The cycle, starting with this attempt: each waited for the next, the last for the first.
         circle: Vec<Attempt>,
     },
     /// A range has lost a lock that it had granted to this attempt, with the node that led it; others may have it by now.

@@ -1,7 +1,7 @@
-//! What a node shows of itself to people: who holds which locks, which transactions are undecided, how it committed.
+//! What a node reports to operators: locks, undecided transactions, and counts of commits.
 //!
-//! Every node answers for the ranges that it leads and for its own gateway; whoever asks puts the answers together. They
-//! are of no one moment, and nothing is decided by them.
+//! Every node answers for the ranges that it leads and for its own gateway; the caller merges the answers. They are of no
+//! one moment, and nothing is decided by them.
 
 use crate::api::{LockMode, RecordKey, RegisterState};
 use crate::trace::CommitPath;
@@ -23,7 +23,7 @@ const MOST_TEXT: usize = 1_000;
 pub struct Inspection {
     /// The ranges that it leads.
     pub leads: Vec<RangeId>,
-    /// Locks of the ranges that it leads, and who waits for them.
+    /// Locks of the ranges that it leads, and their waiters.
     pub locks: Vec<Locked>,
     /// Undecided transactions with intents in those ranges.
     pub in_doubt: Vec<InDoubt>,
@@ -33,14 +33,14 @@ pub struct Inspection {
     pub commits: Vec<(String, Option<String>, u64)>,
 }
 
-/// A lock, or somebody who waits for one.
+/// A granted lock, or a request that waits for one.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Locked {
     /// The range.
     pub range: RangeId,
     /// The key.
     pub key: Vec<u8>,
-    /// A volatile lock in this mode; `None`: an intent of a transaction that is being committed, or somebody waiting for it.
+    /// A volatile lock in this mode; `None`: an intent of a transaction that is being committed, or a request waiting for it.
     pub mode: Option<LockMode>,
     /// Whose.
     pub attempt: Attempt,

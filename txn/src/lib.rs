@@ -12,11 +12,11 @@
 //! buffered at the gateway. The participant of a range is its leaseholder: it answers reads from its engine, promises
 //! what it has answered, and turns commits into Raft entries made of guards and a write batch.
 //!
-//! Invariant: nobody commits at an ID at or below one that was promised to a reader of the same key.
+//! Invariant: no write commits at an ID at or below one that was promised to a reader of the same key.
 //! Invariant: a timer may start recovery; it never decides an outcome.
-//! Invariant: latches and read caches are lost with the leader, and nothing becomes wrong by it; nobody who has lost a lock
+//! Invariant: latches and read caches are lost with the leader, which is safe; a transaction that has lost a lock never
 //! commits.
-//! Invariant: a detached attempt is ended by the word of its record, and by nothing else.
+//! Invariant: a detached attempt is ended by the decision in its record, and by nothing else.
 //! Invariant: nothing in here knows SQL.
 
 pub mod api;

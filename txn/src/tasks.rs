@@ -39,7 +39,7 @@ impl Tasks {
         }));
     }
 
-    /// Whether the end has come: who tries something again and again stops.
+    /// Whether the node is closing, so that retry loops must stop.
     pub fn is_closed(&self) -> bool {
         *self.closed.borrow()
     }

@@ -1,10 +1,10 @@
-//! The story of one commit: which way it took and why, what each participant said and when. For people, and for tests that
-//! count rounds.
+//! The story of one commit: which way it took and why, what each participant said and when. For operators, and for tests
+//! that count rounds.
 //!
 //! ```text
 //!   Attempt(way) ─ CommitId ─ Refreshed ─ Answer of each participant ... ─ (the next attempt) ─ the client's answer
 //! ```
-//! Whoever drives the commit notes each step when it ends; steps that ran side by side overlap in time.
+//! The coordinator notes each step when it ends; steps that ran side by side overlap in time.
 //!
 //! Invariant: nothing reads it to decide anything.
 
@@ -127,7 +127,7 @@ pub enum Event {
         /// Raft index of the entry that made it so; 0 if nothing was written.
         index: u64,
     },
-    /// Not everybody answered: every register was asked, under a ballot of this node's own.
+    /// A vote was missing: every register was asked, under a ballot of this node's own.
     Terminated {
         /// The commit ID, or none after an abort.
         commit_id: Option<TxnId>,

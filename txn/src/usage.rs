@@ -1,8 +1,8 @@
 //! Where the requests for a range come from: one node and one number, however many nodes there are.
 //!
-//! A request of the node that is noted adds a vote, one of another takes three away, and with none left the other is
-//! noted. So votes gather only where more than three of four requests come from one node, and a range that two share
-//! alike stays with nobody. (A weighted form of the majority vote of Boyer and Moore, 1981.)
+//! A request of the node that is noted adds a vote, one of another takes three away, and with none left the other is noted.
+//! So votes gather only where more than three of four requests come from one node, and a range that two share alike favours
+//! neither. (A weighted form of the majority vote of Boyer and Moore, 1981.)
 
 use quorate_storage::NodeId;
 
@@ -11,7 +11,7 @@ const MOST_VOTES: u32 = 4096;
 /// What a request of another node takes away.
 const AGAINST: u32 = 3;
 
-/// Who uses a range.
+/// The node that most requests to a range come from.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Usage {
     /// The node that most requests came from.

@@ -69,7 +69,7 @@ impl Connection for InProcess {
     async fn query(&mut self, sql: &str) -> Result<Vec<Row>, TargetError> {
         let mut rows = Rows(Vec::new(), self.token.clone());
         let outcome = self.session.simple(sql, &mut rows).await;
-        // Notices are for people; a workload has no use for them.
+        // A workload has no use for notices.
         self.session.notices().clear();
         outcome.map_err(error)?;
         Ok(rows.0)

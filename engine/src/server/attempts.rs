@@ -1,4 +1,4 @@
-//! Slows down who guesses passwords.
+//! Slows down password guessing.
 //!
 //! Attempts from one address as one role take turns. The first failures cost nothing; from then on, turns are further and
 //! further apart, up to some seconds, however many connections are open. A login that succeeds ends that.
@@ -20,7 +20,7 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(8);
 /// Addresses and roles that are remembered.
 const REMEMBERED: NonZeroUsize = NonZeroUsize::MIN.saturating_add(9_999);
 
-/// Who has failed lately.
+/// Recent failed logins.
 pub(super) struct Attempts {
     runtime: Runtime,
     /// Held for moments only.

@@ -182,7 +182,7 @@ impl Output {
         self.message(&Authentication::Ok)
     }
 
-    /// Wants the client to prove who it is in one of these ways.
+    /// Asks the client to authenticate with one of these mechanisms.
     pub(super) fn sasl(&mut self, mechanisms: &[&str]) -> Flow<()> {
         self.message(&Authentication::SASL(mechanisms.iter().map(|name| (*name).to_owned()).collect()))
     }

@@ -178,7 +178,7 @@ impl Connection {
         Ok(())
     }
 
-    /// Gives up what is left of a portal. An error of it concerns rows that nobody wants any more.
+    /// Gives up what is left of a portal. An error of it concerns rows that the client no longer wants.
     pub(super) async fn close_portal(&mut self, progress: Progress) {
         if let Progress::Running(execution) = progress
             && let Err(error) = self.session.close(execution).await

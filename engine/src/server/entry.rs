@@ -1,4 +1,4 @@
-//! From a socket to a session: what a client wants, who it is, and whether there is room for it.
+//! From a socket to a session: the startup request, authentication, and connection limits.
 //!
 //! ```text
 //!                        on this machine              elsewhere
@@ -29,14 +29,14 @@ use tokio::time::Instant;
 /// How long a client may be silent before the system asks whether it is there; up to nine times, six times as often.
 const KEEPALIVE: Duration = Duration::from_secs(60);
 
-/// What decides who comes in.
+/// The state needed to admit clients.
 pub(super) struct Entry {
     pub(super) gateway: Arc<Gateway>,
     pub(super) options: ServerOptions,
     pub(super) registry: Arc<Registry>,
     /// None if there is no TLS.
     pub(super) certificates: Option<Certificates>,
-    /// None if everybody who can come is trusted.
+    /// `None` if all clients are trusted.
     pub(super) passwords: Option<Passwords>,
 }
 
@@ -44,7 +44,7 @@ pub(super) struct Entry {
 struct Client {
     from: IpAddr,
     shown: Option<Arc<Shown>>,
-    /// When it must have proved who it is.
+    /// The deadline for authentication.
     deadline: Instant,
 }
 
@@ -123,7 +123,7 @@ impl Entry {
         Ok(Opened { input, session, place })
     }
 
-    /// Goes on once the client has proved who it is.
+    /// Returns once the client has authenticated.
     async fn check(
         &self,
         passwords: &Passwords,

@@ -1,4 +1,4 @@
-//! The first password of `root`: without one, nobody could come in where passwords are needed.
+//! The first password of `root`: without one, no client could log in where passwords are needed.
 
 use super::Listener;
 use crate::error::{Error, Result};

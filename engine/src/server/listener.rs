@@ -43,9 +43,9 @@ struct Shared {
 }
 
 impl Listener {
-    /// Listens on `address` (port 0 takes a free port) for sessions of a node. On a loopback address everybody is trusted,
-    /// unless [`ServerOptions::require_passwords`] says otherwise. On others each client needs a password, and TLS if it comes
-    /// from elsewhere; see [`Listener::first_password`].
+    /// Listens on `address` (port 0 takes a free port) for sessions of a node. On a loopback address every client is
+    /// trusted, unless [`ServerOptions::require_passwords`] says otherwise. On others each client needs a password, and TLS
+    /// if it comes from elsewhere; see [`Listener::first_password`].
     ///
     /// # Errors
     /// [`ErrorKind::Config`] for an address that others can reach if there is no certificate for TLS, and for names and files

@@ -5,7 +5,7 @@
 //!                           entry       from a socket to a session:
 //!                              startup.rs       SSLRequest, TLS at once, StartupMessage
 //!                              certificate.rs   what clients are shown; socket.rs: plain or TLS
-//!                              password.rs      SCRAM; attempts.rs slows down who guesses, first_password.rs begins
+//!                              password.rs      SCRAM; attempts.rs slows down guessing; first_password.rs sets that of root
 //!                              registry.rs      bounds of sessions
 //!                           connection  one message after the other:
 //!                              Query                      simple.rs     Session::simple, a sink that writes messages
@@ -24,7 +24,7 @@
 //! messages that are not on a hot path are those of the `pgwire` crate; its decoders are not used, because they trust
 //! lengths.
 //!
-//! Clients of a loopback listener are trusted. Where others can come, everybody needs a password, and other machines TLS;
+//! Clients of a loopback listener are trusted. On other addresses every client needs a password, and other machines TLS;
 //! there is no `pg_hba.conf`.
 //!
 //! Invariant: bytes of a client never panic, and memory held for them is bounded by [`ServerOptions::max_message_bytes`].

@@ -1,4 +1,4 @@
-//! What a listener allows.
+//! The options and limits of a listener.
 
 use quorate_net::identity::check_server_name;
 use std::path::PathBuf;
@@ -14,7 +14,7 @@ pub struct ServerOptions {
     pub reserved_connections: usize,
     /// Bytes of one message of a client, and so of one statement text; longer ones end the connection.
     pub max_message_bytes: usize,
-    /// How long a client may take until it has said who it is, and proved it.
+    /// How long a client may take for startup and authentication.
     pub startup_timeout: Duration,
     /// Whether clients on this machine need a password even if no others can come.
     pub require_passwords: bool,
@@ -61,7 +61,7 @@ impl ServerOptions {
         ServerOptions { max_message_bytes, ..self }
     }
 
-    /// The same options with another time for clients to say who they are.
+    /// Sets the time that clients have for startup and authentication.
     #[must_use]
     pub fn with_startup_timeout(self, startup_timeout: Duration) -> ServerOptions {
         ServerOptions { startup_timeout, ..self }
@@ -79,8 +79,7 @@ impl ServerOptions {
         ServerOptions { names: names.into_iter().map(Into::into).collect(), ..self }
     }
 
-    /// The same options, and clients may come by this name, too, if a certificate can bear it: for names that nobody has typed,
-    /// such as that of the machine.
+    /// Adds a name to the certificate if it is valid there, and skips it otherwise: for derived names such as the host name.
     #[must_use]
     pub fn with_likely_name(mut self, name: &str) -> ServerOptions {
         if check_server_name(name).is_ok() && !self.names.iter().any(|known| known == name) {

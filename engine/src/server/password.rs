@@ -1,4 +1,4 @@
-//! Proves with a password who a client is: SCRAM-SHA-256 (RFC 5802), bound to the certificate inside TLS (RFC 5929).
+//! Password authentication: SCRAM-SHA-256 (RFC 5802), bound to the certificate inside TLS (RFC 5929).
 //!
 //! ```text
 //!   server  AuthenticationSASL            SCRAM-SHA-256-PLUS (inside TLS), SCRAM-SHA-256
@@ -41,7 +41,7 @@ pub(super) struct Passwords {
     secret: OnceCell<hmac::Key>,
 }
 
-/// Who says to be whom.
+/// A login that is yet to be verified.
 pub(super) struct Claim<'a> {
     pub(super) role: &'a str,
     pub(super) from: IpAddr,

@@ -1,4 +1,4 @@
-//! Who is connected: bounds of sessions, and draining.
+//! Open connections: their limits, and draining.
 //!
 //! Invariant: a seat is in the registry exactly as long as its connection holds its [`Place`].
 

@@ -29,7 +29,7 @@ const GSSENC_REQUEST: i32 = 80_877_104;
 const PROTOCOL_MAJOR: u16 = 3;
 /// The first byte of TLS: a record of the handshake.
 const TLS_HANDSHAKE: u8 = 0x16;
-/// A setting that says who the client is, which it has to prove instead.
+/// A client must not choose its identity by this setting in place of authentication.
 const SESSION_AUTHORIZATION: &str = "session_authorization";
 
 /// What a new connection is for.
@@ -70,8 +70,8 @@ impl Arrival {
         Ok(Arrival { socket: Some(Either::Left(socket)), shown: None, from, at })
     }
 
-    /// Reads until the client has said what it wants. Nothing is read beyond that: what comes after an SSLRequest is taken for
-    /// TLS, so that nobody can slip in plain text before it (CVE-2021-23214).
+    /// Reads until the client has said what it wants. Nothing is read beyond that: what comes after an SSLRequest is taken
+    /// for TLS, so that plain text cannot be injected before it (CVE-2021-23214).
     pub(super) async fn negotiate(&mut self, certificates: Option<&Certificates>) -> Flow<Purpose> {
         if let Some(certificates) = certificates
             && self.begins_tls().await?

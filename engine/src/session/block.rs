@@ -1,7 +1,7 @@
-//! The open transaction: begun late, ended in every case, restarted where nobody can tell.
+//! The open transaction: begun lazily, always ended, and restarted when the client cannot notice.
 //!
 //! ```text
-//!   BEGIN            nothing is asked of anybody yet
+//!   BEGIN            no request is sent yet
 //!   first statement  the transaction begins: its S is as fresh as can be
 //!   error            implicit: rolled back at once.  explicit: Failed; rolled back unless a savepoint may revive it
 //! ```
@@ -52,13 +52,14 @@ pub struct Block {
     pub rights: Option<Arc<CatalogView>>,
     /// The view holds changes of this transaction.
     pub overlay: bool,
-    /// Nothing of it is told to anybody before it is committed; see [`TxnOptions::speculative`].
+    /// None of its results is revealed before it is committed; see [`TxnOptions::speculative`].
     pub speculative: bool,
     /// Statements that have run.
     pub statements: u64,
     /// Age kept from an attempt that was given up.
     pub start: Option<StartId>,
-    /// Statements whose rows are not all taken, by number. Nobody locks one: sessions are shared, and expressions are not.
+    /// Statements whose rows are not all taken, by number. The mutex is never locked; it makes the session `Sync`, which
+    /// expressions are not.
     pub(super) streams: BTreeMap<u64, Mutex<Stream>>,
     savepoints: Vec<Savepoint>,
     /// The settings that the running statement found, if it has changed them: another attempt begins with them.
@@ -105,7 +106,7 @@ fn isolation_named(name: &str) -> Isolation {
 }
 
 impl Session {
-    /// Opens a block, or an implicit transaction; nothing is asked of anybody yet.
+    /// Opens a block, or an implicit transaction; no request is sent yet.
     pub(super) fn open_block(&mut self, explicit: bool, modes: TransactionModes) {
         let default = self.settings.get("default_transaction_isolation").unwrap_or_default();
         self.serial += 1;
@@ -170,7 +171,7 @@ impl Session {
             isolation: block.isolation,
             read_only: block.read_only,
             first: if block.read_only { First::Read } else { first },
-            // Whoever runs a single statement is told of it after its commit.
+            // The result of a single statement reaches the client after its commit.
             speculative: !block.read_only && (block.speculative || first == First::OnlyWrite),
             start: block.start,
         };
@@ -215,7 +216,7 @@ impl Session {
         block.streams.clear();
     }
 
-    /// Nothing that the open block reads is told to anybody before it is committed, or [`Session::confirm`] has succeeded.
+    /// Nothing that the open block reads is revealed before it is committed, or [`Session::confirm`] has succeeded.
     pub fn speculate(&mut self) {
         if let Some(block) = &mut self.block {
             block.speculative = true;
@@ -235,7 +236,7 @@ impl Session {
         self.block.as_ref().and_then(|block| block.txn.as_ref()).map(Transaction::mark)
     }
 
-    /// A statement failed that began at `mark`; `None`: nobody knows, so that all of the transaction is given up.
+    /// Handles the failure of a statement that began at `mark`. Without a mark the whole transaction is given up.
     pub(super) async fn statement_failed(&mut self, mark: Option<Mark>, error: &Error) {
         let Some(block) = &mut self.block else { return };
         block.failed = true;
@@ -517,7 +518,7 @@ async fn as_of_id(gateway: &Gateway, as_of: AsOf) -> Result<TxnId, Error> {
     })
 }
 
-/// Savepoints.
+/// SAVEPOINT, RELEASE and ROLLBACK TO.
 impl Session {
     fn in_block(&self, what: &str) -> Result<(), Error> {
         match &self.block {
@@ -577,7 +578,7 @@ impl Session {
         let (first, mark, settings) = (savepoint.first, savepoint.mark, savepoint.settings.clone());
         let changed = savepoint.changed.clone();
         block.read_only = savepoint.read_only;
-        // What began since then has read what is undone.
+        // Streams opened since the savepoint may have read writes that are now undone.
         let begun = savepoint.streams;
         block.streams.retain(|number, _| *number <= begun);
         block.savepoints.truncate(place + 1);

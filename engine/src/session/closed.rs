@@ -1,7 +1,7 @@
-//! Statements that write to a table which somebody changes as a whole: they wait, and begin anew.
+//! Writes to a table that DDL has closed: they wait until it opens, and restart.
 //!
-//! Whoever changes it holds the lock of its descriptor meanwhile (`sql::exec::ddl::closing`). If nobody holds that for a while,
-//! the change has failed or its node is gone, and the table is opened by those who wait for it.
+//! The DDL transaction holds the lock of the table's descriptor meanwhile (`sql::exec::ddl::closing`). If that lock stays
+//! free for a while, the change has failed or its node is gone, and a waiting statement opens the table.
 
 use super::Session;
 use crate::error::{Error, SqlState};
@@ -13,7 +13,7 @@ use std::time::Duration;
 
 /// Pauses between two looks at the table.
 const PAUSES: Backoff = Backoff::new(Duration::from_millis(1), Duration::from_millis(50));
-/// How long a table may be closed before somebody looks whether that goes on.
+/// How long a statement waits for a closed table before it checks whether the change was abandoned.
 const PATIENCE: Duration = Duration::from_millis(500);
 
 impl Session {
@@ -26,7 +26,7 @@ impl Session {
     }
 
     async fn until_open(&mut self, table: TableId) -> Result<(), Error> {
-        // Who has written to it before can never commit, and has no reason to wait.
+        // A transaction that has written to it before can never commit, and has no reason to wait.
         self.advance().await?;
         let runtime = self.gateway.runtime.clone();
         let limit = Duration::from_millis(self.settings.derived().lock_timeout);

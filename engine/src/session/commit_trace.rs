@@ -118,7 +118,7 @@ fn said_text(said: Said) -> &'static str {
     }
 }
 
-/// A register's state as people read it.
+/// The display name of a register's state.
 pub(super) fn state_name(state: RegisterState) -> &'static str {
     match state {
         RegisterState::None => "NONE",

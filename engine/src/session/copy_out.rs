@@ -6,8 +6,8 @@ use crate::sql::exec::copy::{Layout, encode_line, forced_quotes};
 use crate::sql::plan::CopyTo;
 use crate::sql::types::{Type, Value};
 
-/// Rows of COPY TO STDOUT, each with the end of its line. A quoted field of CSV may hold newlines, so only who writes the
-/// rows knows where they end.
+/// Rows of COPY TO STDOUT, each with the end of its line. A quoted field of CSV may hold newlines, so only the writer of
+/// the rows knows where they end.
 #[derive(Debug, Default)]
 pub struct CopyRows {
     bytes: Vec<u8>,

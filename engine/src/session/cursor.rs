@@ -22,7 +22,7 @@ const MOST_HELD: usize = 1 << 30;
 
 /// A query whose rows are fetched by name.
 pub(super) struct SqlCursor {
-    /// Only its owner, who need not lock it, fetches: sessions are shared between threads, and expressions are not.
+    /// Fetching has exclusive access and takes no lock. The mutex makes the session `Sync`, which expressions are not.
     execution: Mutex<Execution>,
     /// It outlives its transaction.
     held: bool,

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   execute ─► attempt ─► first rows ──────────────► Execution ─► fetch ... ─► done ─► commit (implicit transactions)
-//!                 ▲           │ 40001, and nothing of the transaction has been seen by anybody
+//!                 ▲           │ 40001, and the client has seen nothing of the transaction
 //!                 └───────────┘ READ COMMITTED: the statement alone, at a new S
 //! ```
 //! Statements that change rows run to their end, and commit if they stand alone, before a row of theirs is shown.
@@ -289,7 +289,7 @@ impl Session {
 
     /// The error of a statement as its client may see it: another one, if it comes of rows that will never be committed.
     async fn as_told(&mut self, error: Error) -> Error {
-        // Who cancels a statement waits for nothing more.
+        // A cancelled statement must return without further waits.
         let cancelled = error.is(SqlState::QUERY_CANCELED) || error.is(SqlState::ADMIN_SHUTDOWN);
         let other = if cancelled { None } else { self.confirm().await.err() };
         self.gateway.told(other.unwrap_or(error))

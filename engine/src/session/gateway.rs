@@ -1,4 +1,4 @@
-//! What all sessions of a node share, and what they may ask of the cluster around it.
+//! The state that all sessions of a node share, and their access to the cluster.
 
 use super::backends::{Backends, gives_out};
 use super::prepared::PlanCache;

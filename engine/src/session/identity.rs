@@ -1,4 +1,4 @@
-//! Who a session is, and what it may do.
+//! The roles of a session, and their privileges.
 //!
 //! ```text
 //!   login ── SET SESSION AUTHORIZATION ──► session ── SET ROLE ──► the role whose rights count (`Actor`)
@@ -23,11 +23,11 @@ const AUTHORIZATION: &str = "session_authorization";
 
 /// The roles of a session.
 pub(super) struct Identity {
-    /// Who connected.
+    /// The role that logged in.
     pub login: RoleId,
-    /// Who SET SESSION AUTHORIZATION made of him, and the setting that said so.
+    /// The role after SET SESSION AUTHORIZATION, with the value of that setting.
     session: (String, RoleId),
-    /// Who SET ROLE made of him, likewise.
+    /// The role after SET ROLE, likewise.
     current: (String, RoleId),
     /// The name of the session's role now.
     pub session_user: Arc<str>,
@@ -38,7 +38,7 @@ pub(super) struct Identity {
 }
 
 impl Default for Identity {
-    /// Nobody yet.
+    /// The identity before login.
     fn default() -> Identity {
         let unset = || (String::new(), RoleId::default());
         Identity {
@@ -53,7 +53,7 @@ impl Default for Identity {
 }
 
 impl Identity {
-    /// Somebody who has just connected.
+    /// The identity right after login.
     pub(super) fn of(role: &Role) -> Identity {
         Identity { login: role.id, session: (role.name.clone(), role.id), ..Identity::default() }
     }
@@ -170,7 +170,7 @@ impl Session {
             };
             let settings = Arc::make_mut(&mut self.settings);
             if let Err(error) = may_be.and_then(|()| settings.set_default(name, value)) {
-                // What was right when it was written does not keep anybody out.
+                // A stored setting that has become invalid must not prevent the login.
                 let state = error.sqlstate().unwrap_or(SqlState::INVALID_PARAMETER_VALUE);
                 self.notices.push(Notice::warning(state, error.message()));
             }

@@ -1,4 +1,4 @@
-//! What a listener asks of a session that a client opens: the password it needs, and what it counts as.
+//! Login support for the listener: a role's password verifier and connection limits.
 
 use super::Session;
 use crate::error::{Error, SqlState};

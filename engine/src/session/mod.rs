@@ -12,6 +12,21 @@
 //!   execute(Prepared, values) ──────────────┘
 //! ```
 //!
+//! ```text
+//!   the session    state.rs (the struct)   gateway.rs (shared by a node's sessions)   identity.rs, login.rs (roles)
+//!                  backends.rs (process ids)   cancel.rs   result.rs (columns, tags, notices)
+//!   a statement    simple.rs (a text of several)   prepared.rs (plans and their cache)   named.rs (by name)
+//!                  execution.rs (attempts, rows)   stream.rs (unfetched rows)   closed.rs (waiting for DDL)
+//!   a transaction  block.rs (begin, savepoints, end)   two_phase.rs (PREPARE TRANSACTION)
+//!   without a plan command.rs (dispatch)   settings.rs   cursor.rs   table_lock.rs   standalone.rs (VACUUM and its like)
+//!                  cluster.rs (SHOW NODES, SHOW RANGES)   commit_trace.rs
+//!   COPY           copy.rs (in)   copy_out.rs
+//! ```
+//!
+//! For example, `UPDATE account SET balance = 0 WHERE id = 7` arrives outside a block. `prepared` turns its literals into
+//! parameters and finds the plan in the cache. `execution` has `block` open an implicit transaction, runs the plan and commits.
+//! If that fails with 40001, the client has seen nothing yet, so `execution` runs it again. The client gets only `UPDATE 1`.
+//!
 //! How the callers use it:
 //!
 //! * *Embedded*: [`Session::prepare`], [`Session::execute`], then [`Session::fetch`] until it says that it is done.

@@ -66,7 +66,7 @@ pub(super) struct Planned {
     pub columns: Option<Arc<[ColumnDesc]>>,
     /// What of the catalog it was made from.
     pub relied: Arc<[Span]>,
-    /// A table that it would write to, and nobody may now.
+    /// A closed table that the plan writes to.
     pub closed: Option<TableId>,
 }
 

@@ -1,4 +1,4 @@
-//! What comes out of a session: columns, rows, tags, notices.
+//! The results of a session: columns, rows, tags, notices.
 
 use super::CopyRows;
 use crate::error::Error;
@@ -73,7 +73,7 @@ pub struct Fetch {
 pub enum CopyFormat {
     /// PostgreSQL's text format.
     Text,
-    /// CSV.
+    /// Comma-separated values.
     Csv,
 }
 
@@ -95,8 +95,8 @@ pub trait ResultSink: Send {
     async fn copy_data(&mut self, rows: CopyRows) -> Result<(), Error>;
     /// A notice, at the moment when it is due.
     async fn notice(&mut self, notice: &Notice) -> Result<(), Error>;
-    /// The token of the COMMIT that comes next, if the session tells tokens: it must have left before this returns. Who
-    /// drives the session in its own process learns it from the error of the commit, and needs nothing here.
+    /// The token of the COMMIT that comes next, if the session tells tokens: it must have left before this returns. An
+    /// embedded caller learns it from the error of the commit, and needs nothing here.
     async fn token(&mut self, token: &str) -> Result<(), Error> {
         tracing::trace!(token, "about to commit");
         Ok(())

@@ -97,7 +97,7 @@ impl Session {
             None => settings.reset(name, shared)?,
         }
         if name == "session_authorization" {
-            // Another user begins as himself.
+            // Changing the session user resets the role.
             settings.set("role", "none", local, shared)?;
         }
         self.settings_changed();

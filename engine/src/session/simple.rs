@@ -22,7 +22,7 @@ impl Session {
         })
     }
 
-    /// An error of a text, also one of whoever takes its results, ends its implicit transaction: nobody else would.
+    /// Any error, including one of the result sink, must end the implicit transaction here: no later step does.
     pub(super) async fn leave_text<T>(&mut self, result: Result<T, Error>) -> Result<T, Error> {
         if result.is_err() {
             self.fail();

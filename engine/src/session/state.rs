@@ -1,4 +1,4 @@
-//! The session: who it is, what is open, and what clients may ask about it.
+//! The state of a session: its identity, settings and open transaction.
 
 use super::backends::Backend;
 use super::block::{Block, level_name};
@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Who connects, and to what.
+/// The role, database and settings that a client connects with.
 #[derive(Clone, Debug)]
 pub struct StartupParams {
     /// The role.
@@ -53,7 +53,7 @@ pub enum TransactionStatus {
 /// A client's session.
 pub struct Session {
     pub(super) gateway: Arc<Gateway>,
-    /// Who connects.
+    /// The login role.
     pub(super) user: Arc<str>,
     pub(super) identity: Identity,
     pub(super) database: Arc<str>,
@@ -65,7 +65,7 @@ pub struct Session {
     pub(super) settings: Arc<Settings>,
     /// The open transaction, implicit or not.
     pub(super) block: Option<Block>,
-    /// A statement of an implicit transaction failed: nothing runs until [`Session::sync`].
+    /// Named statements, from PREPARE or from the wire protocol.
     pub(super) prepared: BTreeMap<String, Arc<Prepared>>,
     pub(super) notices: Vec<Notice>,
     /// What DECLARE made.

@@ -69,7 +69,7 @@ impl Session {
         unless_stopped(&cancel, &runtime, &mut stream.left, pulling).await
     }
 
-    /// Reads all streams to their ends: what they read is about to change. An error of one is told to whoever fetches it.
+    /// Reads all streams to their ends: what they read is about to change. A stream's error is returned by its next fetch.
     pub(super) async fn read_ahead(&mut self) {
         if self.block.as_ref().is_some_and(|block| !block.streams.is_empty()) {
             Box::pin(self.read_streams()).await;

@@ -5,9 +5,9 @@
 //!   COMMIT PREPARED 'gid'        from any session of the database, on any node
 //!   ROLLBACK PREPARED 'gid'      the same
 //! ```
-//! What PostgreSQL users know, with two differences. Whoever reads rows that a prepared transaction has written waits until
-//! it is ended, because its place in the order of all transactions is fixed already. And rows that were only locked (`FOR
-//! UPDATE`) are not locked any more once it is prepared; what was read still holds, the order sees to that.
+//! What PostgreSQL users know, with two differences. A read of rows that a prepared transaction has written waits until it
+//! is ended, because its place in the order of all transactions is fixed already. And rows that were only locked
+//! (`FOR UPDATE`) are not locked any more once it is prepared; what was read still holds, the order sees to that.
 //!
 //! A change of the catalog is refused: sessions learn of it by the ID at which it commits, and cannot wait for one that may
 //! come days later below what they have seen.

@@ -1,4 +1,4 @@
-//! Who is who: the cluster's authority, node certificates, and the TLS configurations that follow from them.
+//! Identities: the cluster's authority, node certificates, and the TLS configurations that follow from them.
 //!
 //! ```text
 //!   cluster authority   key and self-signed certificate, valid 10 years     URI  quorate://CLUSTER
@@ -7,9 +7,9 @@
 //!     └─ server         key and certificate for clients, valid 90 days      DNS, IP  the names by which clients come
 //! ```
 //!
-//! CLUSTER is the cluster id in 32 hexadecimal digits. The DNS name is what TLS itself checks when a node is dialled; the URI
-//! is what the acceptor of a connection reads to learn who called. A directory keeps `node.crt`, `node.key` (readable by its
-//! owner only) and `ca.crt`; the authority's key is never in a file.
+//! CLUSTER is the cluster id in 32 hexadecimal digits. The DNS name is what TLS itself checks when a node is dialled; the
+//! URI is what the acceptor of a connection reads to identify the caller. A directory keeps `node.crt`, `node.key`
+//! (readable by its owner only) and `ca.crt`; the authority's key is never in a file.
 //!
 //! Invariant: a node's private key never leaves the node: joining sends a signing request.
 //! Invariant: the authority signs the key of a request and nothing else of it; names and validity are the authority's own.

@@ -1,7 +1,7 @@
 //! Certificates for what is no node traffic: servers on a node that clients of other kinds talk to.
 //!
-//! Such a certificate is for servers only and names no node: whoever steals its key cannot join in as one. It bears the host
-//! names and addresses by which clients come, so that they can check that they have reached the right server.
+//! Such a certificate is for servers only and names no node: a stolen key cannot be used to join the cluster. It bears the
+//! host names and addresses by which clients come, so that they can check that they have reached the right server.
 
 use super::authority::{ClusterAuthority, params};
 use super::{DAY, IdentityError};

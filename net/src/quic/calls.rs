@@ -11,7 +11,7 @@ use crate::transport::{NetError, PeerId};
 /// A reply, or why there is none.
 pub(super) type Answer = Result<Bytes, NetError>;
 
-/// Request ids and who waits for them.
+/// Pending calls by request id.
 #[derive(Default)]
 pub(super) struct Calls {
     /// Held for one insertion or removal; no other lock is taken inside.

@@ -182,7 +182,7 @@ impl Core {
     /// Takes a new link into use.
     pub(super) fn install(self: &Arc<Self>, link: &Arc<Link>, raft: Lane, request: Lane) {
         let peer = self.peer_or_new(link.ends.peer);
-        // First: whoever is answered over the link may expect that it can be used.
+        // Install first: a peer that gets an answer over the link expects it to be usable.
         let installed = peer.install(link);
         link::run(self, link, raft, request);
         match installed {

@@ -1,4 +1,4 @@
-//! One connection to one peer, after both ends have proved who they are.
+//! One connection to one peer, after both ends have authenticated.
 //!
 //! ```text
 //!   send, call, reply ──► Outbox ──► write task ──► stream        (two of each: Raft, Request)
@@ -46,7 +46,7 @@ pub(super) enum CloseCode {
     Shut = 0,
     /// The peer sent what a node does not send.
     Protocol = 1,
-    /// The peer is not who it has to be.
+    /// The peer has an unexpected identity.
     Identity = 2,
     /// Another connection between the same two nodes took over.
     Retired = 3,
@@ -55,13 +55,13 @@ pub(super) enum CloseCode {
 }
 
 impl CloseCode {
-    /// Whether dialling again is pointless until somebody changes something.
+    /// Whether dialling again is pointless until an operator intervenes.
     pub(super) fn is_refusal(code: u64) -> bool {
         code == CloseCode::Protocol as u64 || code == CloseCode::Identity as u64
     }
 }
 
-/// Who is at the other end of a link.
+/// The peer at the other end of a link.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Ends {
     pub(super) peer: PeerId,

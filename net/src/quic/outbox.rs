@@ -1,4 +1,4 @@
-//! The queue between those who send and the one task that writes a stream.
+//! The queue between the senders and the one task that writes a stream.
 //!
 //! Senders encode into a shared batch; the writer takes the whole batch when the stream accepts bytes again. So under load
 //! many frames go out in one write, and without load a frame goes out at once: nothing waits for company.

@@ -1,4 +1,4 @@
-//! What every engine promises, asked of all; then what only the disk can break in that of format 1.
+//! The contract of all engines, then disk failures in the engine of format 1.
 
 use super::{DiskEngine, Engine, EngineSettings, LsmEngine, MemoryEngine, Op};
 use crate::{Error, Keyspace, Span};

@@ -1,4 +1,4 @@
-//! What both logs ask of an append and of a read, so that a caller's mistake is the same error in memory and on disk.
+//! Argument checks shared by both logs, so that a caller's mistake is the same error in memory and on disk.
 
 use super::{GroupAppend, LogBatch};
 use crate::Error;

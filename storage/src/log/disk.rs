@@ -7,10 +7,10 @@
 //! ```
 //! Files that were written before are written again (recycled), and new ones are filled with zeros first ([`super::zeroed`]).
 //!
-//! Failure: after any error the log is poisoned and refuses to append. raft-engine panics when an fsync fails, because
-//! the pages are gone then and a second fsync would lie; the owner of the thread lets the process die, or poisons the
-//! embedded node. Damage found by a checksum is refused, with one exception: a batch that was torn while it was written
-//! is cut off, since nobody was told about it ([`super::torn`] proves that).
+//! Failure: after any error the log is poisoned and refuses to append. raft-engine panics when an fsync fails, because the
+//! pages are gone then and a second fsync would lie; the owner of the thread lets the process die, or poisons the embedded
+//! node. Damage found by a checksum is refused, with one exception: a batch that was torn while it was written is cut off,
+//! since it was never acknowledged ([`super::torn`] proves that).
 //!
 //! A read looks up where its entries stand and then reads the files; a purge may move the entries and recycle the files in
 //! between. The read notices that the oldest file has changed, and begins again.

@@ -3,7 +3,7 @@
 //! One [`LogBatch`] carries what many groups have to say and costs one write and one fsync. When [`LogStore::append`]
 //! has returned, the batch is durable; if the process dies before, all of it or none of it is found again.
 //!
-//! Invariant: nothing is acknowledged to anybody (vote, append, client) before `append` returned.
+//! Invariant: nothing is acknowledged (vote, append, client) before `append` returned.
 
 use crate::{Error, RangeId};
 pub use raft::eraftpb::{Entry, HardState};

@@ -1,4 +1,4 @@
-//! What every log promises, asked of both; then what a crash and a damaged disk may do.
+//! The contract of both logs, then crashes and damaged disks.
 
 use super::{DiskLog, GroupAppend, LogBatch, LogSettings, LogStore, MemoryLog};
 use crate::{Error, RangeId};

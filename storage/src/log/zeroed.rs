@@ -1,7 +1,7 @@
 //! Log files whose space is written, not only reserved, before entries go there.
 //!
-//! Where a file has grown or was only reserved, an fsync has to write the file system's journal too, for nobody must see what
-//! was in these blocks before; and all who sync on that file system queue for its journal. So zeros go ahead of the entries, as
+//! Where a file has grown or was only reserved, an fsync has to write the file system's journal too, to hide the former
+//! contents of these blocks; and all syncs on that file system queue for its journal. So zeros go ahead of the entries, as
 //! in PostgreSQL (`wal_init_zero`), two mebibytes at a time. A recycled file was written before and needs none.
 
 use raft_engine::env::{DefaultFileSystem, FileSystem, Permission, WriteExt};

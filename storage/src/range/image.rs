@@ -3,7 +3,7 @@
 //! ```text
 //!   stream   header | pairs | pairs | ... | end              one chunk is about 256 KiB
 //!   chunk    crc32 of the rest (4, LE) | position (4, LE) | encoded Part
-//!   header   descriptor, position of the newest applied entry, floors, who sends it to whom in which term
+//!   header   descriptor, position of the newest applied entry, floors, sender, recipient, term
 //!   end      number of pairs
 //! ```
 //! The sender reads one engine view, so that data, applied index and descriptor belong together. The receiver checks
@@ -25,7 +25,7 @@ const CHUNK_BYTES: usize = 256 << 10;
 /// Largest chunk accepted: one pair may be larger than a usual chunk, up to what a proposal carries.
 pub const MAX_CHUNK_BYTES: usize = MAX_COMMAND_BYTES + (1 << 20);
 
-/// What an image is of, and for whom.
+/// The range, position and recipient of an image.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct ImageHeader {
     /// The range as of the image.

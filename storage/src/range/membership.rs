@@ -1,4 +1,4 @@
-//! Membership of a range: who votes, who learns, and how that changes.
+//! Membership of a range: its voters and learners, and how they change.
 //!
 //! ```text
 //!   change            role before   joint configuration          after leaving it
@@ -7,9 +7,9 @@
 //!   Remove(n)         Voter         Outgoing (old majority)      gone
 //!   Remove(n)         Learner       gone                         gone
 //! ```
-//! A change that touches voters passes through a joint configuration, in which both majorities must agree; it is left
-//! automatically by whoever leads then. A single change of a learner needs none. raft-rs' `ConfState` is derived from
-//! the descriptor and is stored nowhere else.
+//! A change that touches voters passes through a joint configuration, in which both majorities must agree; the leader at
+//! that time leaves it automatically. A single change of a learner needs none. raft-rs' `ConfState` is derived from the
+//! descriptor and is stored nowhere else.
 //!
 //! Invariant: a replica id is given out once per range.
 //! Invariant: a change applies only to the `conf_ver` that it was made for.
@@ -60,7 +60,7 @@ pub enum ChangeRefusal {
     /// The node holds no replica that the step applies to.
     #[error("{0} holds no such replica")]
     Absent(NodeId),
-    /// No step, several steps of learners only, or nobody would vote any more.
+    /// No step, several steps of learners only, or no voter would be left.
     #[error("the steps do not form one change")]
     Malformed,
 }

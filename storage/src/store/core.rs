@@ -45,7 +45,7 @@ pub struct Store {
     pub(super) gathered: Option<Pass>,
     /// What is proposed to several ranges at once.
     pub(super) gathering: Gathering,
-    /// The log has appended since somebody asked.
+    /// The log has appended since this flag was last read.
     pub(super) appended: bool,
     /// Messages by destination.
     pub(super) outbox: BTreeMap<NodeId, Vec<RaftMessage>>,
@@ -190,7 +190,7 @@ impl Store {
         self.outbox.clear();
     }
 
-    /// Remembers the first failure and answers everybody; nothing durable happens any more.
+    /// Remembers the first failure and answers all pending requests; nothing durable happens any more.
     pub(super) fn poison(&mut self, error: &Error) {
         self.views.fail(error);
         if !self.stopped {
@@ -330,8 +330,8 @@ impl Store {
         }
     }
 
-    /// Whether the log holds entries of a range that the engine does not know: the engine lost the split that made it,
-    /// and will apply it again. Until then the replica must not vote, for it would deny entries that it acknowledged.
+    /// Whether the log holds entries of a range that the engine does not know: the engine lost the split that made it, and
+    /// will apply it again. Until then the replica must not vote, because it would deny entries that it acknowledged.
     pub(super) fn awaits_split(&mut self, range: RangeId) -> bool {
         match self.log.bounds(range) {
             Ok(bounds) => bounds.is_some(),
@@ -495,7 +495,7 @@ impl Store {
     }
 }
 
-/// Asks everybody whom a replica without a vote knows whether it is still a member.
+/// Asks all known members whether a replica without a vote still belongs to the range.
 fn ask_membership(outbox: &mut BTreeMap<NodeId, Vec<RaftMessage>>, peer: &Peer, node: NodeId) {
     for (to, at) in peer.addresses.iter().filter(|(to, _)| **to != peer.replica) {
         let (range, from, term) = (peer.range, peer.replica, peer.term().max(1));

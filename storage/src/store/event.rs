@@ -35,7 +35,7 @@ pub enum Event {
     },
     /// One unit of time passed.
     Tick,
-    /// Change who holds the range.
+    /// Change the replicas of the range.
     ChangeReplicas {
         /// The range.
         range: RangeId,
@@ -86,8 +86,9 @@ pub enum Event {
         /// The node.
         node: NodeId,
     },
-    /// The newest descriptor of a range that this store may have been removed from, as the directory has it: for replicas that
-    /// have missed so much that they know no member any more. It only says whom to ask. The change may not be final yet.
+    /// The newest descriptor of a range that this store may have been removed from, as the directory has it: for replicas
+    /// that have missed so much that they know no member any more. It only says which nodes to ask. The change may not be
+    /// final yet.
     Removed {
         /// The descriptor.
         descriptor: RangeDescriptor,
@@ -238,7 +239,7 @@ pub struct ApplyEntry {
     pub change: bool,
     /// Its bytes; empty for a new leader's first entry and for leaving a joint configuration.
     pub data: Bytes,
-    /// Who waits for it on this store.
+    /// Its proposer, if that waits on this store.
     pub waiting: Option<Waiting>,
 }
 
@@ -387,7 +388,7 @@ pub enum RangeChange {
     },
 }
 
-/// The view of a replica that nobody leads yet.
+/// The view of a replica that has no leader yet.
 pub(super) fn idle_view(descriptor: Arc<RangeDescriptor>, applied: u64) -> ReplicaView {
     ReplicaView { descriptor, term: 0, role: Role::Follower(None), applied }
 }

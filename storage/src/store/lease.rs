@@ -1,30 +1,30 @@
-//! Leases measured in IDs: a bound up to which a leader may promise reads without asking anybody.
+//! Leases measured in IDs: a bound up to which a leader may promise reads without contacting its followers.
 //!
 //! ```text
 //!   leader      E, ahead of the IDs in use ──Heartbeat{grant: E}──►  voter      g := max(g, E), durable below G
 //!               bound := what a quorum has granted  ◄──HeartbeatReply{granted: g}──
 //!   candidate   voted := the greatest g of its votes  ◄──VoteReply{granted: g}──
 //! ```
-//! Whoever is elected later has asked one of the voters who granted, after it did: once a replica has voted, it takes
-//! nothing of an earlier term. So `voted` is at least the bound of every earlier leader, and the participant makes it
-//! the floor of its writes, in the log. Reads at or below its bound stay right even at a leader that is deposed and does
-//! not know it. No clock takes part.
+//! Any later leader has the vote of a granting voter, cast after the grant: once a replica has voted, it accepts nothing of
+//! an earlier term. So `voted` is at least the bound of every earlier leader, and the participant makes it the floor of its
+//! writes, in the log. Reads at or below its bound stay right even at a leader that is deposed and does not know it. No
+//! clock takes part.
 //!
 //! What every voter says is kept for each of them and counted by the membership that is applied then. That is why an
 //! answer that was under way during a change may count after it: it is about the voter, not about a quorum of before.
 //! What the model calls a grant over a change is a quorum that was counted before, and does not exist here.
 //!
-//! From the proposal of a split or of a change of members until this leader has applied it there is no bound: others
-//! may have applied it before, and be elected by voters who granted nothing. What was promised before the proposal is
-//! safe: its ID was handed out before, and every leader begins with a fresh one. For the same reason a leader changes no
-//! members before `voted` is in its log.
+//! From the proposal of a split or of a change of members until this leader has applied it there is no bound: others may
+//! have applied it before, and be elected by voters that granted nothing. What was promised before the proposal is safe:
+//! its ID was handed out before, and every leader begins with a fresh one. For the same reason a leader changes no members
+//! before `voted` is in its log.
 //!
 //! G is one number for the whole store, in the log. It is raised far ahead of what is granted, in a batch that is
 //! written anyway if there is one; a bound above it is acknowledged after that. A restarted store takes every range to
 //! have granted G: floors get too high by that, and the oracle skips some IDs.
 //!
-//! A leader asks in its heartbeats, for what the reads of a few of them are likely to need, and only if it is read. A
-//! lone voter asks for nothing: nobody else can be elected.
+//! A leader asks in its heartbeats, for what the reads of a few of them are likely to need, and only if it is read. A lone
+//! voter asks for nothing: no other replica can be elected.
 //!
 //! Invariant: a bound that was acknowledged is told with every later vote of this replica.
 //! Invariant: there is no bound while a split or a change of members is proposed and not applied.
@@ -68,8 +68,8 @@ impl Lease {
         self.voted
     }
 
-    /// Reads at IDs up to here may be promised now; 0 if there is no bound. Whoever promises has been given the ID before
-    /// it asks.
+    /// Reads at IDs up to here may be promised now; 0 if there is no bound. The caller must have obtained the ID before
+    /// this call.
     pub fn bound(&self) -> u64 {
         self.bound.load(Ordering::SeqCst)
     }
@@ -94,7 +94,7 @@ impl Lease {
 
 /// What a replica has granted, and as a leader is granted.
 pub(super) struct Grants {
-    /// The greatest bound that this replica has granted, to whomever.
+    /// The greatest bound that this replica has granted to any leader.
     granted: u64,
     /// The greatest bound that was told with votes of this term.
     voted: (u64, u64),
@@ -110,7 +110,7 @@ pub(super) struct Grants {
     heartbeat_ticks: usize,
     /// Whether bounds are asked for.
     asks: bool,
-    /// Whether anybody reads this range by promises.
+    /// Whether reads of this range make promises.
     promises: bool,
 }
 

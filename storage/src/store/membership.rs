@@ -1,4 +1,4 @@
-//! Changing who holds a range, from the store's side: proposing, applying, handing leadership over, leaving.
+//! Changing the replicas of a range, from the store's side: proposing, applying, handing leadership over, leaving.
 //!
 //! The descriptor is the truth, changed in the engine when the entry is applied; raft-rs' configuration follows it.
 //! One change at a time: none while one is unapplied or the configuration is joint, none before this term's first
@@ -78,7 +78,7 @@ impl Peer {
         }
     }
 
-    /// Refuses a change whose new majority would not be there at once: `conf_ver` does not tell who lives.
+    /// Refuses a change whose new majority would not be there at once: `conf_ver` does not tell which replicas are alive.
     fn check_majority(&self, after: &RangeDescriptor) -> Result<(), ChangeRefusal> {
         let voters = after.conf_state().voters;
         let answers = |id: u64| self.node.raft.prs().get(id).is_some_and(|progress| progress.recent_active);

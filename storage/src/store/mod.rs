@@ -4,16 +4,28 @@
 //!   StoreHandle ─┐                    ┌─► EffectSink::send      one envelope per destination node
 //!   network ─────┼─ Event ─► Store ───┼─► EffectSink::notice    role changes, images wanted, replicas gone
 //!   ticks ───────┤   handle  process  └─► ApplyTask ─► Applier ─► one engine batch ─► wake the proposers
-//!   Applier ─────┘                                        └──── Results: an Event rings if somebody waits for them
+//!   Applier ─────┘                                        └──── Results: an Event signals those that are awaited
 //! ```
+//!
+//! ```text
+//!   interface   handle.rs (in)   event.rs (events and effects)   views.rs (published state)   settings.rs
+//!   the loop    open.rs   driver.rs (threads or tasks)   core.rs (events)   process.rs (one pass)   siblings.rs
+//!   a replica   peer.rs   replica_log.rs   lease.rs   membership.rs   images.rs
+//!   messages    message.rs   validate.rs
+//!   applying    applier.rs   batch.rs   lifecycle.rs (create, install, destroy)   checkpoint.rs (log truncation)
+//! ```
+//!
+//! For example, proposals for r4 and r7 arrive together, and this node leads both. One pass sends one envelope to each follower
+//! node and writes both entries with one fsync. The first follower's reply makes a quorum of two out of three, so the next pass
+//! hands both entries to the applier, which writes them to the engine and answers the proposers.
 //!
 //! One pass of [`Store::process`] over the groups that something happened to:
 //!
 //! 1. a `Ready` of each; a leader's appends leave at once, before its own fsync (Raft thesis 10.2.1), and what it has
 //!    raft-committed goes to the [`Applier`], because proposers wait for it;
 //! 2. one [`crate::log::LogBatch`] of all groups, one fsync;
-//! 3. `advance_append`: votes and acknowledgements leave, other raft-committed entries go to the [`Applier`]; those of a range
-//!    that is led elsewhere a few at a time while more of them come, for nobody here waits for them.
+//! 3. `advance_append`: votes and acknowledgements leave, other raft-committed entries go to the [`Applier`]; those of a
+//!    range that is led elsewhere a few at a time while more of them come, since no local proposer waits for them.
 //!
 //! What one transaction proposes to several ranges shares the append on every node, though it comes from several leaders
 //! ([`Siblings`]).

@@ -1,4 +1,4 @@
-//! One replica: its raft-rs node, and who waits for what it does.
+//! One replica: its raft-rs node, and its pending requests.
 //!
 //! ```text
 //!   created ──► uninitialized (votes, holds nothing) ──image──► initialized ──► removed
@@ -61,8 +61,8 @@ struct Confirms {
 /// An image on its way to a replica: the log after `index` is kept for it.
 pub(super) struct Pin {
     pub(super) index: u64,
-    /// The tick from which on another image may be asked for, once this one was taken: who installs it is silent, and who is
-    /// silent for so long is sent none.
+    /// The tick from which on another image may be asked for, once this one was taken: a follower is silent while it
+    /// installs, and one that stays silent for so long is sent none.
     pub(super) until: Option<u64>,
 }
 
@@ -299,7 +299,7 @@ impl Peer {
         true
     }
 
-    /// Remembers who waits for the entry that was appended last.
+    /// Remembers the proposer of the entry that was appended last.
     pub(super) fn wait(&mut self, waiting: Waiting) {
         let position = Position { index: raft_last(&self.node), term: self.term() };
         self.waiting.push_back((position, waiting));
@@ -336,7 +336,7 @@ impl Peer {
         }
     }
 
-    /// Raft-committed entries as work for the applier, each with whoever waits for it.
+    /// Raft-committed entries as work for the applier, each with its waiting proposer.
     pub(super) fn hand_over(&mut self, entries: Vec<Entry>) -> Option<ApplyTask> {
         let last = entries.last()?.index;
         let entries = entries.into_iter().map(|entry| self.with_waiting(entry)).collect();

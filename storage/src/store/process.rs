@@ -177,8 +177,8 @@ impl Store {
         let committed = ready.take_committed_entries();
         let saves_commit = committed.iter().any(|entry| entry.get_entry_type() != EntryType::EntryNormal);
         let entries = ready.take_entries();
-        // Proposers wait where the range is led. A change of members counts once the log knows that it is committed. Where
-        // nobody waits and more entries come, they are applied a few at a time.
+        // Proposers wait where the range is led. A change of members counts once the log knows that it is committed. If no
+        // proposer waits and more entries come, they are applied a few at a time.
         let tasks = match peer.lead {
             _ if saves_commit => &mut pass.tasks,
             Some(_) if peer.led == Some(peer.term()) => &mut self.tasks,

@@ -1,4 +1,4 @@
-//! What a store may be told.
+//! The settings of a store.
 
 use crate::ClusterVersion;
 

@@ -2,18 +2,18 @@
 //!
 //! ```text
 //!   node 1   leads A   A ───────────── A B │fsync│      A leaves at once; what is late is this node's own fsync, which
-//!   node 2   leads B      A B │fsync│                   nobody misses before the others have answered
+//!   node 2   leads B      A B │fsync│                   is not needed until the others have answered
 //!   node 3                A ──── A B │fsync│
 //! ```
 //! Without this each node writes what it has first, and what comes a moment later has to wait for that fsync, everywhere:
-//! two ranges that are led apart would take two fsyncs in a row. It is PostgreSQL's `commit_delay`, except that it is known
-//! who comes.
+//! two ranges that are led apart would take two fsyncs in a row. It is PostgreSQL's `commit_delay`, except that the entries
+//! to wait for are known.
 
 use bincode::{Decode, Encode};
 use bytes::Bytes;
 use std::collections::VecDeque;
 
-/// Sets that are remembered, so that nobody waits for a latecomer's siblings again.
+/// Sets that are remembered, so that a late entry does not wait for siblings that were written already.
 const KEPT: usize = 64;
 
 /// An entry is one of several that are proposed at the same time for ranges with replicas on the same nodes.

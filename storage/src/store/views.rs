@@ -3,9 +3,9 @@
 //! Two writers: the store loop (term and role) and the applier (descriptor and applied index). Readers take a short
 //! read lock and a clone of one small view.
 //!
-//! Invariant: the applier publishes before it wakes a proposer, so whoever got an answer finds its effects here.
-//! Invariant: a term is here before the first message of that term leaves, so whoever finds an older one here knows that this
-//! replica has voted for nobody in a later term.
+//! Invariant: the applier publishes before it wakes a proposer, so the effects of an answered proposal are visible here.
+//! Invariant: a term is here before the first message of that term leaves, so this replica has not voted in a term later
+//! than the published one.
 
 use super::Lease;
 use super::handle::{ReplicaView, Role};
@@ -24,7 +24,7 @@ pub struct Views {
     leases: RwLock<BTreeMap<RangeId, Arc<Lease>>>,
     /// What stopped the store.
     failure: OnceLock<Error>,
-    /// Wakes who waits for the failure.
+    /// Wakes tasks that wait for the failure.
     failing: Notify,
 }
 

@@ -209,7 +209,7 @@ fn tell(plan: &Plan, report: &Report, real: Duration, arguments: &Arguments) {
     let (seed, workload, hash) = (plan.seed, plan.workload, report.hash);
     let (virtual_s, real_s) = (report.virtual_time.as_secs_f64(), real.as_secs_f64());
     let mut out = std::io::stdout().lock();
-    // Nobody reads any more: the exit code still tells.
+    // If the output is closed, the exit code still gives the result.
     let _ = if arguments.jsonl {
         let line = serde_json::json!({
             "seed": seed, "workload": workload, "verdict": verdict, "committed": committed, "aborted": aborted,
@@ -242,7 +242,7 @@ fn summary(totals: &Totals, arguments: &Arguments, clock: &Runtime, began: Insta
         (false, true) => "the planted bug was found",
     };
     let mut out = std::io::stdout().lock();
-    // Nobody reads any more: the exit code still tells.
+    // If the output is closed, the exit code still gives the result.
     let _ = if arguments.jsonl {
         let line = serde_json::json!({
             "runs": totals.runs, "committed": committed, "aborted": aborted, "unknown": unknown, "faults": totals.faults,

@@ -8,10 +8,10 @@
 //!   process   next in the same session       G2         more than one rw      (write skew, phantoms)
 //!   real time ended before it began          ...-process, ...-realtime: only with those edges
 //! ```
-//! Values are unique, and a read shows the whole list: the longest read of a key therefore tells the order of all
-//! versions of it, and who wrote each. What does not even fit such an order is told by itself: values read of aborted
+//! Values are unique, and a read shows the whole list: the longest read of a key therefore tells the order of all versions
+//! of it, and the writer of each. What does not even fit such an order is told by itself: values read of aborted
 //! transactions (G1a) or of the middle of one (G1b), lists that contradict each other, and transactions that do not see
-//! themselves. A transaction of unknown outcome counts as committed as soon as somebody saw any value of it.
+//! themselves. A transaction of unknown outcome counts as committed as soon as a read saw any value of it.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt;
@@ -26,7 +26,7 @@ pub enum Step {
         /// What it held.
         list: Vec<u64>,
     },
-    /// Appended a value that nobody else ever appends.
+    /// Appended a unique value.
     Append {
         /// To which list.
         key: u64,
@@ -98,7 +98,7 @@ fn anomaly(class: &str, story: String) -> Anomaly {
     Anomaly { class: class.to_owned(), story }
 }
 
-/// Who wrote what, and in which order.
+/// The order of the values, and their writers.
 struct Versions {
     /// Which transactions count as committed.
     happened: Vec<bool>,
@@ -129,7 +129,7 @@ impl Versions {
         versions
     }
 
-    /// Unknown transactions happened if somebody saw them who happened.
+    /// A transaction of unknown outcome has committed if a committed one saw its writes.
     fn settle(&mut self, history: &[Txn]) {
         self.happened = history.iter().map(|txn| txn.outcome == Outcome::Committed).collect();
         let mut changed = true;
@@ -281,7 +281,7 @@ impl Graph {
                 }
             }
         }
-        // Values that nobody read come after every list that was read.
+        // Values that were never read come after every list that was read.
         let mut unread: BTreeMap<u64, Vec<usize>> = BTreeMap::new();
         let read: BTreeSet<&u64> = versions.orders.values().flatten().collect();
         for (at, txn) in history.iter().enumerate().filter(|(at, _)| versions.happened[*at]) {

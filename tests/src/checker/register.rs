@@ -1,8 +1,8 @@
 //! Linearizability of registers, key by key: the search of Wing, Gong and Lowe (crate `todc-utils`).
 //!
-//! Keys are judged alone, because linearizability is local: a history is linearizable if each object's part of it is.
-//! An operation whose outcome nobody was told may have taken effect at any time after its call, or never; it is given
-//! an answer at the very end, where it changes nothing that anybody sees.
+//! Keys are judged alone, because linearizability is local: a history is linearizable if each object's part of it is. An
+//! operation of unknown outcome may have taken effect at any time after its call, or never; it is given an answer at the
+//! very end, where no read can see its effect.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -10,7 +10,7 @@ use todc_utils::linearizability::WGLChecker;
 use todc_utils::linearizability::history::{Action, History};
 use todc_utils::specifications::Specification;
 
-/// What was asked, and what came back.
+/// An operation and its result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// Read this; `None`: there is no such row.
@@ -23,7 +23,7 @@ pub enum Kind {
         from: u64,
         /// What was to be written.
         to: u64,
-        /// Whether it was; `None` if nobody was told.
+        /// Whether it was; `None` if the outcome is unknown.
         ok: Option<bool>,
     },
 }
@@ -170,14 +170,14 @@ mod tests {
             // The read overlaps the write: both answers are good.
             &[(0, Some(9), Kind::Write(1)), (1, Some(2), Kind::Read(None)), (3, Some(4), Kind::Read(Some(1)))],
             &[(0, Some(1), Kind::Write(1)), (2, Some(3), cas(1, 2, Some(true))), (4, Some(5), cas(1, 3, Some(false)))],
-            // Nobody was told, and it took effect late.
+            // The outcome was unknown, and it took effect late.
             &[
                 (0, Some(1), Kind::Write(1)),
                 (2, None, Kind::Write(2)),
                 (3, Some(4), Kind::Read(Some(1))),
                 (5, Some(6), Kind::Read(Some(2))),
             ],
-            // Nobody was told, and it never took effect.
+            // The outcome was unknown, and it never took effect.
             &[(0, Some(1), Kind::Write(1)), (2, None, cas(1, 2, None)), (3, Some(4), Kind::Read(Some(1)))],
         ];
         for operations in good {

@@ -21,7 +21,7 @@ use std::collections::BTreeMap;
 /// Findings of one kind beyond this many are left out.
 const MOST: usize = 20;
 
-/// Everything that contradicts the rules above, in words.
+/// Describes each violation of the rules above.
 #[must_use]
 pub fn check(transactions: &[Witness], state: &State) -> Vec<String> {
     let mut checker = Checker { state, by_id: state.by_id(), findings: Vec::new() };
@@ -54,7 +54,7 @@ impl Checker<'_> {
         }
     }
 
-    /// How a transaction really ended; `None`: nobody will ever know, because nothing of it is left anywhere.
+    /// How a transaction really ended; `None` if no trace of it is left.
     fn resolve(&mut self, witness: &Witness) -> Option<End> {
         let mut committed: Vec<(Attempt, TxnId)> = Vec::new();
         for attempt in &witness.seen.attempts {
@@ -215,7 +215,7 @@ impl Checker<'_> {
                     name(witness)
                 ));
             }
-            // What a client was told becomes the floor of all who begin later.
+            // What a client was told becomes the floor of all transactions that begin later.
             let told = match witness.seen.end {
                 End::Committed(id) => id.max(witness.seen.reads.iter().map(|read| read.read_id).max()),
                 End::Aborted | End::Unknown => None,

@@ -29,7 +29,7 @@ pub enum Answer {
         /// In the order in which they came.
         rows: Vec<Row>,
     },
-    /// So many rows were written.
+    /// The number of rows written.
     Done(u64),
     /// An error.
     Failed {

@@ -3,7 +3,7 @@
 //! ```text
 //!   types     what values there are             query, relation, write    statements that are valid, mostly
 //!   grammar   expressions, as templates         tree      a statement: its forms, and how it becomes smaller
-//!   scene     tables and rows                   side      who answers: Quorate in several ways, PostgreSQL
+//!   scene     tables and rows                   side      the systems: Quorate in several ways, PostgreSQL
 //!                                               answer    when two answers differ, and which differences are explained
 //!   run       a seed from its scene to what was found;  stage  the checks;  shrink  the smallest case that still differs
 //! ```

@@ -42,7 +42,7 @@ pub struct Case {
 pub struct Difference {
     /// In what they differ.
     pub kind: Kind,
-    /// The statements that were answered, each with who answered what.
+    /// The statements that were answered, each with the side and its answer.
     pub answers: [(String, String, Answer); 2],
     /// Why it is none after all.
     pub explained: Option<&'static str>,

@@ -9,8 +9,8 @@
 //!        6..9   ballot accepted
 //!        9..12  commit ID
 //! ```
-//! FORGOTTEN stands for two histories: a decided register was collected, or the floor passed one that was NONE. Both
-//! write nothing any more, whatever the message, and answer Forgotten; nobody can tell them apart.
+//! FORGOTTEN stands for two histories: a decided register was collected, or the floor passed one that was NONE. Both write
+//! nothing any more, whatever the message, and answer Forgotten; they are indistinguishable.
 
 use quorate_txn::api::{Register, RegisterState};
 use quorate_txn::commit::{Core, Message, Step, Survey, Value, choose_acceptors, step, step_arbiter};
@@ -177,7 +177,7 @@ fn number(ballot: Ballot) -> u16 {
     ballot.terminator.1 as u16
 }
 
-/// What somebody proposes, concludes, or holds.
+/// An outcome that is proposed, concluded or stored.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Verdict {
     /// Nothing yet.
@@ -250,9 +250,9 @@ impl Forgotten {
 /// Everything that was ever true of the outcome of one attempt.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct History {
-    /// The ID at which a register, or somebody who tells the client, had it committed; 0 if nobody did.
+    /// The ID at which a register, or a process that answers the client, had it committed; 0 if none did.
     pub committed: u8,
-    /// A register, or somebody who tells the client, had it aborted.
+    /// A register, or a process that answers the client, had it aborted.
     pub aborted: bool,
     /// Two of them contradict each other, or a message contradicted a register.
     pub torn: bool,
@@ -273,7 +273,7 @@ impl History {
     }
 }
 
-/// Who takes part in an attempt, by number.
+/// The members of an attempt, by number.
 #[derive(Clone, Debug)]
 pub struct Members {
     participants: Vec<Vec<u8>>,
@@ -281,7 +281,7 @@ pub struct Members {
 }
 
 impl Members {
-    /// So many participants, and an arbiter behind them if they have one; the product chooses the deciding ones.
+    /// The given number of participants, and an arbiter behind them if they have one; the product chooses the deciding ones.
     pub fn new(participants: usize, arbiter: bool) -> Members {
         let arbiter = arbiter.then(|| key(participants));
         let participants: Vec<Vec<u8>> = (0..participants).map(key).collect();
@@ -294,7 +294,7 @@ impl Members {
         self.acceptors.contains(&key(member))
     }
 
-    /// Asks the product what these answers, by member, mean to whoever sent `ballot`.
+    /// Asks the product what these answers, by member, mean to the sender of `ballot`.
     pub fn survey<T>(&self, number: u8, answers: impl Iterator<Item = Cell>, ask: impl FnOnce(&Survey<'_>) -> T) -> T {
         let answered = answers.enumerate().filter(|(_, cell)| *cell != Cell::default());
         let replies: BTreeMap<Vec<u8>, Register> =

@@ -1,7 +1,7 @@
-//! What goes wrong in a run: planned from a seed, so that a plan can be repeated, printed and made smaller.
+//! The faults of a run: planned from a seed, so that a plan can be repeated, printed and shrunk.
 //!
-//! A plan is a list of faults, each with its beginning, its length and a number of its own from which it draws whom it
-//! hits. Leaving one out changes nothing about the others.
+//! A plan is a list of faults, each with its beginning, its length and a number of its own from which it draws its targets.
+//! Leaving one out changes nothing about the others.
 
 use super::trip::Side;
 use super::world::World;
@@ -58,7 +58,7 @@ pub enum Kind {
     Campaign,
     /// A range is split.
     Split,
-    /// Old versions and records are kept for a moment only, and somebody reads the past.
+    /// Old versions and records are kept for a moment only, and a client reads the past.
     Collect,
     /// A node dies and comes back when all is over, if no other fault starts it. From then on, silent nodes are replaced.
     Lost,
@@ -177,7 +177,7 @@ pub struct Fault {
     pub at: Duration,
     /// For how long.
     pub lasts: Duration,
-    /// Decides whom it hits.
+    /// Selects its targets.
     pub salt: u64,
 }
 

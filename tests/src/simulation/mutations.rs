@@ -68,7 +68,7 @@ pub const MUTATIONS: &[Mutation] = &[
         seed: Some(153),
         within: Some(200),
     },
-    // The planner looks at who answers, too: only between its look and the change can a majority die.
+    // The planner checks liveness too, so a majority can die only between that check and the change.
     Mutation {
         name: "dead-majority",
         what: "a range goes over to a majority that is not there",

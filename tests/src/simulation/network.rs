@@ -29,7 +29,7 @@ use tokio::sync::{mpsc, oneshot};
 
 /// How long the way of a message takes when nothing is wrong.
 const DELAY_US: std::ops::Range<u64> = 200..1_200;
-/// After so long without a sign of the other side, the transport gives up a connection, and whoever waits on it is told.
+/// After so long without a sign of the other side, the transport gives up a connection, and its pending calls fail.
 const GIVEN_UP: Duration = Duration::from_secs(6);
 
 /// What is wrong with a link, in one direction.
@@ -88,12 +88,12 @@ struct Arrival {
 enum Loss {
     /// The sender is told at once.
     Unreachable,
-    /// Nobody is told.
+    /// The sender gets no error.
     Silent,
 }
 
 impl Network {
-    /// A network without nodes, on which somebody listens.
+    /// A network without nodes, with an observer of its messages.
     #[must_use]
     pub fn new(seed: u64, trace: Trace, message_observer: Arc<MessageObserver>) -> Network {
         let state = State {
@@ -296,7 +296,7 @@ impl Transport for Link {
         let (reply, answer) = oneshot::channel();
         match self.route(to, true) {
             Err(Loss::Unreachable) => {
-                // Even to find that out takes a moment; who tries again without a pause gets nowhere.
+                // Even this failure takes time, or a retry loop without a pause would stop the virtual clock.
                 self.runtime.sleep(Duration::from_millis(1)).await;
                 return Err(NetError::Unreachable { peer: to });
             }

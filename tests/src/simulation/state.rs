@@ -132,7 +132,7 @@ impl State {
         self.decisions.get(&attempt).map(|found| found.iter().copied().collect()).unwrap_or_default()
     }
 
-    /// Attempts that nobody has ended.
+    /// Attempts that are still undecided.
     #[must_use]
     pub fn undecided(&self) -> &BTreeSet<Attempt> {
         &self.undecided

@@ -1,4 +1,4 @@
-//! Messages in words, for the story of a run.
+//! Readable descriptions of messages, for the story of a run.
 
 use quorate_net::Message;
 

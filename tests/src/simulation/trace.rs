@@ -1,7 +1,7 @@
 //! What happened in a run, in order: hashed always, told as a story on request.
 //!
 //! The hash covers the virtual time and the content of every event, so that two runs with one seed can be compared as a
-//! whole. The story is for people: who sent what, who crashed, what came back.
+//! whole. The story is the readable form: messages, crashes and replies.
 //!
 //! Invariant: an event that depends on anything but the seed makes the hashes of two runs differ.
 
@@ -42,7 +42,7 @@ impl Trace {
         u64::try_from(self.began.elapsed().as_micros()).unwrap_or(u64::MAX)
     }
 
-    /// Records an event: what it was, who took part, and its bytes. `tell` makes the line of the story.
+    /// Records an event: what it was, the nodes involved, and its bytes. `tell` makes the line of the story.
     pub fn event(&self, what: &str, who: [u64; 2], bytes: &[u8], tell: impl FnOnce() -> String) {
         let now = self.now();
         let mut shared = self.shared.lock();
@@ -64,8 +64,7 @@ impl Trace {
         self.note(tell);
     }
 
-    /// Records something that only people need, if a story is kept. It is no part of the hash, which is the same with
-    /// and without a story.
+    /// Adds a line to the story, if one is kept. It is no part of the hash, which is the same with and without a story.
     pub fn note(&self, tell: impl FnOnce() -> String) {
         if self.tells {
             let line = format!("{:>11.3} ms  {}", self.now() as f64 / 1000.0, tell());

@@ -23,7 +23,7 @@ pub enum Side {
     Answers,
 }
 
-/// Everybody who waits for a step.
+/// All faults that wait for a step.
 #[derive(Debug, Default)]
 pub struct Trips {
     waiting: Vec<Trip>,
@@ -56,7 +56,7 @@ impl Trips {
         for trip in std::mem::take(&mut self.waiting) {
             match trip.left {
                 _ if !here(&trip) => self.waiting.push(trip),
-                // Whoever waited may be gone.
+                // The receiver may be gone.
                 0 => drop(trip.fires.send(())),
                 left => self.waiting.push(Trip { left: left - 1, ..trip }),
             }

@@ -297,7 +297,7 @@ impl World {
         &self.witnessed
     }
 
-    /// What disks and messages showed that must not be, in words.
+    /// Describes each violation seen on the disks or in messages.
     #[must_use]
     pub fn observed(&self) -> Vec<String> {
         let mut findings = self.observer.take();

@@ -1,7 +1,7 @@
 //! Patterns over sqlparser's tree name every field: no `..`.
 //!
-//! A clause that a new release of sqlparser reads is a new field; with `..` it would be parsed and forgotten, without it the
-//! binder does not compile until somebody decides about it.
+//! A clause that a new release of sqlparser reads is a new field; with `..` it would be parsed and forgotten, without it
+//! the binder does not compile until the field is handled.
 
 /// Lines of `text` with a pattern over sqlparser's tree that leaves fields out.
 pub fn open_patterns(text: &str) -> Vec<usize> {

@@ -123,7 +123,7 @@ impl Client {
                 [only] => only,
                 several => several[self.rng.random_range(0..several.len())],
             };
-            // What a connection before tells late is told to nobody.
+            // A token that arrives late from an earlier connection is discarded.
             self.token = LastToken::default();
             match connect(self.target.as_ref(), node, protocol, self.token.clone()).await {
                 Ok(connection) => self.connection = Some(connection),

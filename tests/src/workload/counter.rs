@@ -1,5 +1,5 @@
-//! Counters that are incremented by single statements, some of them only up to a bound: who is told that a counter has
-//! reached its bound has seen a state that was committed.
+//! Counters that are incremented by single statements, some of them only up to a bound: a client that learns that a counter
+//! has reached its bound has seen a state that was committed.
 
 use super::{Client, Outcome, Workload, split_at};
 use parking_lot::Mutex;
@@ -17,7 +17,7 @@ pub struct Counter {
 
 #[derive(Default)]
 struct State {
-    /// Increments told, and those that nobody was told of.
+    /// Acknowledged increments, and those of unknown outcome.
     counts: BTreeMap<i64, [i64; 2]>,
     /// Bounds that counters were told to have reached.
     reached: BTreeMap<i64, i64>,

@@ -8,7 +8,7 @@ use rand::RngExt;
 use std::time::Duration;
 
 const PARENTS: i64 = 6;
-/// No fault lasts as long, and nobody waits for more than one.
+/// No fault lasts as long, and no client waits for more than one.
 const FOR_EVER: Duration = Duration::from_secs(60);
 
 /// The workload.

@@ -8,14 +8,14 @@
 //!   counter      increments                           the number of those that were told
 //!   long-fork    writers of one key, readers of all   readers agree on an order
 //!   skew         rows that exclude each other         G2 on rows, on empty ranges and on deletions
-//!   sequential   inserts one after the other          whoever sees the later one sees the earlier one
+//!   sequential   inserts one after the other          a read that sees the later one sees the earlier one
 //!   foreign-key  parents deleted, children inserted   no orphan
 //!   unique       the same value from everywhere       one row each
 //!   index        an indexed column that changes       the index says what the table says
 //!   schema       indexes, checks and columns that come and go  they hold for every row
 //!   tpcc         a small warehouse                    TPC-C's own conditions
-//!   mutex        rows locked to guard others         nobody enters who finds the door locked
-//!   prepared     transfers held by nobody             the sum; ended as somebody said, and by nobody else
+//!   mutex        rows locked to guard others         one holder at a time
+//!   prepared     prepared transfers                   the sum; ended only as a client asked
 //!   large        pages of a megabyte                  seen and left as one transaction wrote them
 //! ```
 //! A workload talks SQL to a [`Target`], simulated or real. Everything that the check needs it keeps itself.
@@ -63,7 +63,7 @@ pub const NAMES: [&str; 16] = [
     "schema",
 ];
 
-/// What clients do, and what must hold.
+/// The operations of clients, and the invariants to check.
 #[async_trait::async_trait]
 pub trait Workload: Send + Sync {
     /// Makes the tables and the first rows. Nothing goes wrong meanwhile.
@@ -83,7 +83,7 @@ pub trait Workload: Send + Sync {
         Ok(())
     }
 
-    /// What does not hold in the end, in words.
+    /// Describes each invariant that is violated at the end.
     async fn check(&self, target: &dyn Target) -> Result<Vec<String>, TargetError>;
 }
 

@@ -1,5 +1,5 @@
-//! Rows that are locked only to keep others out of rows elsewhere, at READ COMMITTED: whoever holds a door reads what is in its
-//! room, and writes one more. Two behind one door lose an increment.
+//! Rows that are locked only to keep others out of rows elsewhere, at READ COMMITTED: the client that holds a door reads
+//! what is in its room, and writes one more. Two behind one door lose an increment.
 
 use super::{Client, Outcome, Workload, split_at};
 use parking_lot::Mutex;
@@ -13,7 +13,7 @@ const DOORS: i64 = 4;
 /// The workload.
 #[derive(Default)]
 pub struct Doors {
-    /// Increments told, and those that nobody was told of.
+    /// Acknowledged increments, and those of unknown outcome.
     counts: Mutex<BTreeMap<i64, [i64; 2]>>,
 }
 

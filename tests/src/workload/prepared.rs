@@ -1,7 +1,7 @@
 //! Transfers that are prepared by one client and ended by another, later, on any node. The sum never changes; what was
 //! told to be committed is there, what was told to be rolled back is not.
 //!
-//! A transfer waits for longer than silence lasts before anybody recovers, so nobody but its client ends it.
+//! A transfer stays prepared beyond the time-out of recovery, to show that only a client ends it.
 
 use super::{Client, Outcome, Workload, split_at};
 use parking_lot::Mutex;
@@ -40,7 +40,7 @@ struct Open {
     id: i64,
     since: u64,
     commit: bool,
-    /// Its client was told that it is prepared, and nobody has tried to end it.
+    /// Its client was told that it is prepared, and no client has tried to end it.
     sure: bool,
 }
 
@@ -84,7 +84,7 @@ impl Workload for Prepared {
                 let ended = connection.query(&ending(&open)).await.map(drop);
                 self.ended(open, ended);
             }
-            // Some were still on their way when somebody said what shall become of them.
+            // Some were still being prepared when a client tried to end them.
             let left = connection.query("SELECT gid FROM pg_prepared_xacts").await?;
             for row in &left {
                 connection.batch(&format!("ROLLBACK PREPARED '{}'", row[0].text())).await?;

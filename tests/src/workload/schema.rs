@@ -1,4 +1,4 @@
-//! Indexes, checks and columns that come and go beside those who write: whatever is there holds for every row.
+//! Indexes, checks and columns that come and go under concurrent writes: whatever is there holds for every row.
 
 use super::index::{COLOURS, Index};
 use super::{Client, Workload};

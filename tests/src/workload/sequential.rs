@@ -1,4 +1,4 @@
-//! Comments: one client inserts numbers in order, into different ranges, each after the last was told. Whoever sees a
+//! Comments: one client inserts numbers in order, into different ranges, each after the last was told. A read that sees a
 //! number sees all before it.
 
 use super::{Client, Outcome, Workload, split_at};

@@ -74,7 +74,7 @@ impl Workload for Set {
 }
 
 impl Set {
-    /// What was told before a read began is in what it returns.
+    /// A read must return every insert that was acknowledged before it began.
     async fn read(&self, client: &mut Client) {
         let before = self.state.lock().told.clone();
         let (rows, _) = client.single("SELECT id FROM element").await;

@@ -93,7 +93,7 @@ impl Skew {
     }
 }
 
-/// Goes off duty if somebody else is on duty, else comes back.
+/// Goes off duty if another row is on duty, else comes back.
 async fn on_call(client: &mut Client) -> Result<(), TargetError> {
     let shift = client.rng.random_range(0..SHIFTS);
     let person = client.rng.random_range(0..2);

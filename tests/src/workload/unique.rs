@@ -15,7 +15,7 @@ pub struct Unique {
 #[derive(Default)]
 struct State {
     rounds: i64,
-    /// Who was told that its row took a name.
+    /// The acknowledged inserts of each name.
     told: BTreeMap<i64, Vec<i64>>,
 }
 

@@ -35,14 +35,15 @@ pub struct Survey<'a> {
 /// What to do next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Decision {
-    /// It has been decided: tell everybody.
+    /// It has been decided: tell all participants.
     Finish(Value),
     /// Propose this to the acceptors at the survey's ballot.
     Propose(Value),
-    /// Nobody has proposed and everybody voted yes: take a fresh ID, refresh the recorded reads there, and propose a
-    /// commit if all hold, else an abort.
+    /// There is no proposal and all participants voted yes: take a fresh ID, refresh the recorded reads there, and propose
+    /// a commit if all hold, else an abort.
     ProposeIfReadsHold,
-    /// No quorum promised the ballot, or (path FAST) not everybody answered, or its client has the word: ask again later.
+    /// No quorum promised the ballot, or (path FAST) an answer is missing, or the attempt is detached and undecided: ask
+    /// again later.
     Wait,
 }
 
@@ -120,7 +121,7 @@ impl Survey<'_> {
         self.participants.iter().all(|part_key| self.replies.get(part_key).is_some_and(Register::is_fast))
     }
 
-    /// Whether the outcome is the word of the record that holds the attempt, and nobody else's.
+    /// Whether only the record of a detached attempt may decide the outcome.
     fn is_detached(&self) -> bool {
         let detached = self.word.is_some() || self.replies.values().any(|register| register.detached);
         detached && !planted("detached-terminated")
@@ -177,7 +178,7 @@ mod tests {
         told(replies, None)
     }
 
-    /// The same with the word of the attempt's record.
+    /// The same with the decision of the attempt's record.
     fn told(replies: [Option<Register>; 3], word: Option<Value>) -> Decision {
         let parts: Vec<Vec<u8>> = (0..3).map(|n| vec![n]).collect();
         let replies = parts.iter().cloned().zip(replies).filter_map(|(part, reply)| Some((part, reply?))).collect();

@@ -18,8 +18,8 @@
 //! `=` keeps the register. The answer to every message is the register afterwards: a proposal was accepted exactly if
 //! the register holds it at the proposal's ballot.
 //!
-//! An arbiter, which decides with two or four participants, has no vote. It gets its register, PREPARED, from the CanCommit of
-//! whoever needs it, and until then keeps NONE under every message.
+//! An arbiter, which decides with two or four participants, has no vote. It gets its register, PREPARED, from the CanCommit
+//! of the coordinator or terminator that needs it, and until then keeps NONE under every message.
 //!
 //! **FAST.** The register of a participant goes from NONE to PREPARED(C) or to ABORTED, whichever comes first in its log,
 //! and never back; it keeps every Inquire, PreCommit and PreAbort as it is. The outcome is the AND over the registers:
@@ -32,8 +32,8 @@
 //! ABORT once a quorum accepted PreAbort at one ballot, or any participant is ABORTED (it never voted yes, or the
 //! decision had been made).
 //!
-//! **Detached.** An attempt that its client holds has all votes and nobody proposes, until the record under its name
-//! ([`crate::detached`]) says what. Then every proposal carries that; PREPARED alone never means COMMIT here, nor ABORT.
+//! **Detached.** A detached attempt has all votes but no proposal until the record under its name ([`crate::detached`])
+//! gives the outcome. Then every proposal carries that; PREPARED alone never means COMMIT here, nor ABORT.
 //!
 //! Invariant: a ballot carries one value, ever; after PreAbort(b) a register refuses PreCommit(b).
 //! Invariant: a register never leaves COMMITTED or ABORTED.

@@ -8,9 +8,9 @@
 //!
 //! Without an arbiter the decision of two participants needs both. With one, any two of the three decide. It writes nothing
 //! and has read nothing, so it has no vote to refuse, and a commit does not ask for one: its register stands for what every
-//! acceptor is before it has accepted anything. Only who needs it, because a participant is slow or lost, makes that register
-//! first, with a prepare that is always taken. So an arbiter costs a commit nothing, and its range must not forget that it
-//! could still be asked: see [`crate::participant`] on what is collected.
+//! acceptor is before it has accepted anything. That register is created only when a participant is slow or lost, by a
+//! prepare that is always accepted. So an arbiter costs a commit nothing, and its range must not forget that it could still
+//! be asked: see [`crate::participant`] on what is collected.
 
 use super::outcome::{Coordinator, Heard};
 use crate::api::{Prepare, RecordKey, Request, TxnMeta};

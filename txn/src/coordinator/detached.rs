@@ -1,7 +1,7 @@
-//! Ends a detached attempt: its record has the word, and the registers are brought to it.
+//! Ends a detached attempt by bringing its registers to the decision in its record.
 //!
-//! The word is the record's alone ([`crate::detached`]), so every ballot carries the same value; the registers then say it to
-//! whoever asks them.
+//! Only the record decides ([`crate::detached`]), so every ballot carries the same value, and later inquiries find it in
+//! the registers.
 
 use super::outcome::Coordinator;
 use super::terminate::{Members, commit_id_of};

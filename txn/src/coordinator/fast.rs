@@ -9,11 +9,12 @@
 //!   refused for its ID:
 //!   3 PrepareFast(n+1, C', supersedes n) ──► one entry: n ABORTED (if NONE too), n+1 PREPARED(C')
 //! ```
-//! What a push costs is a request, an ID and a round: nobody waits until the votes of the refused attempt were told.
-//! Meanwhile these votes keep later readers away, and where the attempt was refused, a claim does.
+//! A push costs a request, an ID and a round: the next attempt does not wait for the abort of the refused one. Meanwhile
+//! these votes keep later readers away, and where the attempt was refused, a claim does.
 //!
-//! Nobody decides: the outcome is what the registers say together. A coordinator that misses a vote therefore does not
-//! abort; it inquires like any other terminator, which makes the missing register ABORTED if it is still NONE.
+//! There is no separate decision: the outcome is what the registers say together. A coordinator that misses a vote
+//! therefore does not abort; it inquires like any other terminator, which makes the missing register ABORTED if it is still
+//! NONE.
 //!
 //! Invariant: DoAbort is sent, and an attempt superseded, only after a participant has refused for ever, or is ABORTED.
 

@@ -25,8 +25,8 @@ pub enum Abort {
     Conflict(RetryReason),
     /// A range was split or moved meanwhile: cut the same writes again and commit them as a new attempt.
     Moved,
-    /// The commit ID was too low for what readers have been promised, or for who holds a key: commit the same writes as a
-    /// new attempt, above this ID. Its votes are left to that attempt.
+    /// The commit ID was too low for what readers have been promised, or for the holder of a key: commit the same writes as
+    /// a new attempt, above this ID. Its votes are left to that attempt.
     Pushed {
         /// The greatest ID met.
         above: TxnId,

@@ -1,4 +1,4 @@
-//! Ends an attempt whose coordinator is silent: anybody may, and several may at once.
+//! Ends an attempt whose coordinator is silent. Any node may do so, and several at once.
 //!
 //! ```text
 //!   ballot b := above all seen ─► Inquire(b) at every register ─► Survey decides
@@ -43,8 +43,8 @@ impl Coordinator {
         Some(value)
     }
 
-    /// Drives the attempt to its outcome; also names the participants, whom nobody has told. `word`: what the record of
-    /// a detached attempt says.
+    /// Drives the attempt to its outcome; also returns the participants, which are yet to be told. `word`: what the record
+    /// of a detached attempt says.
     pub(super) async fn drive(
         &self,
         attempt: Attempt,
@@ -106,8 +106,8 @@ impl Coordinator {
         survey.outcome().or_else(|| survey.accepted(value).then_some(value))
     }
 
-    /// Everybody is prepared: commit at a fresh ID if all reads hold there, and the catalog that the writes fit. `None` if
-    /// that cannot be found out now.
+    /// All participants are prepared: commit at a fresh ID if all reads hold there, and the catalog that the writes fit.
+    /// `None` if that cannot be found out now.
     async fn fresh_value(&self, round: &Round) -> Option<Value> {
         let CommitIds { commit_id, catalog_id } = self.oracle.fresh_commit_id().await.ok()?;
         if round.registers.values().any(|register| catalog_id > register.catalog_id) {
@@ -232,7 +232,7 @@ impl Round {
         }
     }
 
-    /// No member has anything left that could be told: whoever has no word for it will never know.
+    /// All members have forgotten the attempt: only the record of a detached one can still give its outcome.
     fn is_forgotten(&self) -> bool {
         self.members().iter().all(|part_key| self.forgotten.contains(part_key))
     }

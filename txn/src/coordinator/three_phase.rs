@@ -138,9 +138,9 @@ impl Coordinator {
         }
     }
 
-    /// The first phase of a detached attempt: everybody has voted yes, and all reads hold at the ID that is returned.
-    /// The commit at that ID cannot be refused any more: intents protect the writes, promises the reads, and every
-    /// later leader's floor is above it. Nothing is proposed.
+    /// The first phase of a detached attempt: all participants have voted yes, and all reads hold at the ID that is
+    /// returned. The commit at that ID cannot be refused any more: intents protect the writes, promises the reads, and
+    /// every later leader's floor is above it. Nothing is proposed.
     pub(crate) async fn prepare(&self, plan: &Plan, recorder: &Recorder) -> Result<TxnId, Abort> {
         match self.votes(&plan.prepares, Phase::CanCommit, Request::CanCommit, recorder).await {
             Ok(bound) => self.fix_commit_id(plan, bound, recorder).await,
@@ -183,8 +183,8 @@ impl Coordinator {
         }
     }
 
-    /// Who has voted takes a coordinator for dead that says nothing: it is asked how it stands from time to time while `work`
-    /// goes on, which changes nothing.
+    /// Participants take a silent coordinator for dead, so this sends them a request without effect at intervals while
+    /// `work` runs.
     async fn with_signs_of_life<T>(&self, plan: &Plan, work: impl Future<Output = T>) -> T {
         let mut work = pin!(work);
         loop {
@@ -222,7 +222,7 @@ impl Coordinator {
         }
     }
 
-    /// Everybody voted yes, but the commit must not be: a quorum that accepted the abort makes it final.
+    /// All votes were yes, but the attempt must abort: that is final once a quorum has accepted it.
     async fn pre_abort(&self, plan: &Plan, abort: Abort, recorder: &Recorder) -> Result<Decision> {
         let make = |record| Request::PreAbort { record, ballot: OWN };
         match self.propose(plan, Value::Abort, make, recorder).await {
@@ -232,9 +232,9 @@ impl Coordinator {
         }
     }
 
-    /// Proposes to the participants; the outcome as soon as it is known, which all who were asked are then told, or `None` if
-    /// somebody else interferes. The arbiter is asked when these are slow or do not suffice. Proposals that are still under way
-    /// then go on by themselves.
+    /// Proposes to the participants, and returns and spreads the outcome as soon as it is known; `None` if a terminator
+    /// interferes. The arbiter is asked when these are slow or do not suffice. Proposals that are still under way then go
+    /// on by themselves.
     async fn propose(
         &self,
         plan: &Plan,

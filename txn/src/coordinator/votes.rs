@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 /// Why there are not all votes.
 pub(super) enum Refusal {
-    /// Somebody voted no: the attempt can never commit.
+    /// A participant voted no: the attempt can never commit.
     No(Abort),
     /// A vote is not known, and may be yes: the attempt has to be ended. If that aborts it, this is why.
     Open(Abort),

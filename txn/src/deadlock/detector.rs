@@ -13,7 +13,7 @@ use quorate_storage::mutation::planted;
 use quorate_storage::{NodeId, ORACLE_RANGE, RangeId, Role, StoreHandle};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Everybody who waits for volatile locks in the ranges that a node leads.
+/// All waits for volatile locks in the ranges that a node leads.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Report {
     /// The node.
@@ -29,7 +29,7 @@ pub struct Refusal {
     pub range: RangeId,
     /// The request.
     pub ticket: Ticket,
-    /// Who waited for whom: the one who asks, whom it waited for, and so on; the last waited for the first.
+    /// The cycle, starting with the requester: each waited for the next, the last for the first.
     pub circle: Vec<Attempt>,
 }
 

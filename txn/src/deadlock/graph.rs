@@ -1,4 +1,4 @@
-//! Who waits for whom: circles, and who is refused to open them.
+//! The wait-for graph: its cycles, and the victims that break them.
 
 use crate::Attempt;
 use crate::lock::{Owner, Ticket};
@@ -13,14 +13,13 @@ pub struct Wait {
     pub range: RangeId,
     /// The request, in that range.
     pub ticket: Ticket,
-    /// Who asks.
     pub waiter: Owner,
-    /// Who holds the lock, or stands before it in the queue.
+    /// The attempt that holds the lock, or precedes the waiter in the queue.
     pub holder: Attempt,
 }
 
-/// One transaction of each circle, with its circle: itself first, each followed by whom it waits for. Without them there
-/// is no circle left.
+/// One victim per cycle, with the cycle: the victim first, each transaction followed by the one that it waits for. Without
+/// them there is no circle left.
 pub(super) fn victims(waits: &[Wait]) -> Vec<Vec<Owner>> {
     let mut graph = Graph::new(waits);
     let mut victims = Vec::new();
@@ -35,9 +34,9 @@ pub(super) fn victims(waits: &[Wait]) -> Vec<Vec<Owner>> {
 
 /// Transactions that wait for others that wait.
 struct Graph {
-    /// By waiter: itself, and for whom it waits.
+    /// By waiter: itself, and the attempts that it waits for.
     waiters: BTreeMap<Attempt, (Owner, BTreeSet<Attempt>)>,
-    /// By holder: who waits for it.
+    /// By holder: its waiters.
     waited_for: BTreeMap<Attempt, BTreeSet<Attempt>>,
 }
 
@@ -56,7 +55,7 @@ impl Graph {
         graph
     }
 
-    /// Takes a transaction out, and with it all who wait for nobody else: they will go on.
+    /// Removes a transaction, and those that wait only for removed ones: they are not deadlocked.
     fn remove(&mut self, attempt: Attempt) {
         let mut gone = vec![attempt];
         while let Some(attempt) = gone.pop() {
@@ -72,7 +71,7 @@ impl Graph {
         }
     }
 
-    /// A circle: whoever is left waits for somebody who is left, so every way ends in one.
+    /// Finds a cycle. Every remaining transaction waits for a remaining one, so every path leads into one.
     fn circle(&self) -> Option<Vec<Owner>> {
         let mut at = *self.waiters.keys().next()?;
         let mut way: Vec<Owner> = Vec::new();

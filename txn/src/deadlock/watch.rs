@@ -1,4 +1,4 @@
-//! A node tells who waits in its ranges, and refuses whom the detector names.
+//! A node reports the waits in its ranges, and refuses the victims that the detector names.
 
 use super::detector::{Detector, Report};
 use crate::participant::Participants;

@@ -1,13 +1,13 @@
-//! A gateway's way to the oracle: few requests at a time, each answered for everybody who waited when it left.
+//! A gateway's client of the oracle: few requests at a time, each serving all callers that were waiting when it was sent.
 //!
 //! ```text
 //!   callers   a  b c d e  ....  f g h i j k l
 //!   requests  [a]─────────►     [f g h i]──────►            one leaves when none is under way,
 //!                [b c d e]─────────►     [j k l ...]──►     or when as many wait as are under way, if those are few
 //! ```
-//! So a caller among few waits for nobody else's round, and many share one. Those who want a commit ID that nobody needs to
-//! confirm go apart: their answer costs the oracle no round among its replicas. So do those who write, which are few beside
-//! those who read: they do not wait until all of these were answered.
+//! So under light load a caller does not wait for another's round, and under heavy load many share one. Commit IDs that
+//! need no confirmation have their own queue: they cost the oracle no round among its replicas. So do writers, which would
+//! otherwise wait behind the far more numerous readers.
 //!
 //! An answer for many makes as many tasks ready at once. They are woken by the handful, so that what becomes ready
 //! meanwhile (a message, a commit) has its turn among them, not behind the last.
@@ -54,11 +54,11 @@ pub struct OracleClient {
 #[derive(Debug)]
 struct Shared {
     caller: Caller<OracleService>,
-    /// Who reads and waits for S. Held, as the others, for a few instructions.
+    /// Readers that wait for S. Held, as the others, for a few instructions.
     reads: Mutex<Queue>,
-    /// Who writes and waits for S, with or without a commit ID.
+    /// Writers that wait for S, with or without a commit ID.
     writes: Mutex<Queue>,
-    /// Who waits for a commit ID that nobody confirms.
+    /// Callers that wait for an unconfirmed commit ID.
     commits: Mutex<Queue>,
 }
 
@@ -84,7 +84,7 @@ type Waiting = (Want, oneshot::Sender<Result<Allocation>>);
 #[derive(Debug, Default)]
 struct Queue {
     waiting: Vec<Waiting>,
-    /// A request is about to leave, with everybody who waits by then.
+    /// A request is about to leave, with all callers that wait by then.
     leaving: bool,
     /// Requests under way.
     requests: usize,
@@ -95,7 +95,7 @@ struct Queue {
 impl Queue {
     const NEW: Queue = Queue { waiting: Vec::new(), leaving: false, requests: 0, asking: 0 };
 
-    /// Whether a request shall leave for those who wait; if so, one is about to.
+    /// Whether to send a request for the waiting callers; if so, notes that one is about to leave.
     fn leaves(&mut self) -> bool {
         let worth = self.asking <= FEW && self.waiting.len() >= self.asking.max(1);
         let leaves = worth && self.requests < MOST_REQUESTS && !self.leaving;
@@ -103,7 +103,7 @@ impl Queue {
         leaves
     }
 
-    /// Everybody who waits, for the request that leaves now.
+    /// Takes all waiting callers for the request that leaves now.
     fn take(&mut self) -> Vec<Waiting> {
         self.leaving = false;
         self.requests += 1;
@@ -126,7 +126,7 @@ enum Want {
     Write,
     /// S and a commit ID.
     Both,
-    /// A commit ID that nobody confirms.
+    /// A commit ID that needs no confirmation.
     Commit,
 }
 
@@ -183,7 +183,7 @@ impl OracleClient {
         self.reading(Want::Read).await
     }
 
-    /// The same for who is about to write: without a wait for all those who only read.
+    /// The same for a transaction that is about to write: it does not queue behind readers.
     pub async fn read_id_to_write(&self) -> Result<Reading> {
         self.reading(Want::Write).await
     }
@@ -227,7 +227,7 @@ impl OracleClient {
         self.read_and_commit_id().await.map(|(_, ids)| ids)
     }
 
-    /// A commit ID above `above` for a change of the catalog, told to everybody who asks later.
+    /// A commit ID above `above` for a change of the catalog, reported in every later answer.
     pub async fn catalog_commit_id(&self, above: TxnId) -> Result<CommitIds> {
         let ask = Ask { catalog: true, confirm: true, ..Ask::default() };
         let mut got = self.ask(ask).await?;
@@ -287,7 +287,7 @@ impl OracleClient {
             let batch = queue.lock().take();
             let asked = batch.len();
             let ask = ask_for(batch.iter().map(|(want, _)| *want));
-            // Who was just answered often asks again at once: one round for all of them, not one for the first.
+            // Callers that were just answered often ask again at once: one round for all of them, not one for the first.
             fan_out(batch, self.ask(ask).await).await;
             let mut queue = queue.lock();
             queue.returned(asked);
@@ -298,7 +298,7 @@ impl OracleClient {
     }
 }
 
-/// Lets go of whoever still waits when the node closes under a request; after a finished drain nobody does.
+/// Releases the remaining waiters if the node closes during a request; a finished drain leaves none.
 struct Abandoned(OracleClient);
 
 impl Drop for Abandoned {

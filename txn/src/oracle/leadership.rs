@@ -1,14 +1,14 @@
-//! Whether a leadership of r2 has outlived a request, without a round of heartbeats.
+//! Confirms that the leader of r2 still led after a request arrived, without a round of heartbeats.
 //!
 //! ```text
 //!                    answer ────────► asker: is my own replica in term T?        one round trip: two of three voters
 //!   leader, term T
 //!                    in term T? ────► other voters, as many as it takes          two round trips
 //! ```
-//! Who leads a later term was elected by a majority. If, after a request arrived, a majority was in term T still, then no
-//! such leader had been elected before: the two majorities share a voter, terms never fall, and a store
+//! The leader of a later term was elected by a majority. If, after a request arrived, a majority was in term T still, then
+//! no such leader had been elected before: the two majorities share a voter, terms never fall, and a store
 //! [publishes](quorate_storage::store::ReplicaView) a term before it sends its first message of that term. So the answer
-//! contains everything that anybody had been told before the question. While members change, it takes a majority of the
+//! contains everything that any gateway had been told before the question. While members change, it takes a majority of the
 //! old voters and one of the new.
 //!
 //! Source: the same question as that of Raft's read index (Ongaro, Consensus: Bridging Theory and Practice, 6.4), which
@@ -56,7 +56,7 @@ impl Witness {
 pub(super) struct Confirming {
     pub node: NodeId,
     pub peers: Peers,
-    /// Who answered last: asked first. Held for a copy.
+    /// The voters that answered last time, which are asked first. Held for a copy.
     pub prompt: Mutex<BTreeSet<NodeId>>,
 }
 
@@ -69,7 +69,7 @@ impl Confirming {
         enough.then_some(Witness { replica, term: view.term })
     }
 
-    /// Whether so many voters are in the term of `view` that nobody was elected after it before this call.
+    /// Whether so many voters are in the term of `view` that no later leader was elected before this call.
     pub async fn outlived(&self, view: &ReplicaView) -> bool {
         let mut confirmed = BTreeSet::from([self.node]);
         let prompt = self.prompt.lock().clone();

@@ -15,7 +15,7 @@ use crate::TxnId;
 use std::collections::VecDeque;
 use std::time::Duration;
 
-/// What one sample covers: less than anybody needs to learn of a commit and to ask for the time.
+/// What one sample covers: less than a client needs to learn of a commit and to ask for the time.
 const FINE: Duration = Duration::from_micros(100);
 /// What a sample covers at least once it was joined with others.
 const JOINED: Duration = Duration::from_millis(10);

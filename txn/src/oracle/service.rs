@@ -54,7 +54,7 @@ struct Shared {
     usage: Mutex<Usage>,
     /// How long samples are kept; none are taken without. Held for one lookup.
     retention: Mutex<Option<Duration>>,
-    /// Held by who writes the limit or the catalog ID.
+    /// Held while the limit or the catalog ID is written.
     writing: tokio::sync::Mutex<()>,
     /// A task renews the window.
     renewing: AtomicBool,
@@ -249,7 +249,7 @@ impl OracleService {
         state.as_mut().filter(|serving| serving.term == term).map(|serving| act(&mut serving.machine))
     }
 
-    /// The newest ID at a time in the past: from this term's memory, else from the log. 0: nobody knows.
+    /// The newest ID at a time in the past: from this term's memory, else from the log. 0 if unknown.
     fn newest_at(&self, time: u64, term: u64, newest: TxnId) -> Option<TxnId> {
         let oldest = {
             let state = self.shared.state.lock();

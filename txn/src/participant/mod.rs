@@ -11,6 +11,19 @@
 //!  write   mutex: blocked? promised? no: latch ─► validate against the engine ─► propose guards + batch ─► applied
 //! ```
 //!
+//! ```text
+//!   life      registry.rs (one per led range)   start.rs   service.rs (dispatch)   split.rs   holding.rs (locks at hand-over)
+//!   memory    state.rs (behind the mutex)   admit.rs (go, wait or refuse)   wait.rs   gateways.rs (liveness)
+//!   reads     read.rs   locked_read.rs   confirm.rs (lease or round)   ahead.rs (commit IDs for waiters)
+//!   commits   commit_one.rs (one range)   prepare.rs (votes)   registers.rs   token.rs   resolve.rs (intents to versions)
+//!   to Raft   propose.rs   batcher.rs
+//!   upkeep    housekeeping.rs (starts recovery)   collect.rs, horizon.rs (garbage)
+//! ```
+//!
+//! For example, a transaction reads `k` at S = 10, which puts the promise (`k`, 10) into the read cache. Another then tries to
+//! commit `k` at C = 9. That would change what the first has read, so `admit` refuses the ID. At C = 11 the write is admitted,
+//! latched and proposed. Until it is applied, a read of `k` at 10 passes the latch and one at 11 waits.
+//!
 //! A promise at S is allowed at once when S is at most the bound of the [lease](quorate_storage::store::Lease): a quorum of
 //! voters has granted it to this term, and tells of it whomever it elects later. Or when S is at most `confirmed`: the
 //! greatest ID known to be handed out when a round started that confirmed this leadership. Every leader elected after that

@@ -15,7 +15,7 @@
 //! three-phase commit. The plan lies apart because a register changes three times and the plan never does; once a commit
 //! over several ranges is decided, its participants are left of it, and it goes together with the header. The keys written
 //! are not listed: a leader indexes all intents of its range before it serves. A token's record appears with the second
-//! attempt of a commit, or when somebody asks for its status ([`crate::token`]); there may be no header next to it.
+//! attempt of a commit, or when a client asks for its status ([`crate::token`]); there may be no header next to it.
 //!
 //! Invariant: the entry that writes an undecided header writes its intents, and the entry that removes the last intent
 //! comes with or after the decided header.

@@ -14,7 +14,7 @@ use std::ops::Bound;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// A range, and who leads it as far as known.
+/// A range, and its leader as far as known.
 #[derive(Debug)]
 pub struct Route {
     /// The range.
@@ -43,9 +43,9 @@ impl Route {
         self.leader.store(leader.map_or(0, |node| node.0), Ordering::Relaxed);
     }
 
-    /// Who was thought to lead does not; `leader` may.
+    /// Notes that the presumed leader does not lead; `leader` may.
     pub fn not_leader(&self, leader: Option<NodeId>, now: Instant) {
-        // Whoever did not know before learns where the leader is, which is no trouble.
+        // Learning of a leader for the first time does not count as trouble.
         if self.leader().is_some_and(|known| Some(known) != leader) {
             *self.trouble.lock() = Some(now);
         }

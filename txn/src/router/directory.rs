@@ -4,9 +4,9 @@
 //!   Data  01 'd' | end key   descriptor of the range that ends there
 //!         01 'n'             the last range id given out (8 bytes, big endian)
 //! ```
-//! Descriptors are keyed by end, so that the range of a key is one seek: the first entry behind the key. They are hints;
-//! who meets a newer descriptor writes it here, compared by (generation, conf_ver), so an entry never goes back. After
-//! a split the parent's entry stays until the right half overwrites it; until then a lookup may lead to the parent,
+//! Descriptors are keyed by end, so that the range of a key is one seek: the first entry behind the key. They are hints; a
+//! node that meets a newer descriptor writes it here, compared by (generation, conf_ver), so an entry never goes back.
+//! After a split the parent's entry stays until the right half overwrites it; until then a lookup may lead to the parent,
 //! which knows better.
 //!
 //! Invariant: a range id is given out once.
@@ -36,7 +36,7 @@ pub enum DirectoryRequest {
     List(Vec<u8>),
     /// Notes these descriptors where they are newer than what is known.
     Update(Vec<RangeDescriptor>),
-    /// A range id that nobody else gets.
+    /// A fresh range id.
     NewRange,
 }
 

@@ -1,4 +1,4 @@
-//! Whether a range may soon be out of reach: what a gateway can see without asking anybody.
+//! Whether a range may soon be out of reach: what a gateway can see without sending a message.
 //!
 //! One-round commit waits for all of its participants if its coordinator dies; three-phase commit only for a majority. So
 //! the former is taken only when nothing speaks against any participant. Being wrong costs time, never correctness.

@@ -1,4 +1,4 @@
-//! Changes of a table beside those who write to it all the time: they end, and hold for every row.
+//! Schema changes under continuous writes: they finish, and hold for every row.
 
 use super::{Lines, connect, node};
 use crate::error::{Error, SqlState};
@@ -89,7 +89,7 @@ async fn a_change_that_fails_or_is_given_up_leaves_the_table_open() {
     let failed = run(&mut session, "CREATE UNIQUE INDEX ON thing (colour)").await.unwrap_err();
     assert!(failed.is(SqlState::UNIQUE_VIOLATION), "{failed:?}");
     done(&mut session, "UPDATE thing SET colour = 5 WHERE id = 1").await;
-    // Whoever runs it goes away in the middle.
+    // The session that runs it disappears halfway.
     let runtime = node.gateway().runtime.clone();
     let index = "CREATE INDEX thing_colour ON thing (colour)";
     for patience in (5..60).step_by(5) {

@@ -49,7 +49,7 @@ id | n | z
 SELECT 2
 COMMIT
 
--- READ COMMITTED waits for whoever writes the same unique key.
+-- READ COMMITTED waits for another writer of the same unique key.
 a:
 BEGIN ISOLATION LEVEL READ COMMITTED; INSERT INTO u VALUES (3, 3)
 ----

@@ -5,7 +5,7 @@ use crate::error::{Error, SqlState};
 use crate::session::{ExecuteMode, Fetch, Session};
 use std::time::Duration;
 
-/// Fetches a result that is longer than anybody waits for, batch by batch, until an error ends it.
+/// Fetches a practically endless result, batch by batch, until an error ends it.
 async fn endless(session: &mut Session) -> Error {
     let prepared = session.prepare("SELECT * FROM generate_series(1, 1000000000)", &[]).await.unwrap();
     let mut execution = session.execute(&prepared, Vec::new(), ExecuteMode::Autocommit).await.unwrap();

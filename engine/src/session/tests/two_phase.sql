@@ -1,4 +1,4 @@
--- A prepared transaction belongs to nobody.
+-- A prepared transaction belongs to no session.
 CREATE TABLE t (id int PRIMARY KEY, v int)
 ----
 CREATE TABLE

@@ -1,6 +1,6 @@
 //! Rights: what a statement needs is noted where its names are found; and the statements that change roles and rights.
 //!
-//! Roles are left to the executor, which knows who asks: a plan may be shared by sessions of several roles.
+//! Roles are left to the executor, which knows the current role: a plan may be shared by sessions of several roles.
 
 use super::Binder;
 use super::scope::{ident, name_parts, name_span};
@@ -79,7 +79,7 @@ impl Binder<'_> {
         self.need(Need::Object { class, id, rights: Rights::CREATE, any: false });
     }
 
-    /// A function of which somebody has revoked or granted something. All that the call may mean count.
+    /// Records the use of a function whose default privileges were changed. All that the call may mean count.
     pub(super) fn need_function(&self, name: &str, types: &[Option<Type>]) {
         if self.context.catalog.changed_system_objects(ObjectClass::Function).next().is_none() {
             return;
@@ -99,7 +99,7 @@ impl Binder<'_> {
         }
     }
 
-    /// A type of which somebody has revoked or granted something.
+    /// Records the use of a type whose default privileges were changed.
     pub(super) fn need_type(&self, ty: &Type) {
         if self.context.catalog.changed_system_objects(ObjectClass::Type).next().is_some() {
             let id = ty.element().unwrap_or(ty).oid();

@@ -113,7 +113,7 @@ impl Binder<'_> {
         Ok((exprs, common))
     }
 
-    /// A literal or parameter that nobody asked for a type of is text.
+    /// A literal or parameter whose type is still unknown becomes text.
     pub(super) fn decided(&mut self, expr: Expr) -> Result<Expr> {
         if *expr.ty() != Type::Unknown {
             return Ok(expr);

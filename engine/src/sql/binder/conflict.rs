@@ -200,7 +200,7 @@ impl Binder<'_> {
         let old = match known {
             Some(at) => set.remove(at).1,
             None => {
-                // Who may change the column may change a part of it.
+                // The privilege to update a column covers updating a part of it.
                 let outer = std::mem::replace(&mut self.of_catalog, true);
                 let old = self.bare_column(&ast::Ident::with_quote('"', column.name.as_str()));
                 self.of_catalog = outer;

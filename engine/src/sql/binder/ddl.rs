@@ -266,7 +266,7 @@ impl Binder<'_> {
             ast::SchemaName::NamedAuthorization(name, owner) => (self.bare_name(name)?, Some(role_spec(owner))),
             ast::SchemaName::UnnamedAuthorization(owner) => match role_spec(owner) {
                 RoleSpec::Named(name) => (name.clone(), Some(RoleSpec::Named(name))),
-                // Its name is that of whoever asks.
+                // The schema is named after the session's role.
                 owner => return Ok(Ddl::CreateSchema { database, name: None, owner: Some(owner) }),
             },
         };

@@ -146,8 +146,8 @@ fn replace(expr: &mut Expr, shown: &[String], groups: &[(Col, Expr)]) {
     expr.children_mut(&mut |child| replace(child, shown, groups));
 }
 
-/// By what expressions are compared. Columns that its own subqueries make are counted, for they have other ids wherever the
-/// same subquery is written.
+/// By what expressions are compared. Columns that its own subqueries make are counted, because they have other ids wherever
+/// the same subquery is written.
 pub(super) fn text_of(expr: &Expr) -> String {
     let text = format!("{expr:?}");
     let mut made = BTreeSet::new();

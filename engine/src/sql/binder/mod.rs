@@ -87,7 +87,7 @@ pub struct BindContext<'a> {
     pub parameters: &'a [Option<Type>],
     /// The parameters stand for literals of a text (a fingerprint): numbers may take the type of their place.
     pub literals: bool,
-    /// Who asks, if that is known: of a statement that fails he learns no more than he may. Nothing else depends on it.
+    /// The current role, if known, so that errors reveal no more than it may see. Nothing else depends on it.
     pub actor: Option<&'a Actor>,
 }
 

@@ -63,7 +63,7 @@ impl Binder<'_> {
         Query { rel, columns }
     }
 
-    /// Columns of literals that nobody asked a type of become text.
+    /// Columns of literals whose type is still unknown become text.
     pub(super) fn decide_unknown(&mut self, query: Query) -> Query {
         if query.columns.iter().all(|col| col.ty != Type::Unknown) {
             return query;

@@ -67,7 +67,7 @@ impl Binder<'_> {
         let Target { table, alias, cols, mut rel } = target;
         let keys = table.key_columns();
         if !changed.iter().any(|place| keys.contains(&table.columns[*place].id.0)) {
-            // Whoever relies on the keys alone is not in the way.
+            // This mode does not conflict with locks on the key alone.
             let lock = Lock { mode: LockMode::NoKeyUpdate, wait: LockWait::Wait, must_hold: false };
             lock_tables(&mut rel, Some(&alias), lock);
         }

@@ -1,17 +1,16 @@
-//! Access lists: who may do what with an object, who said so, and who may pass it on.
+//! Access lists: the privileges on an object, with grantee, grantor and grant option.
 //!
 //! ```text
 //!   app=arw*/root     the role `app` may INSERT, SELECT and UPDATE, and grant UPDATE to others; `root` has granted it
-//!   =r/root           everybody may SELECT
+//!   =r/root           PUBLIC may SELECT
 //! ```
-//! The rules are PostgreSQL's: a grant belongs to its grantor, who must go on to have the grant option, and the owner has all
-//! of them.
+//! The rules are PostgreSQL's: a grant belongs to its grantor, which must keep the grant option, and the owner has all of them.
 
 use super::descriptor::RoleId;
 use crate::error::{Error, Result, SqlState};
 use bincode::{Decode, Encode};
 
-/// Everybody, as a grantee.
+/// The grantee that stands for all roles.
 pub const PUBLIC: RoleId = RoleId(0);
 
 /// A set of rights.
@@ -165,7 +164,7 @@ impl ObjectClass {
         }
     }
 
-    /// What everybody may do unless somebody has changed that.
+    /// The default privileges of PUBLIC.
     fn public(self) -> Rights {
         match self {
             ObjectClass::Database => Rights::TEMPORARY.and(Rights::CONNECT),
@@ -179,9 +178,8 @@ impl ObjectClass {
 /// What one role has granted another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct AclItem {
-    /// To whom; [`PUBLIC`] is everybody.
+    /// A role, or [`PUBLIC`].
     pub grantee: RoleId,
-    /// By whom.
     pub grantor: RoleId,
     /// What.
     pub rights: Rights,
@@ -214,7 +212,7 @@ pub struct GrantRoles {
 }
 
 impl Acl {
-    /// The rights on an object that nobody has granted or revoked anything of.
+    /// The rights on an object before any GRANT or REVOKE.
     pub fn default_of(class: ObjectClass, owner: RoleId) -> Acl {
         let item = |grantee, rights| AclItem { grantee, grantor: owner, rights, grantable: Rights::NONE };
         let of_owner = if class == ObjectClass::Column { Rights::NONE } else { class.all() };
@@ -222,7 +220,7 @@ impl Acl {
         Acl(items.into_iter().filter(|item| !item.rights.is_none()).collect())
     }
 
-    /// What roles that `counts` holds for may do, by themselves or as everybody.
+    /// The rights of the roles that `counts` selects, including those of PUBLIC.
     pub fn rights_of(&self, counts: impl Fn(RoleId) -> bool) -> Rights {
         let items = self.0.iter().filter(|item| item.grantee == PUBLIC || counts(item.grantee));
         items.fold(Rights::NONE, |rights, item| rights.and(item.rights))

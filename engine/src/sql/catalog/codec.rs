@@ -6,7 +6,7 @@
 //! ```text
 //!   quorate.nulls_not_distinct(2, 3)     the unique indexes over the columns 2, 3
 //!   quorate.on_delete_sets(16390, 2)     the foreign key 16390, and the columns that ON DELETE changes
-//!   quorate.closed(0)                    nobody writes to the table for now
+//!   quorate.closed(0)                    writes to the table wait
 //! ```
 //! An earlier release knows no such functions and refuses to write to the table, rather than breaking its rules.
 //!

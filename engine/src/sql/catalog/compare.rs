@@ -1,5 +1,5 @@
-//! What the transactional map asks about values: of rows, whether some columns are the same; of definitions, whether those who
-//! were planned with the one may go on beside the other.
+//! Comparisons for the transaction layer: whether two rows agree in some columns, and whether plans made for one definition
+//! stay valid under another.
 
 use super::{Descriptor, Table};
 use crate::sql::row::RowCompare;
@@ -27,7 +27,7 @@ impl Table {
     /// Whether a plan made for this table is right for `now`: names are none of its business, nor whether an index that it writes to
     /// is ready, or a check that it makes holds for old rows.
     fn serves_plans_of(&self, now: &Table) -> bool {
-        // Who was planned for a closed table reads it only.
+        // A plan made for a closed table only reads it.
         let is_open = self.closed || !now.closed;
         is_open && self.plain() == now.plain()
     }

@@ -5,10 +5,10 @@
 //!   kept        nextval('tenant_a.numbers'::regclass)           the same for every session, at all times
 //!   shown       nextval('numbers'::regclass)                    as the session that asks would write it
 //! ```
-//! The binder puts the type behind each constant whose meaning depends on the session; [`retold`] reads these constants with
-//! one session's eyes and writes them for another's. So a rename is told to the texts that name the object, and a search for
-//! names finds what an object is needed for. A text of an earlier release may hold names without schema: these go on to be
-//! looked for in the search path of whoever inserts.
+//! The binder puts the type behind each constant whose meaning depends on the session; [`retold`] reads these constants
+//! with one session's eyes and writes them for another's. So a rename is told to the texts that name the object, and a
+//! search for names finds what an object is needed for. A text of an earlier release may hold names without schema: these
+//! are still resolved in the search path of the inserting session.
 
 use super::names::CatalogNames;
 use super::{CatalogView, DatabaseId, SearchPath};

@@ -87,7 +87,7 @@ pub struct Table {
     pub foreign_keys: Vec<ForeignKey>,
     /// Foreign keys of other tables (or of this one) that point here.
     pub referenced_by: Vec<Reference>,
-    /// Somebody is about to look at all rows, and nobody writes any until that is over.
+    /// Writes wait while a schema change scans all rows.
     pub closed: bool,
 }
 

@@ -1,4 +1,4 @@
-//! Prepared transactions as SQL names them: by their gid, with who prepared them and where.
+//! Prepared transactions as SQL names them: by their gid, with their owner and database.
 //!
 //! ```text
 //!   03 'b' gid     quorate_txn::detached::Detached; its `about` is an `About`
@@ -39,7 +39,7 @@ pub struct PreparedTransaction {
     pub attempt: Attempt,
     /// Where it will be committed, if it is.
     pub commit_id: TxnId,
-    /// Who, when, where.
+    /// Its owner, time and database.
     pub about: About,
 }
 

@@ -90,7 +90,7 @@ pub struct CatalogNames {
     pub view: Arc<CatalogView>,
     /// The session's path.
     pub path: SearchPath,
-    /// Who sends names as values, if that is how they come: what is in schemas that he may not use is not found.
+    /// The role that sent the names as values, if any: objects in schemas that it may not use are not found.
     pub actor: Option<Arc<Actor>>,
 }
 

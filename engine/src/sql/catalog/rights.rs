@@ -4,10 +4,10 @@
 //!   role ──member of──► roles whose rights it has ──► access lists ──► Rights
 //!                       (not those that it has to become first: NOINHERIT)
 //! ```
-//! An object that nobody has granted or revoked anything of has the rights that PostgreSQL gives it: its owner may do
-//! everything, everybody may connect to databases and read most system tables.
+//! Before any GRANT or REVOKE an object has PostgreSQL's default rights: its owner may do everything, and PUBLIC may
+//! connect to databases and read most system tables.
 //!
-//! Invariant: an [`Actor`] belongs to one catalog; whoever keeps one makes it anew with each version.
+//! Invariant: an [`Actor`] belongs to one version of the catalog, and is rebuilt for the next.
 
 use super::acl::{Acl, AclItem, ObjectClass, PUBLIC, Rights};
 use super::descriptor::{ColumnId, DatabaseId, FIRST_USER_OID, RoleId};
@@ -25,7 +25,7 @@ const READ_ALL_DATA: RoleId = RoleId(6_181);
 const WRITE_ALL_DATA: RoleId = RoleId(6_182);
 /// Sees what others do.
 const READ_ALL_STATS: RoleId = RoleId(3_375);
-/// Owns what belongs to whoever owns the database.
+/// `pg_database_owner`: stands for the owner of the current database.
 pub const DATABASE_OWNER: RoleId = RoleId(system::DATABASE_OWNER);
 
 /// Where the record of an object is kept: ids of system objects are only unique within their class.
@@ -63,7 +63,7 @@ impl Actor {
         }
     }
 
-    /// Whoever has no role of his own: what everybody may do.
+    /// An actor with the rights of PUBLIC only.
     pub fn public() -> Actor {
         Actor { role: PUBLIC, name: "public".into(), superuser: false, held: BTreeSet::new() }
     }
@@ -133,7 +133,7 @@ impl Ownership {
 }
 
 impl CatalogView {
-    /// The system objects of a class on which somebody has granted or revoked something.
+    /// The system objects of a class whose default privileges were changed.
     pub fn changed_system_objects(&self, class: ObjectClass) -> impl Iterator<Item = (u32, &Arc<Ownership>)> {
         let first = record_id(class, 0);
         self.ownerships(first..=first | 0xf_ffff).map(|(place, known)| (place & 0xf_ffff, known))
@@ -144,7 +144,7 @@ impl CatalogView {
         self.ownership_at(record_id(class, id))
     }
 
-    /// Who owns an object; an index belongs to the owner of its table.
+    /// The owner of an object; an index belongs to the owner of its table.
     pub fn owner(&self, class: ObjectClass, id: u32) -> RoleId {
         if let Some(known) = self.ownership(class, id) {
             return known.owner;
@@ -159,7 +159,7 @@ impl CatalogView {
         }
     }
 
-    /// The schema that each database begins with is for everybody to use; one that somebody has made under its name is not.
+    /// PUBLIC may use the initial schema of a database, but not a later schema of the same name.
     fn is_public(&self, schema: u32) -> bool {
         let of_database = self.ownership_at(schema).is_none_or(|known| known.owner == DATABASE_OWNER);
         of_database && self.schema(SchemaId(schema)).is_some_and(|schema| schema.name == "public")
@@ -243,7 +243,7 @@ impl CatalogView {
     /// The role that SET ROLE (`role`) or SET SESSION AUTHORIZATION (`session_authorization`) names.
     ///
     /// # Errors
-    /// 22023 if there is none, 42501 if whoever connected as `login`, and is `session` now, may not become it.
+    /// 22023 if there is none, 42501 if a session that connected as `login`, and is `session` now, may not become it.
     pub fn role_to_become(
         &self,
         setting: &str,
@@ -272,7 +272,7 @@ impl AclItem {
     }
 }
 
-/// System tables that not everybody may read: passwords, and what others do.
+/// System tables that PUBLIC may not read: passwords, and the activity of other sessions.
 fn is_secret(table: &VirtualTable) -> bool {
     const OF_POSTGRESQL: [&str; 4] = ["pg_authid", "pg_shadow", "pg_user_mapping", "pg_subscription"];
     match table.schema {

@@ -103,7 +103,7 @@ pub struct Membership {
     pub role: RoleId,
     /// WITH ADMIN OPTION: may make others members.
     pub admin: bool,
-    /// Who made it one.
+    /// The role that granted the membership.
     pub grantor: RoleId,
 }
 
@@ -129,7 +129,7 @@ impl DefaultAcl {
     }
 }
 
-/// Who an object belongs to, and what others may do with it.
+/// The owner and the access lists of an object.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Ownership {
     /// Its owner.
@@ -138,7 +138,7 @@ pub struct Ownership {
     pub acl: Option<Acl>,
     /// The rights on single columns.
     pub columns: Vec<(ColumnId, Acl)>,
-    /// What sessions in a database begin with, whoever they are.
+    /// The initial settings of all sessions in a database.
     pub settings: Settings,
 }
 

@@ -1,4 +1,4 @@
-//! What an execution works out once and asks often.
+//! Values that an execution computes once and reuses.
 //!
 //! ```text
 //!   x IN (1, 2, ... 5000)   x = ANY ($1)   x IN (SELECT ...)     Members: the candidates as a set

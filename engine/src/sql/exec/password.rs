@@ -1,4 +1,4 @@
-//! What is kept of a password: PostgreSQL's verifier, which proves a login and tells nobody the password.
+//! What is kept of a password: PostgreSQL's verifier, which checks a login without revealing the password.
 //!
 //! ```text
 //!   SCRAM-SHA-256$4096:SALT$STORED_KEY:SERVER_KEY        the parts after the number in base64

@@ -54,7 +54,7 @@ pub(super) struct Wish<'a> {
     /// Columns that are read by others than the conditions.
     pub(super) needed: &'a BTreeSet<ColId>,
     pub(super) order: &'a Order,
-    /// So many rows are wanted, if not all (LIMIT).
+    /// The number of rows wanted under a LIMIT.
     pub(super) first: Option<f64>,
     /// Only equalities count (lookup joins).
     pub(super) equal_only: bool,

@@ -1,4 +1,4 @@
-//! What is known of an expression before any row is seen: NULL makes a strict operator NULL, FALSE decides an AND.
+//! Constant folding: NULL makes a strict operator NULL, FALSE decides an AND.
 //!
 //! ```text
 //!   NULL BETWEEN 5 AND a * 3      NULL >= 5 AND NULL <= a * 3      NULL: a * 3 is never computed, and cannot overflow

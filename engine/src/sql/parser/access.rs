@@ -19,7 +19,7 @@ pub enum RoleSpec {
     CurrentUser,
     /// SESSION_USER.
     SessionUser,
-    /// PUBLIC: everybody.
+    /// All roles.
     Public,
 }
 
@@ -81,7 +81,7 @@ pub struct Grant {
     pub grant: bool,
     /// What is granted.
     pub granted: Vec<Granted>,
-    /// To or from whom.
+    /// The roles after TO or FROM.
     pub grantees: Vec<RoleSpec>,
     /// WITH GRANT or ADMIN OPTION; of REVOKE, that option alone.
     pub option: bool,
@@ -169,14 +169,14 @@ pub enum Access {
     },
     /// REASSIGN OWNED.
     ReassignOwned {
-        /// Of whom.
+        /// The present owners.
         from: Vec<RoleSpec>,
-        /// To whom.
+        /// The new owner.
         to: RoleSpec,
     },
     /// DROP OWNED.
     DropOwned {
-        /// Of whom.
+        /// The present owners.
         roles: Vec<RoleSpec>,
         /// CASCADE.
         cascade: bool,
@@ -464,7 +464,7 @@ fn begin(cursor: &mut Cursor<'_>) -> Result<(Grant, bool)> {
     Ok((Grant { grant: is_grant, granted, grantees: Vec::new(), option, by: None, cascade: false }, of_role))
 }
 
-/// To or from whom, and how.
+/// Parses the grantees and the options after them.
 fn finish(cursor: &mut Cursor<'_>, grant: &mut Grant, option: &str) -> Result<()> {
     cursor.expect(if grant.grant { "to" } else { "from" })?;
     grant.grantees = list(cursor, |cursor| {

@@ -4,9 +4,9 @@
 //!   nested   parentheses, brackets and CASE inside each other             f(g((a)))         4
 //!   linked   operators one after the other, joins, queries of a UNION     a + b - c * d     3
 //! ```
-//! Both make levels of a tree: `a + b + c` is `(a + b) + c`, as deep as the chain is long. What a comma or clause ends stands
-//! beside what follows it. The counts are bounds, never less than what the tree has; the stack is provided by them, and
-//! sqlparser, which counts its own calls, may nest no deeper than they say.
+//! Both make levels of a tree: `a + b + c` is `(a + b) + c`, as deep as the chain is long. Parts separated by a comma or a
+//! clause are siblings: their depths do not add up. The counts are bounds, never less than what the tree has; the stack is
+//! provided by them, and sqlparser, which counts its own calls, may nest no deeper than they say.
 
 use super::error::too_deep;
 use crate::error::Result;

@@ -8,7 +8,7 @@
 //! ```
 //! sqlparser's errors are strings; the place of a syntax error and the word that is to blame come from the tokens.
 //!
-//! Invariant: nesting is bounded, and so are chains of operators; whoever walks a tree has the stack for it.
+//! Invariant: nesting is bounded, and so are chains of operators; every walk of a tree has enough stack.
 //! Invariant: a statement that is read here is carried out or refused; no clause is dropped on the way.
 
 mod access;

@@ -1,5 +1,5 @@
-//! What a role must be allowed to run a plan. The binder notes it with each name that it finds; the session looks whether it
-//! is so, before each run.
+//! The privileges that a plan requires. The binder notes it with each name that it finds; the session looks whether it is
+//! so, before each run.
 //!
 //! ```text
 //!   SELECT a FROM t WHERE b > 1     SELECT on t, or on its columns a and b
@@ -8,7 +8,7 @@
 //! ```
 //! Foreign keys and checks need nothing: they are the owner's.
 //!
-//! Invariant: a plan belongs to one version of the catalog, so that who was allowed once is so until there is another plan.
+//! Invariant: a plan belongs to one version of the catalog, so a role that passed its check once need not be checked again.
 
 use crate::error::{Error, Result, SqlState};
 use crate::sql::catalog::acl::{ObjectClass, PUBLIC, Rights};
@@ -60,7 +60,7 @@ pub enum Need {
 pub struct Needs {
     /// In the order in which the statement names things.
     list: Vec<Need>,
-    /// The role that was last found to be allowed everything; [`PUBLIC`], which nobody is, at first.
+    /// The last role that passed the check; initially [`PUBLIC`], which is no session's role.
     allowed: AtomicU32,
 }
 
@@ -149,8 +149,8 @@ impl Needs {
         if actor.superuser { Ok(()) } else { self.list.iter().filter(is_name).try_for_each(|it| it.check(view, actor)) }
     }
 
-    /// Of a statement that failed while its names were looked up: who may not use a schema or change an object learns that
-    /// rather than what is in there.
+    /// For a statement that failed in name resolution: a missing privilege is reported first, so that the error does not
+    /// reveal what a schema or an object contains.
     ///
     /// # Errors
     /// As for [`Needs::check`].

@@ -259,8 +259,8 @@ pub struct Lock {
     pub mode: LockMode,
     /// What to do when the row is locked.
     pub wait: LockWait,
-    /// Whether the transaction fails if the lock was lost and somebody has changed the row. What is locked to be written
-    /// needs no such care: that is checked anyway.
+    /// Whether the transaction fails if the lock was lost and the row has changed. What is locked to be written needs no
+    /// such care: that is checked anyway.
     pub must_hold: bool,
 }
 
@@ -290,7 +290,7 @@ pub struct Scan {
     pub sort: Vec<SortKey>,
     /// At most so many rows (after the filter) are wanted.
     pub limit: Option<Expr>,
-    /// So many rows are wanted at first, more only if the nodes above drop some of them: so that few are locked.
+    /// The size of the first batch, kept small so that few rows are locked. More are read only if the nodes above drop some.
     pub first: Option<Expr>,
     /// A secondary index lacks needed columns: rows are fetched by primary key.
     pub fetch: bool,

@@ -1,7 +1,7 @@
 //! Which objects of the catalog a plan was made from: a transaction that has run it cannot commit once others have changed one of
 //! them. They are those that the statement names, and those that foreign keys lead to.
 //!
-//! Some of them it writes to: not while somebody changes such a table as a whole ([`Table::closed`]).
+//! It may write to them only while they are open ([`Table::closed`]).
 //!
 //! What system tables show is not among them, as in PostgreSQL, whose SERIALIZABLE does not watch the catalog either.
 
@@ -24,7 +24,7 @@ impl Plan {
 }
 
 impl PlanBody {
-    /// A table that the plan would write to, and nobody may now.
+    /// A closed table that the plan writes to.
     pub fn closed(&self) -> Option<TableId> {
         let mut tables: Vec<&Table> = Vec::new();
         match self {

@@ -1,4 +1,4 @@
-//! What the transactional map asks about rows: whether a change touched what a transaction had used.
+//! Row comparison for the transaction layer: whether a change touched the columns that a transaction used.
 
 use super::codec::same_columns;
 use quorate_txn::Compare;

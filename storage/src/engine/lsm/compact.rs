@@ -97,7 +97,7 @@ fn sources(merge: &Merge) -> Vec<Entries> {
     others.iter().map(entries).chain([sorted]).collect()
 }
 
-/// What a table holds, without what was discarded.
+/// The entries of a table, without the discarded ones.
 fn entries(input: &Placed) -> Entries {
     let all = match input.table.read_all() {
         Ok(all) => all,

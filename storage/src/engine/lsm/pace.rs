@@ -1,4 +1,4 @@
-//! How the writer, the flushes and the compactions keep step.
+//! Pacing between the writer, flushes and compactions.
 //!
 //! ```text
 //!   sealed memtable   written out:   0 %      40 %      80 %      done
@@ -75,7 +75,7 @@ impl Pace {
         });
     }
 
-    /// So many bytes more of it are in tables.
+    /// Records that more of its bytes have been written to tables.
     pub(super) fn wrote_out(&self, bytes: u64) {
         self.change(|state| state.sealed = state.sealed.map(|(all, out)| (all, out + bytes)));
     }

@@ -1,4 +1,4 @@
-//! Which views are open: what they see must stay.
+//! Tracks the open views, whose versions must be kept.
 
 use parking_lot::Mutex;
 use std::sync::Arc;

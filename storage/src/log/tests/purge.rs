@@ -1,4 +1,4 @@
-//! What a purge moves can be read meanwhile and afterwards, and is told from damage after a crash.
+//! Entries that a purge moves stay readable, and an interrupted purge is not mistaken for damage.
 
 use super::{R1, R2, all, append, disk, entries, settings, write};
 use crate::log::{DiskLog, GroupAppend, LogSettings, LogStore};

@@ -10,7 +10,7 @@ use crate::{Command, NodeId, Outcome, RangeId, ReplicaDescriptor, ReplicaId, Rep
 use std::sync::Arc;
 use tokio::sync::oneshot::channel;
 
-/// What the newest leader is granted, and who that is.
+/// The newest leader and its lease.
 fn lease(world: &mut World) -> (NodeId, Arc<Lease>) {
     let leader = world.elect(R);
     let view = world.nodes[&leader].handle.view(R).unwrap();
@@ -73,7 +73,7 @@ fn run_hearing(world: &mut World, leader: NodeId, late: NodeId, range: RangeId) 
     }
 }
 
-/// Of three voters one leads, with a bound of 1,064 that it and `with` have granted, and nobody hears the leader any more.
+/// Of three voters one leads, with a bound of 1,064 that it and `with` have granted, and the leader is then cut off.
 /// `alone` granted nothing, and leads next.
 fn handed_over(crashes: bool) -> (World, Arc<Lease>, Arc<Lease>) {
     let mut world = World::new(3, &[1, 2, 3], settings());

@@ -1,4 +1,4 @@
-//! What one transaction proposes to ranges that are led apart takes one append on every node.
+//! The proposals of one transaction to ranges with different leaders share one append on every node.
 
 use super::world::*;
 use crate::store::event::{EffectSink, Effects, Event, Notice};

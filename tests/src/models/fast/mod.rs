@@ -12,9 +12,9 @@
 //! in the memory of a leader and goes with it, and a copy of the same prepare might be taken. Attempt 2 writes the same
 //! keys: its vote makes attempt 1 ABORTED in the same entry, and attempt 1 is not laid where attempt 2 holds something.
 //!
-//! Forgotten is no vote and no outcome: the attempt may have been committed and collected everywhere. Whoever inquires
-//! keeps in mind who answered so, and asks all again. A register that it then finds undecided proves that these were
-//! ABORTED or never voted.
+//! Forgotten is no vote and no outcome: the attempt may have been committed and collected everywhere. An inquirer remembers
+//! the members that answered so, and asks all again. A register that it then finds undecided proves that these were ABORTED
+//! or never voted.
 //!
 //! Bounds: two attempts, one recoverer each. Members are alike: states that differ by their order count once.
 
@@ -50,7 +50,7 @@ pub enum Mutant {
     CollectedUnasked,
     /// A register is made again where one was collected: above the floor, or below it.
     Unfenced,
-    /// Who inquires takes a member that has forgotten the attempt for ABORTED, whatever the others say.
+    /// An inquirer takes a member that has forgotten the attempt for ABORTED, whatever the others say.
     ForgottenIsAborted,
     /// It does so once a register is undecided, which may have been read before that answer.
     OrderIgnored,

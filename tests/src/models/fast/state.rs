@@ -1,4 +1,4 @@
-//! What is stored of an execution of path FAST.
+//! The state of the model of path FAST.
 
 use super::super::registers::{Cell, Forgotten, History, Verdict};
 use super::{ATTEMPTS, MEMBERS};
@@ -65,7 +65,7 @@ pub enum Phase {
 }
 
 impl State {
-    /// Whether somebody has concluded this.
+    /// Whether the process has concluded this.
     pub fn told(&self, attempt: usize, process: usize, verdict: Verdict) -> bool {
         self.attempts[attempt].phases[process] == Phase::Done(verdict)
     }
@@ -75,13 +75,13 @@ impl State {
         self.columns.iter().map(move |column| column.answers[attempt][process])
     }
 
-    /// Somebody knows the outcome.
+    /// A process learns the outcome.
     pub fn finish(&mut self, attempt: usize, process: usize, verdict: Verdict) {
         self.attempts[attempt].history.note(verdict);
         self.enter(attempt, process, Phase::Done(verdict));
     }
 
-    /// Somebody enters a phase, or the same anew, and drops the answers so far; who has forgotten stays known.
+    /// A process enters or restarts a phase and drops its answers, but remembers the members that have forgotten.
     pub fn enter(&mut self, attempt: usize, process: usize, phase: Phase) {
         self.attempts[attempt].phases[process] = phase;
         for column in &mut self.columns {
@@ -91,7 +91,7 @@ impl State {
         }
     }
 
-    /// Whether somebody knows of a member that has forgotten, at least for so long.
+    /// Whether a process knows of a member that has forgotten, at least for so long.
     pub fn knows_forgotten(&self, attempt: usize, process: usize, since: Forgotten) -> bool {
         self.columns.iter().any(|column| column.forgotten[attempt][process] >= since)
     }

@@ -1,4 +1,4 @@
-//! What may happen next on path FAST.
+//! The transitions of the model of path FAST.
 
 use super::super::registers::{Answer, Cell, Forgotten, Verdict, ballot};
 use super::{Fast, GATEWAY, Mutant, Phase, Promise, RECOVERER, State};
@@ -22,7 +22,7 @@ pub enum Action {
     InquireDeposed(usize, usize, usize),
     /// The inquiry of a process arrives at a register that is NONE while the floor is being raised.
     InquireRaising(usize, usize, usize),
-    /// A process that knows of somebody who has forgotten asks anew.
+    /// A process that knows of a member that has forgotten asks anew.
     Again(usize, usize),
     /// The outcome that a process tells arrives.
     Tell(usize, usize, usize),
@@ -234,7 +234,7 @@ impl Fast {
         answer
     }
 
-    /// All PREPARED is a commit, whether anybody knows it or not.
+    /// All PREPARED is a commit, whether a process knows it or not.
     fn note_unanimity(&self, state: &mut State, attempt: usize) {
         let registers = state.columns.iter().map(|column| column.registers[attempt]);
         if self.members.survey(0, registers, |survey| survey.unanimous()) {

@@ -1,4 +1,4 @@
-//! Leases measured in IDs: a leader serves reads up to a bound that a quorum granted, without asking anybody.
+//! Leases measured in IDs: a leader serves reads up to a bound that a quorum granted, without contacting its followers.
 //!
 //! ```text
 //!   leader of term t   bound E, granted by a quorum at moments when its terms were <= t
@@ -8,9 +8,9 @@
 //!   read at S <= E     served; so is one at S > E after a quorum confirmed the term. No later write here at C <= S
 //!   write at C         taken if C > floor and above all that was read here
 //! ```
-//! A deposed leader that does not know it goes on reading at S <= E, rightly: whoever was elected after it has a floor
-//! of E at least. Clocks take no part. The question is what happens to that floor when the range is split, whose right
-//! half is a group of fresh voters, and when the voters change.
+//! A deposed leader that does not know it goes on reading at S <= E, rightly: every later leader has a floor of E at least.
+//! Clocks take no part. The question is what happens to that floor when the range is split, whose right half is a group of
+//! fresh voters, and when the voters change.
 //!
 //! ```text
 //!   split or change of voters:   nothing is served from its proposal until it is applied; E := 0 then, and what was

@@ -51,7 +51,7 @@ impl Entry {
         }
     }
 
-    /// Whether it changes who may grant and vote.
+    /// Whether it changes the set of voters.
     pub fn is_change(self) -> bool {
         matches!(self.kind(), Kind::Split | Kind::Joint | Kind::Leave)
     }

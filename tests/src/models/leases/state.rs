@@ -1,4 +1,4 @@
-//! What is stored of an execution: both halves' replicas, the oracle, and what reads missed.
+//! The state of the model: both halves' replicas, the oracle, and what reads missed.
 
 use super::node::{Entry, Kind, Lead, Node};
 use super::{Change, NODES, RIGHT, WHOLE};
@@ -17,15 +17,14 @@ pub struct State {
 }
 
 impl State {
-    /// The first node leads the range in term 1, and everybody knows. The right half begins in that term too, once it
-    /// exists.
+    /// The first node leads the range in term 1, and all nodes know it. The right half begins in that term too, once it exists.
     pub fn new() -> State {
         let mut groups = [[Node { term: 1, ..Node::default() }; NODES]; 2];
         groups[WHOLE][0].lead = Lead { leads: true, ..Lead::default() };
         State { next: 1, missed: 0, committed: 0, groups }
     }
 
-    /// The state that stands for all that differ by the numbers of like nodes, or by what nobody will look at.
+    /// The state that stands for all that differ by the numbers of like nodes, or by fields that are never read again.
     pub fn representative(mut self, change: Change) -> State {
         for n in 0..NODES {
             let split = self.has_right(n);

@@ -1,4 +1,4 @@
-//! What may happen next to a range with leases.
+//! The transitions of the model of leases.
 
 use super::node::{Kind, Lead, Node};
 use super::voters::members;

@@ -1,4 +1,4 @@
-//! Who votes and grants, before, during and after a change.
+//! The voters before, during and after a change.
 
 use super::node::{Kind, Node};
 use super::{Change, Leases, NODES};

@@ -1,4 +1,4 @@
-//! What must be so in every state of three-phase commit.
+//! The invariants of three-phase commit.
 
 use super::super::registers::{Cell, Verdict};
 use super::{Action, Phase, State, ThreePhase};
@@ -6,7 +6,7 @@ use quorate_txn::api::RegisterState;
 use quorate_txn::commit::quorum;
 
 impl ThreePhase {
-    /// Once somebody has it committed, a quorum holds that, and goes on holding it until it is collected.
+    /// Once the attempt counts as committed anywhere, a quorum holds that, and goes on holding it until it is collected.
     pub(super) fn commit_lies_in_a_quorum(&self, state: &State) -> bool {
         let committed = state.history.committed;
         let holds = |register: Cell| {
@@ -18,15 +18,15 @@ impl ThreePhase {
         committed == 0 || holding >= quorum(acceptors().count())
     }
 
-    /// Nobody proposes a commit while a participant may still refuse it.
+    /// No commit is proposed while a participant may still refuse it.
     pub(super) fn commit_is_voted(&self, state: &State) -> bool {
         state.processes.iter().all(|process| !process.sent.is_commit())
             || self.registers(state).take(self.participants).all(|register| !register.is(RegisterState::None))
     }
 
-    /// One more terminator would end the attempt now, even if any one group of a majority of three were away; unless
-    /// all whom it reaches have forgotten the attempt. It asks twice if it must. An arbiter is no spare any more once its floor
-    /// has passed the attempt: it could have been asked for as long as records are kept.
+    /// One more terminator would end the attempt now, even if any one group of a majority of three were away; unless all
+    /// members that it reaches have forgotten the attempt. It asks twice if it must. An arbiter is no spare any more once
+    /// its floor has passed the attempt: it could have been asked for as long as records are kept.
     pub(super) fn recovery_ends(&self, state: &State) -> bool {
         let last = self.processes - 1;
         if state.processes[last].phase != Phase::Idle {

@@ -7,18 +7,18 @@
 //!   terminators (ballots 1 ..) Inquire(b) ─► Survey::decide ─► PreCommit(b, C=b+1) / PreAbort(b) ─► quorum ─► told
 //!   range                      attempt floor: NONE, ABORTED, and COMMITTED where all have ended, become FORGOTTEN
 //! ```
-//! The coordinator gives up early too (PreAbort before all have voted): the product inquires instead, the protocol
-//! allows both. Two participants decide together; three or four by the majority of three; two with an arbiter by the
-//! majority of the three. An arbiter is a group without keys and without a vote: anybody's CanCommit makes its register, at
-//! any time before its floor has passed the attempt, and no other message does.
+//! The coordinator gives up early too (PreAbort before all have voted): the product inquires instead, the protocol allows
+//! both. Two participants decide together; three or four by the majority of three; two with an arbiter by the majority of
+//! the three. An arbiter is a group without keys and without a vote: any CanCommit makes its register, at any time before
+//! its floor has passed the attempt, and no other message does.
 //!
 //! Forgotten is no vote and no outcome: the attempt may have been committed and collected everywhere. A terminator
-//! keeps in mind who answered so. A register that it then finds undecided, in a later ask, proves that these were
+//! remembers the members that answered so. A register that it then finds undecided, in a later ask, proves that these were
 //! ABORTED or never voted.
 //!
-//! Bounds: a ballot per terminator (one that tries again is one more, with what it knew of who has forgotten); commit
-//! IDs are 1 and ballot + 1, for only their being different matters. Members of one kind are alike: states that differ
-//! by their order count once.
+//! Bounds: a ballot per terminator (one that tries again is one more, with its list of members that have forgotten); commit
+//! IDs are 1 and ballot + 1, for only their being different matters. Members of one kind are alike: states that differ by
+//! their order count once.
 
 mod claims;
 mod state;
@@ -41,7 +41,7 @@ pub enum Mutant {
     /// None: the protocol as it is.
     #[default]
     None,
-    /// Textbook three-phase commit: who voted yes aborts by a timer, who accepted a commit commits by one.
+    /// Textbook three-phase commit: a participant that voted yes aborts by a timer, one that accepted a commit commits by one.
     TimersDecide,
     /// A register accepts proposals below the ballot that it promised.
     FenceIgnored,
@@ -81,7 +81,7 @@ impl Mutant {
     }
 }
 
-/// Who takes part, and what is wrong.
+/// The size of the model, and its planted bug.
 #[derive(Clone, Debug)]
 pub struct ThreePhase {
     participants: usize,
@@ -93,7 +93,7 @@ pub struct ThreePhase {
 }
 
 impl ThreePhase {
-    /// Two to four participants, and terminators of whom there are two or three.
+    /// Two to four participants, and two or three terminators.
     pub fn new(participants: usize, terminators: usize) -> ThreePhase {
         let (processes, surveyed) = (terminators + 1, Members::new(participants, false));
         ThreePhase { participants, arbiter: false, collects: true, processes, mutant: Mutant::None, surveyed }

@@ -1,4 +1,4 @@
-//! What is stored of an execution of three-phase commit.
+//! The state of the model of three-phase commit.
 
 use super::super::registers::{Cell, Forgotten, History, Verdict};
 use super::{MEMBERS, PROCESSES};
@@ -70,7 +70,7 @@ impl State {
         self.enter(process, Phase::Done);
     }
 
-    /// A process enters a phase and drops the answers to the one before; who has forgotten stays known.
+    /// A process enters a phase and drops the answers to the one before, but remembers the members that have forgotten.
     pub fn enter(&mut self, process: usize, phase: Phase) {
         self.processes[process].phase = phase;
         for column in &mut self.columns {

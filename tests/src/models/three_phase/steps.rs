@@ -1,4 +1,4 @@
-//! What may happen next in three-phase commit.
+//! The transitions of the model of three-phase commit.
 
 use super::super::registers::{Answer, Cell, Forgotten, Verdict, ballot};
 use super::{Mutant, Phase, State, ThreePhase};
@@ -15,7 +15,7 @@ pub enum Action {
     CanCommit(usize, bool),
     /// Inquire of this process arrives at this member.
     Inquire(usize, usize),
-    /// A terminator that knows of somebody who has forgotten begins anew, as this other process.
+    /// A terminator that knows of a member that has forgotten begins anew, as this other process.
     Again(usize, usize),
     /// A process makes its proposal.
     Decide(usize, Verdict),
@@ -176,7 +176,7 @@ impl ThreePhase {
         (process + 1..self.processes).find(|other| state.processes[*other].phase == Phase::Idle)
     }
 
-    /// Takes note of who has forgotten; whether that, and a register still undecided, says that the attempt is aborted.
+    /// Records the members that have forgotten; whether that, and a register still undecided, says that the attempt is aborted.
     fn concludes(&self, state: &mut State, process: usize, member: usize, answer: Answer) -> bool {
         let none = Answer::Register(Cell::default());
         let forgotten = answer == Answer::Forgotten || answer == none && self.mutant == Mutant::NoneIsForgotten;

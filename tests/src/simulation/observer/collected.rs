@@ -1,4 +1,4 @@
-//! What was collected as garbage, and whether it was garbage.
+//! Checks that garbage collection removed only garbage.
 //!
 //! ```text
 //!   a version     goes only when a newer one lies at or below the history floor of its range

@@ -1,4 +1,4 @@
-//! What nodes say to each other, held against the disks at the moment of sending.
+//! Checks each message between nodes against the disks at the moment of sending.
 //!
 //! ```text
 //!   AppendReply{index}         the entry is durable on the sender's disk, or applied by an image
@@ -88,7 +88,7 @@ impl MessageObserver {
         }
     }
 
-    /// Everything that contradicts the rules above, in words.
+    /// Describes each violation of the rules above.
     #[must_use]
     pub fn take(&self) -> Vec<String> {
         std::mem::take(&mut self.state.lock().findings)

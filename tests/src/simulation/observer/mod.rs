@@ -65,7 +65,7 @@ impl ClusterObserver {
         self.replicas.lock().crashed(node, engine);
     }
 
-    /// Everything that contradicts the rules above, in words.
+    /// Describes each violation of the rules above.
     #[must_use]
     pub fn take(&self) -> Vec<String> {
         let mut findings = self.registers.lock().take();

@@ -46,7 +46,7 @@ fn puts(ops: &[Op]) -> impl Iterator<Item = (&[u8], &[u8])> {
 }
 
 impl Registers {
-    /// A batch is about to be written; which registers it changes as no replica did before, in words.
+    /// Checks a batch before it is written, and describes the register changes that no replica has made before.
     pub(super) fn writes(&mut self, ops: &[Op]) -> Vec<String> {
         // Plans first: a header may come before its plan in one batch.
         for (key, value) in puts(ops) {

@@ -85,7 +85,7 @@ pub fn write(blocks: &[Block]) -> String {
     format!("{}\n", text.trim_end())
 }
 
-/// OIDs of objects that users make differ from server to server; so does the order of rows that nobody asked for.
+/// OIDs of objects that users make differ from server to server; so does the order of rows without ORDER BY.
 fn normalized(answer: &str, sql: &str) -> String {
     let answer = answer.trim_end().replace(postgres::DATABASE, "postgres");
     let shown = |cell: &str| {

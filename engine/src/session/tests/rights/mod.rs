@@ -1,4 +1,4 @@
-//! Who may do what, with PostgreSQL 15's answers.
+//! Privileges, compared with PostgreSQL 15's answers.
 //!
 //! `needs.tsv` is a table of statements and of what a role must be given to run them. Each statement is run with all of that,
 //! and without each part; `needs.txt` holds what PostgreSQL says then:
@@ -259,7 +259,7 @@ async fn a_revoke_counts_from_the_next_statement_on() {
     }
     owner.simple("GRANT DELETE ON t TO app", &mut Lines::default()).await.unwrap();
     assert_eq!(run_alone(&mut app, "EXECUTE p").await, "ok");
-    // What others do is for those who watch over the server.
+    // The activity of other sessions is visible to monitoring roles only.
     for sql in ["SELECT * FROM quorate.locks", "SELECT * FROM quorate.in_doubt", "SHOW RANGES"] {
         assert!(run_alone(&mut app, sql).await.starts_with("42501: permission denied for view "), "{sql}");
     }

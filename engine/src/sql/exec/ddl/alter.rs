@@ -228,7 +228,7 @@ async fn add_column(
     Ok(())
 }
 
-/// The next value of a sequence that nobody else knows yet.
+/// The next value of a sequence that no other transaction sees yet.
 fn number(writer: &Writer<'_, '_>, state: &mut SequenceState, sequence: &Sequence, ty: &Type) -> Result<Value> {
     let next = state.next(sequence)?;
     *state = SequenceState { last: next, called: true };

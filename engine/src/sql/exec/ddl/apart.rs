@@ -12,8 +12,8 @@ const ATTEMPTS: u32 = 100;
 /// Changes a table; does nothing if it is gone.
 ///
 /// # Errors
-/// Those of `change`; 42P07 if a new name is taken; [`SqlState::LOCK_NOT_AVAILABLE`](crate::error::SqlState) if somebody else
-/// changes the table, and `wait` says not to wait.
+/// Those of `change`; 42P07 if a new name is taken; [`SqlState::LOCK_NOT_AVAILABLE`](crate::error::SqlState) if another
+/// transaction changes the table, and `wait` says not to wait.
 pub async fn change_table(
     client: &Client,
     id: TableId,

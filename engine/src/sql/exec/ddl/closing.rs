@@ -1,15 +1,15 @@
-//! Changes that look at all rows of a table, beside others who write to it.
+//! Schema changes that scan all rows of a table under concurrent writes.
 //!
 //! ```text
 //!   1  a small table     as it is; what others write meanwhile makes the commit fail, and the statement begins anew
-//!   2  otherwise         the table is closed, by a transaction of its own. Who has planned to write to it before cannot commit
-//!                        any more; who comes later waits (`session::closed`)
+//!   2  otherwise         the table is closed, by a transaction of its own. Writes planned before that cannot commit
+//!                        any more; later ones wait (`session::closed`)
 //!   3                    the statement begins anew, takes the lock of the descriptor, and has the rows for itself. What it
 //!                        writes of the table opens it
 //! ```
 //! So a change ends, however many others write. Readers go on all the time. A block does without: what it has read is fixed.
 //!
-//! A change that fails opens the table again. If its node is gone, those do so who wait ([`open_abandoned`]).
+//! A change that fails opens the table again. If its node is gone, a waiting statement does so ([`open_abandoned`]).
 
 use super::super::run::Context;
 use super::apart::change_table;
@@ -22,7 +22,7 @@ use quorate_storage::Span;
 use quorate_txn::{Client, Error as TxnError, LockMode, LockWait, RetryReason, Scan};
 use std::sync::Arc;
 
-/// Rows that are changed without closing the table, if nobody comes in between.
+/// Rows that are changed without closing the table, if no writer interferes.
 const FEW: u64 = 2_000;
 
 /// The table whose rows a statement looks at, all of them.
@@ -47,7 +47,7 @@ fn needs_rows(action: &AlterAction, table: &Table) -> bool {
     }
 }
 
-/// Makes sure that nobody writes to the table, if it is large or others were in the way before.
+/// Closes the table to writers if it is large, or if an earlier attempt met a conflict.
 ///
 /// # Errors
 /// 40001 once it is closed: the statement has to begin anew, to see the last rows.
@@ -63,12 +63,12 @@ pub async fn keep_out(context: &mut Context<'_>, table: &Table) -> Result<()> {
     let now = context.txn.get(&descriptor_key(table.id.0), lock).await?;
     match now.map(|bytes| Descriptor::from_bytes(&bytes)).transpose()? {
         Some(Descriptor::Table(now)) if now == *table => Ok(()),
-        // Somebody else has closed it, and is done.
+        // Another change closed it and has finished.
         _ => Err(TxnError::Retry(RetryReason::Aborted).into()),
     }
 }
 
-/// Whether the table is so small, and so calm, that nobody is kept out.
+/// Whether the table is small and idle enough to stay open.
 pub async fn is_quick(context: &mut Context<'_>, table: &Table) -> Result<bool> {
     Ok(!context.txn.is_again() && has_few_rows(context, table).await?)
 }
@@ -90,7 +90,7 @@ pub fn open_again(context: &Context<'_>, table: TableId) {
     drop(context.env.facts.runtime.spawn(opening));
 }
 
-/// Opens a table that is closed while nobody changes it.
+/// Opens a closed table that no transaction is changing.
 pub async fn open_abandoned(client: &Client, table: TableId) -> Result<()> {
     match close(client, table, (LockWait::NoWait, false)).await {
         Err(error) if error.is(SqlState::LOCK_NOT_AVAILABLE) => Ok(()),

@@ -74,7 +74,7 @@ pub async fn create_serial(
     writer.start_sequence(id, SequenceState::start(options)).await?;
     writer.put_sequence(sequence.clone()).await?;
     let schema = writer.view.schema_name(schema).unwrap_or_default();
-    // Whoever inserts may have another search path.
+    // The inserting session may have another search path.
     let default = sequence_default(&format!("{}.{}", quote_ident(schema), quote_ident(name)));
     Ok((sequence, default))
 }

@@ -59,8 +59,8 @@ pub async fn remove(writer: &mut Writer<'_, '_>, removal: &Removal, cascade: boo
     Ok(())
 }
 
-/// What goes besides what was named, and what it needs: relations of a schema, each with what needs it; then the rest. The
-/// sequence of a column goes without saying.
+/// The dependent objects that are dropped too, each with the object that it depends on: first a schema's relations and
+/// their dependents, then the rest. The sequence of a column goes without saying.
 fn reasons(writer: &Writer<'_, '_>, removal: &Removal, dependents: &[(Dependent, u32)]) -> Vec<(String, String)> {
     let schema_of = |id| removal.schemas.iter().find(|schema| schema.id == id).map(|it| format!("schema {}", it.name));
     let tables = removal.tables.iter().filter_map(|id| Some((id.0, schema_of(writer.view.table(*id)?.schema)?)));

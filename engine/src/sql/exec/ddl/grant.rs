@@ -1,7 +1,7 @@
 //! GRANT and REVOKE of rights, and ALTER DEFAULT PRIVILEGES.
 //!
-//! A grant is made in the name of whoever has the grant option: the owner, if he or a superuser asks. Who may pass on only a
-//! part of what he grants is told so.
+//! A grant is recorded under the role with the grant option: the owner, if the owner or a superuser runs it. A role that
+//! may grant only some of the privileges gets a warning.
 
 use super::role::{role_of, roles_of};
 use super::writer::Writer;
@@ -74,7 +74,7 @@ fn wanted(grant: &Grant, class: ObjectClass, as_tables: bool) -> Result<Wanted> 
     Ok(wanted)
 }
 
-/// The ids of those who get or lose something.
+/// The ids of the grantees.
 fn grantees(writer: &Writer<'_, '_>, specs: &[RoleSpec]) -> Result<Vec<RoleId>> {
     let id = |spec: &RoleSpec| match spec {
         RoleSpec::Public => Ok(PUBLIC),
@@ -173,7 +173,7 @@ fn column_named(writer: &Writer<'_, '_>, relation: u32, name: &str) -> Result<Co
     })
 }
 
-/// Changes an access list as far as whoever asks may do it.
+/// Changes an access list as far as the current role may.
 fn change(
     writer: &Writer<'_, '_>,
     grant: &Grant,
@@ -223,8 +223,8 @@ fn tell(writer: &Writer<'_, '_>, grant: &Grant, nothing: bool, on: &On<'_>) {
     writer.context.env.notice(Notice::warning(state, format!("{some} privileges {done} for {of}")));
 }
 
-/// In whose name the grant is made, and which of the rights he may pass on: the owner if whoever asks has his rights, else the
-/// role with the most grant options among those that he is.
+/// The grantor to record, and the rights that it may grant: the owner if the current role has the owner's rights, else the
+/// one of its roles with the most grant options.
 fn best_grantor(writer: &Writer<'_, '_>, wanted: Rights, on: &On<'_>) -> (RoleId, Rights) {
     let actor = writer.actor();
     if actor.holds(on.owner) {

@@ -2,13 +2,13 @@
 //!
 //! ```text
 //!   statement ─► Writer: descriptors changed in the transaction and in a copy of the view (the session's overlay)
-//!                  └► data: built under new index ids, which nobody reads before the commit
+//!                  └► data: built under new index ids, which no query reads before the commit
 //! ```
 //! Others may write to the table meanwhile: see `closing` and `online`.
 //!
-//! Data of a statement outside a block are written in chunks, each in a transaction of its own; the statement's
-//! transaction has read the whole table, so that its commit fails if anybody wrote to it meanwhile. Inside a block the
-//! data go into the transaction itself, because later statements of it must see them.
+//! Data of a statement outside a block are written in chunks, each in a transaction of its own; the statement's transaction
+//! has read the whole table, so that its commit fails if another transaction wrote to it meanwhile. Inside a block the data
+//! go into the transaction itself, because later statements of it must see them.
 //!
 //! Invariant: a dropped or truncated table's data are left in place under ids that are never used again.
 

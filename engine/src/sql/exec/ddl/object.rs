@@ -29,7 +29,7 @@ pub async fn create_database(writer: &mut Writer<'_, '_>, name: &str, owner: Opt
     put_schema(writer, id, "public").await
 }
 
-/// Another owner than the current role, who must be a member of it.
+/// Another owner than the current role, which must be a member of it.
 fn owner_of(writer: &Writer<'_, '_>, owner: Option<&RoleSpec>) -> Result<Option<RoleId>> {
     let Some(owner) = owner else { return Ok(None) };
     let owner = role_of(writer, owner)?;

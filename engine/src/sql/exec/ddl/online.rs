@@ -1,13 +1,13 @@
-//! CREATE INDEX beside those who write to the table.
+//! CREATE INDEX under concurrent writes.
 //!
 //! ```text
-//!   1  the index is there, not ready: whoever writes to the table writes to it, nobody reads it
+//!   1  the index is there, not ready: writers maintain it, queries do not use it
 //!   2  batches of rows, each in a transaction of its own that fails if their indexed columns change meanwhile; then it is made
 //!      smaller, down to one row that is locked
 //!   3  the index is ready
 //! ```
-//! Who has planned to write without the index cannot commit after 1. So every row has its entry after 2: of an old row the
-//! batch has written it, and of one that has changed since, its writer.
+//! A write planned without the index cannot commit after step 1. So every row has its entry after step 2: a batch wrote it
+//! for an old row, the writer for a changed one.
 //!
 //! If the statement fails or its client goes, the index goes with it. If the node is lost, it stays as one that is not ready:
 //! `\d` shows it as invalid, and it can be dropped.
@@ -31,7 +31,7 @@ use quorate_txn::{
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Rows of a batch that nobody disturbs.
+/// Rows per batch while there are no conflicts.
 const BATCH: u64 = 4_000;
 
 /// Builds an index; the table is as the statement was planned for it.
@@ -205,7 +205,7 @@ impl Filler {
         let page = txn.scan(Scan { limit: Some(size), looks_only: true, ..Scan::all(span.clone()) }).await?;
         let mut pairs = page.pairs;
         if let ([(key, value)], 1) = (pairs.as_mut_slice(), size) {
-            // Nobody changes it once it is locked; and it is the first that the transaction reads, so that this is its newest state.
+            // The lock keeps it from changing, and as the transaction's first read it returns the newest state.
             match txn.get(key, Some((LockMode::Update, LockWait::Wait))).await? {
                 Some(newest) => *value = newest,
                 None => pairs.clear(),

@@ -55,7 +55,8 @@ fn refuse_owned(writer: &Writer<'_, '_>, class: ObjectClass, id: u32) -> Result<
     Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, message).with_detail(detail))
 }
 
-/// Gives an object to another owner, with the sequences of its columns; rights that the old one had granted are his now.
+/// Gives an object to another owner, with the sequences of its columns; rights that the old one had granted count as
+/// granted by the new one.
 async fn give(writer: &mut Writer<'_, '_>, (class, id): Object, new: RoleId) -> Result<()> {
     let mut objects = vec![(class, id)];
     if class == ObjectClass::Table {
@@ -88,7 +89,7 @@ fn objects(writer: &Writer<'_, '_>) -> Vec<Object> {
     objects
 }
 
-/// The roles whose objects are changed; whoever asks must have their rights.
+/// The roles whose objects are changed; the current role must have their rights.
 fn affected(writer: &Writer<'_, '_>, specs: &[RoleSpec], verb: &str, what: &str) -> Result<Vec<Arc<Role>>> {
     let roles = roles_of(writer, specs)?;
     let actor = writer.actor();

@@ -1,7 +1,7 @@
 //! Roles: what they are, whose members they are, and what their sessions begin with.
 //!
-//! Who may do what follows PostgreSQL 15: superusers change superusers, CREATEROLE changes the others, and everybody his own
-//! password and settings.
+//! The rules are those of PostgreSQL 15: superusers change superusers, CREATEROLE changes the others, and every role its
+//! own password and settings.
 
 use super::owner;
 use super::writer::{Writer, name_taken};
@@ -51,7 +51,7 @@ fn refuse_reserved(name: &str) -> Result<()> {
     Err(error.with_detail("Role names starting with \"pg_\" are reserved."))
 }
 
-/// What is kept of the password in `PASSWORD '...'`; nobody can log in with an empty one.
+/// What is kept of the password in `PASSWORD '...'`; an empty one allows no login.
 fn verifier(writer: &Writer<'_, '_>, password: Option<&str>) -> Result<Option<String>> {
     let env = &writer.context.env;
     match password {

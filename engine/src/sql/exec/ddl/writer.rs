@@ -28,7 +28,7 @@ pub struct Writer<'w, 'a> {
     pub in_block: bool,
     /// What went because something else did (CASCADE).
     pub cascaded: Vec<String>,
-    /// Who owns what is made, if that is not the current role.
+    /// The owner of new objects, if that is not the current role.
     pub owner: Option<RoleId>,
     changed: bool,
     ids: std::ops::Range<u32>,
@@ -57,7 +57,7 @@ impl<'w, 'a> Writer<'w, 'a> {
         self.changed.then_some(self.view)
     }
 
-    /// Who asks.
+    /// The current role.
     pub fn actor(&self) -> Arc<Actor> {
         self.context.env.facts.actor.clone()
     }
@@ -92,8 +92,8 @@ impl<'w, 'a> Writer<'w, 'a> {
         Ok(())
     }
 
-    /// A new object belongs to whoever made it, with the rights that he wants for such objects; the sequence of a column to the
-    /// owner of the table. What PostgreSQL's first role owns without any needs no record.
+    /// A new object belongs to its creator, with that role's default privileges; the sequence of a column to the owner of
+    /// the table. What PostgreSQL's first role owns without any needs no record.
     fn own(&mut self, descriptor: &Descriptor) -> Result<()> {
         let (class, schema) = match descriptor {
             Descriptor::Role(_) => return Ok(()),
@@ -303,8 +303,8 @@ impl<'w, 'a> Writer<'w, 'a> {
         Ok(())
     }
 
-    /// Waits for transactions that have locked the object (LOCK TABLE), or change it. What is written of it is made from the
-    /// catalog as the statement found it, so nobody may have changed it since.
+    /// Waits for transactions that have locked the object (LOCK TABLE), or change it. The new descriptor derives from the
+    /// catalog that the statement read, so the old one must be unchanged since.
     async fn lock(&mut self, id: u32) -> Result<()> {
         let key = store::descriptor_key(id);
         if !planted("descriptor-unrelied") {

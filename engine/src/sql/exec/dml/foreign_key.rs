@@ -11,8 +11,8 @@
 //! in batches; a parent in the same table may come after its child, and a later row may break another constraint, which then
 //! is the one to report: children without parents wait for the end ([`Orphans`]).
 //!
-//! At READ COMMITTED, whose clients do not expect to run a transaction again, both sides take locks as PostgreSQL does: who
-//! deletes a parent and who inserts a child wait for each other, and the later one is told what is missing.
+//! At READ COMMITTED, whose clients do not expect to run a transaction again, both sides take locks as PostgreSQL does: the
+//! deletion of a parent and the insertion of a child wait for each other, and the later one fails.
 //!
 //! Invariant: a key with a NULL refers to nothing (MATCH SIMPLE).
 //! Invariant: equal values of types that a foreign key may join (integers, strings) are equal bytes in keys, so that none is

@@ -121,8 +121,8 @@ pub fn depend_on(txn: &mut Transaction, key: &[u8]) {
     }
 }
 
-/// Whether whoever writes the same key is waited for when it is written, not left to the commit: at READ COMMITTED, whose clients
-/// do not expect to run a transaction again, and when that has happened once.
+/// Whether a write waits for other writers of its key instead of conflicting at commit: at READ COMMITTED, whose clients do
+/// not expect to run a transaction again, and when that has happened once.
 pub fn waits(txn: &Transaction) -> bool {
     txn.isolation() == Isolation::ReadCommitted || txn.is_again()
 }

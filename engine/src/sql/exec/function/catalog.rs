@@ -193,7 +193,7 @@ fn serial_sequence(call: &Call<'_>) -> Result<Value> {
     }))
 }
 
-/// Sizes as people read them.
+/// A size with a unit, as `pg_size_pretty` writes it.
 fn size_pretty(bytes: f64) -> String {
     const UNITS: [&str; 5] = ["bytes", "kB", "MB", "GB", "TB"];
     let mut size = bytes;

@@ -129,7 +129,7 @@ impl Call<'_> {
         }
     }
 
-    /// Argument `index` as people read it.
+    /// Argument `index` in its text format.
     pub fn shown(&self, index: usize) -> String {
         let Some(value) = self.args.get(index) else { return String::new() };
         let mut out = String::new();

@@ -223,7 +223,7 @@ fn role_text(view: &CatalogView, role: RoleId) -> String {
     }
 }
 
-/// `acldefault(kind, owner)`: what the owner of an object and everybody may do unless something else is said.
+/// `acldefault(kind, owner)`: the default privileges of an object's owner and of PUBLIC.
 fn default_access(call: &Call<'_>) -> Value {
     let owner = RoleId(u32::try_from(call.int(1)).unwrap_or_default());
     let class = match call.text(0) {
@@ -275,8 +275,8 @@ pub fn explode(env: &Env, acl: &Array) -> Result<Vec<Row>> {
     Ok(rows)
 }
 
-/// Fails unless whoever asks may use a sequence in one of these ways. That of an identity column is used by those who write to
-/// the table.
+/// Fails unless the current role may use a sequence in one of these ways. The sequence of an identity column is covered by
+/// the right to write to its table.
 pub fn check_sequence(env: &Env, id: SequenceId, rights: Rights) -> Result<()> {
     let (actor, view) = (&env.facts.actor, &env.facts.catalog);
     if actor.superuser || !actor.rights_on(view, ObjectClass::Sequence, id.0).common(rights).is_none() {

@@ -1,4 +1,4 @@
-//! Functions of the session: who, where, settings, sequences.
+//! Functions of the session: roles, database, settings, sequences.
 
 use super::privilege::check_sequence;
 use super::{Call, text, text_value};
@@ -124,7 +124,7 @@ fn next_value(call: &Call<'_>) -> Result<Value> {
     }
 }
 
-/// Who lets nodes in must be a superuser.
+/// Only superusers change the membership of the cluster.
 fn refuse_others(call: &Call<'_>, function: &str) -> Result<()> {
     if call.env.facts.actor.superuser {
         return Ok(());

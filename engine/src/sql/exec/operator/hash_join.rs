@@ -12,7 +12,7 @@ use ahash::RandomState;
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 
-/// A hash map whose order of iteration nobody looks at, hashed the same way in every run.
+/// A hash map whose order of iteration is never used, hashed the same way in every run.
 pub type Table<V> = HashMap<Vec<Value>, V, RandomState>;
 
 /// An empty table.

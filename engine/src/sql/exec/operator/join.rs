@@ -1,4 +1,4 @@
-//! What all joins share, and the join by trying pairs.
+//! The common parts of joins, and the nested-loop join.
 
 use super::super::program::{Step, Tree};
 use super::super::{Context, Row};

@@ -204,7 +204,7 @@ impl Settings {
         self.derive(&key)
     }
 
-    /// RESET ALL: of all but who the session is.
+    /// RESET ALL, which keeps the session's roles.
     pub fn reset_all(&mut self, in_transaction: bool) -> Result<(), Error> {
         self.remember(in_transaction);
         let stays = |key: &Key| matches!(key, Key::Defined(index) if matches!(DEFINITIONS[*index].kind, Kind::Role));

@@ -97,8 +97,8 @@ impl<'a> Rows<'a> {
         }
     }
 
-    /// The rows that every database has, with the rights that somebody has changed on built-in functions and types: their lists
-    /// are in the last column.
+    /// The rows that every database has, with the changed rights on built-in functions and types: their lists are in the
+    /// last column.
     fn fill_fixed(&mut self) {
         let class = match self.name() {
             "pg_proc" => Some(ObjectClass::Function),

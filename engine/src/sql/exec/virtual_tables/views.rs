@@ -1,4 +1,4 @@
-//! Sequences, and the views of `pg_catalog` that show tables, indexes and sequences in a form for people.
+//! Sequences, and the views of `pg_catalog` that show tables, indexes and sequences in readable form.
 
 use super::super::function::index_definition;
 use super::{Rows, depend, named_indexes, oid, rights, schema_name, text, types};

@@ -1,4 +1,4 @@
-//! What is refused, and with which words.
+//! Refused statements and their error messages.
 
 use super::catalog::World;
 use crate::sql::types::Type;

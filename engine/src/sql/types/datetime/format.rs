@@ -118,7 +118,7 @@ fn write_day(days: i32, style: TextStyle, mark: char, out: &mut String) -> bool 
     before_christ
 }
 
-/// The year as people count it, and whether it is before Christ.
+/// The calendar year, and whether it is before Christ.
 fn era(year: i32) -> (i32, bool) {
     if year <= 0 { (1 - year, true) } else { (year, false) }
 }

@@ -22,7 +22,7 @@ const DEFAULT_RULE: &str = ",M3.2.0,M11.1.0";
 pub struct Zone {
     zone: TimeZone,
     name: String,
-    /// What stands for the zone behind a time; `None`: what the database says.
+    /// The abbreviation printed after a time; `None` uses that of the time zone database.
     short: Option<String>,
 }
 

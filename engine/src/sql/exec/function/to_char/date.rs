@@ -101,7 +101,7 @@ impl Parts {
         Ok(out)
     }
 
-    /// The year as people count it.
+    /// The calendar year, which skips year 0.
     fn shown_year(&self, year: i64) -> i64 {
         if self.zone.is_some() && year <= 0 { 1 - year } else { year }
     }

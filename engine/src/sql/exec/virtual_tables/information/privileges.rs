@@ -1,7 +1,6 @@
-//! The views of `information_schema` about roles and rights, and whom the other views show what.
+//! The views of `information_schema` about roles and rights, and the visibility rules of the other views.
 //!
-//! Who asks sees the rights that he has granted or been granted, and those of everybody; the objects that he owns or has a
-//! right on.
+//! A role sees the rights that it has granted or received, those of PUBLIC, and the objects that it owns or has a right on.
 
 use super::super::asked::Relations;
 use super::super::rights::{owner, role_name};
@@ -51,7 +50,7 @@ pub fn relations(rows: &Rows<'_>, of_constraints: bool) -> Relations {
     relations
 }
 
-/// Whether a right is shown: to those who have granted or been granted it, and if it is everybody's.
+/// A right is shown to its grantor and its grantee, and to all roles if it is granted to PUBLIC.
 fn is_shown(rows: &Rows<'_>, item: &AclItem) -> bool {
     let actor = &rows.env.facts.actor;
     let is_own = actor.holds(item.grantor) || item.grantee != PUBLIC && actor.holds(item.grantee);
@@ -124,7 +123,7 @@ fn column_privileges(rows: &mut Rows<'_>) {
     }
 }
 
-/// USAGE on sequences, and on collations, which are for everybody.
+/// USAGE on sequences, and on collations, which PUBLIC may use.
 fn usage_privileges(rows: &mut Rows<'_>) {
     for sequence in rows.asked.relations(rows.env).sequences {
         let id = sequence.id.0;
@@ -160,7 +159,7 @@ fn usage_privileges(rows: &mut Rows<'_>) {
     }
 }
 
-/// The roles that whoever asks is a member of, himself or through others.
+/// The direct and indirect memberships of the current role.
 fn memberships(rows: &mut Rows<'_>) {
     let actor = rows.env.facts.actor.clone();
     let admins_only = rows.name() == "administrable_role_authorizations";
