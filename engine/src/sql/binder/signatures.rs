@@ -433,3 +433,6 @@ pub(super) const PARAMETERS: &[(&str, &str)] = &[
     ("jsonb_path_query_array", "target,path,vars={},silent=false"),
     ("jsonb_path_query_first", "target,path,vars={},silent=false"),
 ];
+
+#[cfg(test)]
+mod tests;
