@@ -12,9 +12,7 @@ static NOTE: Statement =
 pub struct Transfer {
     /// Unique number.
     pub id: i64,
-    /// Pays.
     pub from: i64,
-    /// Receives.
     pub to: i64,
     /// How much.
     pub amount: i64,

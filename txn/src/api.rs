@@ -107,7 +107,6 @@ pub struct Holding {
 /// What to do when a lock is held.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub enum LockWait {
-    /// Queue.
     #[default]
     Wait,
     /// Answer [`Reply::LockNotAvailable`].
@@ -126,7 +125,6 @@ pub enum Read {
     },
     /// Pairs of a span.
     Scan {
-        /// Where.
         span: Span,
         /// At most so many pairs (0: as many as fit into one reply).
         limit: u64,
@@ -142,7 +140,6 @@ pub enum Request {
     /// (also absent ones) and the rows that scans find, then reads the newest state: see [`Reply::Rows`].
     Read {
         meta: TxnMeta,
-        /// What.
         reads: Vec<Read>,
         /// Volatile lock.
         lock: Option<(LockMode, LockWait)>,
@@ -244,7 +241,6 @@ pub enum Request {
     /// A [`Request::Read`] that locks, of a transaction that keeps track of its locks. Answered by [`Reply::Locked`].
     Lock {
         meta: TxnMeta,
-        /// What.
         reads: Vec<Read>,
         /// Volatile lock.
         lock: (LockMode, LockWait),
@@ -257,7 +253,6 @@ pub enum Request {
     },
     /// Gives back the locks that requests of an order in `(after, up_to]` got.
     UnlockSince {
-        /// Whose.
         attempt: Attempt,
         /// See above.
         after: u32,
@@ -554,9 +549,7 @@ pub enum RegisterState {
     PreCommit,
     /// Accepted an abort.
     PreAbort,
-    /// Decided.
     Committed,
-    /// Decided.
     Aborted,
 }
 

@@ -58,7 +58,6 @@ pub enum Word {
     Wait,
     /// It is to become `Prepared` or to go; only a transaction on the record can tell.
     Open,
-    /// This.
     Is(Value),
 }
 

@@ -42,7 +42,6 @@ pub struct Locked {
     pub key: Vec<u8>,
     /// A volatile lock in this mode; `None`: an intent of a transaction that is being committed, or a request waiting for it.
     pub mode: Option<LockMode>,
-    /// Whose.
     pub attempt: Attempt,
     /// Whether it is held; else it is waited for.
     pub granted: bool,

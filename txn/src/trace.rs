@@ -143,7 +143,6 @@ pub enum Phase {
     PrepareFast,
     /// Lay a chunk of intents.
     Spill,
-    /// Vote.
     CanCommit,
     /// Accept the commit.
     PreCommit,

@@ -55,7 +55,6 @@ pub enum Param {
     Text(String),
     /// A timestamp, microseconds since 2000-01-01.
     Time(i64),
-    /// NULL.
     Null,
 }
 
@@ -145,7 +144,6 @@ fn put_numeric(value: Decimal, out: &mut BytesMut) {
 /// One value of a result row.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Cell {
-    /// NULL.
     Null,
     /// Any integer.
     Int(i64),

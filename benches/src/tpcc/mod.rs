@@ -51,7 +51,6 @@ pub struct Options {
     pub ramp: Duration,
     /// Isolation level of every transaction.
     pub isolation: Isolation,
-    /// Pacing.
     pub pace: Pace,
     /// Repeats inputs, not interleavings.
     pub seed: u64,

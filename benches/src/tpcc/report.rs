@@ -15,9 +15,7 @@ pub struct Report {
     pub schema: u32,
     /// What was measured.
     pub target: String,
-    /// Scale.
     pub warehouses: i64,
-    /// Terminals.
     pub clients: usize,
     /// Isolation level.
     pub isolation: String,
@@ -52,7 +50,7 @@ pub struct Report {
 pub struct TypeReport {
     /// The type.
     pub name: &'static str,
-    /// Committed.
+    /// Transactions that committed.
     pub count: u64,
     /// Share of all.
     pub mix: f64,
@@ -66,7 +64,6 @@ pub struct TypeReport {
     pub p99: f64,
     /// 99.9th percentile.
     pub p999: f64,
-    /// Largest.
     pub max: f64,
     /// Rolled back as specified, percent.
     pub rollback: f64,

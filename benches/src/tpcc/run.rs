@@ -19,7 +19,6 @@ const EPOCH_2000: u64 = 946_684_800_000_000;
 pub struct TypeResults {
     /// Latencies of committed and rolled back executions, microseconds.
     pub latency: Histogram<u64>,
-    /// Committed.
     pub committed: u64,
     /// Rolled back as the specification wants it.
     pub rolled_back: u64,

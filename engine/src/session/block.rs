@@ -361,7 +361,7 @@ impl Session {
         }
     }
 
-    /// BEGIN
+    /// Runs BEGIN.
     pub(super) fn begin(&mut self, modes: TransactionModes) -> Result<CommandTag, Error> {
         match &mut self.block {
             Some(block) if block.explicit => {
@@ -409,7 +409,7 @@ impl Session {
         Ok(CommandTag::new(tag))
     }
 
-    /// ROLLBACK
+    /// Runs ROLLBACK.
     pub(super) async fn rollback(&mut self, chain: bool) -> Result<CommandTag, Error> {
         if chain {
             self.in_block("ROLLBACK AND CHAIN")?;
@@ -530,7 +530,7 @@ impl Session {
         }
     }
 
-    /// SAVEPOINT
+    /// Sets a savepoint.
     pub(super) async fn savepoint(&mut self, name: &str) -> Result<CommandTag, Error> {
         self.in_block("SAVEPOINT")?;
         self.ensure_transaction().await?;

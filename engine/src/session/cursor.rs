@@ -31,7 +31,7 @@ pub(super) struct SqlCursor {
 }
 
 impl Session {
-    /// DECLARE
+    /// Opens a cursor (DECLARE).
     pub(super) async fn declare(
         &mut self,
         name: &str,

@@ -80,7 +80,6 @@ pub enum IdentityError {
     Pem {
         /// Which one.
         what: &'static str,
-        /// Why.
         source: rustls::pki_types::pem::Error,
     },
     /// The certificate cannot be parsed.
@@ -103,7 +102,6 @@ pub enum IdentityError {
     File {
         /// The file.
         path: String,
-        /// Why.
         source: std::io::Error,
     },
 }

@@ -81,7 +81,6 @@ pub enum RaftBody {
     VoteReply {
         /// Answers a pre-vote.
         pre: bool,
-        /// Refused.
         reject: bool,
         /// The voter's commit index (when refused).
         commit: u64,

@@ -21,7 +21,6 @@ use std::fmt;
 pub enum Step {
     /// Read a list.
     Read {
-        /// Which.
         key: u64,
         /// What it held.
         list: Vec<u64>,
@@ -30,7 +29,6 @@ pub enum Step {
     Append {
         /// To which list.
         key: u64,
-        /// What.
         value: u64,
     },
 }
@@ -42,7 +40,6 @@ pub enum Outcome {
     Committed,
     /// It is not.
     Aborted,
-    /// Nothing.
     Unknown,
 }
 

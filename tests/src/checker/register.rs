@@ -31,7 +31,6 @@ pub enum Kind {
 /// One operation of a client.
 #[derive(Clone, Copy, Debug)]
 pub struct Operation {
-    /// Whose.
     pub process: u64,
     /// Of which register.
     pub key: u64,

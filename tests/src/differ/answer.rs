@@ -33,7 +33,6 @@ pub enum Answer {
     Done(u64),
     /// An error.
     Failed {
-        /// SQLSTATE
         state: String,
         /// The message.
         message: String,

@@ -71,7 +71,6 @@ pub struct Text {
 }
 
 impl Tree {
-    /// Words.
     pub fn words(words: impl Into<String>) -> Tree {
         Tree::Words(words.into())
     }

@@ -183,7 +183,6 @@ pub enum Verdict {
     /// Nothing yet.
     #[default]
     Open,
-    /// Abort.
     Abort,
     /// Commit at this ID.
     Commit(u8),

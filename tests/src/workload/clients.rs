@@ -35,7 +35,6 @@ pub struct Clients {
 /// How a transaction ended, as its client knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// Committed.
     Committed,
     /// Not committed.
     Aborted,

@@ -13,7 +13,6 @@ const MAX_ACCEPTORS: usize = 5;
 pub enum Value {
     /// Commit at this ID.
     Commit(TxnId),
-    /// Abort.
     Abort,
 }
 

@@ -99,7 +99,6 @@ pub(crate) struct Refused {
 }
 
 impl Refused {
-    /// Which.
     pub fn attempt(&self) -> Attempt {
         self.attempt
     }

@@ -17,7 +17,6 @@ use std::collections::BTreeMap;
 /// A write under way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Latch {
-    /// Whose.
     pub attempt: Attempt,
     /// Its versions will carry at least this ID: readers below pass.
     pub at: TxnId,

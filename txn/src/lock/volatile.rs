@@ -34,7 +34,6 @@ pub struct Grant {
 /// The locks of an attempt on their way to another leadership.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Travelling {
-    /// Whose.
     pub owner: Owner,
     grant: Grant,
     /// Key, mode and order of each.

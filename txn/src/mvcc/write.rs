@@ -10,7 +10,6 @@ use quorate_storage::{Error, Expect, Guard, Keyspace, Op};
 pub struct Batch {
     /// Conditions at apply.
     pub guards: Vec<Guard>,
-    /// Writes.
     pub ops: Vec<Op>,
 }
 

@@ -22,7 +22,7 @@ const MOST: usize = 16;
 /// IDs that nobody has taken yet.
 #[derive(Debug, Default)]
 pub(super) struct Ahead {
-    /// Ascending.
+    /// In ascending order.
     ids: Vec<CommitIds>,
     /// More are on their way.
     drawing: bool,

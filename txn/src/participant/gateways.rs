@@ -12,7 +12,6 @@ use std::sync::OnceLock;
 /// A gateway tells that it lives.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Alive {
-    /// Which.
     pub gateway: NodeId,
     /// Its process.
     pub incarnation: u64,
@@ -40,7 +39,7 @@ struct Heard {
     last: Instant,
     /// Attempts below it hold no locks, unless they are active.
     floor: u64,
-    /// Ascending.
+    /// In ascending order.
     active: Vec<u64>,
     /// What its oldest transaction reads, when it was announced last.
     oldest: Option<TxnId>,

@@ -90,7 +90,6 @@ pub enum TokenState {
 /// A provisional version. It shares the bytes that it was read from.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Intent {
-    /// Whose.
     pub attempt: Attempt,
     /// Where its record is.
     pub part_key: Bytes,
@@ -137,7 +136,6 @@ pub struct Old {
 /// A record that may be forgotten.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Decided {
-    /// Which.
     pub record: RecordKey,
     /// COMMITTED or ABORTED.
     pub state: RegisterState,

@@ -63,7 +63,6 @@ pub struct TxnOptions {
 /// A read of many keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Scan {
-    /// Where.
     pub span: Span,
     /// At most so many pairs.
     pub limit: Option<u64>,

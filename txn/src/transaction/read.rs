@@ -22,7 +22,6 @@ pub(super) type Lock = Option<(LockMode, LockWait)>;
 
 /// What a range answered to reads.
 pub(super) struct Rows {
-    /// Which.
     range: RangeId,
     /// What it calls the transaction's locks there.
     grant: Option<Grant>,

@@ -94,13 +94,10 @@ pub struct BindContext<'a> {
 /// A bound statement, before optimization.
 #[derive(Clone, Debug)]
 pub enum Bound {
-    /// Rows.
     Query(Query),
     /// INSERT; the plan's `source` is still empty.
     Insert(Box<plan::Insert>, Query),
-    /// UPDATE.
     Update(Box<plan::Update>, Query),
-    /// DELETE.
     Delete(Box<plan::Delete>, Query),
     /// DDL; with the rows of CREATE TABLE AS.
     Ddl(Box<Ddl>, Option<Query>),

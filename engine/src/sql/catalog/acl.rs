@@ -36,31 +36,18 @@ const NAMES: [(&str, char); 14] = [
 ];
 
 impl Rights {
-    /// None.
     pub const NONE: Rights = Rights(0);
-    /// INSERT.
     pub const INSERT: Rights = Rights(1);
-    /// SELECT.
     pub const SELECT: Rights = Rights(1 << 1);
-    /// UPDATE.
     pub const UPDATE: Rights = Rights(1 << 2);
-    /// DELETE.
     pub const DELETE: Rights = Rights(1 << 3);
-    /// TRUNCATE.
     pub const TRUNCATE: Rights = Rights(1 << 4);
-    /// REFERENCES.
     pub const REFERENCES: Rights = Rights(1 << 5);
-    /// TRIGGER.
     pub const TRIGGER: Rights = Rights(1 << 6);
-    /// EXECUTE.
     pub const EXECUTE: Rights = Rights(1 << 7);
-    /// USAGE.
     pub const USAGE: Rights = Rights(1 << 8);
-    /// CREATE.
     pub const CREATE: Rights = Rights(1 << 9);
-    /// TEMPORARY.
     pub const TEMPORARY: Rights = Rights(1 << 10);
-    /// CONNECT.
     pub const CONNECT: Rights = Rights(1 << 11);
     /// SET, of a setting.
     pub const SET: Rights = Rights(1 << 12);
@@ -181,7 +168,6 @@ pub struct AclItem {
     /// A role, or [`PUBLIC`].
     pub grantee: RoleId,
     pub grantor: RoleId,
-    /// What.
     pub rights: Rights,
     /// What of it may be passed on.
     pub grantable: Rights,

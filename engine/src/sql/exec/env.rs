@@ -103,7 +103,6 @@ pub struct Effects {
     pub sleep: u64,
     /// Settings after `set_config`.
     pub settings: Option<Settings>,
-    /// Messages.
     pub notices: Vec<Notice>,
 }
 

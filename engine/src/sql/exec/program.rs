@@ -50,7 +50,6 @@ pub enum Step {
     Scan(Box<Scan>, ScanLayout),
     /// Rows of a system table.
     VirtualScan {
-        /// Which.
         table: Arc<VirtualTable>,
         /// Places of the wanted columns.
         columns: Vec<usize>,
@@ -61,9 +60,7 @@ pub enum Step {
     CteScan(CteId),
     /// Rows of a function.
     FunctionScan {
-        /// Which.
         function: TableFunction,
-        /// Arguments.
         args: Vec<Expr>,
         /// A last column that counts.
         ordinality: bool,
@@ -111,16 +108,12 @@ pub enum Step {
     },
     /// Rows whose keys equal values from outside: keys over the row, and values.
     Probe(Vec<Expr>, Vec<Expr>),
-    /// Groups.
     Aggregate {
-        /// Keys.
         groups: Vec<Expr>,
-        /// Aggregates.
         aggregates: Vec<AggregateCall>,
         /// GROUPING SETS.
         sets: Vec<Vec<usize>>,
     },
-    /// Order.
     Sort(Vec<SortKey>, Option<Expr>),
     /// LIMIT and OFFSET, and the order of WITH TIES.
     Limit(Option<Expr>, Option<Expr>, Vec<SortKey>),

@@ -39,7 +39,6 @@ impl Col {
 pub enum Rel {
     /// A table; `columns[i]` is `table.columns[i]`.
     Table {
-        /// Which.
         table: Arc<Table>,
         /// Ids of all its columns.
         columns: Vec<Col>,
@@ -50,7 +49,6 @@ pub enum Rel {
     },
     /// A system table; `columns[i]` is `table.columns[i]`.
     Virtual {
-        /// Which.
         table: Arc<VirtualTable>,
         /// Ids of all its columns.
         columns: Vec<Col>,
@@ -66,7 +64,6 @@ pub enum Rel {
     },
     /// A set-returning function.
     Function {
-        /// Which.
         function: TableFunction,
         /// Its arguments.
         args: Vec<Expr>,
@@ -116,13 +113,11 @@ pub enum Rel {
         /// The right side may see the left one.
         lateral: bool,
     },
-    /// Groups.
     Aggregate {
         /// Where rows come from.
         input: Box<Rel>,
         /// Group keys.
         groups: Vec<(Col, Expr)>,
-        /// Aggregates.
         aggregates: Vec<(Col, AggregateCall)>,
         /// GROUPING SETS: places of the keys that each set holds; the others are NULL there. None: one set of all.
         sets: Vec<Vec<usize>>,
@@ -138,9 +133,7 @@ pub enum Rel {
     Limit {
         /// Where rows come from.
         input: Box<Rel>,
-        /// LIMIT.
         limit: Option<Expr>,
-        /// OFFSET.
         offset: Option<Expr>,
         /// WITH TIES: the order in which rows that equal the last one come out as well.
         ties: Vec<SortKey>,
@@ -156,9 +149,7 @@ pub enum Rel {
     },
     /// UNION, EXCEPT, INTERSECT.
     SetOp {
-        /// Which.
         operation: SetOperation,
-        /// ALL.
         all: bool,
         /// Left side with its columns in order.
         left: Box<Query>,

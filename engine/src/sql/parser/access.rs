@@ -17,7 +17,6 @@ pub enum RoleSpec {
     Named(String),
     /// CURRENT_USER, CURRENT_ROLE.
     CurrentUser,
-    /// SESSION_USER.
     SessionUser,
     /// All roles.
     Public,
@@ -26,19 +25,12 @@ pub enum RoleSpec {
 /// What CREATE and ALTER ROLE say of a role.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RoleOption {
-    /// SUPERUSER.
     Superuser(bool),
-    /// CREATEDB.
     CreateDb(bool),
-    /// CREATEROLE.
     CreateRole(bool),
-    /// INHERIT.
     Inherit(bool),
-    /// LOGIN.
     Login(bool),
-    /// REPLICATION.
     Replication(bool),
-    /// BYPASSRLS.
     BypassRls(bool),
     /// CONNECTION LIMIT.
     ConnectionLimit(i64),
@@ -87,7 +79,6 @@ pub struct Grant {
     pub option: bool,
     /// GRANTED BY.
     pub by: Option<RoleSpec>,
-    /// CASCADE.
     pub cascade: bool,
 }
 
@@ -124,21 +115,18 @@ pub enum Access {
     },
     /// ALTER ROLE, USER with options; ALTER GROUP ADD USER.
     AlterRole {
-        /// Which.
         role: RoleSpec,
         /// What changes.
         options: Vec<RoleOption>,
     },
     /// ALTER ROLE, USER, GROUP ... RENAME TO.
     RenameRole {
-        /// Which.
         role: RoleSpec,
         /// The new name.
         name: String,
     },
     /// DROP ROLE, USER, GROUP.
     DropRoles {
-        /// Which.
         roles: Vec<RoleSpec>,
         /// IF EXISTS.
         if_exists: bool,
@@ -149,7 +137,6 @@ pub enum Access {
         role: Option<RoleSpec>,
         /// In which database; `None`: in all.
         database: Option<String>,
-        /// What.
         change: SettingChange,
     },
     /// GRANT and REVOKE of roles.
@@ -162,7 +149,6 @@ pub enum Access {
         roles: Vec<RoleSpec>,
         /// IN SCHEMA; none: in all.
         schemas: Vec<String>,
-        /// What.
         grant: Grant,
         /// `tables`, `sequences`, `functions`, `types` or `schemas`.
         kind: &'static str,
@@ -178,7 +164,6 @@ pub enum Access {
     DropOwned {
         /// The present owners.
         roles: Vec<RoleSpec>,
-        /// CASCADE.
         cascade: bool,
     },
 }

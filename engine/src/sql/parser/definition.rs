@@ -16,40 +16,29 @@ use sqlparser::tokenizer::Token;
 pub enum Definition {
     /// ALTER TABLE with a list of actions.
     AlterTable {
-        /// Which.
         name: ObjectName,
         /// IF EXISTS.
         if_exists: bool,
-        /// What.
         actions: Vec<TableAction>,
     },
     /// ALTER SEQUENCE with options.
     AlterSequence {
-        /// Which.
         name: ObjectName,
         /// IF EXISTS.
         if_exists: bool,
-        /// What.
         clauses: SequenceClauses,
     },
     /// ALTER TABLE, INDEX or SEQUENCE: what all relations have in common.
     AlterRelation {
         /// `TABLE`, `INDEX` or `SEQUENCE`.
         kind: &'static str,
-        /// Which.
         name: ObjectName,
         /// IF EXISTS.
         if_exists: bool,
-        /// What.
         change: Change,
     },
     /// ALTER DATABASE.
-    AlterDatabase {
-        /// Which.
-        name: ast::Ident,
-        /// What.
-        change: Change,
-    },
+    AlterDatabase { name: ast::Ident, change: Change },
     /// CREATE DATABASE.
     CreateDatabase {
         /// Its name.
@@ -63,7 +52,6 @@ pub enum Definition {
     Access(Access),
     /// COMMENT ON.
     Comment {
-        /// What.
         object: Commented,
         /// The comment; `None` removes it.
         text: Option<String>,

@@ -75,20 +75,14 @@ pub enum StatementKind {
     Sql(Box<ast::Statement>),
     /// DDL that sqlparser does not know.
     Definition(Box<Definition>),
-    /// COPY.
     Copy(Box<Copy>),
-    /// EXPLAIN.
     Explain {
-        /// How.
         options: ExplainOptions,
-        /// What.
         statement: Box<Statement>,
     },
     /// EXPLAIN EXECUTE: of a prepared statement.
     ExplainExecute {
-        /// How.
         options: ExplainOptions,
-        /// Which.
         name: String,
         /// Its arguments.
         args: Vec<ast::Expr>,
@@ -161,7 +155,6 @@ pub enum StatementKind {
     CommitPrepared(String),
     /// ROLLBACK PREPARED.
     RollbackPrepared(String),
-    /// SAVEPOINT.
     Savepoint(String),
     /// RELEASE SAVEPOINT.
     Release(String),
@@ -169,12 +162,10 @@ pub enum StatementKind {
     RollbackTo(String),
     /// SET TRANSACTION, SET SESSION CHARACTERISTICS AS TRANSACTION.
     SetTransaction {
-        /// What.
         modes: TransactionModes,
         /// For the transactions to come rather than this one.
         session: bool,
     },
-    /// SET.
     Set {
         /// The setting, lower case.
         name: String,
@@ -187,25 +178,20 @@ pub enum StatementKind {
     Reset(Option<String>),
     /// SHOW; `None` is ALL.
     Show(Option<String>),
-    /// PREPARE.
     Prepare {
         /// Its name.
         name: String,
         /// Types of the first parameters, as far as given.
         types: Vec<ast::DataType>,
-        /// What.
         statement: Box<Statement>,
     },
-    /// EXECUTE.
     Execute {
-        /// Which.
         name: String,
         /// Arguments, bound by `optimizer::plan_arguments`.
         args: Vec<ast::Expr>,
     },
     /// DEALLOCATE; `None` is ALL.
     Deallocate(Option<String>),
-    /// DISCARD.
     Discard(Discard),
     /// CLOSE ALL and UNLISTEN: there is nothing to close; the tag to answer with.
     Nothing(&'static str),
@@ -222,7 +208,6 @@ impl StatementKind {
 /// What DISCARD throws away.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Discard {
-    /// Everything.
     All,
     /// Cached plans.
     Plans,
@@ -285,7 +270,6 @@ pub struct ExplainOptions {
     pub json: bool,
 }
 
-/// COPY.
 #[derive(Clone, Debug)]
 pub struct Copy {
     /// What is copied.

@@ -27,22 +27,17 @@ pub enum Ddl {
         owner: Option<RoleSpec>,
     },
     /// DROP DATABASE with everything in it.
-    DropDatabase {
-        /// Which.
-        database: Arc<Database>,
-    },
+    DropDatabase { database: Arc<Database> },
     /// CREATE SCHEMA in the current database.
     CreateSchema {
         /// In which database.
         database: DatabaseId,
         /// Its name; `None`: that of its owner.
         name: Option<String>,
-        /// AUTHORIZATION.
         owner: Option<RoleSpec>,
     },
     /// DROP SCHEMA.
     DropSchemas {
-        /// Which.
         schemas: Vec<Arc<Schema>>,
         /// CASCADE: with all tables and sequences in them.
         cascade: bool,
@@ -51,35 +46,26 @@ pub enum Ddl {
     CreateTable(Box<CreateTable>),
     /// DROP TABLE.
     DropTables {
-        /// Which.
         tables: Vec<Arc<Table>>,
         /// CASCADE: foreign keys of other tables that point here go too.
         cascade: bool,
     },
     /// ALTER TABLE: all actions, in order.
-    AlterTable {
-        /// Which.
-        table: Arc<Table>,
-        /// What.
-        actions: Vec<AlterAction>,
-    },
+    AlterTable { table: Arc<Table>, actions: Vec<AlterAction> },
     /// CREATE INDEX.
     CreateIndex {
         /// On which table.
         table: Arc<Table>,
-        /// What.
         index: NewIndex,
     },
     /// DROP INDEX.
     DropIndexes {
         /// Table and index.
         indexes: Vec<(Arc<Table>, IndexId)>,
-        /// CASCADE.
         cascade: bool,
     },
     /// ALTER TABLE, INDEX, SEQUENCE ... RENAME TO.
     RenameRelation {
-        /// Which.
         relation: Relation,
         /// The new name.
         name: String,
@@ -88,21 +74,18 @@ pub enum Ddl {
     },
     /// ALTER TABLE, SEQUENCE ... SET SCHEMA: with indexes and with the sequences of columns.
     MoveRelation {
-        /// Which.
         relation: Relation,
         /// Where to.
         schema: SchemaId,
     },
     /// ALTER SCHEMA ... RENAME TO.
     RenameSchema {
-        /// Which.
         schema: Arc<Schema>,
         /// The new name.
         name: String,
     },
     /// ALTER DATABASE ... RENAME TO.
     RenameDatabase {
-        /// Which.
         database: Arc<Database>,
         /// The new name.
         name: String,
@@ -130,24 +113,15 @@ pub enum Ddl {
         owned_by: Option<(TableId, ColumnId)>,
     },
     /// DROP SEQUENCE.
-    DropSequences {
-        /// Which.
-        sequences: Vec<Arc<Sequence>>,
-        /// CASCADE.
-        cascade: bool,
-    },
-    /// TRUNCATE.
+    DropSequences { sequences: Vec<Arc<Sequence>>, cascade: bool },
     Truncate {
-        /// Which.
         tables: Vec<Arc<Table>>,
         /// RESTART IDENTITY.
         restart_identity: bool,
-        /// CASCADE.
         cascade: bool,
     },
     /// ALTER TABLE ... SPLIT AT VALUES.
     SplitAt {
-        /// Which.
         table: Arc<Table>,
         /// The index that is split.
         index: IndexId,
@@ -200,7 +174,6 @@ pub struct CreateTable {
 /// ALTER SEQUENCE.
 #[derive(Clone, Debug)]
 pub struct SequenceChange {
-    /// Which.
     pub sequence: SequenceId,
     /// Its behaviour from then on.
     pub options: SequenceOptions,
@@ -287,11 +260,9 @@ pub enum AlterAction {
     },
     /// DROP COLUMN, with its indexes and constraints.
     DropColumn {
-        /// Which.
         column: ColumnId,
         /// Names of the CHECK constraints that mention it.
         checks: Vec<String>,
-        /// CASCADE.
         cascade: bool,
     },
     /// ADD PRIMARY KEY: builds the table anew under a new primary index.
@@ -300,25 +271,18 @@ pub enum AlterAction {
     AddUnique(NewIndex),
     /// ADD CHECK; rows that exist are checked unless `not_valid`.
     AddCheck {
-        /// What.
         check: NewCheck,
         /// NOT VALID.
         not_valid: bool,
     },
     /// ADD FOREIGN KEY; rows that exist are checked unless `not_valid`.
     AddForeignKey {
-        /// What.
         key: NewForeignKey,
         /// NOT VALID.
         not_valid: bool,
     },
     /// DROP CONSTRAINT.
-    DropConstraint {
-        /// Which.
-        name: String,
-        /// CASCADE.
-        cascade: bool,
-    },
+    DropConstraint { name: String, cascade: bool },
     /// SET DEFAULT, DROP DEFAULT.
     SetDefault {
         /// Which column.
@@ -369,14 +333,12 @@ pub enum AlterAction {
     SetOwner(RoleSpec),
     /// VALIDATE CONSTRAINT.
     Validate {
-        /// Which.
         name: String,
         /// The condition of a CHECK constraint, over a row of the table; `None`: it is a foreign key.
         condition: Option<Expr>,
     },
     /// RENAME COLUMN.
     RenameColumn {
-        /// Which.
         column: ColumnId,
         /// The new name.
         name: String,
@@ -385,7 +347,6 @@ pub enum AlterAction {
     },
     /// RENAME CONSTRAINT.
     RenameConstraint {
-        /// Which.
         from: String,
         /// The new name.
         to: String,

@@ -15,7 +15,6 @@ use super::node::Node;
 use crate::sql::catalog::{ForeignKey, IndexId, Table};
 use std::sync::Arc;
 
-/// INSERT.
 #[derive(Clone, Debug)]
 pub struct Insert {
     /// Where rows go.
@@ -52,7 +51,6 @@ pub struct ConflictUpdate {
     pub filter: Option<Expr>,
 }
 
-/// UPDATE.
 #[derive(Clone, Debug)]
 pub struct Update {
     /// What is changed.
@@ -72,7 +70,6 @@ pub struct Update {
     pub returning: Option<Vec<Expr>>,
 }
 
-/// DELETE.
 #[derive(Clone, Debug)]
 pub struct Delete {
     /// What is changed.

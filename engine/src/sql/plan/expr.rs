@@ -21,7 +21,6 @@ pub enum Expr {
     },
     /// A value of the input row.
     Column {
-        /// Where.
         slot: usize,
         /// Its type.
         ty: Type,
@@ -58,7 +57,6 @@ pub enum Expr {
         /// By which rules; assignment and explicit casts treat excess length differently.
         kind: CastKind,
     },
-    /// NOT.
     Not(Box<Expr>),
     /// AND of two or more; NULL-aware.
     And(Vec<Expr>),
@@ -82,7 +80,6 @@ pub enum Expr {
     },
     /// A comparison; both sides have one type.
     Compare {
-        /// Which.
         op: CompareOp,
         /// Left side.
         left: Box<Expr>,
@@ -100,7 +97,6 @@ pub enum Expr {
     },
     /// A strict binary operator.
     Binary {
-        /// Which.
         op: Operator,
         /// Left side.
         left: Box<Expr>,
@@ -124,7 +120,6 @@ pub enum Expr {
         pattern: Box<Expr>,
         /// The escape character as a text of at most one character; backslash if absent.
         escape: Option<Box<Expr>>,
-        /// ILIKE.
         case_insensitive: bool,
         /// NOT LIKE.
         negated: bool,
@@ -181,7 +176,6 @@ pub enum Expr {
         /// Its type.
         ty: Type,
     },
-    /// COALESCE.
     Coalesce {
         /// The candidates, of one type.
         args: Vec<Expr>,
@@ -190,7 +184,6 @@ pub enum Expr {
     },
     /// A scalar function.
     Call {
-        /// Which.
         function: Function,
         /// Its arguments, cast to what the function takes.
         args: Vec<Expr>,
@@ -383,15 +376,12 @@ pub struct SortKey {
 /// An aggregate of a group of rows.
 #[derive(Clone, Debug)]
 pub struct AggregateCall {
-    /// Which.
     pub function: AggregateFunction,
     /// Arguments over a row of the input; empty for `count(*)`.
     pub args: Vec<Expr>,
-    /// DISTINCT.
     pub distinct: bool,
     /// ORDER BY inside the call.
     pub order_by: Vec<SortKey>,
-    /// FILTER.
     pub filter: Option<Expr>,
     /// Type of the result.
     pub ty: Type,

@@ -92,11 +92,8 @@ pub struct OutputColumn {
 pub enum PlanBody {
     /// Rows of a query.
     Query(Node),
-    /// INSERT.
     Insert(Box<Insert>),
-    /// UPDATE.
     Update(Box<Update>),
-    /// DELETE.
     Delete(Box<Delete>),
     /// A change of the catalog.
     Ddl(Box<Ddl>),

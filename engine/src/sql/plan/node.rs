@@ -35,7 +35,6 @@ pub enum NodeKind {
     Scan(Box<Scan>),
     /// Rows of a system table.
     VirtualScan {
-        /// Which.
         table: Arc<VirtualTable>,
         /// Places of the output values in the table's columns.
         columns: Vec<usize>,
@@ -44,14 +43,12 @@ pub enum NodeKind {
     },
     /// Rows of a materialised WITH query.
     CteScan {
-        /// Which.
         cte: CteId,
         /// Its name, for EXPLAIN.
         name: String,
     },
     /// Rows of a set-returning function.
     FunctionScan {
-        /// Which.
         function: TableFunction,
         /// Its arguments (without columns of an input; outer references if lateral).
         args: Vec<Expr>,
@@ -87,9 +84,9 @@ pub enum NodeKind {
     },
     /// Join by equality; the right side is hashed. NULL keys match nothing.
     HashJoin {
-        /// Probed.
+        /// The probe side.
         left: Box<Node>,
-        /// Hashed.
+        /// The build side.
         right: Box<Node>,
         /// What to do with and without partners.
         kind: JoinKind,
@@ -143,7 +140,6 @@ pub enum NodeKind {
         input: Box<Node>,
         /// Group keys.
         groups: Vec<Expr>,
-        /// Aggregates.
         aggregates: Vec<AggregateCall>,
         /// GROUPING SETS: places of the keys by which each set groups; the others are NULL there. None: one set of all.
         sets: Vec<Vec<usize>>,
@@ -182,7 +178,6 @@ pub enum NodeKind {
     },
     /// UNION, EXCEPT or INTERSECT.
     SetOp {
-        /// Which.
         operation: SetOperation,
         /// ALL: with repetitions, counted.
         all: bool,
@@ -227,7 +222,6 @@ pub enum ApplyKind {
 /// Kinds of joins. The row is left ++ right, except for `Semi` and `Anti`, where it is the left row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum JoinKind {
-    /// Pairs.
     Inner,
     /// Pairs, and left rows without partner (right side NULL).
     Left,
@@ -246,9 +240,7 @@ pub enum JoinKind {
 pub enum SetOperation {
     /// UNION (of distinct rows; UNION ALL is `Append`).
     Union,
-    /// EXCEPT.
     Except,
-    /// INTERSECT.
     Intersect,
 }
 
@@ -321,7 +313,6 @@ pub struct IndexSpan {
 /// A bound of a span.
 #[derive(Clone, Debug, Default)]
 pub enum Bound {
-    /// None.
     #[default]
     Unbounded,
     /// The value is inside.

@@ -16,7 +16,6 @@ const MAX_DEPTH: usize = 200;
 /// A JSON value.
 #[derive(Clone, Debug)]
 pub enum Json {
-    /// null
     Null,
     /// A string.
     String(Text),

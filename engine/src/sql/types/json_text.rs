@@ -13,7 +13,6 @@ use crate::error::Result;
 pub enum Parts<'a> {
     /// Keys and values, in the order of the text.
     Object(Vec<(String, &'a str)>),
-    /// Elements.
     Array(Vec<&'a str>),
     /// A string, number, boolean or null.
     Scalar(&'a str),

@@ -18,21 +18,15 @@ use std::sync::Arc;
 /// A SQL type with its modifiers.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Type {
-    /// boolean
     Bool,
-    /// smallint
     Int2,
-    /// integer
     Int4,
-    /// bigint
     Int8,
-    /// real
     Float4,
     /// double precision
     Float8,
     /// numeric, or numeric(precision, scale); the scale may be negative or exceed the precision
     Numeric(Option<(u16, i16)>),
-    /// text
     Text,
     /// character varying, with the longest length in characters
     Varchar(Option<u32>),
@@ -42,9 +36,7 @@ pub enum Type {
     Name,
     /// "char": one byte
     InternalChar,
-    /// bytea
     Bytea,
-    /// date
     Date,
     /// time without time zone, with the digits after the second
     Time(Option<u8>),
@@ -54,7 +46,6 @@ pub enum Type {
     Timestamptz(Option<u8>),
     /// interval, with the fields that it keeps and the digits after the second
     Interval(Option<IntervalFields>),
-    /// uuid
     Uuid,
     /// json: text as given
     Json,
@@ -62,19 +53,13 @@ pub enum Type {
     Jsonb,
     /// jsonpath: the canonical text of a SQL/JSON path
     Jsonpath,
-    /// oid
     Oid,
-    /// xid
     Xid,
     /// regclass: the OID of a relation, shown as its name
     Regclass,
-    /// regtype
     Regtype,
-    /// regproc
     Regproc,
-    /// regnamespace
     Regnamespace,
-    /// regrole
     Regrole,
     /// int2vector (of the catalogs)
     Int2vector,

@@ -18,25 +18,18 @@ pub enum Value {
     /// NULL of any type.
     #[default]
     Null,
-    /// boolean
     Bool(bool),
-    /// smallint
     Int2(i16),
-    /// integer
     Int4(i32),
-    /// bigint
     Int8(i64),
-    /// real
     Float4(f32),
     /// double precision
     Float8(f64),
-    /// numeric
     Numeric(Numeric),
     /// text, varchar, name, "char" and literals of unknown type
     Text(Text),
     /// char(n), blank-padded
     Bpchar(Text),
-    /// bytea
     Bytea(Arc<[u8]>),
     /// date: days since 2000-01-01
     Date(i32),
@@ -46,13 +39,10 @@ pub enum Value {
     Timestamp(i64),
     /// timestamp with time zone: microseconds since 2000-01-01 00:00 UTC
     Timestamptz(i64),
-    /// interval
     Interval(Interval),
-    /// uuid
     Uuid([u8; 16]),
     /// json, as given
     Json(Text),
-    /// jsonb
     Jsonb(Arc<Json>),
     /// oid and its relatives
     Oid(u32),

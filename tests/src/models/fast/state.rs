@@ -32,7 +32,6 @@ pub struct Column {
 /// A promise at an ID above the commit ID of attempt 1.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Promise {
-    /// None.
     #[default]
     None,
     /// In the memory of a leader.

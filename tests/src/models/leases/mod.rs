@@ -38,7 +38,6 @@ pub use state::State;
 use stateright::{Model, Property};
 pub use steps::{Action, Step};
 
-/// Nodes.
 pub const NODES: usize = 3;
 /// The range, or its left half; and the right half.
 pub const WHOLE: usize = 0;
@@ -48,7 +47,6 @@ pub const RIGHT: usize = 1;
 /// What happens to the range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Change {
-    /// Nothing.
     Nothing,
     /// A split.
     Split,

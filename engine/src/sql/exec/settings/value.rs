@@ -31,13 +31,11 @@ pub fn joined(name: &str, values: &[String]) -> Result<String, Error> {
 pub enum Unit {
     /// Nothing in particular.
     None,
-    /// Bytes.
     Bytes,
     /// 1024 bytes.
     Kilobytes,
     /// Blocks of 8 kB.
     Blocks,
-    /// Milliseconds.
     Milliseconds,
 }
 

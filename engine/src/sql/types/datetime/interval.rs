@@ -12,9 +12,7 @@ use std::hash::{Hash, Hasher};
 pub struct Interval {
     /// Months; a year is 12.
     pub months: i32,
-    /// Days.
     pub days: i32,
-    /// Microseconds.
     pub micros: i64,
 }
 

@@ -12,7 +12,6 @@
 pub(super) enum Kind {
     /// Digits, perhaps with a fraction.
     Number,
-    /// Letters.
     Word,
     /// Parts with `-`, `/` or `.` between them: a date, or the name of a zone.
     Date,

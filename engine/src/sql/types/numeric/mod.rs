@@ -64,7 +64,6 @@ pub(crate) enum View<'a> {
     Big(&'a BigInt, u16),
     /// Not a number; greater than all others, equal to itself.
     NaN,
-    /// Infinity
     Infinity,
     /// -Infinity
     NegInfinity,
@@ -75,9 +74,7 @@ impl Numeric {
     pub const ZERO: Numeric = Numeric::new(0, 0);
     /// 1
     pub const ONE: Numeric = Numeric::new(1, 0);
-    /// NaN
     pub const NAN: Numeric = Numeric(Repr::NaN);
-    /// Infinity
     pub const INFINITY: Numeric = Numeric(Repr::Infinity);
     /// -Infinity
     pub const NEG_INFINITY: Numeric = Numeric(Repr::NegInfinity);
