@@ -302,11 +302,19 @@ impl LockTable {
 
     /// Who holds and who waits for what, by key: holders first, then the queue in its order.
     pub fn list(&self) -> impl Iterator<Item = (&[u8], LockMode, Attempt, bool)> {
-        self.keys.iter().flat_map(|(key, entry)| {
-            let holders = entry.holders.iter().map(move |hold| (key.as_slice(), hold.mode, hold.owner.attempt, true));
-            let queue = entry.queue.iter().map(move |waits| (key.as_slice(), waits.mode, waits.owner.attempt, false));
-            holders.chain(queue)
-        })
+        self.keys.iter().flat_map(Self::listed)
+    }
+
+    /// The part of [`LockTable::list`] with the keys that a request waits for.
+    pub fn list_contended(&self) -> impl Iterator<Item = (&[u8], LockMode, Attempt, bool)> {
+        let keys: BTreeSet<_> = self.waiting.values().collect();
+        keys.into_iter().filter_map(|key| self.keys.get_key_value(key)).flat_map(Self::listed)
+    }
+
+    fn listed<'a>((key, entry): (&'a Vec<u8>, &'a Entry)) -> impl Iterator<Item = (&'a [u8], LockMode, Attempt, bool)> {
+        let holders = entry.holders.iter().map(move |hold| (key.as_slice(), hold.mode, hold.owner.attempt, true));
+        let queue = entry.queue.iter().map(move |waits| (key.as_slice(), waits.mode, waits.owner.attempt, false));
+        holders.chain(queue)
     }
 
     /// Attempts that hold or wait for locks.

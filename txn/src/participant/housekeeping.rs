@@ -9,6 +9,7 @@ use crate::inspect::{InDoubt, Inspection, Locked, MOST};
 use crate::lock::Holder;
 use crate::timing::{PENDING_SILENCE, PREPARED_SILENCE, PROPOSED_SILENCE};
 use quorate_net::runtime::Instant;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -76,6 +77,14 @@ impl Participant {
         let waiting = state.waiting_for_intents().map(|(key, attempt)| (key.clone(), None, attempt, false));
         let locks = intents.chain(volatile).chain(waiting).take(room);
         all.locks.extend(locks.map(|(key, mode, attempt, granted)| Locked { range, key, mode, attempt, granted }));
+        if all.locks.len() >= MOST {
+            // A list that was cut short still explains every wait.
+            let contended: BTreeSet<&[u8]> = state.locks.list_contended().map(|(key, ..)| key).collect();
+            all.locks.retain(|lock| lock.mode.is_none() || !contended.contains(lock.key.as_slice()));
+            for (key, mode, attempt, granted) in state.locks.list_contended().take(MOST) {
+                all.locks.push(Locked { range, key: key.to_vec(), mode: Some(mode), attempt, granted });
+            }
+        }
         let room = MOST.saturating_sub(all.in_doubt.len());
         all.in_doubt.extend(undecided().take(room).map(|holder| InDoubt {
             range,
