@@ -43,13 +43,16 @@ pub mod session;
 pub mod sql;
 mod stack;
 
+#[cfg(feature = "blocking")]
+pub use database::blocking;
 pub use database::{
-    AsyncFunc, Builder, ColumnMap, Database, FromRow, FromValue, IntoValue, Isolation, Params, Row, Rows, Session,
-    Statement, Transaction, TxOptions,
+    AsyncFunc, Builder, ColumnMap, Database, FromRow, FromValue, IntoValue, Isolation, NamedParams, Params, Row, Rows,
+    Session, Statement, Transaction, TxOptions,
 };
 pub use error::{Error, ErrorKind, Result, SqlState};
 pub use node::Node;
-pub use quorate_derive::FromRow;
+pub use quorate_derive::{FromRow, FromValue, IntoValue};
+pub use sql::types::Value;
 
 // The derive macro names this crate from outside, and the crate's own tests use it too.
 extern crate self as quorate;

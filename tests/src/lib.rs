@@ -27,7 +27,7 @@ pub mod simulation;
 pub mod tidy;
 pub mod workload;
 
-/// The examples of the manual compile.
+/// The examples of the manual run.
 #[cfg(doctest)]
 #[doc = include_str!("../../docs/embedding.md")]
 pub struct Embedding;

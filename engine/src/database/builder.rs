@@ -63,6 +63,15 @@ impl Builder {
         Builder { database: database.into(), ..self }
     }
 
+    /// Opens the database for a program without `async`.
+    ///
+    /// # Errors
+    /// As [`Database::open`].
+    #[cfg(feature = "blocking")]
+    pub fn open_blocking(self) -> Result<super::blocking::Database> {
+        super::blocking::Database::of(self)
+    }
+
     /// Opens the database.
     ///
     /// # Errors

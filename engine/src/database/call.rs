@@ -6,12 +6,13 @@
 
 use super::from_row::FromRow;
 use super::line::{Inner, Line, Outcome};
+use super::params::Arguments;
 use super::pool::Pool;
 use super::row::Row;
 use super::rows::Rows;
 use crate::error::{Error, ErrorKind, Result, SqlState};
 use crate::session::TransactionStatus;
-use crate::sql::types::Value;
+use std::pin::pin;
 use std::sync::Arc;
 use tokio::sync::MutexGuard;
 
@@ -26,7 +27,7 @@ pub(super) struct Call {
 
 impl Call {
     /// Waits for the line, to run a text on it.
-    async fn lock(&self, sql: &str) -> Result<MutexGuard<'_, Inner>> {
+    pub(super) async fn lock(&self, sql: &str) -> Result<MutexGuard<'_, Inner>> {
         let inner = self.line.lock().await?;
         if self.in_transaction && inner.status() == TransactionStatus::Idle && !begins_block(sql) {
             return Err(ended());
@@ -35,9 +36,9 @@ impl Call {
     }
 
     /// Runs a statement to its end.
-    pub(super) async fn run(self, sql: &str, values: Vec<Value>) -> Result<Outcome> {
+    pub(super) async fn run(self, sql: &str, arguments: Arguments) -> Result<Outcome> {
         let mut inner = self.lock(sql).await?;
-        let outcome = inner.run(sql, values).await;
+        let outcome = self.line.watch.run(pin!(inner.run(sql, arguments))).await;
         let checked = if self.home.is_some() { check_pooled(&inner, outcome) } else { outcome };
         drop(inner);
         self.end();
@@ -47,7 +48,7 @@ impl Call {
     /// Runs a text with any number of statements.
     pub(super) async fn batch(self, sql: &str) -> Result<()> {
         let mut inner = self.lock(sql).await?;
-        let outcome = inner.batch(sql).await;
+        let outcome = self.line.watch.run(pin!(inner.batch(sql))).await;
         let open = self.home.is_some() && inner.status() != TransactionStatus::Idle;
         drop(inner);
         self.end();
@@ -55,12 +56,13 @@ impl Call {
     }
 
     /// Starts a statement whose rows come later.
-    pub(super) async fn stream<T: FromRow>(self, sql: &str, values: Vec<Value>) -> Result<Rows<T>> {
+    pub(super) async fn stream<T: FromRow>(self, sql: &str, arguments: Arguments) -> Result<Rows<T>> {
         let mut inner = self.lock(sql).await?;
-        let started = inner.start(sql, values).await;
+        let started = self.line.watch.run(pin!(inner.start(sql, arguments))).await;
+        let context = started.as_ref().ok().and_then(|execution| inner.text_context(execution));
         drop(inner);
         match started {
-            Ok(execution) => Rows::new(self, execution),
+            Ok(execution) => Rows::new(self, execution, context),
             Err(error) => {
                 self.end();
                 Err(error)
@@ -108,7 +110,11 @@ fn open_block() -> Error {
 pub(super) fn decode_all<T: FromRow>(outcome: Outcome) -> Result<Vec<T>> {
     let columns = outcome.columns.ok_or_else(no_rows_at_all)?;
     let map = T::resolve(&columns)?;
-    outcome.rows.into_iter().map(|values| T::from_row(Row::new(columns.clone(), values), &map)).collect()
+    outcome
+        .rows
+        .into_iter()
+        .map(|values| T::from_row(Row::new(columns.clone(), values, outcome.context.clone()), &map))
+        .collect()
 }
 
 /// Reads the only row as `T`, if there is one.
@@ -120,7 +126,7 @@ pub(super) fn decode_opt<T: FromRow>(mut outcome: Outcome) -> Result<Option<T>> 
     }
     let Some(values) = outcome.rows.pop() else { return Ok(None) };
     let map = T::resolve(&columns)?;
-    T::from_row(Row::new(columns, values), &map).map(Some)
+    T::from_row(Row::new(columns, values, outcome.context), &map).map(Some)
 }
 
 /// A row that must be there is not.
@@ -141,8 +147,8 @@ macro_rules! statement_methods {
             /// # Errors
             /// The statement failed, or its parameters do not fit.
             pub async fn execute(&self, sql: impl ToStatement, params: impl Params) -> Result<u64> {
-                let values = params.into_values();
-                let outcome = self.call().await?.run(sql.sql(), values).await?;
+                let arguments = Arguments::of(params);
+                let outcome = self.call().await?.run(sql.sql(), arguments).await?;
                 Ok(outcome.tag.affected())
             }
 
@@ -151,8 +157,8 @@ macro_rules! statement_methods {
             /// # Errors
             /// The query failed, its parameters do not fit, or its columns are not those of `T`.
             pub async fn query<T: FromRow>(&self, sql: impl ToStatement, params: impl Params) -> Result<Rows<T>> {
-                let values = params.into_values();
-                self.call().await?.stream(sql.sql(), values).await
+                let arguments = Arguments::of(params);
+                self.call().await?.stream(sql.sql(), arguments).await
             }
 
             /// Runs a query and returns all of its rows.
@@ -160,8 +166,8 @@ macro_rules! statement_methods {
             /// # Errors
             /// As for `query`; [`ErrorKind::Decode`](crate::error::ErrorKind::Decode) if a value does not fit.
             pub async fn query_all<T: FromRow>(&self, sql: impl ToStatement, params: impl Params) -> Result<Vec<T>> {
-                let values = params.into_values();
-                self.call().await?.run(sql.sql(), values).await.and_then(decode_all)
+                let arguments = Arguments::of(params);
+                self.call().await?.run(sql.sql(), arguments).await.and_then(decode_all)
             }
 
             /// Runs a query and returns its only row.
@@ -178,8 +184,8 @@ macro_rules! statement_methods {
             /// # Errors
             /// As for `query_all`; [`ErrorKind::TooManyRows`](crate::error::ErrorKind::TooManyRows).
             pub async fn query_opt<T: FromRow>(&self, sql: impl ToStatement, params: impl Params) -> Result<Option<T>> {
-                let values = params.into_values();
-                self.call().await?.run(sql.sql(), values).await.and_then(decode_opt)
+                let arguments = Arguments::of(params);
+                self.call().await?.run(sql.sql(), arguments).await.and_then(decode_opt)
             }
 
             /// Runs a text of several statements, without parameters, as one transaction unless it says otherwise.
@@ -197,9 +203,29 @@ macro_rules! statement_methods {
             /// The text is wrong.
             pub async fn prepare(&self, sql: &str) -> Result<Statement> {
                 let call = self.call().await?;
-                let prepared = call.line.lock().await?.prepare(sql, &[]).await;
+                let numbered = super::named::Numbered::of(sql);
+                let prepared = call.line.lock().await?.prepare(&numbered.sql, &[]).await;
                 call.end();
-                prepared.map(Statement::new)
+                prepared.map(|prepared| Statement::new(sql, prepared))
+            }
+
+            /// Runs `COPY ... FROM STDIN` on what `data` yields, such as a `&[u8]` or a `tokio::fs::File`, and returns the
+            /// number of rows. It is not run again after a conflict, since the data can be read only once.
+            ///
+            /// # Errors
+            /// The text is no such COPY, `data` cannot be read, or a line is refused
+            /// ([`Error::context`](crate::Error::context) names it). No row is kept then.
+            pub async fn copy_in(&self, sql: &str, data: impl tokio::io::AsyncRead) -> Result<u64> {
+                self.call().await?.copy_in(sql, data).await
+            }
+
+            /// Runs `COPY ... TO STDOUT` into `out`, such as a `&mut Vec<u8>` or a `tokio::fs::File`, flushes it, and returns
+            /// the number of rows.
+            ///
+            /// # Errors
+            /// The text is no such COPY, its query failed, or `out` cannot be written.
+            pub async fn copy_out(&self, sql: &str, out: impl tokio::io::AsyncWrite) -> Result<u64> {
+                self.call().await?.copy_out(sql, out).await
             }
         }
     };

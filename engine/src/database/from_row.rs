@@ -130,7 +130,7 @@ mod tests {
     fn structs_go_by_name() {
         let columns = columns(&["a", "b"]);
         let map = Pair::resolve(&columns).unwrap();
-        let row = Row::new(columns.into(), vec![Value::Null, Value::Int4(7)]);
+        let row = Row::new(columns.into(), vec![Value::Null, Value::Int4(7)], None);
         assert_eq!(Pair::from_row(row, &map).unwrap(), Pair { b: 7, first: None });
     }
 
@@ -141,7 +141,7 @@ mod tests {
         assert_eq!(missing.detail(), Some("Its columns are: a, c."));
         let count = <(i32, i32)>::resolve(&columns(&["a"])).unwrap_err();
         assert_eq!(count.message(), "the result has 1 columns, but 2 are wanted");
-        let row = Row::new(columns(&["a"]).into(), vec![Value::Null]);
+        let row = Row::new(columns(&["a"]).into(), vec![Value::Null], None);
         let null = row.get::<i32>(0).unwrap_err();
         assert_eq!((null.message(), null.column()), ("column \"a\" is NULL, which is no i32", Some("a")));
     }

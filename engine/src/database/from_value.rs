@@ -5,15 +5,50 @@ use num_traits::ToPrimitive;
 
 /// A Rust type that a column can be read as.
 ///
-/// Integers may be narrower or wider than the column as long as the value fits; `f64` reads any number; `String` reads text
-/// types; `Option` reads NULL as `None`.
+/// Integers may be narrower or wider than the column as long as the value fits; `f64` reads any number; `String` reads a
+/// column of any type as the session would print it; `Vec` reads arrays of one dimension;
+/// `Option` reads NULL as `None`.
 pub trait FromValue: Sized {
-    /// What people call the type, for messages.
+    /// The name of the type, for messages.
     const NAME: &'static str;
 
     /// The Rust value, or `None` if the SQL value is not one of this type.
     fn from_value(value: Value) -> Option<Self>;
+
+    /// As [`FromValue::from_value`], given what the text of the value depends on: its column's type and the session's settings.
+    #[doc(hidden)]
+    fn from_column(value: Value, _ty: &Type, _context: Option<&TypeContext>) -> Option<Self> {
+        Self::from_value(value)
+    }
+
+    /// Reads `bytea` as a vector. It is a method of the element so that `u8` can differ.
+    #[doc(hidden)]
+    fn vec_from_bytea(_bytes: &[u8]) -> Option<Vec<Self>> {
+        None
+    }
+
+    /// [`FromValue::NAME`] with the type of the elements.
+    #[doc(hidden)]
+    fn full_type_name() -> String {
+        Self::NAME.to_owned()
+    }
 }
+
+/// Implements [`FromValue`] from lines of `Rust type: pattern of the value => conversion;`.
+macro_rules! from_value {
+    ($($rust:ty: $pattern:pat => $convert:expr;)*) => { $(
+        impl $crate::FromValue for $rust {
+            const NAME: &'static str = stringify!($rust);
+
+            fn from_value(value: $crate::Value) -> Option<$rust> {
+                let $pattern = value else { return None };
+                $convert
+            }
+        }
+    )* };
+}
+
+pub(super) use from_value;
 
 impl FromValue for Value {
     const NAME: &'static str = "any value";
@@ -28,6 +63,14 @@ impl<T: FromValue> FromValue for Option<T> {
 
     fn from_value(value: Value) -> Option<Option<T>> {
         if value.is_null() { Some(None) } else { T::from_value(value).map(Some) }
+    }
+
+    fn from_column(value: Value, ty: &Type, context: Option<&TypeContext>) -> Option<Option<T>> {
+        if value.is_null() { Some(None) } else { T::from_column(value, ty, context).map(Some) }
+    }
+
+    fn full_type_name() -> String {
+        T::full_type_name()
     }
 }
 
@@ -51,7 +94,19 @@ macro_rules! integers {
     )* };
 }
 
-integers!(i8 i16 i32 i64 u8 u16 u32 u64);
+integers!(i8 i16 i32 i64 i128 isize u16 u32 u64 usize);
+
+impl FromValue for u8 {
+    const NAME: &'static str = "u8";
+
+    fn from_value(value: Value) -> Option<u8> {
+        u8::try_from(integer(&value)?).ok()
+    }
+
+    fn vec_from_bytea(bytes: &[u8]) -> Option<Vec<u8>> {
+        Some(bytes.to_vec())
+    }
+}
 
 /// The integer that a value is, exactly.
 fn integer(value: &Value) -> Option<i128> {
@@ -92,6 +147,15 @@ impl FromValue for String {
     fn from_value(value: Value) -> Option<String> {
         Text::from_value(value).map(String::from)
     }
+
+    fn from_column(value: Value, ty: &Type, context: Option<&TypeContext>) -> Option<String> {
+        if value.is_null() || value.as_str().is_some() {
+            return String::from_value(value);
+        }
+        let mut text = String::new();
+        value.write_text(ty, context.unwrap_or(&TypeContext::default()), &mut text);
+        Some(text)
+    }
 }
 
 impl FromValue for Text {
@@ -101,17 +165,6 @@ impl FromValue for Text {
         match value {
             Value::Text(text) | Value::Bpchar(text) | Value::Json(text) => Some(text),
             Value::Jsonb(_) => Some(value.to_text(&TypeContext::default()).into()),
-            _ => None,
-        }
-    }
-}
-
-impl FromValue for Vec<u8> {
-    const NAME: &'static str = "Vec<u8>";
-
-    fn from_value(value: Value) -> Option<Vec<u8>> {
-        match value {
-            Value::Bytea(bytes) => Some(bytes.to_vec()),
             _ => None,
         }
     }
@@ -139,50 +192,28 @@ impl FromValue for Interval {
     }
 }
 
-impl FromValue for uuid::Uuid {
-    const NAME: &'static str = "Uuid";
+impl<T: FromValue> FromValue for Vec<T> {
+    const NAME: &'static str = "Vec";
 
-    fn from_value(value: Value) -> Option<uuid::Uuid> {
+    fn from_value(value: Value) -> Option<Vec<T>> {
+        let ty = value.natural_type();
+        Self::from_column(value, &ty, None)
+    }
+
+    fn from_column(value: Value, _: &Type, context: Option<&TypeContext>) -> Option<Vec<T>> {
         match value {
-            Value::Uuid(bytes) => Some(uuid::Uuid::from_bytes(bytes)),
+            Value::Bytea(bytes) => T::vec_from_bytea(&bytes),
+            Value::Array(array) if array.dimensions().len() <= 1 => array
+                .values()
+                .iter()
+                .map(|value| T::from_column(value.clone(), array.element_type(), context))
+                .collect(),
             _ => None,
         }
     }
-}
 
-impl FromValue for serde_json::Value {
-    const NAME: &'static str = "serde_json::Value";
-
-    fn from_value(value: Value) -> Option<serde_json::Value> {
-        match value {
-            Value::Json(text) => serde_json::from_str(&text).ok(),
-            Value::Jsonb(_) => serde_json::from_str(&value.to_text(&TypeContext::default())).ok(),
-            _ => None,
-        }
-    }
-}
-
-macro_rules! arrays {
-    ($($rust:ty)*) => { $(
-        impl FromValue for Vec<$rust> {
-            const NAME: &'static str = concat!("Vec<", stringify!($rust), ">");
-
-            fn from_value(value: Value) -> Option<Vec<$rust>> {
-                elements(value)
-            }
-        }
-    )* };
-}
-
-arrays!(bool i16 i32 i64 f32 f64 String Option<bool> Option<i32> Option<i64> Option<f64> Option<String>);
-
-/// The elements of an array of one dimension.
-fn elements<T: FromValue>(value: Value) -> Option<Vec<T>> {
-    match value {
-        Value::Array(array) if array.dimensions().len() <= 1 => {
-            array.values().iter().cloned().map(T::from_value).collect()
-        }
-        _ => None,
+    fn full_type_name() -> String {
+        format!("Vec<{}>", T::full_type_name())
     }
 }
 

@@ -3,7 +3,7 @@
 use super::builder::Builder;
 use super::call::{Call, decode_all, decode_opt, no_row, statement_methods};
 use super::from_row::FromRow;
-use super::params::Params;
+use super::params::{Arguments, Params};
 use super::pool::Pool;
 use super::retry::TxOptions;
 use super::rows::Rows;
@@ -63,7 +63,7 @@ impl Database {
     }
 
     /// The same database with the rights of another role, which must exist and have LOGIN. Nothing that runs on the handle can
-    /// become anybody else, unless the role is allowed to. It ends with the database; closing the handle closes it alone.
+    /// switch to a third role, unless this one is allowed to. It ends with the database; closing the handle closes it alone.
     ///
     /// ```
     /// # #[tokio::main]

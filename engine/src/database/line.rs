@@ -3,13 +3,18 @@
 //! ```text
 //!  lock ─► busy = true ─► statement ─► busy = false ─► unlock        a future dropped in between leaves busy = true
 //! ```
-//! Invariant: while `busy` is set and nobody holds the lock, a call was cancelled halfway, and the line runs nothing more.
+//! Invariant: while `busy` is set and the lock is free, a call was cancelled halfway, and the line runs nothing more.
 
-use super::params;
+mod copy;
+
+use super::named::Numbered;
+use super::nested::Watch;
+use super::params::{self, Arguments};
+use super::row::TextContext;
 use crate::error::{Error, ErrorKind, Result, SqlState};
 use crate::session::{
-    CancelHandle, ColumnDesc, CommandTag, CopyFormat, CopyRows, ExecuteMode, Execution, Notice, Prepared, ResultSink,
-    Session, TransactionStatus, failed_transaction,
+    CancelHandle, ColumnDesc, CommandTag, CopyFormat, CopyRows, ExecuteMode, Execution, Gateway, Notice, Prepared,
+    ResultSink, Session, TransactionStatus, failed_transaction,
 };
 use crate::sql::types::{Type, TypeContext, Value};
 use ahash::RandomState;
@@ -21,24 +26,44 @@ use tokio::sync::{Mutex, MutexGuard};
 
 /// Statements that a line keeps prepared.
 const KEEP_STATEMENTS: NonZeroUsize = NonZeroUsize::MIN.saturating_add(255);
+/// Notices of batches that a session keeps until they are asked for; older ones are dropped.
+const KEEP_NOTICES: usize = 10_000;
 
 /// A session that calls take turns on.
 pub(super) struct Line {
     /// Held while a statement runs or a batch of rows is fetched.
     inner: Mutex<Inner>,
-    /// Executions whose rows nobody wants any more; closed by the next call. Held for moments only.
+    /// Executions whose rows were dropped; closed by the next call. Held for moments only.
     abandoned: parking_lot::Mutex<Vec<Execution>>,
     cancel: CancelHandle,
+    pub(super) watch: Watch,
 }
 
 pub(super) struct Inner {
     session: Session,
-    statements: LruCache<Arc<str>, Arc<Prepared>, RandomState>,
+    statements: LruCache<Arc<str>, Known, RandomState>,
+    /// Texts with named parameters.
+    numbered: LruCache<String, Arc<Numbered>, RandomState>,
+    /// What batches took out of the session.
+    notices: Vec<Notice>,
     busy: bool,
     /// Whether something outlives its transaction that the next user of a pooled line must not see.
     touched: bool,
     /// Why the transaction block cannot commit, or was rolled back; none while it can.
     failure: Option<Box<Failure>>,
+}
+
+/// A statement that the line has prepared.
+struct Known {
+    prepared: Arc<Prepared>,
+    /// The types of the values that it was prepared for, if its text leaves them open.
+    hints: Vec<Option<Type>>,
+}
+
+impl Known {
+    fn suits(&self, values: &[Value]) -> bool {
+        self.hints.iter().zip(values).all(|(hint, value)| value.is_null() || *hint == type_hint(value))
+    }
 }
 
 /// An error that a later COMMIT tells of.
@@ -70,14 +95,25 @@ pub(super) struct Outcome {
     pub(super) columns: Option<Arc<[ColumnDesc]>>,
     pub(super) rows: Vec<Vec<Value>>,
     pub(super) tag: CommandTag,
+    pub(super) context: TextContext,
 }
 
 impl Line {
-    pub(super) fn new(session: Session) -> Line {
+    pub(super) fn new(session: Session, gateway: Arc<Gateway>) -> Line {
         let statements = LruCache::with_hasher(KEEP_STATEMENTS, RandomState::with_seeds(1, 2, 3, 4));
+        let numbered = LruCache::with_hasher(KEEP_STATEMENTS, RandomState::with_seeds(1, 2, 3, 4));
         Line {
+            watch: Watch::new(gateway, session.process_id(), session.cancel_handle()),
             cancel: session.cancel_handle(),
-            inner: Mutex::new(Inner { session, statements, busy: false, touched: false, failure: None }),
+            inner: Mutex::new(Inner {
+                session,
+                statements,
+                numbered,
+                notices: Vec::new(),
+                busy: false,
+                touched: false,
+                failure: None,
+            }),
             abandoned: parking_lot::Mutex::default(),
         }
     }
@@ -112,10 +148,11 @@ impl Line {
         self.cancel.clone()
     }
 
-    /// Whether the line is as good as new. It is not while a call uses it.
-    pub(super) fn is_clean(&self) -> bool {
-        let idle = self.inner.try_lock().is_ok_and(|inner| inner.is_clean());
-        idle && self.abandoned.lock().is_empty()
+    /// Drops the notices of the last call, and says whether the line is as good as new. It is not while a call uses it.
+    pub(super) fn recycle(&self) -> bool {
+        let Ok(mut inner) = self.inner.try_lock() else { return false };
+        inner.notices();
+        inner.is_clean() && self.abandoned.lock().is_empty()
     }
 }
 
@@ -178,28 +215,43 @@ impl Inner {
 
     /// The statement of a text, parsed now or earlier. `values` help where the text alone leaves types open.
     pub(super) async fn prepare(&mut self, sql: &str, values: &[Value]) -> Result<Arc<Prepared>> {
-        if let Some(prepared) = self.statements.get(sql).filter(|prepared| self.session.is_current(prepared)) {
-            return Ok(prepared.clone());
+        if let Some(known) = self.statements.get(sql)
+            && known.suits(values)
+            && self.session.is_current(&known.prepared)
+        {
+            return Ok(known.prepared.clone());
         }
         self.busy = true;
-        let prepared = self.prepare_now(sql, values).await;
-        let prepared = self.settle(prepared)?;
-        self.statements.put(prepared.sql.clone(), prepared.clone());
+        let known = self.prepare_now(sql, values).await;
+        let known = self.settle(known)?;
+        let prepared = known.prepared.clone();
+        self.statements.put(prepared.sql.clone(), known);
         Ok(prepared)
     }
 
-    async fn prepare_now(&mut self, sql: &str, values: &[Value]) -> Result<Arc<Prepared>> {
-        match self.session.prepare(sql, &[]).await {
-            Err(error) if !values.is_empty() && leaves_types_open(&error) => {
-                let types: Vec<_> = values.iter().map(type_hint).collect();
-                self.session.prepare(sql, &types).await
-            }
-            other => other,
+    async fn prepare_now(&mut self, sql: &str, values: &[Value]) -> Result<Known> {
+        if let Some(prepared) = self.session.prepare_untyped(sql).await? {
+            return Ok(Known { prepared, hints: Vec::new() });
         }
+        let hints: Vec<_> = values.iter().map(type_hint).collect();
+        let prepared = self.session.prepare(sql, &hints).await?;
+        Ok(Known { prepared, hints })
+    }
+
+    fn numbered(&mut self, sql: &str) -> Arc<Numbered> {
+        self.numbered.get_or_insert_ref(sql, || Arc::new(Numbered::of(sql))).clone()
     }
 
     /// Starts a statement.
-    pub(super) async fn start(&mut self, sql: &str, mut values: Vec<Value>) -> Result<Execution> {
+    pub(super) async fn start(&mut self, sql: &str, Arguments { names, values }: Arguments) -> Result<Execution> {
+        let numbered;
+        let (sql, mut values) = match names {
+            Some(names) => {
+                numbered = self.numbered(sql);
+                (numbered.sql.as_str(), numbered.arrange(&names, values)?)
+            }
+            None => (sql, values),
+        };
         let prepared = self.prepare(sql, &values).await?;
         params::fit(&mut values, &prepared.param_types, || self.session.type_context())?;
         self.busy = true;
@@ -227,8 +279,8 @@ impl Inner {
     }
 
     /// Runs a statement to its end.
-    pub(super) async fn run(&mut self, sql: &str, values: Vec<Value>) -> Result<Outcome> {
-        let mut execution = self.start(sql, values).await?;
+    pub(super) async fn run(&mut self, sql: &str, arguments: Arguments) -> Result<Outcome> {
+        let mut execution = self.start(sql, arguments).await?;
         let mut rows = Vec::new();
         if execution.columns().is_some() {
             loop {
@@ -243,7 +295,8 @@ impl Inner {
                 }
             }
         }
-        Ok(Outcome { columns: execution.columns().cloned(), rows, tag: execution.tag().clone() })
+        let context = self.text_context(&execution);
+        Ok(Outcome { context, columns: execution.columns().cloned(), rows, tag: execution.tag().clone() })
     }
 
     /// Runs a text with any number of statements; results are let go of.
@@ -252,9 +305,7 @@ impl Inner {
         self.busy = true;
         let outcome = self.session.simple(sql, &mut sink).await;
         let outcome = self.settle(outcome);
-        for tag in &sink.tags {
-            self.note(tag);
-        }
+        self.absorb(sink);
         match outcome? {
             Some(copy) => {
                 self.session.copy_abort(copy).await;
@@ -273,7 +324,24 @@ impl Inner {
 
     /// Messages that came up.
     pub(super) fn notices(&mut self) -> Vec<Notice> {
-        self.session.notices()
+        let mut notices = std::mem::take(&mut self.notices);
+        notices.append(&mut self.session.notices());
+        notices
+    }
+
+    /// Takes over what the statements of a text left in their sink.
+    fn absorb(&mut self, mut sink: Discard) {
+        for tag in &sink.tags {
+            self.note(tag);
+        }
+        self.notices.append(&mut sink.notices);
+        self.notices.drain(..self.notices.len().saturating_sub(KEEP_NOTICES));
+    }
+
+    pub(super) fn text_context(&self, execution: &Execution) -> TextContext {
+        let is_fixed = |ty: &Type| ty.is_integer() || ty.is_string() || matches!(ty, Type::Numeric(_) | Type::Bool);
+        let depends = execution.columns()?.iter().any(|column| !is_fixed(&column.ty));
+        depends.then(|| Arc::new(self.session.type_context()))
     }
 
     fn note(&mut self, tag: &CommandTag) {
@@ -284,23 +352,20 @@ impl Inner {
     }
 }
 
-fn leaves_types_open(error: &Error) -> bool {
-    error.is(SqlState::INDETERMINATE_DATATYPE) || error.is(SqlState::AMBIGUOUS_FUNCTION)
-}
-
 fn type_hint(value: &Value) -> Option<Type> {
     (!value.is_null()).then(|| value.natural_type())
 }
 
 fn no_copy() -> Error {
-    let hint = "Use INSERT with several rows, or COPY through a client of the wire protocol.";
-    Error::unsupported("COPY FROM STDIN and COPY TO STDOUT are not part of the embedded API", hint)
+    let hint = "Use copy_in or copy_out.";
+    Error::unsupported("this call has no place for the data of a COPY", hint)
 }
 
-/// Lets go of results.
+/// Drops rows; keeps tags and notices.
 #[derive(Default)]
 struct Discard {
     tags: Vec<CommandTag>,
+    notices: Vec<Notice>,
 }
 
 #[async_trait]
@@ -330,7 +395,8 @@ impl ResultSink for Discard {
         Err(no_copy())
     }
 
-    async fn notice(&mut self, _notice: &Notice) -> Result<()> {
+    async fn notice(&mut self, notice: &Notice) -> Result<()> {
+        self.notices.push(notice.clone());
         Ok(())
     }
 }

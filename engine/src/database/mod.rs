@@ -14,6 +14,16 @@
 //! A line is a session with the statements that it has prepared, by text. Lines are pooled; a call takes one, and gives it
 //! back when it stands outside of a transaction. Point statements run on the caller's task from end to end.
 //!
+//! | files | job |
+//! |---|---|
+//! | `builder`, `node`, `handle`, `session`, `transaction`, `statement` | the handles, and how they are opened |
+//! | `pool`, `line`, `call` | the sessions behind them, and one call on a session |
+//! | `retry`, `nested` | transaction closures: running them again; calls that would wait for their own closure |
+//! | `into_value`, `params`, `named` | Rust values on their way in |
+//! | `rows`, `row`, `from_row`, `from_value` | results on their way out |
+//! | `convert` | types of other crates, both ways |
+//! | `blocking` | all of it without `async` |
+//!
 //! **Cancelling.** Dropping the future of a call cancels the statement: a pooled line is thrown away, which rolls back; a
 //! [`Transaction`] can only be rolled back after it.
 //!
@@ -25,12 +35,18 @@
 //! Invariant: a line in the pool stands outside of a transaction, with its settings as they were at its start.
 //! Invariant: nothing of an earlier attempt of a transaction closure is left when the next begins.
 
+#[cfg(feature = "blocking")]
+pub mod blocking;
 mod builder;
 mod call;
+mod convert;
 mod from_row;
 mod from_value;
 mod handle;
+mod into_value;
 mod line;
+mod named;
+mod nested;
 mod node;
 mod params;
 mod pool;
@@ -45,8 +61,10 @@ pub use builder::Builder;
 pub use from_row::{ColumnMap, FromRow};
 pub use from_value::FromValue;
 pub use handle::Database;
+pub use into_value::IntoValue;
+pub use named::NamedParams;
 pub use node::NodeBuilder;
-pub use params::{IntoValue, Params};
+pub use params::Params;
 pub use retry::{AsyncFunc, Isolation, RetryHook, TxOptions};
 pub use row::{ColumnIndex, Row};
 pub use rows::Rows;

@@ -1,19 +1,12 @@
-//! Rust values to SQL parameters.
+//! The parameters of a call, and how they are fitted to the types that its statement wants.
 
+use super::into_value::IntoValue;
 use crate::error::{Error, ErrorKind, Result};
-use crate::sql::types::{Array, CastKind, Interval, Numeric, Text, Type, TypeContext, Value, can_cast, cast};
+use crate::sql::types::{Array, CastKind, Type, TypeContext, Value, can_cast, cast, datetime};
+use std::borrow::Cow;
 use std::sync::Arc;
 
-/// A Rust value that can be a parameter.
-///
-/// The statement decides the SQL type: an `i32` fits any numeric column, a string any type that it can be read as, just like
-/// a literal in quotes. `Option` is NULL when `None`; a `Vec` is an array.
-pub trait IntoValue {
-    /// The SQL value.
-    fn into_value(self) -> Value;
-}
-
-/// The parameters of a statement: `()`, tuples of up to 16, arrays, slices, vectors.
+/// The parameters of a statement: `()`, tuples of up to 16, arrays, slices, vectors, and [`params!`](crate::params) for names.
 ///
 /// ```
 /// use quorate::Params;
@@ -24,91 +17,23 @@ pub trait IntoValue {
 pub trait Params: Send {
     /// The values of `$1`, `$2`, ...
     fn into_values(self) -> Vec<Value>;
-}
 
-macro_rules! convert {
-    ($($rust:ty),*) => { $(
-        impl IntoValue for $rust {
-            fn into_value(self) -> Value {
-                self.into()
-            }
-        }
-    )* };
-}
-
-convert!(bool, i16, i32, i64, f32, f64, &str, String, Numeric, Interval, Text);
-
-impl IntoValue for Value {
-    fn into_value(self) -> Value {
-        self
+    /// The names of those values, if the statement calls them `:name`.
+    fn param_names(&self) -> Option<Vec<Cow<'static, str>>> {
+        None
     }
 }
 
-impl IntoValue for i8 {
-    fn into_value(self) -> Value {
-        Value::Int2(self.into())
-    }
+/// [`Params`] without their Rust types.
+#[derive(Default)]
+pub(super) struct Arguments {
+    pub(super) names: Option<Vec<Cow<'static, str>>>,
+    pub(super) values: Vec<Value>,
 }
 
-impl IntoValue for u8 {
-    fn into_value(self) -> Value {
-        Value::Int2(self.into())
-    }
-}
-
-impl IntoValue for u16 {
-    fn into_value(self) -> Value {
-        Value::Int4(self.into())
-    }
-}
-
-impl IntoValue for u32 {
-    fn into_value(self) -> Value {
-        Value::Int8(self.into())
-    }
-}
-
-impl IntoValue for u64 {
-    fn into_value(self) -> Value {
-        i64::try_from(self).map_or_else(|_| Value::Numeric(Numeric::new(self.into(), 0)), Value::Int8)
-    }
-}
-
-impl IntoValue for &[u8] {
-    fn into_value(self) -> Value {
-        Value::bytea(self)
-    }
-}
-
-impl IntoValue for uuid::Uuid {
-    fn into_value(self) -> Value {
-        Value::Uuid(self.into_bytes())
-    }
-}
-
-impl IntoValue for serde_json::Value {
-    fn into_value(self) -> Value {
-        Value::Json(self.to_string().into())
-    }
-}
-
-impl<T: IntoValue> IntoValue for Option<T> {
-    fn into_value(self) -> Value {
-        self.map_or(Value::Null, T::into_value)
-    }
-}
-
-impl<T: IntoValue + Clone> IntoValue for &T {
-    fn into_value(self) -> Value {
-        self.clone().into_value()
-    }
-}
-
-impl<T: IntoValue> IntoValue for Vec<T> {
-    fn into_value(self) -> Value {
-        let values: Vec<Value> = self.into_iter().map(T::into_value).collect();
-        let element = values.iter().find(|value| !value.is_null()).map_or(Type::Text, Value::natural_type);
-        Value::Array(Arc::new(Array::new(element, values)))
+impl Arguments {
+    pub(super) fn of(params: impl Params) -> Arguments {
+        Arguments { names: params.param_names(), values: params.into_values() }
     }
 }
 
@@ -191,13 +116,45 @@ fn fit_one(index: usize, value: Value, ty: &Type, context: &TypeContext) -> Resu
         (Value::Int2(value), Type::Int4) => Ok(Value::Int4(value.into())),
         (Value::Int2(value), Type::Int8) => Ok(Value::Int8(value.into())),
         (Value::Text(text), ty) => Value::parse(&text, ty, context),
+        (Value::Null, _) => Ok(Value::Null),
+        (Value::Array(array), Type::Array(element)) => fit_array(index, &array, element, context),
+        (Value::Bytea(bytes), Type::Array(element)) if element.is_number() => {
+            let numbers = Array::new(Type::Int2, bytes.iter().map(IntoValue::into_value).collect());
+            fit_array(index, &numbers, element, context)
+        }
         (value, ty) => {
+            check_range(&value)?;
             let from = value.natural_type();
             if !can_cast(&from, ty, CastKind::Assignment) {
                 return Err(misfit(index, &from, ty));
             }
             cast(&value, &from, ty, CastKind::Assignment, context)
         }
+    }
+}
+
+/// Fits each element as a parameter of its own. Vectors of vectors become arrays of several dimensions.
+fn fit_array(index: usize, array: &Array, element: &Type, context: &TypeContext) -> Result<Value> {
+    let fitted = if matches!(array.element_type(), Type::Array(_)) {
+        let row = Type::array_of(element.clone());
+        let rows = array.values().iter().map(|value| fit_one(index, value.clone(), &row, context));
+        Array::from_rows(element.clone(), &rows.collect::<Result<Vec<_>>>()?)?
+    } else {
+        array.map(element.clone(), |value| fit_one(index, value.clone(), element, context))?
+    };
+    Ok(Value::Array(Arc::new(fitted)))
+}
+
+/// The calendars of Rust's crates reach further back than that of SQL.
+fn check_range(value: &Value) -> Result<()> {
+    match *value {
+        Value::Date(days) if !datetime::is_infinite_date(days) => {
+            datetime::check_date(days.into()).map(drop).ok_or_else(datetime::date_out_of_range)
+        }
+        Value::Timestamp(micros) | Value::Timestamptz(micros) if !datetime::is_infinite(micros) => {
+            datetime::check_timestamp(micros).map(drop).ok_or_else(datetime::timestamp_out_of_range)
+        }
+        _ => Ok(()),
     }
 }
 

@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use quorate_net::runtime::Runtime;
 use std::sync::{Arc, Weak};
 
-/// Lines that are kept while nobody uses them.
+/// Idle lines that are kept.
 const KEEP_LINES: usize = 64;
 
 /// What all clones of a [`super::Database`] share.
@@ -70,9 +70,9 @@ impl Pool {
             settings: vec![("application_name".to_owned(), "quorate".to_owned())],
             process_id: 0,
         };
-        let mut session = Session::new(gateway, params);
+        let mut session = Session::new(gateway.clone(), params);
         session.start().await?;
-        Ok(Arc::new(Line::new(session)))
+        Ok(Arc::new(Line::new(session, gateway)))
     }
 
     /// What sessions of this database are made from.
@@ -82,7 +82,7 @@ impl Pool {
 
     /// Takes a line back, if it is clean; otherwise lets go of it, which rolls back what it did.
     pub(super) fn give_back(&self, line: Arc<Line>) {
-        if Arc::strong_count(&line) > 1 || !line.is_clean() {
+        if Arc::strong_count(&line) > 1 || !line.recycle() {
             return;
         }
         let mut state = self.state.lock();

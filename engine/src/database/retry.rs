@@ -166,10 +166,11 @@ impl Database {
     ///
     /// **The closure may run several times**: after a conflict with another transaction (SQLSTATE 40001, 40P01), or when a
     /// node moves away, it is run again in a new transaction, for up to ten seconds. So it must have no effects outside of
-    /// the database. A call on the database itself inside of the closure is a separate transaction.
+    /// the database. A call on the database itself inside of the closure is a separate transaction; if it needs a lock
+    /// of the closure's transaction, it fails with 55P03 instead of waiting forever.
     ///
     /// A row that others are changing may be shown to the closure while their commit is still on its way to disk. Should it
-    /// never arrive there, the closure is run again too, and what it returned before, or its error, is told to nobody.
+    /// never arrive there, the closure is run again too, and what it returned before, or its error, is discarded.
     ///
     /// ```
     /// # async fn example(db: quorate::Database, from: i64, to: i64, amount: i64) -> quorate::Result<()> {
@@ -229,7 +230,8 @@ impl Database {
         for<'r> F: AsyncFn(&'r Transaction) -> Result<T> + AsyncFunc<&'r Transaction, Result<T>, Fut: Send>,
     {
         let tx = self.begin_speculative(options, attempt).await.map_err(|error| (error, false))?;
-        match call(f, &tx).await {
+        let inside = &tx;
+        match tx.watch().enclose(move || call(f, inside)).await {
             Ok(value) => {
                 let ended = match tx.commit().await {
                     Err(error) if error.is_ambiguous() => self.resolve(error).await,
@@ -264,7 +266,7 @@ impl Database {
 
     async fn ask_how_it_ended(&self, unknown: Error) -> Result<()> {
         let Some(Ok(token)) = unknown.txn_token().map(str::parse::<CommitToken>) else { return Err(unknown) };
-        // Whoever closes the database meanwhile leaves nobody to ask.
+        // A database that was closed meanwhile cannot be asked.
         let (Ok(gateway), runtime) = (self.pool.gateway(), &self.pool.runtime) else { return Err(unknown) };
         let until = runtime.now() + RESOLVING;
         loop {

@@ -3,15 +3,22 @@
 use super::from_value::{FromValue, describe};
 use crate::error::{Error, ErrorKind, Result};
 use crate::session::ColumnDesc;
-use crate::sql::types::Value;
+use crate::sql::types::{TypeContext, Value};
 use std::sync::Arc;
+
+/// Characters of a value that an error shows.
+const SHOWN: usize = 100;
 
 /// One row: values, and the columns that they belong to.
 #[derive(Clone, Debug)]
 pub struct Row {
     columns: Arc<[ColumnDesc]>,
     values: Vec<Value>,
+    context: TextContext,
 }
+
+/// The settings by which values become text; `None` if no column of the result depends on them.
+pub(super) type TextContext = Option<Arc<TypeContext>>;
 
 /// A column by its position (from 0) or its name.
 pub trait ColumnIndex {
@@ -42,8 +49,8 @@ impl ColumnIndex for &str {
 }
 
 impl Row {
-    pub(super) fn new(columns: Arc<[ColumnDesc]>, values: Vec<Value>) -> Row {
-        Row { columns, values }
+    pub(super) fn new(columns: Arc<[ColumnDesc]>, values: Vec<Value>, context: TextContext) -> Row {
+        Row { columns, values, context }
     }
 
     /// The value of a column, by position (from 0) or name.
@@ -52,7 +59,7 @@ impl Row {
     /// [`ErrorKind::Decode`] if there is no such column or its value is not a `T`.
     pub fn get<T: FromValue>(&self, index: impl ColumnIndex) -> Result<T> {
         let at = self.find(index)?;
-        self.decode(at, self.values[at].clone())
+        self.decode(at)
     }
 
     /// As [`Row::get`], but moves the value out of the row and leaves NULL.
@@ -61,8 +68,9 @@ impl Row {
     /// As [`Row::get`].
     pub fn take<T: FromValue>(&mut self, index: impl ColumnIndex) -> Result<T> {
         let at = self.find(index)?;
-        let value = std::mem::take(&mut self.values[at]);
-        self.decode(at, value)
+        let decoded = self.decode(at);
+        self.values[at] = Value::Null;
+        decoded
     }
 
     /// The columns of the result.
@@ -88,14 +96,21 @@ impl Row {
         found.ok_or_else(|| no_column(&index.shown(), &self.columns))
     }
 
-    fn decode<T: FromValue>(&self, at: usize, value: Value) -> Result<T> {
-        let column = &self.columns[at];
-        let null = value.is_null();
-        T::from_value(value).ok_or_else(|| {
-            let shown = describe(null, &column.ty);
-            let message = format!("column \"{}\" is {shown}, which is no {}", column.name, T::NAME);
-            Error::of_kind(ErrorKind::Decode, message).with_column(&*column.name)
-        })
+    fn decode<T: FromValue>(&self, at: usize) -> Result<T> {
+        // Clones of a value share what it has on the heap.
+        let decoded = T::from_column(self.values[at].clone(), &self.columns[at].ty, self.context.as_deref());
+        decoded.ok_or_else(|| self.misfit(at, &T::full_type_name()))
+    }
+
+    fn misfit(&self, at: usize, wanted: &str) -> Error {
+        let (column, value) = (&self.columns[at], &self.values[at]);
+        let shown = describe(value.is_null(), &column.ty);
+        let message = format!("column \"{}\" is {shown}, which is no {wanted}", column.name);
+        let error = Error::of_kind(ErrorKind::Decode, message).with_column(&*column.name);
+        match String::from_column(value.clone(), &column.ty, self.context.as_deref()) {
+            Some(text) => error.with_detail(format!("The value is \"{text:.SHOWN$}\".")),
+            None => error.with_hint(format!("Read it as Option<{wanted}>.")),
+        }
     }
 }
 

@@ -2,12 +2,13 @@
 
 use super::call::Call;
 use super::from_row::{ColumnMap, FromRow};
-use super::row::Row;
+use super::row::{Row, TextContext};
 use crate::error::Result;
 use crate::session::{ColumnDesc, Execution};
 use crate::sql::types::Value;
 use futures::Stream;
 use std::marker::PhantomData;
+use std::pin::pin;
 use std::sync::Arc;
 
 /// The rows of a query, fetched in batches as they are read. Dropping them cancels the query.
@@ -27,6 +28,7 @@ use std::sync::Arc;
 pub struct Rows<T = Row> {
     columns: Arc<[ColumnDesc]>,
     map: ColumnMap,
+    context: TextContext,
     batch: std::vec::IntoIter<Vec<Value>>,
     /// `None` once the last row was fetched or the query failed.
     rest: Option<Rest>,
@@ -40,10 +42,11 @@ struct Rest {
 }
 
 impl<T: FromRow> Rows<T> {
-    pub(super) fn new(call: Call, execution: Execution) -> Result<Rows<T>> {
+    pub(super) fn new(call: Call, execution: Execution, context: TextContext) -> Result<Rows<T>> {
         let columns: Arc<[ColumnDesc]> = execution.columns().cloned().unwrap_or_else(|| Arc::from([]));
         let mut rows = Rows {
             columns,
+            context,
             map: ColumnMap::default(),
             batch: Vec::new().into_iter(),
             rest: Some(Rest { call, execution }),
@@ -60,7 +63,7 @@ impl<T: FromRow> Rows<T> {
     pub async fn next(&mut self) -> Result<Option<T>> {
         loop {
             if let Some(values) = self.batch.next() {
-                return T::from_row(Row::new(self.columns.clone(), values), &self.map).map(Some);
+                return T::from_row(Row::new(self.columns.clone(), values, self.context.clone()), &self.map).map(Some);
             }
             if !self.fetch().await? {
                 return Ok(None);
@@ -72,7 +75,7 @@ impl<T: FromRow> Rows<T> {
     async fn fetch(&mut self) -> Result<bool> {
         let Some(rest) = &mut self.rest else { return Ok(false) };
         let mut inner = rest.call.line.lock().await?;
-        let fetched = inner.fetch(&mut rest.execution, 0).await;
+        let fetched = rest.call.line.watch.run(pin!(inner.fetch(&mut rest.execution, 0))).await;
         drop(inner);
         let ended = !matches!(&fetched, Ok(fetch) if !fetch.done);
         if ended && let Some(rest) = self.rest.take() {

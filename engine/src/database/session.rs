@@ -3,7 +3,7 @@
 use super::call::{Call, decode_all, decode_opt, no_row, statement_methods};
 use super::from_row::FromRow;
 use super::line::Line;
-use super::params::Params;
+use super::params::{Arguments, Params};
 use super::rows::Rows;
 use super::statement::{Statement, ToStatement};
 use crate::error::Result;
@@ -27,7 +27,7 @@ impl Session {
         self.line.cancel_handle()
     }
 
-    /// Notices that came up since the last call of this method.
+    /// Notices that came up since the last call of this method, those of `batch` included.
     ///
     /// # Errors
     /// A call was cancelled halfway.

@@ -7,21 +7,23 @@ use std::sync::Arc;
 /// A statement that was parsed and analysed once. Cheap to clone; usable with any call of its [`super::Database`].
 #[derive(Clone, Debug)]
 pub struct Statement {
+    /// As it was given, with its `:name`s.
+    sql: Arc<str>,
     prepared: Arc<Prepared>,
 }
 
 impl Statement {
-    pub(super) fn new(prepared: Arc<Prepared>) -> Statement {
-        Statement { prepared }
+    pub(super) fn new(sql: &str, prepared: Arc<Prepared>) -> Statement {
+        Statement { sql: sql.into(), prepared }
     }
 
     /// The text.
     #[must_use]
     pub fn sql(&self) -> &str {
-        &self.prepared.sql
+        &self.sql
     }
 
-    /// Types of `$1`, `$2`, ...
+    /// Types of `$1`, `$2`, ..., or of named parameters in the order of their first use.
     #[must_use]
     pub fn param_types(&self) -> &[Type] {
         &self.prepared.param_types

@@ -1,5 +1,10 @@
 //! The embedded API from end to end, on nodes in memory unless a test needs a disk.
 
+#[cfg(feature = "blocking")]
+mod blocking;
+mod calls;
+mod values;
+
 use crate::{Database, Error, ErrorKind, FromRow, Isolation, Row, Session, SqlState, TxOptions};
 use futures::FutureExt;
 use std::sync::Arc;

@@ -11,7 +11,8 @@
 
 use super::call::{Call, decode_all, decode_opt, ended, no_row, statement_methods};
 use super::from_row::FromRow;
-use super::params::Params;
+use super::nested::Watch;
+use super::params::{Arguments, Params};
 use super::retry::TxOptions;
 use super::rows::Rows;
 use super::statement::{Statement, ToStatement};
@@ -26,15 +27,26 @@ pub struct Transaction {
     guard: Guard,
 }
 
-/// Complains about a transaction that nobody ended.
+/// Warns of a transaction that is dropped while it is open.
 struct Guard {
     over: bool,
 }
 
 impl Transaction {
     pub(super) async fn begin(call: Call, options: &TxOptions, attempt: u32) -> Result<Transaction> {
-        call.line.lock().await?.run(options.begin_statement(), Vec::new()).await?;
+        call.line.lock().await?.run(options.begin_statement(), Arguments::default()).await?;
         Ok(Transaction { call, attempt, guard: Guard { over: false } })
+    }
+
+    pub(super) fn watch(&self) -> &Watch {
+        &self.call.line.watch
+    }
+
+    /// A second handle for statements; ending the transaction is left to the first.
+    #[cfg(feature = "blocking")]
+    pub(super) fn share(&self) -> Transaction {
+        let call = Call { line: self.call.line.clone(), home: None, in_transaction: true };
+        Transaction { call, attempt: self.attempt, guard: Guard { over: true } }
     }
 
     /// Which attempt of its closure this is, from 1.
@@ -70,11 +82,11 @@ impl Transaction {
         match inner.status() {
             TransactionStatus::Idle if inner.has_kept_block() => Err(ended()),
             TransactionStatus::Idle => Ok(()),
-            _ => inner.run("ROLLBACK", Vec::new()).await.map(|_| ()),
+            _ => inner.run("ROLLBACK", Arguments::default()).await.map(|_| ()),
         }
     }
 
-    /// From now on nothing that it reads is told to anybody before it is committed, or [`Transaction::confirm`] has succeeded.
+    /// From now on nothing that it reads leaves the closure before it is committed, or [`Transaction::confirm`] has succeeded.
     pub(super) async fn speculate(&self) -> Result<()> {
         self.call.line.lock().await?.speculate();
         Ok(())
@@ -104,10 +116,10 @@ impl Transaction {
     async fn try_commit(&self) -> Result<()> {
         let mut inner = self.call.line.lock().await?;
         match inner.status() {
-            TransactionStatus::Open => inner.run("COMMIT", Vec::new()).await.map(|_| ()),
+            TransactionStatus::Open => inner.run("COMMIT", Arguments::default()).await.map(|_| ()),
             TransactionStatus::Failed => {
                 let failure = inner.failure();
-                inner.run("ROLLBACK", Vec::new()).await?;
+                inner.run("ROLLBACK", Arguments::default()).await?;
                 Err(failure)
             }
             TransactionStatus::Idle if inner.has_kept_block() => Ok(()),

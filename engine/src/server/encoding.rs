@@ -8,91 +8,11 @@
 //! A change holds from the next message on, when the client has been told of it.
 
 use super::input::Frame;
-use crate::error::{Error, SqlState};
+pub(super) use crate::sql::types::Encoding;
 use bytes::Bytes;
 use pgwire::messages::{copy, extendedquery, simplequery};
 
-/// What bytes of texts mean.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Encoding {
-    /// As they are here.
-    #[default]
-    Utf8,
-    /// The first 256 characters of Unicode.
-    Latin1,
-    /// The same but for [`WINDOWS`].
-    Win1252,
-}
-
-/// The characters that WIN1252 has at 0x80 to 0x9f; the five bytes without one stand for themselves.
-const WINDOWS: [char; 32] = [
-    '€', '\u{81}', '‚', 'ƒ', '„', '…', '†', '‡', 'ˆ', '‰', 'Š', '‹', 'Œ', '\u{8d}', 'Ž', '\u{8f}', '\u{90}', '‘', '’',
-    '“', '”', '•', '–', '—', '˜', '™', 'š', '›', 'œ', '\u{9d}', 'ž', 'Ÿ',
-];
-
 impl Encoding {
-    /// The encoding of a value of `client_encoding`; bytes of SQL_ASCII are not looked at.
-    pub(super) fn named(name: &str) -> Encoding {
-        match name {
-            "LATIN1" => Encoding::Latin1,
-            "WIN1252" => Encoding::Win1252,
-            _ => Encoding::Utf8,
-        }
-    }
-
-    fn name(self) -> &'static str {
-        match self {
-            Encoding::Utf8 => "UTF8",
-            Encoding::Latin1 => "LATIN1",
-            Encoding::Win1252 => "WIN1252",
-        }
-    }
-
-    fn char_of(self, byte: u8) -> char {
-        match byte {
-            0x80..=0x9f if self == Encoding::Win1252 => WINDOWS[usize::from(byte - 0x80)],
-            byte => char::from(byte),
-        }
-    }
-
-    fn byte_of(self, character: char) -> Option<u8> {
-        if self == Encoding::Win1252
-            && let Some(place) = WINDOWS.iter().position(|known| *known == character)
-        {
-            return Some(0x80 + place as u8);
-        }
-        let byte = u8::try_from(u32::from(character)).ok()?;
-        (self.char_of(byte) == character).then_some(byte)
-    }
-
-    fn decode(self, bytes: &[u8], out: &mut Vec<u8>) {
-        for byte in bytes {
-            out.extend_from_slice(self.char_of(*byte).encode_utf8(&mut [0; 4]).as_bytes());
-        }
-    }
-
-    /// Appends a text as the client reads it; 22P05 if it has a character that the client's encoding has not.
-    pub(super) fn encode(self, text: &str, out: &mut Vec<u8>) -> Result<(), Error> {
-        for character in text.chars() {
-            out.push(self.byte_of(character).ok_or_else(|| self.untranslatable(character))?);
-        }
-        Ok(())
-    }
-
-    /// Appends a message; characters that the client's encoding has not become question marks.
-    pub(super) fn encode_lossy(self, text: &str, out: &mut Vec<u8>) {
-        out.extend(text.chars().map(|character| self.byte_of(character).unwrap_or(b'?')));
-    }
-
-    fn untranslatable(self, character: char) -> Error {
-        let bytes = character.to_string().bytes().map(|byte| format!("0x{byte:02x}")).collect::<Vec<_>>().join(" ");
-        let name = self.name();
-        let message = format!(
-            "character with byte sequence {bytes} in encoding \"UTF8\" has no equivalent in encoding \"{name}\""
-        );
-        Error::new(SqlState::UNTRANSLATABLE_CHARACTER, message)
-    }
-
     /// The message with its texts in UTF-8. One that is broken stays so, for its reader to refuse.
     pub(super) fn translate(self, frame: Frame) -> Frame {
         let texts = match frame.kind {
@@ -157,20 +77,6 @@ impl Encoding {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn what_is_written_is_read_back() {
-        for encoding in [Encoding::Latin1, Encoding::Win1252] {
-            let all: Vec<u8> = (0..=255).collect();
-            let mut text = Vec::new();
-            encoding.decode(&all, &mut text);
-            let mut back = Vec::new();
-            encoding.encode(std::str::from_utf8(&text).unwrap(), &mut back).unwrap();
-            assert_eq!(back, all);
-        }
-        let error = Encoding::Latin1.encode("5 €", &mut Vec::new()).unwrap_err();
-        assert!(error.message().starts_with("character with byte sequence 0xe2 0x82 0xac in encoding"), "{error}");
-    }
 
     #[test]
     fn texts_of_a_bind_are_translated_and_binary_values_are_not() {

@@ -21,6 +21,7 @@ use crate::sql::optimizer;
 use crate::sql::parser::{self, Fingerprint, Statement, StatementKind};
 use crate::sql::plan::{OutputColumn, Plan, PlanBody};
 use crate::sql::types::{Type, Value};
+use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use lru::LruCache;
 use parking_lot::Mutex;
@@ -163,10 +164,30 @@ impl Session {
         param_types: &'s [Option<Type>],
     ) -> BoxFuture<'s, Result<Arc<Prepared>, Error>> {
         self.cancel.reset();
-        Box::pin(self.find_or_prepare(sql, param_types))
+        Box::pin(self.find_or_prepare(sql, param_types, |_| false))
     }
 
-    async fn find_or_prepare(&mut self, sql: &str, param_types: &[Option<Type>]) -> Result<Arc<Prepared>, Error> {
+    /// As [`Session::prepare`] without types; `None` if the text needs them, which leaves a transaction block usable.
+    pub(crate) async fn prepare_untyped(&mut self, sql: &str) -> Result<Option<Arc<Prepared>>, Error> {
+        let needs_types = |error: &Error| {
+            matches!(
+                error.sqlstate(),
+                Some(SqlState::INDETERMINATE_DATATYPE | SqlState::AMBIGUOUS_FUNCTION | SqlState::UNDEFINED_FUNCTION)
+            )
+        };
+        self.cancel.reset();
+        match self.find_or_prepare(sql, &[], needs_types).boxed().await {
+            Err(error) if needs_types(&error) => Ok(None),
+            other => other.map(Some),
+        }
+    }
+
+    async fn find_or_prepare(
+        &mut self,
+        sql: &str,
+        param_types: &[Option<Type>],
+        is_harmless: fn(&Error) -> bool,
+    ) -> Result<Arc<Prepared>, Error> {
         let key = self.cache_key('p', sql, param_types);
         if let Some(key) = &key
             && !self.has_overlay()
@@ -177,7 +198,9 @@ impl Session {
             return Ok(known);
         }
         let result = self.prepare_anew(sql, param_types).await;
-        if let Err(error) = &result {
+        if let Err(error) = &result
+            && !(self.block.as_ref().is_some_and(|block| block.explicit) && is_harmless(error))
+        {
             self.statement_failed(self.mark(), error).await;
         }
         let prepared = result?;

@@ -237,6 +237,11 @@ impl Session {
         notices
     }
 
+    /// The number that `pg_backend_pid` and `quorate.locks` show.
+    pub(crate) fn process_id(&self) -> i32 {
+        self.process_id
+    }
+
     /// Cancels what runs, from another task.
     pub fn cancel_handle(&self) -> CancelHandle {
         self.cancel.clone()

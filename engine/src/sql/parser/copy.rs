@@ -3,6 +3,7 @@
 use super::cursor::Cursor;
 use super::statement::{Copy, CopyFormat, CopySource, StatementKind};
 use crate::error::{Error, Result, SqlState};
+use crate::sql::types::Encoding;
 use sqlparser::tokenizer::Token;
 
 /// Options as written; defaults depend on the format, which may come last. Each may be given once.
@@ -14,7 +15,7 @@ struct Options {
     header: Option<Header>,
     quote: Option<String>,
     escape: Option<String>,
-    latin1: Option<bool>,
+    encoding: Option<Encoding>,
     freeze: Option<bool>,
     force_quote: Option<Columns>,
     force_not_null: Option<Columns>,
@@ -120,7 +121,7 @@ fn option(cursor: &mut Cursor<'_>, options: &mut Options) -> Result<()> {
         "header" => once(&mut options.header, header(cursor)?),
         "quote" => once(&mut options.quote, cursor.string()?),
         "escape" => once(&mut options.escape, cursor.string()?),
-        "encoding" => once(&mut options.latin1, is_latin1(&cursor.string()?)?),
+        "encoding" => once(&mut options.encoding, encoding(&cursor.string()?)?),
         "force_quote" => once(&mut options.force_quote, columns(cursor, &name, true)?),
         "force_not_null" => once(&mut options.force_not_null, columns(cursor, &name, false)?),
         "force_null" => once(&mut options.force_null, columns(cursor, &name, false)?),
@@ -171,7 +172,7 @@ fn legacy_option(cursor: &mut Cursor<'_>, options: &mut Options) -> Result<()> {
     } else if cursor.eat("escape") {
         once(&mut options.escape, string(cursor)?)
     } else if cursor.eat("encoding") {
-        once(&mut options.latin1, is_latin1(&cursor.string()?)?)
+        once(&mut options.encoding, encoding(&cursor.string()?)?)
     } else if cursor.eat("force quote") {
         let columns = if cursor.eat_token(&Token::Mul) { Columns::All } else { list(cursor)? };
         once(&mut options.force_quote, columns)
@@ -225,12 +226,16 @@ fn is_csv(name: &str) -> Result<bool> {
     }
 }
 
-fn is_latin1(name: &str) -> Result<bool> {
-    match name.to_lowercase().replace(['-', '_', ' '], "").as_str() {
-        "utf8" | "unicode" | "sqlascii" => Ok(false),
-        "latin1" | "iso88591" => Ok(true),
+fn encoding(name: &str) -> Result<Encoding> {
+    if let Some(encoding) = Encoding::parse(name) {
+        return Ok(encoding);
+    }
+    match name.to_lowercase().as_str() {
         known if known.starts_with("latin") || known.starts_with("win") || known.starts_with("iso") => {
-            Err(Error::unsupported(format!("COPY with encoding \"{name}\" is not supported"), "Use UTF8 or LATIN1."))
+            Err(Error::unsupported(
+                format!("COPY with encoding \"{name}\" is not supported"),
+                "Use UTF8, LATIN1 or WIN1252.",
+            ))
         }
         _ => {
             let message = "argument to option \"encoding\" must be a valid encoding name";
@@ -259,7 +264,7 @@ fn format(options: Options, to: bool) -> Result<CopyFormat> {
         format.escape = one_byte("escape", text)?;
     }
     check_marks(&format)?;
-    format.latin1 = options.latin1.unwrap_or(false);
+    format.encoding = options.encoding.unwrap_or_default();
     format.header = options.header.is_some_and(|header| header != Header::No);
     format.header_must_match = options.header == Some(Header::Match);
     if format.header_must_match && to {

@@ -63,7 +63,7 @@ impl<'a> Lexer<'a> {
             match self.byte(0) {
                 b' ' | b'\n' | b'\t' | b'\r' | b'\x0c' => self.at += 1,
                 b'-' if self.byte(1) == b'-' => {
-                    while self.at < self.bytes.len() && self.byte(0) != b'\n' {
+                    while self.at < self.bytes.len() && !matches!(self.byte(0), b'\n' | b'\r') {
                         self.at += 1;
                     }
                 }

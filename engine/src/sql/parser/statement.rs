@@ -6,6 +6,7 @@
 
 use super::definition::Definition;
 use super::table::DeleteSets;
+use crate::sql::types::Encoding;
 use crate::stack::Room;
 use sqlparser::ast;
 
@@ -313,8 +314,8 @@ pub struct CopyFormat {
     pub quote: u8,
     /// Before a quote inside a quoted CSV field.
     pub escape: u8,
-    /// The data are in LATIN1 rather than UTF8.
-    pub latin1: bool,
+    /// What the bytes of the data mean.
+    pub encoding: Encoding,
     /// Columns whose values are always quoted.
     pub force_quote: Vec<String>,
     /// All columns are (FORCE_QUOTE *).

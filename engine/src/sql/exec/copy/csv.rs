@@ -1,5 +1,6 @@
 //! COPY's CSV layout.
 
+use super::diagnose::BYTE_ORDER_MARK;
 use super::{Fields, Layout, bad, decoded};
 use crate::error::Error;
 
@@ -49,7 +50,7 @@ fn finish(field: Vec<u8>, was_quoted: bool, layout: &Layout) -> Result<Option<St
 pub fn write(field: &str, layout: &Layout, (force, alone): (bool, bool), out: &mut Vec<u8>) {
     let special = |byte: &u8| [layout.delimiter, layout.quote, b'\n', b'\r'].contains(byte);
     let quoted = force || field == layout.null || field.as_bytes().iter().any(special) || alone && field == "\\.";
-    if !quoted {
+    if !quoted && !field.starts_with(BYTE_ORDER_MARK) {
         out.extend_from_slice(field.as_bytes());
         return;
     }

@@ -109,5 +109,5 @@ fn stray(found: Ending, csv: bool) -> Error {
         }
         (false, false) => ("literal carriage return found in data", "Use \"\\r\" to represent carriage return."),
     };
-    bad(what).with_hint(hint)
+    bad(what).with_detail("This line ends differently from the first: the data mix LF, CRLF or CR.").with_hint(hint)
 }

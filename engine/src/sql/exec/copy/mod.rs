@@ -8,11 +8,15 @@
 //! Invariant: what is buffered is at most the unfinished line, and that is bounded by `MAX_LINE`.
 
 mod csv;
+mod diagnose;
 mod lines;
 mod text;
 
 use crate::error::{Error, SqlState};
+use crate::sql::exec::Notice;
 pub use crate::sql::parser::CopyFormat as Layout;
+use crate::sql::types::Encoding;
+pub use csv::split as split_csv;
 use lines::LineScanner;
 
 /// Longest line that COPY takes.
@@ -47,6 +51,8 @@ pub struct Decoder {
     lines: LineScanner,
     header_due: bool,
     ended: bool,
+    /// More than white space came after the end marker.
+    ignored: bool,
     number: u64,
 }
 
@@ -65,6 +71,7 @@ impl Decoder {
             scanned: 0,
             lines: LineScanner::default(),
             ended: false,
+            ignored: false,
             number: 0,
         }
     }
@@ -92,8 +99,17 @@ impl Decoder {
         self.take_line(&line, out)
     }
 
+    /// A warning if lines were left out because they follow the end marker.
+    pub fn warning(&self) -> Option<Notice> {
+        self.ignored.then(|| {
+            let message = format!("the data after the end marker \\. on line {} were not copied", self.number);
+            Notice::warning(SqlState::BAD_COPY_FILE_FORMAT, message)
+        })
+    }
+
     fn take(&mut self, data: &[u8], is_all: bool, out: &mut Vec<Line>) -> Result<(), Error> {
         if self.ended {
+            self.ignored |= !data.trim_ascii().is_empty();
             return Ok(());
         }
         self.buffer.extend_from_slice(data);
@@ -105,6 +121,7 @@ impl Decoder {
             self.take_line(&buffer[start..end], out)?;
             start = next;
             if self.ended {
+                self.ignored = !buffer[start..].trim_ascii().is_empty();
                 return Ok(());
             }
         }
@@ -115,6 +132,10 @@ impl Decoder {
     }
 
     fn take_line(&mut self, line: &[u8], out: &mut Vec<Line>) -> Result<(), Error> {
+        let line = match self.number {
+            0 => diagnose::first_line(line, &self.layout).map_err(|error| self.located(error, 1, None))?,
+            _ => line,
+        };
         self.number += 1 + std::mem::take(&mut self.lines.inner_lines);
         let number = self.number;
         if line == b"\\." {
@@ -136,6 +157,7 @@ impl Decoder {
             Err(error) => {
                 // The bytes of another encoding cannot be shown.
                 let is_readable = !error.is(SqlState::CHARACTER_NOT_IN_REPERTOIRE);
+                let error = diagnose::with_cause(error, line, &self.layout, self.names.len());
                 return Err(self.located(error, number, is_readable.then_some(line)));
             }
         }
@@ -243,22 +265,10 @@ pub fn encode_line(
         }
     }
     out.push(b'\n');
-    if layout.latin1 {
-        let line = String::from_utf8_lossy(&out.split_off(start)).into_owned();
-        for c in line.chars() {
-            out.push(u8::try_from(c as u32).map_err(|_| no_latin1(c))?);
-        }
+    if layout.encoding != Encoding::Utf8 {
+        layout.encoding.encode(&String::from_utf8_lossy(&out.split_off(start)), out)?;
     }
     Ok(())
-}
-
-fn no_latin1(c: char) -> Error {
-    let bytes: Vec<String> = c.to_string().bytes().map(|byte| format!("0x{byte:02x}")).collect();
-    let message = format!(
-        "character with byte sequence {} in encoding \"UTF8\" has no equivalent in encoding \"LATIN1\"",
-        bytes.join(" ")
-    );
-    Error::new(SqlState::UNTRANSLATABLE_CHARACTER, message)
 }
 
 fn bad(message: &'static str) -> Error {
@@ -267,25 +277,7 @@ fn bad(message: &'static str) -> Error {
 
 /// The text of a field's bytes.
 fn decoded(bytes: Vec<u8>, layout: &Layout) -> Result<String, Error> {
-    let text = match layout.latin1 {
-        true => Ok(bytes.into_iter().map(char::from).collect()),
-        false => String::from_utf8(bytes),
-    };
-    let text: String = text.map_err(|error| {
-        let at = error.utf8_error().valid_up_to();
-        let byte = error.as_bytes().get(at).copied().unwrap_or_default();
-        Error::new(
-            SqlState::CHARACTER_NOT_IN_REPERTOIRE,
-            format!("invalid byte sequence for encoding \"UTF8\": 0x{byte:02x}"),
-        )
-    })?;
-    if text.contains('\0') {
-        return Err(Error::new(
-            SqlState::CHARACTER_NOT_IN_REPERTOIRE,
-            "invalid byte sequence for encoding \"UTF8\": 0x00",
-        ));
-    }
-    Ok(text)
+    layout.encoding.text(bytes)
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! COPY's text layout.
 
+use super::diagnose::BYTE_ORDER_MARK;
 use super::{Fields, Layout, decoded};
 use crate::error::Error;
 
@@ -81,6 +82,9 @@ fn number(digits: &[u8], radix: u32, most: usize) -> (u8, usize) {
 
 /// Writes a field.
 pub fn write(field: &str, layout: &Layout, out: &mut Vec<u8>) {
+    if field.starts_with(BYTE_ORDER_MARK) {
+        out.push(b'\\');
+    }
     for &byte in field.as_bytes() {
         match byte {
             b'\\' => out.extend_from_slice(b"\\\\"),

@@ -1,0 +1,68 @@
+//! Types of other crates as parameters and columns: a file per crate, behind the feature of its name.
+//!
+//! This file has the times of the standard library and the arithmetic that all share. SQL counts microseconds from the year
+//! 2000, the crates count nanoseconds from 1970; digits below a microsecond are dropped.
+//!
+//! Invariant: a value that the Rust type cannot hold (infinity, a month as a duration, a 30th digit) is an error, never rounded.
+
+#[cfg(feature = "chrono")]
+mod chrono;
+#[cfg(feature = "jiff")]
+mod jiff;
+#[cfg(feature = "rust_decimal")]
+mod rust_decimal;
+#[cfg(feature = "serde_json")]
+mod serde_json;
+#[cfg(feature = "time")]
+mod time;
+#[cfg(feature = "uuid")]
+mod uuid;
+
+use super::from_value::from_value;
+use super::into_value::into_value;
+use crate::sql::types::datetime::{DAY, UNIX_EPOCH_DAYS, is_infinite};
+use crate::sql::types::{Interval, Value};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+/// Microseconds from 1970 to 2000.
+const EPOCH: i64 = UNIX_EPOCH_DAYS as i64 * DAY;
+
+/// SQL's timestamp for nanoseconds since 1970. One that is too far away stays finite, so that fitting it fails.
+fn from_unix(nanos: i128) -> i64 {
+    i64::try_from(nanos.div_euclid(1000) - i128::from(EPOCH)).unwrap_or(i64::MAX - 1)
+}
+
+/// Microseconds since 1970 for SQL's timestamp.
+fn to_unix(micros: i64) -> Option<i64> {
+    micros.checked_add(EPOCH).filter(|_| !is_infinite(micros))
+}
+
+/// The interval of so many nanoseconds. One that is too long goes as text, whose parser reports the overflow.
+fn interval(nanos: i128) -> Value {
+    let micros = nanos / 1000;
+    match i64::try_from(micros) {
+        Ok(micros) => Interval::new(0, 0, micros).into(),
+        Err(_) => format!("{micros} microseconds").into(),
+    }
+}
+
+/// Microseconds of an interval, with days of 24 hours. Months have no fixed length.
+fn length(interval: Interval) -> Option<i64> {
+    i64::from(interval.days).checked_mul(DAY)?.checked_add(interval.micros).filter(|_| interval.months == 0)
+}
+
+into_value! {
+    Duration => INTERVAL, |duration| interval(duration.as_nanos().cast_signed());
+    SystemTime => TIMESTAMPTZ, |time| Value::Timestamptz(from_unix(match time.duration_since(UNIX_EPOCH) {
+        Ok(after) => after.as_nanos().cast_signed(),
+        Err(before) => -before.duration().as_nanos().cast_signed(),
+    }));
+}
+
+from_value! {
+    Duration: Value::Interval(interval) => length(interval)?.try_into().ok().map(Duration::from_micros);
+    SystemTime: Value::Timestamptz(micros) => match to_unix(micros)? {
+        after @ 0.. => UNIX_EPOCH.checked_add(Duration::from_micros(after.unsigned_abs())),
+        before => UNIX_EPOCH.checked_sub(Duration::from_micros(before.unsigned_abs())),
+    };
+}

@@ -1,0 +1,93 @@
+//! COPY between a line and the caller's reader or writer, a piece at a time.
+//!
+//! The futures of the session are boxed: their types nest deeper than the compiler follows in a calling crate.
+//!
+//! Invariant: the line is busy from the statement to the end of the data, so a call that is dropped commits no part of them.
+
+use super::{Discard, Inner};
+use crate::database::call::Call;
+use crate::error::{Error, ErrorKind, Result, SqlState};
+use crate::session::{CopyIn, ExecuteMode, Execution};
+use crate::sql::parser::{self, StatementKind};
+use futures::FutureExt as _;
+use std::pin::pin;
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
+
+/// Bytes that are read at a time.
+const PIECE: usize = 64 << 10;
+
+impl Call {
+    pub(in crate::database) async fn copy_in(self, sql: &str, data: impl AsyncRead) -> Result<u64> {
+        let mut inner = self.lock(sql).await?;
+        let execution = inner.start_copy(sql, false).await?;
+        let copied = self.line.watch.run(Box::pin(inner.copy_in(execution, data)).as_mut()).await;
+        let copied = inner.settle(copied);
+        drop(inner);
+        self.end();
+        copied
+    }
+
+    pub(in crate::database) async fn copy_out(self, sql: &str, out: impl AsyncWrite) -> Result<u64> {
+        let mut inner = self.lock(sql).await?;
+        let mut execution = self.line.watch.run(pin!(inner.start_copy(sql, true))).await?;
+        let copied = self.line.watch.run(Box::pin(inner.copy_out(&mut execution, out)).as_mut()).await;
+        let copied = inner.settle(copied);
+        let closed = inner.close(execution).await;
+        drop(inner);
+        self.end();
+        copied.and_then(|rows| closed.map(|()| rows))
+    }
+}
+
+impl Inner {
+    /// Starts a COPY in the given direction. Any other statement is refused before it runs.
+    async fn start_copy(&mut self, sql: &str, to: bool) -> Result<Execution> {
+        let is_wanted = |kind: &StatementKind| matches!(kind, StatementKind::Copy(copy) if copy.to == to);
+        if !parser::parse(sql)?.first().is_some_and(|statement| is_wanted(&statement.kind)) {
+            let message = if to { "copy_out takes COPY ... TO STDOUT" } else { "copy_in takes COPY ... FROM STDIN" };
+            return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, message));
+        }
+        let prepared = self.prepare(sql, &[]).await?;
+        self.busy = true;
+        let started = self.session.execute(&prepared, Vec::new(), ExecuteMode::Autocommit).await;
+        started.or_else(|error| self.settle(Err(error)))
+    }
+
+    async fn copy_in(&mut self, mut execution: Execution, data: impl AsyncRead) -> Result<u64> {
+        let mut copy = execution.take_copy_in().ok_or_else(|| Error::internal("COPY FROM asks for no data"))?;
+        if let Err(error) = self.feed(&mut copy, data).await {
+            self.session.copy_abort(copy).await;
+            return Err(error);
+        }
+        let mut sink = Discard::default();
+        self.session.copy_done(copy, &mut sink).boxed().await?;
+        let rows = sink.tags.iter().map(|tag| tag.affected()).sum();
+        self.absorb(sink);
+        Ok(rows)
+    }
+
+    async fn feed(&mut self, copy: &mut CopyIn, data: impl AsyncRead) -> Result<()> {
+        let (mut data, mut piece) = (pin!(data), vec![0; PIECE]);
+        loop {
+            match data.read(&mut piece).await {
+                Ok(0) => return Ok(()),
+                Ok(length) => self.session.copy_data(copy, &piece[..length]).boxed().await?,
+                Err(error) if error.kind() == std::io::ErrorKind::Interrupted => {}
+                Err(error) => return Err(cannot("read", error)),
+            }
+        }
+    }
+
+    async fn copy_out(&mut self, execution: &mut Execution, out: impl AsyncWrite) -> Result<u64> {
+        let mut out = pin!(out);
+        while let Some(rows) = self.session.fetch_copy(execution).boxed().await? {
+            out.write_all(rows.bytes()).await.map_err(|error| cannot("write", error))?;
+        }
+        out.flush().await.map_err(|error| cannot("write", error))?;
+        Ok(execution.tag().affected())
+    }
+}
+
+fn cannot(verb: &str, error: std::io::Error) -> Error {
+    Error::of_kind(ErrorKind::Io, format!("cannot {verb} the data of the COPY: {error}")).with_source(error)
+}

@@ -1,0 +1,163 @@
+//! Parameters by name: `:name` in a text becomes `$n` before the text is parsed.
+//!
+//! ```text
+//!   SELECT :low, tags[1:n], ':text', :high::int, :low
+//!   SELECT $1  , tags[1:n], ':text', $2   ::int, $1          padded, so that positions of errors stay right
+//! ```
+
+use super::into_value::IntoValue;
+use super::params::Params;
+use crate::error::{Error, ErrorKind, Result};
+use crate::sql::parser::{Places, parse};
+use crate::sql::types::Value;
+use sqlparser::dialect::PostgreSqlDialect;
+use sqlparser::tokenizer::{Token, Tokenizer};
+use std::borrow::Cow;
+
+/// Parameters by name, for a statement that calls them `:name`. A variable alone is short for `name: name`.
+///
+/// ```
+/// # async fn example(db: quorate::Database, id: i64) -> quorate::Result<()> {
+/// db.execute("UPDATE account SET owner = :owner WHERE id = :id", quorate::params! { id, owner: "Ann" }).await?;
+/// # Ok(())
+/// # }
+/// ```
+#[macro_export]
+macro_rules! params {
+    (@value $name:ident) => { $name };
+    (@value $name:ident $value:expr) => { $value };
+    ($($name:ident $(: $value:expr)?),* $(,)?) => {
+        $crate::NamedParams::default()
+            $(.with(stringify!($name).trim_start_matches("r#"), $crate::params!(@value $name $($value)?)))*
+    };
+}
+
+/// Parameters by name, as [`params!`](crate::params) makes them.
+#[derive(Clone, Debug, Default)]
+pub struct NamedParams {
+    names: Vec<Cow<'static, str>>,
+    values: Vec<Value>,
+}
+
+impl NamedParams {
+    /// Adds the value of `:name`; the name is given without the colon.
+    #[must_use]
+    pub fn with(mut self, name: impl Into<Cow<'static, str>>, value: impl IntoValue) -> NamedParams {
+        self.names.push(name.into());
+        self.values.push(value.into_value());
+        self
+    }
+}
+
+impl Params for NamedParams {
+    fn into_values(self) -> Vec<Value> {
+        self.values
+    }
+
+    fn param_names(&self) -> Option<Vec<Cow<'static, str>>> {
+        Some(self.names.clone())
+    }
+}
+
+/// A text with numbers in place of its names.
+#[derive(Debug, Default)]
+pub(super) struct Numbered {
+    pub(super) sql: String,
+    /// The names of `$1`, `$2`, ...
+    names: Vec<String>,
+    /// Whether the original had a `$n` of its own.
+    had_numbers: bool,
+}
+
+impl Numbered {
+    /// Numbers the names in the order of their first use. A text that cannot be tokenized is left to the parser.
+    pub(super) fn of(sql: &str) -> Numbered {
+        let tokens = Tokenizer::new(&PostgreSqlDialect {}, sql).tokenize_with_location().unwrap_or_default();
+        let (mut numbered, mut copied) = (Numbered::default(), 0);
+        // For each open bracket, whether it is a subscript. A colon directly inside one belongs to a slice.
+        let mut subscripts = Vec::new();
+        let mut after_array = false;
+        for (at, token) in tokens.iter().enumerate() {
+            match (&token.token, tokens.get(at + 1).map(|next| &next.token)) {
+                (Token::Whitespace(_), _) => continue,
+                (Token::Placeholder(_), _) => numbered.had_numbers = true,
+                (Token::LParen, _) => subscripts.push(false),
+                (Token::LBracket, _) => subscripts.push(!after_array),
+                (Token::RParen | Token::RBracket, _) => drop(subscripts.pop()),
+                (Token::Colon, Some(Token::Word(word)))
+                    if word.quote_style.is_none() && subscripts.last() != Some(&true) =>
+                {
+                    let start = Places::new(sql).offset(token.span.start);
+                    numbered.sql.push_str(&sql[copied..start]);
+                    numbered.push_parameter(&word.value);
+                    copied = start + 1 + word.value.len();
+                }
+                _ => {}
+            }
+            after_array = match &token.token {
+                Token::Word(word) => word.value.eq_ignore_ascii_case("array"),
+                other => matches!(other, Token::LBracket | Token::Comma),
+            };
+        }
+        numbered.sql.push_str(&sql[copied..]);
+        numbered
+    }
+
+    fn push_parameter(&mut self, name: &str) {
+        let index = self.names.iter().position(|known| known == name).unwrap_or(self.names.len());
+        if index == self.names.len() {
+            self.names.push(name.to_owned());
+        }
+        // `LIMIT$1` would be one word.
+        if self.sql.ends_with(char::is_alphabetic) {
+            self.sql.push(' ');
+        }
+        self.sql.push_str(&format!("${:<width$}", index + 1, width = name.len()));
+    }
+
+    /// Puts named values in the order of their numbers. Each name of the text must be given once, and no other.
+    pub(super) fn arrange(&self, names: &[Cow<'static, str>], values: Vec<Value>) -> Result<Vec<Value>> {
+        let wrong = |message: String| Error::of_kind(ErrorKind::Params, message);
+        if self.names.is_empty() {
+            // A syntax error may be what hides the names.
+            parse(&self.sql)?;
+        }
+        if self.had_numbers {
+            return Err(wrong("the statement has numbered parameters, but named ones were given".to_owned()));
+        }
+        let mut arranged = vec![None; self.names.len()];
+        for (name, value) in names.iter().zip(values) {
+            let Some(index) = self.names.iter().position(|known| known == name) else {
+                let error = wrong(format!("the statement has no parameter :{name}"));
+                return Err(error.with_hint("In a subscript, a parameter needs parentheses: tags[(:index)]."));
+            };
+            if arranged[index].replace(value).is_some() {
+                return Err(wrong(format!("parameter :{name} was given twice")));
+            }
+        }
+        let values = arranged.into_iter().zip(&self.names);
+        values.map(|(value, name)| value.ok_or_else(|| wrong(format!("parameter :{name} was not given")))).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_parameters_are_replaced() {
+        for (text, numbered) in [
+            (
+                "'é:a', \":a\", $$:a$$ /* :a */ -- :a\n:low::int,:b=:low",
+                "'é:a', \":a\", $$:a$$ /* :a */ -- :a\n$1  ::int,$2=$1  ",
+            ),
+            (
+                "t[1:n], t[:n], t[(:a)], ARRAY [[:b], [:a]] LIMIT:c",
+                "t[1:n], t[:n], t[($1)], ARRAY [[$2], [$1]] LIMIT $3",
+            ),
+            (":a, 'open", ":a, 'open"),
+        ] {
+            assert_eq!(Numbered::of(text).sql, numbered);
+        }
+    }
+}

@@ -1,0 +1,47 @@
+//! The API without `async`.
+
+use crate::blocking::Database;
+use crate::{ErrorKind, Result, SqlState};
+
+const ADD: &str = "UPDATE t SET n = n + 1";
+
+#[test]
+fn a_program_needs_no_runtime() {
+    let place = tempfile::tempdir().unwrap();
+    let db = Database::open(place.path()).unwrap();
+    db.batch("CREATE TABLE t (id int PRIMARY KEY, n int)").unwrap();
+    assert_eq!(db.copy_in("COPY t FROM STDIN", &b"1\t0\n2\t10\n"[..]).unwrap(), 2);
+    // A dropped transaction gives its locks back.
+    db.begin().unwrap().execute(ADD, ()).unwrap();
+    let mut runs = 0;
+    let changed = db.transaction(|tx| {
+        runs += 1;
+        tx.query_all::<i32>("SELECT n FROM t", ())?;
+        if tx.attempt() == 1 {
+            db.execute(ADD, ())?;
+        }
+        tx.execute(ADD, ())
+    });
+    assert_eq!((changed.unwrap(), runs), (2, 2));
+    let stuck = db.transaction(|tx| tx.execute(ADD, ()).and_then(|_| db.execute(ADD, ())));
+    assert!(stuck.unwrap_err().is(SqlState::LOCK_NOT_AVAILABLE));
+    let rows: Result<Vec<i32>> = db.query("SELECT n FROM t ORDER BY id", ()).unwrap().collect();
+    assert_eq!(rows.unwrap(), [2, 12]);
+    drop(db);
+
+    let (again, mut out) = (Database::open(place.path()).unwrap(), Vec::new());
+    again.session().unwrap().copy_out("COPY t TO STDOUT", &mut out).unwrap();
+    assert_eq!(out, b"1\t2\n2\t12\n");
+    again.close().unwrap();
+}
+
+#[tokio::test]
+async fn the_only_thread_of_a_runtime_is_not_blocked() {
+    assert_eq!(Database::in_memory().unwrap_err().kind(), ErrorKind::Config);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn a_worker_of_a_runtime_may_call_and_drop() {
+    let task = tokio::spawn(async { Database::in_memory()?.query_one::<i32>("SELECT 1", ()) });
+    assert_eq!(task.await.unwrap().unwrap(), 1);
+}
