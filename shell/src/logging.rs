@@ -16,12 +16,12 @@ pub enum LogFormat {
     Json,
 }
 
-/// Libraries whose INFO lines tell of their insides, which is noise to those who run a node.
+/// Libraries whose INFO lines tell of their insides, which is noise in a node's log.
 const QUIET: [&str; 6] = ["fjall", "lsm_tree", "raft", "quinn", "quinn_proto", "rustls"];
 /// A library that warns of the torn end that every crash leaves in its log. What is damaged there, the store finds itself.
 const ANXIOUS: &str = "raft_engine=error";
 
-/// Standard error, as far as it takes anything. A log whose disk is full loses lines; who writes them goes on, where the
+/// Standard error, as far as it takes anything. A log whose disk is full loses lines; the writing thread goes on, where the
 /// subscriber would panic in the middle of a task.
 struct Patient(Stderr);
 
@@ -40,7 +40,7 @@ impl Write for Patient {
 fn filter_of(level: &str) -> EnvFilter {
     let text = match level {
         "info" => QUIET.iter().fold(format!("{level},{ANXIOUS}"), |text, target| format!("{text},{target}=warn")),
-        // At other levels nothing is hidden: they are quiet already, or somebody looks for a fault.
+        // At other levels nothing is hidden: they are quiet already, or were chosen to find a fault.
         _ => level.to_owned(),
     };
     EnvFilter::new(text)

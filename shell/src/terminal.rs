@@ -4,7 +4,7 @@ use clap::ValueEnum;
 use std::fmt::Display;
 use std::io::{IsTerminal, Write};
 
-/// Tells a person something on standard error. Where nothing can be written there (a full disk, a closed pipe), nobody listens,
+/// Tells a person something on standard error. Where nothing can be written there (a full disk, a closed pipe), the text is lost,
 /// and the work goes on.
 pub fn tell(text: impl Display) {
     drop(writeln!(std::io::stderr(), "{text}"));
@@ -16,9 +16,9 @@ pub enum ColorChoice {
     /// On a terminal, unless NO_COLOR is set.
     #[default]
     Auto,
-    /// Always.
+    /// Also into pipes and files.
     Always,
-    /// Never.
+    /// Not even on a terminal.
     Never,
 }
 
@@ -64,6 +64,11 @@ impl Terminal {
             ColorChoice::Auto if set("CLICOLOR_FORCE") => true,
             ColorChoice::Auto => terminal,
         }
+    }
+
+    /// Lines of the terminal; none if results go elsewhere.
+    pub fn height(&self) -> Option<usize> {
+        terminal_size::terminal_size().filter(|_| self.stdout).map(|(_, height)| usize::from(height.0))
     }
 
     /// Columns of the terminal; none if results go elsewhere.

@@ -1,7 +1,7 @@
 //! Clients from other machines: TLS, names, passwords.
 //!
 //! The test starts itself again in a network namespace of its own, whose loopback device has an address that is none of
-//! loopback's: whoever comes from there comes from elsewhere, as far as the server can tell.
+//! loopback's: a client from there is remote, as far as the server can tell.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
 

@@ -171,3 +171,16 @@ fn the_demo_survives_a_killed_node() {
     let ran = run(["demo", "-q", "--no-shell", "--format", "csv", "-e", "select count(*) as nodes from quorate.nodes"]);
     assert_eq!((ran.code, ran.out.as_str()), (0, "nodes\n3\n"), "{}", ran.err);
 }
+
+#[test]
+fn copy_and_dumps_work_over_the_wire() {
+    let directory = tempfile::tempdir().unwrap();
+    let mut server = Server::start(directory.path(), None);
+    server.token();
+    let target = directory.path().to_str().unwrap();
+    let create = "SET client_encoding = 'LATIN1'; CREATE TABLE t (a int, b text DEFAULT 'é')";
+    let refused = pipe(["sql", target, "-e", create, "-e", "COPY t (a) FROM STDIN"], "1\nx\n");
+    assert!(refused.err.ends_with("CONTEXT:  COPY t, line 2, column a: \"x\"\n"), "{refused:?}");
+    let dumped = pipe(["sql", target, "-e", "COPY t (a) FROM STDIN", "-e", ".dump"], "2\n");
+    assert!(dumped.out.ends_with("COPY t FROM stdin;\n2\té\n\\.\nCOMMIT;\n"), "{dumped:?}");
+}

@@ -2,7 +2,11 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
 
+mod commands;
+mod files;
 mod manual;
+#[cfg(target_os = "linux")]
+mod prompt;
 mod support;
 
 use std::io::{BufRead, BufReader, Write};

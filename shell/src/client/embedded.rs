@@ -91,10 +91,13 @@ impl Connection for Embedded {
     }
 
     async fn copy_data(&mut self, data: &[u8]) -> Result<(), SqlError> {
-        match &mut self.copy {
-            Some(copy) => self.session.copy_data(copy, data).await.map_err(|error| SqlError::of_session(&error)),
-            None => Ok(()),
+        let Some(mut copy) = self.copy.take() else { return Ok(()) };
+        if let Err(error) = self.session.copy_data(&mut copy, data).await {
+            self.session.copy_abort(copy).await;
+            return Err(SqlError::of_session(&error));
         }
+        self.copy = Some(copy);
+        Ok(())
     }
 
     async fn copy_done(&mut self, out: &mut dyn Receive) -> Result<Flow, SqlError> {

@@ -31,6 +31,10 @@ pub struct SqlError {
     pub hint: Option<String>,
     /// Bytes of the statement that are to blame; empty if only the start is known.
     pub span: Option<(usize, usize)>,
+    /// The text that `span` counts in, where that differs from the input: variables were put in, or a command made it.
+    pub statement: Option<String>,
+    /// Where it happened, such as the line and column of a COPY.
+    pub context: Option<String>,
 }
 
 impl SqlError {
@@ -44,6 +48,8 @@ impl SqlError {
             detail: None,
             hint: None,
             span: None,
+            statement: None,
+            context: None,
         }
     }
 
@@ -53,6 +59,16 @@ impl SqlError {
         error.kind = ErrorKind::Statement;
         error.sqlstate = None;
         error
+    }
+
+    /// Work of the shell that ^C has ended.
+    pub fn interrupted(message: &str) -> SqlError {
+        SqlError { sqlstate: Some("57014".to_owned()), ..SqlError::usage(message) }
+    }
+
+    /// A file or a program that cannot be used: "cannot `verb` `what`".
+    pub fn cannot(verb: &str, what: &str, error: &io::Error) -> SqlError {
+        SqlError::usage(format!("cannot {verb} {what}: {error}"))
     }
 
     /// Results could not be written.
@@ -87,6 +103,8 @@ impl SqlError {
             detail: error.detail().map(str::to_owned),
             hint: error.hint().map(str::to_owned),
             span: error.span(),
+            statement: None,
+            context: error.context().map(str::to_owned),
         }
     }
 
@@ -101,6 +119,7 @@ impl SqlError {
                 b'M' => error.message = text,
                 b'D' => error.detail = Some(text),
                 b'H' => error.hint = Some(text),
+                b'W' => error.context = Some(text),
                 b'P' => error.span = text.parse().ok().and_then(|at| span_of(sql, at)),
                 _ => {}
             }
@@ -111,7 +130,7 @@ impl SqlError {
         error
     }
 
-    /// Whether nobody knows if the transaction was committed.
+    /// Whether it is unknown if the transaction was committed.
     pub fn is_ambiguous(&self) -> bool {
         matches!(self.sqlstate.as_deref(), Some("40003" | "08007"))
     }

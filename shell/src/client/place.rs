@@ -4,7 +4,7 @@
 //!   DIR/quorate.addr     sql 127.0.0.1:7432
 //!                        pid 4711
 //! ```
-//! The file may outlive a node that was killed, and another may listen there by now: who reads it believes it only if the process
+//! The file may outlive a node that was killed, and another may listen there by now: a client trusts it only if the process
 //! that it names still has the directory open, and answers.
 
 use std::fs;
@@ -28,7 +28,7 @@ pub struct NodeFile {
 impl NodeFile {
     /// Says that a node of this process listens at `sql`.
     pub fn write(directory: &Path, sql: SocketAddr) -> io::Result<NodeFile> {
-        // Who asks is on this machine.
+        // The client is on this machine.
         let sql = match sql.ip() {
             IpAddr::V4(ip) if ip.is_unspecified() => SocketAddr::new(Ipv4Addr::LOCALHOST.into(), sql.port()),
             IpAddr::V6(ip) if ip.is_unspecified() => SocketAddr::new(Ipv6Addr::LOCALHOST.into(), sql.port()),

@@ -101,7 +101,7 @@ impl Tls {
             socket.write_all(&request).await.map_err(broken)?;
             match socket.read_u8().await.map_err(broken)? {
                 b'S' => {}
-                // Its text could be anybody's.
+                // Its text is not authenticated.
                 b'E' => return Err(SqlError::connection(format!("{host} answers the question for TLS with an error"))),
                 _ if self.mode == Mode::Prefer => return Ok(Secured { stream: Either::Left(socket), binding: None }),
                 _ => return Err(SqlError::connection(format!("{host} does not offer TLS, which sslmode asks for"))),

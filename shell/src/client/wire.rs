@@ -36,7 +36,7 @@ pub struct RemoteConnector {
     database: String,
     /// Given, or typed when the server asked for it. Held for moments only.
     password: Arc<Mutex<Option<Vec<u8>>>>,
-    /// Whether there is somebody to type it.
+    /// Whether there is a terminal to ask for it.
     asks: bool,
     tls: Tls,
     timeout: Duration,
@@ -78,7 +78,7 @@ impl RemoteConnector {
         })
     }
 
-    /// Lets somebody type the password on the terminal, if the server wants one and none was given.
+    /// Asks for the password on the terminal, if the server wants one and none was given.
     #[must_use]
     pub fn asking(self, asks: bool) -> RemoteConnector {
         RemoteConnector { asks, ..self }

@@ -19,7 +19,7 @@ use tokio::runtime::Runtime;
 pub struct Context {
     /// Flags of all commands.
     pub global: Global,
-    /// Who reads and types.
+    /// Which standard streams are terminals.
     pub terminal: Terminal,
 }
 

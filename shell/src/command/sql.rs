@@ -5,11 +5,11 @@ use super::{Context, runtime, units, variable};
 use crate::client::{Address, Connector, LocalConnector, Place, RemoteConnector};
 use crate::exit::{Exit, Failure};
 use crate::render::Format;
-use crate::repl::{Options, Script, Shell, Stop, history_file, interact};
+use crate::repl::{ENCODINGS, Options, Script, Shell, Stop, history_file, interact};
 use clap::Args;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
-use std::fs::File;
-use std::io::{self, BufReader, IsTerminal as _};
+use quorate::sql::types::Encoding;
+use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -37,6 +37,12 @@ pub struct SqlArgs {
     /// Form of results; box on a terminal, else table
     #[arg(long, value_enum, env = "QUORATE_FORMAT")]
     format: Option<Format>,
+    /// Set a variable, for :NAME and :'NAME' (repeatable)
+    #[arg(long = "set", alias = "variable", value_name = "NAME=VALUE", value_parser = assignment)]
+    variables: Vec<(String, String)>,
+    /// Encoding of files that do not show theirs: utf8, win1252, latin1
+    #[arg(long, value_name = "NAME", value_parser = encoding)]
+    encoding: Option<Encoding>,
     /// Go on after errors; still exits with 1
     #[arg(long)]
     keep_going: bool,
@@ -49,6 +55,14 @@ pub struct SqlArgs {
     /// Cancel statements that run longer
     #[arg(long, value_name = "TIME", value_parser = units::duration, env = "QUORATE_TIMEOUT")]
     timeout: Option<Duration>,
+}
+
+fn assignment(text: &str) -> Result<(String, String), &'static str> {
+    text.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned())).ok_or("expected NAME=VALUE")
+}
+
+fn encoding(name: &str) -> Result<Encoding, &'static str> {
+    Encoding::parse(name).ok_or(ENCODINGS)
 }
 
 impl SqlArgs {
@@ -87,6 +101,10 @@ fn session(
 ) -> Result<(), Failure> {
     let options = args.options(context, interactive);
     let mut shell = Shell::connect(runtime.handle().clone(), opened.connector.clone(), options, context.terminal)?;
+    shell.set_encoding(args.encoding.unwrap_or_default());
+    for (name, value) in &args.variables {
+        shell.set_variable(name, value).map_err(|error| Failure { exit: Exit::Usage, ..error.into() })?;
+    }
     let done = if interactive {
         let init = (!args.no_init).then(init_file).flatten();
         converse(&mut shell, init.as_deref())
@@ -121,7 +139,7 @@ pub(super) fn run_scripts(shell: &mut Shell, execute: &[String], files: &[PathBu
         }
     }
     if execute.is_empty() && files.is_empty() {
-        ended(shell.run_script(&mut standard_input()))?;
+        ended(shell.run_script(&mut Script::standard_input()))?;
     }
     shell.outcome()
 }
@@ -135,17 +153,8 @@ fn ended(done: Result<(), Stop>) -> Result<bool, Failure> {
     }
 }
 
-fn standard_input() -> Script {
-    Script::new("<stdin>", Box::new(BufReader::new(io::stdin())))
-}
-
 fn script_of(path: &Path) -> Result<Script, Failure> {
-    if path == Path::new("-") {
-        return Ok(standard_input());
-    }
-    let file = File::open(path)
-        .map_err(|error| Failure::new(Exit::Failed, format!("cannot open {}: {error}", path.display())))?;
-    Ok(Script::new(path.display().to_string(), Box::new(BufReader::with_capacity(64 << 10, file))))
+    if path == Path::new("-") { Ok(Script::standard_input()) } else { Ok(Script::open(path)?) }
 }
 
 fn init_file() -> Option<PathBuf> {

@@ -22,6 +22,7 @@ pub enum Layout<'a> {
 
 /// The text of an error, with a newline at the end. `sql` is the statement that the span counts in.
 pub fn error_text(error: &SqlError, sql: &str, layout: Layout<'_>, palette: Palette, columns: usize) -> String {
+    let sql = &with_newlines(error.statement.as_deref().unwrap_or(sql));
     let code = error.sqlstate.as_deref();
     let mut text = match (layout, code) {
         (Layout::Shell, Some(code)) => palette.error(&format!("{} {code}:", error.severity)),
@@ -40,7 +41,16 @@ pub fn error_text(error: &SqlError, sql: &str, layout: Layout<'_>, palette: Pale
     }
     push_field(&mut text, "DETAIL", error.detail.as_deref(), palette);
     push_field(&mut text, "HINT", error.hint.as_deref(), palette);
+    // It quotes a file, whose control characters must not reach the terminal.
+    let context =
+        error.context.as_ref().map(|text| text.replace(|c: char| c.is_control() && c != '\t' && c != '\n', " "));
+    push_field(&mut text, "CONTEXT", context.as_deref(), palette);
     text
+}
+
+/// The text with a newline for each carriage return that ends a line alone. Byte offsets stay the same.
+fn with_newlines(sql: &str) -> String {
+    sql.split("\r\n").map(|part| part.replace('\r', "\n")).collect::<Vec<_>>().join("\r\n")
 }
 
 /// The text of a notice, with a newline at the end.

@@ -1,4 +1,4 @@
-//! INSERT statements that make the result again, in a table called `result`.
+//! INSERT statements that make the result again.
 
 use super::{Renderer, Shown};
 use crate::client::{Column, Kind, Row};
@@ -7,8 +7,16 @@ use std::io::{self, Write};
 /// One statement per row.
 #[derive(Debug, Default)]
 pub struct Insert {
+    table: Option<String>,
     columns: Vec<Column>,
     rows: usize,
+}
+
+impl Insert {
+    /// Statements for a table, named as in SQL; `result` if there is none.
+    pub fn new(table: Option<String>) -> Insert {
+        Insert { table, ..Insert::default() }
+    }
 }
 
 /// A name as SQL text, quoted where it has to be.
@@ -40,7 +48,8 @@ impl Renderer for Insert {
             .zip(&row)
             .map(|(column, cell)| cell.as_deref().map_or("NULL".to_owned(), |text| literal(text, column.kind)))
             .collect();
-        writeln!(out, "INSERT INTO result ({}) VALUES ({});", names.join(", "), values.join(", "))
+        let table = self.table.as_deref().unwrap_or("result");
+        writeln!(out, "INSERT INTO {table} ({}) VALUES ({});", names.join(", "), values.join(", "))
     }
 
     fn end(&mut self, _: &mut dyn Write) -> io::Result<Shown> {

@@ -12,7 +12,7 @@
 use super::lex::{Piece, Token, pieces};
 use super::meta::COMMANDS;
 use super::schema::Schema;
-use super::script::is_meta;
+use super::split::is_meta;
 use reedline::{Completer, CompletionResult, Span, Suggestion};
 use std::sync::{Arc, Mutex, PoisonError};
 

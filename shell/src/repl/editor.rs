@@ -4,7 +4,6 @@ use super::complete::Names;
 use super::highlight::Painter;
 use super::history::Discreet;
 use super::schema::Schema;
-use super::script::is_meta;
 use super::split::is_complete;
 use nu_ansi_term::{Color, Style};
 use reedline::{
@@ -51,11 +50,7 @@ struct Complete;
 
 impl Validator for Complete {
     fn validate(&self, line: &str) -> ValidationResult {
-        if is_meta(line.trim_start()) || is_complete(line) {
-            ValidationResult::Complete
-        } else {
-            ValidationResult::Incomplete
-        }
+        if is_complete(line) { ValidationResult::Complete } else { ValidationResult::Incomplete }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::complete::KEYWORDS;
 use super::lex::{Token, pieces};
-use super::script::is_meta;
+use super::split::is_meta;
 use nu_ansi_term::{Color, Style};
 use reedline::{Highlighter, StyledText};
 

@@ -1,16 +1,15 @@
 //! The loop of a person at a terminal.
 
 use super::editor::editor;
-use super::meta;
 use super::prompt::StatusPrompt;
-use super::run::{CopySource, Stop};
+use super::run::Stop;
 use super::schema::Schema;
-use super::script::is_meta;
+use super::script::Script;
 use super::shell::Shell;
-use super::split::{cut, is_blank};
-use crate::client::Status;
+use super::split::is_complete;
+use crate::client::{SqlError, Status};
 use crate::exit::{Exit, Failure};
-use reedline::Signal;
+use reedline::{EditCommand, HistoryItem, Reedline, Signal};
 use std::path::PathBuf;
 
 /// Reads and runs until ^D or `\q`.
@@ -22,7 +21,8 @@ pub fn interact(shell: &mut Shell, history: Option<PathBuf>) -> Result<(), Failu
     loop {
         refresh(shell);
         let prompt = StatusPrompt::new(&shell.database, shell.status());
-        let signal = editor.read_line(&prompt);
+        let signal =
+            edited(shell, &mut editor).map_or_else(|| editor.read_line(&prompt), |text| Ok(Signal::Success(text)));
         match signal.map_err(|error| Failure::new(Exit::Failed, format!("the terminal cannot be read: {error}")))? {
             Signal::Success(text) if typed(shell, &text) == Some(Stop::Quit) => {
                 return Ok(());
@@ -36,33 +36,33 @@ pub fn interact(shell: &mut Shell, history: Option<PathBuf>) -> Result<(), Failu
 
 /// Runs what was typed, statement by statement, up to the first error.
 fn typed(shell: &mut Shell, text: &str) -> Option<Stop> {
-    let mut rest = text.trim_start();
-    if is_meta(rest) {
-        let (command, after) = rest.split_once('\n').unwrap_or((rest, ""));
-        match meta::run(shell, command) {
-            Ok(None) => rest = after,
-            Ok(stop) => return stop,
-            Err(error) => {
-                shell.show_error(&error, "", None);
-                return None;
-            }
+    run_typed(shell, &mut Script::of_argument(text)).unwrap_or_else(|error| {
+        shell.show_error(&error, None);
+        None
+    })
+}
+
+fn run_typed(shell: &mut Shell, script: &mut Script) -> Result<Option<Stop>, SqlError> {
+    while let Some(input) = script.next_input(shell.encoding)? {
+        if let Some(stop) = shell.input(input, script)? {
+            return Ok(Some(stop));
         }
     }
-    while let Some(cut) = cut(rest) {
-        rest = cut.rest;
-        if is_blank(cut.sql.trim_end_matches(';')) {
-            continue;
-        }
-        if !shell.is_confirmed(cut.sql) {
-            shell.tell("Nothing was done.");
-            return None;
-        }
-        if let Err(error) = shell.statement(cut.sql, cut.vertical, CopySource::Typed) {
-            shell.show_error(&error, cut.sql, None);
-            return None;
-        }
+    Ok(None)
+}
+
+/// What `\e` has saved, if it is complete. An unfinished text is put at the prompt instead.
+fn edited(shell: &mut Shell, editor: &mut Reedline) -> Option<String> {
+    let text = shell.edited.take()?;
+    if !is_complete(&text) {
+        editor.run_edit_commands(&[EditCommand::InsertString(text)]);
+        return None;
     }
-    None
+    shell.tell(&text);
+    if let Err(error) = editor.history_mut().save(HistoryItem::from_command_line(&text)) {
+        tracing::warn!(%error, "the edited statement will not be remembered");
+    }
+    Some(text)
 }
 
 /// Reads the names for completion again, if they may have changed.

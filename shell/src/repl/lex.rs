@@ -13,7 +13,7 @@ pub enum Token {
     Comment,
     /// A keyword or a name.
     Word,
-    /// `"name"`.
+    /// A name in double quotes.
     Quoted,
     /// `'text'`, `E'text'`, `$$text$$`.
     Text,
@@ -21,7 +21,6 @@ pub enum Token {
     Number,
     /// `\g`, `\gx`, `\G`: a backslash and letters.
     Backslash,
-    /// `;`.
     Semicolon,
     /// One character of anything else.
     Symbol,
@@ -41,6 +40,11 @@ pub struct Piece {
 }
 
 impl Piece {
+    /// Whether it is one of these keywords or symbols.
+    pub fn is(&self, sql: &str, words: &[&str]) -> bool {
+        words.iter().any(|word| self.text(sql).eq_ignore_ascii_case(word))
+    }
+
     /// Its text.
     pub fn text<'a>(&self, sql: &'a str) -> &'a str {
         sql.get(self.start..self.end).unwrap_or_default()
@@ -59,6 +63,25 @@ pub fn pieces(sql: &str) -> impl Iterator<Item = Piece> + '_ {
     })
 }
 
+/// The pieces outside of parentheses, without space and comments. What is in parentheses leaves its `(`.
+pub fn outermost(sql: &str) -> impl Iterator<Item = Piece> + '_ {
+    let mut depth = 0_usize;
+    pieces(sql).filter(move |piece| {
+        let is_outside = depth == 0;
+        match piece.text(sql) {
+            "(" => depth += 1,
+            ")" => depth = depth.saturating_sub(1),
+            _ => {}
+        }
+        is_outside && !matches!(piece.token, Token::Space | Token::Comment)
+    })
+}
+
+/// A text as an SQL string.
+pub fn literal(text: &str) -> String {
+    format!("'{}'", text.replace('\'', "''"))
+}
+
 /// The first piece of a text that is not empty: what it is, and its bytes.
 fn first(rest: &str) -> (Token, usize) {
     let bytes = rest.as_bytes();
@@ -67,7 +90,7 @@ fn first(rest: &str) -> (Token, usize) {
         b' ' | b'\t' | b'\n' | b'\r' | 0x0b | 0x0c => {
             (Token::Space, run(rest, |b| b.is_ascii_whitespace() || b == 0x0b))
         }
-        b'-' if next == b'-' => (Token::Comment, rest.find('\n').unwrap_or(rest.len())),
+        b'-' if next == b'-' => (Token::Comment, rest.find(['\n', '\r']).unwrap_or(rest.len())),
         b'/' if next == b'*' => comment(bytes),
         b'\'' => string(bytes, 0, b'\'', false, Token::Text),
         b'"' => string(bytes, 0, b'"', false, Token::Quoted),

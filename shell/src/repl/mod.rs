@@ -6,26 +6,39 @@
 //!                                                                    └─► statement ─► client ─► Printer ─► output
 //! ```
 //!
-//! Invariant: what is not typed by a person stops at its first error, unless asked to go on, and is never asked back.
+//! | files | job |
+//! |---|---|
+//! | `source`, `script`, `split`, `lex`, `variables` | bytes to lines, lines to statements |
+//! | `interactive`, `editor`, `prompt`, `highlight`, `complete`, `schema`, `history` | the prompt |
+//! | `shell`, `run`, `copy`, `safety`, `keyboard`, `waiting` | the state of the shell, and a statement while it runs |
+//! | `printer`, `output`, `programs` | where results go; pager, editor and `\!` |
+//! | `meta`, `demo` | meta-commands |
+//!
+//! Invariant: what is not typed stops at its first error, unless asked to go on, and is never asked back.
 //! Invariant: the terminal is in its normal state while a statement runs, so that ^C reaches it.
 
 mod complete;
+mod copy;
 mod demo;
 mod editor;
 mod highlight;
 mod history;
 mod interactive;
+mod keyboard;
 mod lex;
 mod meta;
 mod output;
 mod printer;
+mod programs;
 mod prompt;
 mod run;
 mod safety;
 mod schema;
 mod script;
 mod shell;
+mod source;
 mod split;
+mod variables;
 mod waiting;
 
 pub use demo::{DemoControl, Told};
@@ -34,3 +47,4 @@ pub use interactive::interact;
 pub use run::Stop;
 pub use script::Script;
 pub use shell::{Options, Shell};
+pub use source::ENCODINGS;

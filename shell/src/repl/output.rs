@@ -1,8 +1,9 @@
-//! Where results go: standard output, or the file of `\o`.
+//! Where results go: standard output, the file of `\o`, or the pager.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Stdout, Write};
 use std::path::Path;
+use tempfile::SpooledTempFile;
 
 /// A buffered way out.
 #[derive(Debug)]
@@ -11,6 +12,8 @@ pub enum Output {
     Stdout(BufWriter<Stdout>),
     /// A file.
     File(BufWriter<File>),
+    /// Kept until it is known whether it fits the screen.
+    Spool(BufWriter<SpooledTempFile>),
 }
 
 impl Output {
@@ -26,7 +29,7 @@ impl Output {
 
     /// Whether results go to standard output.
     pub fn is_stdout(&self) -> bool {
-        matches!(self, Output::Stdout(_))
+        matches!(self, Output::Stdout(_) | Output::Spool(_))
     }
 }
 
@@ -34,6 +37,7 @@ impl Write for Output {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         match self {
             Output::Stdout(out) => out.write(bytes),
+            Output::Spool(out) => out.write(bytes),
             Output::File(out) => out.write(bytes),
         }
     }
@@ -41,6 +45,7 @@ impl Write for Output {
     fn flush(&mut self) -> io::Result<()> {
         match self {
             Output::Stdout(out) => out.flush(),
+            Output::Spool(out) => out.flush(),
             Output::File(out) => out.flush(),
         }
     }

@@ -1,7 +1,7 @@
 //! Takes the results of one statement and writes them in the shell's style.
 
 use crate::client::{Column, Notice, Receive, Row};
-use crate::render::{Palette, Renderer, Shown, Style, notice_text, renderer};
+use crate::render::{Format, Insert, Palette, Renderer, Shown, Style, notice_text, renderer};
 use std::io::{self, Write};
 
 /// Results of one statement on their way to the output.
@@ -10,6 +10,8 @@ pub struct Printer<'a> {
     errors: Palette,
     out: &'a mut (dyn Write + Send),
     current: Option<Box<dyn Renderer>>,
+    /// The table that the format `insert` names.
+    pub table: Option<String>,
     /// How much of the last result was shown; none if there was no result.
     pub shown: Option<Shown>,
     /// What the statement did.
@@ -19,13 +21,16 @@ pub struct Printer<'a> {
 impl<'a> Printer<'a> {
     /// A printer for the next statement; notices go to standard error.
     pub fn new(style: Style, errors: Palette, out: &'a mut (dyn Write + Send)) -> Printer<'a> {
-        Printer { style, errors, out, current: None, shown: None, tag: None }
+        Printer { style, errors, out, current: None, table: None, shown: None, tag: None }
     }
 }
 
 impl Receive for Printer<'_> {
     fn columns(&mut self, columns: Vec<Column>) -> io::Result<()> {
-        let mut next = renderer(&self.style);
+        let mut next = match self.style.format {
+            Format::Insert => Box::new(Insert::new(self.table.clone())),
+            _ => renderer(&self.style),
+        };
         next.begin(columns, self.out)?;
         self.current = Some(next);
         Ok(())

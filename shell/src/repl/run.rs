@@ -1,23 +1,24 @@
-//! Running statements: results, footers, timing, cancelling, COPY data; and whole scripts.
+//! Running statements: results, footers, timing, cancelling; and whole scripts.
 
+use super::copy::{CopyData, Origin};
+use super::keyboard::Keyboard;
 use super::meta;
 use super::printer::Printer;
 use super::safety::{Danger, danger};
 use super::script::{Input, Script};
 use super::shell::Shell;
-use super::split::first_words;
+use super::split::{first_words, is_copy_in, only_table};
 use super::waiting::Waiting;
-use crate::client::{ErrorKind, Flow, Receive, SqlError, Status, fetch};
+use crate::client::{ErrorKind, Flow, Receive, Rows, SqlError, Status, fetch};
 use crate::exit::{Exit, Failure};
 use crate::render::{Format, Shown};
+use quorate::sql::types::Encoding;
 use std::fmt::Write as _;
-use std::io::{BufRead, Write};
+use std::io::Write;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Data of COPY are sent in pieces of about this size.
-const COPY_PIECE: usize = 64 << 10;
 /// Rows that are counted before a question; more are "more than".
 const COUNTED: usize = 1_000_000;
 
@@ -30,49 +31,60 @@ pub enum Stop {
     Failed(Exit),
 }
 
-/// Where the data of a COPY come from.
-pub(super) enum CopySource<'a> {
-    /// The lines after the statement.
-    Script(&'a mut Script),
-    /// A person.
-    Typed,
-}
-
 impl Shell {
     /// Runs all of a script.
     ///
     /// # Errors
     /// The first failure, already told; with `keep_going` at the end.
     pub fn run_script(&mut self, script: &mut Script) -> Result<(), Stop> {
+        self.script_is_piped |= script.is_standard_input;
+        self.depth += 1;
+        let done = self.run_inputs(script);
+        self.depth -= 1;
+        done
+    }
+
+    fn run_inputs(&mut self, script: &mut Script) -> Result<(), Stop> {
+        let name = script.name.clone();
+        let place = |line| name.as_deref().map(|name| (name, line));
         loop {
-            let input = match script.next_input() {
-                Ok(Some(input)) => input,
-                Ok(None) => return Ok(()),
-                Err(error) => {
-                    let name = script.name.clone().unwrap_or_default();
-                    self.tell(&format!("error: cannot read {name}: {error}"));
-                    return Err(Stop::Failed(Exit::Failed));
-                }
-            };
-            let name = script.name.clone();
-            let place = |line| name.as_deref().map(|name| (name, line));
-            let (done, sql, line) = match input {
-                Input::Meta { text, line } => (meta::run(self, &text), text, line),
-                Input::Statement { sql, line, vertical } => {
-                    (self.statement(&sql, vertical, CopySource::Script(script)).map(|()| None), sql, line)
-                }
-            };
-            match done {
+            let input = script.next_input(self.encoding).map_err(|error| {
+                self.show_error(&error, place(script.next_line()));
+                Stop::Failed(Exit::Failed)
+            })?;
+            let Some(input @ (Input::Meta { line, .. } | Input::Statement { line, .. })) = input else { return Ok(()) };
+            match self.input(input, script) {
                 Ok(None) => {}
                 Ok(Some(stop)) => return Err(stop),
-                Err(error) => self.script_failed(&error, &sql, place(line))?,
+                Err(error) => self.script_failed(&error, place(line))?,
+            }
+        }
+    }
+
+    /// Runs a statement or a meta-command of a script; `Some` if that ends the script.
+    pub(super) fn input(&mut self, input: Input, script: &mut Script) -> Result<Option<Stop>, SqlError> {
+        match input {
+            Input::Meta { text, statement, .. } => {
+                if let Some(sql) = statement {
+                    self.last = self.variables.interpolate(&sql);
+                }
+                meta::run(self, &text, script)
+            }
+            Input::Statement { sql, .. } if sql == ";" => Ok(None),
+            Input::Statement { sql, vertical, .. } => {
+                let sql = self.variables.interpolate(&sql);
+                if !self.is_confirmed(&sql) {
+                    return Ok(Some(Stop::Failed(Exit::Interrupted)));
+                }
+                sql.clone_into(&mut self.last);
+                self.paged(|shell| shell.statement(&sql, vertical, CopyData::after(script))).map(|()| None)
             }
         }
     }
 
     /// After an error of a script: the end, unless it is to go on.
-    fn script_failed(&mut self, error: &SqlError, sql: &str, place: Option<(&str, usize)>) -> Result<(), Stop> {
-        self.show_error(error, sql, place);
+    fn script_failed(&mut self, error: &SqlError, place: Option<(&str, usize)>) -> Result<(), Stop> {
+        self.show_error(error, place);
         let exit = error.exit();
         let go_on = self.options.keep_going && error.kind == ErrorKind::Statement && exit != Exit::Interrupted;
         if !go_on {
@@ -88,31 +100,69 @@ impl Shell {
     }
 
     /// Runs one statement and shows its results.
-    pub(super) fn statement(&mut self, sql: &str, vertical: bool, copy: CopySource<'_>) -> Result<(), SqlError> {
-        sql.clone_into(&mut self.last);
+    pub(super) fn statement(&mut self, sql: &str, vertical: bool, mut copy: CopyData<'_>) -> Result<(), SqlError> {
         let started = Instant::now();
-        let result = self.execute(sql, vertical, copy);
-        if let Err(error) = &result {
-            self.note_failure(error, sql);
-            return result.map(|_| ());
+        let result = self.execute(sql, vertical, &mut copy);
+        if result.is_err() && is_copy_in(sql) {
+            copy.skip()?;
         }
-        self.unknown = false;
         let (tag, shown) = result?;
-        self.note_change(sql);
-        self.footer(tag, shown, vertical, started.elapsed())
+        if tag.as_deref() == Some("COPY 0") {
+            self.warn_of_no_rows(&copy);
+        }
+        let words = first_words(sql);
+        if words == ["SET", "CLIENT_ENCODING"] {
+            self.adopt_client_encoding()?;
+        }
+        // After COPY TO STDOUT the tag would become a line of the data.
+        let is_data = words[0] == "COPY" && !is_copy_in(sql) && !(self.terminal.stdout && self.output.is_stdout());
+        if is_data { Ok(()) } else { self.footer(tag, shown, vertical, started.elapsed()) }
     }
 
-    fn execute(
+    /// The same for a statement that stands in no script.
+    pub(super) fn show(&mut self, sql: &str, vertical: bool) -> Result<(), SqlError> {
+        self.statement(sql, vertical, CopyData::new(Origin::StandardInput))
+    }
+
+    /// Runs a statement and keeps its result.
+    pub(super) fn rows(&mut self, sql: &str) -> Result<Rows, SqlError> {
+        let mut rows = Rows::default();
+        self.submit(sql, &mut rows, &mut CopyData::new(Origin::StandardInput)).map(|()| rows)
+    }
+
+    /// A dump names its encoding with `SET client_encoding`. The shell converts the file, so the session stays in UTF-8.
+    fn adopt_client_encoding(&mut self) -> Result<(), SqlError> {
+        let name = self.rows("SHOW client_encoding")?.rows.into_iter().flatten().flatten().next();
+        self.encoding = name.as_deref().and_then(Encoding::parse).unwrap_or_default();
+        self.rows("SET client_encoding = 'UTF8'").map(drop)
+    }
+
+    /// Runs a statement into `out`, and notes what it changes for the shell.
+    pub(super) fn submit(&mut self, sql: &str, out: &mut dyn Receive, copy: &mut CopyData<'_>) -> Result<(), SqlError> {
+        self.session()?;
+        if let Err(error) = self.drive(sql, out, copy) {
+            self.note_failure(&error, sql);
+            return Err(SqlError { statement: Some(sql.to_owned()), ..error });
+        }
+        self.unknown = false;
+        self.note_change(sql);
+        Ok(())
+    }
+
+    /// Runs a statement into the output, without a footer; returns its tag and how much was shown.
+    pub(super) fn execute(
         &mut self,
         sql: &str,
         vertical: bool,
-        copy: CopySource<'_>,
+        copy: &mut CopyData<'_>,
     ) -> Result<(Option<String>, Option<Shown>), SqlError> {
         let (style, errors) = (self.style(vertical), self.errors());
-        self.session()?;
         let mut output = std::mem::replace(&mut self.output, super::output::Output::stdout());
         let mut printer = Printer::new(style, errors, &mut output);
-        let done = self.drive(sql, &mut printer, copy);
+        if style.format == Format::Insert {
+            printer.table = self.settings.insert_table.clone().or_else(|| only_table(sql));
+        }
+        let done = self.submit(sql, &mut printer, copy);
         let outcome = (printer.tag.take(), printer.shown.take());
         let flushed = output.flush();
         self.output = output;
@@ -122,7 +172,7 @@ impl Shell {
     }
 
     /// Runs the statement to its end; an interrupt cancels it, a second one leaves it.
-    fn drive(&mut self, sql: &str, out: &mut dyn Receive, copy: CopySource<'_>) -> Result<(), SqlError> {
+    fn drive(&mut self, sql: &str, out: &mut dyn Receive, copy: &mut CopyData<'_>) -> Result<(), SqlError> {
         let runtime = self.runtime.clone();
         // Rows of other formats may be on the screen before the statement ends.
         let grid = matches!(self.settings.format, Format::Box | Format::Table);
@@ -139,40 +189,13 @@ impl Shell {
                 self.connection = None;
                 Err(left_behind())
             }
-            Some(Ok(Flow::CopyIn)) => self.copy_in(out, copy),
+            Some(Ok(Flow::CopyIn)) => self.copy_in(sql, out, copy),
             Some(done) => done.map(|_| ()),
         }
     }
 
-    fn copy_in(&mut self, out: &mut dyn Receive, mut source: CopySource<'_>) -> Result<(), SqlError> {
-        let runtime = self.runtime.clone();
-        match &mut source {
-            CopySource::Script(script) => script.end_line(),
-            CopySource::Typed => self.tell("Type one row per line. End with \\. on a line of its own."),
-        }
-        let Some(connection) = self.connection.as_mut() else { return Err(SqlError::connection("no connection")) };
-        let mut piece = String::new();
-        loop {
-            let line = match &mut source {
-                CopySource::Script(script) => script.copy_line(),
-                CopySource::Typed => typed_line(),
-            };
-            let Some(line) = line.map_err(|error| SqlError::output(&error))? else { break };
-            piece.push_str(&line);
-            if piece.len() >= COPY_PIECE {
-                runtime.block_on(connection.copy_data(piece.as_bytes()))?;
-                piece.clear();
-            }
-        }
-        runtime.block_on(connection.copy_data(piece.as_bytes()))?;
-        match runtime.block_on(connection.copy_done(out))? {
-            Flow::Done => Ok(()),
-            Flow::CopyIn => runtime.block_on(connection.copy_fail("a second COPY in one statement")),
-        }
-    }
-
     /// What follows the result: rows, tag, time.
-    fn footer(
+    pub(super) fn footer(
         &mut self,
         tag: Option<String>,
         shown: Option<Shown>,
@@ -214,16 +237,20 @@ impl Shell {
 
     /// Whether the statement may run; a person is asked if it destroys much.
     pub(super) fn is_confirmed(&mut self, sql: &str) -> bool {
-        let Some(danger) = danger(sql).filter(|_| self.settings.safe && self.options.interactive) else { return true };
+        let asks = self.settings.safe && self.options.interactive && self.depth == 0;
+        let Some(danger) = asks.then(|| danger(sql)).flatten() else { return true };
         let rows = self.count(&danger);
         if rows.as_deref() == Some("0") {
             return true;
         }
         self.flush();
-        eprint!("{}", danger.question(rows.as_deref()));
-        let mut answer = String::new();
-        let read = std::io::stdin().lock().read_line(&mut answer);
-        read.is_ok() && matches!(answer.trim(), "y" | "Y" | "yes")
+        let answer =
+            Keyboard::new(&self.runtime).and_then(|mut keyboard| keyboard.line(&danger.question(rows.as_deref())));
+        let is_yes = answer.is_ok_and(|answer| matches!(answer.trim(), "y" | "Y" | "yes"));
+        if !is_yes {
+            self.tell("Nothing was done.");
+        }
+        is_yes
     }
 
     /// How many rows would go; none if that cannot be said without harm.
@@ -270,19 +297,9 @@ pub(super) async fn interruptible<T>(
     done
 }
 
-fn left_behind() -> SqlError {
-    let mut error = SqlError::connection("the statement was left while it was running");
-    error.kind = ErrorKind::Statement;
-    error.sqlstate = Some("57014".to_owned());
+pub(super) fn left_behind() -> SqlError {
+    let error = SqlError::interrupted("the statement was left while it was running");
     error.with_hint("It may still take effect. The next statement runs in a new session.")
-}
-
-fn typed_line() -> std::io::Result<Option<String>> {
-    eprint!(">> ");
-    let mut line = String::new();
-    let read = std::io::stdin().lock().read_line(&mut line)?;
-    let ends = read == 0 || line.trim_end() == "\\.";
-    Ok((!ends).then_some(line))
 }
 
 fn rows_text(shown: Shown, format: Format) -> String {

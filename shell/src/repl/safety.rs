@@ -63,7 +63,7 @@ pub fn danger(sql: &str) -> Option<Danger> {
 }
 
 /// A name with its qualification, as written.
-fn name(words: &[Piece], at: usize, sql: &str) -> Option<String> {
+pub(super) fn name(words: &[Piece], at: usize, sql: &str) -> Option<String> {
     let is_name = |at: usize| words.get(at).is_some_and(|piece| piece.token != Token::Symbol);
     if !is_name(at) {
         return None;

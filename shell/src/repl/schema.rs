@@ -1,4 +1,4 @@
-//! Names of the catalog for completion: read when the catalog may have changed, never while somebody types.
+//! Names of the catalog for completion: read when the catalog may have changed, never between keystrokes.
 
 use crate::client::{Connection, Row, SqlError, fetch};
 use std::collections::BTreeMap;

@@ -1,8 +1,10 @@
 //! Statements from a file, a pipe or an argument, one after the other, as they arrive.
 
-use super::lex::{Token, pieces};
-use super::split::{cut, is_blank};
-use std::io::{self, BufRead};
+use super::source::Source;
+use super::split::{cut, is_blank, is_meta, lead};
+use crate::client::SqlError;
+use quorate::sql::types::Encoding;
+use std::path::Path;
 
 /// Something to do.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,7 +22,9 @@ pub enum Input {
     Meta {
         /// Its text, from the backslash or dot on.
         text: String,
-        /// Its line, from 1.
+        /// The unfinished statement before it, as in `SELECT 1 \watch`.
+        statement: Option<String>,
+        /// The line on which both begin, from 1.
         line: usize,
     },
 }
@@ -29,28 +33,51 @@ pub enum Input {
 pub struct Script {
     /// How errors name it; none for an argument of the command line.
     pub name: Option<String>,
-    reader: Box<dyn BufRead + Send>,
+    /// Whether it is read from standard input, which then has no data for anything else.
+    pub(super) is_standard_input: bool,
+    /// Whether it has ended in the data of a COPY, without `\.`.
+    pub(super) lacks_end_marker: bool,
+    source: Source,
     /// What was read and is not a complete statement yet.
     pending: String,
     /// The line on which `pending` begins.
     line: usize,
+    /// Lines of COPY data since `pending` last grew.
+    data_lines: usize,
     ended: bool,
 }
 
 impl Script {
-    /// The text of a file or a pipe.
-    pub fn new(name: impl Into<String>, reader: Box<dyn BufRead + Send>) -> Script {
-        Script { name: Some(name.into()), reader, pending: String::new(), line: 1, ended: false }
+    fn new(name: Option<String>, source: Source) -> Script {
+        Script {
+            name,
+            is_standard_input: false,
+            lacks_end_marker: false,
+            source,
+            pending: String::new(),
+            line: 1,
+            data_lines: 0,
+            ended: false,
+        }
     }
 
-    /// The text of an argument.
+    /// The text of a file.
+    pub fn open(path: &Path) -> Result<Script, SqlError> {
+        Ok(Script::new(Some(path.display().to_string()), Source::open(path)?))
+    }
+
+    /// What is piped in.
+    pub fn standard_input() -> Script {
+        Script { is_standard_input: true, ..Script::new(Some("<stdin>".to_owned()), Source::standard_input()) }
+    }
+
+    /// The text of an argument, or what was typed at the prompt.
     pub fn of_argument(text: &str) -> Script {
-        let reader = Box::new(io::Cursor::new(text.as_bytes().to_vec()));
-        Script { name: None, ..Script::new("", reader) }
+        Script::new(None, Source::of_text(text.trim_end_matches([' ', '\n', '\r'])))
     }
 
     /// The next thing to do; none at the end. The last statement needs no semicolon.
-    pub fn next_input(&mut self) -> io::Result<Option<Input>> {
+    pub(super) fn next_input(&mut self, encoding: Encoding) -> Result<Option<Input>, SqlError> {
         let mut look = true;
         loop {
             if let Some(input) = look.then(|| self.take()).flatten() {
@@ -59,63 +86,57 @@ impl Script {
             if self.ended {
                 return Ok(self.take_last());
             }
+            self.line += std::mem::take(&mut self.data_lines);
+            let (line, fresh) = (self.source.text_line(encoding)?, is_blank(&self.pending));
+            self.ended = line.is_empty();
+            // Files that were joined have a byte-order mark each.
+            self.pending.push_str(if fresh { line.trim_start_matches('\u{feff}') } else { &line });
             // Reading on cannot complete a statement unless the line holds what ends one.
-            let (from, fresh) = (self.pending.len(), is_blank(&self.pending));
-            self.read_line()?;
-            look = fresh || self.pending[from..].contains([';', '\\']) || self.ended;
+            look = fresh || line.contains([';', '\\']) || self.ended;
         }
     }
 
-    /// A line of COPY data; none after `\.` or at the end.
-    pub fn copy_line(&mut self) -> io::Result<Option<String>> {
-        let mut line = String::new();
-        if self.pending.is_empty() {
-            self.reader.read_line(&mut line)?;
-        } else {
-            let end = self.pending.find('\n').map_or(self.pending.len(), |at| at + 1);
-            line = self.pending.drain(..end).collect();
-        }
-        self.line += 1;
-        let ends = line.is_empty() || line.trim_end_matches(['\r', '\n']) == "\\.";
-        Ok((!ends).then_some(line))
+    /// The number of the line that is read next.
+    pub(super) fn next_line(&self) -> usize {
+        self.line + newlines(&self.pending)
     }
 
-    /// Drops the rest of the line on which a COPY statement ended.
-    pub fn end_line(&mut self) {
-        let end = self.pending.find('\n').map_or(self.pending.len(), |at| at + 1);
-        self.advance(end);
+    /// Whether the data of a COPY are the next lines. An argument without more lines leaves them to standard input.
+    pub(super) fn holds_data(&mut self) -> bool {
+        self.name.is_some() || !self.source.is_at_end()
     }
 
-    fn read_line(&mut self) -> io::Result<()> {
-        if self.reader.read_line(&mut self.pending)? == 0 {
-            self.ended = true;
-        }
-        Ok(())
+    /// A line of COPY data; empty after `\.` or at the end. The rest of the statement's own line runs afterwards.
+    pub(super) fn copy_line(&mut self, encoding: Encoding) -> Result<Vec<u8>, SqlError> {
+        let line = self.source.line(encoding)?;
+        self.data_lines += 1;
+        self.lacks_end_marker = line.is_empty();
+        let is_end = matches!(&line[..], b"\\." | b"\\.\n" | b"\\.\r" | b"\\.\r\n");
+        Ok(if is_end { Vec::new() } else { line })
     }
 
     fn take(&mut self) -> Option<Input> {
         let blank = lead(&self.pending);
         if is_meta(&self.pending[blank..]) {
-            return self.take_meta(blank);
+            return Some(self.take_meta(blank, None));
         }
         let cut = cut(&self.pending)?;
-        let used = self.pending.len() - cut.rest.len();
-        let line = self.line + newlines(&self.pending[..cut.skipped]);
-        let input = Input::Statement { sql: cut.sql.to_owned(), line, vertical: cut.vertical };
+        let (used, sql) = (self.pending.len() - cut.rest.len(), cut.sql.to_owned());
+        if cut.is_taken {
+            return Some(self.take_meta(used, Some(sql)));
+        }
+        let input =
+            Input::Statement { sql, line: self.line + newlines(&self.pending[..blank]), vertical: cut.vertical };
         self.advance(used);
         Some(input)
     }
 
-    fn take_meta(&mut self, start: usize) -> Option<Input> {
-        let line = self.line + newlines(&self.pending[..start]);
-        let end = match self.pending[start..].find('\n') {
-            Some(at) => start + at + 1,
-            None if self.ended => self.pending.len(),
-            None => return None,
-        };
+    fn take_meta(&mut self, start: usize, statement: Option<String>) -> Input {
+        let line = self.line + newlines(&self.pending[..lead(&self.pending)]);
+        let end = self.pending[start..].find(['\n', '\r']).map_or(self.pending.len(), |at| start + at);
         let text = self.pending[start..end].trim().to_owned();
         self.advance(end);
-        Some(Input::Meta { text, line })
+        Input::Meta { text, line, statement }
     }
 
     fn take_last(&mut self) -> Option<Input> {
@@ -138,21 +159,8 @@ impl Script {
     }
 }
 
-/// Bytes of space and comments at the start.
-fn lead(text: &str) -> usize {
-    pieces(text)
-        .find(|piece| !matches!(piece.token, Token::Space | Token::Comment))
-        .map_or(text.len(), |piece| piece.start)
-}
-
 fn newlines(text: &str) -> usize {
-    text.matches('\n').count()
-}
-
-/// Whether a text that begins a statement is a meta-command: `\d`, or one of the dot commands.
-pub fn is_meta(text: &str) -> bool {
-    let dotted = |rest: &str| rest.starts_with(|c: char| c.is_ascii_alphabetic());
-    text.starts_with('\\') || text.strip_prefix('.').is_some_and(dotted)
+    text.matches(['\n', '\r']).count() - text.matches("\r\n").count()
 }
 
 #[cfg(test)]
@@ -160,8 +168,8 @@ mod tests {
     use super::*;
 
     fn inputs(text: &'static str) -> Vec<Input> {
-        let mut script = Script::new("a.sql", Box::new(text.as_bytes()));
-        std::iter::from_fn(|| script.next_input().unwrap()).collect()
+        let mut script = Script::of_argument(text);
+        std::iter::from_fn(|| script.next_input(Encoding::Utf8).unwrap()).collect()
     }
 
     fn statement(sql: &str, line: usize) -> Input {
@@ -169,7 +177,7 @@ mod tests {
     }
 
     fn meta(text: &str, line: usize) -> Input {
-        Input::Meta { text: text.to_owned(), line }
+        Input::Meta { text: text.to_owned(), line, statement: None }
     }
 
     #[test]
@@ -199,11 +207,10 @@ mod tests {
     #[test]
     fn copy_data_follow_their_statement() {
         let text = "copy t from stdin;\n1\ta;b\n\\N\tc\n\\.\nselect 1;";
-        let mut script = Script::new("a.sql", Box::new(text.as_bytes()));
-        assert_eq!(script.next_input().unwrap(), Some(statement("copy t from stdin;", 1)));
-        script.end_line();
-        let lines: Vec<String> = std::iter::from_fn(|| script.copy_line().unwrap()).collect();
-        assert_eq!(lines, vec!["1\ta;b\n", "\\N\tc\n"]);
-        assert_eq!(script.next_input().unwrap(), Some(statement("select 1;", 5)));
+        let mut script = Script::of_argument(text);
+        assert_eq!(script.next_input(Encoding::Utf8).unwrap(), Some(statement("copy t from stdin;", 1)));
+        let lines = [(); 3].map(|()| String::from_utf8(script.copy_line(Encoding::Utf8).unwrap()).unwrap());
+        assert_eq!(lines, ["1\ta;b\n", "\\N\tc\n", ""]);
+        assert_eq!(script.next_input(Encoding::Utf8).unwrap(), Some(statement("select 1;", 5)));
     }
 }

@@ -3,10 +3,12 @@
 use super::demo::DemoControl;
 use super::output::Output;
 use super::schema::Schema;
+use super::variables::Variables;
 use crate::client::{Connection, Connector, ErrorKind, SqlError, Status};
 use crate::exit::Exit;
 use crate::render::{Format, Layout, Palette, Style, error_text};
 use crate::terminal::Terminal;
+use quorate::sql::types::Encoding;
 use std::io::Write;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -18,9 +20,9 @@ const ROWS_SHOWN: usize = 40;
 /// How a shell begins.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// Format of results; the default depends on who reads them.
+    /// Format of results; the default depends on whether they go to a terminal.
     pub format: Option<Format>,
-    /// Whether to go on after an error, when nobody types.
+    /// Whether a script goes on after an error.
     pub keep_going: bool,
     /// Whether to leave out tags.
     pub quiet: bool,
@@ -43,6 +45,10 @@ pub struct Settings {
     pub safe: bool,
     /// Most rows shown.
     pub max_rows: Option<usize>,
+    /// Whether output that is longer than the screen goes to the pager.
+    pub pager: bool,
+    /// The table of the format `insert`, in place of the statement's own.
+    pub insert_table: Option<String>,
 }
 
 /// A shell.
@@ -66,8 +72,17 @@ pub struct Shell {
     pub(super) failed: Option<Exit>,
     /// Whether a statement runs: then an interrupt cancels it.
     pub(super) running: Arc<AtomicBool>,
-    /// How many `\i` are open.
+    /// How many scripts are open; 0 at the prompt.
     pub(super) depth: usize,
+    pub(super) variables: Variables,
+    /// Encoding of files that do not show their own.
+    pub(super) encoding: Encoding,
+    /// Whether statements are being read from standard input.
+    pub(super) script_is_piped: bool,
+    /// What `\e` has saved, on its way to the prompt.
+    pub(super) edited: Option<String>,
+    /// The key of pg_dump's `\restrict`, while meta-commands are refused.
+    pub(super) restricted: Option<String>,
 }
 
 impl Shell {
@@ -86,6 +101,8 @@ impl Shell {
             timing: options.interactive,
             safe: options.interactive,
             max_rows: (options.interactive && people).then_some(ROWS_SHOWN),
+            pager: true,
+            insert_table: None,
         };
         let mut shell = Shell {
             runtime,
@@ -103,6 +120,11 @@ impl Shell {
             failed: None,
             running: Arc::default(),
             depth: 0,
+            variables: Variables::default(),
+            encoding: Encoding::Utf8,
+            script_is_piped: false,
+            edited: None,
+            restricted: None,
         };
         shell.reconnect(None)?;
         Ok(shell)
@@ -115,6 +137,11 @@ impl Shell {
         self
     }
 
+    /// Chooses the encoding of files that do not show their own.
+    pub fn set_encoding(&mut self, encoding: Encoding) {
+        self.encoding = encoding;
+    }
+
     /// A new session, with `database` or the one of the target; the old one goes only if the new one comes.
     pub(super) fn reconnect(&mut self, database: Option<&str>) -> Result<(), SqlError> {
         let runtime = self.runtime.clone();
@@ -122,7 +149,7 @@ impl Shell {
         let mut fresh = runtime.block_on(async {
             tokio::select! {
                 fresh = connector.connect(database) => fresh,
-                Ok(()) = tokio::signal::ctrl_c() => Err(interrupted()),
+                Ok(()) = tokio::signal::ctrl_c() => Err(SqlError::interrupted("interrupted while connecting")),
             }
         })?;
         for statement in &self.options.setup {
@@ -193,15 +220,15 @@ impl Shell {
         writeln!(self.output, "{text}").and_then(|()| self.output.flush()).map_err(|error| SqlError::output(&error))
     }
 
-    /// Shows an error, in the layout for who reads it.
-    pub(super) fn show_error(&mut self, error: &SqlError, sql: &str, place: Option<(&str, usize)>) {
+    /// Shows an error, in the layout of the prompt or of scripts.
+    pub(super) fn show_error(&mut self, error: &SqlError, place: Option<(&str, usize)>) {
         if error.kind == ErrorKind::Output && error.message.is_empty() {
             return;
         }
         self.flush();
         let layout = if self.options.interactive && place.is_none() { Layout::Shell } else { Layout::Psql(place) };
         let width = self.terminal.width().unwrap_or(100);
-        eprint!("{}", error_text(error, sql, layout, self.errors(), width));
+        eprint!("{}", error_text(error, "", layout, self.errors(), width));
     }
 
     pub(super) fn flush(&mut self) {
@@ -210,7 +237,7 @@ impl Shell {
         }
     }
 
-    /// An interrupt while no statement runs ends the program; for shells that nobody types into.
+    /// An interrupt while no statement runs ends the program; for shells without a prompt.
     pub fn watch_interrupts(&self) {
         let running = self.running.clone();
         self.runtime.spawn(async move {
@@ -229,12 +256,6 @@ impl Shell {
             self.runtime.block_on(connection.close());
         }
     }
-}
-
-fn interrupted() -> SqlError {
-    let mut error = SqlError::usage("interrupted while connecting");
-    error.sqlstate = Some("57014".to_owned());
-    error
 }
 
 impl std::fmt::Debug for Shell {

@@ -1,6 +1,11 @@
-//! Where a statement ends: at a semicolon, or at one of psql's `\g`, `\gx`, `\G` in its place.
+//! Where a statement ends: at a semicolon, or at one of psql's `\g`, `\gx`, `\G` in its place, or before a command
+//! that takes the statement as its input.
 
-use super::lex::{Token, pieces};
+use super::lex::{Piece, Token, outermost, pieces};
+use super::safety::name;
+
+/// Commands that may follow an unfinished statement, and decide what becomes of it.
+const TAKE_STATEMENT: [&str; 6] = ["\\gexec", "\\gset", "\\watch", "\\e", "\\edit", "\\q"];
 
 /// The first statement of a text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -11,6 +16,8 @@ pub struct Cut<'a> {
     pub skipped: usize,
     /// Whether it ended with `\gx` or `\G`: one value per line, this once.
     pub vertical: bool,
+    /// Whether `rest` begins with a command that takes it, such as `\watch`.
+    pub is_taken: bool,
     /// What follows it.
     pub rest: &'a str,
 }
@@ -23,6 +30,10 @@ pub fn cut(text: &str) -> Option<Cut<'_>> {
             Token::Space | Token::Comment => continue,
             Token::Semicolon => piece.end,
             Token::Backslash if matches!(piece.text(text), "\\g" | "\\gx" | "\\G") && start.is_some() => piece.start,
+            Token::Backslash if TAKE_STATEMENT.contains(&piece.text(text)) && start.is_some() => {
+                let (skipped, (before, rest)) = (start?, text.split_at(piece.start));
+                return Some(Cut { sql: before[skipped..].trim_end(), skipped, vertical: false, is_taken: true, rest });
+            }
             _ => {
                 start.get_or_insert(piece.start);
                 continue;
@@ -31,7 +42,7 @@ pub fn cut(text: &str) -> Option<Cut<'_>> {
         let skipped = start.unwrap_or(piece.start);
         let vertical = piece.token == Token::Backslash && piece.text(text) != "\\g";
         let rest = text.get(piece.end..).unwrap_or_default();
-        return Some(Cut { sql: text.get(skipped..end)?.trim_end(), skipped, vertical, rest });
+        return Some(Cut { sql: text.get(skipped..end)?.trim_end(), skipped, vertical, is_taken: false, rest });
     }
     None
 }
@@ -41,19 +52,62 @@ pub fn is_blank(text: &str) -> bool {
     pieces(text).all(|piece| matches!(piece.token, Token::Space | Token::Comment))
 }
 
-/// Whether the text ends after a complete statement, so that Enter runs it.
+/// Bytes of space and comments at the start.
+pub fn lead(text: &str) -> usize {
+    pieces(text)
+        .find(|piece| !matches!(piece.token, Token::Space | Token::Comment))
+        .map_or(text.len(), |piece| piece.start)
+}
+
+/// Whether a text that begins a statement is a meta-command: `\d`, a dot command, or `exit`, `quit`, `help`.
+pub fn is_meta(text: &str) -> bool {
+    let dotted = |rest: &str| rest.starts_with(|c: char| c.is_ascii_alphabetic());
+    let is_word = pieces(text).next().is_some_and(|first| first.is(text, &["exit", "quit", "help"]));
+    text.starts_with('\\') || text.strip_prefix('.').is_some_and(dotted) || is_word
+}
+
+/// Whether the text ends after a complete statement or command, so that Enter runs it.
 pub fn is_complete(text: &str) -> bool {
     let mut rest = text;
-    while let Some(cut) = cut(rest) {
-        rest = cut.rest;
+    loop {
+        rest = &rest[lead(rest)..];
+        rest = match cut(rest) {
+            _ if is_meta(rest) => rest.split_once(['\n', '\r']).map_or("", |(_, after)| after),
+            Some(cut) if is_copy_in(cut.sql) => cut.rest.split_once("\n\\.").map_or(cut.rest, |(_, after)| after),
+            Some(cut) => cut.rest,
+            None => return rest.is_empty(),
+        };
     }
-    is_blank(rest)
 }
 
 /// The first words of a statement, in capitals.
 pub fn first_words<const N: usize>(sql: &str) -> [String; N] {
     let mut words = pieces(sql).filter(|piece| piece.token == Token::Word).map(|piece| piece.text(sql).to_uppercase());
     std::array::from_fn(|_| words.next().unwrap_or_default())
+}
+
+/// Whether a statement is `COPY ... FROM STDIN`.
+pub fn is_copy_in(sql: &str) -> bool {
+    first_words(sql) == ["COPY"] && outermost(sql).any(|piece| piece.is(sql, &["stdin"]))
+}
+
+/// The one table that a statement's rows come from, as it is written; none for joins, subqueries and functions.
+pub fn only_table(sql: &str) -> Option<String> {
+    let words: Vec<Piece> = outermost(sql).collect();
+    let is = |at: usize, wanted: &[&str]| words.get(at).is_some_and(|word| word.is(sql, wanted));
+    let [verb] = first_words(sql);
+    let at = match verb.as_str() {
+        "TABLE" | "UPDATE" => 1,
+        "INSERT" | "DELETE" => 2,
+        "SELECT" => {
+            let from = (1..words.len()).find(|at| is(*at, &["from"]) && !is(at - 1, &["distinct"]))?;
+            let mut sources = (from..words.len()).take_while(|at| !is(*at, &["where", "group", "order", "limit"]));
+            let is_combined = (from..words.len()).any(|at| is(at, &["union", "intersect", "except"]));
+            (!is_combined && !sources.any(|at| is(at, &[",", "(", "join"]))).then_some(from + 1)?
+        }
+        _ => return None,
+    };
+    name(&words, at + usize::from(is(at, &["only"])), sql)
 }
 
 #[cfg(test)]
@@ -89,9 +143,22 @@ mod tests {
         assert!(is_complete("select 1;"));
         assert!(is_complete("select 1; -- done"));
         assert!(is_complete("  "));
+        assert!(is_complete("select 1 \\watch 1") && is_complete("select 1; \\dt") && is_complete("Exit"));
+        assert!(is_complete("copy t from stdin;\nit's\n\\.\nselect 1;"));
+        assert!(!is_complete("\\set a 1\ndelete from t") && !is_complete("select\nhelp"));
         assert!(!is_complete("select 1"));
         assert!(!is_complete("select 1; select"));
         assert!(!is_complete("select 1; /* not"));
+    }
+
+    #[test]
+    fn rows_of_one_table_know_its_name() {
+        let sql = "select extract(day from d), a is distinct from b from only s.\"T\" x where f(a) order by a, b;";
+        assert_eq!(only_table(sql).as_deref(), Some("s.\"T\""));
+        assert_eq!(only_table("delete from t returning *").as_deref(), Some("t"));
+        for sql in ["select 1", "select * from a, b", "select * from f(1)", "select * from a where x union table b"] {
+            assert_eq!(only_table(sql), None, "{sql}");
+        }
     }
 
     #[test]

@@ -30,6 +30,9 @@ fn answers(blocks: &[&str]) -> Vec<String> {
     let (mut output, both) = std::io::pipe().unwrap();
     let mut command = quorate();
     command.args(["sql", "--keep-going"]).stdin(input.reopen().unwrap());
+    // Examples may write files.
+    let place = tempfile::tempdir().unwrap();
+    command.current_dir(place.path());
     command.stdout(both.try_clone().unwrap()).stderr(both);
     let mut shell = command.spawn().unwrap();
     // Until it is dropped it holds the pipe open.

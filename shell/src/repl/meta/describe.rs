@@ -3,10 +3,9 @@
 use super::super::shell::Shell;
 use super::literal;
 use crate::client::SqlError;
-use crate::repl::run::CopySource;
 
 /// Schemas that lists leave out.
-const OURS: &str = "n.nspname NOT IN ('pg_catalog', 'information_schema', 'quorate', 'pg_toast')";
+pub(super) const OURS: &str = "n.nspname NOT IN ('pg_catalog', 'information_schema', 'quorate', 'pg_toast')";
 
 const KINDS: &str = "CASE c.relkind WHEN 'r' THEN 'table' WHEN 'p' THEN 'table' WHEN 'v' THEN 'view' \
                      WHEN 'S' THEN 'sequence' WHEN 'i' THEN 'index' ELSE 'other' END";
@@ -22,7 +21,7 @@ pub(super) fn relations(shell: &mut Shell, kinds: &[&str], pattern: Option<&str>
         kinds.join(", "),
         filter(pattern, "c.relname"),
     );
-    query(shell, &sql)
+    shell.show(&sql, false)
 }
 
 /// Indexes whose names fit.
@@ -34,13 +33,12 @@ pub(super) fn indexes(shell: &mut Shell, pattern: Option<&str>) -> Result<(), Sq
          WHERE {OURS}{} ORDER BY 1, 3, 2",
         filter(pattern, "c.relname"),
     );
-    query(shell, &sql)
+    shell.show(&sql, false)
 }
 
-/// Schemas.
 pub(super) fn schemas(shell: &mut Shell) -> Result<(), SqlError> {
     let sql = format!("SELECT n.nspname AS name FROM pg_catalog.pg_namespace n WHERE {OURS} ORDER BY 1");
-    query(shell, &sql)
+    shell.show(&sql, false)
 }
 
 /// Roles, and whose members they are.
@@ -49,7 +47,7 @@ pub(super) fn roles(shell: &mut Shell) -> Result<(), SqlError> {
                array(SELECT b.rolname FROM pg_catalog.pg_auth_members m JOIN pg_catalog.pg_roles b ON b.oid = m.roleid \
                      WHERE m.member = r.oid ORDER BY 1) AS member_of \
                FROM pg_catalog.pg_roles r WHERE r.rolname !~ '^pg_' ORDER BY 1";
-    query(shell, sql)
+    shell.show(sql, false)
 }
 
 /// Access lists of tables and sequences, and of columns that have their own.
@@ -64,22 +62,13 @@ pub(super) fn rights(shell: &mut Shell, pattern: Option<&str>) -> Result<(), Sql
          WHERE c.relkind IN ('r', 'S') AND {OURS}{} ORDER BY 1, 2",
         filter(pattern, "c.relname"),
     );
-    query(shell, &sql)
+    shell.show(&sql, false)
 }
 
-/// Databases.
 pub(super) fn databases(shell: &mut Shell) -> Result<(), SqlError> {
     let sql = "SELECT d.datname AS name, r.rolname AS owner FROM pg_catalog.pg_database d \
                LEFT JOIN pg_catalog.pg_roles r ON r.oid = d.datdba ORDER BY 1";
-    query(shell, sql)
-}
-
-/// Runs a query of the shell's own; its name stays out of `\g`.
-fn query(shell: &mut Shell, sql: &str) -> Result<(), SqlError> {
-    let last = shell.last.clone();
-    let done = shell.statement(sql, false, CopySource::Typed);
-    shell.last = last;
-    done
+    shell.show(sql, false)
 }
 
 /// A condition for psql's patterns: `*` any characters, `?` one.

@@ -1,12 +1,13 @@
-//! How results are shown: `\x`, `\timing`, `\pset`, `\set`, `\o`.
+//! How results are shown: `\x`, `\timing`, `\pset`, `\encoding`, `\o`.
 
 use super::super::output::Output;
 use super::super::shell::Shell;
 use crate::client::SqlError;
 use crate::render::Format;
+use crate::repl::ENCODINGS;
 use clap::ValueEnum as _;
 use quorate::sql::catalog::closest;
-use std::path::Path;
+use quorate::sql::types::Encoding;
 
 /// `\x [on|off|auto]`
 pub(super) fn expanded(shell: &mut Shell, value: Option<&str>) -> Result<(), SqlError> {
@@ -29,10 +30,20 @@ pub(super) fn timing(shell: &mut Shell, value: Option<&str>) -> Result<(), SqlEr
     acknowledge(shell, told)
 }
 
-/// `\pset format|rows VALUE`, `\set safe on|off`
+/// `\pset NAME VALUE`
 pub(super) fn set(shell: &mut Shell, args: &[&str]) -> Result<(), SqlError> {
     match args {
+        ["format", "insert", table] => {
+            set(shell, &["format", "insert"])?;
+            shell.settings.insert_table = Some(super::words::table_name(table)?);
+            Ok(())
+        }
+        ["pager"] | ["pager", _] => {
+            shell.settings.pager = switch(args.get(1).copied(), shell.settings.pager)?;
+            acknowledge(shell, if shell.settings.pager { "The pager is on." } else { "The pager is off." })
+        }
         ["format", name] => {
+            shell.settings.insert_table = None;
             shell.settings.format = Format::by_name(name).ok_or_else(|| no_format(name))?;
             acknowledge(shell, &format!("Output format is {name}."))
         }
@@ -52,8 +63,16 @@ pub(super) fn set(shell: &mut Shell, args: &[&str]) -> Result<(), SqlError> {
         }
         [] => show(shell),
         [name, ..] => Err(SqlError::usage(format!("there is no setting \"{name}\""))
-            .with_hint("\\pset format NAME, \\pset rows N|all, \\set safe on|off")),
+            .with_hint("\\pset format NAME, \\pset rows N|all, \\pset pager on|off, \\set safe on|off")),
     }
+}
+
+/// `\encoding [NAME]`
+pub(super) fn encoding(shell: &mut Shell, name: Option<&str>) -> Result<(), SqlError> {
+    let Some(name) = name else { return shell.say(shell.encoding.name()) };
+    let unknown = || SqlError::usage(format!("there is no encoding \"{name}\"")).with_hint(ENCODINGS);
+    shell.encoding = Encoding::parse(name).ok_or_else(unknown)?;
+    Ok(())
 }
 
 /// `\o [FILE]`
@@ -61,7 +80,7 @@ pub(super) fn output(shell: &mut Shell, file: Option<&str>) -> Result<(), SqlErr
     shell.flush();
     shell.output = match file {
         None => Output::stdout(),
-        Some(file) => Output::file(Path::new(file))
+        Some(file) => Output::file(&super::words::path(file))
             .map_err(|error| SqlError::usage(format!("cannot write to {file}: {error}")))?,
     };
     Ok(())
@@ -71,11 +90,12 @@ fn show(shell: &mut Shell) -> Result<(), SqlError> {
     let settings = &shell.settings;
     let on = |value: bool| if value { "on" } else { "off" };
     let text = format!(
-        "format    {}\nexpanded  {}\ntiming    {}\nsafe      {}\nrows      {}",
+        "format    {}\nexpanded  {}\ntiming    {}\nsafe      {}\npager     {}\nrows      {}",
         settings.format.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default(),
         settings.expanded.map_or("auto", on),
         on(settings.timing),
         on(settings.safe),
+        on(settings.pager),
         settings.max_rows.map_or("all".to_owned(), |rows| rows.to_string()),
     );
     shell.say(&text)
@@ -94,7 +114,7 @@ fn no_format(name: &str) -> SqlError {
     }
 }
 
-fn switch(value: Option<&str>, now: bool) -> Result<bool, SqlError> {
+pub(super) fn switch(value: Option<&str>, now: bool) -> Result<bool, SqlError> {
     match value.map(str::to_lowercase).as_deref() {
         None => Ok(!now),
         Some("on" | "true" | "1") => Ok(true),

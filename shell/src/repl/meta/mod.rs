@@ -1,19 +1,36 @@
-//! Meta-commands: psql's backslash set, and sqlite's dot commands as other names for some of them.
+//! Meta-commands: psql's backslash set, and sqlite's dot commands.
+//!
+//! | file | commands |
+//! |---|---|
+//! | `describe`, `relation` | `\d` and its relatives |
+//! | `display`, `set` | `\x`, `\pset`, `\o`, `\encoding`; `\set`, `\unset` |
+//! | `last` | `\g`, `\gexec`, `\gset`, `\watch` |
+//! | `copy`, `import` | `\copy`; `.import` |
+//! | `dump`, `definitions` | `.dump`, `.schema` |
+//! | `help`, `syntax`, `codes` | `\?`, `\h`, `\err` |
+//! | `words` | the arguments of all of them |
 
 mod codes;
+mod copy;
+mod definitions;
 mod describe;
 mod display;
+mod dump;
 mod help;
+mod import;
+mod last;
 mod relation;
+mod set;
 mod syntax;
+mod words;
 
-use super::run::{CopySource, Stop};
+use super::lex::literal;
+use super::run::Stop;
 use super::script::Script;
 use super::shell::Shell;
 use crate::client::SqlError;
 use quorate::sql::catalog::closest;
-use std::fs::File;
-use std::io::BufReader;
+use words::{path, words};
 
 /// How deep `\i` may nest.
 const MOST_DEPTH: usize = 16;
@@ -45,20 +62,30 @@ pub(super) const COMMANDS: &[Meta] = &[
     meta("\\c", "[DATABASE]", "a new session, with another database"),
     meta("\\conninfo", "", "where this session is"),
     meta("\\x", "[on|off|auto]", "one value per line"),
-    meta("\\pset", "format|rows VALUE", "format of results; most rows shown (or all)"),
+    meta("\\pset", "format|rows|pager VALUE", "format of results; most rows shown (or all); pager on or off"),
     meta("\\timing", "[on|off]", "how long statements take"),
-    meta("\\set", "safe on|off", "whether to ask before much is destroyed"),
+    meta("\\set", "[NAME [VALUE]]", "a variable, for :NAME and :'NAME'; \\set safe off stops the questions"),
+    meta("\\unset", "NAME", "forget a variable"),
+    meta("\\encoding", "[NAME]", "encoding of the files that are read"),
+    meta("\\copy", "TABLE from|to FILE ...", "COPY with a file of this machine"),
+    meta(".import", "[OPTIONS] FILE TABLE", "load CSV, into a new table if need be; --skip N, --delimiter C"),
+    meta(".schema", "[PATTERN...]", "the statements that create tables"),
+    meta(".dump", "[PATTERN...]", "the same with their rows"),
     meta("\\i", "FILE", "run the statements of a file"),
     meta("\\o", "[FILE]", "send results to a file, or back here"),
     meta("\\g", "", "run the last statement again"),
+    meta("\\gexec", "", "run it, then run each value of its result"),
+    meta("\\gset", "[PREFIX]", "run it, and keep its one row in variables"),
+    meta("\\watch", "[SECONDS] [c=COUNT]", "run it again and again, until ^C"),
+    meta("\\e", "[FILE]", "edit it, or a file, and run what is saved"),
+    meta("\\!", "[COMMAND]", "run a command of the operating system"),
     meta("\\echo", "TEXT", "write a line"),
     meta("\\h", "[NAME]", "syntax of a statement"),
     meta("\\err", "CODE", "what an SQLSTATE means and what to do"),
     meta("\\demo", "ls|kill N|stop N|start N", "break the nodes of `quorate demo`"),
-    meta("\\demo", "pause pre-commit|resume", "hold a commit between two ranges"),
-    meta("\\demo", "kill coordinator", "and see how the ranges end it"),
-    meta("\\?", "", "this list"),
-    meta("\\q", "", "leave"),
+    meta("\\demo", "pause pre-commit|resume", "hold a commit between two ranges; then try \\demo kill coordinator"),
+    meta("\\?", "", "this list (or help)"),
+    meta("\\q", "", "leave (or exit, quit)"),
 ];
 
 /// The dot commands and what they stand for.
@@ -66,7 +93,8 @@ const DOTS: &[(&str, &str)] = &[
     (".tables", "\\dt"),
     (".indexes", "\\di"),
     (".databases", "\\l"),
-    (".schema", "\\d"),
+    (".shell", "\\!"),
+    (".system", "\\!"),
     (".quit", "\\q"),
     (".exit", "\\q"),
     (".help", "\\?"),
@@ -77,50 +105,92 @@ const DOTS: &[(&str, &str)] = &[
 ];
 
 /// Runs one; `Some` if it ends the script.
-pub(super) fn run(shell: &mut Shell, text: &str) -> Result<Option<Stop>, SqlError> {
-    let text = undotted(text.trim().trim_end_matches(';'))?;
-    let words = words(&text);
-    let words: Vec<&str> = words.iter().map(String::as_str).collect();
-    let Some((name, args)) = words.split_first() else { return Ok(None) };
-    match (name.trim_end_matches(['+', 'S']), args) {
+pub(super) fn run(shell: &mut Shell, text: &str, script: &mut Script) -> Result<Option<Stop>, SqlError> {
+    let text = unaliased(text);
+    if shell.restricted.is_some() {
+        return unrestrict(shell, &text).map(|()| None);
+    }
+    if let Some(line) = text.strip_prefix("\\!") {
+        return shell.system(line.trim()).map(|()| None);
+    }
+    let (name, rest) = split_name(text.trim_end_matches(';'));
+    if name.eq_ignore_ascii_case("\\copy") {
+        return copy::run(shell, rest, script).map(|()| None);
+    }
+    let words = words(rest, &shell.variables);
+    let args: Vec<&str> = words.iter().map(String::as_str).collect();
+    let first = args.first().copied();
+    match (name, args.as_slice()) {
         ("\\q" | "\\quit", _) => return Ok(Some(Stop::Quit)),
-        ("\\?", _) => shell.say(&help::list())?,
-        ("\\h" | "\\help", _) => shell.say(&syntax::page(&args.join(" "))?)?,
-        ("\\err", [code]) => shell.say(&codes::page(code)?)?,
-        ("\\d", []) => describe::relations(shell, &["r", "p", "v", "S"], None)?,
-        ("\\d", [name]) => relation::describe(shell, name)?,
-        ("\\dt", _) => describe::relations(shell, &["r", "p"], args.first().copied())?,
-        ("\\di", _) => describe::indexes(shell, args.first().copied())?,
-        ("\\ds", _) => describe::relations(shell, &["S"], args.first().copied())?,
-        ("\\dn", _) => describe::schemas(shell)?,
-        ("\\du", _) => describe::roles(shell)?,
-        ("\\dp" | "\\z", _) => describe::rights(shell, args.first().copied())?,
-        ("\\l", _) => describe::databases(shell)?,
-        ("\\x", _) => display::expanded(shell, args.first().copied())?,
-        ("\\timing", _) => display::timing(shell, args.first().copied())?,
-        ("\\pset" | "\\set", _) => display::set(shell, args)?,
-        ("\\o", _) => display::output(shell, args.first().copied())?,
-        ("\\echo", _) => shell.say(&args.join(" "))?,
-        ("\\c" | "\\connect", _) => connect(shell, args.first().copied())?,
+        ("\\x", _) => display::expanded(shell, first)?,
+        ("\\timing", _) => display::timing(shell, first)?,
+        ("\\pset", args) => display::set(shell, args)?,
+        ("\\encoding", [] | [_]) => display::encoding(shell, first)?,
+        ("\\set", args) => set::set(shell, rest, args)?,
+        ("\\unset", [name]) => set::unset(shell, name),
+        ("\\o", _) => display::output(shell, first)?,
+        ("\\echo", args) => shell.say(&args.join(" "))?,
+        ("\\c" | "\\connect", _) => connect(shell, first)?,
         ("\\conninfo", _) => conninfo(shell)?,
         ("\\i" | "\\include", [file]) => return include(shell, file),
-        ("\\g" | "\\gx" | "\\G", []) => again(shell, *name != "\\g")?,
-        ("\\demo", _) => demo(shell, args)?,
-        _ => return Err(unknown(name)),
+        ("\\g" | "\\gx" | "\\G", []) => last::again(shell, name != "\\g")?,
+        ("\\gexec", []) => last::gexec(shell)?,
+        ("\\gset", [] | [_]) => last::gset(shell, first.unwrap_or_default())?,
+        ("\\watch", args) => last::watch(shell, args)?,
+        ("\\e" | "\\edit", [] | [_]) => shell.edit(first.map(path).as_deref())?,
+        (".import", args) => import::run(shell, args)?,
+        ("\\restrict", [key]) => shell.restricted = Some((*key).to_owned()),
+        ("\\demo", args) => demo(shell, args)?,
+        (_, args) => shell.paged(|shell| look_up(shell, name, args))?,
     }
     Ok(None)
 }
 
-/// A dot command in backslashes.
-fn undotted(text: &str) -> Result<String, SqlError> {
-    if !text.starts_with('.') {
-        return Ok(text.to_owned());
+/// The commands that only show something.
+fn look_up(shell: &mut Shell, name: &str, args: &[&str]) -> Result<(), SqlError> {
+    let pattern = args.first().copied();
+    match (name.trim_end_matches(['+', 'S']), args) {
+        ("\\?", _) => shell.say(&help::list()),
+        ("\\h" | "\\help", _) => shell.say(&syntax::page(&args.join(" "))?),
+        ("\\err", [code]) => shell.say(&codes::page(code)?),
+        ("\\d", []) => describe::relations(shell, &["r", "p", "v", "S"], None),
+        ("\\d", [name]) => relation::describe(shell, name),
+        ("\\dt", _) => describe::relations(shell, &["r", "p"], pattern),
+        ("\\di", _) => describe::indexes(shell, pattern),
+        ("\\ds", _) => describe::relations(shell, &["S"], pattern),
+        ("\\dn", _) => describe::schemas(shell),
+        ("\\du", _) => describe::roles(shell),
+        ("\\dp" | "\\z", _) => describe::rights(shell, pattern),
+        ("\\l", _) => describe::databases(shell),
+        (".schema", _) => dump::schema(shell, args),
+        (".dump", _) => dump::dump(shell, args),
+        _ => Err(unknown(name)),
     }
-    let (name, args) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
-    match DOTS.iter().find(|(dot, _)| *dot == name) {
-        Some((_, means)) => Ok(format!("{means} {args}")),
-        None => Err(unknown(name)),
-    }
+}
+
+fn split_name(text: &str) -> (&str, &str) {
+    text.split_at(text.find(|c: char| c.is_whitespace() || c == '(' || c == ';').unwrap_or(text.len()))
+}
+
+/// The backslash command that a dot command or a bare word stands for.
+fn unaliased(text: &str) -> String {
+    let (name, args) = split_name(text);
+    let is_bare = args.trim_matches([' ', ';']).is_empty();
+    let means = match name.to_lowercase().as_str() {
+        "exit" | "quit" if is_bare => "\\q",
+        "help" if is_bare => "\\?",
+        "help" => "\\h",
+        _ => DOTS.iter().find(|(dot, _)| *dot == name).map_or(name, |(_, means)| means),
+    };
+    format!("{means}{args}")
+}
+
+/// pg_dump encloses its output in `\restrict KEY` and `\unrestrict KEY`, so that no name in a database can run `\!`.
+fn unrestrict(shell: &mut Shell, text: &str) -> Result<(), SqlError> {
+    let ended = shell.restricted.take_if(|key| text.split_whitespace().eq(["\\unrestrict", key.as_str()]));
+    ended
+        .map(drop)
+        .ok_or_else(|| SqlError::usage("after \\restrict, the only meta-command is \\unrestrict with the same key"))
 }
 
 fn unknown(name: &str) -> SqlError {
@@ -133,21 +203,6 @@ fn unknown(name: &str) -> SqlError {
         Some(near) => error.with_hint(format!("Did you mean {near}?  \\? lists all.")),
         None => error.with_hint("\\? lists all commands."),
     }
-}
-
-/// Words, with quotes around those that hold spaces.
-fn words(text: &str) -> Vec<String> {
-    let mut words = Vec::new();
-    let mut rest = text.trim_start();
-    while let Some(first) = rest.chars().next() {
-        let end = match first {
-            '\'' => rest[1..].find('\'').map_or(rest.len(), |at| at + 2),
-            _ => rest.find(char::is_whitespace).unwrap_or(rest.len()),
-        };
-        words.push(rest[..end].trim_matches('\'').to_owned());
-        rest = rest[end..].trim_start();
-    }
-    words
 }
 
 fn connect(shell: &mut Shell, database: Option<&str>) -> Result<(), SqlError> {
@@ -164,28 +219,18 @@ fn conninfo(shell: &mut Shell) -> Result<(), SqlError> {
 }
 
 fn include(shell: &mut Shell, file: &str) -> Result<Option<Stop>, SqlError> {
-    if shell.depth >= MOST_DEPTH {
+    if shell.depth > MOST_DEPTH {
         return Err(SqlError::usage(format!("files include each other more than {MOST_DEPTH} deep")));
     }
-    let opened = File::open(file).map_err(|error| SqlError::usage(format!("cannot open {file}: {error}")))?;
-    let mut script = Script::new(file, Box::new(BufReader::new(opened)));
-    shell.depth += 1;
-    let done = shell.run_script(&mut script);
-    shell.depth -= 1;
+    let done = shell.run_script(&mut Script::open(&path(file))?);
+    // A dump that failed has not come to its `\unrestrict`.
+    shell.restricted = None;
     match done {
         Ok(()) => Ok(None),
         // A person goes on after a file that failed.
         Err(Stop::Failed(_)) if shell.options.interactive => Ok(None),
         Err(stop) => Ok(Some(stop)),
     }
-}
-
-fn again(shell: &mut Shell, vertical: bool) -> Result<(), SqlError> {
-    let last = shell.last.clone();
-    if last.is_empty() {
-        return Err(SqlError::usage("no statement was run yet"));
-    }
-    if shell.is_confirmed(&last) { shell.statement(&last, vertical, CopySource::Typed) } else { Ok(()) }
 }
 
 fn demo(shell: &mut Shell, args: &[&str]) -> Result<(), SqlError> {
@@ -196,17 +241,12 @@ fn demo(shell: &mut Shell, args: &[&str]) -> Result<(), SqlError> {
     let Some(told) = runtime.block_on(demo.control(args))? else { return Err(unknown("\\demo")) };
     shell.say(&told.text)?;
     if told.session_lost {
-        // Its node is gone: there is nobody to say good-bye to.
+        // Its node is gone, so the session cannot be closed.
         shell.connection = None;
         let database = shell.database.clone();
         shell.reconnect(Some(&database))?;
     }
     Ok(())
-}
-
-/// A name or pattern as an SQL literal.
-fn literal(text: &str) -> String {
-    format!("'{}'", text.replace('\'', "''"))
 }
 
 #[cfg(test)]
@@ -215,20 +255,14 @@ mod tests {
 
     #[test]
     fn dot_commands_stand_for_others() {
-        assert_eq!(undotted(".mode csv").unwrap(), "\\pset format csv");
-        assert_eq!(undotted("\\d t").unwrap(), "\\d t");
-        assert_eq!(undotted(".tabels").unwrap_err().hint.as_deref(), Some("Did you mean .tables?  \\? lists all."));
+        assert_eq!(unaliased(".mode csv"), "\\pset format csv");
+        assert_eq!(unaliased("\\d t"), "\\d t");
+        assert_eq!(unknown(".tabels").hint.as_deref(), Some("Did you mean .tables?  \\? lists all."));
     }
 
     #[test]
     fn slips_are_noticed() {
         assert_eq!(unknown("\\timign").hint.as_deref(), Some("Did you mean \\timing?  \\? lists all."));
         assert_eq!(unknown("\\err").message, "\\err needs: \\err CODE");
-    }
-
-    #[test]
-    fn words_may_be_quoted() {
-        assert_eq!(words("\\i 'a b.sql'  c"), vec!["\\i", "a b.sql", "c"]);
-        assert_eq!(words("\\echo 'open"), vec!["\\echo", "open"]);
     }
 }

@@ -1,0 +1,154 @@
+//! The data of `COPY ... FROM STDIN`, from where they are to the connection.
+//!
+//! Invariant: a COPY whose data cannot be read to their end is given up, so that no part of them is kept.
+//! Invariant: the data in a script are consumed even if their COPY fails; they never run as statements.
+
+use super::keyboard::Keyboard;
+use super::lex::{Token, pieces};
+use super::run::{interruptible, left_behind};
+use super::script::Script;
+use super::shell::Shell;
+use super::source::Source;
+use crate::client::{Flow, Notice, Receive, SqlError};
+use crate::render::notice_text;
+use quorate::sql::types::Encoding;
+
+/// Data are sent in pieces of about this size.
+const PIECE: usize = 64 << 10;
+
+/// The lines that a COPY reads.
+pub(super) struct CopyData<'a> {
+    origin: Origin<'a>,
+    /// A line that was taken from the origin to look at it.
+    first: Option<Vec<u8>>,
+    lines: usize,
+    ended: bool,
+}
+
+pub(super) enum Origin<'a> {
+    /// The lines after the statement, up to `\.`.
+    Script(&'a mut Script),
+    /// All that is left of a file.
+    File(Source),
+    /// Typed, or piped into a shell that has its statements from elsewhere.
+    StandardInput,
+}
+
+impl<'a> CopyData<'a> {
+    pub(super) fn new(origin: Origin<'a>) -> CopyData<'a> {
+        CopyData { origin, first: None, lines: 0, ended: false }
+    }
+
+    /// The data of a statement that stands in this script.
+    pub(super) fn after(script: &'a mut Script) -> CopyData<'a> {
+        CopyData::new(if script.holds_data() { Origin::Script(script) } else { Origin::StandardInput })
+    }
+
+    pub(super) fn starting_with(self, line: String) -> CopyData<'a> {
+        CopyData { first: Some(line.into_bytes()), ..self }
+    }
+
+    /// Passes over what a failed COPY has left of its lines in a script.
+    pub(super) fn skip(&mut self) -> Result<(), SqlError> {
+        while let (Origin::Script(script), false) = (&mut self.origin, self.ended) {
+            self.ended = script.copy_line(Encoding::Utf8)?.is_empty();
+        }
+        Ok(())
+    }
+
+    fn piece(&mut self, encoding: Encoding, keyboard: &mut Keyboard) -> Result<Vec<u8>, SqlError> {
+        let mut piece = Vec::new();
+        while piece.len() < PIECE && !self.ended {
+            let line = match (self.first.take(), &mut self.origin) {
+                (Some(first), _) => first,
+                (None, Origin::Script(script)) => script.copy_line(encoding)?,
+                (None, Origin::File(source)) => source.line(encoding)?,
+                (None, Origin::StandardInput) => match keyboard.line(">> ")? {
+                    end if end.trim_end() == "\\." => Vec::new(),
+                    row => row.into_bytes(),
+                },
+            };
+            self.ended = line.is_empty();
+            self.lines += usize::from(!self.ended);
+            piece.extend(line);
+        }
+        keyboard.check().map(|()| piece)
+    }
+}
+
+impl Shell {
+    /// Feeds the COPY that `sql` has begun, and ends it.
+    pub(super) fn copy_in(
+        &mut self,
+        sql: &str,
+        out: &mut dyn Receive,
+        data: &mut CopyData<'_>,
+    ) -> Result<(), SqlError> {
+        let sent = self.send(sql, data);
+        let Some(connection) = self.connection.as_mut() else { return sent };
+        if let Err(error) = sent {
+            // The answer only repeats the reason.
+            drop(self.runtime.block_on(connection.copy_fail(&error.message)));
+            return Err(error);
+        }
+        match self.runtime.block_on(interruptible(connection.canceller(), connection.copy_done(out))).transpose()? {
+            Some(Flow::Done) => Ok(()),
+            Some(Flow::CopyIn) => self.runtime.block_on(connection.copy_fail("a second COPY in one statement")),
+            None => {
+                self.connection = None;
+                Err(left_behind())
+            }
+        }
+    }
+
+    fn send(&mut self, sql: &str, data: &mut CopyData<'_>) -> Result<(), SqlError> {
+        let mut keyboard = Keyboard::new(&self.runtime)?;
+        match data.origin {
+            Origin::StandardInput if self.terminal.stdin => {
+                self.tell("Type one row per line. End with \\. on a line of its own.")
+            }
+            Origin::StandardInput if self.script_is_piped => {
+                let error = SqlError::usage("standard input holds the statements, so it has no data for this COPY");
+                return Err(error.with_hint("Pass the statements with -e or -f."));
+            }
+            Origin::StandardInput => data.origin = Origin::File(Source::standard_input()),
+            _ => {}
+        }
+        // With an ENCODING option the database converts the bytes.
+        let encoding = if names_encoding(sql) { Encoding::Utf8 } else { self.encoding };
+        let connection = self.connection.as_mut().ok_or_else(|| SqlError::connection("no connection"))?;
+        while !data.ended {
+            let piece = data.piece(encoding, &mut keyboard)?;
+            let Some(sent) = self.runtime.block_on(interruptible(connection.canceller(), connection.copy_data(&piece)))
+            else {
+                self.connection = None;
+                return Err(left_behind());
+            };
+            sent?;
+        }
+        Ok(())
+    }
+
+    /// Warns after `COPY 0`, unless the data were meant to be empty.
+    pub(super) fn warn_of_no_rows(&mut self, data: &CopyData<'_>) {
+        let (message, hint) = match (data.lines, &data.origin) {
+            _ if !data.ended => return,
+            (0, Origin::Script(script)) if script.lacks_end_marker => (
+                "no rows were copied: the script ends after the COPY".to_owned(),
+                "In a script the data follow the statement. \\copy ... FROM pstdin reads standard input.",
+            ),
+            (0, _) => return,
+            (lines, _) => (
+                format!("no rows were copied from {lines} {}", if lines == 1 { "line" } else { "lines" }),
+                "A header line is not a row, and WHERE leaves rows out.",
+            ),
+        };
+        let warning = Notice { severity: "WARNING".to_owned(), message, detail: None, hint: Some(hint.to_owned()) };
+        self.tell(notice_text(&warning, self.errors()).trim_end());
+    }
+}
+
+fn names_encoding(sql: &str) -> bool {
+    let words: Vec<_> = pieces(sql).filter(|piece| !matches!(piece.token, Token::Space | Token::Comment)).collect();
+    words.windows(2).any(|pair| pair[0].is(sql, &["encoding"]) && pair[1].token == Token::Text)
+}

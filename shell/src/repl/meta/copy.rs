@@ -1,0 +1,88 @@
+//! `\copy`: COPY with a file of the shell's machine in place of STDIN or STDOUT.
+
+use super::words::path;
+use crate::client::SqlError;
+use crate::repl::copy::{CopyData, Origin};
+use crate::repl::lex::{Token, outermost};
+use crate::repl::output::Output;
+use crate::repl::printer::Printer;
+use crate::repl::script::Script;
+use crate::repl::shell::Shell;
+use crate::repl::source::Source;
+use std::fs::File;
+use std::io::{self, BufWriter, Write};
+use std::path::PathBuf;
+use tokio::time::Instant;
+
+/// Runs what follows `\copy`.
+pub(super) fn run(shell: &mut Shell, text: &str, script: &mut Script) -> Result<(), SqlError> {
+    let text = &shell.variables.interpolate(text.trim());
+    let direction = outermost(text).find(|piece| piece.is(text, &["from", "to"])).ok_or_else(usage)?;
+    let (head, rest) = (&text[..direction.end], text[direction.end..].trim_start());
+    let (file, options) = file_and_options(rest);
+    let is_in = direction.is(text, &["from"]);
+    let sql = &format!("COPY {head} {} {options}", if is_in { "STDIN" } else { "STDOUT" });
+    // In quotes, these words are names of files.
+    match (is_in, rest.split_whitespace().next().ok_or_else(usage)?.to_lowercase().as_str()) {
+        (_, "program") => Err(SqlError::usage("\\copy with PROGRAM is not supported")
+            .with_hint("Use a pipe: zcat a.gz | quorate sql DIR -e 'COPY t FROM STDIN'")),
+        (true, "stdin") | (false, "stdout") => shell.statement(sql, false, CopyData::after(script)),
+        (true, "pstdin") => shell.show(sql, false),
+        (true, _) => shell.statement(sql, false, CopyData::new(Origin::File(Source::open(&path(&file))?))),
+        (false, "pstdout") => {
+            let chosen = std::mem::replace(&mut shell.output, Output::stdout());
+            let done = shell.show(sql, false);
+            shell.output = chosen;
+            done
+        }
+        (false, _) => to_file(shell, sql, path(&file)),
+    }
+}
+
+fn file_and_options(text: &str) -> (String, &str) {
+    match outermost(text).next().filter(|_| text.starts_with(['\'', '"'])) {
+        Some(name) if name.token == Token::Text => (text[1..name.end - 1].replace("''", "'"), &text[name.end..]),
+        Some(name) => (name.text(text).to_owned(), &text[name.end..]),
+        None => {
+            let (file, options) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
+            (file.to_owned(), options)
+        }
+    }
+}
+
+fn usage() -> SqlError {
+    super::unknown("\\copy")
+}
+
+fn to_file(shell: &mut Shell, sql: &str, path: PathBuf) -> Result<(), SqlError> {
+    let (started, mut file) = (Instant::now(), LazyFile { path, file: None });
+    let mut printer = Printer::new(shell.style(false), shell.errors(), &mut file);
+    shell.submit(sql, &mut printer, &mut CopyData::new(Origin::StandardInput))?;
+    let tag = printer.tag.take();
+    file.flush().map_err(|error| SqlError::output(&error))?;
+    shell.footer(tag, None, false, started.elapsed())
+}
+
+/// A file that is created at its first use, so that a mistyped query leaves an earlier export as it is.
+struct LazyFile {
+    path: PathBuf,
+    file: Option<BufWriter<File>>,
+}
+
+impl LazyFile {
+    fn with<T>(&mut self, work: impl FnOnce(&mut BufWriter<File>) -> io::Result<T>) -> io::Result<T> {
+        let file = self.file.take().map_or_else(|| File::create(&self.path).map(BufWriter::new), Ok);
+        let done = file.and_then(|file| work(self.file.insert(file)));
+        done.map_err(|error| io::Error::other(format!("cannot write to {}: {error}", self.path.display())))
+    }
+}
+
+impl Write for LazyFile {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.with(|file| file.write(bytes))
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.with(Write::flush)
+    }
+}

@@ -1,0 +1,58 @@
+//! `.schema` and `.dump`: a database as a script that this shell and psql can load.
+//!
+//! Invariant: a dump is read in one transaction and loads as one; if it is cut short it lacks its COMMIT.
+//! Invariant: the session's settings and its open transaction are the same afterwards.
+
+use super::definitions::{Definitions, texts};
+use super::literal;
+use crate::client::{SqlError, Status};
+use crate::repl::copy::{CopyData, Origin};
+use crate::repl::shell::Shell;
+
+/// What names and values are written under, and read under again.
+const SETTINGS: &str = "SET LOCAL search_path = public;\nSET LOCAL IntervalStyle = postgres;";
+
+/// `.schema [PATTERN...]`
+pub(super) fn schema(shell: &mut Shell, patterns: &[&str]) -> Result<(), SqlError> {
+    let definitions = in_snapshot(shell, |shell| Definitions::read(shell, patterns))?;
+    write(shell, &definitions.before_rows)?;
+    write(shell, &definitions.after_rows)
+}
+
+/// `.dump [PATTERN...]`
+pub(super) fn dump(shell: &mut Shell, patterns: &[&str]) -> Result<(), SqlError> {
+    in_snapshot(shell, |shell| {
+        let definitions = Definitions::read(shell, patterns)?;
+        shell.say(&format!("SET client_encoding = 'UTF8';\nBEGIN;\n{SETTINGS}"))?;
+        write(shell, &definitions.before_rows)?;
+        for table in &definitions.tables {
+            shell.say(&format!("COPY {table} FROM stdin;"))?;
+            shell.execute(&format!("COPY {table} TO STDOUT"), false, &mut CopyData::new(Origin::StandardInput))?;
+            shell.say("\\.")?;
+        }
+        write(shell, &definitions.after_rows)?;
+        for sequence in &definitions.sequences {
+            for [value, is_called] in texts(shell, &format!("SELECT last_value, is_called::text FROM {sequence}"))? {
+                shell.say(&format!("SELECT setval({}, {value}, {is_called});", literal(sequence)))?;
+            }
+        }
+        shell.say("COMMIT;")
+    })
+}
+
+fn write(shell: &mut Shell, statements: &[String]) -> Result<(), SqlError> {
+    statements.iter().try_for_each(|statement| shell.say(&format!("{statement};")))
+}
+
+/// Runs `work` in a transaction or below a savepoint, under settings that lose nothing of a value.
+fn in_snapshot<T>(shell: &mut Shell, work: impl FnOnce(&mut Shell) -> Result<T, SqlError>) -> Result<T, SqlError> {
+    let (begin, end) = match shell.session()?.status() {
+        Status::Open | Status::Failed => ("SAVEPOINT dump", "ROLLBACK TO dump; RELEASE dump"),
+        Status::Idle | Status::Unknown => ("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", "ROLLBACK"),
+    };
+    shell.rows(begin)?;
+    let set = shell.rows(&format!("{SETTINGS} SET LOCAL DateStyle = ISO; SET LOCAL extra_float_digits = 3"));
+    let done = set.and_then(|_| work(shell));
+    let ended = shell.rows(end);
+    done.and_then(|value| ended.map(|_| value))
+}

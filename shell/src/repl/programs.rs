@@ -1,0 +1,114 @@
+//! Other programs that the shell starts: a command line, the editor, the pager.
+
+use super::output::Output;
+use super::shell::Shell;
+use crate::client::SqlError;
+use crate::render::width;
+use std::io::{self, BufRead as _, BufReader, BufWriter, Seek as _, Write as _};
+use std::path::Path;
+use std::process::{Command, Stdio};
+use tempfile::SpooledTempFile;
+
+/// Output that waits for the pager goes to a temporary file beyond this size.
+const IN_MEMORY: usize = 4 << 20;
+
+impl Shell {
+    /// `\! [COMMAND]`
+    pub(super) fn system(&mut self, line: &str) -> Result<(), SqlError> {
+        self.flush();
+        let line = if line.is_empty() { &chosen(&["SHELL"], "sh") } else { line };
+        // The command must not read statements away.
+        let input = if self.script_is_piped { Stdio::null() } else { Stdio::inherit() };
+        succeeds(Command::new("sh").args(["-c", line]).stdin(input), line)
+    }
+
+    /// `\e [FILE]`: edits the file or the last statement. What was saved goes to the prompt.
+    pub(super) fn edit(&mut self, file: Option<&Path>) -> Result<(), SqlError> {
+        if !self.options.interactive || self.depth > 0 {
+            return Err(SqlError::usage("\\e works at the prompt only"));
+        }
+        let failed = |error| SqlError::cannot("edit", "the statement", &error);
+        let mut scratch = tempfile::Builder::new().prefix("quorate-").suffix(".sql").tempfile().map_err(failed)?;
+        writeln!(scratch, "{}", self.last).map_err(failed)?;
+        // Any save then changes the time, however coarse the file system's clock is.
+        scratch.as_file().set_modified(std::time::UNIX_EPOCH).map_err(failed)?;
+        let path = file.unwrap_or(scratch.path());
+        let saved = || path.metadata().and_then(|file| file.modified()).ok();
+        let (editor, before) = (chosen(&["QUORATE_EDITOR", "VISUAL", "EDITOR"], "vi"), saved());
+        succeeds(sh(&format!("{editor} \"$1\"")).arg("sh").arg(path), &editor)?;
+        if saved() != before {
+            self.edited = Some(std::fs::read_to_string(path).map_err(failed)?.trim().to_owned());
+        }
+        Ok(())
+    }
+
+    /// Collects what `work` writes, and shows it in the pager if it is longer than the screen. The pager starts after the work,
+    /// so that reading holds no statement open.
+    pub(super) fn paged(&mut self, work: impl FnOnce(&mut Shell) -> Result<(), SqlError>) -> Result<(), SqlError> {
+        let is_wanted = self.options.interactive && self.settings.pager && self.depth == 0;
+        let screen = self.terminal.width().zip(self.terminal.height());
+        let Some(screen) = screen.filter(|_| is_wanted && matches!(self.output, Output::Stdout(_))) else {
+            return work(self);
+        };
+        self.output = Output::Spool(BufWriter::new(SpooledTempFile::new(IN_MEMORY)));
+        let done = work(self);
+        let Output::Spool(spool) = std::mem::replace(&mut self.output, Output::stdout()) else { return done };
+        // What an interrupted statement had written is of no use, and may be long.
+        if done.as_ref().is_err_and(|error| error.sqlstate.as_deref() == Some("57014")) {
+            return done;
+        }
+        done.and(show(spool, screen).map_err(|error| SqlError::output(&error)))
+    }
+}
+
+fn show(spool: BufWriter<SpooledTempFile>, screen: (usize, usize)) -> io::Result<()> {
+    let mut text = spool.into_inner()?;
+    let pager = chosen(&["QUORATE_PAGER", "PAGER"], "less");
+    if pager.is_empty() || fits(&mut text, screen)? {
+        return print(text);
+    }
+    let mut file = text.into_file()?;
+    file.rewind()?;
+    // R shows colours, X leaves the text on the screen.
+    let status = sh(&pager).env("LESS", chosen(&["LESS"], "FRX")).stdin(file.try_clone()?).status()?;
+    let is_missing = matches!(status.code(), Some(126 | 127));
+    if is_missing { print(file) } else { Ok(()) }
+}
+
+fn print(mut text: impl io::Read + io::Seek) -> io::Result<()> {
+    text.rewind()?;
+    io::copy(&mut text, &mut io::stdout())?;
+    io::stdout().flush()
+}
+
+/// Whether the text leaves a line of the screen for the prompt.
+fn fits(text: &mut SpooledTempFile, (columns, lines): (usize, usize)) -> io::Result<bool> {
+    text.rewind()?;
+    let mut used = 0;
+    for line in BufReader::new(text).split(b'\n').take(lines) {
+        let line = String::from_utf8_lossy(&line?).into_owned();
+        let mut parts = line.split('\x1b');
+        let plain =
+            parts.next().into_iter().chain(parts.map(|coloured| coloured.split_once('m').map_or("", |(_, text)| text)));
+        used += plain.map(width).sum::<usize>().div_ceil(columns).max(1);
+    }
+    Ok(used < lines)
+}
+
+/// The first of these environment variables that is set.
+fn chosen(names: &[&str], default: &str) -> String {
+    names.iter().find_map(|name| std::env::var(name).ok()).unwrap_or_else(|| default.to_owned())
+}
+
+/// A command line that starts a full-screen program.
+fn sh(line: &str) -> Command {
+    let mut command = Command::new("sh");
+    // ^C is for the program: without the trap `sh` would end and leave it on the terminal.
+    command.arg("-c").arg(format!("trap : INT; {line}"));
+    command
+}
+
+fn succeeds(command: &mut Command, name: &str) -> Result<(), SqlError> {
+    let status = command.status().map_err(|error| SqlError::cannot("run", name, &error))?;
+    if status.success() { Ok(()) } else { Err(SqlError::usage(format!("\"{name}\" ended with {status}"))) }
+}

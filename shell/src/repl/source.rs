@@ -1,0 +1,189 @@
+//! Files and pipes as editors and spreadsheets save them, read line by line.
+//!
+//! ```text
+//!   first bytes              the rest is
+//!   EF BB BF                 UTF-8
+//!   FF FE, or xx 00          UTF-16 LE, converted to UTF-8
+//!   FE FF, or 00 xx          UTF-16 BE, converted to UTF-8
+//!   others                   in the encoding that the user has chosen; it is never guessed
+//! ```
+//! A line ends with LF, CRLF or CR. Endings and the byte-order mark are handed on: inside of a string they are data.
+
+use crate::client::SqlError;
+use quorate::sql::types::Encoding;
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Cursor, Read};
+use std::path::Path;
+
+/// What a user can choose from.
+pub const ENCODINGS: &str = "The encodings are utf8, win1252 and latin1; UTF-16 is recognized by itself.";
+/// Bytes that are read at a time.
+const BUFFER: usize = 64 << 10;
+/// The database takes no longer statement and no longer row.
+const LONGEST_LINE: usize = 64 << 20;
+/// Beginnings of files that are mistaken for text.
+const NOT_TEXT: [(&[u8], &str); 6] = [
+    (b"\xff\xfe\0\0", "it is in UTF-32; save it as UTF-8"),
+    (b"\0\0\xfe\xff", "it is in UTF-32; save it as UTF-8"),
+    (b"\x1f\x8b", "it is compressed with gzip; pipe it through zcat"),
+    (b"PK\x03\x04", "it is a workbook or a zip archive; save it as CSV, or unpack it"),
+    (b"PGDMP\x01", "it is an archive of pg_dump; load it with pg_restore"),
+    (b"SQLite format 3\0", "it is a database of SQLite; export it with sqlite3"),
+];
+
+/// Lines of a file, a pipe or a text.
+pub(super) struct Source {
+    name: String,
+    reader: Box<dyn BufRead + Send>,
+    /// Whether the source has shown that it is Unicode; `None` before the first read.
+    is_unicode: Option<bool>,
+}
+
+impl Source {
+    pub(super) fn new(name: &str, reader: impl Read + Send + 'static) -> Source {
+        Source { name: name.to_owned(), reader: Box::new(BufReader::with_capacity(BUFFER, reader)), is_unicode: None }
+    }
+
+    pub(super) fn open(path: &Path) -> Result<Source, SqlError> {
+        let name = path.display().to_string();
+        let file = File::open(path).map_err(|error| SqlError::cannot("open", &name, &error))?;
+        Ok(Source::new(&name, file))
+    }
+
+    pub(super) fn standard_input() -> Source {
+        Source::new("standard input", io::stdin())
+    }
+
+    pub(super) fn of_text(text: &str) -> Source {
+        Source { is_unicode: Some(true), ..Source::new("the text", Cursor::new(text.to_owned())) }
+    }
+
+    /// The next line with its ending, converted from `encoding` unless the source shows its own; empty at the end.
+    pub(super) fn line(&mut self, encoding: Encoding) -> Result<Vec<u8>, SqlError> {
+        let line = self.raw_line().map_err(|error| SqlError::cannot("read", &self.name, &error))?;
+        if encoding == Encoding::Utf8 || self.is_unicode == Some(true) {
+            return Ok(line);
+        }
+        let mut converted = Vec::with_capacity(line.len());
+        encoding.decode(&line, &mut converted);
+        Ok(converted)
+    }
+
+    /// The same as text.
+    pub(super) fn text_line(&mut self, encoding: Encoding) -> Result<String, SqlError> {
+        let text = Encoding::Utf8.text(self.line(encoding)?);
+        text.map_err(|error| with_encoding_hint(SqlError::of_session(&error)))
+    }
+
+    /// Whether nothing is left. Waits for a pipe.
+    pub(super) fn is_at_end(&mut self) -> bool {
+        self.reader.fill_buf().is_ok_and(<[u8]>::is_empty)
+    }
+
+    fn raw_line(&mut self) -> io::Result<Vec<u8>> {
+        if self.is_unicode.is_none() {
+            self.is_unicode = Some(self.recognize()?);
+        }
+        let mut line = Vec::new();
+        loop {
+            let buffer = self.reader.fill_buf()?;
+            let end = buffer.iter().position(|byte| matches!(byte, b'\n' | b'\r'));
+            let length = end.map_or(buffer.len(), |at| at + 1);
+            line.extend_from_slice(&buffer[..length]);
+            self.reader.consume(length);
+            if end.is_some() || length == 0 {
+                break;
+            }
+            if line.len() > LONGEST_LINE {
+                return Err(io::Error::other("a line is longer than 64 MiB"));
+            }
+        }
+        if line.ends_with(b"\r") && self.reader.fill_buf()?.starts_with(b"\n") {
+            line.push(b'\n');
+            self.reader.consume(1);
+        }
+        Ok(line)
+    }
+
+    /// Looks at the first bytes; whether they show Unicode. Waits for two only: a pipe may have no more before it is answered.
+    fn recognize(&mut self) -> io::Result<bool> {
+        let available = self.reader.fill_buf()?;
+        if let Some((_, what)) = NOT_TEXT.iter().find(|(start, _)| available.starts_with(start)) {
+            return Err(io::Error::other(*what));
+        }
+        let mut start = Vec::new();
+        self.reader.by_ref().take(2).read_to_end(&mut start)?;
+        let unit: Option<fn([u8; 2]) -> u16> = match start[..] {
+            [0xff, 0xfe] | [1..=255, 0] => Some(u16::from_le_bytes),
+            [0xfe, 0xff] | [0, 1..=255] => Some(u16::from_be_bytes),
+            _ => None,
+        };
+        let is_unicode = unit.is_some() || start == [0xef, 0xbb];
+        let bytes = Cursor::new(start).chain(std::mem::replace(&mut self.reader, Box::new(io::empty())));
+        self.reader = match unit {
+            Some(unit) => Box::new(BufReader::new(Utf16 { bytes, unit })),
+            None => Box::new(bytes),
+        };
+        Ok(is_unicode)
+    }
+}
+
+/// Says how this shell is told of an encoding, if the error is about bytes that are not UTF-8.
+pub(super) fn with_encoding_hint(error: SqlError) -> SqlError {
+    if !error.message.starts_with("invalid byte sequence") || error.message.ends_with("0x00") {
+        return error;
+    }
+    error.with_hint("If the file is in Windows-1252, use --encoding win1252 or \\encoding win1252.")
+}
+
+/// UTF-16 as UTF-8, a character per read.
+struct Utf16<R> {
+    bytes: R,
+    unit: fn([u8; 2]) -> u16,
+}
+
+impl<R: BufRead> Read for Utf16<R> {
+    fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
+        if self.bytes.fill_buf()?.is_empty() {
+            return Ok(0);
+        }
+        let units = std::iter::from_fn(|| {
+            let mut pair = [0; 2];
+            self.bytes.read_exact(&mut pair).is_ok().then(|| (self.unit)(pair))
+        });
+        match char::decode_utf16(units).next() {
+            // `out` is the whole buffer of a `BufReader`.
+            Some(Ok(character)) => Ok(character.encode_utf8(out).len()),
+            _ => Err(io::Error::other("it begins as UTF-16, but has half of a character")),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pipe_may_be_cut_anywhere() {
+        let text = "a😀\r\nb\rc\n\ré";
+        let utf16 = |bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect::<Vec<u8>>();
+        for bytes in [text.into(), utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)] {
+            for cut in 0..bytes.len() {
+                let mut source =
+                    Source::new("a", Cursor::new(bytes[..cut].to_vec()).chain(Cursor::new(bytes[cut..].to_vec())));
+                let lines = [(); 6].map(|()| source.text_line(Encoding::Utf8).unwrap());
+                assert_eq!(lines, ["a😀\r\n", "b\r", "c\n", "\r", "é", ""]);
+            }
+        }
+    }
+
+    #[test]
+    fn what_is_not_text_is_named() {
+        for (bytes, cause) in
+            [(&b"\xff\xfea"[..], "half of a character"), (b"\x1f\x8b\x08", "gzip"), (b"caf\xe9", "0xe9")]
+        {
+            let error = Source::new("a", bytes).text_line(Encoding::Utf8).unwrap_err();
+            assert!(error.message.contains(cause), "{error:?}");
+        }
+    }
+}

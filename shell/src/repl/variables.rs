@@ -1,0 +1,58 @@
+//! Variables of the shell, and how they are put into statements.
+//!
+//! ```text
+//!   \set name O'Hara      :name  O'Hara      :'name'  'O''Hara'      :"name"  "O'Hara"
+//! ```
+//! Strings, comments, `::` and names that are not set stay as they are.
+//!
+//! Invariant: a value is put in once, after the input was cut; it never becomes a meta-command.
+
+use super::lex::{Token, literal, pieces};
+use std::collections::BTreeMap;
+
+#[derive(Debug, Default)]
+pub(super) struct Variables(pub(super) BTreeMap<String, String>);
+
+impl Variables {
+    /// The statement with the values of its variables.
+    pub(super) fn interpolate(&self, sql: &str) -> String {
+        if self.0.is_empty() {
+            return sql.to_owned();
+        }
+        let (mut out, mut rest) = (String::with_capacity(sql.len()), sql);
+        while let Some(piece) = pieces(rest).next() {
+            let (text, length) = self.reference(rest).unwrap_or_else(|| (piece.text(rest).to_owned(), piece.end));
+            out.push_str(&text);
+            rest = &rest[length..];
+        }
+        out
+    }
+
+    /// What stands for the reference (or the `::`) at the start of `text`, and the bytes that it replaces.
+    pub(super) fn reference(&self, text: &str) -> Option<(String, usize)> {
+        let rest = text.strip_prefix(':')?;
+        let piece = pieces(rest).next()?;
+        let name = piece.text(rest);
+        let value = match piece.token {
+            Token::Word => self.0.get(name)?.clone(),
+            Token::Text => literal(self.0.get(name.trim_matches('\''))?),
+            Token::Quoted => format!("\"{}\"", self.0.get(name.trim_matches('"'))?.replace('"', "\"\"")),
+            _ if name == ":" => "::".to_owned(),
+            _ => return None,
+        };
+        Some((value, 1 + piece.end))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn values_go_where_psql_puts_them() {
+        let variables = Variables([("a".to_owned(), "x'\":a".to_owned())].into());
+        assert_eq!(variables.interpolate(":a::a, :'a', :\"a\""), "x'\":a::a, 'x''\":a', \"x'\"\":a\"");
+        let untouched = "':a', \":a\", $$:a$$, :b, :ab, t[1:2], :'b' /* :a */ :";
+        assert_eq!(variables.interpolate(untouched), untouched);
+    }
+}

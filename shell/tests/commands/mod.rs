@@ -1,0 +1,66 @@
+//! Meta-commands in scripts.
+
+use crate::support::{pipe, run};
+
+#[test]
+fn variables_steer_a_script() {
+    let script = r#"
+        \set table 'a "b'
+        select format('create table %I (v text)', :'table'), null \gexec
+        insert into :"table" values (:'who') returning v as name, null as who \gset
+        \echo :name :who
+        \! echo outside
+        select count(*) from :"table" \watch 0 c=2
+        exit
+        select 'not reached';"#;
+    let ran = pipe(["sql", "--format", "raw", "--set", "who=O'Hara; \\q"], script);
+    assert_eq!((ran.code, ran.out.as_str(), ran.err.as_str()), (0, "O'Hara; \\q :who\noutside\n1\n1\n", ""));
+}
+
+#[test]
+fn a_command_that_fails_ends_the_script() {
+    for (script, cause) in [
+        ("\\! exit 3", "exit status: 3"),
+        ("select '\\! echo ran' \\gexec", "LINE 1: \\! echo ran"),
+        ("\\restrict key\n\\! echo ran", "the only meta-command is \\unrestrict"),
+        ("values (1), (2) \\gset", "needs one row"),
+        ("select 1 \\watch -1", "\\watch [SECONDS]"),
+        ("\\set AUTOCOMMIT off", "not supported"),
+        ("\\copy t", "from|to FILE"),
+        ("\\e", "at the prompt only"),
+        (".dump nope", "no table or sequence matches nope"),
+    ] {
+        let ran = pipe(["sql"], &format!("{script}\nselect 1;"));
+        assert!(ran.code == 1 && ran.out.is_empty() && ran.err.contains(cause), "{script}: {ran:?}");
+    }
+}
+
+#[test]
+fn inserts_name_their_table() {
+    let script = "create table \"T\" as select 1 as a; table \"T\"; select 2 as a;\n.mode insert u\ntable \"T\"";
+    assert_eq!(
+        run(["sql", "--format", "insert", "-e", script]).out,
+        "INSERT INTO \"T\" (a) VALUES (1);\nINSERT INTO result (a) VALUES (2);\nINSERT INTO u (a) VALUES (1);\n"
+    );
+}
+
+#[test]
+fn a_dump_loads_as_the_same_database() {
+    const FACTS: &str = r#"table a; table "S 1"."select"; select count(*) from nothing;
+        select * from information_schema.columns where table_name = 'select' order by ordinal_position;
+        select * from information_schema.sequences order by sequence_name;
+        select indexdef from pg_indexes where schemaname <> 'pg_catalog' order by 1;
+        select conname, pg_get_constraintdef(oid), obj_description(oid) from pg_constraint order by 1;
+        select col_description('a'::regclass, 1), pg_get_serial_sequence('a', 'id'), nextval('a_id_seq') > 2;"#;
+    let build = include_str!("awkward.sql");
+    let odd = "begin; set local datestyle = german; set local extra_float_digits = -5; set local search_path = 'S 1'";
+    let script =
+        format!("{build}{odd};\n.dump\n\\echo ==\n.dump select\n\\echo ==\nshow extra_float_digits; commit;\n{FACTS}");
+    let first = pipe(["sql", "--format", "raw"], &script);
+    let [dump, part, facts] = first.out.split("==\n").collect::<Vec<_>>()[..] else { panic!("{first:?}") };
+    assert!(part.contains("CREATE SEQUENCE down") && !part.contains("CREATE TABLE a"), "{part}");
+
+    let second = pipe(["sql", "--format", "raw"], &format!("{dump}\\echo ==\n.dump\n\\echo ==\n\\echo -5\n{FACTS}"));
+    assert_eq!((first.err.as_str(), second.err.as_str()), ("", ""), "{dump}");
+    assert_eq!(second.out.split("==\n").skip(1).collect::<Vec<_>>(), [dump, facts]);
+}

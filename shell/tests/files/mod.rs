@@ -1,0 +1,106 @@
+//! Scripts and data as editors and spreadsheets save them: the same result, or a message that names the cause.
+
+use crate::support::{Ran, pipe, quorate};
+use std::process::Stdio;
+
+const CREATE: &str = "create table t (name text, n int)";
+
+/// Runs commands, going on after errors, in a folder with these files under the names 0, 1, ...
+fn with_files(files: &[impl AsRef<[u8]>], commands: &str) -> Ran {
+    let place = tempfile::tempdir().unwrap();
+    for (name, bytes) in files.iter().enumerate() {
+        std::fs::write(place.path().join(name.to_string()), bytes).unwrap();
+    }
+    let args = ["sql", "-q", "--keep-going", "--format", "raw", "-e", CREATE, "-e", commands];
+    quorate().args(args).current_dir(place.path()).stdin(Stdio::null()).output().unwrap().into()
+}
+
+/// The text in each form that is recognized without an option.
+fn saved(text: &str) -> Vec<Vec<u8>> {
+    let endings = ["\n", "\r\n", "\r"].map(|ending| text.replace('\n', ending));
+    let marked = endings.into_iter().flat_map(|text| [format!("\u{feff}{text}"), text]);
+    let utf16 = |text: &str, bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect();
+    marked
+        .flat_map(|text| [utf16(&text, u16::to_le_bytes), utf16(&text, u16::to_be_bytes), text.into_bytes()])
+        .collect()
+}
+
+#[test]
+fn scripts_have_the_same_results_and_lines_in_every_form() {
+    let files = saved(
+        "\\set n 2\n-- it's\ncopy t from stdin;\né€\t2\n\\.\ndelete from t -- all?\nwhere n = :n returning name;\nselect\nnope;",
+    );
+    let ran = with_files(&files, &(0..files.len()).map(|name| format!("\\i {name}\n")).collect::<String>());
+    assert_eq!(ran.out, "é€\n".repeat(files.len()));
+    assert_eq!(
+        ran.err.matches(":9: ERROR:  42703: column \"nope\" does not exist\nLINE 2: nope;\n").count(),
+        files.len(),
+        "{ran:?}"
+    );
+}
+
+#[test]
+fn csv_has_the_same_rows_in_every_form() {
+    let files = saved("\"é,€\",1\n😀,\n");
+    let load: String =
+        (0..files.len()).map(|name| format!("\\copy t from '{name}'(format csv)\n.import {name} t\n")).collect();
+    let ran = with_files(&files, &format!("{load}select name, n, count(*) from t group by 1, 2 order by 1"));
+    assert_eq!((ran.out.as_str(), ran.err.as_str()), ("é,€|1|36\n😀||36\n", ""));
+}
+
+#[test]
+fn windows_1252_is_named_and_never_guessed() {
+    let files = [&b"\x80,1\n"[..], b"\nselect '\x80';", b"set client_encoding = win1252;\nselect '\x80';"];
+    let refused = with_files(&files, "\\copy t from 0 csv\n\\i 1");
+    assert!(refused.err.contains("ENCODING 'WIN1252'") && refused.err.contains("--encoding win1252"), "{refused:?}");
+    assert!(refused.err.contains("1:2: ERROR:  22021") && refused.code == 1, "{refused:?}");
+    let load =
+        "\\i 2\n\\encoding cp1252\n\\i 1\n\\copy t from 0 csv\n\\copy t from 0 csv encoding 'win1252'\n.import 0 t";
+    assert_eq!(with_files(&files, &format!("{load}\nselect name from t")).out, "€\n".repeat(5));
+}
+
+#[test]
+fn an_argument_copies_from_standard_input() {
+    let ran = pipe(["sql", "-e", CREATE, "-e", "copy t from stdin csv; copy t to stdout\n"], "a,1\n\\.\nb,2\n");
+    assert_eq!(ran.out, "CREATE TABLE\nCOPY 1\na\t1\n");
+    assert_eq!(ran.err, "WARNING:  the data after the end marker \\. on line 2 were not copied\n");
+    let ran = pipe(["sql", "-e", CREATE, "-e", "copy t from stdin csv header"], "a,1");
+    assert!(ran.err.starts_with("WARNING:  no rows were copied from 1 line\n"), "{ran:?}");
+    assert!(with_files(&["copy t from stdin;\n"], "\\i 0").err.contains("the script ends after the COPY"));
+}
+
+#[test]
+fn a_copy_that_fails_keeps_no_row_and_runs_no_data() {
+    let rows = "select 'data' as a_rather_long_name_of_a_column;\t1\n".repeat(1500);
+    let script = format!("copy t from stdin;\n{rows}a\tx\n{rows}{rows}\\.\ncopy nope from stdin;\n{rows}\\.\n");
+    let cut_short = rows.encode_utf16().flat_map(u16::to_le_bytes).chain([1]).collect();
+    let ran = with_files(&[script.into_bytes(), cut_short], "\\i 0\n\\copy t from 1\nselect count(*) from t");
+    assert_eq!((ran.out.as_str(), ran.err.matches("ERROR").count()), ("0\n", 3), "{}", ran.err);
+    assert!(ran.err.contains("CONTEXT:  COPY t, line 1501, column n: \"x\"\n"), "{}", ran.err);
+}
+
+#[test]
+fn an_export_replaces_its_file_only_if_the_query_runs() {
+    let ran = with_files(
+        &["old\n"],
+        "\\copy nope to 0\n\\! cat 0\n\\copy (select 'to' from generate_series(1, 1)) to 0\n\\! cat 0",
+    );
+    assert_eq!(ran.out, "old\nto\n");
+}
+
+#[test]
+fn import_finds_delimiter_and_header() {
+    let files = [
+        "N;Name\n1;a,b\n",
+        "sep=|\nc;d|2\n",
+        "name,count\ne,3\n",
+        "Title\nId\t\"x\"\");\"\n4\tf\n",
+        "Title\na,b\n1,2\n3\n",
+    ];
+    let load =
+        ".import 0 t\n.import --csv 1 t\n.import 2 t\n.import --skip 1 2 t\n.import --skip 1 3 u\n.import --skip 1 4 v";
+    let ran =
+        with_files(&files, &format!("{load}\ntable t order by n; select id, \"x\"\");\", to_regclass('v') from u"));
+    assert_eq!(ran.out, "a,b|1\nc;d|2\ne|3\n4|f|\n", "{ran:?}");
+    assert!(ran.err.contains("has no column \"count\"") && ran.err.contains("COPY v, line 4: \"3\""), "{ran:?}");
+}
