@@ -129,7 +129,8 @@ impl Numbered {
         for (name, value) in names.iter().zip(values) {
             let Some(index) = self.names.iter().position(|known| known == name) else {
                 let error = wrong(format!("the statement has no parameter :{name}"));
-                return Err(error.with_hint("In a subscript, a parameter needs parentheses: tags[(:index)]."));
+                let hint = "A parameter stands outside of quotes, and in a subscript in parentheses: tags[(:index)].";
+                return Err(if self.sql.contains(&format!(":{name}")) { error.with_hint(hint) } else { error });
             };
             if arranged[index].replace(value).is_some() {
                 return Err(wrong(format!("parameter :{name} was given twice")));

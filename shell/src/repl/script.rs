@@ -73,7 +73,7 @@ impl Script {
 
     /// The text of an argument, or what was typed at the prompt.
     pub fn of_argument(text: &str) -> Script {
-        Script::new(None, Source::of_text(text.trim_end_matches([' ', '\n', '\r'])))
+        Script::new(None, Source::of_text(text))
     }
 
     /// The next thing to do; none at the end. The last statement needs no semicolon.
@@ -103,7 +103,7 @@ impl Script {
 
     /// Whether the data of a COPY are the next lines. An argument without more lines leaves them to standard input.
     pub(super) fn holds_data(&mut self) -> bool {
-        self.name.is_some() || !self.source.is_at_end()
+        self.name.is_some() || !self.source.ahead().trim_ascii().is_empty()
     }
 
     /// A line of COPY data; empty after `\.` or at the end. The rest of the statement's own line runs afterwards.

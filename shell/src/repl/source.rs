@@ -75,9 +75,9 @@ impl Source {
         text.map_err(|error| with_encoding_hint(SqlError::of_session(&error)))
     }
 
-    /// Whether nothing is left. Waits for a pipe.
-    pub(super) fn is_at_end(&mut self) -> bool {
-        self.reader.fill_buf().is_ok_and(<[u8]>::is_empty)
+    /// Some of the bytes that come next; empty at the end.
+    pub(super) fn ahead(&mut self) -> &[u8] {
+        self.reader.fill_buf().unwrap_or_default()
     }
 
     fn raw_line(&mut self) -> io::Result<Vec<u8>> {

@@ -88,7 +88,7 @@ fn first_line(source: &mut Source, options: &mut Options, encoding: Encoding) ->
         skipped += 1;
     };
     let mut quotes = first.matches('"').count();
-    while quotes % 2 == 1 && first.len() < LONGEST_FIRST && !source.is_at_end() {
+    while quotes % 2 == 1 && first.len() < LONGEST_FIRST && !source.ahead().is_empty() {
         let more = source.text_line(encoding)?;
         quotes += more.matches('"').count();
         first.push_str(&more);
