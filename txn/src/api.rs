@@ -271,6 +271,16 @@ pub enum Request {
         /// The locks.
         holding: Holding,
     },
+    /// Scans the first part of a span as [`Request::Read`] does, and answers with what a program makes of the pairs (see
+    /// [`crate::reduce`]). Known since `Feature::Reductions`.
+    Reduce {
+        /// Who.
+        meta: TxnMeta,
+        /// Where.
+        span: Span,
+        /// For [`crate::reduce::Reduce::begin`].
+        program: Blob,
+    },
 }
 
 /// Names a participant record: the smallest key of the attempt in the range when it was prepared, and the attempt.
@@ -478,6 +488,17 @@ pub enum Reply {
     },
     /// The range does not have the locks any more that it once granted; nor will it ever have them again.
     LocksLost,
+    /// Answer to a [`Request::Reduce`]: one piece.
+    Reduced {
+        /// What the program made of it.
+        output: Blob,
+        /// How many pairs it had.
+        pairs: u64,
+        /// Where the next piece begins, unless this one reaches the end of the span.
+        resume: Option<Vec<u8>>,
+    },
+    /// Answer to a [`Request::Reduce`]: read the span by a plain scan.
+    Declined,
 }
 
 /// The answer to one [`Read`].

@@ -33,6 +33,7 @@ pub mod mvcc;
 pub mod oracle;
 pub mod participant;
 pub mod record;
+pub mod reduce;
 pub mod router;
 pub mod service;
 mod tasks;

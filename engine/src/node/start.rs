@@ -157,6 +157,7 @@ async fn put_together(ground: Ground, net: Option<Net>) -> Result<Node> {
     let late = Arc::new(LateTransport::default());
     let participants = Arc::new(Participants::new(id, engine.clone(), handle.clone(), runtime.clone()));
     participants.compare_with(Arc::new(crate::sql::catalog::ValueCompare));
+    participants.reduce_with(Arc::new(crate::sql::exec::RowReduce));
     let (sink, notices) = Sink::new(late.clone());
     let tasks = Tasks::new(runtime.clone(), handle.clone());
     let threads = match runs {

@@ -6,6 +6,7 @@
 //!   writes      the versions with ID C are exactly what the transaction that was committed at C wanted to write
 //!   outcome     told committed: there, at that C.  told aborted: nowhere.  told nothing: what its record says
 //!   reads       each answer is the state at its S; at SERIALIZABLE all answers are the state just below C
+//!               the answer of a reduced scan is what its program makes of the state at its S, and stands for that state
 //!   real time   T1 told before T2 began: T2 reads at or above C1 and S1, and commits above C1
 //! ```
 //! This is linear in the history, so every run checks every transaction; but it trusts our IDs, so that it is always
@@ -13,7 +14,9 @@
 
 use crate::simulation::{State, Witness};
 use bytes::Bytes;
+use quorate::sql::exec::RowReduce;
 use quorate::sql::row::RowCompare;
+use quorate_txn::reduce::Reduce;
 use quorate_txn::transaction::{End, Isolation, ObservedRead};
 use quorate_txn::{Attempt, Columns, Compare, TxnId};
 use std::collections::BTreeMap;
@@ -135,8 +138,8 @@ impl Checker<'_> {
     }
 
     fn reads(&mut self, witness: &Witness, end: Option<End>) {
-        let reads = &witness.seen.reads;
-        for read in reads {
+        let reads: Vec<ObservedRead> = witness.seen.reads.iter().map(|read| self.with_pairs(witness, read)).collect();
+        for read in &reads {
             self.read(witness, read, read.read_id, None);
         }
         if witness.seen.isolation != Isolation::Serializable {
@@ -152,6 +155,22 @@ impl Checker<'_> {
                 self.read(witness, read, at, Some(&read.columns));
             }
         }
+    }
+
+    /// Checks the output of a reduced scan, and gives it the pairs that a plain scan would have returned.
+    fn with_pairs(&mut self, witness: &Witness, read: &ObservedRead) -> ObservedRead {
+        let Some((program, output)) = &read.reduced else { return read.clone() };
+        let pairs = self.state.at(&read.span, read.read_id).map(|(key, value)| (key.to_vec(), value.clone()));
+        let pairs: Vec<(Vec<u8>, Bytes)> = pairs.collect();
+        let should = RowReduce.begin(program).and_then(|mut reduction| {
+            pairs.iter().try_for_each(|(key, value)| reduction.add(key, value))?;
+            reduction.finish().map(Bytes::from)
+        });
+        if should.as_ref() != Some(output) {
+            let (start, end, at) = (read.span.start.escape_ascii(), read.span.end.escape_ascii(), read.read_id);
+            self.found(format!("{} reduced {start}..{end} at {at} to {output:?}, not to {should:?}", name(witness)));
+        }
+        ObservedRead { pairs, ..read.clone() }
     }
 
     /// Whether a read is the state at `at`: at its S wholly, at its commit in the columns that were used.
@@ -275,7 +294,13 @@ mod tests {
         /// Reads everything from `a` to `z` at an ID.
         fn reads(mut self, at: u64, pairs: &[(&str, &str)]) -> Witness {
             let pairs = pairs.iter().map(|(key, value)| (key.as_bytes().to_vec(), bytes(value))).collect();
-            self.seen.reads.push(ObservedRead { read_id: TxnId(at), span: Span::new("a", "z"), pairs, columns: None });
+            self.seen.reads.push(ObservedRead {
+                read_id: TxnId(at),
+                span: Span::new("a", "z"),
+                pairs,
+                reduced: None,
+                columns: None,
+            });
             self
         }
 

@@ -55,6 +55,13 @@ pub const MUTATIONS: &[Mutation] = &[
         within: Some(200),
     },
     Mutation {
+        name: "reduction-unnoted",
+        what: "a scan that the leaseholders aggregate does not enter the read set",
+        workload: "skew",
+        seed: Some(0),
+        within: Some(200),
+    },
+    Mutation {
         name: "locks-lost-at-split",
         what: "a split drops the locks of a range, and their transactions commit",
         workload: "mutex",

@@ -71,6 +71,7 @@ mod locked_read;
 mod prepare;
 mod propose;
 mod read;
+mod reduce;
 mod registers;
 mod registry;
 mod resolve;

@@ -6,6 +6,7 @@ use super::horizon::{Due, Horizon};
 use super::service::{Halt, Ids, Participant, Parts, Resolver, Seams};
 use crate::deadlock::{Refusal, Wait};
 use crate::inspect::{Inspection, MOST};
+use crate::reduce::Reduce;
 use crate::timing::HOUSEKEEPING_TICK;
 use crate::{Attempt, Compare, TxnId, Usage};
 use parking_lot::{Mutex, RwLock};
@@ -56,6 +57,13 @@ impl Participants {
     pub fn compare_with(&self, compare: Arc<dyn Compare>) {
         if self.parts.seams.compare.set(compare).is_err() {
             tracing::warn!("participants know how to compare values already");
+        }
+    }
+
+    /// Lets ranges run the programs of reduced scans. Without it, they decline all.
+    pub fn reduce_with(&self, reduce: Arc<dyn Reduce>) {
+        if self.parts.seams.reduce.set(reduce).is_err() {
+            tracing::warn!("participants know how to reduce scans already");
         }
     }
 

@@ -11,6 +11,7 @@ use crate::commit::Message;
 use crate::lock::LockTable;
 use crate::oracle::CommitIds;
 use crate::record::Plan;
+use crate::reduce::Reduce;
 use crate::{TxnId, Usage};
 use async_trait::async_trait;
 use parking_lot::Mutex;
@@ -61,6 +62,7 @@ pub(super) struct Seams {
     pub resolver: OnceLock<Weak<dyn Resolver>>,
     pub ids: OnceLock<Weak<dyn Ids>>,
     pub compare: OnceLock<Arc<dyn Compare>>,
+    pub reduce: OnceLock<Arc<dyn Reduce>>,
     /// Told when a request begins to wait for a lock.
     pub waiting: Notify,
 }
@@ -217,6 +219,7 @@ impl Participant {
                 self.gateways.heard(meta.attempt);
                 self.lock(&view, Locking { meta, reads, lock, speculative, order, held }).await
             }
+            Request::Reduce { meta, span, program } => boxed(|| self.reduce(&view, meta, span, &program)).await,
             Request::Refresh { meta, spans, from, to, prepared } => {
                 let refresh = Refresh { meta, spans: &spans, from, to, prepared };
                 self.refresh(&view, refresh).await
@@ -286,7 +289,7 @@ fn malformed() -> Halt {
 /// The transaction that a request reads, locks or writes for.
 fn transaction_of(request: &Request) -> Option<&TxnMeta> {
     match request {
-        Request::Read { meta, .. } | Request::Lock { meta, .. } => Some(meta),
+        Request::Read { meta, .. } | Request::Lock { meta, .. } | Request::Reduce { meta, .. } => Some(meta),
         Request::CommitOne(prepare)
         | Request::CommitOneHolding(prepare, _)
         | Request::CanCommit(prepare)
@@ -321,6 +324,7 @@ fn is_well_formed(request: &Request) -> bool {
             Read::Get { key } => fits(key),
             Read::Scan { span, .. } => span_ok(span),
         }),
+        Request::Reduce { span, .. } => span_ok(span),
         Request::Refresh { spans, .. } => spans_ok(spans),
         Request::CommitOne(prepare) | Request::CommitOneHolding(prepare, _) if prepare.supersedes.is_some() => false,
         Request::CommitOne(prepare)
@@ -356,6 +360,7 @@ fn covers(view: &ReplicaView, request: &Request) -> bool {
             Read::Get { key } => range.contains(key),
             Read::Scan { span, .. } => range.covers(span),
         }),
+        Request::Reduce { span, .. } => range.covers(span),
         Request::Refresh { spans, .. } => spans.iter().all(|read| range.covers(&read.span)),
         Request::Unlock { .. } | Request::UnlockSince { .. } => true,
         Request::CommitOne(prepare)

@@ -18,6 +18,8 @@
 //!   snapshot         those that must stay valid             nothing newer than S (the first committer wins)
 //!   READ COMMITTED   those that must stay valid             nothing newer than the S of the statement that wrote
 //! ```
+//! A long scan may be filtered and aggregated by the leaseholders (`reduce`).
+//!
 //! A row that many lock one after the other may be read before it is applied (`speculation`).
 //!
 //! `detach` stops after the votes and leaves the rest to whoever knows the name (`detached`).
@@ -44,6 +46,7 @@ mod overlay;
 mod path;
 mod read;
 mod reads;
+mod reduce;
 mod speculation;
 mod spilled;
 
@@ -52,6 +55,7 @@ pub use detached::{Detach, Finish};
 pub use handle::Transaction;
 pub use observer::{End, Observed, ObservedRead, Observer};
 pub use options::{CommitProtocol, Committed, First, Isolation, Mark, Page, Scan, TxnOptions};
+pub use reduce::{Reduced, ReducedScan};
 
 #[cfg(test)]
 mod tests;

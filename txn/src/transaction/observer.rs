@@ -49,6 +49,8 @@ pub struct ObservedRead {
     pub span: Span,
     /// All pairs there.
     pub pairs: Vec<(Vec<u8>, Bytes)>,
+    /// Instead of the pairs: the program that the leaseholder reduced them by, and its output.
+    pub reduced: Option<(Bytes, Bytes)>,
     /// What of their values was used.
     pub columns: Columns,
 }
@@ -91,7 +93,11 @@ impl Watch {
     }
 
     pub(super) fn read(&mut self, read_id: TxnId, span: Span, pairs: Vec<(Vec<u8>, Bytes)>, columns: Columns) {
-        self.seen.reads.push(ObservedRead { read_id, span, pairs, columns });
+        self.seen.reads.push(ObservedRead { read_id, span, pairs, reduced: None, columns });
+    }
+
+    pub(super) fn reduced(&mut self, read_id: TxnId, span: Span, reduced: (Bytes, Bytes), columns: Columns) {
+        self.seen.reads.push(ObservedRead { read_id, span, pairs: Vec::new(), reduced: Some(reduced), columns });
     }
 
     /// An attempt to commit begins: until it ends otherwise, nobody knows how.

@@ -409,7 +409,7 @@ impl Transaction {
     }
 
     /// A transaction that cannot write never has to prove its reads at another ID.
-    fn notes_reads(&self) -> bool {
+    pub(super) fn notes_reads(&self) -> bool {
         self.options.isolation == Isolation::Serializable && !self.options.read_only
     }
 }

@@ -14,6 +14,7 @@ use super::operator::sorted;
 use crate::error::{Error, Result, SqlState};
 use crate::sql::plan::{AggregateCall, AggregateFunction};
 use crate::sql::types::json::write_string;
+use crate::sql::types::numeric::View;
 use crate::sql::types::{Array, Interval, Json, Numeric, Text, Type, TypeContext, Value, arith};
 use ahash::RandomState;
 use std::collections::HashSet;
@@ -90,6 +91,27 @@ impl Accumulator {
             return self.take(&args, call, types);
         }
         self.ordered.push((order, args));
+        Ok(())
+    }
+
+    /// Takes what a leaseholder made of `rows` values: their sum, or the best of them.
+    pub fn merge(&mut self, rows: i64, value: &Value, call: &AggregateCall) -> Result<()> {
+        let misfit = || Error::internal("a partial aggregate does not fit its function");
+        match (&mut self.state, value) {
+            _ if rows == 0 => {}
+            (State::Count(count), _) => *count += rows,
+            (State::Integers(sum, count), Value::Numeric(part)) => {
+                let View::Small(part, 0) = part.view() else { return Err(misfit()) };
+                *sum += part;
+                *count += rows;
+            }
+            (State::Numerics(sum, count), Value::Numeric(part)) => {
+                *sum = Some(sum.take().map_or_else(|| Ok(part.clone()), |sum| sum.add(part))?);
+                *count += rows;
+            }
+            (State::Best(best), _) => keep_best(best, value, call.function == AggregateFunction::Min),
+            _ => return Err(misfit()),
+        }
         Ok(())
     }
 
@@ -257,7 +279,8 @@ fn float(value: f64, ty: &Type) -> Value {
     if *ty == Type::Float4 { Value::Float4(value as f32) } else { Value::Float8(value) }
 }
 
-fn keep_best(best: &mut Option<Value>, value: &Value, smallest: bool) {
+/// Keeps the first of the smallest, or of the greatest, values.
+pub fn keep_best(best: &mut Option<Value>, value: &Value, smallest: bool) {
     let better = match best {
         None => true,
         Some(best) if smallest => value.compare(best).is_lt(),

@@ -199,16 +199,8 @@ impl ScanLayout {
     /// Decodes the wanted columns of an index entry that holds them all.
     pub fn decode_entry(&self, parts: &[KeyPart], key: &[u8], suffix: &[u8]) -> Result<Vec<Value>> {
         let mut out = vec![Value::Null; self.width];
-        let mut rest = key.get(self.index.prefix.len()..).ok_or_else(damaged)?;
-        for (position, part) in parts.iter().enumerate() {
-            if position == self.index.columns.len() {
-                rest = suffix;
-            }
-            let value = row::decode_key(&mut rest, &part.ty, part.descending)?;
-            if let Some(slot) = part.slot {
-                out[slot] = value;
-            }
-        }
+        let columns = key.get(self.index.prefix.len()..).ok_or_else(damaged)?;
+        decode_parts(parts, self.index.columns.len(), (columns, suffix), &mut out)?;
         Ok(out)
     }
 
@@ -219,6 +211,26 @@ impl ScanLayout {
         key.extend_from_slice(suffix);
         key
     }
+}
+
+/// Decodes an index entry into the slots of `out`: the first `in_key` parts from the columns of its key, the others from its value.
+pub fn decode_parts(
+    parts: &[KeyPart],
+    in_key: usize,
+    (columns, suffix): (&[u8], &[u8]),
+    out: &mut [Value],
+) -> Result<()> {
+    let mut rest = columns;
+    for (position, part) in parts.iter().enumerate() {
+        if position == in_key {
+            rest = suffix;
+        }
+        let value = row::decode_key(&mut rest, &part.ty, part.descending)?;
+        if let Some(slot) = part.slot {
+            out[slot] = value;
+        }
+    }
+    Ok(())
 }
 
 fn damaged() -> Error {

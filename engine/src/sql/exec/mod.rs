@@ -11,7 +11,8 @@
 //!                        └─► copy   bytes to rows and back
 //! ```
 //! Operators are pulled: `next` gives a batch of rows or the end. A batch is what one page of a scan gives, so that the
-//! cost of an asynchronous call is paid once for many rows.
+//! cost of an asynchronous call is paid once for many rows. Long scans leave filters and aggregates to the leaseholders
+//! (`pushdown`).
 //!
 //! Invariant: evaluating an expression never waits and never reads the map.
 //! Invariant: an execution owns everything that it needs besides the transaction, so that a portal can be suspended.
@@ -31,6 +32,7 @@ mod operator;
 mod operator_kernel;
 pub mod password;
 mod program;
+mod pushdown;
 mod regexes;
 mod run;
 mod sequence;
@@ -44,6 +46,7 @@ pub use env::{Effects, Env, Facts, SessionSequences, pg_to_wall, wall_to_pg};
 pub use keys::ScanLayout;
 pub use notice::{Notice, Severity};
 pub use program::Program;
+pub use pushdown::RowReduce;
 pub use run::{Context, Outcome, Run};
 pub use sequence::{Sequences, retry};
 pub use txn_error::wants_restart;

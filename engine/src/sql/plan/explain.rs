@@ -11,6 +11,7 @@
 //! The operators are collected first, then written as lines or as JSON (`explain_json`).
 
 use super::explain_json;
+use super::fragment::{Fragment, Grouping};
 use super::show::{Names, show, show_index_condition};
 use super::{Ddl, Delete, Expr, Insert, Node, NodeKind, Plan, PlanBody, Scan, SortKey, Update};
 use crate::sql::parser::ExplainOptions;
@@ -156,7 +157,7 @@ impl Text {
 
     fn node(&mut self, node: &Node, depth: usize, outer: &[Names]) {
         match &node.kind {
-            NodeKind::Scan(scan) => self.scan(scan, node, depth, outer),
+            NodeKind::Scan(scan) => self.scan(scan, None, node, depth, outer),
             NodeKind::LookupJoin { left, scan, kind, filter } => {
                 let name =
                     format!("Lookup {}Join using {} on {}", join_word(*kind), index_name(scan), table_name(scan));
@@ -245,11 +246,16 @@ impl Text {
             _ => {}
         }
         for input in inputs(&node.kind) {
-            self.node(input, depth + 1, outer);
+            match (&node.kind, &input.kind) {
+                (NodeKind::Aggregate { groups, aggregates, sets, .. }, NodeKind::Scan(scan)) if sets.is_empty() => {
+                    self.scan(scan, Some((groups, aggregates)), input, depth + 1, outer);
+                }
+                _ => self.node(input, depth + 1, outer),
+            }
         }
     }
 
-    fn scan(&mut self, scan: &Scan, node: &Node, depth: usize, outer: &[Names]) {
+    fn scan(&mut self, scan: &Scan, grouping: Option<Grouping<'_>>, node: &Node, depth: usize, outer: &[Names]) {
         let nothing = Names::default();
         let condition = show_index_condition(scan, &nothing, outer);
         let is_primary = scan.index == scan.table.primary.id;
@@ -272,6 +278,12 @@ impl Text {
             self.fact("Index Cond", condition);
         }
         self.scan_facts(scan, outer);
+        if let Some((fragment, _)) = Fragment::of(scan, grouping).or_else(|| Fragment::of(scan, None)) {
+            let at_once = fragment.grouping.is_some() && scan.is_whole() && outer.is_empty();
+            let work = [fragment.filter.map(|_| "filter"), fragment.grouping.map(|_| "aggregate")];
+            let work = work.into_iter().flatten().collect::<Vec<_>>().join(", ");
+            self.fact("At Leaseholders", if at_once { work } else { format!("{work} (if the scan is long)") });
+        }
     }
 
     fn scan_facts(&mut self, scan: &Scan, outer: &[Names]) {

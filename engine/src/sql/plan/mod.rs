@@ -21,6 +21,7 @@ pub mod dml;
 pub mod explain;
 mod explain_json;
 pub mod expr;
+pub mod fragment;
 pub mod function;
 pub mod needs;
 pub mod node;

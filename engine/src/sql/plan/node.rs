@@ -294,6 +294,14 @@ pub struct Scan {
     pub alias: Option<String>,
 }
 
+impl Scan {
+    /// Whether it reads all of its index.
+    pub fn is_whole(&self) -> bool {
+        let is_unbounded = |span: &IndexSpan| span.lower.value().or(span.upper.value()).is_none();
+        self.spans.iter().any(|span| span.equal.is_empty() && is_unbounded(span))
+    }
+}
+
 /// Keys of an index: the first columns equal to values, the next one within bounds.
 ///
 /// A NULL among the values or bounds makes the span empty. A span with a bound on either side holds no NULLs in the

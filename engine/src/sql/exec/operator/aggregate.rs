@@ -4,11 +4,15 @@ use super::super::aggregate::Accumulator;
 use super::super::program::{Step, Tree};
 use super::super::{Context, Row};
 use super::hash_join::{Table, table};
+use super::reduced::Batch;
+use super::scan::ScanOperator;
 use super::{Operator, some_rows};
 use crate::error::Result;
 use crate::interrupt;
+use crate::sql::plan::fragment::Grouping;
 use crate::sql::plan::{AggregateCall, AggregateFunction, Expr};
 use crate::sql::types::Value;
+use quorate_net::runtime::boxed;
 use std::sync::Arc;
 
 /// State of an aggregation.
@@ -29,7 +33,7 @@ impl Aggregate {
         if std::mem::replace(&mut self.done, true) {
             return Ok(None);
         }
-        let mut input = Operator::new(&self.tree.inputs[0]);
+        let mut input = Input::new(&self.tree.inputs[0], sets);
         let places = (0..sets.len().max(1)).map(|_| table()).collect();
         let mut found = Groups { aggregates, states: Vec::new(), places };
         let all: Vec<usize> = (0..groups.len()).collect();
@@ -38,8 +42,15 @@ impl Aggregate {
         let mut add =
             |(at, set): (usize, &Vec<usize>)| set.is_empty().then(|| found.add(&masked(&[], groups.len(), set), at));
         let only: Vec<Option<usize>> = sets.iter().enumerate().map(&mut add).collect();
-        while let Some(batch) = input.next(context).await? {
-            for row in &batch {
+        while let Some(batch) = input.next((groups, aggregates), context).await? {
+            let rows = match batch {
+                Batch::Rows(rows) => rows,
+                Batch::Groups(partial) => {
+                    found.merge(&partial, groups.len()).await?;
+                    continue;
+                }
+            };
+            for row in &rows {
                 interrupt::turn(1).await?;
                 let key = context.env.eval_all(groups, row)?;
                 for (at, set) in sets.iter().enumerate() {
@@ -68,6 +79,29 @@ impl Aggregate {
     }
 }
 
+/// Where the rows come from.
+enum Input {
+    /// A table, whose leaseholders may aggregate.
+    Scan(Box<ScanOperator>),
+    Other(Operator),
+}
+
+impl Input {
+    fn new(tree: &Arc<Tree>, sets: &[Vec<usize>]) -> Input {
+        match tree.step {
+            Step::Scan(..) if sets.is_empty() => Input::Scan(Box::new(ScanOperator::new(tree.clone()))),
+            _ => Input::Other(Operator::new(tree)),
+        }
+    }
+
+    async fn next(&mut self, grouping: Grouping<'_>, context: &mut Context<'_>) -> Result<Option<Batch>> {
+        match self {
+            Input::Scan(scan) => boxed(|| scan.next_batch(Some(grouping), context)).await,
+            Input::Other(operator) => Ok(operator.next(context).await?.map(Batch::Rows)),
+        }
+    }
+}
+
 /// The keys of a row in one grouping set: those that it does not group by are NULL.
 fn masked(key: &[Value], width: usize, set: &[usize]) -> Row {
     let value = |place: usize| if set.contains(&place) { key[place].clone() } else { Value::Null };
@@ -91,6 +125,20 @@ struct Groups<'a> {
 }
 
 impl Groups<'_> {
+    /// Takes groups that a leaseholder has made, with keys of `width` values.
+    async fn merge(&mut self, groups: &[Row], width: usize) -> Result<()> {
+        for group in groups {
+            interrupt::turn(1).await?;
+            let (key, partials) = group.split_at(width);
+            let place = self.place(key, 0);
+            let states = self.states[place].2.iter_mut().zip(self.aggregates);
+            for ((state, call), [rows, value]) in states.zip(partials.as_chunks().0) {
+                state.merge(rows.as_i64().unwrap_or(0), value, call)?;
+            }
+        }
+        Ok(())
+    }
+
     fn place(&mut self, key: &[Value], set: usize) -> usize {
         match self.places[set].get(key) {
             Some(place) => *place,

@@ -1,7 +1,7 @@
 //! Operators: each owns its part of the program and its state, and is pulled for batches of rows.
 //!
 //! ```text
-//!   leaf       scan.rs (tables), leaf.rs (values, functions, WITH, system tables)
+//!   leaf       scan.rs (tables), reduced.rs (the same at the leaseholders), leaf.rs (values, functions, WITH, system tables)
 //!   row-wise   rowwise.rs (filter, project, limit), project_set.rs (set-returning functions)
 //!   joins      join.rs (nested loop), hash_join.rs, lookup.rs, probe.rs (for subqueries)
 //!   whole      sort.rs, aggregate.rs, set.rs (distinct, append, set operations), apply.rs
@@ -19,6 +19,7 @@ mod lookup;
 mod probe;
 mod project_set;
 mod pull;
+mod reduced;
 mod rowwise;
 mod scan;
 mod set;

@@ -3,7 +3,7 @@
 //! ```text
 //!   point, primary      get                       one request
 //!   points              get_many                  one request per range
-//!   spans, primary      scan                      page by page
+//!   spans, primary      scan                      page by page; long ones at the leaseholders (reduced.rs)
 //!   secondary           scan, then get_many       unless the entry holds all that is needed
 //! ```
 //! Locks: a primary scan without residual filter locks in the read itself. Otherwise rows are read first and those that
@@ -18,12 +18,15 @@
 use super::super::keys::{ScanLayout, elementwise, point_key, scan_spans};
 use super::super::program::{Step, Tree};
 use super::super::{Context, Row};
+use super::reduced::{Batch, Evaluation};
 use super::some_rows;
 use super::sort::sorted;
 use crate::error::{Error, Result, SqlState};
+use crate::sql::plan::fragment::Grouping;
 use crate::sql::plan::{Lock, Scan};
 use crate::sql::types::Value;
 use bytes::Bytes;
+use quorate_net::runtime::boxed;
 use quorate_storage::Span;
 use quorate_txn::{Columns, LockMode, LockWait};
 use std::collections::VecDeque;
@@ -50,6 +53,7 @@ pub struct ScanOperator {
     /// Rows that are wanted at first.
     first: Option<u64>,
     returned: u64,
+    evaluation: Evaluation,
 }
 
 /// A lock in the words of the transactional map.
@@ -69,17 +73,27 @@ impl ScanOperator {
             found: Vec::new().into_iter(),
             first: None,
             returned: 0,
+            evaluation: Evaluation::Gateway(0),
         }
     }
 
     /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
+        Ok(self.next_batch(None, context).await?.map(|(Batch::Rows(rows) | Batch::Groups(rows))| rows))
+    }
+
+    /// The next rows, or the groups that leaseholders have made of them by `grouping`.
+    pub async fn next_batch(
+        &mut self,
+        grouping: Option<Grouping<'_>>,
+        context: &mut Context<'_>,
+    ) -> Result<Option<Batch>> {
         let tree = self.tree.clone();
         let Step::Scan(scan, layout) = &tree.step else { return Ok(None) };
         if !self.started {
             self.started = true;
             if let Some(rows) = self.begin(scan, layout, context).await? {
-                return Ok(some_rows(rows));
+                return Ok(some_rows(rows).map(Batch::Rows));
             }
         }
         while self.left != Some(0) {
@@ -88,6 +102,12 @@ impl ScanOperator {
                 let most = self.at_once().map_or(usize::MAX, |most| most as usize);
                 let keys: Vec<_> = self.found.by_ref().take(most).collect();
                 lock_rows(scan, layout, &keys, context).await?
+            } else if self.evaluation.is_due(scan, grouping.is_some(), context)
+                && let Some(batch) =
+                    boxed(|| self.evaluation.next((scan, layout), grouping, &mut self.spans, context)).await?
+            {
+                let Batch::Rows(rows) = batch else { return Ok(Some(batch)) };
+                rows
             } else {
                 let Some(span) = self.spans.pop_front() else { return Ok(None) };
                 self.read_page(scan, layout, span, context).await?
@@ -98,7 +118,7 @@ impl ScanOperator {
             }
             self.returned += rows.len() as u64;
             if !rows.is_empty() {
-                return Ok(Some(rows));
+                return Ok(Some(Batch::Rows(rows)));
             }
         }
         Ok(None)
@@ -212,6 +232,7 @@ impl ScanOperator {
         let request = quorate_txn::Scan { span, limit: Some(limit), reverse: scan.reverse, lock, looks_only };
         let used = if layout.is_primary { &layout.used } else { &None };
         let page = context.txn.scan_columns(request, used).await?;
+        self.evaluation.count(page.pairs.len(), page.resume.is_some());
         if let Some(resume) = page.resume {
             self.spans.push_front(resume);
         }

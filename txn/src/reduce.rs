@@ -1,0 +1,29 @@
+//! Scans that the leaseholder reduces to a short answer: a count, sums by group, the pairs that pass a filter.
+//!
+//! ```text
+//!   gateway       span ─► one task per range, a few at a time ─► pieces, in key order       transaction/reduce.rs
+//!   leaseholder   page, page, ... of a plain scan ─► Reduction ─► the output of one piece   participant/reduce.rs
+//! ```
+//! Programs and outputs are bytes that only the owner of the values understands: the map asks [`Reduce`]. A reduction has no
+//! errors of its own. It declines, and the gateway reads the rest of the span by a plain scan, which finds the error if there
+//! is one.
+//!
+//! Invariant: a piece promises, and enters the read set, exactly as a plain scan of its span does.
+
+/// Runs programs over values that the map does not understand.
+pub trait Reduce: Send + Sync {
+    /// A reduction of no pairs yet; `None` declines the program, which may be any bytes.
+    fn begin(&self, program: &[u8]) -> Option<Box<dyn Reduction>>;
+}
+
+/// One piece under way. Its output depends on the program and the pairs alone.
+pub trait Reduction: Send {
+    /// Takes the next pair in key order; `None` declines the piece.
+    fn add(&mut self, key: &[u8], value: &[u8]) -> Option<()>;
+
+    /// Whether the output is large enough to be sent. The rest of the current page is still added.
+    fn is_full(&self) -> bool;
+
+    /// The output; `None` declines the piece.
+    fn finish(self: Box<Self>) -> Option<Vec<u8>>;
+}

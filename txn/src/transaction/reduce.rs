@@ -1,0 +1,186 @@
+//! The gateway's side of a reduced scan ([`crate::reduce`]).
+//!
+//! ```text
+//!   ranges     r1        r2        r3        r4        r5 ...
+//!              running   running   running   running   waiting     each a task, which asks for piece after piece
+//!              ▲ pieces are taken from the first; the others run ahead until their outputs fill `AHEAD_BYTES`
+//! ```
+//! A piece enters the read set when it is taken, so pieces that ran ahead and are dropped leave nothing but a promise.
+
+use super::handle::Transaction;
+use crate::Columns;
+use crate::api::{Blob, Reply, Request, TxnMeta};
+use crate::error::{Error, Result};
+use crate::router::{Answer, Router};
+use bytes::Bytes;
+use quorate_storage::mutation::planted;
+use quorate_storage::{Feature, Span};
+use std::collections::VecDeque;
+use std::sync::Arc;
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+/// Ranges that work for one scan at a time.
+const RANGES_AT_ONCE: usize = 4;
+/// Outputs of one range that wait to be taken, in bytes; this bounds its channel.
+const AHEAD_BYTES: usize = 1 << 20;
+/// What a piece counts for at least.
+const PIECE_BYTES: usize = 1 << 10;
+
+/// A reduced scan under way. Dropping it ends its tasks.
+#[derive(Debug)]
+pub struct ReducedScan {
+    meta: TxnMeta,
+    program: Blob,
+    /// What no piece that was taken covers.
+    rest: Span,
+    running: VecDeque<UnboundedReceiver<Result<Piece>>>,
+    waiting: VecDeque<Span>,
+    ranges: usize,
+}
+
+/// The next step of a [`ReducedScan`].
+#[derive(Debug)]
+pub enum Reduced {
+    /// The next piece in key order.
+    Piece {
+        /// What the program made of it.
+        output: Bytes,
+        /// How many pairs it had.
+        pairs: u64,
+    },
+    /// The reduced scan is over, and this part of its span is left to a plain scan.
+    Declined(Span),
+    /// The pieces have covered the span.
+    Done,
+}
+
+#[derive(Debug)]
+struct Piece {
+    span: Span,
+    output: Bytes,
+    pairs: u64,
+    ends_range: bool,
+    _room: OwnedSemaphorePermit,
+}
+
+impl ReducedScan {
+    /// Ranges whose pieces have all been taken, and the ranges that the span had at first.
+    pub fn ranges(&self) -> (u64, u64) {
+        ((self.ranges - self.running.len() - self.waiting.len()) as u64, self.ranges as u64)
+    }
+
+    fn start_ranges(&mut self, router: &Arc<Router>) {
+        while self.running.len() < RANGES_AT_ONCE
+            && let Some(span) = self.waiting.pop_front()
+        {
+            let (pieces, receiver) = unbounded_channel();
+            let task = RangeTask { router: Arc::clone(router), meta: self.meta, program: self.program.clone(), pieces };
+            router.tasks().spawn(task.run(span));
+            self.running.push_back(receiver);
+        }
+    }
+}
+
+impl Transaction {
+    /// Prepares a scan of `span` at S, in ascending order, that the leaseholders reduce by `program`.
+    ///
+    /// # Errors
+    /// [`Error::Unavailable`] when the ranges of the span cannot be found.
+    pub async fn reduce(&mut self, span: Span, program: Bytes) -> Result<ReducedScan> {
+        let parts = self.client.router().cut(vec![span.clone().into()]).await?;
+        let waiting: VecDeque<Span> = parts.into_iter().map(|(_, part)| part.span).collect();
+        let (meta, ranges) = (self.meta(), waiting.len());
+        Ok(ReducedScan { meta, program: Blob(program), rest: span, running: VecDeque::new(), waiting, ranges })
+    }
+
+    /// Takes the next piece of `scan`, whose program uses `columns`. Declines in a cluster of an older version, if the
+    /// transaction has written in the span, and if S has moved.
+    ///
+    /// # Errors
+    /// As [`Transaction::scan`].
+    pub async fn next_reduced(&mut self, scan: &mut ReducedScan, columns: &Columns) -> Result<Reduced> {
+        self.check_open()?;
+        if scan.rest.start >= scan.rest.end {
+            return Ok(Reduced::Done);
+        }
+        let Some(Piece { span, output, pairs, ends_range, .. }) = self.next_piece(scan).await.transpose()? else {
+            return Ok(Reduced::Declined(scan.rest.clone()));
+        };
+        if ends_range {
+            scan.running.pop_front();
+        }
+        scan.rest.start.clone_from(&span.end);
+        self.has_read = true;
+        if let Some(watch) = &mut self.watch {
+            watch.reduced(self.read_id, span.clone(), (scan.program.0.clone(), output.clone()), columns.clone());
+        }
+        if self.notes_reads() && !planted("reduction-unnoted") {
+            self.reads.add_span(span, columns);
+        }
+        Ok(Reduced::Piece { output, pairs })
+    }
+
+    async fn next_piece(&self, scan: &mut ReducedScan) -> Option<Result<Piece>> {
+        if !self.client.version().has(Feature::Reductions)
+            || self.read_id != scan.meta.read_id
+            || self.overlay.iter(&scan.rest, false).next().is_some()
+        {
+            return None;
+        }
+        let router = self.client.router();
+        scan.start_ranges(router);
+        let piece = scan.running.front_mut()?.recv();
+        match self.lock_timeout {
+            // The piece may be slow without waiting for a lock: the plain scan finds out.
+            Some(limit) => router.runtime().timeout(limit, piece).await?,
+            None => piece.await,
+        }
+    }
+}
+
+/// Asks for the pieces of one range, and of those that are split off it meanwhile. It declines by ending early.
+struct RangeTask {
+    router: Arc<Router>,
+    meta: TxnMeta,
+    program: Blob,
+    pieces: UnboundedSender<Result<Piece>>,
+}
+
+impl RangeTask {
+    async fn run(self, mut rest: Span) {
+        let ahead = Arc::new(Semaphore::new(AHEAD_BYTES));
+        while rest.start < rest.end {
+            let piece = tokio::select! {
+                biased;
+                () = self.pieces.closed() => return,
+                piece = self.piece(&mut rest, &ahead) => piece,
+            };
+            let Some(piece) = piece.transpose() else { return };
+            let failed = piece.is_err();
+            if self.pieces.send(piece).is_err() || failed {
+                return;
+            }
+        }
+    }
+
+    /// Takes the first piece off `rest`.
+    async fn piece(&self, rest: &mut Span, ahead: &Arc<Semaphore>) -> Result<Option<Piece>> {
+        loop {
+            let route = self.router.locate(&rest.start).await?;
+            let Some(part) = rest.intersect(&route.descriptor.span) else { return Ok(None) };
+            let request = || Request::Reduce { meta: self.meta, span: part.clone(), program: self.program.clone() };
+            let (output, pairs, resume) = match self.router.send(&route, request).await.answer {
+                Answer::Reply(Reply::Reduced { output, pairs, resume }) => (output.0, pairs, resume),
+                Answer::Reply(_) => return Ok(None),
+                Answer::Moved => continue,
+                Answer::Unavailable => return Err(Error::Unavailable(Some(route.descriptor.id))),
+            };
+            let span = Span { start: part.start, end: resume.unwrap_or(part.end) };
+            rest.start.clone_from(&span.end);
+            let bytes = output.len().clamp(PIECE_BYTES, AHEAD_BYTES) as u32;
+            let Ok(room) = Arc::clone(ahead).acquire_many_owned(bytes).await else { return Ok(None) };
+            return Ok(Some(Piece { span, output, pairs, ends_range: rest.start >= rest.end, _room: room }));
+        }
+    }
+}
