@@ -13,6 +13,7 @@ pub struct Builder {
     cache_bytes: Option<u64>,
     retention: Option<Duration>,
     txn_memory: Option<u64>,
+    query_memory: Option<u64>,
     user: String,
     database: String,
 }
@@ -20,7 +21,15 @@ pub struct Builder {
 impl Default for Builder {
     fn default() -> Builder {
         let (user, database) = ("root".to_owned(), "postgres".to_owned());
-        Builder { directory: None, cache_bytes: None, retention: None, txn_memory: None, user, database }
+        Builder {
+            directory: None,
+            cache_bytes: None,
+            retention: None,
+            txn_memory: None,
+            query_memory: None,
+            user,
+            database,
+        }
     }
 }
 
@@ -49,6 +58,13 @@ impl Builder {
     #[must_use]
     pub fn txn_memory(self, bytes: u64) -> Builder {
         Builder { txn_memory: Some(bytes), ..self }
+    }
+
+    /// Bytes of memory for the rows that statements sort, join, group and buffer; by default a quarter of the machine's or
+    /// the container's. A statement that needs more fails with 53200.
+    #[must_use]
+    pub fn query_memory(self, bytes: u64) -> Builder {
+        Builder { query_memory: Some(bytes), ..self }
     }
 
     /// The role that statements run as; `root` by default.
@@ -84,6 +100,7 @@ impl Builder {
         options.cache_bytes = self.cache_bytes.unwrap_or(options.cache_bytes);
         options.retention = self.retention.unwrap_or(options.retention);
         options.txn_memory = self.txn_memory.unwrap_or(options.txn_memory);
+        options.query_memory = self.query_memory;
         let node = Node::start(options).await?;
         Ok(Database::on(&node, true, self.user, self.database))
     }

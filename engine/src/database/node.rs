@@ -115,6 +115,14 @@ impl NodeBuilder {
         self
     }
 
+    /// Bytes of memory for the rows that statements sort, join, group and buffer; by default a quarter of the machine's or
+    /// the container's. A statement that needs more fails with 53200.
+    #[must_use]
+    pub fn query_memory(mut self, bytes: u64) -> NodeBuilder {
+        self.options.query_memory = Some(bytes);
+        self
+    }
+
     /// Starts the node.
     ///
     /// # Errors

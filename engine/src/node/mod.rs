@@ -25,6 +25,7 @@ mod images;
 mod info;
 mod late;
 mod leases;
+mod machine;
 mod members;
 mod membership;
 mod options;

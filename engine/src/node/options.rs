@@ -120,6 +120,9 @@ pub struct NodeOptions {
     /// Bytes of memory for what open transactions have written; a million small rows take about 200 MB, and without a
     /// directory 600 MB.
     pub txn_memory: u64,
+    /// Bytes of memory for the rows that statements sort, join, group and buffer; by default a quarter of the machine's or
+    /// the container's. A statement that needs more fails with 53200.
+    pub query_memory: Option<u64>,
     /// Whether leaders are granted bounds of IDs up to which they read without asking a quorum.
     pub leases: bool,
 }
@@ -134,6 +137,7 @@ impl NodeOptions {
             cache_bytes: 128 << 20,
             retention: RETENTION,
             txn_memory: quorate_txn::transaction::WRITE_MEMORY,
+            query_memory: None,
             leases: true,
         }
     }

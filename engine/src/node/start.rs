@@ -119,6 +119,7 @@ async fn start_real(mut options: NodeOptions, release: u16, runtime: Runtime) ->
     let ground = Ground { opened, id, founds, known: release, cluster, settings, runtime, observer, retention, runs };
     let node = build(ground, options.network.map(Net::Quic)).await?;
     node.gateway.client.limit_writes(options.txn_memory);
+    node.gateway.memory.limit(options.query_memory.unwrap_or_else(|| super::machine::memory() / 4));
     Ok(node)
 }
 

@@ -9,7 +9,7 @@ use super::execution::Execution;
 use super::prepared::describe;
 use super::{ColumnDesc, CommandTag, Row, Session};
 use crate::error::{Error, SqlState};
-use crate::sql::exec::{Program, Run};
+use crate::sql::exec::{Program, Reservation, Run};
 use crate::sql::plan::Plan;
 use crate::sql::types::Value;
 use parking_lot::Mutex;
@@ -17,8 +17,6 @@ use std::sync::Arc;
 
 /// Rows that one call takes from a cursor at a time.
 const BATCH: usize = 1024;
-/// Memory that the rows of a held cursor may take, in bytes.
-const MOST_HELD: usize = 1 << 30;
 
 /// A query whose rows are fetched by name.
 pub(super) struct SqlCursor {
@@ -51,26 +49,24 @@ impl Session {
         let stream = self.keep_stream(Box::new(run), None);
         let mut execution = Execution::of_stream(columns.clone(), stream);
         if hold {
-            let rows = self.rows_to_hold(&mut execution).await?;
-            execution = Execution::with_rows(CommandTag::counted("SELECT", rows.len() as u64), columns, rows);
+            let (rows, held) = self.rows_to_hold(&mut execution).await?;
+            execution =
+                Execution::with_rows(CommandTag::counted("SELECT", rows.len() as u64), columns, rows).holding(held);
         }
         let cursor = SqlCursor { execution: Mutex::new(execution), held: hold, serial: self.serial };
         self.cursors.insert(name.to_owned(), cursor);
         Ok(())
     }
 
-    async fn rows_to_hold(&mut self, execution: &mut Execution) -> Result<Vec<Row>, Error> {
-        let (mut rows, mut bytes) = (Vec::new(), 0);
+    async fn rows_to_hold(&mut self, execution: &mut Execution) -> Result<(Vec<Row>, Reservation), Error> {
+        let (mut rows, mut held) = (Vec::new(), self.memory.reserve("the rows of a cursor"));
         loop {
             let fetch = self.fetch(execution, BATCH).await?;
-            bytes += fetch.rows.iter().flatten().map(Value::size).sum::<usize>();
+            held.hold_rows(&fetch.rows)
+                .map_err(|error| error.with_hint("Declare it WITHOUT HOLD, in a transaction."))?;
             rows.extend(fetch.rows);
             if fetch.done {
-                return Ok(rows);
-            }
-            if bytes > MOST_HELD {
-                return Err(Error::new(SqlState::OUT_OF_MEMORY, "the rows of the cursor do not fit in memory")
-                    .with_hint("Declare it WITHOUT HOLD, in a transaction."));
+                return Ok((rows, held));
             }
         }
     }
@@ -86,10 +82,12 @@ impl Session {
         let execution = cursor.execution.get_mut();
         let wanted = count.map_or(usize::MAX, |count| usize::try_from(count).unwrap_or(usize::MAX));
         let (mut rows, mut passed) = (Vec::new(), 0);
+        let mut held = self.memory.reserve("the rows of a FETCH");
         while passed < wanted {
             let fetch = self.fetch(execution, BATCH.min(wanted - passed)).await?;
             passed += fetch.rows.len();
             if !skip {
+                held.hold_rows(&fetch.rows)?;
                 rows.extend(fetch.rows);
             }
             if fetch.done {
@@ -99,7 +97,7 @@ impl Session {
         let columns = execution.columns().cloned().filter(|_| !skip);
         self.cursors.insert(name.to_owned(), cursor);
         let tag = CommandTag::counted(if skip { "MOVE" } else { "FETCH" }, passed as u64);
-        Ok(Execution::with_rows(tag, columns, rows))
+        Ok(Execution::with_rows(tag, columns, rows).holding(held))
     }
 
     /// CLOSE; `None` is ALL.

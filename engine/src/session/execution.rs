@@ -13,7 +13,7 @@ use super::prepared::{Planned, Prepared, refuse_writes, writes};
 use super::{ColumnDesc, CommandTag, CopyFormat, CopyIn, Fetch, Row, Session};
 use crate::error::{Error, SqlState};
 use crate::interrupt::{Interrupt, canceled};
-use crate::sql::exec::{DdlContext, Outcome, Run, run_ddl, wants_restart};
+use crate::sql::exec::{DdlContext, Outcome, Reservation, Run, run_ddl, wants_restart};
 use crate::sql::parser::StatementKind;
 use crate::sql::plan::{Plan, PlanBody};
 use crate::sql::types::Value;
@@ -51,6 +51,8 @@ pub struct Execution {
     columns: Option<Arc<[ColumnDesc]>>,
     tag: CommandTag,
     ready: VecDeque<Row>,
+    /// Memory for `ready`, where that holds more than one batch.
+    held: Option<Box<Reservation>>,
     /// More rows follow, from this stream of the session.
     stream: Option<u64>,
     mode: ExecuteMode,
@@ -65,6 +67,7 @@ impl Execution {
             columns: None,
             tag,
             ready: VecDeque::new(),
+            held: None,
             stream: None,
             mode: ExecuteMode::Autocommit,
             copy_in: None,
@@ -75,6 +78,11 @@ impl Execution {
     /// A statement that is over, with rows.
     pub(super) fn with_rows(tag: CommandTag, columns: Option<Arc<[ColumnDesc]>>, rows: Vec<Row>) -> Execution {
         Execution { columns, ready: rows.into(), ..Execution::done(tag) }
+    }
+
+    /// The same, with the memory that its rows take.
+    pub(super) fn holding(self, held: Reservation) -> Execution {
+        Execution { held: Some(Box::new(held)), ..self }
     }
 
     /// A query under way in the open transaction.
@@ -493,6 +501,9 @@ impl Session {
     /// The next rows, at most `max_rows` (0: as many as come in one batch).
     pub async fn fetch(&mut self, execution: &mut Execution, max_rows: usize) -> Result<Fetch, Error> {
         let wanted = if max_rows == 0 { 1 } else { max_rows };
+        if execution.stream.is_some() {
+            execution.held = None;
+        }
         while execution.ready.len() < wanted && execution.stream.is_some() {
             self.fetch_more(execution).await?;
         }
@@ -511,7 +522,16 @@ impl Session {
             execution.stream = None;
             return Err(Error::new(SqlState::INVALID_CURSOR_NAME, "portal does not exist: its transaction has ended"));
         };
-        match self.next_rows(&mut stream).await {
+        let next = self.next_rows(&mut stream).await.and_then(|next| {
+            if let (Outcome::Rows(rows), false) = (&next, execution.ready.is_empty()) {
+                execution
+                    .held
+                    .get_or_insert_with(|| Box::new(self.memory.reserve("the rows of a portal")))
+                    .hold_rows(rows)?;
+            }
+            Ok(next)
+        });
+        match next {
             Ok(Outcome::Rows(rows)) => {
                 execution.ready.extend(rows);
                 execution.tag = tag_of(&stream.run);

@@ -4,8 +4,8 @@ use super::backends::{Backends, gives_out};
 use super::prepared::PlanCache;
 use crate::error::{Error, SqlState};
 use crate::sql::catalog::store::CatalogCache;
-use crate::sql::exec::Sequences;
 pub use crate::sql::exec::cluster::{ClusterInfo, NodeStatus, RangeStatus};
+use crate::sql::exec::{QueryMemory, Sequences};
 use quorate_net::runtime::Runtime;
 use std::sync::Arc;
 
@@ -21,6 +21,8 @@ pub struct Gateway {
     pub cluster: Arc<dyn ClusterInfo>,
     /// The sessions, by process id.
     pub(crate) backends: Arc<Backends>,
+    /// Memory for the rows that statements hold.
+    pub(crate) memory: Arc<QueryMemory>,
     /// Plans of statements sent as text.
     pub(super) plans: PlanCache,
     /// Blocks of sequence values.
@@ -36,6 +38,7 @@ impl Gateway {
             catalog: CatalogCache::new(),
             runtime,
             cluster,
+            memory: Arc::default(),
             plans: PlanCache::default(),
             sequences: Arc::default(),
         }

@@ -12,7 +12,7 @@ use crate::error::{Error, SqlState};
 use crate::sql::catalog::names::CatalogNames;
 use crate::sql::catalog::{CatalogView, DatabaseId, SearchPath, store};
 use crate::sql::exec::settings::Settings;
-use crate::sql::exec::{Env, Facts, SessionSequences, wall_to_pg};
+use crate::sql::exec::{Env, Facts, SessionMemory, SessionSequences, wall_to_pg};
 use crate::sql::types::{ObjectKind, TextStyle, TypeContext, Value};
 use futures::future::BoxFuture;
 use std::collections::BTreeMap;
@@ -72,6 +72,7 @@ pub struct Session {
     pub(super) cursors: BTreeMap<String, SqlCursor>,
     pub(super) cancel: CancelHandle,
     pub(super) sequences: Arc<SessionSequences>,
+    pub(super) memory: Arc<SessionMemory>,
     pub(super) path: Arc<SearchPath>,
     /// Names for `regclass`, made for a view and a path.
     names: Option<(Arc<CatalogNames>, Arc<SearchPath>)>,
@@ -99,6 +100,7 @@ impl Session {
         let enters = params.process_id == 0;
         let backend = enters.then(|| gateway.backends.enter(cancel.clone())).flatten();
         Session {
+            memory: gateway.memory.session(),
             gateway,
             user: params.user.into(),
             identity: Identity::default(),
@@ -321,6 +323,7 @@ impl Session {
             runtime: self.gateway.runtime.clone(),
             sequences: self.gateway.sequences.clone(),
             session_sequences: self.sequences.clone(),
+            memory: self.memory.clone(),
             cluster: self.gateway.cluster.clone(),
             read_only: block.read_only,
             isolation: level_name(block.isolation),

@@ -15,12 +15,8 @@ use super::execution::unless_stopped;
 use super::{Row, Session};
 use crate::error::{Error, SqlState};
 use crate::sql::exec::{Outcome, Run};
-use crate::sql::types::Value;
 use parking_lot::Mutex;
 use std::time::Duration;
-
-/// Memory that rows read ahead may take, in bytes, for each stream.
-const MOST_AHEAD: usize = 1 << 30;
 
 /// A statement under way. Its transaction owns it, and ends it.
 pub(super) struct Stream {
@@ -80,14 +76,12 @@ impl Session {
         let Some(block) = &mut self.block else { return };
         let mut streams = std::mem::take(&mut block.streams);
         for stream in streams.values_mut().map(Mutex::get_mut) {
-            let mut bytes = 0;
             while stream.end.is_none() {
                 match self.pull_stream(stream).await {
-                    Ok(Outcome::Rows(_)) if bytes > MOST_AHEAD => stream.end = Some(Err(too_much_ahead())),
-                    Ok(Outcome::Rows(rows)) => {
-                        bytes += rows.iter().flatten().map(Value::size).sum::<usize>();
-                        stream.ahead.extend(rows);
-                    }
+                    Ok(Outcome::Rows(rows)) => match stream.run.env_mut().held.hold_rows(&rows) {
+                        Ok(()) => stream.ahead.extend(rows),
+                        Err(_) => stream.end = Some(Err(too_much_ahead())),
+                    },
                     Ok(Outcome::Done) => stream.end = Some(Ok(())),
                     Err(error) => stream.end = Some(Err(error)),
                 }

@@ -88,6 +88,9 @@ pub struct StartArgs {
     /// Memory for what open transactions have written
     #[arg(long, value_name = "SIZE", default_value = "2GiB", value_parser = units::size, env = "QUORATE_TXN_MEMORY")]
     txn_memory: u64,
+    /// Memory for sorts, joins and groups [default: 1/4 of all]
+    #[arg(long, value_name = "SIZE", value_parser = units::size, env = "QUORATE_QUERY_MEMORY")]
+    query_memory: Option<u64>,
     /// Most SQL sessions at a time; the last three are for superusers
     #[arg(long, value_name = "N", default_value_t = 1000, env = "QUORATE_MAX_CONNECTIONS")]
     max_connections: usize,
@@ -117,6 +120,7 @@ impl StartArgs {
                 .with_hint("Nodes that start again, or whose network is slow, would lose their replicas."));
         }
         options.txn_memory = self.txn_memory;
+        options.query_memory = self.query_memory;
         if let Some(text) = &self.join {
             let token: JoinToken = text.trim().parse().map_err(|error| {
                 Failure::new(Exit::Usage, format!("the join token cannot be used: {error}"))

@@ -10,7 +10,8 @@
 //! Invariant: NULL arguments are left out by all but `count(*)`, `array_agg` and `json_agg`.
 
 use super::function::json_write;
-use super::operator::sorted;
+use super::memory::{HASHED, Reservation};
+use super::operator::{SORTED, sorted};
 use crate::error::{Error, Result, SqlState};
 use crate::sql::plan::{AggregateCall, AggregateFunction};
 use crate::sql::types::json::write_string;
@@ -56,19 +57,25 @@ impl Accumulator {
     }
 
     /// Takes the argument of a row, when there is one argument and no order.
-    pub fn add_one(&mut self, value: &Value, call: &AggregateCall, types: &TypeContext) -> Result<()> {
+    pub fn add_one(
+        &mut self,
+        value: &Value,
+        call: &AggregateCall,
+        types: &TypeContext,
+        held: &mut Reservation,
+    ) -> Result<()> {
         if value.is_null() && !keeps_nulls(call.function) {
             return Ok(());
         }
-        match &mut self.distinct {
-            Some(seen) => {
-                if !seen.contains(std::slice::from_ref(value)) && seen.insert(vec![value.clone()]) {
-                    return self.state.add(value, call, types);
-                }
-                Ok(())
+        if let Some(seen) = &mut self.distinct {
+            if seen.contains(std::slice::from_ref(value)) {
+                return Ok(());
             }
-            None => self.state.add(value, call, types),
+            held.hold([value], HASHED)?;
+            seen.insert(vec![value.clone()]);
         }
+        self.state.charge(std::slice::from_ref(value), held)?;
+        self.state.add(value, call, types)
     }
 
     /// Takes the arguments of a row with its sort keys.
@@ -78,24 +85,29 @@ impl Accumulator {
         order: Vec<Value>,
         call: &AggregateCall,
         types: &TypeContext,
+        held: &mut Reservation,
     ) -> Result<()> {
         if args.first().is_some_and(Value::is_null) && !keeps_nulls(call.function) {
             return Ok(());
         }
-        if let Some(seen) = &mut self.distinct
-            && !seen.insert(args.clone())
-        {
-            return Ok(());
+        if let Some(seen) = &mut self.distinct {
+            if !seen.insert(args.clone()) {
+                return Ok(());
+            }
+            held.hold(&args, HASHED)?;
         }
+        self.state.charge(&args, held)?;
         if call.order_by.is_empty() {
             return self.take(&args, call, types);
         }
+        held.hold(order.iter().chain(&args), SORTED)?;
         self.ordered.push((order, args));
         Ok(())
     }
 
     /// Takes what a leaseholder made of `rows` values: their sum, or the best of them.
-    pub fn merge(&mut self, rows: i64, value: &Value, call: &AggregateCall) -> Result<()> {
+    pub fn merge(&mut self, rows: i64, value: &Value, call: &AggregateCall, held: &mut Reservation) -> Result<()> {
+        self.state.charge(std::slice::from_ref(value), held)?;
         let misfit = || Error::internal("a partial aggregate does not fit its function");
         match (&mut self.state, value) {
             _ if rows == 0 => {}
@@ -186,6 +198,17 @@ impl State {
                 _ => State::Moments(0, Numeric::ZERO, Numeric::ZERO),
             },
         }
+    }
+
+    /// Takes the memory for the arguments of one more row. A collection counts twice: its result is a copy.
+    fn charge(&self, args: &[Value], held: &mut Reservation) -> Result<()> {
+        let bytes = match self {
+            State::Text(_) => 2 * args.iter().filter_map(Value::as_str).map(str::len).sum::<usize>(),
+            State::Values(_) | State::Pairs(_) => 2 * args.iter().map(Value::size).sum::<usize>(),
+            State::Best(None) => args.iter().map(Value::heap_size).sum(),
+            _ => return Ok(()),
+        };
+        held.grow(bytes)
     }
 
     fn add(&mut self, value: &Value, call: &AggregateCall, types: &TypeContext) -> Result<()> {

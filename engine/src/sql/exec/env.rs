@@ -2,6 +2,7 @@
 
 use super::cluster::{ClusterCall, ClusterInfo};
 use super::kept::Kept;
+use super::memory::{Reservation, SessionMemory};
 use super::regexes::Regexes;
 use super::sequence::Sequences;
 use super::settings::Settings;
@@ -41,6 +42,8 @@ pub struct Facts {
     pub sequences: Arc<Sequences>,
     /// Sequences of this session.
     pub session_sequences: Arc<SessionSequences>,
+    /// Memory that this session holds.
+    pub memory: Arc<SessionMemory>,
     /// Nodes, ranges and join tokens.
     pub cluster: Arc<dyn ClusterInfo>,
     /// Whether the transaction may not write.
@@ -80,6 +83,8 @@ pub struct Env {
     pub shared: RefCell<Vec<Value>>,
     /// Sets and relations that have been asked more than once.
     pub kept: Kept,
+    /// Memory for rows that stay until the statement ends.
+    pub held: Reservation,
     /// What evaluation did or wants besides its value.
     pub effects: RefCell<Effects>,
     /// The session's settings, as the statement found them.
@@ -149,6 +154,7 @@ impl Env {
             outer: Vec::new(),
             types,
             statement_time,
+            held: facts.memory.reserve("the rows of a statement"),
             facts,
             regexes: Regexes::default(),
             shared: RefCell::default(),

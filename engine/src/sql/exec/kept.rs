@@ -7,9 +7,9 @@
 //! Parts of a program are known by their address: an execution keeps its program to its end, and evaluates nothing else.
 //! The first use goes through the list, the second makes a set of it: most lists are asked once.
 
-use super::Row;
 use super::eval::compare_rows;
 use super::operator::{Table, table};
+use super::{Reservation, Row};
 use crate::sql::plan::CompareOp;
 use crate::sql::types::Value;
 use std::cell::RefCell;
@@ -130,12 +130,13 @@ fn holds_null(value: &Value) -> bool {
 pub struct ByKey {
     rows: Vec<Row>,
     places: Table<Vec<usize>>,
+    _held: Reservation,
 }
 
 impl ByKey {
-    /// Rows with their keys.
-    pub fn new(keyed: Vec<(Vec<Value>, Row)>) -> ByKey {
-        let mut made = ByKey { rows: Vec::with_capacity(keyed.len()), places: table() };
+    /// Rows with their keys, and the memory for them.
+    pub fn new(keyed: Vec<(Vec<Value>, Row)>, held: Reservation) -> ByKey {
+        let mut made = ByKey { rows: Vec::with_capacity(keyed.len()), places: table(), _held: held };
         for (key, row) in keyed {
             if !key.iter().any(Value::is_null) {
                 made.places.entry(key).or_default().push(made.rows.len());

@@ -12,7 +12,7 @@
 //! ```
 //! Operators are pulled: `next` gives a batch of rows or the end. A batch is what one page of a scan gives, so that the
 //! cost of an asynchronous call is paid once for many rows. Long scans leave filters and aggregates to the leaseholders
-//! (`pushdown`).
+//! (`pushdown`). Rows that an operator keeps are charged to the node (`memory`).
 //!
 //! Invariant: evaluating an expression never waits and never reads the map.
 //! Invariant: an execution owns everything that it needs besides the transaction, so that a portal can be suspended.
@@ -27,6 +27,7 @@ mod eval;
 mod function;
 mod kept;
 mod keys;
+mod memory;
 mod notice;
 mod operator;
 mod operator_kernel;
@@ -44,6 +45,7 @@ pub use ddl::{CatalogChange, DdlContext, open_abandoned, run_ddl};
 pub use dml::Inserter;
 pub use env::{Effects, Env, Facts, SessionSequences, pg_to_wall, wall_to_pg};
 pub use keys::ScanLayout;
+pub use memory::{QueryMemory, Reservation, SessionMemory};
 pub use notice::{Notice, Severity};
 pub use program::Program;
 pub use pushdown::RowReduce;

@@ -4,6 +4,7 @@ use super::Row;
 use super::dml;
 use super::env::Env;
 use super::kept::Kept;
+use super::memory::Reservation;
 use super::operator::Operator;
 use super::program::Program;
 use super::sequence;
@@ -97,14 +98,14 @@ impl Context<'_> {
         Ok(())
     }
 
-    /// All rows of a tree.
+    /// An empty reservation of memory.
+    pub fn reserve(&self, purpose: &'static str) -> Reservation {
+        self.env.facts.memory.reserve(purpose)
+    }
+
+    /// All rows of a tree, for a caller that uses them up at once: they are charged only while they are collected.
     pub async fn collect(&mut self, tree: &Arc<super::program::Tree>) -> Result<Vec<Row>> {
-        let mut operator = Operator::new(tree);
-        let mut rows = Vec::new();
-        while let Some(batch) = operator.next(self).await? {
-            rows.extend(batch);
-        }
-        Ok(rows)
+        Operator::new(tree).collect_into(&mut self.reserve("a subquery"), self).await
     }
 }
 
@@ -201,6 +202,7 @@ impl Run {
 pub async fn run_init(context: &mut Context<'_>) -> Result<()> {
     for (kind, tree) in &context.program.init {
         let value = subquery_value(context, kind, tree, &[]).await?;
+        context.env.held.grow(value.heap_size())?;
         context.env.init.push(value);
     }
     Ok(())

@@ -1,6 +1,7 @@
 //! GROUP BY and aggregates. Groups come out in the order in which they were met first.
 
 use super::super::aggregate::Accumulator;
+use super::super::memory::{HASHED, LISTED, Reservation};
 use super::super::program::{Step, Tree};
 use super::super::{Context, Row};
 use super::hash_join::{Table, table};
@@ -19,29 +20,34 @@ use std::sync::Arc;
 pub struct Aggregate {
     tree: Arc<Tree>,
     done: bool,
+    /// Kept until the next call, when the operator above is done with the groups.
+    held: Option<Reservation>,
 }
 
 impl Aggregate {
     /// An operator at its beginning.
     pub fn new(tree: Arc<Tree>) -> Aggregate {
-        Aggregate { tree, done: false }
+        Aggregate { tree, done: false, held: None }
     }
 
     /// All groups.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let Step::Aggregate { groups, aggregates, sets } = &self.tree.step else { return Ok(None) };
         if std::mem::replace(&mut self.done, true) {
+            self.held = None;
             return Ok(None);
         }
         let mut input = Input::new(&self.tree.inputs[0], sets);
         let places = (0..sets.len().max(1)).map(|_| table()).collect();
-        let mut found = Groups { aggregates, states: Vec::new(), places };
+        let held = self.held.insert(context.reserve("an aggregation"));
+        let mut found = Groups { aggregates, held, states: Vec::new(), places };
         let all: Vec<usize> = (0..groups.len()).collect();
         let sets = if sets.is_empty() { std::slice::from_ref(&all) } else { sets.as_slice() };
         // A set without keys has one group, also of no rows.
-        let mut add =
-            |(at, set): (usize, &Vec<usize>)| set.is_empty().then(|| found.add(&masked(&[], groups.len(), set), at));
-        let only: Vec<Option<usize>> = sets.iter().enumerate().map(&mut add).collect();
+        let mut add = |(at, set): (usize, &Vec<usize>)| {
+            set.is_empty().then(|| found.add(&masked(&[], groups.len(), set), at)).transpose()
+        };
+        let only: Vec<Option<usize>> = sets.iter().enumerate().map(&mut add).collect::<Result<_>>()?;
         while let Some(batch) = input.next((groups, aggregates), context).await? {
             let rows = match batch {
                 Batch::Rows(rows) => rows,
@@ -56,11 +62,11 @@ impl Aggregate {
                 for (at, set) in sets.iter().enumerate() {
                     let place = match only[at] {
                         Some(place) => place,
-                        None if set.len() == key.len() => found.place(&key, at),
-                        None => found.place(&masked(&key, groups.len(), set), at),
+                        None if set.len() == key.len() => found.place(&key, at)?,
+                        None => found.place(&masked(&key, groups.len(), set), at)?,
                     };
                     for (state, call) in found.states[place].2.iter_mut().zip(aggregates) {
-                        feed(state, call, row, context)?;
+                        feed(state, call, row, found.held, context)?;
                     }
                 }
             }
@@ -122,6 +128,7 @@ struct Groups<'a> {
     states: Vec<(Row, usize, Vec<Accumulator>)>,
     /// For each grouping set, the groups by their keys.
     places: Vec<Table<usize>>,
+    held: &'a mut Reservation,
 }
 
 impl Groups<'_> {
@@ -130,27 +137,29 @@ impl Groups<'_> {
         for group in groups {
             interrupt::turn(1).await?;
             let (key, partials) = group.split_at(width);
-            let place = self.place(key, 0);
+            let place = self.place(key, 0)?;
             let states = self.states[place].2.iter_mut().zip(self.aggregates);
             for ((state, call), [rows, value]) in states.zip(partials.as_chunks().0) {
-                state.merge(rows.as_i64().unwrap_or(0), value, call)?;
+                state.merge(rows.as_i64().unwrap_or(0), value, call, self.held)?;
             }
         }
         Ok(())
     }
 
-    fn place(&mut self, key: &[Value], set: usize) -> usize {
+    fn place(&mut self, key: &[Value], set: usize) -> Result<usize> {
         match self.places[set].get(key) {
-            Some(place) => *place,
+            Some(place) => Ok(*place),
             None => self.add(key, set),
         }
     }
 
-    fn add(&mut self, key: &[Value], set: usize) -> usize {
+    fn add(&mut self, key: &[Value], set: usize) -> Result<usize> {
+        let states = self.aggregates.len() * size_of::<Accumulator>();
+        self.held.hold(key, HASHED + 2 * LISTED + size_of_val(key) + states)?;
         let place = self.states.len();
         self.places[set].insert(key.to_vec(), place);
         self.states.push((key.to_vec(), set, start(self.aggregates)));
-        place
+        Ok(place)
     }
 }
 
@@ -158,7 +167,13 @@ fn start(aggregates: &[AggregateCall]) -> Vec<Accumulator> {
     aggregates.iter().map(Accumulator::new).collect()
 }
 
-fn feed(state: &mut Accumulator, call: &AggregateCall, row: &[Value], context: &Context<'_>) -> Result<()> {
+fn feed(
+    state: &mut Accumulator,
+    call: &AggregateCall,
+    row: &[Value],
+    held: &mut Reservation,
+    context: &Context<'_>,
+) -> Result<()> {
     if let Some(filter) = &call.filter
         && !context.env.holds(filter, row)?
     {
@@ -166,9 +181,9 @@ fn feed(state: &mut Accumulator, call: &AggregateCall, row: &[Value], context: &
     }
     if let ([arg], true) = (call.args.as_slice(), call.order_by.is_empty()) {
         let value = context.env.look(arg, row)?;
-        return state.add_one(&value, call, &context.env.types);
+        return state.add_one(&value, call, &context.env.types, held);
     }
     let args = context.env.eval_all(&call.args, row)?;
     let order = call.order_by.iter().map(|key| context.env.eval(&key.expr, row)).collect::<Result<_>>()?;
-    state.add(args, order, call, &context.env.types)
+    state.add(args, order, call, &context.env.types, held)
 }

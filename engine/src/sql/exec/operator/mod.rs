@@ -26,7 +26,7 @@ mod set;
 mod sort;
 
 use super::program::{Step, Tree};
-use super::{Context, Row};
+use super::{Context, Reservation, Row};
 use crate::error::Result;
 use crate::sql::types::Value;
 use crate::stack;
@@ -35,7 +35,7 @@ use quorate_net::runtime::boxed;
 use std::sync::Arc;
 
 pub use hash_join::{Table, table};
-pub use sort::{compare_keys, sorted};
+pub use sort::{SORTED, compare_keys, sorted};
 
 /// Rows that are made at a time, where an operator has the choice.
 const BATCH: usize = 1_024;
@@ -111,10 +111,21 @@ impl Operator {
         }
     }
 
-    /// All rows that are left.
+    /// All rows that are left, charged to `held`.
+    pub async fn collect_into(&mut self, held: &mut Reservation, context: &mut Context<'_>) -> Result<Vec<Row>> {
+        let mut rows = Vec::new();
+        while let Some(batch) = self.next(context).await? {
+            held.hold_rows(&batch)?;
+            rows.extend(batch);
+        }
+        Ok(rows)
+    }
+
+    /// All rows that are left, charged until the statement ends.
     pub async fn collect(&mut self, context: &mut Context<'_>) -> Result<Vec<Row>> {
         let mut rows = Vec::new();
         while let Some(batch) = self.next(context).await? {
+            context.env.held.hold_rows(&batch)?;
             rows.extend(batch);
         }
         Ok(rows)

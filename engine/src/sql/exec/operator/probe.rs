@@ -2,6 +2,7 @@
 //! it. From its second run on, the relation is read no more, but asked by key.
 
 use super::super::kept::{ByKey, Next};
+use super::super::memory::{HASHED, LISTED};
 use super::super::program::{Step, Tree};
 use super::super::{Context, Row};
 use super::{BATCH, Operator, some_rows};
@@ -73,19 +74,24 @@ impl Probe {
     }
 }
 
-/// All rows by their keys; `None` if there are too many.
+/// All rows by their keys; `None` if there are too many, or the memory does not suffice.
 async fn by_key(mut input: Operator, keys: &[Expr], context: &mut Context<'_>) -> Result<Option<ByKey>> {
     let mut keyed = Vec::new();
+    let mut held = context.reserve("a subquery");
     while let Some(batch) = input.next(context).await? {
         for row in batch {
             interrupt::turn(1).await?;
-            keyed.push((context.env.eval_all(keys, &row)?, row));
+            let key = context.env.eval_all(keys, &row)?;
+            if held.hold(key.iter().chain(&row), HASHED + LISTED).is_err() {
+                return Ok(None);
+            }
+            keyed.push((key, row));
         }
         if keyed.len() > MOST_ROWS {
             return Ok(None);
         }
     }
-    Ok(Some(ByKey::new(keyed)))
+    Ok(Some(ByKey::new(keyed, held)))
 }
 
 /// The next rows that have these keys.

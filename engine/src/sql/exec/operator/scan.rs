@@ -20,7 +20,7 @@ use super::super::program::{Step, Tree};
 use super::super::{Context, Row};
 use super::reduced::{Batch, Evaluation};
 use super::some_rows;
-use super::sort::sorted;
+use super::sort::{SORTED, sorted};
 use crate::error::{Error, Result, SqlState};
 use crate::sql::plan::fragment::Grouping;
 use crate::sql::plan::{Lock, Scan};
@@ -38,6 +38,8 @@ const FIRST_PAGE: u64 = 256;
 const FIRST_FETCHES: u64 = 16;
 /// Entries of later pages at most.
 const MAX_PAGE: u64 = 8_192;
+/// Bytes of later pages, if their entries are as large as those before.
+const MAX_PAGE_BYTES: u64 = 16 << 20;
 /// One more row may be locked at once for so many that those above have dropped.
 const DROPPED_PER_SPARE: u64 = 8;
 
@@ -191,6 +193,7 @@ impl ScanOperator {
     /// Keys of all rows that pass the filter, in the wanted order.
     async fn sorted(&mut self, scan: &Scan, layout: &ScanLayout, context: &mut Context<'_>) -> Result<Vec<Vec<u8>>> {
         let mut found = Vec::new();
+        let mut held = context.reserve("a sort");
         while let Some(span) = self.spans.pop_front() {
             super::give_way().await;
             let request = quorate_txn::Scan {
@@ -207,7 +210,9 @@ impl ScanOperator {
                 let row = layout.decode_row(&value)?;
                 if passes(scan, &row, context).await? {
                     let by = scan.sort.iter().map(|key| context.env.eval(&key.expr, &row));
-                    found.push((by.collect::<Result<Vec<Value>>>()?, key.to_vec()));
+                    let by = by.collect::<Result<Vec<Value>>>()?;
+                    held.hold(&by, SORTED + key.len())?;
+                    found.push((by, key.to_vec()));
                 }
             }
         }
@@ -226,12 +231,14 @@ impl ScanOperator {
             Some(most) if scan.filter.is_none() => most.min(MAX_PAGE),
             _ => self.page,
         };
-        self.page = (self.page * 2).min(MAX_PAGE);
         let lock = if in_scan { lock_request(scan.lock) } else { None };
         let looks_only = lock.is_none() && skips_locked(scan);
         let request = quorate_txn::Scan { span, limit: Some(limit), reverse: scan.reverse, lock, looks_only };
         let used = if layout.is_primary { &layout.used } else { &None };
         let page = context.txn.scan_columns(request, used).await?;
+        let bytes: usize = page.pairs.iter().map(|(_, value)| value.len()).sum();
+        let fitting = (MAX_PAGE_BYTES * page.pairs.len() as u64).checked_div(bytes as u64).unwrap_or(MAX_PAGE);
+        self.page = (self.page * 2).min(fitting).clamp(1, MAX_PAGE);
         self.evaluation.count(page.pairs.len(), page.resume.is_some());
         if let Some(resume) = page.resume {
             self.spans.push_front(resume);

@@ -1,5 +1,6 @@
 //! DISTINCT, UNION ALL, UNION, EXCEPT and INTERSECT. Rows count as equal if none of their values is distinct.
 
+use super::super::memory::{HASHED, Reservation};
 use super::super::program::{Step, Tree};
 use super::super::{Context, Row};
 use super::hash_join::{Table, table};
@@ -18,13 +19,14 @@ pub struct Set {
     seen: Table<usize>,
     last: Option<Vec<Value>>,
     prepared: bool,
+    held: Option<Reservation>,
 }
 
 impl Set {
     /// An operator at its beginning.
     pub fn new(tree: Arc<Tree>) -> Set {
         let inputs = tree.inputs.iter().map(Operator::new).collect();
-        Set { tree, inputs, current: 0, seen: table(), last: None, prepared: false }
+        Set { tree, inputs, current: 0, seen: table(), last: None, prepared: false, held: None }
     }
 
     /// The next rows.
@@ -33,9 +35,16 @@ impl Set {
         if let Step::SetOp(SetOperation::Except | SetOperation::Intersect, _) = &tree.step
             && !std::mem::replace(&mut self.prepared, true)
         {
-            for row in self.inputs[1].collect(context).await? {
-                interrupt::turn(1).await?;
-                *self.seen.entry(row).or_default() += 1;
+            while let Some(batch) = self.inputs[1].next(context).await? {
+                for row in batch {
+                    interrupt::turn(1).await?;
+                    if let Some(count) = self.seen.get_mut(&row) {
+                        *count += 1;
+                    } else {
+                        self.hold(&row, context)?;
+                        self.seen.insert(row, 1);
+                    }
+                }
             }
             self.inputs.truncate(1);
         }
@@ -44,17 +53,26 @@ impl Set {
                 self.current += 1;
                 continue;
             };
+            let seen = self.seen.len();
             match &tree.step {
                 Step::Distinct(Some(on)) => self.first_of_each(on, &mut batch, context)?,
                 Step::Distinct(None) | Step::SetOp(SetOperation::Union, _) => batch.retain(|row| self.is_new(row)),
                 Step::SetOp(operation, all) => batch.retain(|row| self.survives(*operation, *all, row)),
                 _ => {}
             }
+            // Where rows are remembered, they are those that come out.
+            if self.seen.len() > seen {
+                batch.iter().try_for_each(|row| self.hold(row, context))?;
+            }
             if let Some(rows) = some_rows(batch) {
                 return Ok(Some(rows));
             }
         }
         Ok(None)
+    }
+
+    fn hold(&mut self, row: &Row, context: &Context<'_>) -> Result<()> {
+        self.held.get_or_insert_with(|| context.reserve("distinct rows")).hold(row, HASHED)
     }
 
     fn is_new(&mut self, row: &Row) -> bool {

@@ -1,0 +1,44 @@
+//! How much memory the process may use, for limits that the options leave open.
+
+use std::fs::read_to_string;
+use std::path::Path;
+
+/// Assumed where the system does not say.
+const UNKNOWN_MEMORY: u64 = 8 << 30;
+
+/// Bytes of the machine's memory, or the lowest limit of the control groups around this process.
+pub(super) fn memory() -> u64 {
+    memory_in(|path| read_to_string(path).ok())
+}
+
+fn memory_in(read: impl Fn(&Path) -> Option<String>) -> u64 {
+    let field = |file: &str, name: &str| {
+        read(Path::new(file))?.lines().find_map(|line| Some(line.strip_prefix(name)?.trim().to_owned()))
+    };
+    let kib = field("/proc/meminfo", "MemTotal:").and_then(|text| text.strip_suffix(" kB")?.parse::<u64>().ok());
+    let group = field("/proc/self/cgroup", "0::/").unwrap_or_default();
+    let root = Path::new("/sys/fs/cgroup");
+    let version_2 = Path::new(&group).ancestors().map(|group| root.join(group).join("memory.max"));
+    let files = version_2.chain([root.join("memory/memory.limit_in_bytes")]);
+    let limits = files.filter_map(|file| read(&file)?.trim().parse().ok());
+    limits.fold(kib.map_or(UNKNOWN_MEMORY, |kib| kib << 10), u64::min)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_lowest_limit_counts() {
+        let files = [
+            ("/proc/meminfo", "MemTotal:    4 kB\nMemFree:  1 kB\n"),
+            ("/proc/self/cgroup", "0::/services/db\n"),
+            ("/sys/fs/cgroup/services/db/memory.max", "max\n"),
+            ("/sys/fs/cgroup/services/memory.max", "1000\n"),
+        ];
+        let with = |count: usize| {
+            memory_in(|path| files[..count].iter().find(|file| Path::new(file.0) == path).map(|file| file.1.to_owned()))
+        };
+        assert_eq!([0, 3, 4].map(with), [UNKNOWN_MEMORY, 4096, 1000]);
+    }
+}
