@@ -8,7 +8,7 @@
 //!   version   known to              adds
 //!   1         0.1.0 and later       -
 //!   2         later than 0.1.0      LockGrants, Definitions
-//!   3         later than 0.1.0      Planner, Reductions
+//!   3         later than 0.1.0      Planner, Reductions, Jobs
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it (`engine/src/node/version.rs`). Here is the
 //! switch that all layers ask: one atomic number, shared by everybody who has a [`crate::StoreHandle`].
@@ -38,6 +38,8 @@ pub enum Feature {
     Planner,
     /// Scans that the leaseholder filters and aggregates.
     Reductions,
+    /// The call that lists the running statements of a node.
+    Jobs,
 }
 
 impl Feature {
@@ -46,7 +48,7 @@ impl Feature {
     pub const fn since(self) -> u16 {
         match self {
             Feature::LockGrants | Feature::Definitions => 2,
-            Feature::Planner | Feature::Reductions => 3,
+            Feature::Planner | Feature::Reductions | Feature::Jobs => 3,
         }
     }
 }

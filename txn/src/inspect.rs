@@ -4,10 +4,12 @@
 //! one moment, and nothing is decided by them.
 
 use crate::api::{LockMode, RecordKey, RegisterState};
+use crate::jobs::{Job, JobStatus};
 use crate::trace::CommitPath;
 use crate::{Attempt, TxnId};
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
+use quorate_net::Runtime;
 use quorate_storage::RangeId;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -78,8 +80,9 @@ pub struct Work {
 }
 
 /// The transactions of a gateway that have begun and not ended.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Open {
+    runtime: Runtime,
     /// By the ID at which they began and the counter of their first attempt. Held for one change or lookup.
     transactions: Mutex<BTreeMap<(TxnId, u64), Working>>,
 }
@@ -88,10 +91,15 @@ pub(crate) struct Open {
 struct Working {
     attempt: Attempt,
     /// Session and statement, as far as they were told.
-    at: Option<(i32, Arc<str>)>,
+    at: Option<Arc<Job>>,
 }
 
 impl Open {
+    /// None yet.
+    pub fn new(runtime: Runtime) -> Open {
+        Open { runtime, transactions: Mutex::default() }
+    }
+
     /// A transaction begins with this attempt.
     pub fn begins(&self, first: Attempt) {
         self.transactions.lock().insert((first.birth, first.counter), Working { attempt: first, at: None });
@@ -105,9 +113,9 @@ impl Open {
     }
 
     /// It runs a statement for a session.
-    pub fn works_on(&self, first: Attempt, session: i32, statement: Arc<str>) {
+    pub fn works_on(&self, first: Attempt, job: Arc<Job>) {
         if let Some(working) = self.transactions.lock().get_mut(&(first.birth, first.counter)) {
-            working.at = Some((session, statement));
+            working.at = Some(job);
         }
     }
 
@@ -125,12 +133,24 @@ impl Open {
     pub fn list(&self) -> Vec<Work> {
         let all = self.transactions.lock();
         let work = |working: &Working| {
-            let (session, statement) = working.at.as_ref()?;
-            let statement = without_password(statement).chars().take(MOST_TEXT).collect();
-            Some(Work { attempt: working.attempt, session: *session, statement })
+            let job = working.at.as_ref()?;
+            Some(Work { attempt: working.attempt, session: job.session, statement: shown_statement(&job.statement) })
         };
         all.values().filter_map(work).take(MOST).collect()
     }
+
+    /// The statements that run.
+    pub fn jobs(&self) -> Vec<JobStatus> {
+        let jobs: Vec<Arc<Job>> = self.transactions.lock().values().filter_map(|working| working.at.clone()).collect();
+        let now = self.runtime.now();
+        jobs.iter().filter_map(|job| job.status(now)).take(MOST).collect()
+    }
+}
+
+/// What other sessions may see of a statement.
+pub(crate) fn shown_statement(text: &str) -> String {
+    let end = text.char_indices().nth(MOST_TEXT).map_or(text.len(), |(at, _)| at);
+    without_password(&text[..end]).to_owned()
 }
 
 /// The text up to a password that it gives to a role; others may see the rest.

@@ -28,6 +28,7 @@ pub mod detached;
 mod error;
 mod ids;
 pub mod inspect;
+pub mod jobs;
 pub mod lock;
 pub mod mvcc;
 pub mod oracle;

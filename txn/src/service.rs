@@ -34,6 +34,8 @@ pub mod kind {
     pub const ALIVE: u16 = 0x0204;
     /// Asks for an [`crate::inspect::Inspection`].
     pub const INSPECT: u16 = 0x0205;
+    /// Asks for a list of [`crate::jobs::JobStatus`]. Known since `Feature::Jobs`.
+    pub const JOBS: u16 = 0x0210;
     /// The leader of r2 asks whether a replica is still in its term: a [`crate::oracle::Witness`]; answered by a `bool`.
     pub const TERM: u16 = 0x0206;
     /// A node tells who waits for locks: a [`crate::deadlock::Report`].

@@ -270,6 +270,10 @@ impl Session {
 
     /// Commits what is open, block or not.
     pub(super) async fn commit_block(&mut self) -> Result<(), Error> {
+        if self.block.as_ref().is_some_and(|block| block.explicit) {
+            self.begin_job("COMMIT".into());
+        }
+        let _committing = self.job.commit();
         let protocol = self.settings.derived().commit_protocol;
         let Some(block) = &mut self.block else { return Ok(()) };
         let result = match block.txn.take() {

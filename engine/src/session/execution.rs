@@ -243,10 +243,9 @@ impl Session {
         if let Some(block) = &mut self.block {
             block.alone = alone;
             block.found = None;
-            if let Some(txn) = &mut block.txn {
-                txn.works_on(self.process_id, Arc::clone(&prepared.sql));
-            }
         }
+        self.begin_job(Arc::clone(&prepared.sql));
+        let _running = self.job.run();
         let mark = self.mark();
         let result = match self.plan_of(prepared) {
             Ok(planned) => match self.permit(&planned) {

@@ -15,6 +15,7 @@ use crate::sql::exec::settings::Settings;
 use crate::sql::exec::{Env, Facts, SessionMemory, SessionSequences, wall_to_pg};
 use crate::sql::types::{ObjectKind, TextStyle, TypeContext, Value};
 use futures::future::BoxFuture;
+use quorate_txn::jobs::Job;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -72,6 +73,8 @@ pub struct Session {
     pub(super) cursors: BTreeMap<String, SqlCursor>,
     pub(super) cancel: CancelHandle,
     pub(super) sequences: Arc<SessionSequences>,
+    /// The statement that runs, or ran last.
+    pub(super) job: Arc<Job>,
     pub(super) memory: Arc<SessionMemory>,
     pub(super) path: Arc<SearchPath>,
     /// Names for `regclass`, made for a view and a path.
@@ -100,6 +103,7 @@ impl Session {
         let enters = params.process_id == 0;
         let backend = enters.then(|| gateway.backends.enter(cancel.clone())).flatten();
         Session {
+            job: Job::new(0, Arc::default(), Arc::default(), gateway.runtime.now()),
             memory: gateway.memory.session(),
             gateway,
             user: params.user.into(),
@@ -239,9 +243,17 @@ impl Session {
         notices
     }
 
-    /// The number that `pg_backend_pid` and `quorate.locks` show.
-    pub(crate) fn process_id(&self) -> i32 {
+    /// The number by which `pg_backend_pid()` and SHOW JOBS know the session.
+    pub fn process_id(&self) -> i32 {
         self.process_id
+    }
+
+    /// A statement begins in the open transaction.
+    pub(super) fn begin_job(&mut self, statement: Arc<str>) {
+        self.job = Job::new(self.process_id, self.user.clone(), statement, self.gateway.runtime.now());
+        if let Some(txn) = self.block.as_mut().and_then(|block| block.txn.as_mut()) {
+            txn.works_on(self.job.clone());
+        }
     }
 
     /// Cancels what runs, from another task.
@@ -323,6 +335,7 @@ impl Session {
             runtime: self.gateway.runtime.clone(),
             sequences: self.gateway.sequences.clone(),
             session_sequences: self.sequences.clone(),
+            job: self.job.run(),
             memory: self.memory.clone(),
             cluster: self.gateway.cluster.clone(),
             read_only: block.read_only,

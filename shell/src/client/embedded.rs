@@ -127,6 +127,10 @@ impl Connection for Embedded {
         Canceller::Local(self.session.cancel_handle())
     }
 
+    fn process_id(&self) -> i32 {
+        self.session.process_id()
+    }
+
     fn is_closed(&self) -> bool {
         self.closed
     }

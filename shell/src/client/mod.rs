@@ -119,6 +119,8 @@ pub trait Connection: Send {
     fn status(&self) -> Status;
     /// Cancels what runs, from another task.
     fn canceller(&self) -> Canceller;
+    /// The number by which the server knows the session.
+    fn process_id(&self) -> i32;
     /// Whether nothing can be run any more.
     fn is_closed(&self) -> bool;
     /// The database of the session.

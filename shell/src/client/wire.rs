@@ -405,6 +405,10 @@ impl Connection for Wire {
         Canceller::Remote(self.key.clone())
     }
 
+    fn process_id(&self) -> i32 {
+        self.key.process_id
+    }
+
     fn is_closed(&self) -> bool {
         self.closed
     }

@@ -180,9 +180,9 @@ impl Shell {
         let Some(connection) = self.connection.as_mut() else { return Err(SqlError::connection("no connection")) };
         let canceller = connection.canceller();
         self.running.store(true, Ordering::Release);
-        let waiting = Waiting::begin(&runtime, shows_waiting);
+        let waiting = shows_waiting.then(|| Waiting::begin(&runtime, &self.connector, connection.as_ref()));
         let result = runtime.block_on(interruptible(canceller, connection.run(sql, out)));
-        waiting.end(&runtime);
+        drop(waiting);
         self.running.store(false, Ordering::Release);
         match result {
             None => {

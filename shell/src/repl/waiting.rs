@@ -1,40 +1,125 @@
-//! A line that tells a person how long a statement has been running; it goes away with the statement.
+//! A line that shows how far a long statement has come; it goes away with the statement.
+//!
+//! ```text
+//!  running 3 s   1,200,000 rows written, 400,000/s   ^C cancels
+//!  running 5 s   [########............] 17/42 ranges   ^C cancels
+//! ```
+//! The figures come from `quorate.jobs`, through a second session. Where that cannot be had, the line shows the time alone.
 
+use super::run::grouped;
+use crate::client::{Connection, Connector, Row, SqlError, fetch};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::runtime::Handle;
+use tokio::sync::watch;
 use tokio::task::JoinHandle;
+use tokio::time::{Instant, sleep};
 
 /// Shorter statements show nothing.
 const PATIENCE: Duration = Duration::from_secs(2);
+/// Time between two questions, and between two drawings.
+const REFRESH: Duration = Duration::from_millis(500);
+/// Characters of the bar.
+const BAR: usize = 20;
 
-/// The line; erased by [`Waiting::end`].
+/// The line; erased when it is dropped, which must happen outside of the runtime.
 pub(super) struct Waiting {
-    task: Option<JoinHandle<()>>,
+    runtime: Handle,
+    task: JoinHandle<()>,
 }
 
 impl Waiting {
-    /// A line on standard error, if `shown`.
-    pub(super) fn begin(runtime: &Handle, shown: bool) -> Waiting {
-        let task = shown.then(|| {
-            runtime.spawn(async {
-                tokio::time::sleep(PATIENCE).await;
-                for seconds in PATIENCE.as_secs().. {
-                    eprint!("\r running {seconds} s   ^C cancels ");
-                    tokio::time::sleep(Duration::from_secs(1)).await;
+    /// A line on standard error for the statement that `connection` is about to run.
+    pub(super) fn begin(runtime: &Handle, connector: &Arc<dyn Connector>, connection: &dyn Connection) -> Waiting {
+        let (connector, database, session) =
+            (connector.clone(), connection.database().to_owned(), connection.process_id());
+        let task = runtime.spawn(async move {
+            let began = Instant::now();
+            sleep(PATIENCE).await;
+            let (found, job) = watch::channel(None);
+            let asking = async {
+                if let Err(error) = ask(&*connector, &database, session, &found).await {
+                    tracing::debug!(error = error.message, "the progress of the statement is not known");
+                    found.send_replace(None);
                 }
-            })
+            };
+            tokio::join!(asking, draw(began, job));
         });
-        Waiting { task }
+        Waiting { runtime: runtime.clone(), task }
     }
+}
 
-    /// Erases the line, if it was drawn.
-    pub(super) fn end(self, runtime: &Handle) {
-        let Some(task) = self.task else { return };
-        task.abort();
+impl Drop for Waiting {
+    fn drop(&mut self) {
+        self.task.abort();
         // After this the task draws no more.
-        let ended = runtime.block_on(task);
-        if ended.is_err() {
+        if self.runtime.block_on(&mut self.task).is_err() {
             eprint!("\r\x1b[K");
         }
+    }
+}
+
+async fn ask(
+    connector: &dyn Connector,
+    database: &str,
+    session: i32,
+    found: &watch::Sender<Option<Row>>,
+) -> Result<(), SqlError> {
+    let sql =
+        format!("SELECT state, rows_read, rows_written, done, total, unit FROM quorate.jobs WHERE session = {session}");
+    let mut connection = connector.connect(Some(database)).await?;
+    loop {
+        found.send_replace(fetch(connection.as_mut(), &sql).await?.pop());
+        sleep(REFRESH).await;
+    }
+}
+
+async fn draw(began: Instant, mut job: watch::Receiver<Option<Row>>) {
+    loop {
+        let line = line(began.elapsed(), job.borrow_and_update().as_deref().unwrap_or_default());
+        eprint!("\r {line}   ^C cancels \x1b[K");
+        tokio::select! {
+            Ok(()) = job.changed() => {}
+            () = sleep(2 * REFRESH) => {}
+        }
+    }
+}
+
+/// The text for a row of the query in [`ask`].
+fn line(elapsed: Duration, job: &[Option<String>]) -> String {
+    let seconds = elapsed.as_secs();
+    let [Some(state), read, written, done, total, unit] = job else { return format!("running {seconds} s") };
+    let number = |field: &Option<String>| field.as_ref().and_then(|text| text.parse::<usize>().ok()).unwrap_or(0);
+    let [read, written, done, total] = [read, written, done, total].map(number);
+    let (rows, verb) = if written > 0 { (written, "written") } else { (read, "read") };
+    let progress = match unit {
+        Some(unit) if total > 1 => {
+            let filled = "#".repeat(done.min(total).saturating_mul(BAR) / total);
+            format!("   [{filled:.<BAR$}] {}/{} {unit}", grouped(done), grouped(total))
+        }
+        _ if rows == 0 => String::new(),
+        _ => format!("   {} rows {verb}, {}/s", grouped(rows), grouped((rows as f64 / elapsed.as_secs_f64()) as usize)),
+    };
+    format!("{state} {seconds} s{progress}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shows_a_bar_if_the_size_is_known_and_else_the_rows() {
+        let shown = |job: &str| {
+            let job: Row = job.split(',').map(|field| (!field.is_empty()).then(|| field.to_owned())).collect();
+            line(Duration::from_secs(4), &job)
+        };
+        assert_eq!(shown(""), "running 4 s");
+        assert_eq!(shown("running,0,0,,,"), "running 4 s");
+        assert_eq!(shown("running,8000,0,0,1,ranges"), "running 4 s   8,000 rows read, 2,000/s");
+        assert_eq!(shown("running,8000,400,,,"), "running 4 s   400 rows written, 100/s");
+        assert_eq!(
+            shown("committing,0,9,1000,4000,writes"),
+            "committing 4 s   [#####...............] 1,000/4,000 writes"
+        );
     }
 }

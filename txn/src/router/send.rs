@@ -5,11 +5,11 @@ use super::directory::{DirectoryReply, DirectoryRequest, DirectoryService};
 use crate::api::{RangeRequest, Reply, Request};
 use crate::columns::ReadSpan;
 use crate::error::{Error, Result};
-use crate::inspect::Inspection;
 use crate::participant::{Alive, Participants};
 use crate::service::{Caller, MOST_BYTES, Peers, REQUEST_BACKOFF, kind};
 use crate::tasks::Tasks;
 use crate::timing::{LEADER_CHECK, RANGE_CALL, UNAVAILABLE_AFTER};
+use bincode::Decode;
 use bytes::Bytes;
 use futures::future::join_all;
 use parking_lot::RwLock;
@@ -352,12 +352,12 @@ impl Router {
         }
     }
 
-    /// What the other nodes that are connected have to show.
-    pub async fn inspect_others(&self) -> Vec<(NodeId, Inspection)> {
+    /// What the other nodes that are connected answer to a call of `kind` without payload.
+    pub async fn ask_others<T: Decode<()>>(&self, kind: u16) -> Vec<(NodeId, T)> {
         let Some(transport) = &self.peers.transport else { return Vec::new() };
         let connected = transport.reachable().into_iter().filter(|(_, connected)| *connected);
         let ask = connected.map(|(peer, _)| async move {
-            let message = Message { kind: kind::INSPECT, payload: Bytes::new() };
+            let message = Message { kind, payload: Bytes::new() };
             let bytes = transport.call(peer, message, ANNOUNCING).await.ok()?;
             Some((NodeId(peer.0), codec::decode(&bytes, MOST_BYTES).ok()?))
         });

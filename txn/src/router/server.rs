@@ -54,6 +54,7 @@ impl Server {
                 let witness: Witness = codec::decode(payload, MOST_BYTES).ok()?;
                 Some(Bytes::from(codec::encode(&witness.confirms(self.node, &self.store))))
             }
+            kind::JOBS => Some(Bytes::from(codec::encode(&self.open.jobs()))),
             kind::INSPECT => Some(Bytes::from(codec::encode(&self.inspect()))),
             _ => None,
         }

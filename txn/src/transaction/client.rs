@@ -9,17 +9,18 @@ use crate::coordinator::Coordinator;
 use crate::deadlock::{Detector, watch};
 use crate::error::{Error, Result};
 use crate::inspect::{Commits, Inspection, Open};
+use crate::jobs::JobStatus;
 use crate::oracle::{OracleClient, OracleService, Reading};
 use crate::participant::{Alive, Ids, Participants, Resolver};
 use crate::router::{DirectoryService, Router, Server};
-use crate::service::{Caller, Peers};
+use crate::service::{Caller, Peers, kind};
 use crate::tasks::Tasks;
 use crate::timing::GATEWAY_HEARTBEAT;
 use crate::{Attempt, CommitPath, CommitToken, StartId, TxnId, TxnStatus};
 use parking_lot::Mutex;
 use quorate_net::{Runtime, Transport};
 use quorate_storage::scratch::Scratch;
-use quorate_storage::{ClusterVersion, Engine, NodeId, StoreHandle};
+use quorate_storage::{ClusterVersion, Engine, Feature, NodeId, StoreHandle};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -112,7 +113,7 @@ impl Client {
         let detector = Arc::new(Detector::new(store.clone(), peers.runtime.clone()));
         let services = (Arc::clone(oracle.service()), Arc::clone(router.directory_service()), Arc::clone(&detector));
         let commits = Arc::new(Commits::default());
-        let open = Arc::new(Open::default());
+        let open = Arc::new(Open::new(peers.runtime.clone()));
         let shown = (Arc::clone(&commits), Arc::clone(&open));
         let server = Server::new((node, store), Arc::clone(&participants), services, shown);
         let ids = Arc::new(oracle.clone());
@@ -309,8 +310,17 @@ impl Client {
     /// What each node that can be reached has to show, this one first.
     pub async fn inspect(&self) -> Vec<(NodeId, Inspection)> {
         let mut all = vec![(self.shared.node, self.shared.server.inspect())];
-        all.extend(self.router().inspect_others().await);
+        all.extend(self.router().ask_others(kind::INSPECT).await);
         all
+    }
+
+    /// The statements that run on this node and, once all nodes can be asked for theirs, on those that can be reached.
+    pub async fn jobs(&self) -> Vec<(NodeId, JobStatus)> {
+        let mut all = vec![(self.shared.node, self.shared.open.jobs())];
+        if self.version().has(Feature::Jobs) {
+            all.extend(self.router().ask_others(kind::JOBS).await);
+        }
+        all.into_iter().flat_map(|(node, jobs)| jobs.into_iter().map(move |job| (node, job))).collect()
     }
 
     /// The timestamp oracle.

@@ -11,6 +11,7 @@ use super::reads::{MOST_BYTES, MOST_SPANS, ReadSet};
 use super::speculation::Speculated;
 use crate::api::{Base, Holding, Request, TxnMeta};
 use crate::error::{Error, Result, RetryReason};
+use crate::jobs::Job;
 use crate::lock::Grant;
 use crate::oracle::{CommitIds, Reading};
 use crate::router::Router;
@@ -157,8 +158,8 @@ impl Transaction {
     }
 
     /// Tells what the transaction is at, to be shown to people: a statement of a session.
-    pub fn works_on(&mut self, session: i32, statement: Arc<str>) {
-        self.client.open().works_on(self.first, session, statement);
+    pub fn works_on(&mut self, job: Arc<Job>) {
+        self.client.open().works_on(self.first, job);
     }
 
     /// Goes on as another attempt.

@@ -17,6 +17,9 @@ mod deadlock;
 mod deep;
 mod expressions;
 mod golden;
+mod jobs;
+mod memory;
+mod pushdown;
 mod rights;
 mod speed;
 mod timeout;
@@ -41,6 +44,22 @@ pub(super) async fn connect(gateway: Arc<Gateway>, database: &str) -> Result<Ses
     let mut session = Session::new(gateway, params);
     session.start().await?;
     Ok(session)
+}
+
+/// What comes back for `sql`, or its error.
+async fn answer(session: &mut Session, sql: &str) -> String {
+    let mut lines = Lines::default();
+    match session.simple(sql, &mut lines).await {
+        Ok(_) => lines.text,
+        Err(error) => show_error(&error, sql),
+    }
+}
+
+/// Runs statements that must succeed, each on its own.
+async fn run_all(session: &mut Session, statements: &[&str]) {
+    for sql in statements {
+        session.simple(sql, &mut Lines::default()).await.unwrap();
+    }
 }
 
 /// Writes what comes back as lines.

@@ -276,7 +276,7 @@ impl AclItem {
 fn is_secret(table: &VirtualTable) -> bool {
     const OF_POSTGRESQL: [&str; 4] = ["pg_authid", "pg_shadow", "pg_user_mapping", "pg_subscription"];
     match table.schema {
-        system::QUORATE_ID => !matches!(table.name, "nodes" | "commits"),
+        system::QUORATE_ID => !matches!(table.name, "nodes" | "commits" | "jobs"),
         system::PG_CATALOG_ID => OF_POSTGRESQL.contains(&table.name),
         _ => false,
     }

@@ -206,19 +206,19 @@ pub async fn rows(name: &str, cluster: &dyn ClusterInfo, view: &CatalogView) -> 
 }
 
 /// The columns of a table of the schema `quorate`, in the order of the catalog.
-struct Layout {
+pub(super) struct Layout {
     table: &'static str,
     columns: Vec<&'static str>,
 }
 
 impl Layout {
-    fn of(table: &'static str) -> Layout {
+    pub(super) fn of(table: &'static str) -> Layout {
         let defined = system::by_name(system::QUORATE_ID, table);
         Layout { table, columns: defined.iter().flat_map(|table| &table.columns).map(|(name, _)| *name).collect() }
     }
 
     /// A row from one value for each column, in any order.
-    fn row<const N: usize>(&self, mut values: [(&str, Value); N]) -> Row {
+    pub(super) fn row<const N: usize>(&self, mut values: [(&str, Value); N]) -> Row {
         values.sort_by_key(|(name, _)| self.columns.iter().position(|column| column == name));
         let names = values.each_ref().map(|(name, _)| *name);
         assert_eq!(self.columns, names, "a row of quorate.{} names each column of the catalog once", self.table);
@@ -390,7 +390,7 @@ fn text(text: impl Into<Text>) -> Value {
     Value::Text(text.into())
 }
 
-fn number(number: u64) -> Value {
+pub(super) fn number(number: u64) -> Value {
     Value::Int8(i64::try_from(number).unwrap_or(i64::MAX))
 }
 

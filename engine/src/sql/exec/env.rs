@@ -11,6 +11,7 @@ use crate::sql::catalog::{Actor, CatalogView, DatabaseId, RoleId, SearchPath, Se
 use crate::sql::types::{TypeContext, Value};
 use parking_lot::Mutex;
 use quorate_net::runtime::Runtime;
+use quorate_txn::jobs::Running;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -42,6 +43,8 @@ pub struct Facts {
     pub sequences: Arc<Sequences>,
     /// Sequences of this session.
     pub session_sequences: Arc<SessionSequences>,
+    /// Counts the progress of the statement, and keeps it in SHOW JOBS.
+    pub job: Running,
     /// Memory that this session holds.
     pub memory: Arc<SessionMemory>,
     /// Nodes, ranges and join tokens.

@@ -25,6 +25,7 @@ mod dml;
 mod env;
 mod eval;
 mod function;
+mod jobs;
 mod kept;
 mod keys;
 mod memory;

@@ -1,7 +1,7 @@
 //! SET, RESET and SHOW: names and values of settings, and the spellings that the standard gives some of them.
 
 use super::cursor::Cursor;
-use super::front::transaction_modes;
+use super::front::{parse_all, transaction_modes};
 use super::statement::StatementKind;
 use crate::error::{Error, Result};
 use sqlparser::tokenizer::Token;
@@ -121,6 +121,11 @@ pub(super) fn show(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     if cursor.is_word(0, "nodes") && cursor.peek_nth(1).is_none() {
         cursor.take();
         return Ok(StatementKind::ShowNodes);
+    }
+    if cursor.is_word(0, "jobs") && cursor.peek_nth(1).is_none() {
+        cursor.take();
+        let query = parse_all("SELECT * FROM quorate.jobs")?.pop();
+        return query.map(|query| query.kind.clone()).ok_or_else(|| cursor.unexpected());
     }
     if cursor.eat("commit trace") {
         cursor.eat("for last transaction");

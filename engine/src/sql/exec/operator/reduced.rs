@@ -85,8 +85,11 @@ impl Evaluation {
         }
         let Evaluation::Leaseholders { pieces, aggregates } = self else { return Ok(None) };
         let used = if layout.is_primary { &layout.used } else { &None };
-        match context.txn.next_reduced(pieces, used).await? {
-            Reduced::Piece { output, .. } => {
+        let next = context.txn.next_reduced(pieces, used).await?;
+        context.env.facts.job.scans(matches!(next, Reduced::Piece { .. }).then(|| pieces.ranges()));
+        match next {
+            Reduced::Piece { output, pairs } => {
+                context.env.facts.job.read(pairs as usize);
                 return Ok(Some(match grouping.filter(|_| *aggregates) {
                     Some(grouping) => Batch::Groups(pushdown::groups(output, grouping)?),
                     None => Batch::Rows(read_entries(scan, layout, pushdown::pairs(output)?, context).await?),

@@ -239,6 +239,7 @@ impl ScanOperator {
         let bytes: usize = page.pairs.iter().map(|(_, value)| value.len()).sum();
         let fitting = (MAX_PAGE_BYTES * page.pairs.len() as u64).checked_div(bytes as u64).unwrap_or(MAX_PAGE);
         self.page = (self.page * 2).min(fitting).clamp(1, MAX_PAGE);
+        context.env.facts.job.read(page.pairs.len());
         self.evaluation.count(page.pairs.len(), page.resume.is_some());
         if let Some(resume) = page.resume {
             self.spans.push_front(resume);

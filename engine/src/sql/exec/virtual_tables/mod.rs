@@ -51,7 +51,9 @@ pub struct Rows<'a> {
 pub async fn rows(asked: &Asked<'_>, context: &mut Context<'_>) -> Result<Vec<Row>> {
     let table = asked.table;
     let facts = context.env.facts.clone();
-    let whole = if table.schema == system::QUORATE_ID {
+    let whole = if table.schema == system::QUORATE_ID && table.name == "jobs" {
+        super::jobs::rows(context.client, &facts).await
+    } else if table.schema == system::QUORATE_ID {
         cluster::rows(table.name, facts.cluster.as_ref(), &facts.catalog).await?
     } else if table.name == "pg_prepared_xacts" {
         cluster::prepared_rows(facts.cluster.as_ref()).await?

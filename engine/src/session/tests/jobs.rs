@@ -1,0 +1,44 @@
+//! SHOW JOBS lists a statement while it runs, with its progress, for the roles that may see it.
+
+use super::{Lines, answer, node, run_all};
+use crate::node::Node;
+use crate::session::{ExecuteMode, Session, StartupParams};
+
+async fn connect_as(node: &Node, user: &str) -> Session {
+    let mut session = Session::new(node.gateway(), StartupParams { user: user.into(), ..StartupParams::default() });
+    session.start().await.unwrap();
+    session
+}
+
+async fn jobs(session: &mut Session, columns: &str) -> Vec<String> {
+    let text = answer(session, &format!("select {columns} from quorate.jobs")).await;
+    text.lines().skip(1).take_while(|line| !line.starts_with("SELECT ")).map(str::to_owned).collect()
+}
+
+#[tokio::test]
+async fn a_statement_is_listed_while_it_runs() {
+    let node = node().await;
+    let mut root = connect_as(&node, "root").await;
+    run_all(&mut root, &["create user ann", "create user bob", "create table t (n int primary key)"]).await;
+    run_all(&mut root, &["grant all on t to ann", "alter table t split at values (2000), (2500)"]).await;
+    let mut ann = connect_as(&node, "ann").await;
+
+    let mut copy = ann.simple("copy t from stdin", &mut Lines::default()).await.unwrap().unwrap();
+    let data: String = (0..5_000).map(|n| format!("{n}\n")).collect();
+    ann.copy_data(&mut copy, data.as_bytes()).await.unwrap();
+    let columns = "user_name, state, rows_written > 0, statement";
+    for user in ["root", "ann"] {
+        assert_eq!(jobs(&mut connect_as(&node, user).await, columns).await, ["ann | running | t | copy t from stdin"]);
+    }
+    assert!(answer(&mut connect_as(&node, "bob").await, "show jobs").await.ends_with("statement\nSELECT 0\n"));
+    ann.copy_done(copy, &mut Lines::default()).await.unwrap();
+
+    // The first rows come from the second range, which its leaseholder has filtered.
+    run_all(&mut ann, &["begin"]).await;
+    let prepared = ann.prepare("select n from t where n + 0 >= 2000", &[]).await.unwrap();
+    let mut portal = ann.execute(&prepared, Vec::new(), ExecuteMode::Pipelined).await.unwrap();
+    assert_eq!(jobs(&mut root, "rows_read, done, total, unit").await, ["2500 | 2 | 3 | ranges"]);
+    assert_eq!(ann.fetch(&mut portal, usize::MAX).await.unwrap().rows.len(), 3_000);
+    assert!(answer(&mut root, "show jobs").await.ends_with("SELECT 0\n"), "an idle transaction is no job");
+    node.shutdown().await.unwrap();
+}
