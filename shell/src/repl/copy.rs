@@ -9,6 +9,7 @@ use super::run::{interruptible, left_behind};
 use super::script::Script;
 use super::shell::Shell;
 use super::source::Source;
+use super::waiting::Waiting;
 use crate::client::{Flow, Notice, Receive, SqlError};
 use crate::render::notice_text;
 use quorate::sql::types::Encoding;
@@ -84,6 +85,10 @@ impl Shell {
         out: &mut dyn Receive,
         data: &mut CopyData<'_>,
     ) -> Result<(), SqlError> {
+        let shows_waiting =
+            self.options.interactive && self.terminal.stderr && !matches!(data.origin, Origin::StandardInput);
+        let watched = self.connection.as_deref().filter(|_| shows_waiting);
+        let _waiting = watched.map(|connection| Waiting::begin(&self.runtime, &self.connector, connection));
         let sent = self.send(sql, data);
         let Some(connection) = self.connection.as_mut() else { return sent };
         if let Err(error) = sent {
