@@ -13,6 +13,9 @@ pub(crate) enum StreamError {
     /// The peer's first frame is not the expected HELLO.
     #[error("{0}")]
     Hello(String),
+    /// One end has missed a recovery of the cluster.
+    #[error("nodes of epochs {ours} and {theirs} cannot connect: the cluster was recovered without one of them")]
+    Epoch { ours: u64, theirs: u64 },
     /// The connection or the stream is gone.
     #[error(transparent)]
     Gone(#[from] ReadError),

@@ -113,6 +113,9 @@ pub trait Handler: Send + Sync + 'static {
         Versions::default()
     }
 
+    /// A peer with a valid certificate is of a later [epoch](Versions::epoch) than this node.
+    fn on_superseded(&self) {}
+
     /// Why no connection of this peer is taken, whatever certificate it shows. Asked for each connection.
     fn refusal(&self, _peer: PeerId) -> Option<String> {
         None
@@ -126,6 +129,8 @@ pub struct Versions {
     pub known: u16,
     /// The one that a peer must know.
     pub required: u16,
+    /// How often the cluster was recovered from a lost quorum. Nodes of different epochs do not connect.
+    pub epoch: u64,
 }
 
 impl Versions {

@@ -110,7 +110,7 @@ impl rustls::client::ResolvesClientCert for NoCertificate {
 async fn a_node_whose_release_is_too_old_is_refused_in_words() {
     let authority = authority(1);
     let start = |node, known, required| {
-        Node::start_with(any_port(), identity(&authority, node), None, Versions { known, required }).unwrap()
+        Node::start_with(any_port(), identity(&authority, node), None, Versions { known, required, epoch: 0 }).unwrap()
     };
     let one = start(1, 3, 2);
     // The first of them announces nothing, as releases did before there were versions.

@@ -40,6 +40,9 @@ pub enum Error {
         /// The newest version that this release knows.
         known: u16,
     },
+    /// The cluster has begun a new epoch without this node: let its machine join with a new directory.
+    #[error("the cluster was recovered without this node, whose data is of an earlier epoch")]
+    Superseded,
     /// Bytes on disk are not what was written: restore this node from its peers.
     #[error("data on disk is damaged: {0}")]
     Damaged(String),

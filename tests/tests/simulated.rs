@@ -58,12 +58,13 @@ fn nothing_is_violated_second_half() {
 
 /// Nodes die for good, others take their places, and what they held is gone when they come back after all.
 #[test]
-fn lost_nodes_are_replaced() {
-    let replaced = (0..40).map(|seed| {
+fn nodes_and_replicas_come_and_go() {
+    let injected = (0..30).flat_map(|seed| {
         let at = usize::try_from(seed).unwrap() % workload::NAMES.len();
-        check(&Plan::of(seed, workload::NAMES[at], 5, 200, &Kind::LASTING)).faults.get("lost").copied().unwrap_or(0)
+        check(&Plan::of(seed, workload::NAMES[at], 5, 200, &Kind::LASTING)).faults.into_keys()
     });
-    assert!(replaced.sum::<u64>() > 10, "there were hardly any");
+    let injected: Vec<&str> = injected.collect();
+    assert!(Kind::TOPOLOGY.iter().all(|kind| injected.contains(&kind.name())), "{injected:?}");
 }
 
 /// The seed that is pinned found it when it was pinned; any change of the schedule may move it a little.
@@ -335,6 +336,48 @@ fn nodes_leave_and_are_replaced_while_a_client_writes() {
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
         assert!(back.store().all_views().is_empty(), "{:?}", back.store().all_views());
+        world.end().await;
+    });
+}
+
+/// From one node to five and a factor of five, with a table that outgrows its range on the way.
+#[test]
+fn a_cluster_grows_splits_balances_and_drains() {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
+    runtime.block_on(async {
+        let world = World::form(&Plan::of(1, "counter", 2, 0, &[])).await.unwrap();
+        let first = world.running(0).unwrap().0;
+        let db = first.db();
+        let run = async |sql: &str| db.execute(sql, ()).await.unwrap();
+        let join = async || world.grow_to(first.enrol().await.unwrap()).await;
+        run("CREATE TABLE t (a INT PRIMARY KEY, b INT NOT NULL)").await;
+        run("INSERT INTO t VALUES (1, 0)").await;
+        until_none(&db, "SELECT count(*) FROM quorate.ranges WHERE replicas <> '{1}' OR learners <> '{2}'").await;
+        let refused = db.execute("SELECT quorate.drain_node(1)", ()).await.unwrap_err();
+        assert_eq!(refused.message(), "node 1 cannot be drained: r1 has no majority without it");
+        world.crash(1).await;
+        run("CREATE TABLE wide (a INT PRIMARY KEY, b TEXT)").await;
+        run("INSERT INTO wide SELECT n, repeat('x', 20000) FROM generate_series(1, 250) AS n").await;
+        world.start(1).await.unwrap();
+
+        join().await;
+        run("SELECT quorate.set_cluster_setting('range_size', '1MB')").await;
+        until_none(
+            &db,
+            "SELECT count(*) FROM quorate.ranges WHERE size_mb IS DISTINCT FROM 0 OR replicas <> '{1,2,3}'",
+        )
+        .await;
+        join().await;
+        until_none(&db, "SELECT (max(ranges) - min(ranges)) / 2 FROM quorate.nodes").await;
+        join().await;
+        run("SELECT quorate.set_cluster_setting('replication_factor', '5')").await;
+        until_none(&db, "SELECT count(*) FROM quorate.ranges WHERE cardinality(replicas) <> 5").await;
+        run("SELECT quorate.drain_node(1)").await;
+        until_none(&db, "SELECT leases FROM quorate.nodes WHERE standing = 'draining'").await;
+        world.crash(1).await;
+        world.crash(2).await;
+        assert_eq!(db.query_one::<i64>("SELECT count(*) FROM wide", ()).await.unwrap(), 250);
+        assert_eq!(world.observed(), Vec::<String>::new());
         world.end().await;
     });
 }

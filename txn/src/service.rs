@@ -197,6 +197,8 @@ impl<S: Service> Caller<S> {
         };
         let message = Message { kind: S::KIND, payload: Bytes::from(codec::encode(request)) };
         match transport.call(PeerId(node.0), message, SERVICE_CALL).await {
+            // The node did not take the request: it is still starting, say.
+            Ok(bytes) if bytes.is_empty() => Ok(Answer::NotLeader(None)),
             Ok(bytes) => codec::decode(&bytes, MOST_BYTES)
                 .map_err(|error| Error::Stopped(format!("the answer of {node} cannot be read: {error}"))),
             Err(_) => Ok(Answer::NotLeader(None)),

@@ -18,17 +18,20 @@ pub struct Usage {
     pub node: NodeId,
     /// How clear that is; zero before any request.
     pub votes: u32,
+    /// All requests so far, of any node.
+    pub requests: u64,
 }
 
 impl Usage {
     /// Counts a request.
     pub(crate) fn count(&mut self, from: NodeId) {
+        self.requests += 1;
         if self.node == from {
             self.votes = MOST_VOTES.min(self.votes + 1);
         } else if self.votes >= AGAINST {
             self.votes -= AGAINST;
         } else {
-            *self = Usage { node: from, votes: 1 };
+            (self.node, self.votes) = (from, 1);
         }
     }
 }
@@ -46,7 +49,7 @@ mod tests {
     #[test]
     fn votes_gather_only_for_a_clear_majority() {
         let of_ten = |others: u64| (0..10_000).map(move |n| if n % 10 < others { 2 } else { 1 });
-        assert_eq!(after(of_ten(0)), Usage { node: NodeId(1), votes: MOST_VOTES });
+        assert_eq!(after(of_ten(0)), Usage { node: NodeId(1), votes: MOST_VOTES, requests: 10_000 });
         assert!(after(of_ten(1)).votes > MOST_VOTES - 10);
         assert!(after(of_ten(4)).votes < 20, "six of ten");
         assert!(after((0..9000).map(|n| n / 30 % 3)).votes <= 30, "three nodes in turn");

@@ -71,6 +71,8 @@ pub struct TypeReport {
     pub retries: f64,
     /// Given up.
     pub errors: u64,
+    /// The same by SQLSTATE.
+    pub errors_by_state: BTreeMap<String, u64>,
 }
 
 impl Report {
@@ -168,6 +170,7 @@ fn types(results: &Results) -> Vec<TypeReport> {
                 max: of.latency.max() as f64 / 1000.0,
                 rollback: of.rolled_back as f64 * 100.0 / done.max(1) as f64,
                 retries: of.retries as f64 / of.committed.max(1) as f64,
+                errors_by_state: of.errors.clone(),
                 errors: of.errors.values().sum(),
             }
         })

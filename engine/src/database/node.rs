@@ -2,7 +2,7 @@
 
 use super::handle::Database;
 use crate::error::{Error, ErrorKind, Result};
-use crate::node::{JoinToken, Network, Node, NodeOptions};
+use crate::node::{JoinToken, Locality, Network, Node, NodeOptions};
 use quorate_storage::Span;
 use quorate_storage::keys::{DIRECTORY_PREFIX, END_PREFIX};
 use std::net::SocketAddr;
@@ -50,7 +50,8 @@ impl Node {
         Database::on(self, false, "root".to_owned(), "postgres".to_owned())
     }
 
-    /// Waits until every range has `count` voting replicas, so that the cluster survives the loss of a minority of them.
+    /// Waits until every range has `count` voting replicas, so that the cluster survives the loss of a minority of them. Of an even
+    /// number, one replica does not vote.
     ///
     /// # Errors
     /// The ranges cannot be read now.
@@ -59,7 +60,9 @@ impl Node {
         let everything = Span::new([DIRECTORY_PREFIX], [END_PREFIX]);
         loop {
             let ranges = gateway.cluster.ranges(&everything).await?;
-            if !ranges.is_empty() && ranges.iter().all(|range| range.voters.len() >= count) {
+            if !ranges.is_empty()
+                && ranges.iter().all(|range| range.voters.len() + range.learners.len().min(1 - count % 2) >= count)
+            {
                 return Ok(());
             }
             gateway.runtime.sleep(REPLICA_POLL).await;
@@ -99,8 +102,8 @@ impl NodeBuilder {
         self
     }
 
-    /// How long the ranges that this node leads keep rows after they were changed or deleted, for `AS OF SYSTEM TIME` and
-    /// long transactions; an hour by default.
+    /// How long rows are kept after they were changed or deleted, for `AS OF SYSTEM TIME` and long transactions; an hour by
+    /// default. It becomes the setting of the cluster, unless that is set already.
     #[must_use]
     pub fn retention(mut self, retention: Duration) -> NodeBuilder {
         self.options.retention = retention;
@@ -120,6 +123,13 @@ impl NodeBuilder {
     #[must_use]
     pub fn query_memory(mut self, bytes: u64) -> NodeBuilder {
         self.options.query_memory = Some(bytes);
+        self
+    }
+
+    /// The node's failure domains, over which the replicas of each range are spread.
+    #[must_use]
+    pub fn locality(mut self, locality: Locality) -> NodeBuilder {
+        self.options.locality = locality;
         self
     }
 

@@ -1,56 +1,80 @@
 //! What other nodes send to this one: Raft envelopes to the store, calls to the transaction layer, images.
 
 use super::members::Members;
-use super::{images, upkeep};
+use super::placement::Order;
+use super::{Inner, images};
 use crate::session::Backends;
 use async_trait::async_trait;
 use bytes::Bytes;
 use quorate_net::{ChunkStream, Handler, Message, PeerId, Versions};
 use quorate_storage::store::{Event, RaftMessage};
-use quorate_storage::{ClusterVersion, NodeId, StoreHandle, codec};
+use quorate_storage::{FIRST_USER_RANGE, NodeId, StoreHandle, codec};
 use quorate_txn::router::Server;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
+use std::time::Duration;
 
-/// Kind of a call that asks how many user ranges the node leads; answered by a `u32`, or by nothing if it has no time for more.
+/// Kind of a call that asks how many user ranges the node leads; answered by a `u32`. Releases before the planner ask it
+/// before a hand-over, and all releases answer it.
 pub(crate) const LEADS: u16 = 0x0103;
+/// Kind of a call that asks for the node's report to the planner.
+pub(crate) const SURVEY: u16 = 0x0104;
+/// Kind of a call with the planner's orders; answered by nothing when they were tried.
+pub(crate) const ORDERS: u16 = 0x0105;
+/// Kind of a call that asks the node to drain; answered by `true`.
+pub(crate) const DRAIN: u16 = 0x0106;
 
 /// Kind of a call that passes on the cancel request of a client: process id and secret, two `i32`. Only nodes that know it
 /// give out process ids that lead to them, so that no other gets it. Answered by nothing.
 pub(crate) const CANCEL: u16 = 0x0110;
 
-/// The receiving half of a node. The transport is bound before the node is whole, so it is completed later; until then
-/// peers get no answer and try again.
+/// The receiving half of a node. The transport is bound before the node is whole: until then only the store and the
+/// transaction layer are served. An empty answer says that a call was not taken.
 pub(crate) struct Dispatch {
-    version: ClusterVersion,
-    members: Arc<Members>,
-    parts: OnceLock<Parts>,
-    backends: OnceLock<Arc<Backends>>,
+    pub(super) epoch: u64,
+    pub(super) members: Arc<Members>,
+    pub(super) store: StoreHandle,
+    pub(super) server: Server,
+    pub(super) images: images::Receiver,
+    pub(super) whole: OnceLock<(Weak<Inner>, Arc<Backends>)>,
 }
 
-struct Parts {
-    store: StoreHandle,
-    server: Server,
-    images: images::Receiver,
+impl Inner {
+    /// Calls another node; `None` without an answer in time.
+    pub(super) async fn call(&self, node: NodeId, kind: u16, payload: Vec<u8>, deadline: Duration) -> Option<Bytes> {
+        let message = Message { kind, payload: payload.into() };
+        let answer = self.running.transport.as_ref()?.call(PeerId(node.0), message, deadline).await;
+        answer.inspect_err(|error| tracing::debug!(%node, kind, %error, "a call was not answered")).ok()
+    }
 }
 
 impl Dispatch {
-    pub(crate) fn new(version: ClusterVersion, members: Arc<Members>) -> Dispatch {
-        Dispatch { version, members, parts: OnceLock::new(), backends: OnceLock::new() }
+    /// From now on, calls reach the node itself and its sessions.
+    pub(crate) fn complete(&self, node: Weak<Inner>, backends: Arc<Backends>) {
+        assert!(self.whole.set((node, backends)).is_ok(), "a node completes its dispatch once, while it starts");
     }
 
-    pub(crate) fn complete(&self, store: StoreHandle, server: Server, images: images::Receiver) {
-        let fresh = self.parts.set(Parts { store, server, images }).is_ok();
-        assert!(fresh, "a node completes its dispatch once, while it starts");
-    }
-
-    /// From now on, cancel requests reach these sessions.
-    pub(crate) fn serve_sessions(&self, backends: Arc<Backends>) {
-        assert!(self.backends.set(backends).is_ok(), "a node has one gateway");
+    async fn serve_placement(&self, message: Message) -> Option<Vec<u8>> {
+        let node = self.whole.get()?.0.upgrade()?;
+        Some(match message.kind {
+            SURVEY => codec::encode(&node.report().await?),
+            ORDERS => {
+                node.carry_out(codec::decode::<Vec<Order>>(&message.payload).ok()?).await;
+                Vec::new()
+            }
+            DRAIN => {
+                node.draining.cancel();
+                codec::encode(&true)
+            }
+            _ => {
+                let led = node.led_views().iter().filter(|view| view.descriptor.id >= FIRST_USER_RANGE).count();
+                codec::encode(&u32::try_from(led).ok()?)
+            }
+        })
     }
 
     fn cancel(&self, payload: &[u8]) {
-        match (codec::decode::<(i32, i32)>(payload), self.backends.get()) {
-            (Ok((process_id, secret)), Some(backends)) => backends.cancel(process_id, secret),
+        match (codec::decode::<(i32, i32)>(payload), self.whole.get()) {
+            (Ok((process_id, secret)), Some((_, backends))) => backends.cancel(process_id, secret),
             _ => tracing::debug!("a cancel request cannot be read, or came before there were sessions"),
         }
     }
@@ -59,7 +83,12 @@ impl Dispatch {
 #[async_trait]
 impl Handler for Dispatch {
     fn versions(&self) -> Versions {
-        Versions { known: self.version.known(), required: self.version.required() }
+        let version = self.store.version();
+        Versions { known: version.known(), required: version.required(), epoch: self.epoch }
+    }
+
+    fn on_superseded(&self) {
+        self.store.fail(quorate_storage::Error::Superseded);
     }
 
     fn refusal(&self, peer: PeerId) -> Option<String> {
@@ -67,14 +96,16 @@ impl Handler for Dispatch {
     }
 
     fn on_message(&self, from: PeerId, message: Message) {
-        let Some(parts) = self.parts.get().filter(|_| self.refusal(from).is_none()) else { return };
+        if self.refusal(from).is_some() {
+            return;
+        }
         if message.kind != images::RAFT {
             tracing::warn!(%from, kind = message.kind, "dropped a message of an unknown kind");
             return;
         }
         match codec::decode::<Vec<RaftMessage>>(&message.payload) {
             Ok(messages) => {
-                if !parts.store.try_send(Event::Messages { from: NodeId(from.0), messages }) {
+                if !self.store.try_send(Event::Messages { from: NodeId(from.0), messages }) {
                     tracing::trace!(%from, "dropped a Raft envelope: the store is behind");
                 }
             }
@@ -83,20 +114,17 @@ impl Handler for Dispatch {
     }
 
     async fn on_call(&self, from: PeerId, message: Message) -> Bytes {
-        let Some(parts) = self.parts.get().filter(|_| self.refusal(from).is_none()) else {
+        if self.refusal(from).is_some() {
             return Bytes::new();
-        };
-        if message.kind == LEADS {
-            if parts.images.is_busy() {
-                return Bytes::new();
-            }
-            return Bytes::from(codec::encode(&upkeep::leads(&parts.store)));
+        }
+        if matches!(message.kind, LEADS | SURVEY | ORDERS | DRAIN) {
+            return Box::pin(self.serve_placement(message)).await.unwrap_or_default().into();
         }
         if message.kind == CANCEL {
             self.cancel(&message.payload);
             return Bytes::new();
         }
-        match parts.server.serve(message.kind, &message.payload).await {
+        match self.server.serve(message.kind, &message.payload).await {
             Some(answer) => answer,
             None => {
                 tracing::warn!(%from, kind = message.kind, "a call cannot be read");
@@ -106,9 +134,9 @@ impl Handler for Dispatch {
     }
 
     async fn on_bulk(&self, from: PeerId, kind: u16, _header: Bytes, chunks: &mut dyn ChunkStream) -> Bytes {
-        match self.parts.get() {
-            Some(parts) if kind == images::IMAGE => parts.images.receive(from, chunks).await,
-            _ => Bytes::new(),
+        if kind != images::IMAGE || self.refusal(from).is_some() {
+            return Bytes::new();
         }
+        self.images.receive(from, chunks).await
     }
 }

@@ -2,8 +2,8 @@
 //! to the store.
 //!
 //! Reading and gathering touch the disk, so they run on the blocking pool; the receiver's flow control paces them chunk by
-//! chunk. A node takes in a few images at a time, and meanwhile nobody gives it more to lead. The others are refused at once and
-//! come again: a stream that nobody reads would take the connection's room from all the rest.
+//! chunk. A node takes in a few images at a time. The others are refused at once and
+//! come again: an unread stream would take the connection's room from all the rest.
 
 use bytes::Bytes;
 use quorate_net::runtime::Runtime;
@@ -14,18 +14,18 @@ use quorate_storage::store::{Event, ImageRequest};
 use quorate_storage::{Engine, StoreHandle};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::Semaphore;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// Kind of a bulk transfer that carries an image.
 pub(crate) const IMAGE: u16 = 0x0101;
 /// Images that a node takes in at a time.
-const MOST_IMAGES: usize = 2;
+pub(super) const MOST_IMAGES: usize = 2;
 /// Bytes of one image that a node without a disk takes.
 const MOST_IN_MEMORY: usize = 2 << 30;
 /// After how long an image is tried again for which the receiver had no room. It may be too large for good.
 const NO_ROOM_PAUSE: Duration = Duration::from_secs(30);
 /// The same for which the receiver had no time.
-const BUSY_PAUSE: Duration = Duration::from_secs(1);
+const BUSY_PAUSE: Duration = Duration::from_millis(50);
 /// The receiver's answer when the store took the image.
 const TAKEN: &[u8] = b"taken";
 /// The same when the store did not want it.
@@ -35,15 +35,17 @@ const NO_ROOM: &[u8] = b"no room";
 /// The same when it takes in others.
 const BUSY: &[u8] = b"busy";
 
-/// Sends the wanted image and tells the store how it went.
+/// Sends the wanted image and tells the store how it went. Images for the same node share `turns`.
 pub(crate) async fn send(
     request: ImageRequest,
     engine: Arc<dyn Engine>,
     store: StoreHandle,
     transport: Arc<dyn Transport>,
     runtime: Runtime,
+    turns: Arc<Semaphore>,
 ) {
-    let ok = match send_chunks(&request, engine, transport.as_ref(), &runtime).await {
+    let turn = turns.acquire_owned().await.ok();
+    let ok = match send_chunks(&request, engine, transport.as_ref(), &runtime, turn).await {
         Ok(taken) => taken,
         Err(error) => {
             tracing::warn!(range = %request.range, node = %request.node, %error, "an image was not delivered");
@@ -58,6 +60,7 @@ async fn send_chunks(
     engine: Arc<dyn Engine>,
     transport: &dyn Transport,
     runtime: &Runtime,
+    turn: Option<OwnedSemaphorePermit>,
 ) -> Result<bool, NetError> {
     let opened = {
         let request = request.clone();
@@ -77,6 +80,8 @@ async fn send_chunks(
         runtime.sleep(BUSY_PAUSE).await;
     } else if answer == NO_ROOM {
         tracing::warn!(range = %request.range, node = %request.node, "the receiver has no room for an image");
+        // Smaller images may fit.
+        drop(turn);
         runtime.sleep(NO_ROOM_PAUSE).await;
     }
     Ok(answer == TAKEN)
@@ -124,11 +129,6 @@ pub(crate) struct Receiver {
 impl Receiver {
     pub(crate) fn new(store: StoreHandle, scratch: Option<Arc<Scratch>>, runtime: Runtime) -> Receiver {
         Receiver { store, scratch, runtime, places: Arc::new(Semaphore::new(MOST_IMAGES)) }
-    }
-
-    /// Whether an image is on its way into the engine, which has no time for other ranges then.
-    pub(crate) fn is_busy(&self) -> bool {
-        self.places.available_permits() < MOST_IMAGES
     }
 
     /// Gathers an image from a peer and gives it to the store; the answer for the sender.
@@ -243,7 +243,7 @@ mod tests {
         let mut inbox = opened.inbox;
         let mut torn = ChunkList::from_iter([Bytes::from(vec![0; 100])]);
         assert_eq!(receiver.receive(PeerId(2), &mut torn).await, b"damaged"[..]);
-        assert!(!receiver.is_busy());
+        assert_eq!(receiver.places.available_permits(), MOST_IMAGES);
         let taking = async {
             loop {
                 inbox.ready().await;
@@ -261,10 +261,10 @@ mod tests {
         };
         let (answer, image) = futures::join!(receiver.receive(PeerId(2), &mut chunks), taking);
         assert_eq!(answer, TAKEN);
-        assert!(receiver.is_busy());
+        assert_eq!(receiver.places.available_permits(), MOST_IMAGES - 1);
         let taken = receiver.places.clone().try_acquire_many_owned(MOST_IMAGES as u32 - 1);
         assert_eq!(receiver.receive(PeerId(2), &mut ChunkList::default()).await, BUSY);
         drop((image, taken));
-        assert!(!receiver.is_busy());
+        assert_eq!(receiver.places.available_permits(), MOST_IMAGES);
     }
 }

@@ -1,26 +1,28 @@
 //! The cluster as SQL sessions of this node see it.
 
 use super::Inner;
-use super::dispatch::CANCEL;
+use super::census::KnownRange;
+use super::dispatch::{CANCEL, DRAIN};
+use super::placement::NodeState;
 use super::records::{NodeRecord, Standing};
 use super::storage::storage_error;
-use super::version;
+use super::{membership, settings, version};
 use crate::error::{Error, Result, SqlState};
 use crate::session::{ClusterInfo, NodeStatus, RangeStatus, gives_out};
 use crate::sql::catalog::detached::{PreparedTransaction, detached_span, prepared};
-use crate::sql::exec::cluster::no_authority;
+use crate::sql::exec::cluster::{SettingStatus, no_authority};
 use async_trait::async_trait;
 use quorate_net::identity::ServerCertificate;
-use quorate_net::{Message, PeerId};
+
 use quorate_storage::keys::MAX_KEY_BYTES;
-use quorate_storage::{NodeId, RangeDescriptor, ReplicaRole, Role, Span, codec};
+use quorate_storage::{Feature, NodeId, ReplicaRole, Span, codec};
 use quorate_txn::api::{Reply, Request};
 use quorate_txn::inspect::Inspection;
-use quorate_txn::router::{DirectoryReply, DirectoryRequest};
-use std::collections::{BTreeMap, BTreeSet};
+
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// How long a node may take to answer that it has a cancel request.
+/// How long a node may take to answer that it has a request to cancel or to drain.
 const PASSING_ON: Duration = Duration::from_secs(2);
 
 #[async_trait]
@@ -30,19 +32,15 @@ impl ClusterInfo for Inner {
     }
 
     async fn nodes(&self) -> Result<Vec<NodeStatus>> {
-        let mut records = self.membership.nodes().await?;
+        let mut records: Vec<_> = membership::members(self.read_roster().await?.admitted).collect();
         if records.is_empty() {
             // A node alone, without a network, is not written down anywhere.
             records.push(NodeRecord { id: self.id, node_addresses: Vec::new(), sql_address: None, joined_at: 0 });
         }
         let mut releases = self.membership.releases().await?;
         releases.insert(self.id, version::release(self.running.store.version()));
-        let ranges = self.known_ranges().await?;
-        let live = self.live_nodes();
-        let roll = self.members.call(&live, self.runtime.now());
-        let count = |of: &dyn Fn(&RangeDescriptor, Option<NodeId>) -> bool| {
-            ranges.iter().filter(|(range, leader)| of(range, *leader)).count() as u64
-        };
+        let census = self.census().await?;
+        let states = self.member_states();
         Ok(records
             .into_iter()
             .map(|record| {
@@ -51,14 +49,17 @@ impl ClusterInfo for Inner {
                     id: record.id.0,
                     address: record.node_addresses.join(","),
                     sql_address: record.sql_address,
-                    live: live.contains(&record.id),
-                    standing: match () {
-                        () if roll.dead.contains(&record.id) => "dead",
-                        () if roll.lost.contains(&record.id) => "leaving",
-                        () => "member",
+                    live: census.answering.contains(&record.id),
+                    standing: match states.get(&record.id) {
+                        Some(NodeState::Dead) => "dead",
+                        Some(NodeState::Leaving) => "leaving",
+                        _ if census.draining.contains(&record.id) => "draining",
+                        _ => "member",
                     },
-                    replicas: count(&|range, _| range.replica_on(record.id).is_some()),
-                    leases: count(&|_, leader| leader == Some(record.id)),
+                    replicas: census.held_by(record.id).count() as u64,
+                    leases: census.held_by(record.id).filter(|range| range.leader == Some(record.id)).count() as u64,
+                    bytes: census.held_by(record.id).filter_map(|range| range.bytes).sum(),
+                    locality: self.members.locality(record.id).to_string(),
                     version: release.release,
                     max_cluster_version: release.known,
                 }
@@ -67,8 +68,8 @@ impl ClusterInfo for Inner {
     }
 
     async fn ranges(&self, span: &Span) -> Result<Vec<RangeStatus>> {
-        let known = self.known_ranges().await?;
-        Ok(known.into_iter().filter(|(range, _)| range.span.overlaps(span)).map(status).collect())
+        let known = self.census().await?.ranges;
+        Ok(known.into_iter().filter(|range| range.descriptor.span.overlaps(span)).map(status).collect())
     }
 
     fn failure(&self) -> Option<Error> {
@@ -121,12 +122,8 @@ impl ClusterInfo for Inner {
 
     async fn cancel(&self, process_id: i32, secret: i32) {
         let Some(transport) = &self.running.transport else { return };
-        let peers = transport.reachable().into_iter().map(|(peer, _)| peer);
-        for peer in peers.filter(|peer| gives_out(peer.0, process_id)) {
-            let request = Message { kind: CANCEL, payload: codec::encode(&(process_id, secret)).into() };
-            if let Err(error) = transport.call(peer, request, PASSING_ON).await {
-                tracing::debug!(%peer, %error, "a cancel request was not passed on");
-            }
+        for (peer, _) in transport.reachable().into_iter().filter(|(peer, _)| gives_out(peer.0, process_id)) {
+            self.call(NodeId(peer.0), CANCEL, codec::encode(&(process_id, secret)), PASSING_ON).await;
         }
     }
 
@@ -149,8 +146,58 @@ impl ClusterInfo for Inner {
 
     async fn decommission(&self, node: u64, leaves: bool) -> Result<()> {
         let standing = if leaves { Standing::Leaves } else { Standing::Stays };
-        let dead = self.members.call(&self.live_nodes(), self.runtime.now()).dead;
-        self.membership.set_standing(NodeId(node), standing, &dead).await
+        self.read_roster().await?;
+        let dead = self
+            .member_states()
+            .into_iter()
+            .filter(|(_, state)| *state == NodeState::Dead)
+            .map(|(node, _)| node)
+            .collect();
+        self.membership.set_standing(NodeId(node), standing, &dead, self.settings().replication_factor()).await
+    }
+
+    async fn drain(&self, node: u64) -> Result<()> {
+        self.needs_planner("draining a node")?;
+        let (id, census) = (NodeId(node), self.census().await?);
+        let silent = || {
+            Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, format!("node {node} is down, or no member"))
+                .with_hint("SHOW NODES lists the members.")
+        };
+        if !census.answering.contains(&id) {
+            return Err(silent());
+        }
+        if let Some(range) = census.needing(id) {
+            let message = format!("node {node} cannot be drained: {range} has no majority without it");
+            return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+                .with_hint("Start the nodes that are down, or let more join. SIGTERM stops it regardless."));
+        }
+        if id == self.id {
+            self.draining.cancel();
+            return Ok(());
+        }
+        let answer = self.call(id, DRAIN, Vec::new(), PASSING_ON).await;
+        answer.filter(|answer| !answer.is_empty()).map(drop).ok_or_else(silent)
+    }
+
+    async fn cluster_settings(&self) -> Result<Vec<SettingStatus>> {
+        self.read_roster().await?;
+        Ok(self.settings().shown())
+    }
+
+    async fn set_cluster_setting(&self, name: &str, text: &str) -> Result<()> {
+        let value = settings::parse(name, text)?;
+        self.needs_planner("changing a cluster setting")?;
+        let change = |mut values: settings::Values| {
+            values.remove(name);
+            values.extend(value.map(|value| (name.to_owned(), value)));
+            values
+        };
+        self.adopt_settings(&self.membership.change_settings(change).await?);
+        Ok(())
+    }
+
+    fn outage(&self) -> Option<String> {
+        self.find_outage().map(|outage| outage.to_string())
     }
 
     async fn remove_node(&self, node: u64) -> Result<()> {
@@ -159,25 +206,21 @@ impl ClusterInfo for Inner {
             let message = format!("node {node} cannot remove itself");
             return Err(refused(SqlState::OBJECT_IN_USE, message).with_hint("Ask another node."));
         }
-        let (node, live) = (NodeId(node), self.live_nodes());
-        let ranges = self.known_ranges().await?;
-        let held: Vec<_> =
-            ranges.iter().map(|(range, _)| range).filter(|range| range.replica_on(node).is_some()).collect();
-        if live.contains(&node) && !held.is_empty() {
-            let message = format!("node {} runs, and has {} replicas", node.0, held.len());
+        let (node, census) = (NodeId(node), self.census().await?);
+        let held = census.held_by(node).count();
+        if census.answering.contains(&node) && held > 0 {
+            let message = format!("node {} runs, and has {held} replicas", node.0);
             let hint = format!("Let it leave first: quorate cluster decommission {} --wait.", node.0);
             return Err(refused(SqlState::OBJECT_IN_USE, message).with_hint(hint));
         }
-        let stands = |range: &RangeDescriptor| {
-            let voters = || range.replicas.iter().filter(|replica| replica.role != ReplicaRole::Learner);
-            voters().filter(|voter| voter.node != node && live.contains(&voter.node)).count() * 2 > voters().count()
-        };
-        if let Some(range) = held.iter().find(|range| !stands(range)) {
-            let message = format!("node {} cannot be removed: {} has no majority without it", node.0, range.id);
+        if let Some(range) = census.needing(node) {
+            let message = format!("node {} cannot be removed: {range} has no majority without it", node.0);
             return Err(refused(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
                 .with_hint("Start it, or the other nodes that are down."));
         }
-        self.membership.set_standing(node, Standing::Removed, &BTreeSet::new()).await
+        self.membership
+            .set_standing(node, Standing::Removed, &BTreeSet::new(), self.settings().replication_factor())
+            .await
     }
 
     async fn revoke_join_token(&self, id: &str) -> Result<bool> {
@@ -192,12 +235,12 @@ impl ClusterInfo for Inner {
     }
 }
 
-fn status((range, leader): (RangeDescriptor, Option<NodeId>)) -> RangeStatus {
+fn status(KnownRange { descriptor: range, leader, bytes }: KnownRange) -> RangeStatus {
     let with = |learner: bool| {
         let mut nodes: Vec<u64> = range
             .replicas
             .iter()
-            // Who is on its way in does not yet make up for a voter that is lost.
+            // An incoming voter does not yet make up for a voter that is lost.
             .filter(|replica| matches!(replica.role, ReplicaRole::Learner | ReplicaRole::Incoming) == learner)
             .map(|replica| replica.node.0)
             .collect();
@@ -210,44 +253,20 @@ fn status((range, leader): (RangeDescriptor, Option<NodeId>)) -> RangeStatus {
         voters: with(false),
         learners: with(true),
         span: range.span,
+        bytes,
     }
 }
 
 impl Inner {
-    /// Members that answer now, this node among them.
-    pub(crate) fn live_nodes(&self) -> BTreeSet<NodeId> {
-        let peers = self.running.transport.as_ref().map(|transport| transport.reachable()).unwrap_or_default();
-        let live = peers.into_iter().filter(|(_, connected)| *connected).map(|(PeerId(id), _)| NodeId(id));
-        live.chain([self.id]).collect()
-    }
-
-    /// Every range of the cluster by key, with its leader if one is known.
-    pub(crate) async fn known_ranges(&self) -> Result<Vec<(RangeDescriptor, Option<NodeId>)>> {
-        let mut known: BTreeMap<_, _> = BTreeMap::new();
-        let mut from = Vec::new();
-        loop {
-            let reply = self.router.ask_directory(&DirectoryRequest::List(from.clone())).await?;
-            let DirectoryReply::Found(found) = reply else { break };
-            let Some(last) = found.last() else { break };
-            from.clone_from(&last.span.end);
-            known.extend(found.into_iter().map(|range| (range.span.start.clone(), (range, None))));
+    /// Refuses what nodes of older releases would ignore.
+    fn needs_planner(&self, what: &str) -> Result<()> {
+        if self.running.transport.is_none() {
+            return Err(no_authority());
         }
-        for view in self.running.store.all_views() {
-            let leader = match view.role {
-                Role::Leader => Some(self.id),
-                Role::Candidate => None,
-                Role::Follower(leader) => leader,
-            };
-            known.insert(view.descriptor.span.start.clone(), ((*view.descriptor).clone(), leader));
+        if self.running.store.version().has(Feature::Planner) {
+            return Ok(());
         }
-        if known.values().any(|(_, leader)| leader.is_none()) {
-            // Of ranges without a replica here, their leaders tell.
-            for (node, shown) in self.running.client.inspect().await {
-                for (_, leader) in known.values_mut().filter(|(range, _)| shown.leads.contains(&range.id)) {
-                    leader.get_or_insert(node);
-                }
-            }
-        }
-        Ok(known.into_values().collect())
+        let message = format!("{what} needs cluster version {}", Feature::Planner.since());
+        Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first."))
     }
 }

@@ -1,7 +1,7 @@
 //! From the store's notices to participants: one for each range and term that this node leads.
 //!
 //! The Raft thread only hands notices over; what they ask for happens in tasks. A participant that is told late of the
-//! end of its term harms nobody: it compares the published term and role with its own at every request.
+//! end of its term does no harm: it compares the published term and role with its own at every request.
 
 use super::images;
 use super::late::LateTransport;
@@ -11,7 +11,9 @@ use quorate_net::{PeerId, Transport};
 use quorate_storage::store::{EffectSink, Notice, RaftMessage};
 use quorate_storage::{Engine, NodeId, StoreHandle, codec};
 use quorate_txn::participant::Participants;
+use std::collections::BTreeMap;
 use std::sync::Arc;
+use tokio::sync::Semaphore;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 /// The store's effects, as the Raft thread meets them.
@@ -33,7 +35,7 @@ impl EffectSink for Sink {
     }
 
     fn notice(&mut self, notice: Notice) {
-        // A node that is stopping has dropped the receiver; then nobody needs the notice.
+        // A node that is stopping has dropped the receiver, and needs no notice.
         drop(self.notices.send(notice));
     }
 }
@@ -49,19 +51,26 @@ pub(super) struct Leases {
 
 impl Leases {
     pub(super) async fn run(self, mut notices: UnboundedReceiver<Notice>, participants: Arc<Participants>) {
+        let mut turns = BTreeMap::new();
         while let Some(notice) = notices.recv().await {
             match notice {
                 Notice::Role(change) => {
                     tracing::debug!(range = %change.range, term = change.term, role = ?change.role, "role changed");
                     participants.on_role(change.range);
                 }
-                Notice::ImageWanted(request) => self.tasks.spawn(images::send(
-                    request,
-                    self.engine.clone(),
-                    self.store.clone(),
-                    self.transport.clone(),
-                    self.runtime.clone(),
-                )),
+                Notice::ImageWanted(request) => {
+                    let turns =
+                        turns.entry(request.node).or_insert_with(|| Arc::new(Semaphore::new(images::MOST_IMAGES)));
+                    let (engine, store, transport) = (self.engine.clone(), self.store.clone(), self.transport.clone());
+                    self.tasks.spawn(images::send(
+                        request,
+                        engine,
+                        store,
+                        transport,
+                        self.runtime.clone(),
+                        turns.clone(),
+                    ));
+                }
                 Notice::Removed(range) => {
                     tracing::info!(%range, "a replica was removed");
                     participants.on_role(range);

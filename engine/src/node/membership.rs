@@ -10,8 +10,9 @@
 //! Invariant: a token admits one node, also when two joiners present it at the same moment.
 //! Invariant: the CA key never leaves the catalog range but to sign.
 
-use super::placement::REPLICATION_FACTOR;
+use super::placement::{Locality, voters_among};
 use super::records::{self, ClusterRecord, NodeRecord, ReleaseRecord, Standing, TokenRecord, VersionRecord};
+use super::settings::Values;
 use super::version;
 use crate::error::{Error, Result, SqlState};
 use crate::sql::exec::cluster::no_authority;
@@ -61,6 +62,15 @@ macro_rules! transaction {
 pub(crate) struct Membership {
     client: Client,
     runtime: Runtime,
+}
+
+/// What every node reads again and again.
+#[derive(Default)]
+pub(crate) struct Roster {
+    /// All nodes that were ever admitted, by id, with their standing.
+    pub(crate) admitted: Vec<(NodeRecord, Standing)>,
+    pub(crate) localities: BTreeMap<NodeId, Locality>,
+    pub(crate) settings: Values,
 }
 
 /// A join token as `cluster token list` shows it.
@@ -126,23 +136,55 @@ impl Membership {
         made.map_err(|error| Error::new(SqlState::CONFIG_FILE_ERROR, error.to_string()))
     }
 
-    /// All nodes that were ever admitted, by id, with their standing.
-    pub(crate) async fn admitted(&self) -> Result<Vec<(NodeRecord, Standing)>> {
-        transaction!(self, |txn| { admitted(txn).await })
+    pub(crate) async fn roster(&self) -> Result<Roster> {
+        transaction!(self, |txn| { roster(txn).await })
+    }
+
+    /// Replaces the settings by what `change` makes of them, and returns that.
+    pub(crate) async fn change_settings(&self, change: impl Fn(Values) -> Values) -> Result<Values> {
+        transaction!(self, |txn| {
+            let before: Values = read(txn, &records::settings_key(), "settings").await?.unwrap_or_default();
+            let after = change(before.clone());
+            if after != before {
+                txn.put(records::settings_key(), records::encode(&after));
+            }
+            Ok(after)
+        })
+    }
+
+    /// After a recovery: removes all members but `node`, and all tokens, whose use may have been lost.
+    pub(crate) async fn keep_only(&self, node: NodeId, next: NodeId) -> Result<()> {
+        transaction!(self, |txn| {
+            for (record, _) in roster(txn).await?.admitted {
+                txn.put(records::standing_key(record.id), records::encode(&Standing::Removed));
+            }
+            txn.delete(records::standing_key(node));
+            for (key, _) in scan(txn, records::tokens_span()).await? {
+                txn.delete(key.to_vec());
+            }
+            txn.put(records::next_node_key(), records::encode(&next));
+            Ok(())
+        })
     }
 
     /// All member nodes, by id.
     pub(crate) async fn nodes(&self) -> Result<Vec<NodeRecord>> {
-        Ok(members(self.admitted().await?).collect())
+        Ok(members(self.roster().await?.admitted).collect())
     }
 
     /// Sets what is to become of a member, while some are `dead`.
     ///
     /// # Errors
     /// There is no such member, or too few would stay.
-    pub(crate) async fn set_standing(&self, node: NodeId, standing: Standing, dead: &BTreeSet<NodeId>) -> Result<()> {
+    pub(crate) async fn set_standing(
+        &self,
+        node: NodeId,
+        standing: Standing,
+        dead: &BTreeSet<NodeId>,
+        factor: usize,
+    ) -> Result<()> {
         transaction!(self, |txn| {
-            may_stand(&admitted(txn).await?, node, standing, dead)?;
+            may_stand(&roster(txn).await?.admitted, node, standing, dead, factor)?;
             match standing {
                 Standing::Stays => txn.delete(records::standing_key(node)),
                 _ => txn.put(records::standing_key(node), records::encode(&standing)),
@@ -155,7 +197,7 @@ impl Membership {
     /// agrees with itself.
     pub(crate) async fn agree(&self, node: NodeId, own: &ReleaseRecord) -> Result<VersionRecord> {
         transaction!(self, |txn| {
-            let nodes = admitted(txn).await?;
+            let nodes = roster(txn).await?.admitted;
             if nodes.is_empty() {
                 return Ok(VersionRecord { required: own.known, reached: own.noted });
             }
@@ -180,13 +222,23 @@ impl Membership {
     }
 
     /// Writes where this node is now reached.
-    pub(crate) async fn announce(&self, node: NodeId, addresses: &[String], sql: Option<String>) -> Result<()> {
+    pub(crate) async fn announce(
+        &self,
+        node: NodeId,
+        addresses: &[String],
+        sql: Option<String>,
+        locality: &Locality,
+    ) -> Result<()> {
         transaction!(self, |txn| {
             let key = records::node_key(node);
             let Some(mut record) = read::<NodeRecord>(txn, &key, "node").await? else {
                 let message = format!("this node ({node}) is not a member of the cluster any more");
                 return Err(Error::new(SqlState::INVALID_AUTHORIZATION_SPECIFICATION, message));
             };
+            let stored: Option<Locality> = read(txn, &records::locality_key(node), "locality").await?;
+            if stored.unwrap_or_default() != *locality {
+                txn.put(records::locality_key(node), records::encode(locality));
+            }
             if record.node_addresses != addresses || record.sql_address != sql {
                 record.node_addresses = addresses.to_vec();
                 record.sql_address.clone_from(&sql);
@@ -278,7 +330,7 @@ impl Membership {
         })
     }
 
-    /// Makes a node a member for which the caller vouches: nobody asks for its certificate.
+    /// Makes a node a member for which the caller vouches, without a certificate.
     pub(crate) async fn enrol(&self) -> Result<NodeId> {
         let now = self.runtime.wall();
         transaction!(self, |txn| {
@@ -386,21 +438,27 @@ async fn read<T: bincode::Decode<()>>(txn: &mut Transaction, key: &[u8], what: &
     }
 }
 
-async fn admitted(txn: &mut Transaction) -> Result<Vec<(NodeRecord, Standing)>> {
-    let (mut standings, mut nodes) = (BTreeMap::new(), Vec::new());
+async fn roster(txn: &mut Transaction) -> Result<Roster> {
+    let (mut standings, mut roster) = (BTreeMap::new(), Roster::default());
     for (key, row) in scan(txn, records::members_span()).await? {
-        if let Some(node) = records::whose_standing(&key) {
-            standings.insert(node, records::decode(&row, "standing")?);
-        } else {
-            let node: NodeRecord = records::decode(&row, "node")?;
-            let standing = standings.remove(&node.id).unwrap_or(Standing::Stays);
-            nodes.push((node, standing));
+        match records::node_of(&key) {
+            None => roster.settings = records::decode(&row, "settings")?,
+            Some(node) if key == records::standing_key(node) => {
+                standings.insert(node, records::decode(&row, "standing")?);
+            }
+            Some(node) if key == records::locality_key(node) => {
+                roster.localities.insert(node, records::decode(&row, "locality")?);
+            }
+            Some(node) => {
+                let standing = standings.remove(&node).unwrap_or(Standing::Stays);
+                roster.admitted.push((records::decode(&row, "node")?, standing));
+            }
         }
     }
-    Ok(nodes)
+    Ok(roster)
 }
 
-fn members(admitted: Vec<(NodeRecord, Standing)>) -> impl Iterator<Item = NodeRecord> {
+pub(super) fn members(admitted: Vec<(NodeRecord, Standing)>) -> impl Iterator<Item = NodeRecord> {
     admitted.into_iter().filter(|(_, standing)| *standing != Standing::Removed).map(|(node, _)| node)
 }
 
@@ -410,6 +468,7 @@ fn may_stand(
     node: NodeId,
     standing: Standing,
     dead: &BTreeSet<NodeId>,
+    factor: usize,
 ) -> Result<()> {
     if !admitted.iter().any(|(record, standing)| record.id == node && *standing != Standing::Removed) {
         let message = format!("node {} is no member of the cluster", node.0);
@@ -417,11 +476,13 @@ fn may_stand(
     }
     let stays = |id: NodeId, standing| id != node && standing == Standing::Stays && !dead.contains(&id);
     let staying = admitted.iter().filter(|(record, standing)| stays(record.id, *standing)).count();
-    if standing == Standing::Leaves && staying < REPLICATION_FACTOR {
+    let members = admitted.iter().filter(|(_, standing)| *standing != Standing::Removed).count();
+    let voters = voters_among(factor.min(members));
+    if standing == Standing::Leaves && staying < voters {
         let message = format!("node {} cannot leave: its replicas would have no place", node.0);
         return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
-            .with_detail(format!("{staying} nodes would stay, and each range has {REPLICATION_FACTOR} replicas."))
-            .with_hint("Let another node join first: quorate cluster token create."));
+            .with_detail(format!("{staying} nodes would stay, and each range has {voters} voting replicas."))
+            .with_hint("Let another node join first (quorate cluster token create), or lower replication_factor."));
     }
     Ok(())
 }
@@ -429,7 +490,7 @@ fn may_stand(
 async fn releases(txn: &mut Transaction) -> Result<BTreeMap<NodeId, ReleaseRecord>> {
     let mut releases = BTreeMap::new();
     for (key, row) in scan(txn, records::releases_span()).await? {
-        let Some(id) = key.last_chunk::<8>().map(|bytes| NodeId(u64::from_be_bytes(*bytes))) else { continue };
+        let Some(id) = records::node_of(&key) else { continue };
         releases.insert(id, records::decode(&row, "release")?);
     }
     Ok(releases)

@@ -13,12 +13,15 @@
 //!        └── Event ── dispatch ◄── peers
 //! ```
 //! Nodes find each other through the catalog; until they can read it, by what each has noted in its own directory. A node
-//! that starts again waits for nobody: it serves once a majority runs. How nodes of two releases live in one cluster, and when
-//! what the older one does not understand is switched on, is the chapter of `version.rs`.
+//! that starts again does not wait for others: it serves once a majority runs. How nodes of two releases live in one cluster, and when
+//! what the older one does not understand is switched on, is the chapter of `version.rs`. `placement/` moves and splits
+//! ranges, `settings.rs` has the settings of the cluster, `census.rs` what operators are shown, and `recover.rs` the way out of
+//! a lost quorum.
 //!
 //! Invariant: only this module knows all layers; it holds no protocol logic of its own.
 //! Invariant: every task and thread of a node ends before [`Node::shutdown`] returns.
 
+mod census;
 mod dispatch;
 mod identity;
 mod images;
@@ -31,7 +34,9 @@ mod membership;
 mod options;
 mod placement;
 mod records;
+mod recover;
 mod running;
+mod settings;
 mod simulated;
 mod start;
 mod storage;
@@ -39,10 +44,14 @@ mod threads;
 mod upkeep;
 mod version;
 
+pub use census::Outage;
 pub use images::RAFT as RAFT_MESSAGE;
 pub use membership::TokenStatus;
 pub use options::{MemoryStorage, Network, NodeOptions, Storage};
+pub use placement::Locality;
 pub use quorate_net::token::JoinToken;
+pub use recover::{Recovery, RecoveryPlan};
+pub use settings::ClusterSettings;
 pub use simulated::Simulated;
 
 use crate::error::{Error, Result};
@@ -55,8 +64,10 @@ use quorate_net::runtime::Runtime;
 use quorate_storage::{NodeId, StoreHandle};
 use quorate_txn::router::Router;
 use running::Lives;
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use tokio_util::sync::CancellationToken;
 
 /// A running member of a cluster (or a cluster of its own). Clones are handles on the same node, and so are the databases
 /// and sessions that came from it. When the last handle is dropped, the node ends in the background, as after a crash: all
@@ -89,6 +100,18 @@ pub(crate) struct Inner {
     cluster_name: Option<String>,
     founded: bool,
     pub(crate) members: Arc<Members>,
+    /// The values that this node was started with.
+    own_settings: ClusterSettings,
+    /// The settings in effect. Held for a copy.
+    settings: Mutex<ClusterSettings>,
+    locality: Locality,
+    /// See [`NodeOptions::peers`].
+    peers: BTreeMap<u64, SocketAddr>,
+    sizes: Arc<placement::Sizes>,
+    /// Held while the planner's orders are carried out.
+    ordered: Arc<tokio::sync::Mutex<()>>,
+    /// Cancelled once the node is about to stop.
+    draining: CancellationToken,
     running: Lives,
 }
 
@@ -199,8 +222,8 @@ impl Node {
         self.gateway.client.retain(retention);
     }
 
-    /// After how long a silent node counts as dead for this one, from now on: then the ranges that this node leads get other
-    /// replicas in place of those there. Five minutes, if nothing is said.
+    /// After how long a silent node counts as dead for this one, from now on and until the cluster's
+    /// [`ClusterSettings::dead_node_timeout`] changes. It matters while this node is the planner.
     pub fn replace_after(&self, silence: std::time::Duration) {
         self.inner.members.replace_after(silence);
     }
@@ -211,6 +234,22 @@ impl Node {
         if self.inner.running.participants.hand_over(range).await {
             self.inner.running.store.send(quorate_storage::store::Event::TransferLeader { range, to });
         }
+    }
+
+    /// Begins to give all leaderships to other nodes, ahead of [`Node::shutdown`]. The node keeps its replicas and serves on.
+    pub fn drain(&self) {
+        self.inner.draining.cancel();
+    }
+
+    /// Resolves once the node drains, by [`Node::drain`] or by `quorate.drain_node(id)`: its program should then shut it down.
+    pub async fn draining(&self) {
+        self.inner.draining.cancelled().await;
+    }
+
+    /// The members that this node cannot reach, if there are any. Answers without a quorum.
+    #[must_use]
+    pub fn outage(&self) -> Option<Outage> {
+        self.inner.find_outage()
     }
 
     /// Why the node stopped itself, if it did: a failed or full disk (58030, 53100), damage (XX001).

@@ -1,13 +1,16 @@
 //! What a node is started with.
 
+use super::settings::Values;
 use super::storage::Cluster;
 use super::version::Noted;
+use super::{ClusterSettings, Locality};
 use parking_lot::Mutex;
 use quorate_net::identity::Identity;
 use quorate_net::token::JoinToken;
 use quorate_storage::NodeId;
 use quorate_storage::engine::MemoryEngine;
 use quorate_storage::log::MemoryLog;
+use std::collections::BTreeMap;
 use std::net::{SocketAddr, UdpSocket};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -15,11 +18,6 @@ use std::time::Duration;
 
 /// How long old versions are kept if nothing else is said.
 pub const RETENTION: Duration = Duration::from_secs(3600);
-
-/// Bounds of the retention: gateways tell of transactions that have been open for some seconds, so that what these read is
-/// kept; and a node remembers a sample of the IDs for every ten seconds of it.
-pub(super) const RETENTIONS: std::ops::RangeInclusive<Duration> =
-    Duration::from_secs(20)..=Duration::from_secs(90 * 24 * 3600);
 
 /// Where a node keeps its data.
 #[derive(Clone, Debug)]
@@ -48,6 +46,7 @@ pub(super) struct Facts {
     pub(super) identity: Option<Identity>,
     pub(super) cluster: Cluster,
     pub(super) noted: Option<Noted>,
+    pub(super) settings: Values,
 }
 
 impl Default for MemoryStorage {
@@ -116,6 +115,7 @@ pub struct NodeOptions {
     /// Bytes of memory for what was read from the disk.
     pub cache_bytes: u64,
     /// How long rows are kept after they were changed or deleted, for reads in the past and long transactions.
+    /// A value other than the default is short for that of [`NodeOptions::cluster`].
     pub retention: Duration,
     /// Bytes of memory for what open transactions have written; a million small rows take about 200 MB, and without a
     /// directory 600 MB.
@@ -125,6 +125,12 @@ pub struct NodeOptions {
     pub query_memory: Option<u64>,
     /// Whether leaders are granted bounds of IDs up to which they read without asking a quorum.
     pub leases: bool,
+    /// Values for the settings of the cluster. Each holds unless the cluster has one already.
+    pub cluster: ClusterSettings,
+    /// The node's failure domains.
+    pub locality: Locality,
+    /// Where members, by id, listen now that have changed their addresses while this node was down.
+    pub peers: BTreeMap<u64, SocketAddr>,
 }
 
 impl NodeOptions {
@@ -139,6 +145,9 @@ impl NodeOptions {
             txn_memory: quorate_txn::transaction::WRITE_MEMORY,
             query_memory: None,
             leases: true,
+            cluster: ClusterSettings::default(),
+            locality: Locality::default(),
+            peers: BTreeMap::new(),
         }
     }
 

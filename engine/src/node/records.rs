@@ -5,6 +5,8 @@
 //!  03 f0 'c'                   ClusterRecord: id, name, CA certificate and key (readable by member nodes only)
 //!  03 f0 'm' node id (8, BE)   Standing, of a member that does not stay
 //!  03 f0 'n' node id (8, BE)   NodeRecord
+//!  03 f0 'o'                   the settings of the cluster that are set, by name
+//!  03 f0 'p' node id (8, BE)   Locality, of a member that has one
 //!  03 f0 'i'                   the node id that the next joiner gets (8, BE)
 //!  03 f0 's'                   a secret of the nodes (32 bytes), made when it is first needed
 //!  03 f0 't' token id (6)      TokenRecord
@@ -70,7 +72,7 @@ pub(crate) struct VersionRecord {
 pub(crate) struct ReleaseRecord {
     /// The newest version that it knows.
     pub(crate) known: u16,
-    /// The version that its directory requires of whoever opens it.
+    /// The version that its directory requires of a release that opens it.
     pub(crate) noted: u16,
     /// Its name for people.
     pub(crate) release: String,
@@ -106,15 +108,22 @@ pub(crate) fn standing_key(node: NodeId) -> Vec<u8> {
     key
 }
 
-/// Of which member this is the standing, if it is one.
-pub(crate) fn whose_standing(key: &[u8]) -> Option<NodeId> {
-    let id = key.strip_prefix(&[CATALOG_PREFIX, CLUSTER_SPACE, b'm'])?;
-    id.try_into().ok().map(|id| NodeId(u64::from_be_bytes(id)))
+pub(crate) fn settings_key() -> Vec<u8> {
+    vec![CATALOG_PREFIX, CLUSTER_SPACE, b'o']
 }
 
-/// The standings, and behind them the nodes.
+pub(crate) fn locality_key(node: NodeId) -> Vec<u8> {
+    [[CATALOG_PREFIX, CLUSTER_SPACE, b'p'].as_slice(), &node.0.to_be_bytes()].concat()
+}
+
+/// The node whose id a key ends with.
+pub(crate) fn node_of(key: &[u8]) -> Option<NodeId> {
+    key.last_chunk().map(|id| NodeId(u64::from_be_bytes(*id)))
+}
+
+/// Standings, nodes, settings and localities, in this order.
 pub(crate) fn members_span() -> Span {
-    Span::new([CATALOG_PREFIX, CLUSTER_SPACE, b'm'], [CATALOG_PREFIX, CLUSTER_SPACE, b'n' + 1])
+    Span::new([CATALOG_PREFIX, CLUSTER_SPACE, b'm'], [CATALOG_PREFIX, CLUSTER_SPACE, b'p' + 1])
 }
 
 pub(crate) fn version_key() -> Vec<u8> {

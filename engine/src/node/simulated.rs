@@ -2,14 +2,14 @@
 //!
 //! ```text
 //!   real        QUIC, certificates, a data directory, threads for the store
-//!   simulated   the world's transport, no certificates, the world's disk, two tasks for the store
+//!   simulated   the world's transport, no certificates, the world's disk, tasks for the store
 //! ```
 //! Everything above these seams is the code that ships.
 
-use super::start::{self, Ground, Net, StoreRuns};
+use super::start::{self, Ground, Net, Profile, StoreRuns};
 use super::storage::{Cluster, Opened, Place};
 use super::version::Noted;
-use super::{Node, options::MemoryStorage};
+use super::{ClusterSettings, Node, options::MemoryStorage};
 use crate::error::Result;
 use futures::future::BoxFuture;
 use quorate_net::runtime::Runtime;
@@ -36,12 +36,14 @@ pub struct Simulated {
     pub engine: Arc<dyn Engine>,
     /// Its disk: the log.
     pub log: Arc<dyn LogStore>,
-    /// The time that the disk takes, for the log and for the engine.
-    pub pace: [Box<dyn Pace>; 2],
+    /// The time that the disk takes, for the log, for entries and for background jobs.
+    pub pace: [Box<dyn Pace>; 3],
     /// Connects the node to the others.
     pub attach: Box<dyn FnOnce(Arc<dyn Handler>) -> Arc<dyn Transport> + Send>,
     /// Settings of its store.
     pub settings: StoreSettings,
+    /// Its values for the settings of the cluster, which may be below their usual bounds.
+    pub cluster: ClusterSettings,
     /// Sees all its transactions.
     pub observer: Option<Arc<dyn Observer>>,
 }
@@ -52,7 +54,7 @@ impl Node {
     /// # Errors
     /// As [`Node::start`].
     pub async fn start_simulated(simulated: Simulated) -> Result<Node> {
-        let Simulated { node, founds, release, files, runtime, engine, log, pace, attach, settings, observer } =
+        let Simulated { node, founds, release, files, runtime, engine, log, pace, attach, settings, cluster, observer } =
             simulated;
         files.facts.lock().noted.get_or_insert_with(|| Noted::founded(release));
         let place = Place::Memory(files);
@@ -67,6 +69,7 @@ impl Node {
             observer,
             retention: None,
             runs: StoreRuns::Tasks(pace),
+            profile: Profile { settings: cluster, ..Profile::default() },
         };
         start::build(ground, Some(Net::Given(attach))).await
     }

@@ -5,19 +5,21 @@ use super::late::LateTransport;
 use super::leases::{self, Sink};
 use super::members::Members;
 use super::membership::Membership;
-use super::options::{Network, NodeOptions, RETENTIONS};
+use super::options::{Network, NodeOptions, RETENTION};
+use super::placement::{self, Sizes};
 use super::records::NodeRecord;
+use super::recover::Epoch;
 use super::running::{Lives, Running, Tasks};
 use super::storage::{self, Cluster, Place, storage_error};
 use super::version::{self, Noted};
-use super::{Inner, Node, identity, images, threads, upkeep};
+use super::{ClusterSettings, Inner, Locality, Node, identity, images, threads, upkeep};
 use crate::error::{Error, Result, SqlState};
 use crate::session::Gateway;
 use crate::sql::catalog::detached::detached_span;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use quorate_net::runtime::Runtime;
-use quorate_net::{Handler, Identity, NetError, PeerId, QuicTransport, Transport};
+use quorate_net::{Handler, Identity, NetError, QuicTransport, Transport};
 use quorate_storage::engine::Duty;
 use quorate_storage::keys::{CATALOG_PREFIX, DIRECTORY_PREFIX, END_PREFIX, ORACLE_PREFIX, USER_PREFIX};
 use quorate_storage::store::driver::{self, Pace};
@@ -28,8 +30,9 @@ use quorate_storage::{
 };
 use quorate_txn::participant::Participants;
 use quorate_txn::transaction::{Client, Observer, Setup};
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::{Arc, mpsc};
+use std::sync::{Arc, OnceLock, mpsc};
 use std::thread::JoinHandle;
 use std::time::Duration;
 use tokio_util::sync::CancellationToken;
@@ -53,13 +56,41 @@ pub(super) struct Ground {
     /// See [`Client::retain`].
     pub(super) retention: Option<Duration>,
     pub(super) runs: StoreRuns,
+    pub(super) profile: Profile,
+}
+
+impl Ground {
+    /// Of a node of this release that starts again, with all defaults.
+    pub(super) fn new(opened: storage::Opened, id: NodeId, runtime: Runtime) -> Ground {
+        Ground {
+            opened,
+            id,
+            founds: false,
+            known: quorate_storage::version::NEWEST,
+            cluster: Cluster::default(),
+            settings: StoreSettings::default(),
+            runtime,
+            observer: None,
+            retention: None,
+            runs: StoreRuns::Threads,
+            profile: Profile::default(),
+        }
+    }
+}
+
+/// What a node is told about its place in the cluster; see [`NodeOptions`].
+#[derive(Default)]
+pub(super) struct Profile {
+    pub(super) settings: ClusterSettings,
+    pub(super) locality: Locality,
+    pub(super) peers: BTreeMap<u64, SocketAddr>,
 }
 
 /// What runs the loops of the store.
 pub(super) enum StoreRuns {
     Threads,
-    /// Tasks, on a disk that takes this time for the log and for the engine.
-    Tasks([Box<dyn Pace>; 2]),
+    /// Tasks, on a disk that takes this time for the log, for entries and for background jobs.
+    Tasks([Box<dyn Pace>; 3]),
 }
 
 /// How a node reaches others.
@@ -81,11 +112,13 @@ pub(super) fn start_release(options: NodeOptions, release: u16, runtime: Runtime
 }
 
 async fn start_real(mut options: NodeOptions, release: u16, runtime: Runtime) -> Result<Node> {
-    if !RETENTIONS.contains(&options.retention) {
-        let message = format!("a retention of {:?} is not possible", options.retention);
-        let hint = "Keep rows for at least 20 s, which transactions need that are open, and at most 90 days.";
-        return Err(Error::new(SqlState::CONFIG_FILE_ERROR, message).with_hint(hint));
-    }
+    let retention = options.cluster.retention.or(Some(options.retention).filter(|retention| *retention != RETENTION));
+    let settings = ClusterSettings { retention, ..options.cluster };
+    settings.check().map_err(|error| {
+        Error::new(SqlState::CONFIG_FILE_ERROR, error.message().to_owned())
+            .with_hint(error.hint().unwrap_or_default().to_owned())
+    })?;
+    let profile = Profile { settings, locality: options.locality, peers: options.peers };
     let opened = storage::open(options.storage.clone(), release, options.cache_bytes, &runtime).await?;
     let (mut known, cluster) = (opened.place.node()?, opened.place.cluster()?);
     if known.is_none() {
@@ -112,11 +145,12 @@ async fn start_real(mut options: NodeOptions, release: u16, runtime: Runtime) ->
             identity::join(token, network, &opened.place, release, &runtime).await?
         }
     };
+    Epoch::of(&opened.place, id)?.check()?;
     let (seed, leases) = (runtime.random_u64(), options.leases);
     let settings = StoreSettings { seed, leases, ..StoreSettings::default() };
     let founds = known.is_none() && options.join.is_none();
-    let (observer, retention, runs) = (None, Some(options.retention), StoreRuns::Threads);
-    let ground = Ground { opened, id, founds, known: release, cluster, settings, runtime, observer, retention, runs };
+    let ground = Ground::new(opened, id, runtime);
+    let ground = Ground { founds, known: release, cluster, settings, retention: Some(RETENTION), profile, ..ground };
     let node = build(ground, options.network.map(Net::Quic)).await?;
     node.gateway.client.limit_writes(options.txn_memory);
     node.gateway.memory.limit(options.query_memory.unwrap_or_else(|| super::machine::memory() / 4));
@@ -129,7 +163,8 @@ pub(super) fn build(ground: Ground, net: Option<Net>) -> BoxFuture<'static, Resu
 }
 
 async fn put_together(ground: Ground, net: Option<Net>) -> Result<Node> {
-    let Ground { opened, id, founds, known, cluster, mut settings, runtime, observer, retention, runs } = ground;
+    let Ground { opened, id, founds, known, cluster, mut settings, runtime, observer, retention, runs, profile } =
+        ground;
     let noted = match opened.place.noted()? {
         None if founds => {
             let noted = Noted::founded(known);
@@ -180,6 +215,7 @@ async fn put_together(ground: Ground, net: Option<Net>) -> Result<Node> {
     client.retain(retention);
 
     tasks.spawn(upkeep::ticks(handle.clone(), runtime.clone()));
+    let sizes = Arc::new(Sizes::new(engine.clone()));
     let leases =
         leases::Leases { engine, store: handle.clone(), transport: late.clone(), tasks: tasks.clone(), runtime };
     tasks.spawn(leases.run(notices, participants.clone()));
@@ -194,7 +230,7 @@ async fn put_together(ground: Ground, net: Option<Net>) -> Result<Node> {
     let running =
         Running { tasks, store: handle, participants, client, transport, network_lives, threads, place: kept };
     let running = Arc::new(running);
-    let known = Known { id, founds, cluster, identity, name, place };
+    let known = Known { id, founds, cluster, identity, name, place, profile, sizes };
     let node = connect(known, net, &late, Lives(running.clone())).await;
     if node.is_err() {
         running.stop().await;
@@ -211,17 +247,26 @@ struct Known {
     /// See [`identity::hold_name`].
     name: Option<Box<dyn Send>>,
     place: Arc<Place>,
+    profile: Profile,
+    sizes: Arc<Sizes>,
 }
 
 /// Connects a node that runs with others, and with its sessions.
 async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: Lives) -> Result<Node> {
-    let Known { id, founds, mut cluster, identity, mut name, place } = known;
+    let Known { id, founds, mut cluster, identity, mut name, place, profile, sizes } = known;
     let Running { tasks, store, client, .. } = &*running.0.clone();
     let runtime = tasks.runtime();
     let is_announced = place.noted()? == Some(Noted::founded(store.version().known()));
     let membership = Membership::new(client.clone(), runtime.clone());
     let members = Arc::new(Members::default());
-    let dispatch = Arc::new(Dispatch::new(store.version().clone(), members.clone()));
+    let dispatch = Arc::new(Dispatch {
+        epoch: Epoch::of(&place, id)?.number,
+        members: members.clone(),
+        store: store.clone(),
+        server: client.server().clone(),
+        images: images::Receiver::new(store.clone(), client.scratch().cloned(), runtime.clone()),
+        whole: OnceLock::new(),
+    });
     let mut advertised = Vec::new();
     match net {
         None => {}
@@ -260,9 +305,6 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
             place.set_cluster(&cluster)?;
         }
     }
-    for (peer, addresses) in &cluster.members {
-        late.set_peer(PeerId(*peer), addresses.clone());
-    }
     let inner = Arc::new(Inner {
         id,
         runtime: runtime.clone(),
@@ -273,10 +315,17 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
         cluster_name: cluster.name.clone(),
         founded: founds,
         members,
+        own_settings: profile.settings,
+        settings: Mutex::default(),
+        locality: profile.locality,
+        peers: profile.peers,
+        sizes,
+        ordered: Arc::default(),
+        draining: CancellationToken::new(),
         running,
     });
-    let images = images::Receiver::new(store.clone(), client.scratch().cloned(), runtime.clone());
-    dispatch.complete(store.clone(), client.server().clone(), images);
+    inner.adopt_settings(&place.settings()?);
+    inner.dial_members(late, &cluster);
     if founds {
         crate::sql::catalog::store::bootstrap(client).await?;
         // Last: a start that did not come so far is done again.
@@ -285,11 +334,25 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
     if !is_announced {
         tasks.spawn(version::rise(Arc::downgrade(&inner)));
     }
-    tasks.spawn(upkeep::placement(Arc::downgrade(&inner)));
-    tasks.spawn(upkeep::address_book(Arc::downgrade(&inner), cluster));
+    start_upkeep(&inner, cluster);
     let gateway = Arc::new(Gateway::new(client.clone(), runtime.clone(), inner.clone()));
-    dispatch.serve_sessions(gateway.backends.clone());
+    dispatch.complete(Arc::downgrade(&inner), gateway.backends.clone());
     Ok(Node { inner, gateway })
+}
+
+fn start_upkeep(inner: &Arc<Inner>, cluster: Cluster) {
+    let (tasks, node) = (&inner.running.tasks, || Arc::downgrade(inner));
+    tasks.spawn(upkeep::directory(node()));
+    let Some(transport) = inner.running.transport.clone() else { return };
+    for unknown in
+        inner.peers.keys().filter(|id| **id != inner.id.0 && cluster.members.iter().all(|(known, _)| known != *id))
+    {
+        tracing::warn!(node = unknown, "an address was given for a node that is not known as a member");
+    }
+    tasks.spawn(upkeep::address_book(node(), transport, cluster));
+    tasks.spawn(upkeep::orphans(node()));
+    tasks.spawn(placement::plan(node()));
+    tasks.spawn(placement::split_by_size(node()));
 }
 
 async fn run_participants(participants: Arc<Participants>) {
@@ -308,7 +371,7 @@ async fn look_after_detached(client: Client) {
     client.look_after_detached(detached_span()).await;
 }
 
-/// Ends the engine's threads when the thread that writes it ends, or was never started.
+/// Ends the engine's threads when the last thread that writes it ends, or was never started.
 struct Served(Arc<dyn Engine>);
 
 impl Drop for Served {
@@ -337,20 +400,33 @@ fn run_threads(
             tracing::error!(node = %id, %error, "the store stopped");
         }
     });
-    let apply = threads::spawn(id.0, "apply", move || {
+    let (to_background, jobs) = mpsc::channel();
+    let (background, to_raft) = (applier.background(), handle.clone());
+    let background = threads::spawn_patient(id.0, "replicas", move || {
         let _served = served;
-        if let Err(error) = driver::apply_loop(applier, &tasks, &handle) {
+        if let Err(error) = driver::background_loop(&background, &jobs, &to_raft) {
+            tracing::error!(node = %id, %error, "installing and deleting replicas stopped");
+        }
+    });
+    let apply = threads::spawn(id.0, "apply", move || {
+        if let Err(error) = driver::apply_loop(applier, &tasks, &to_background, &handle) {
             tracing::error!(node = %id, %error, "applying stopped");
         }
     });
-    Ok(vec![raft.map_err(thread_error)?, apply.map_err(thread_error)?, flush, compact])
+    Ok(vec![
+        raft.map_err(thread_error)?,
+        apply.map_err(thread_error)?,
+        background.map_err(thread_error)?,
+        flush,
+        compact,
+    ])
 }
 
 fn run_tasks(
     id: NodeId,
     opened: Opened,
     mut sink: Sink,
-    [mut log_pace, mut engine_pace]: [Box<dyn Pace>; 2],
+    [mut log_pace, mut engine_pace, mut job_pace]: [Box<dyn Pace>; 3],
     tasks: &Tasks,
 ) -> Vec<JoinHandle<()>> {
     let Opened { store, applier, inbox, handle } = opened;
@@ -360,8 +436,15 @@ fn run_tasks(
             tracing::error!(node = %id, %error, "the store stopped");
         }
     });
+    let (to_background, jobs) = tokio::sync::mpsc::unbounded_channel();
+    let (background, to_raft) = (applier.background(), handle.clone());
     tasks.spawn(async move {
-        if let Err(error) = driver::apply_task(applier, work, handle, engine_pace.as_mut()).await {
+        if let Err(error) = driver::background_task(background, jobs, to_raft, job_pace.as_mut()).await {
+            tracing::error!(node = %id, %error, "installing and deleting replicas stopped");
+        }
+    });
+    tasks.spawn(async move {
+        if let Err(error) = driver::apply_task(applier, work, to_background, handle, engine_pace.as_mut()).await {
             tracing::error!(node = %id, %error, "applying stopped");
         }
     });
@@ -369,21 +452,20 @@ fn run_tasks(
 }
 
 /// The ranges of a new cluster, all on its first node.
-fn first_ranges(node: NodeId) -> Vec<RangeDescriptor> {
-    let range = |id: RangeId, start: u8, end: u8| RangeDescriptor {
-        id,
-        span: Span::new([start], [end]),
-        generation: 1,
-        conf_ver: 1,
-        replicas: vec![ReplicaDescriptor { node, replica: ReplicaId(1), role: ReplicaRole::Voter }],
-        next_replica: ReplicaId(2),
-    };
+pub(super) fn first_ranges(node: NodeId) -> Vec<RangeDescriptor> {
+    let range = |id: RangeId, start: u8, end: u8| lone_range(id, Span::new([start], [end]), 1, node);
     vec![
         range(DIRECTORY_RANGE, DIRECTORY_PREFIX, ORACLE_PREFIX),
         range(ORACLE_RANGE, ORACLE_PREFIX, CATALOG_PREFIX),
         range(CATALOG_RANGE, CATALOG_PREFIX, USER_PREFIX),
         range(FIRST_USER_RANGE, USER_PREFIX, END_PREFIX),
     ]
+}
+
+/// A range whose only replica is on `node`.
+pub(super) fn lone_range(id: RangeId, span: Span, generation: u64, node: NodeId) -> RangeDescriptor {
+    let replicas = vec![ReplicaDescriptor { node, replica: ReplicaId(1), role: ReplicaRole::Voter }];
+    RangeDescriptor { id, span, generation, conf_ver: 1, replicas, next_replica: ReplicaId(2) }
 }
 
 fn no_network() -> Error {

@@ -5,9 +5,13 @@
 //!   DIR/cluster    [`Cluster`]: the name, and where the members are, so that they find each other after all had stopped
 //!   DIR/identity/  certificate and key
 //!   DIR/cluster-version   [`Noted`]: what a release must know to open the directory
+//!   DIR/cluster-settings  the settings of the cluster as last read, if any are set
+//!   DIR/epoch      [`Epoch`], once a recovery has used the directory
 //! ```
 
 use super::options::{MemoryStorage, Storage};
+use super::recover::Epoch;
+use super::settings::Values;
 use super::start::FIRST_NODE;
 use super::version::Noted;
 use crate::error::{Error, Result, SqlState};
@@ -23,8 +27,10 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-const NODE_FILE: &str = "node";
+pub(super) const NODE_FILE: &str = "node";
 const CLUSTER_FILE: &str = "cluster";
+const SETTINGS_FILE: &str = "cluster-settings";
+const EPOCH_FILE: &str = "epoch";
 const VERSION_FILE: &str = "cluster-version";
 
 /// How long a node may take to end after its last handle was dropped.
@@ -118,6 +124,10 @@ fn noted(directory: &DataDir) -> Result<Option<Noted>, quorate_storage::Error> {
     directory.load(VERSION_FILE)?.map(|bytes| codec::decode(&bytes)).transpose()
 }
 
+fn load<T: Decode<()>>(directory: &DataDir, name: &str) -> Result<Option<T>> {
+    directory.load(name).and_then(|bytes| bytes.map(|bytes| codec::decode(&bytes)).transpose()).map_err(storage_error)
+}
+
 fn open_memory(memory: Arc<MemoryStorage>) -> Opened {
     let (engine, log) = memory.parts();
     Opened { engine, log, kept: None, place: Place::Memory(memory) }
@@ -136,10 +146,7 @@ impl Place {
     pub(super) fn node(&self) -> Result<Option<NodeId>> {
         match self {
             Place::Memory(memory) => Ok(memory.facts.lock().node),
-            Place::Directory(directory) => {
-                let bytes = directory.load(NODE_FILE).map_err(storage_error)?;
-                bytes.map(|bytes| codec::decode(&bytes)).transpose().map_err(storage_error)
-            }
+            Place::Directory(directory) => load(directory, NODE_FILE),
         }
     }
 
@@ -158,10 +165,7 @@ impl Place {
     pub(super) fn cluster(&self) -> Result<Cluster> {
         match self {
             Place::Memory(memory) => Ok(memory.facts.lock().cluster.clone()),
-            Place::Directory(directory) => {
-                let bytes = directory.load(CLUSTER_FILE).map_err(storage_error)?;
-                Ok(bytes.map(|bytes| codec::decode(&bytes)).transpose().map_err(storage_error)?.unwrap_or_default())
-            }
+            Place::Directory(directory) => Ok(load(directory, CLUSTER_FILE)?.unwrap_or_default()),
         }
     }
 
@@ -198,6 +202,37 @@ impl Place {
         Ok(())
     }
 
+    /// The settings of the cluster as last read.
+    pub(super) fn settings(&self) -> Result<Values> {
+        match self {
+            Place::Memory(memory) => Ok(memory.facts.lock().settings.clone()),
+            Place::Directory(directory) => Ok(load(directory, SETTINGS_FILE)?.unwrap_or_default()),
+        }
+    }
+
+    /// Notes the settings of the cluster, if they have changed.
+    pub(super) fn set_settings(&self, values: &Values) -> Result<()> {
+        match self {
+            Place::Memory(memory) => memory.facts.lock().settings.clone_from(values),
+            Place::Directory(_) if self.settings()? == *values => {}
+            Place::Directory(directory) => {
+                directory.store(SETTINGS_FILE, &codec::encode(values)).map_err(storage_error)?
+            }
+        }
+        Ok(())
+    }
+
+    /// What a recovery has noted. Only directories are recovered.
+    pub(super) fn epoch(&self) -> Result<Option<Epoch>> {
+        let Place::Directory(directory) = self else { return Ok(None) };
+        load(directory, EPOCH_FILE)
+    }
+
+    pub(super) fn set_epoch(&self, epoch: Epoch) -> Result<()> {
+        let Place::Directory(directory) = self else { return Ok(()) };
+        directory.store(EPOCH_FILE, &codec::encode(&epoch)).map_err(storage_error)
+    }
+
     /// The node's certificate and key, if it has them.
     pub(super) fn identity(&self) -> Result<Option<Identity>> {
         match self {
@@ -229,6 +264,7 @@ pub(super) fn storage_error(error: quorate_storage::Error) -> Error {
         Storage::Foreign { .. } => Some("Choose a directory that is new or empty."),
         Storage::Newer { .. } => Some("Use the release that wrote it, or a newer one."),
         Storage::Outdated { .. } => Some("Start the node with the release that the other nodes run, or a newer one."),
+        Storage::Superseded => Some("Let this machine join with a new directory; keep this one for inspection."),
         Storage::Damaged(_) => {
             Some("Keep the directory for inspection, and let the node join again with an empty one.")
         }
@@ -237,7 +273,9 @@ pub(super) fn storage_error(error: quorate_storage::Error) -> Error {
     };
     let state = match &error {
         Storage::Locked { .. } => SqlState::OBJECT_IN_USE,
-        Storage::Newer { .. } | Storage::Foreign { .. } | Storage::Outdated { .. } => SqlState::CONFIG_FILE_ERROR,
+        Storage::Newer { .. } | Storage::Foreign { .. } | Storage::Superseded | Storage::Outdated { .. } => {
+            SqlState::CONFIG_FILE_ERROR
+        }
         Storage::Damaged(_) | Storage::LogGap { .. } => SqlState::DATA_CORRUPTED,
         Storage::DiskFull(_) => SqlState::DISK_FULL,
         _ => SqlState::IO_ERROR,

@@ -1,12 +1,12 @@
 //! Nodes whose disks give back other bytes than were written, and nodes that start again.
 
-use super::{MemoryStorage, Node, NodeOptions, Storage};
+use super::{MemoryStorage, Network, Node, NodeOptions, Recovery, Storage};
 use crate::error::{Error, SqlState};
 use crate::session::{ExecuteMode, Session, StartupParams};
 use quorate_storage::keys::USER_PREFIX;
 use quorate_storage::{Engine, Keyspace, Op, Span};
 use std::future::poll_fn;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::task::Poll;
 
@@ -222,5 +222,97 @@ async fn a_start_can_be_given_up_at_any_point() {
             execute(&mut connect(&node.unwrap()).await, "CREATE TABLE t (a int PRIMARY KEY)").await.unwrap();
             return;
         }
+    }
+}
+
+/// Three nodes in `n0`, `n1` and `n2`, with a table of two ranges that holds 1 and 7.
+async fn three_nodes(root: &Path) -> Vec<Node> {
+    let mut nodes = vec![Node::builder(root.join("n0")).start().await.unwrap()];
+    for name in ["n1", "n2"] {
+        let token = nodes[0].create_join_token().await.unwrap();
+        nodes.push(Node::builder(root.join(name)).join(token.to_string()).start().await.unwrap());
+    }
+    nodes[0].wait_for_replicas(3).await.unwrap();
+    for sql in
+        ["CREATE TABLE t (a INT PRIMARY KEY)", "ALTER TABLE t SPLIT AT VALUES (5)", "INSERT INTO t VALUES (1), (7)"]
+    {
+        nodes[0].db().execute(sql, ()).await.unwrap();
+    }
+    nodes
+}
+
+async fn kill_all(nodes: impl IntoIterator<Item = Node>) {
+    futures::future::join_all(nodes.into_iter().map(async |node| node.kill().await)).await;
+}
+
+async fn sum(node: &Node) -> i64 {
+    node.db().query_one("SELECT sum(a) FROM t", ()).await.unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn members_that_have_all_moved_say_what_they_try_and_are_told_better() {
+    let root = tempfile::tempdir().unwrap();
+    let nodes = three_nodes(root.path()).await;
+    let old = nodes[1].node_address().unwrap();
+    let sockets = [(); 3].map(|()| std::net::UdpSocket::bind("127.0.0.1:0").unwrap());
+    kill_all(nodes).await;
+    let new = sockets.each_ref().map(|socket| socket.local_addr().unwrap());
+    let mut nodes = Vec::new();
+    for (at, socket) in sockets.into_iter().enumerate() {
+        drop(socket);
+        let network = Network { listen: new[at], advertise: Vec::new() };
+        let options = NodeOptions::directory(root.path().join(format!("n{at}"))).with_network(network);
+        nodes.push(Node::start(NodeOptions { peers: (1..).zip(new).collect(), ..options }).await.unwrap());
+        if at == 0 {
+            let said = nodes[0].outage().unwrap().to_string();
+            assert!(
+                said.contains(&format!("node 2 at {},{old}", new[1])) && said.contains("majority: r1, r2"),
+                "{said}"
+            );
+        }
+    }
+    assert_eq!(sum(&nodes[2]).await, 8);
+    kill_all(nodes).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_recovered_cluster_has_the_newest_data_and_stops_the_old_members() {
+    let root = tempfile::tempdir().unwrap();
+    let [newer, lost, target] = ["n0", "n1", "n2"].map(|name| root.path().join(name));
+    let mut nodes = three_nodes(root.path()).await;
+    while nodes[1].inner.members.addresses().len() < 2 {
+        tokio::time::sleep(std::time::Duration::from_millis(50)).await;
+    }
+    kill_all(nodes.pop()).await;
+    for sql in ["ALTER TABLE t SPLIT AT VALUES (50)", "INSERT INTO t VALUES (100)"] {
+        nodes[0].db().execute(sql, ()).await.unwrap();
+    }
+    kill_all(nodes).await;
+    let alone = Recovery::open(&newer, &[] as &[&Path]).await.unwrap().plan().clone();
+    assert_eq!((alone.intact, alone.doubtful, alone.removed), (0, vec![1, 2, 3, 4, 5, 6], vec![2, 3]));
+    Recovery::open(&target, &[&newer]).await.unwrap().run().await.unwrap();
+
+    let used_up = Node::builder(&newer).start().await.unwrap_err();
+    assert!(used_up.message().contains("used up by a recovery"), "{used_up:?}");
+    let recovered = Node::builder(&target).start().await.unwrap();
+    recovered.db().execute("INSERT INTO t VALUES (2), (1000)", ()).await.unwrap();
+    let token = recovered.create_join_token().await.unwrap();
+    let joined = Node::in_memory().join(token.to_string()).start().await.unwrap();
+    assert_eq!((joined.id(), sum(&joined).await), (1_000_001, 1110));
+    let back = Node::builder(&lost).start().await.unwrap();
+    assert!(back.failed().await.message().contains("recovered without this node"));
+    kill_all([recovered, joined, back]).await;
+}
+
+#[tokio::test]
+async fn a_retention_of_the_first_start_becomes_that_of_the_cluster() {
+    let directory = tempfile::tempdir().unwrap();
+    for hours in [2, 3] {
+        let node =
+            Node::builder(directory.path()).retention(std::time::Duration::from_hours(hours)).start().await.unwrap();
+        node.inner.offer_settings().await.unwrap();
+        let sql = "SELECT value FROM quorate.cluster_settings WHERE name = 'retention'";
+        assert_eq!(node.db().query_one::<String>(sql, ()).await.unwrap(), "2h");
+        node.shutdown().await.unwrap();
     }
 }

@@ -22,8 +22,11 @@ use crate::sql::types::TypeContext;
 use pgwire::messages::{copy, extendedquery, simplequery, terminate};
 use quorate_net::runtime::boxed;
 use std::sync::Arc;
+use std::time::Duration;
 
 const MESSAGE_TYPE_BYTE_FUNCTION_CALL: u8 = b'F';
+/// How long a session that is being drained waits for its client's next request.
+const NEXT_REQUEST: Duration = Duration::from_millis(250);
 
 /// A connection that has started its session.
 pub(super) struct Connection {
@@ -92,12 +95,20 @@ impl Connection {
             tokio::select! {
                 biased;
                 filled = self.input.fill() => filled?,
-                () = self.seat.drained(), if free => return Err(Ending::Fatal(terminated())),
+                () = self.seat.drained(), if free => break,
                 () = self.session.pause(limit.unwrap_or_default()), if limit.is_some() => {
                     return Err(Ending::Fatal(idle_for_too_long(outside)));
                 }
             }
         }
+        // Drivers report an error that answers no request as a closed connection, and a request that is never read resets
+        // the connection. So a busy client gets the error as the answer to its next request.
+        tokio::select! {
+            biased;
+            filled = self.input.fill() => filled?,
+            () = self.session.pause(NEXT_REQUEST) => {}
+        }
+        Err(Ending::Fatal(terminated()))
     }
 
     async fn dispatch(&mut self, frame: Frame) -> Flow<()> {

@@ -53,10 +53,15 @@ impl Gateway {
         }
     }
 
-    /// What to tell of an error: if this node stopped itself, the reason for that.
+    /// What to tell of an error: if this node stopped itself, the reason for that; if nodes are missing, which.
     pub(super) fn told(&self, error: Error) -> Error {
         if error.is(SqlState::RANGE_UNAVAILABLE) || error.is(SqlState::IO_ERROR) {
-            return self.cluster.failure().unwrap_or(error);
+            return self.cluster.failure().unwrap_or_else(|| match self.cluster.outage() {
+                Some(outage) if error.is(SqlState::RANGE_UNAVAILABLE) && error.detail().is_none() => {
+                    error.with_detail(outage)
+                }
+                _ => error,
+            });
         }
         match self.cluster.failure() {
             Some(failure) if error.is(SqlState::STATEMENT_COMPLETION_UNKNOWN) => {

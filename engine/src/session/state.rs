@@ -140,7 +140,7 @@ impl Session {
         if self.process_id == 0 {
             return Err(too_many());
         }
-        let mut view = self.current_catalog().await?;
+        let mut view = self.current_catalog().await.map_err(|error| self.gateway.told(error))?;
         if view.databases().next().is_none() {
             store::bootstrap(&self.gateway.client).await?;
             view = self.current_catalog().await?;

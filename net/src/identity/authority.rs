@@ -4,7 +4,8 @@
 //!   joiner   NodeKey::generate -> csr_der  ──────►  member   ClusterAuthority::sign(csr, node, wall) -> certificate
 //! ```
 //!
-//! The wall time comes in as a parameter. Certificates begin one hour before it, for clocks that differ.
+//! The wall time comes in as a parameter. It decides only when a certificate ends: all begin in 1970, so that a wrong clock
+//! on either side locks no node out.
 
 use std::time::Duration;
 
@@ -19,7 +20,7 @@ use super::{ClusterId, DAY, Identity, IdentityError, dns_name, pin_of_pem, uri};
 const AUTHORITY_VALIDITY: Duration = DAY.saturating_mul(3653);
 /// Nothing renews a certificate: one that ends before its cluster would cut its node off.
 const NODE_VALIDITY: Duration = AUTHORITY_VALIDITY;
-const SKEW: Duration = Duration::from_hours(1);
+
 /// 9000-01-01, in microseconds: certificates cannot name years beyond 9999.
 const LATEST_WALL_US: u64 = 221_845_392_000_000_000;
 
@@ -168,7 +169,7 @@ pub(super) fn params(name: &str, wall: u64, validity: Duration, node: u64) -> Re
     let mut params = CertificateParams::default();
     params.distinguished_name = DistinguishedName::new();
     params.distinguished_name.push(DnType::CommonName, name);
-    params.not_before = now - SKEW;
+    params.not_before = date_time_ymd(1970, 1, 1);
     params.not_after = now + validity;
     params.serial_number = Some(SerialNumber::from_slice(&[wall.to_be_bytes(), node.to_be_bytes()].concat()));
     Ok(params)

@@ -90,6 +90,9 @@ impl From<StreamError> for Refusal {
     fn from(error: StreamError) -> Self {
         match error {
             StreamError::Gone(_) | StreamError::Ended => Refusal::Silent,
+            StreamError::Epoch { ours, theirs } if theirs < ours => {
+                Refusal::Reason(CloseCode::Superseded, error.to_string())
+            }
             error => Refusal::Reason(CloseCode::Protocol, error.to_string()),
         }
     }
@@ -103,11 +106,12 @@ impl From<ConnectionError> for Refusal {
 
 async fn welcome(core: &Core, connection: &Connection) -> Result<(Arc<Link>, Lane, Lane), Refusal> {
     let peer = core.peer_of(connection).map_err(|reason| Refusal::Reason(CloseCode::Identity, reason))?;
+    let versions = core.handler.versions();
+    // The epoch comes first: a node that missed a recovery has been removed too, and must learn that it has to stop.
+    let (mut raft, incarnation) = accept_lane(connection, Class::Raft, versions).await?;
     if let Some(reason) = core.handler.refusal(peer) {
         return Err(Refusal::Reason(CloseCode::Identity, reason));
     }
-    let versions = core.handler.versions();
-    let (mut raft, incarnation) = accept_lane(connection, Class::Raft, versions).await?;
     let (request, _) = accept_lane(connection, Class::Request, versions).await?;
     let hello = Hello::new(Class::Raft, core.incarnation);
     write_hello(&mut raft.send, hello, versions).await.map_err(|_| Refusal::Silent)?;

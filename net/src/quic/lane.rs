@@ -5,7 +5,7 @@
 //!   acceptor  on the Raft lane:    HELLO {version, 0, incarnation}
 //! ```
 //! The kind in the header of a HELLO is the newest version of messages that its sender knows ([`Versions`]): releases before these
-//! versions ignore it, and say 0.
+//! versions ignore it, and say 0. In the same way its request id is the sender's epoch.
 
 use bincode::{Decode, Encode};
 use bytes::Bytes;
@@ -47,7 +47,7 @@ pub(super) async fn write_hello(
     versions: Versions,
 ) -> Result<(), quinn::WriteError> {
     let mut batch = Batch::default();
-    let header = FrameHeader { kind: versions.known, flags: HELLO, ..FrameHeader::default() };
+    let header = FrameHeader { kind: versions.known, request: versions.epoch, flags: HELLO, ..FrameHeader::default() };
     batch.push(&header, Bytes::from(codec::encode(&hello)));
     send.write_all_chunks(&mut batch.take()).await
 }
@@ -61,6 +61,9 @@ pub(super) async fn read_hello(reader: &mut FrameReader, versions: Versions) -> 
     let hello: Hello = codec::decode(&frame.payload, MAX_HELLO).map_err(FrameError::Header)?;
     if hello.version != VERSION {
         return Err(StreamError::Hello(format!("the peer speaks version {}, this node {VERSION}", hello.version)));
+    }
+    if frame.header.request != versions.epoch {
+        return Err(StreamError::Epoch { ours: versions.epoch, theirs: frame.header.request });
     }
     versions.refusal(frame.header.kind).map_or(Ok(hello), |reason| Err(StreamError::Hello(reason)))
 }

@@ -52,12 +52,14 @@ pub(super) enum CloseCode {
     Retired = 3,
     /// The peer was removed from the cluster.
     Removed = 4,
+    /// The peer is of an earlier epoch.
+    Superseded = 5,
 }
 
 impl CloseCode {
     /// Whether dialling again is pointless until an operator intervenes.
     pub(super) fn is_refusal(code: u64) -> bool {
-        code == CloseCode::Protocol as u64 || code == CloseCode::Identity as u64
+        [CloseCode::Protocol, CloseCode::Identity, CloseCode::Superseded].iter().any(|refusal| code == *refusal as u64)
     }
 }
 

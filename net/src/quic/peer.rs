@@ -263,6 +263,17 @@ async fn dial(core: &Core, peer: PeerId, address: SocketAddr) -> Result<(Arc<Lin
         let reason = shown.map_or_else(|reason| reason, |other| format!("node {other} listens there"));
         return Err(DialError { reason, refused: true });
     }
+    let greeted = greet(core, peer, connection.clone()).await;
+    if let Some(ConnectionError::ApplicationClosed(close)) = connection.close_reason()
+        && u64::from(close.error_code) == CloseCode::Superseded as u64
+    {
+        core.handler.on_superseded();
+    }
+    greeted
+}
+
+/// Opens the lanes and waits for the peer's HELLO.
+async fn greet(core: &Core, peer: PeerId, connection: quinn::Connection) -> Result<(Arc<Link>, Lane, Lane), DialError> {
     let versions = core.handler.versions();
     let mut raft = open_lane(&connection, Hello::new(Class::Raft, core.incarnation), versions).await?;
     let request = open_lane(&connection, Hello::new(Class::Request, core.incarnation), versions).await?;

@@ -176,10 +176,10 @@ impl Cluster {
         self.slots().iter().filter_map(|slot| Some(slot.running.as_ref()?.node.clone())).collect()
     }
 
-    /// Waits until every range has three voters, or as many as there are nodes; false if that takes longer than
+    /// Waits until every range has three replicas, or as many as there are nodes; false if that takes longer than
     /// `patience`.
     pub async fn settle(&self, patience: Duration) -> bool {
-        let wanted = self.voters();
+        let wanted = self.slots().len().min(3);
         let Some(node) = self.nodes().into_iter().next() else { return false };
         let settled = async {
             // What cannot be read now is read again: a node that goes takes leaderships with it.
@@ -192,7 +192,7 @@ impl Cluster {
 
     /// How many replicas of a range vote once the cluster has settled.
     pub fn voters(&self) -> usize {
-        self.slots().len().min(3)
+        if self.slots().len() < 3 { 1 } else { 3 }
     }
 
     /// Starts node `number` again; false if it runs.

@@ -6,14 +6,16 @@
 //!   SIGTERM, SIGINT ─► refuse new sessions ─► let transactions finish ─► hand leaderships over ─► exit 0
 //!        again      ─► exit 6                            the node stops itself ─► exit 7
 //! ```
+//! `quorate cluster drain` has the effect of the first signal.
 
+use super::cluster::outage;
 use super::{Context, runtime, units};
 use crate::client::NodeFile;
 use crate::exit::{Exit, Failure};
 use crate::terminal::tell;
 use clap::Args;
 use quorate::error::{Error, ErrorKind, SqlState};
-use quorate::node::{JoinToken, Network, Node, NodeOptions};
+use quorate::node::{ClusterSettings, JoinToken, Locality, Network, Node, NodeOptions};
 use quorate::server::{Listener, ServerOptions};
 use std::io::Write;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, ToSocketAddrs as _};
@@ -73,18 +75,22 @@ pub struct StartArgs {
     /// Memory for what was read
     #[arg(long, value_name = "SIZE", default_value = "128MiB", value_parser = units::size, env = "QUORATE_CACHE")]
     cache: u64,
-    /// How long changed and deleted rows are kept, for AS OF SYSTEM TIME
-    #[arg(long, value_name = "TIME", default_value = "1h", value_parser = units::duration, env = "QUORATE_RETENTION")]
-    retention: Duration,
-    /// Silence after which a node counts as dead
-    #[arg(
-        long,
-        value_name = "TIME",
-        default_value = "5min",
-        value_parser = units::duration,
-        env = "QUORATE_DEAD_NODE_TIMEOUT"
-    )]
-    dead_node_timeout: Duration,
+    /// Failure domains, largest first: region=eu,zone=a
+    #[arg(long, value_name = "TIERS", value_parser = locality, env = "QUORATE_LOCALITY")]
+    locality: Option<Locality>,
+    /// New addresses of members, if all have moved
+    #[arg(long, value_name = "ID=HOST:PORT", value_delimiter = ',', value_parser = peer, env = "QUORATE_PEER")]
+    peer: Vec<(u64, SocketAddr)>,
+    /// How long changed and deleted rows are kept (1h)
+    ///
+    /// For AS OF SYSTEM TIME. Sets the cluster's value if it has none yet; `quorate cluster settings` changes it.
+    #[arg(long, value_name = "TIME", value_parser = units::duration, env = "QUORATE_RETENTION")]
+    retention: Option<Duration>,
+    /// Silence after which a node counts as dead (5min)
+    ///
+    /// Sets the cluster's value if it has none yet; `quorate cluster settings` changes it.
+    #[arg(long, value_name = "TIME", value_parser = units::duration, env = "QUORATE_DEAD_NODE_TIMEOUT")]
+    dead_node_timeout: Option<Duration>,
     /// Memory for what open transactions have written
     #[arg(long, value_name = "SIZE", default_value = "2GiB", value_parser = units::size, env = "QUORATE_TXN_MEMORY")]
     txn_memory: u64,
@@ -96,8 +102,16 @@ pub struct StartArgs {
     max_connections: usize,
 }
 
-/// The least silence after which a node may count as dead: leaders are elected, and nodes started again, in less.
-const SHORTEST_SILENCE: Duration = Duration::from_secs(5);
+fn locality(text: &str) -> Result<Locality, String> {
+    text.parse().map_err(|error: Error| error.hint().unwrap_or(error.message()).to_owned())
+}
+
+fn peer(text: &str) -> Result<(u64, SocketAddr), String> {
+    let parts = text.split_once('=').and_then(|(id, address)| Some((id.parse().ok()?, address)));
+    let (id, address) = parts.ok_or("name a node and its address: 2=10.0.0.2:7433")?;
+    let found = address.to_socket_addrs().map_err(|error| error.to_string())?.next();
+    Ok((id, found.ok_or("no such host")?))
+}
 
 impl StartArgs {
     fn network(&self) -> Result<Network, Failure> {
@@ -113,12 +127,11 @@ impl StartArgs {
     fn options(&self) -> Result<NodeOptions, Failure> {
         let mut options = NodeOptions::directory(&self.dir).with_network(self.network()?);
         options.cache_bytes = self.cache;
-        options.retention = self.retention;
-        if self.dead_node_timeout < SHORTEST_SILENCE {
-            let least = SHORTEST_SILENCE.as_secs();
-            return Err(Failure::new(Exit::Usage, format!("--dead-node-timeout is at least {least}s"))
-                .with_hint("Nodes that start again, or whose network is slow, would lose their replicas."));
-        }
+        let (retention, dead_node_timeout) = (self.retention, self.dead_node_timeout);
+        options.cluster = ClusterSettings { retention, dead_node_timeout, ..ClusterSettings::default() };
+        options.cluster.check().map_err(|error| Failure { exit: Exit::Usage, ..Failure::of_start(&error) })?;
+        options.locality = self.locality.clone().unwrap_or_default();
+        options.peers = self.peer.iter().copied().collect();
         options.txn_memory = self.txn_memory;
         options.query_memory = self.query_memory;
         if let Some(text) = &self.join {
@@ -218,7 +231,7 @@ async fn serve(context: &Context, args: &StartArgs, options: NodeOptions) -> Res
         started = Node::start(options) => started.map_err(|error| Failure::of_start(&error))?,
         () = signals.next() => return Err(Failure::told(Exit::NotDrained)),
     };
-    node.replace_after(args.dead_node_timeout);
+
     let listener = match Listener::bind(args.sql_addr, node.gateway(), args.server_options()).await {
         Ok(listener) => listener,
         Err(error) => {
@@ -229,10 +242,9 @@ async fn serve(context: &Context, args: &StartArgs, options: NodeOptions) -> Res
     let sql = listener.local_addr();
     let file = NodeFile::write(&args.dir, sql)?;
     let served = tokio::select! {
-        ready = introduce(context, args, &node, &listener) => match ready {
-            Ok(()) => until_stopped(&mut signals, &node).await,
-            Err(failure) => Err(failure),
-        },
+        Err(failure) = introduce(context, args, &node, &listener) => Err(failure),
+        never = outage::publish(&node, &args.dir) => match never {},
+        () = node.draining() => Ok(()),
         why = node.failed() => Err(Failure::of_stop(&why)),
         () = signals.next() => Ok(()),
     };
@@ -253,14 +265,8 @@ async fn serve(context: &Context, args: &StartArgs, options: NodeOptions) -> Res
     drained
 }
 
-async fn until_stopped(signals: &mut Signals, node: &Node) -> Result<(), Failure> {
-    tokio::select! {
-        () = signals.next() => Ok(()),
-        why = node.failed() => Err(Failure::of_stop(&why)),
-    }
-}
-
 async fn drain(node: &Node, listener: Listener) -> Result<(), Failure> {
+    node.drain();
     tell(format_args!("draining: {} SQL sessions", listener.sessions()));
     listener.shutdown(GRACE).await;
     tell("draining: handing over leaderships");
@@ -287,11 +293,14 @@ async fn introduce(context: &Context, args: &StartArgs, node: &Node, listener: &
             tell(format_args!(
                 "node {number} runs and waits for others: the cluster serves once a majority of its nodes runs"
             ));
+            if let Some(outage) = node.outage() {
+                tell(format_args!("{outage} {}", outage::ADVICE));
+            }
             introduced.await
         }
     };
     let (text, password) = text.map_err(|error| Failure::of_start(&error))?;
-    // Nobody could come in without the password.
+    // No client could log in without the password.
     let text = if context.global.quiet { password.unwrap_or_default() } else { text };
     let mut out = std::io::stdout().lock();
     out.write_all(text.as_bytes())?;

@@ -1,12 +1,11 @@
 //! Clocks that are wrong, jump and run at other rates (faketime), under workloads.
 //!
 //! ```text
-//!   jump   the wall clock of a server that runs: hours ahead, an hour behind; its monotonic clock stays right
+//!   jump   the wall clock of a server that runs: a day ahead, a day behind; its monotonic clock stays right
 //!   rate   a server starts again with both clocks twice or half as fast, and its wall clock elsewhere
 //! ```
 //! No clock is set right again: at the end all three are wrong. A monotonic clock never jumps, for no kernel lets it.
 //!
-//! Not further behind than an hour: certificates begin an hour before they are made, and who is earlier refuses them.
 
 use crate::runs;
 use crate::servers::{Cluster, LOOPBACK, Server, postgres, three};
@@ -85,7 +84,7 @@ async fn workloads_hold_while_clocks_jump() {
         server.under = words.map(str::to_owned).to_vec();
     }
     let mut cluster = Cluster::of(servers).await;
-    let mut jumps = [(0, HOUR), (1, -HOUR), (2, 24.0 * HOUR), (0, -HOUR)].into_iter().cycle();
+    let mut jumps = [(0, HOUR), (1, -24.0 * HOUR), (2, 24.0 * HOUR), (0, -HOUR)].into_iter().cycle();
     for name in ["list-append", "bank"] {
         play(&mut cluster, name, "a clock jumped", async |cluster, _| {
             let (victim, offset) = jumps.next().unwrap();
@@ -105,8 +104,12 @@ async fn workloads_hold_while_clocks_run_at_other_rates() {
         return;
     }
     let mut cluster = Cluster::start([LOOPBACK; 3]).await;
-    let clocks =
-        [("+10s x2", 10.0, 2.0), ("-1h x0.5", -HOUR, 0.5), ("+1h x2", HOUR, 2.0), ("-30m x0.5", -HOUR / 2.0, 0.5)];
+    let clocks = [
+        ("+10s x2", 10.0, 2.0),
+        ("-24h x0.5", -24.0 * HOUR, 0.5),
+        ("+1h x2", HOUR, 2.0),
+        ("-30m x0.5", -HOUR / 2.0, 0.5),
+    ];
     let (mut clocks, mut victims) = (clocks.into_iter().cycle(), (0..3).cycle());
     for name in ["register", "bank"] {
         play(&mut cluster, name, "a server started with another clock", async |cluster, _| {

@@ -11,7 +11,7 @@
 //! | `disk.rs` | directories of format 1: fjall |
 //! | `memory.rs` | nodes without a directory, tests, simulation |
 //!
-//! `copy.rs` brings the state of one into another, for directories of format 1.
+//! `copy.rs` brings the state of one into another, for directories of format 1. `sample.rs` estimates the size of a span.
 //!
 //! Readers see the newest batches; a scan sees the state of the moment when it began. Reads never block on writes.
 //!
@@ -25,6 +25,7 @@ mod disk;
 mod lsm;
 mod memory;
 mod recall;
+mod sample;
 #[cfg(test)]
 mod tests;
 pub(crate) use copy::copy;
@@ -32,6 +33,7 @@ pub(crate) use disk::map_error;
 pub use disk::{DiskEngine, EngineSettings};
 pub use lsm::LsmEngine;
 pub use memory::MemoryEngine;
+pub use sample::Sample;
 
 /// One write of a batch.
 #[derive(Clone, Debug, PartialEq, Eq, bincode::Encode, bincode::Decode)]
@@ -87,7 +89,8 @@ fn check_keys(ops: &[Op]) -> Result<(), Error> {
     Err(Error::io(format!("writing a key of {bytes} bytes"), source))
 }
 
-/// The ordered maps of one store. Shared by all readers; written by the apply thread only.
+/// The ordered maps of one store. Shared by all readers; written by the apply thread, and by the store's background
+/// thread in spans that the apply thread does not touch.
 pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
     /// The value of `key`, if present.
     fn get(&self, keyspace: Keyspace, key: &[u8]) -> Result<Option<Bytes>, Error>;
@@ -138,6 +141,11 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
 
     /// Lets the threads in [`Engine::serve`] return soon.
     fn end_service(&self) {}
+
+    /// Weighted keys of `span`, in no particular order. Overwritten values may count until they are compacted.
+    fn sample(&self, keyspace: Keyspace, span: &Span) -> Result<Vec<Sample>, Error> {
+        sample::by_scan(self.scan(keyspace, span))
+    }
 
     /// Approximate bytes held on disk or in memory, for status displays.
     fn size(&self) -> u64;

@@ -65,6 +65,8 @@ enum Part {
 pub struct Image {
     /// What it is of.
     pub header: ImageHeader,
+    /// Its size as it was received.
+    pub bytes: usize,
     /// The chunks with the data.
     pairs: Spool,
     /// Its place among those that a node takes in: given back when it is in the engine, or dropped.
@@ -247,7 +249,12 @@ impl ImageWriter {
             Part::Pairs { keyspace, pairs } => self.gather(keyspace, &pairs, chunk)?,
             Part::End { pairs } if pairs == self.pairs => {
                 let header = self.header.take().ok_or(ImageError::Torn)?;
-                return Ok(Some(Image { header, pairs: std::mem::take(&mut self.spool), room: None }));
+                return Ok(Some(Image {
+                    header,
+                    bytes: self.bytes,
+                    pairs: std::mem::take(&mut self.spool),
+                    room: None,
+                }));
             }
             Part::End { pairs } => {
                 return Err(ImageError::Short { expected: pairs, found: self.pairs });

@@ -142,6 +142,17 @@ impl LocalState {
     }
 }
 
+/// The writes that create an initialized replica whose log begins at [`Position::FIRST`].
+pub fn put_new(descriptor: &RangeDescriptor, replica: ReplicaId) -> [Op; 4] {
+    let range = descriptor.id;
+    [
+        put_replica(range, replica),
+        put_descriptor(descriptor),
+        put_applied(range, Position::FIRST),
+        put_initial(range, Position::FIRST),
+    ]
+}
+
 /// The write that sets the replica id.
 pub fn put_replica(range: RangeId, replica: ReplicaId) -> Op {
     put(range, REPLICA, codec::encode(&replica))

@@ -7,7 +7,6 @@
 //! The right range has the replicas of the left one, ids included: they are unique inside a range, and this range is
 //! new. Data does not move, because keys lie where they lay; only the floors are copied.
 
-use super::local::Position;
 use super::{RangeDescriptor, local};
 use crate::keys::local_key;
 use crate::{Engine, Error, Keyspace, Op, RangeId, ReplicaId, Span};
@@ -46,12 +45,7 @@ pub(crate) fn create_right(
             floors.push((key[8..].to_vec(), value.clone()));
         }
     }
-    let created = [
-        local::put_replica(right.id, replica),
-        local::put_descriptor(right),
-        local::put_applied(right.id, Position::FIRST),
-        local::put_initial(right.id, Position::FIRST),
-    ];
+    let created = local::put_new(right, replica);
     let inherited = floors.into_iter().map(|(suffix, value)| local::put_floor(right.id, &suffix, value));
     Ok(created.into_iter().chain(inherited).collect())
 }

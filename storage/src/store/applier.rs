@@ -1,4 +1,4 @@
-//! The only writer of the engine: applies raft-committed entries, in order, in atomic batches.
+//! Applies raft-committed entries, in order, in atomic batches.
 //!
 //! ```text
 //!   entry ─ term, generation, guards ok? ─► its ops join the batch ─┐
@@ -13,6 +13,7 @@
 //! Invariant: applying never fails for a logical reason; an entry that does not decode means damage.
 
 use super::Views;
+use super::background::Job;
 use super::batch::Batch;
 use super::event::{ApplyEntry, ApplyResult, ApplyTask, ChangeOutcome, RangeChange, Waiting, answer};
 use crate::mutation::planted;
@@ -41,6 +42,7 @@ pub struct Applier {
     pub(super) log: Arc<dyn LogStore>,
     pub(super) views: Arc<Views>,
     pub(super) ranges: BTreeMap<RangeId, RangeState>,
+    pub(super) jobs: Vec<Job>,
     batch: Batch,
 }
 
@@ -52,26 +54,27 @@ impl std::fmt::Debug for Applier {
 
 impl Applier {
     pub(super) fn new(node: NodeId, engine: Arc<dyn Engine>, log: Arc<dyn LogStore>, views: Arc<Views>) -> Applier {
-        Applier { node, engine, log, views, ranges: BTreeMap::new(), batch: Batch::default() }
+        Applier { node, engine, log, views, ranges: BTreeMap::new(), jobs: Vec::new(), batch: Batch::default() }
     }
 
-    /// Carries out `tasks` in order; everything is in the engine, published and answered when it returns.
+    /// Carries out `tasks` in order; entries are in the engine, published and answered when it returns. Slow work
+    /// is left for [`Applier::take_jobs`].
     ///
     /// # Errors
     /// What the engine fails with, or [`Error::Damaged`]: the store must stop.
     pub fn apply(&mut self, tasks: Vec<ApplyTask>) -> Result<Vec<ApplyResult>, Error> {
         let mut results = Vec::with_capacity(tasks.len());
         for task in tasks {
-            results.push(match task {
+            match task {
                 ApplyTask::Entries { range, serial, entries, awaited } => {
                     let (applied, changes) = self.entries(range, entries)?;
-                    ApplyResult::Entries { range, serial, applied, changes, awaited }
+                    results.push(ApplyResult::Entries { range, serial, applied, changes, awaited });
                 }
-                ApplyTask::Create { range, replica } => self.create(range, replica)?,
-                ApplyTask::Install { range, serial, image } => self.install(range, serial, *image)?,
+                ApplyTask::Create { range, replica } => results.extend(self.create(range, replica)?),
+                ApplyTask::Install { range, serial, image } => self.install(range, serial, image)?,
                 ApplyTask::Destroy { range, smallest } => self.destroy(range, smallest)?,
-                ApplyTask::Checkpoint => self.checkpoint()?,
-            });
+                ApplyTask::Checkpoint => results.push(self.checkpoint()?),
+            }
         }
         self.flush()?;
         Ok(results)
@@ -191,7 +194,7 @@ impl Applier {
             self.ranges.insert(right.id, RangeState { descriptor: right.clone(), applied: Position::FIRST });
             self.batch.descriptors.push(right.clone());
             self.batch.ranges.insert(right.id, Position::FIRST);
-            self.batch.splits = true;
+
             RangeChange::Split { left, right: Some(right) }
         } else {
             self.batch.discard(&right);
@@ -242,11 +245,6 @@ impl Applier {
         if !batch.ops.is_empty() {
             self.engine.write(batch.ops)?;
         }
-        if batch.splits && !planted("split-unpersisted") {
-            // The right side's log lives on its own. If a crash undid the split, an image of the left side could take its
-            // place, and what this replica of the right side has acknowledged would have no state to go with.
-            self.engine.persist()?;
-        }
         if !applied.is_empty() {
             self.views.apply(batch.descriptors, &applied);
         }
@@ -256,6 +254,6 @@ impl Applier {
         for (reply, outcome) in batch.changes {
             answer(reply, outcome);
         }
-        batch.discards.into_iter().try_for_each(|(range, span)| self.finish_discard(range, &span))
+        batch.discards.into_iter().try_for_each(|(range, span)| self.background().discard(range, &span))
     }
 }

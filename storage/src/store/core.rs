@@ -38,6 +38,8 @@ pub struct Store {
     /// Replicas that the applier is deleting, when it has applied what came before.
     pub(super) removing: BTreeMap<RangeId, Peer>,
     pub(super) tasks: Vec<ApplyTask>,
+    /// Handed out after the entries of the same pass: a split among those may create the replica at less cost.
+    pub(super) creations: Vec<ApplyTask>,
     /// Raft-committed entries of ranges that are led elsewhere, while more of them come: older than what `tasks` has of the same
     /// ranges, and gone with the next tick at the latest.
     pub(super) patient: Vec<ApplyTask>,
@@ -91,6 +93,7 @@ impl Store {
             creating: BTreeMap::new(),
             removing: BTreeMap::new(),
             tasks: Vec::new(),
+            creations: Vec::new(),
             patient: Vec::new(),
             gathered: None,
             gathering: Gathering::default(),
@@ -144,6 +147,9 @@ impl Store {
                     peer.transfer_leader(to);
                 }
             }
+            Event::Successors { range, reply } => {
+                super::event::answer(reply, self.peers.get(&range).map(Peer::successors).unwrap_or_default());
+            }
             Event::Campaign { range } => {
                 if let Some(peer) = self.touch(range) {
                     peer.campaign();
@@ -185,6 +191,7 @@ impl Store {
         self.peers.clear();
         self.creating.clear();
         self.tasks.clear();
+        self.creations.clear();
         self.patient.clear();
         self.gathered = None;
         self.outbox.clear();
@@ -322,7 +329,7 @@ impl Store {
             return;
         }
         let (wanted, messages) = self.creating.entry(range).or_insert_with(|| {
-            self.tasks.push(ApplyTask::Create { range, replica });
+            self.creations.push(ApplyTask::Create { range, replica });
             (replica, Vec::new())
         });
         if *wanted == replica && messages.len() < KEPT_MESSAGES {
@@ -342,7 +349,7 @@ impl Store {
         }
     }
 
-    fn on_created(&mut self, range: RangeId, replica: Option<ReplicaId>) -> Result<(), Error> {
+    pub(super) fn on_created(&mut self, range: RangeId, replica: Option<ReplicaId>) -> Result<(), Error> {
         let Some((_, messages)) = self.creating.remove(&range) else {
             return Ok(());
         };
@@ -397,6 +404,7 @@ impl Store {
                 }
                 RangeChange::Members { .. } => {}
                 RangeChange::Split { left, right } => {
+                    self.log_split(range, applied.index)?;
                     let leads = current && self.on_shrunk(range, left);
                     self.on_split_off(right, leads)?;
                 }
@@ -406,26 +414,6 @@ impl Store {
         peer.node.advance_apply_to(applied.index);
         peer.observe();
         if peer.votes_alone() && peer.lead.is_none() {
-            peer.campaign();
-        }
-        Ok(())
-    }
-
-    /// A range was cut, this is what is left of it; whether this replica leads it.
-    fn on_shrunk(&mut self, range: RangeId, left: Arc<RangeDescriptor>) -> bool {
-        let Some(peer) = self.touch(range) else { return false };
-        peer.node.skip_bcast_commit(true);
-        peer.set_descriptor(left);
-        peer.lead.is_some()
-    }
-
-    /// The right side of a cut, if this store may hold it: its replica may replace an uninitialized one.
-    fn on_split_off(&mut self, right: Option<Arc<RangeDescriptor>>, leads: bool) -> Result<(), Error> {
-        let Some(right) = right.filter(|right| !self.removing.contains_key(&right.id)) else { return Ok(()) };
-        let range = right.id;
-        let Some(replica) = right.replica_on(self.node).map(|member| member.replica) else { return Ok(()) };
-        self.insert_new(right, replica)?;
-        if leads && let Some(peer) = self.touch(range) {
             peer.campaign();
         }
         Ok(())
@@ -447,13 +435,17 @@ impl Store {
         };
         let older = peer.descriptor.as_ref().is_some_and(|ours| ours.is_newer_than(&descriptor));
         let excluded = descriptor.replica(peer.replica).is_none() && peer.replica < descriptor.next_replica;
-        if !older && excluded && !peer.is_installing() {
+        if !older && excluded {
             self.destroy(descriptor.id, descriptor.smallest_on(self.node));
         }
     }
 
     /// Removes a replica: from memory now, from the engine and the log when the applier gets to it.
     pub(super) fn destroy(&mut self, range: RangeId, smallest: ReplicaId) {
+        // The message that asks for it will come again.
+        if self.peers.get(&range).is_some_and(|peer| peer.is_installing() || peer.is_replaying()) {
+            return;
+        }
         if let Some(mut peer) = self.peers.remove(&range) {
             peer.resign();
             self.removing.insert(range, peer);

@@ -1,10 +1,10 @@
-//! How a store is driven: blocking loops for two threads of a real node, the same loops as tasks for a simulated one, and
+//! How a store is driven: blocking loops for three threads of a real node, the same loops as tasks for a simulated one, and
 //! one inline step for tests of the store alone.
 //!
 //! ```text
-//!   events ──► raft_loop ──tasks──► apply_loop          two threads of a real node
-//!                 ▲                     │               (raft_task, apply_task: two tasks of a simulated one)
-//!                 └──────Results────────┘
+//!   events ──► raft_loop ──tasks──► apply_loop ──jobs──► background_loop      threads of a real node; a simulated
+//!                 ▲                     │                      │              one runs the same as tasks
+//!                 └──────Results────────┴──────────────────────┘
 //! ```
 //! In a simulation an append to the log returns at once, but what depends on its durability is held back until the
 //! simulated disk says that it is done. If the node dies meanwhile, the disk decides what of the append is found again.
@@ -15,7 +15,7 @@
 
 use super::event::{ApplyTask, EffectSink, Effects, Event, Notice};
 use super::message::RaftMessage;
-use super::{Applier, Store, StoreHandle};
+use super::{Applier, Background, Job, Store, StoreHandle};
 use crate::{Error, NodeId};
 use async_trait::async_trait;
 use std::panic::AssertUnwindSafe;
@@ -133,6 +133,7 @@ pub(super) fn gather<S: EffectSink>(
 pub fn apply_loop(
     mut applier: Applier,
     tasks: &mpsc::Receiver<Vec<ApplyTask>>,
+    jobs: &mpsc::Sender<Job>,
     to_raft: &StoreHandle,
 ) -> Result<(), Error> {
     let ended = guarded(|| {
@@ -140,6 +141,7 @@ pub fn apply_loop(
             tasks.try_iter().for_each(|more| work.extend(more));
             let results = applier.apply(work)?;
             to_raft.applied(results);
+            applier.take_jobs().into_iter().try_for_each(|job| jobs.send(job).map_err(|_| background_ended()))?;
         }
         applier.persist()
     });
@@ -148,6 +150,31 @@ pub fn apply_loop(
         to_raft.fail(error.clone());
     }
     ended
+}
+
+/// Runs the applier's jobs until the apply loop ends. A failure stops the store.
+///
+/// # Errors
+/// What the engine failed with.
+pub fn background_loop(
+    background: &Background,
+    jobs: &mpsc::Receiver<Job>,
+    to_raft: &StoreHandle,
+) -> Result<(), Error> {
+    while let Ok(first) = jobs.recv() {
+        run_jobs(background, std::iter::once(first).chain(jobs.try_iter()).collect(), to_raft)?;
+    }
+    Ok(())
+}
+
+fn run_jobs(background: &Background, jobs: Vec<Job>, to_raft: &StoreHandle) -> Result<(), Error> {
+    let results = guarded(|| background.run(jobs)).inspect_err(|error| to_raft.fail(error.clone()))?;
+    to_raft.applied(results);
+    Ok(())
+}
+
+fn background_ended() -> Error {
+    Error::Poisoned("the background loop ended".into())
 }
 
 /// The time that a simulated disk takes.
@@ -159,6 +186,8 @@ pub trait Pace: Send {
     async fn gathered(&mut self);
     /// Returns when the next work may be applied to the engine.
     async fn apply(&mut self);
+    /// Returns when the next background jobs may run.
+    async fn background(&mut self);
 }
 
 /// Effects that wait for an append to become durable.
@@ -254,6 +283,7 @@ pub async fn raft_task<S: EffectSink>(
 pub async fn apply_task(
     mut applier: Applier,
     mut tasks: tokio::sync::mpsc::UnboundedReceiver<Vec<ApplyTask>>,
+    jobs: tokio::sync::mpsc::UnboundedSender<Job>,
     to_raft: StoreHandle,
     pace: &mut dyn Pace,
 ) -> Result<(), Error> {
@@ -266,6 +296,25 @@ pub async fn apply_task(
                 return Err(error);
             }
         }
+        applier.take_jobs().into_iter().try_for_each(|job| jobs.send(job).map_err(|_| background_ended()))?;
+    }
+    Ok(())
+}
+
+/// [`background_loop`] as a task of a simulated node.
+///
+/// # Errors
+/// What the engine failed with.
+pub async fn background_task(
+    background: Background,
+    mut jobs: tokio::sync::mpsc::UnboundedReceiver<Job>,
+    to_raft: StoreHandle,
+    pace: &mut dyn Pace,
+) -> Result<(), Error> {
+    let mut waiting = Vec::new();
+    while jobs.recv_many(&mut waiting, BATCH).await > 0 {
+        pace.background().await;
+        run_jobs(&background, std::mem::take(&mut waiting), &to_raft)?;
     }
     Ok(())
 }
@@ -294,6 +343,7 @@ pub fn step(store: &mut Store, applier: &mut Applier, events: Vec<Event>) -> Res
                 break;
             }
             results.extend(applier.apply(work)?);
+            results.extend(applier.background().run(applier.take_jobs())?);
         }
         if results.is_empty() {
             return Ok(effects);

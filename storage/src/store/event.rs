@@ -51,6 +51,13 @@ pub enum Event {
         /// The node.
         to: NodeId,
     },
+    /// Ask which nodes could take the leadership of the range over now.
+    Successors {
+        /// The range.
+        range: RangeId,
+        /// The nodes; none if this store does not lead.
+        reply: Sender<Vec<NodeId>>,
+    },
     /// Try to lead the range.
     Campaign {
         /// The range.

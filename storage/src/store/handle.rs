@@ -5,6 +5,7 @@ use super::{Event, Lease, Proposal, Views};
 use crate::range::image::{Image, ImageHeader};
 use crate::range::{MAX_COMMAND_BYTES, MemberChange};
 use crate::{ClusterVersion, Command, Error, NodeId, Outcome, RangeDescriptor, RangeId};
+use std::ops::Bound;
 use std::sync::Arc;
 use tokio::sync::Notify;
 
@@ -98,6 +99,13 @@ impl StoreHandle {
         answer.await.unwrap_or(ChangeOutcome::Stopped)
     }
 
+    /// The nodes that could take the leadership of `range` over now: voters that keep up.
+    pub async fn successors(&self, range: RangeId) -> Vec<NodeId> {
+        let (reply, answer) = tokio::sync::oneshot::channel();
+        self.send(Event::Successors { range, reply });
+        answer.await.unwrap_or_default()
+    }
+
     /// Whether the image that this header announces is wanted; asked before the rest of it is received.
     pub async fn offer_image(&self, header: ImageHeader) -> bool {
         let (reply, answer) = tokio::sync::oneshot::channel();
@@ -120,7 +128,22 @@ impl StoreHandle {
         self.views.get(range)
     }
 
-    /// The views of all replicas of this store, by range id.
+    /// The view of the replica that holds `key`.
+    pub fn view_holding(&self, key: &[u8]) -> Option<ReplicaView> {
+        self.views.last_starting(Bound::Included(key)).filter(|view| view.descriptor.span.contains(key))
+    }
+
+    /// The view of the replica that holds the largest keys below `end`.
+    pub fn view_below(&self, end: &[u8]) -> Option<ReplicaView> {
+        self.views.last_starting(Bound::Excluded(end)).filter(|view| end <= view.descriptor.span.end.as_slice())
+    }
+
+    /// A number that changes whenever a replica comes or goes, or changes its descriptor or role.
+    pub fn revision(&self) -> u64 {
+        self.views.revision()
+    }
+
+    /// The views of all replicas of this store, by range id. Linear in their number: not for requests or ticks.
     pub fn all_views(&self) -> Vec<ReplicaView> {
         self.views.all()
     }

@@ -93,6 +93,9 @@ impl Store {
         if header.to != peer.replica || peer.incoming.is_some() {
             return Err("for another replica, or beside another image");
         }
+        if peer.is_replaying() {
+            return Err("a split may have to be applied again first");
+        }
         if !matches!(self.log.hard_state(descriptor.id), Ok(Some(_))) {
             // A crash could leave data without a vote, as if the log had lost it.
             return Err("its term is not in the log yet");

@@ -54,8 +54,7 @@ impl Peer {
         for step in &change.changes {
             self.check_step(&before, *step)?;
         }
-        let loses_voter = after.replicas.iter().any(|replica| replica.role == ReplicaRole::Outgoing);
-        if loses_voter && !planted("dead-majority") {
+        if after.is_joint() && !planted("dead-majority") {
             self.check_majority(&after)?;
         }
         let raft = raft_change(&before, &after);
@@ -128,6 +127,13 @@ impl Peer {
         };
         let voters = descriptor.conf_state().voters;
         voters.iter().filter(|id| knows(id)).count() * 2 > voters.len()
+    }
+
+    /// The nodes of the other voters that keep up with this leader.
+    pub(super) fn successors(&self) -> Vec<NodeId> {
+        let members = self.descriptor.iter().filter(|_| self.lead.is_some()).flat_map(|range| &range.replicas);
+        let voters = members.filter(|member| member.role == ReplicaRole::Voter && member.replica != self.replica);
+        voters.filter(|voter| self.keeps_up(voter.replica)).map(|voter| voter.node).collect()
     }
 
     /// Hands leadership to `node`, if its replica votes and keeps up; otherwise nothing happens.

@@ -30,8 +30,9 @@
 //! What one transaction proposes to several ranges shares the append on every node, though it comes from several leaders
 //! ([`Siblings`]).
 //!
-//! The [`Applier`] owns all writes to the engine. It runs beside the loop (its own thread, or inline in simulation)
-//! and reports back; only when the store has looked may the group count the entries as applied.
+//! The [`Applier`] writes entries to the engine. It runs beside the loop (its own thread, or inline in simulation)
+//! and reports back; only when the store has looked may the group count the entries as applied. It leaves installing and deleting
+//! replicas to [`Background`], so that they hold up no other range.
 //!
 //! What raft-rs gets wrong for us is handled here: election timeouts are set from our seed after every step (it draws
 //! them from `thread_rng`); ReadIndex requests wait until the term's first entry is applied (it drops them silently);
@@ -46,6 +47,7 @@
 //! Invariant: after an error of log or engine the store answers nothing but "stopped".
 
 mod applier;
+mod background;
 mod batch;
 mod checkpoint;
 mod core;
@@ -61,8 +63,10 @@ mod open;
 mod peer;
 mod process;
 mod replica_log;
+pub mod salvage;
 mod settings;
 mod siblings;
+mod splits;
 mod validate;
 mod views;
 
@@ -70,6 +74,7 @@ mod views;
 mod tests;
 
 pub use applier::Applier;
+pub use background::{Background, Job};
 pub use core::Store;
 pub use driver::Inbox;
 pub use event::{

@@ -10,8 +10,8 @@
 //! What a crash may have left, and what happens to it:
 //! - an `unfinished` span: data half deleted or half replaced. Delete the rest; an image will come again.
 //! - a log that ends before, or contradicts, the image in the engine: its entries are covered by the image; drop them.
-//! - a log whose range the engine does not know: splits are persisted before a log of the right side begins, so only a
-//!   directory put together from parts has this. Keep the log, and let no message create the replica before a split does.
+//! - a log whose range the engine does not know: the engine has lost the split that made the range, and will apply it
+//!   again (`splits.rs`). Keep the log, and let no message create the replica before a split does.
 
 use super::driver::Inbox;
 use super::event::Results;
@@ -172,14 +172,7 @@ impl Store {
             ..GroupAppend::new(descriptor.id)
         });
         self.log.append(LogBatch { groups: groups.collect(), ..LogBatch::default() }, true)?;
-        let ops = found.iter().flat_map(|(descriptor, replica)| {
-            [
-                local::put_replica(descriptor.id, *replica),
-                local::put_descriptor(descriptor),
-                local::put_applied(descriptor.id, Position::FIRST),
-                local::put_initial(descriptor.id, Position::FIRST),
-            ]
-        });
+        let ops = found.iter().flat_map(|(descriptor, replica)| local::put_new(descriptor, *replica));
         self.engine.write(ops.collect())?;
         self.engine.persist()?;
         found.into_iter().try_for_each(|(descriptor, replica)| self.insert_new(Arc::new(descriptor), replica))

@@ -90,6 +90,8 @@ pub(super) struct Peer {
     pub(super) incoming: Option<Incoming>,
     /// Index of the newest membership change that this life of the replica has applied.
     pub(super) conf_index: u64,
+    /// The commit index that this life of the replica began with.
+    replay_to: u64,
     pub(super) grants: Grants,
     waiting: VecDeque<(Position, Waiting)>,
     confirms: Confirms,
@@ -112,6 +114,7 @@ impl Peer {
         let descriptor = start.descriptor;
         let conf_state = descriptor.as_ref().map(|descriptor| descriptor.conf_state()).unwrap_or_default();
         let hard_state = hard_state(log.as_ref(), start.range, start.applied, start.begin)?;
+        let replay_to = hard_state.commit;
         let window = ReplicaLog::open(start.range, log.clone(), start.begin, hard_state, conf_state)?;
         let config = config(settings, start.replica, start.applied.index);
         let logger = slog::Logger::root(slog::Discard, slog::o!());
@@ -130,6 +133,7 @@ impl Peer {
             images: BTreeMap::new(),
             incoming: None,
             conf_index: 0,
+            replay_to,
             grants: Grants::new(start.range, granted, settings),
             waiting: VecDeque::new(),
             confirms: Confirms::default(),
@@ -166,6 +170,11 @@ impl Peer {
     /// Whether an image takes the place of what raft-rs knows: entries that came after it would be lost with the old log.
     pub(super) fn is_installing(&self) -> bool {
         self.incoming.is_some()
+    }
+
+    /// Whether entries that were applied before a crash may still be missing from the engine.
+    pub(super) fn is_replaying(&self) -> bool {
+        self.applied() < self.replay_to
     }
 
     pub(super) fn applied(&self) -> u64 {
@@ -358,10 +367,16 @@ impl Peer {
                 waiting.ambiguous();
             }
         }
-        let change = entry.get_entry_type() != EntryType::EntryNormal;
-        let data = if change { entry.context } else { entry.data };
-        ApplyEntry { position, change, data, waiting: found }
+        apply_entry(entry, found)
     }
+}
+
+/// A log entry as the applier takes it.
+pub(super) fn apply_entry(entry: Entry, waiting: Option<Waiting>) -> ApplyEntry {
+    let position = Position { index: entry.index, term: entry.term };
+    let change = entry.get_entry_type() != EntryType::EntryNormal;
+    let data = if change { entry.context } else { entry.data };
+    ApplyEntry { position, change, data, waiting }
 }
 
 /// Index of the last entry of a node's log, durable or not.

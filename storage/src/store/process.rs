@@ -61,6 +61,7 @@ impl Store {
                 return Ok(self.hand_out());
             }
         }
+        self.tasks.append(&mut self.creations);
         self.maybe_checkpoint();
         self.flush(sink);
         Ok(self.hand_out())

@@ -12,14 +12,19 @@ use super::handle::{ReplicaView, Role};
 use crate::{Error, RangeDescriptor, RangeId};
 use parking_lot::RwLock;
 use std::collections::BTreeMap;
+use std::ops::Bound;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use tokio::sync::Notify;
 
 /// The views of all initialized replicas of one store.
 #[derive(Debug, Default)]
 pub struct Views {
-    /// Held for one lookup or one assignment; no other lock is taken inside.
+    /// Held for one lookup or one assignment; only `starts` is locked inside.
     map: RwLock<BTreeMap<RangeId, ReplicaView>>,
+    /// The ranges by their first key, which never changes.
+    starts: RwLock<BTreeMap<Vec<u8>, RangeId>>,
+    revision: AtomicU64,
     /// Of the replicas that lead. Held as `map` is.
     leases: RwLock<BTreeMap<RangeId, Arc<Lease>>>,
     /// What stopped the store.
@@ -32,6 +37,21 @@ impl Views {
     /// The view of a replica.
     pub fn get(&self, range: RangeId) -> Option<ReplicaView> {
         self.map.read().get(&range).cloned()
+    }
+
+    /// The view of the last replica whose first key is within `limit`.
+    pub(super) fn last_starting(&self, limit: Bound<&[u8]>) -> Option<ReplicaView> {
+        let range = *self.starts.read().range::<[u8], _>((Bound::Unbounded, limit)).next_back()?.1;
+        self.get(range)
+    }
+
+    pub(super) fn revision(&self) -> u64 {
+        self.revision.load(Ordering::Acquire)
+    }
+
+    /// Called while `map` is locked or after it was changed, so that a reader of the revision finds the change.
+    fn revise(&self) {
+        self.revision.fetch_add(1, Ordering::Release);
     }
 
     /// All views, by range id.
@@ -68,11 +88,16 @@ impl Views {
     }
 
     pub(super) fn insert(&self, view: ReplicaView) {
+        self.starts.write().insert(view.descriptor.span.start.clone(), view.descriptor.id);
         self.map.write().insert(view.descriptor.id, view);
+        self.revise();
     }
 
     pub(super) fn remove(&self, range: RangeId) {
-        self.map.write().remove(&range);
+        if let Some(view) = self.map.write().remove(&range) {
+            self.starts.write().remove(&view.descriptor.span.start);
+            self.revise();
+        }
         self.leases.write().remove(&range);
     }
 
@@ -85,6 +110,7 @@ impl Views {
         if let Some(view) = self.map.write().get_mut(&range) {
             view.term = term;
             view.role = role;
+            self.revise();
         }
     }
 
@@ -93,9 +119,11 @@ impl Views {
         let mut map = self.map.write();
         for descriptor in descriptors {
             let range = descriptor.id;
+            self.revise();
             match map.get_mut(&range) {
                 Some(view) => view.descriptor = descriptor,
                 None => {
+                    self.starts.write().insert(descriptor.span.start.clone(), range);
                     let view = ReplicaView { descriptor, term: 0, role: Role::Follower(None), applied: 0 };
                     map.insert(range, view);
                 }

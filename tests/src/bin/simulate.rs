@@ -26,7 +26,7 @@ struct Arguments {
     /// Workloads, separated by commas, or all.
     #[arg(long, default_value = "all")]
     workload: String,
-    /// Kinds of faults, separated by commas; all, lasting (these, and nodes that are lost) or none.
+    /// Kinds of faults, separated by commas; all, lasting (these, and nodes and replicas that come and go) or none.
     #[arg(long, default_value = "all")]
     faults: String,
     /// Nodes of the cluster.

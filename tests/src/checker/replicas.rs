@@ -3,7 +3,7 @@
 use crate::simulation::World;
 use quorate_storage::engine::MemoryEngine;
 use quorate_storage::store::ReplicaView;
-use quorate_storage::{Engine, Keyspace, RangeId, ReplicaRole, Role, Span};
+use quorate_storage::{Engine, Keyspace, RangeDescriptor, RangeId, Role, Span};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -14,8 +14,18 @@ use std::sync::Arc;
 pub fn check(world: &World) -> Result<(), String> {
     let mut views = Vec::with_capacity(world.len());
     for at in 0..world.len() {
+        if world.is_given_up(at) {
+            views.push(Vec::new());
+            continue;
+        }
         let Some((node, _)) = world.running(at) else { return Err(format!("n{} is down", at + 1)) };
         views.push(node.store().all_views());
+    }
+    let (copies, voters) = (world.len().min(3), if world.len() < 3 { 1 } else { 3 });
+    let is_settled =
+        |range: &RangeDescriptor| range.replicas.len() == copies && range.conf_state().voters.len() == voters;
+    if let Some(view) = views.iter().flatten().find(|view| !is_settled(&view.descriptor)) {
+        return Err(format!("not {voters} voters among {copies} replicas: {:?}", view.descriptor));
     }
     compare_all(views, &world.states())
 }
@@ -37,10 +47,11 @@ fn compare_all(views: Vec<Vec<ReplicaView>>, states: &[Arc<MemoryEngine>]) -> Re
 fn compare(range: RangeId, replicas: &[(usize, ReplicaView)], states: &[Arc<MemoryEngine>]) -> Result<(), String> {
     let leading = replicas.iter().find(|(_, view)| view.role == Role::Leader);
     let Some((leader, led)) = leading else { return Err(format!("nobody leads {range}")) };
-    if led.descriptor.replicas.iter().any(|replica| replica.role != ReplicaRole::Voter) {
+    if led.descriptor.is_joint() {
         return Err(format!("{range} is between two memberships: {:?}", led.descriptor));
     }
-    if replicas.len() != led.descriptor.replicas.len() {
+    let is_member = |at: usize| led.descriptor.replicas.iter().any(|member| member.node.0 == at as u64 + 1);
+    if replicas.len() != led.descriptor.replicas.len() || !replicas.iter().all(|(at, _)| is_member(*at)) {
         return Err(format!("{range} has {} replicas, not those of {:?}", replicas.len(), led.descriptor));
     }
     let span = &led.descriptor.span;
@@ -88,7 +99,7 @@ fn content(engine: &MemoryEngine, span: &Span) -> Result<Content, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_storage::range::{RangeDescriptor, ReplicaDescriptor};
+    use quorate_storage::range::{ReplicaDescriptor, ReplicaRole};
     use quorate_storage::{NodeId, Op, ReplicaId};
 
     fn view(range: u64, span: [&str; 2], at: u64, applied: u64) -> ReplicaView {

@@ -34,6 +34,7 @@ impl Nodes {
 #[async_trait::async_trait]
 impl Target for Nodes {
     async fn connect(&self, index: usize) -> Result<Box<dyn Connection>, TargetError> {
+        let index = index + usize::from(self.world.is_given_up(index));
         let Some((node, runtime)) = self.world.running(index) else {
             return Err(TargetError::new("08001", "this node is down"));
         };

@@ -33,6 +33,8 @@ const FSYNC_US: std::ops::Range<u64> = 300..2_500;
 const GATHER_US: std::ops::Range<u64> = 50..1_000;
 /// How long applying a batch takes.
 const APPLY_US: std::ops::Range<u64> = 50..400;
+/// How long installing or deleting replicas takes: many batches are applied meanwhile.
+const BACKGROUND_US: std::ops::Range<u64> = 500..50_000;
 
 /// What is wrong with a disk.
 #[derive(Clone, Copy, Debug, Default)]
@@ -153,8 +155,8 @@ impl Disk {
 
     /// The time that log and engine take.
     #[must_use]
-    pub fn pace(&self) -> [Box<dyn Pace>; 2] {
-        [Box::new(DiskPace { disk: self.clone() }), Box::new(DiskPace { disk: self.clone() })]
+    pub fn pace(&self) -> [Box<dyn Pace>; 3] {
+        std::array::from_fn(|_| Box::new(DiskPace { disk: self.clone() }) as Box<dyn Pace>)
     }
 
     fn appended(&self, batch: LogBatch, sync: bool) -> Result<(), Error> {
@@ -222,6 +224,10 @@ impl Pace for DiskPace {
 
     async fn gathered(&mut self) {
         tokio::time::sleep(self.disk.draw(GATHER_US)).await;
+    }
+
+    async fn background(&mut self) {
+        tokio::time::sleep(self.disk.draw(BACKGROUND_US)).await;
     }
 
     async fn apply(&mut self) {

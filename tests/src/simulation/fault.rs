@@ -3,6 +3,7 @@
 //! A plan is a list of faults, each with its beginning, its length and a number of its own from which it draws its targets.
 //! Leaving one out changes nothing about the others.
 
+use super::topology;
 use super::trip::Side;
 use super::world::World;
 use quorate_storage::store::Event;
@@ -62,10 +63,19 @@ pub enum Kind {
     Collect,
     /// A node dies and comes back when all is over, if no other fault starts it. From then on, silent nodes are replaced.
     Lost,
+    /// A node dies and comes back while its replicas are being replaced.
+    LateReturn,
+    /// A node dies and never comes back.
+    LostForGood,
+    /// A node loses its disk, and its machine joins as a new node.
+    WipedDisk,
+    /// A new node joins.
+    Join,
+    /// A replica moves every second.
+    Move,
+    /// Ranges are split in quick succession, and by size during the whole run.
+    SplitStorm,
 }
-
-/// After how long silent nodes are replaced once there was a [`Kind::Lost`].
-const DEAD_AFTER: Duration = Duration::from_secs(3);
 
 impl Kind {
     /// All kinds after which every node is back soon.
@@ -94,14 +104,16 @@ impl Kind {
         Kind::Collect,
     ];
 
-    /// These, and nodes that are lost for good.
-    pub const LASTING: [Kind; 23] = {
-        let mut kinds = [Kind::Lost; 23];
-        let mut at = 0;
-        while at < Kind::ALL.len() {
-            kinds[at] = Kind::ALL[at];
-            at += 1;
-        }
+    /// The kinds that change the cluster for good.
+    pub const TOPOLOGY: [Kind; 7] =
+        [Kind::Lost, Kind::LateReturn, Kind::LostForGood, Kind::WipedDisk, Kind::Join, Kind::Move, Kind::SplitStorm];
+
+    /// Both of these.
+    pub const LASTING: [Kind; 29] = {
+        let mut kinds = [Kind::Lost; 29];
+        let (passing, lasting) = kinds.split_at_mut(Kind::ALL.len());
+        passing.copy_from_slice(&Kind::ALL);
+        lasting.copy_from_slice(&Kind::TOPOLOGY);
         kinds
     };
 
@@ -158,6 +170,12 @@ impl Kind {
             Kind::Split => "split",
             Kind::Collect => "collect",
             Kind::Lost => "lost",
+            Kind::LateReturn => "late-return",
+            Kind::LostForGood => "lost-for-good",
+            Kind::WipedDisk => "wiped-disk",
+            Kind::Join => "join",
+            Kind::Move => "move",
+            Kind::SplitStorm => "split-storm",
         }
     }
 
@@ -335,12 +353,18 @@ pub async fn inject(world: Arc<World>, fault: Fault) {
             tokio::time::sleep(fault.lasts * 3).await;
             retain(&world, None);
         }
-        Kind::Lost => {
-            world.replace_after(DEAD_AFTER);
-            world.crash(at).await;
+        Kind::Lost => topology::lose(&world, at).await,
+        Kind::LateReturn => topology::return_late(&world, at, fault.lasts / 2).await,
+        Kind::LostForGood => topology::lose_for_good(&world, at).await,
+        Kind::WipedDisk => {
+            topology::lose_for_good(&world, at).await;
+            tokio::time::sleep(fault.lasts).await;
+            topology::join(&world, at + 1).await;
         }
+        Kind::Join => topology::join(&world, at).await,
+        Kind::Move => topology::keep_moving(&world, &mut rng, fault.lasts * 3).await,
         // Carried out by the workload, which knows where its tables can be cut.
-        Kind::Split => {}
+        Kind::Split | Kind::SplitStorm => {}
     }
 }
 
@@ -401,7 +425,7 @@ async fn fails(world: &World, at: usize, lasts: Duration) {
 }
 
 /// Starts a node again; one that does not start because its disk is in trouble is left for the end of the run.
-async fn restart(world: &World, at: usize) {
+pub(super) async fn restart(world: &World, at: usize) {
     if let Err(why) = world.start(at).await {
         world.trace().note(|| why);
     }
@@ -413,7 +437,7 @@ fn retain(world: &World, retention: Option<Duration>) {
     }
 }
 
-fn leaders(world: &World) -> Vec<(usize, quorate_storage::RangeId)> {
+pub(super) fn leaders(world: &World) -> Vec<(usize, quorate_storage::RangeId)> {
     let mut found = Vec::new();
     for at in 0..world.len() {
         let Some((node, _)) = world.running(at) else { continue };

@@ -7,7 +7,7 @@
 //!       disk       what a crash leaves, how fsyncs fail               behind storage::{Engine, LogStore}
 //!       trip     steps of the commit protocol on the links, for faults to strike at
 //!       client     SQL sessions inside the nodes' processes
-//!     fault      what goes wrong, planned from the seed
+//!     fault      what goes wrong, planned from the seed (topology: nodes and replicas that come and go)
 //!     observer   what no node sees: every batch, every message
 //!     trace      what happened, as a hash and as a story (story: messages in words)
 //!     witnessed  every transaction                                    behind txn::Observer
@@ -27,6 +27,7 @@ mod observer;
 mod run;
 mod state;
 mod story;
+mod topology;
 mod trace;
 mod trip;
 mod witnessed;

@@ -105,13 +105,6 @@ pub const MUTATIONS: &[Mutation] = &[
         within: Some(200),
     },
     Mutation {
-        name: "leads-unasked",
-        what: "a leader is given to a node that leads more than it seems",
-        workload: "set",
-        seed: None,
-        within: None,
-    },
-    Mutation {
         name: "floor-ignored",
         what: "a new leader forgets what its predecessor promised",
         workload: "skew",

@@ -24,6 +24,8 @@ use std::time::Duration;
 const PATIENCE: Duration = Duration::from_secs(300);
 /// Virtual time that a healed cluster may take to come to rest.
 const REST: Duration = Duration::from_secs(120);
+/// Splits of one storm.
+const STORM: usize = 12;
 /// Sessions of one run.
 const CLIENTS: usize = 5;
 /// Virtual time of a run in which faults begin.
@@ -138,13 +140,15 @@ async fn play(
     let mut faults = tokio::task::JoinSet::new();
     for fault in &plan.faults {
         *report.faults.entry(fault.kind.name()).or_default() += 1;
-        if fault.kind == Kind::Split {
+        if matches!(fault.kind, Kind::Split | Kind::SplitStorm) {
             let (workload, target, fault) = (workload.clone(), target.clone(), *fault);
             faults.spawn(async move {
                 tokio::time::sleep(fault.at).await;
                 let mut rng = StdRng::seed_from_u64(fault.salt);
-                let at = rng.random_range(0..1_000);
-                workload.split(target.as_ref(), at, rng.random()).await;
+                for _ in 0..if fault.kind == Kind::Split { 1 } else { STORM } {
+                    let at = rng.random_range(0..1_000);
+                    workload.split(target.as_ref(), at, rng.random()).await;
+                }
             });
         } else {
             faults.spawn(fault::inject(world.clone(), *fault));

@@ -12,26 +12,30 @@
 
 use super::Plan;
 use super::disk::Disk;
+use super::fault::Kind;
 use super::network::Network;
 use super::observer::{ClusterObserver, MessageObserver};
 use super::state::State;
 use super::trace::Trace;
 use super::witnessed::Witnessed;
 use parking_lot::Mutex;
-use quorate::node::{MemoryStorage, Node, Simulated};
+use quorate::node::{ClusterSettings, MemoryStorage, Node, Simulated};
 use quorate_net::process::Process;
 use quorate_net::runtime::Runtime;
 use quorate_storage::Span;
 use quorate_storage::engine::MemoryEngine;
 use quorate_storage::store::{Event, StoreSettings};
 use quorate_storage::version::NEWEST;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 /// How many replicas a range has.
 const REPLICATION_FACTOR: usize = 3;
 /// Virtual time until a whole cluster must have its replicas.
 const FORMATION: Duration = Duration::from_secs(120);
+
+/// The size of ranges in runs with split storms.
+const SMALL_RANGES: u64 = 16 << 10;
 
 /// A simulated cluster.
 pub struct World {
@@ -45,6 +49,9 @@ pub struct World {
     places: Mutex<Vec<Place>>,
     /// After how long silent nodes are replaced, if that was said.
     dead_after: Mutex<Option<Duration>>,
+    cluster: ClusterSettings,
+    /// The place that is lost for good.
+    given_up: OnceLock<usize>,
 }
 
 /// What stays when a node dies.
@@ -90,6 +97,7 @@ impl World {
     /// As [`World::form`].
     pub async fn form_of(plan: &Plan, release: u16) -> Result<Arc<World>, String> {
         let Plan { seed, nodes, tells, .. } = *plan;
+        let storms = plan.faults.iter().any(|fault| fault.kind == Kind::SplitStorm);
         let trace = Trace::new(tells);
         let observer = Arc::new(ClusterObserver::new(trace.clone()));
         let message_observer = Arc::new(MessageObserver::new(observer.clone()));
@@ -103,6 +111,8 @@ impl World {
             message_observer,
             places: Mutex::default(),
             dead_after: Mutex::default(),
+            cluster: ClusterSettings { range_size: storms.then_some(SMALL_RANGES), ..ClusterSettings::default() },
+            given_up: OnceLock::new(),
         });
         world.clone().add(release).await?;
         for _ in 1..nodes {
@@ -112,8 +122,28 @@ impl World {
                 return Err("node ids are not given out in order".to_owned());
             }
         }
-        world.wait_replicated(nodes.min(REPLICATION_FACTOR)).await?;
+        world.wait_replicated(if nodes < REPLICATION_FACTOR { 1 } else { REPLICATION_FACTOR }).await?;
         Ok(world)
+    }
+
+    /// Starts the nodes up to `id`, which were enrolled.
+    pub async fn grow_to(self: &Arc<World>, id: u64) {
+        while (self.len() as u64) < id {
+            if let Err(why) = self.clone().add(NEWEST).await {
+                self.trace.note(|| why);
+            }
+        }
+    }
+
+    /// Keeps the node at `at` from ever starting again. Refused for a second node, and where none could take its replicas.
+    pub fn give_up(&self, at: usize) -> bool {
+        self.len() > REPLICATION_FACTOR && self.given_up.set(at).is_ok()
+    }
+
+    /// Whether the node at `at`, counted round, is lost for good.
+    #[must_use]
+    pub fn is_given_up(&self, at: usize) -> bool {
+        self.given_up.get() == Some(&(at % self.len()))
     }
 
     /// Adds a place and starts its node; its id.
@@ -140,7 +170,7 @@ impl World {
         let (disk, files, release, lives) = {
             let mut places = self.places.lock();
             let place = &mut places[at];
-            if place.life.is_some() {
+            if place.life.is_some() || self.given_up.get() == Some(&at) {
                 return Ok(());
             }
             place.lives += 1;
@@ -160,6 +190,7 @@ impl World {
             pace: disk.pace(),
             attach: Box::new(move |handler| network.attach(id, lives, own, handler)),
             settings: StoreSettings { seed: runtime.random_u64(), ..self.settings.clone() },
+            cluster: self.cluster,
             observer: Some(self.witnessed.clone()),
         };
         self.trace.event("start", [id, lives], &[], || format!("n{id}        starts"));
@@ -273,10 +304,11 @@ impl World {
         }
     }
 
-    /// The states on all disks.
+    /// The states on all disks; an empty one for a node that is lost for good.
     #[must_use]
     pub fn states(&self) -> Vec<Arc<MemoryEngine>> {
-        self.places.lock().iter().map(|place| place.disk.state()).collect()
+        let state = |at| if self.is_given_up(at) { Arc::new(MemoryEngine::new()) } else { self.disk(at).state() };
+        (0..self.len()).map(state).collect()
     }
 
     /// The network.

@@ -78,6 +78,11 @@ impl Machine {
         self.next = self.next.max(above + 1);
     }
 
+    /// Whether all IDs from now on are above `id`.
+    pub fn has_passed(&self, id: u64) -> bool {
+        self.next > id
+    }
+
     /// Half of the window is used up.
     pub fn wants_renewal(&self) -> bool {
         self.limit - self.next < WINDOW / 2

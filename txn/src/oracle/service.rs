@@ -102,6 +102,22 @@ impl Service for OracleService {
 }
 
 impl OracleService {
+    /// The writes that make an oracle, of a cluster that is being recovered, go on `gap` above both its own limit and `seen`.
+    ///
+    /// # Errors
+    /// The engine cannot be read.
+    pub fn skip_ahead(engine: &dyn Engine, seen: u64, gap: u64) -> Result<Vec<Op>, quorate_storage::Error> {
+        let stored = engine.get(Keyspace::Data, &LIMIT_KEY)?;
+        let stored = stored.as_deref().and_then(<[u8]>::first_chunk).map_or(0, |bytes| u64::from_be_bytes(*bytes));
+        let limit = stored.max(seen) + gap;
+        let put = |key: [u8; 2], id: u64| Op::Put {
+            keyspace: Keyspace::Data,
+            key: key.into(),
+            value: id.to_be_bytes().into(),
+        };
+        Ok(vec![put(LIMIT_KEY, limit), put(CATALOG_KEY, limit - 1)])
+    }
+
     /// The oracle of this node's replica of r2, if it has one.
     pub(crate) fn new(node: NodeId, peers: Peers, engine: Arc<dyn Engine>) -> OracleService {
         let confirming = Confirming { node, peers: peers.clone(), prompt: Mutex::default() };
@@ -221,6 +237,10 @@ impl OracleService {
     async fn advance(&self, view: &ReplicaView, machine: &Machine, above: u64) -> Option<()> {
         if above > MOST_ID {
             return None;
+        }
+        // After a restart every range asks for the same ID: only the first costs an entry.
+        if machine.has_passed(above) {
+            return Some(());
         }
         self.raise_limit(view, machine.next_limit(above)).await?;
         self.with_machine(view.term, |machine| machine.advance(above))

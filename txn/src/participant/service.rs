@@ -270,14 +270,10 @@ impl Participant {
         Box::new(Reply::NotLeader { leader, maybe_applied })
     }
 
-    /// This range's descriptor and those of its neighbours on the right that are here.
+    /// This range's descriptor and that of its neighbour on the right, if it is here.
     pub(super) fn epoch_mismatch(&self, view: &ReplicaView) -> Halt {
         let mut descriptors = vec![(*view.descriptor).clone()];
-        for other in self.store.all_views() {
-            if other.descriptor.span.start == view.descriptor.span.end {
-                descriptors.push((*other.descriptor).clone());
-            }
-        }
+        descriptors.extend(self.store.view_holding(&view.descriptor.span.end).map(|next| (*next.descriptor).clone()));
         Box::new(Reply::EpochMismatch { descriptors })
     }
 }

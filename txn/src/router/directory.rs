@@ -90,6 +90,13 @@ impl DirectoryService {
         DirectoryService { store, engine, writing: Arc::default() }
     }
 
+    /// The writes that fill an empty directory with `ranges`; new ranges get ids above `last`.
+    pub fn rebuild(ranges: &[RangeDescriptor], last: RangeId) -> Vec<Op> {
+        let entries = ranges.iter().map(|range| (entry_key(&range.span.end), codec::encode(range)));
+        let entries = entries.chain([(LAST_ID.to_vec(), last.0.to_be_bytes().to_vec())]);
+        entries.map(|(key, value)| Op::Put { keyspace: Keyspace::Data, key, value }).collect()
+    }
+
     async fn answer(&self, request: &DirectoryRequest) -> Result<Option<DirectoryReply>, Error> {
         Ok(match request {
             DirectoryRequest::Holding(key) => {

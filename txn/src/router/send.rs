@@ -15,7 +15,8 @@ use futures::future::join_all;
 use parking_lot::RwLock;
 use quorate_net::{Backoff, Message, NetError, PeerId, Runtime, Transport, codec};
 use quorate_storage::mutation::planted;
-use quorate_storage::{ClusterVersion, NodeId, RangeDescriptor, RangeId, ReplicaRole, Role, Span};
+use quorate_storage::store::ReplicaView;
+use quorate_storage::{ClusterVersion, NodeId, RangeDescriptor, RangeId, ReplicaRole, Role, Span, StoreHandle};
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -117,7 +118,7 @@ impl Router {
         }
         self.find(
             |cache| cache.holding(key).cloned(),
-            |span| span.contains(key),
+            |store| store.view_holding(key),
             DirectoryRequest::Holding(key.to_vec()),
         )
         .await
@@ -125,14 +126,18 @@ impl Router {
 
     /// The route of the range that holds the largest keys below `end`.
     pub async fn locate_below(&self, end: &[u8]) -> Result<Arc<Route>> {
-        let touches = |span: &Span| span.start.as_slice() < end && end <= span.end.as_slice();
-        self.find(|cache| cache.below(end).cloned(), touches, DirectoryRequest::Below(end.to_vec())).await
+        self.find(
+            |cache| cache.below(end).cloned(),
+            |store| store.view_below(end),
+            DirectoryRequest::Below(end.to_vec()),
+        )
+        .await
     }
 
     async fn find(
         &self,
         cached: impl Fn(&Cache) -> Option<Arc<Route>>,
-        matches: impl Fn(&Span) -> bool,
+        local: impl Fn(&StoreHandle) -> Option<ReplicaView>,
         question: DirectoryRequest,
     ) -> Result<Arc<Route>> {
         let start = self.runtime().now();
@@ -141,8 +146,7 @@ impl Router {
             if let Some(route) = cached(&self.cache.read()) {
                 return Ok(route);
             }
-            let views = self.peers.store.all_views();
-            if let Some(view) = views.iter().find(|view| matches(&view.descriptor.span)) {
+            if let Some(view) = local(&self.peers.store) {
                 self.learn([RangeDescriptor::clone(&view.descriptor)]);
             }
             // A replica that lags behind splits still claims keys that are known not to be its own.
@@ -325,6 +329,10 @@ impl Router {
                 None => {}
             }
         };
+        if bytes.is_empty() {
+            // The node did not take the request: it is still starting, say.
+            return Ok(Reply::NotLeader { leader: None, maybe_applied: false });
+        }
         let reply = codec::decode(&bytes, MOST_BYTES);
         Ok(reply.unwrap_or_else(|error| Reply::Failed(format!("the answer of {node} cannot be read: {error}"))))
     }

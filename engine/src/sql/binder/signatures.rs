@@ -278,6 +278,8 @@ pub(super) const SIGNATURES: &[(&str, &str, &str, F)] = &[
     ("quorate.revoke_join_token", "text", "bool", F::Session(SessionFn::RevokeJoinToken)),
     ("quorate.decommission_node", "int8", "void", F::Session(SessionFn::DecommissionNode)),
     ("quorate.recommission_node", "int8", "void", F::Session(SessionFn::RecommissionNode)),
+    ("quorate.drain_node", "int8", "void", F::Session(SessionFn::DrainNode)),
+    ("quorate.set_cluster_setting", "text,text", "void", F::Session(SessionFn::SetClusterSetting)),
     ("quorate.remove_node", "int8", "void", F::Session(SessionFn::RemoveNode)),
     ("quorate.ca_certificate", "", "text", F::Session(SessionFn::CaCertificate)),
     ("quorate.txn_status", "text", "text", F::Session(SessionFn::TxnStatus)),

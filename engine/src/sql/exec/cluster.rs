@@ -4,6 +4,7 @@
 //!   quorate.nodes         one row per member                          SHOW NODES
 //!   quorate.ranges        one row per range, keys in readable form    SHOW RANGES [FROM TABLE t]
 //!   quorate.join_tokens   one row per token ever made
+//!   quorate.cluster_settings   one row per setting of the cluster
 //!   quorate.locks         one row per lock held or waited for
 //!   quorate.in_doubt      one row per undecided transaction and range
 //!   quorate.commits       one row per node, way of committing and reason for it
@@ -47,8 +48,25 @@ pub struct NodeStatus {
     pub version: String,
     /// The newest cluster version that its release knows.
     pub max_cluster_version: u16,
-    /// `member`; `leaving` or `dead` if its replicas go to other nodes.
+    /// `member`; `draining` before it stops; `leaving` or `dead` if its replicas go to other nodes.
     pub standing: &'static str,
+    /// Estimated bytes of its replicas, before compression.
+    pub bytes: u64,
+    /// Its failure domains; empty if it has none.
+    pub locality: String,
+}
+
+/// A row of `quorate.cluster_settings`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SettingStatus {
+    /// Its name.
+    pub name: &'static str,
+    /// The value in effect, with its unit.
+    pub value: String,
+    /// The value if none is set.
+    pub default: String,
+    /// What it means, and its bounds.
+    pub description: &'static str,
 }
 
 /// A range as `SHOW RANGES` shows it.
@@ -64,6 +82,8 @@ pub struct RangeStatus {
     pub voters: Vec<u64>,
     /// The nodes whose replicas do not vote, in order.
     pub learners: Vec<u64>,
+    /// Its estimated bytes before compression, if its leader has answered.
+    pub bytes: Option<u64>,
 }
 
 /// The cluster as sessions see it; implemented by the node, which SQL never sees.
@@ -95,6 +115,14 @@ pub trait ClusterInfo: Send + Sync {
     async fn remove_node(&self, _node: u64) -> Result<()> {
         Err(no_authority())
     }
+    /// Asks a node to hand over what it leads and to stop.
+    async fn drain(&self, node: u64) -> Result<()>;
+    /// The settings of the cluster.
+    async fn cluster_settings(&self) -> Result<Vec<SettingStatus>>;
+    /// Changes one of them.
+    async fn set_cluster_setting(&self, name: &str, value: &str) -> Result<()>;
+    /// The members that this node cannot reach and the ranges that this stops, in words, if there are any.
+    fn outage(&self) -> Option<String>;
     /// Makes a token useless; `false` if there is none with this id.
     async fn revoke_join_token(&self, id: &str) -> Result<bool>;
     /// Passes a cancel request on to the node that has given out the process id.
@@ -136,6 +164,10 @@ pub enum ClusterCall {
     Decommission(u64, bool),
     /// `quorate.remove_node(id)`
     RemoveNode(u64),
+    /// `quorate.drain_node(id)`
+    DrainNode(u64),
+    /// `quorate.set_cluster_setting(name, value)`
+    SetSetting(String, String),
     /// `quorate.ca_certificate()`
     CaCertificate,
     /// `quorate.txn_status(token)`
@@ -153,6 +185,8 @@ impl ClusterCall {
             ClusterCall::RevokeJoinToken(id) => cluster.revoke_join_token(id).await.map(Value::Bool),
             ClusterCall::Decommission(node, leaves) => cluster.decommission(*node, *leaves).await.map(|()| text("")),
             ClusterCall::RemoveNode(node) => cluster.remove_node(*node).await.map(|()| text("")),
+            ClusterCall::DrainNode(node) => cluster.drain(*node).await.map(|()| text("")),
+            ClusterCall::SetSetting(name, value) => cluster.set_cluster_setting(name, value).await.map(|()| text("")),
             ClusterCall::CaCertificate => cluster.authority().await.map(text),
             ClusterCall::TxnStatus(token) => txn_status(client, token).await.map(|status| text(status.to_string())),
         }
@@ -188,6 +222,7 @@ pub async fn rows(name: &str, cluster: &dyn ClusterInfo, view: &CatalogView) -> 
     match name {
         "nodes" => node_rows(cluster).await,
         "ranges" => range_rows(cluster, view, None).await,
+        "cluster_settings" => setting_rows(cluster).await,
         "join_tokens" => token_rows(cluster).await,
         "locks" => {
             let all = cluster.inspect().await?;
@@ -243,6 +278,8 @@ pub async fn node_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
             ("version", text(node.version)),
             ("max_cluster_version", Value::Int4(node.max_cluster_version.into())),
             ("standing", text(node.standing)),
+            ("size_mb", number(node.bytes >> 20)),
+            ("locality", text(node.locality)),
         ])
     };
     Ok(cluster.nodes().await?.into_iter().map(row).collect())
@@ -264,6 +301,7 @@ pub async fn range_rows(cluster: &dyn ClusterInfo, view: &CatalogView, table: Op
             ("lease_holder", range.leaseholder.map_or(Value::Null, number)),
             ("replicas", numbers(range.voters)),
             ("learners", numbers(range.learners)),
+            ("size_mb", range.bytes.map_or(Value::Null, |bytes| number(bytes >> 20))),
         ])
     };
     Ok(cluster.ranges(&span).await?.into_iter().map(row).collect())
@@ -365,6 +403,20 @@ fn commit_rows((node, shown): (u64, Inspection)) -> Vec<Row> {
         ])
     };
     shown.commits.into_iter().map(row).collect()
+}
+
+/// Rows of `quorate.cluster_settings`.
+async fn setting_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
+    let layout = Layout::of("cluster_settings");
+    let row = |setting: SettingStatus| {
+        layout.row([
+            ("name", text(setting.name)),
+            ("value", text(setting.value)),
+            ("default_value", text(setting.default)),
+            ("description", text(setting.description)),
+        ])
+    };
+    Ok(cluster.cluster_settings().await?.into_iter().map(row).collect())
 }
 
 /// Rows of `quorate.join_tokens`.

@@ -348,6 +348,10 @@ pub enum SessionFn {
     RecommissionNode,
     /// quorate.remove_node(id).
     RemoveNode,
+    /// quorate.drain_node(id).
+    DrainNode,
+    /// quorate.set_cluster_setting(name, value).
+    SetClusterSetting,
     /// quorate.ca_certificate().
     CaCertificate,
     /// quorate.txn_status(token).
@@ -523,6 +527,8 @@ impl Function {
                     | SessionFn::DecommissionNode
                     | SessionFn::RecommissionNode
                     | SessionFn::RemoveNode
+                    | SessionFn::DrainNode
+                    | SessionFn::SetClusterSetting
                     | SessionFn::CaCertificate
                     | SessionFn::TxnStatus
             ),

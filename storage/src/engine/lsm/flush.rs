@@ -53,12 +53,15 @@ impl LsmEngine {
 
     /// Takes in ascending runs of writes, one keyspace after the other, into spans that are empty.
     pub(super) fn ingest_runs(&self, batches: Batches<'_>) -> Result<(), Error> {
+        // The long steps come before the writer is locked out. The spans are not written meanwhile.
+        let mut new = self.write_runs(batches, self.visible.load(Ordering::Acquire) + 1)?;
+        self.flush_beside_writer()?;
         let mut writer = self.writer.lock();
         // A deletion in a memtable would hide what is in a table.
         self.drain(&mut writer)?;
         let _one = self.flushing.lock();
         let batch = self.visible.load(Ordering::Relaxed) + 1;
-        let new = self.write_runs(batches, batch)?;
+        new.iter_mut().for_each(|new| new.record.newest = batch);
         let (edit, tables) = adding(new, batch);
         self.begun.store(batch, Ordering::Release);
         self.install(&[], edit, tables, |_| {})?;
@@ -99,6 +102,7 @@ impl LsmEngine {
         if keys.len() < self.sizes.many_keys {
             return self.write_batch(keys.into_iter().map(|key| Op::Delete { keyspace, key }).collect());
         }
+        self.flush_beside_writer()?;
         let mut writer = self.writer.lock();
         self.drain(&mut writer)?;
         let _one = self.flushing.lock();

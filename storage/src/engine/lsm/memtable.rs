@@ -13,6 +13,7 @@
 //!
 //! One thread writes. Readers hold the lock of a single key for as long as it takes to copy a reference.
 
+use super::sample::WriteSamples;
 use super::table;
 use crate::{Keyspace, Span};
 use bytes::Bytes;
@@ -119,6 +120,7 @@ impl Filter {
 pub(super) struct Memtable {
     maps: [SkipMap<Bytes, Mutex<Versions>>; Keyspace::ALL.len()],
     filter: Filter,
+    pub(super) samples: WriteSamples,
     /// Bytes of all writes that came, also of those that were overwritten: the Raft log replays them after a crash.
     written: AtomicU64,
     /// The oldest and the newest batch.
@@ -135,8 +137,8 @@ impl Default for Memtable {
 impl Memtable {
     /// An empty one, which is to take about so many bytes of writes.
     pub(super) fn new(bytes: u64) -> Memtable {
-        let (written, oldest, newest) = Default::default();
-        Memtable { maps: Default::default(), filter: Filter::new(bytes), written, oldest, newest }
+        let (samples, written, oldest, newest) = Default::default();
+        Memtable { maps: Default::default(), filter: Filter::new(bytes), samples, written, oldest, newest }
     }
 
     pub(super) fn written(&self) -> u64 {
@@ -164,8 +166,12 @@ impl Memtable {
 
     /// Sets a key (`None`: deletes it). `views` are open, in ascending order.
     pub(super) fn write(&self, keyspace: Keyspace, key: Bytes, value: Option<Bytes>, batch: u64, views: &[u64]) {
+        let hash = table::hash(&key);
+        if let Some(value) = &value {
+            self.samples.offer(keyspace, &key, hash, value);
+        }
         // Readers look for it only after the batch was published.
-        self.filter.add(keyspace, table::hash(&key));
+        self.filter.add(keyspace, hash);
         let entry = self.maps[keyspace as usize].get_or_insert_with(key, Mutex::default);
         entry.value().lock().push(batch, value, views);
     }

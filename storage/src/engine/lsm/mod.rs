@@ -15,6 +15,7 @@
 //! | `memtable.rs` | the newest writes; forgets what was overwritten |
 //! | `views.rs` | which views are open, so that the memtable keeps what they see |
 //! | `scan.rs` | merges memtables and tables for a span |
+//! | `sample.rs` | estimates the size of a span without reading it |
 //! | `flush.rs` | memtable to tables; runs that come from outside; spans that go at once |
 //! | `choose.rs`, `compact.rs` | which tables to merge, and the merge |
 //! | `table.rs` | table files, by lsm-tree |
@@ -40,6 +41,7 @@ mod inventory;
 mod manifest;
 mod memtable;
 mod pace;
+mod sample;
 mod scan;
 mod table;
 #[cfg(test)]
@@ -59,7 +61,7 @@ use self::version::{Placed, Version};
 use self::views::{OpenView, OpenViews};
 use self::write::Writer;
 use super::recall::Recall;
-use super::{Batches, Duty, Engine, EngineSettings, EngineView, Op, Pairs};
+use super::{Batches, Duty, Engine, EngineSettings, EngineView, Op, Pairs, Sample};
 use crate::directory::{lock, sync_dir};
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
@@ -338,7 +340,7 @@ impl Engine for LsmEngine {
     }
 
     fn persist(&self) -> Result<(), Error> {
-        self.drain(&mut self.writer.lock())
+        self.flush_beside_writer()
     }
 
     fn discard(&self, keyspace: Keyspace, span: &Span) -> Result<(), Error> {
@@ -358,6 +360,10 @@ impl Engine for LsmEngine {
 
     fn end_service(&self) {
         self.pace.end();
+    }
+
+    fn sample(&self, keyspace: Keyspace, span: &Span) -> Result<Vec<Sample>, Error> {
+        self.sample_span(keyspace, span)
     }
 
     fn size(&self) -> u64 {

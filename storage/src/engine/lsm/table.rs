@@ -9,7 +9,8 @@
 
 use super::files::Files;
 use super::inventory::TableRecord;
-use super::{Sizes, UNPLACED};
+use super::{Sizes, UNPLACED, sample};
+use crate::engine::Sample;
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
 use lsm_tree::merge::BoxedIterator;
@@ -21,8 +22,8 @@ use std::fs::File;
 use std::io::ErrorKind;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 
 /// Table files kept open.
 const OPEN_FILES: usize = 256;
@@ -93,7 +94,14 @@ impl Tables {
         self.unused.lock().retain(|unused| *unused != id);
         let resident = (inner.pinned_filter_size() + inner.pinned_block_index_size()) as u64;
         self.resident.fetch_add(resident, Ordering::Relaxed);
-        Ok(Arc::new(Table { id, inner, tables: self.clone(), resident, in_use: AtomicBool::new(true) }))
+        Ok(Arc::new(Table {
+            id,
+            inner,
+            tables: self.clone(),
+            resident,
+            in_use: AtomicBool::new(true),
+            samples: OnceLock::new(),
+        }))
     }
 
     /// Removes the files that nothing reads.
@@ -127,6 +135,7 @@ pub(super) struct Table {
     resident: u64,
     /// Whether the manifest names it, or may do so after a failure.
     in_use: AtomicBool,
+    samples: OnceLock<Vec<Sample>>,
 }
 
 impl Table {
@@ -139,6 +148,15 @@ impl Table {
     /// The entries of `span`.
     pub(super) fn range(&self, span: &Span) -> BoxedIterator<'static> {
         Box::new(self.inner.range(UserKey::from(span.start.as_slice())..UserKey::from(span.end.as_slice())))
+    }
+
+    /// Weighted keys of the whole table; read on first use.
+    pub(super) fn samples(&self) -> Result<&[Sample], Error> {
+        if let Some(samples) = self.samples.get() {
+            return Ok(samples);
+        }
+        let samples = sample::of_index(&self.inner).map_err(|error| self.error(error))?;
+        Ok(self.samples.get_or_init(|| samples))
     }
 
     /// All entries, past the cache.

@@ -4,7 +4,7 @@
 //!   batch 21    begun = 21 ─► what is recalled of its keys ─► its writes into the memtable ─► visible = 21
 //!   readers     see batch 20 ........................................................... │ see batch 21
 //! ```
-//! Memtables are sealed between two batches only, by the thread that writes, so a flush holds whole batches of all keyspaces.
+//! Memtables are sealed between two batches only, under the writer's lock, so a flush holds whole batches of all keyspaces.
 
 use super::{Duty, LsmEngine, Memtable};
 use crate::engine::{Op, check_keys};
@@ -130,6 +130,19 @@ impl LsmEngine {
             self.flush()?;
         }
         Ok(())
+    }
+
+    /// Brings everything that was written before the call into tables, while other threads go on writing.
+    pub(super) fn flush_beside_writer(&self) -> Result<(), Error> {
+        self.flush()?;
+        let mut writer = self.writer.lock();
+        // Rarely has work: only if another memtable was sealed since the line above.
+        self.flush()?;
+        if self.layers().active.newest() > 0 {
+            self.seal(&mut writer);
+        }
+        drop(writer);
+        self.flush().map(|_| ())
     }
 
     /// Begins to flush what was not durable when this was called last, if that has not happened yet.

@@ -61,6 +61,7 @@ fn nonsense_is_dropped() {
                 && let Ok(more) = node.applier.apply(tasks)
             {
                 results.extend(more);
+                results.extend(node.applier.background().run(node.applier.take_jobs()).unwrap());
             }
             node.store.on_results(results);
         }

@@ -31,7 +31,7 @@ fn run<T: Send>(log: Arc<dyn LogStore>, work: impl FnOnce(&StoreHandle) -> T + S
     let (tasks, work_queue) = std::sync::mpsc::channel();
     std::thread::scope(|scope| {
         let to_raft = handle.clone();
-        scope.spawn(move || apply_loop(applier, &work_queue, &to_raft));
+        scope.spawn(move || apply_loop(applier, &work_queue, &std::sync::mpsc::channel().0, &to_raft));
         let raft = scope.spawn(move || raft_loop(store, inbox, &tasks, &mut Effects::default(), clock()));
         while handle.view(R).is_none_or(|view| view.role != Role::Leader) {
             std::thread::yield_now();

@@ -74,12 +74,16 @@ impl Node {
         Node { store, applier, handle, engine, log, tasks, roles, removed }
     }
 
+    /// Runs one batch of tasks; background jobs lag behind all of them.
     pub fn apply_one(&mut self) -> bool {
-        let Some(tasks) = self.tasks.pop_front() else {
-            return false;
+        let results = match self.tasks.pop_front() {
+            Some(tasks) => self.applier.apply(tasks),
+            None => match self.applier.take_jobs() {
+                jobs if jobs.is_empty() => return false,
+                jobs => self.applier.background().run(jobs),
+            },
         };
-        let results = self.applier.apply(tasks).unwrap();
-        self.store.on_results(results);
+        self.store.on_results(results.unwrap());
         true
     }
 

@@ -58,6 +58,8 @@ pub fn call(function: SessionFn, call: &Call<'_>) -> Result<Value> {
         }),
         F::DecommissionNode => change_cluster(call, "decommission_node", |node| ClusterCall::Decommission(node, true)),
         F::RecommissionNode => change_cluster(call, "recommission_node", |node| ClusterCall::Decommission(node, false)),
+        F::DrainNode => change_cluster(call, "drain_node", ClusterCall::DrainNode),
+        F::SetClusterSetting => set_cluster_setting(call),
         F::RemoveNode => change_cluster(call, "remove_node", ClusterCall::RemoveNode),
         F::CaCertificate => ask_cluster(call, ClusterCall::CaCertificate, "ca_certificate()"),
         F::TxnStatus => commit_token(call.text(0))
@@ -146,6 +148,13 @@ fn change_cluster(call: &Call<'_>, function: &str, change: impl FnOnce(u64) -> C
     refuse_in_read_only(call, &shown)?;
     refuse_others(call, function)?;
     ask_cluster(call, change(u64::try_from(call.int(0)).unwrap_or(0)), &shown)
+}
+
+fn set_cluster_setting(call: &Call<'_>) -> Result<Value> {
+    let shown = "set_cluster_setting(name, value)";
+    refuse_in_read_only(call, shown)?;
+    refuse_others(call, "set_cluster_setting")?;
+    ask_cluster(call, ClusterCall::SetSetting(call.text(0).to_lowercase(), call.text(1).to_owned()), shown)
 }
 
 /// The cluster's answer if it was asked already, or a wish to ask it.

@@ -25,8 +25,8 @@ use quorate_txn::CommitProtocol;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use table::{DEFINITIONS, Definition, ISOLATION_LEVELS, Kind};
-use value::{Unit, choose, invalid};
-pub use value::{boolean, joined, plain};
+pub use value::{Unit, boolean, joined, plain};
+use value::{choose, invalid};
 
 /// Decoded settings that are needed often.
 #[derive(Clone, Debug)]

@@ -69,7 +69,7 @@ impl Unit {
     }
 
     /// A number with or without a unit, in this one.
-    pub(super) fn read(self, text: &str) -> Result<f64, Misread> {
+    pub(crate) fn read(self, text: &str) -> Result<f64, Misread> {
         let text = text.trim();
         let digits = number_length(text);
         let number: f64 = text[..digits].parse().map_err(|_| Misread::NoNumber)?;
@@ -86,7 +86,7 @@ impl Unit {
     }
 
     /// The number with the largest unit that leaves no fraction.
-    fn show(self, value: f64) -> String {
+    pub(crate) fn show(self, value: f64) -> String {
         let (units, own) = self.scale();
         let fits = |factor: f64| value * own >= factor && (value * own / factor).fract() < 1e-8;
         match units.iter().find(|(factor, _)| fits(*factor)) {
@@ -107,7 +107,7 @@ impl Unit {
 }
 
 /// Why a text is no number of a setting.
-pub(super) enum Misread {
+pub(crate) enum Misread {
     NoNumber,
     NoUnit,
 }

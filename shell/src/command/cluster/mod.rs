@@ -1,5 +1,13 @@
 //! `quorate cluster`: what a running cluster looks like, tokens for nodes that are to join, and nodes that leave. All of
-//! it is SQL, sent to one node.
+//! it is SQL, sent to one node, except for what must work without a quorum.
+//!
+//! `health.rs` is `status`; `leave.rs` drains, decommissions and removes; `outage.rs` answers without a quorum; `recover.rs`
+//! recovers from its loss.
+
+mod health;
+mod leave;
+pub(super) mod outage;
+mod recover;
 
 use super::sql::Opened;
 use super::{Context, runtime};
@@ -10,7 +18,6 @@ use clap::{Args, Subcommand, ValueEnum};
 use serde_json::{Map, Value, json};
 use std::io::{self, Write};
 use std::path::Path;
-use std::time::Duration;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -36,15 +43,25 @@ const LIST_EXAMPLES: &str =
 const REVOKE_EXAMPLES: &str =
     "Examples:\n  quorate cluster token revoke 0k7zykhaj520 ./n1\n  quorate cluster token revoke ID URL";
 
-/// How often a node that leaves is looked at.
-const POLL: Duration = Duration::from_millis(500);
+const DRAIN_EXAMPLES: &str = "Examples:\n  quorate cluster drain 3 ./n1\n  quorate cluster drain 3 URL";
+const SETTINGS_EXAMPLES: &str =
+    "Examples:\n  quorate cluster settings ./n1\n  quorate cluster settings --set replication_factor=5 ./n1";
 
 /// Look at a cluster, and let nodes join and leave.
 #[derive(Debug, Args)]
 #[command(before_help = EXAMPLES)]
 pub struct ClusterArgs {
     #[command(subcommand)]
-    what: What,
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+#[command(disable_help_subcommand = true)]
+enum Command {
+    #[command(flatten)]
+    Ask(What),
+    /// After a majority is lost for good: make a stopped node a cluster of its own
+    Recover(recover::RecoverArgs),
 }
 
 #[derive(Debug, Subcommand)]
@@ -59,6 +76,23 @@ enum What {
     /// Its ranges
     #[command(before_help = RANGES_EXAMPLES)]
     Ranges(Query),
+    /// Show or change its settings
+    #[command(before_help = SETTINGS_EXAMPLES)]
+    Settings {
+        /// Change a setting; the value `default` resets it
+        #[arg(long, value_name = "NAME=VALUE", value_parser = assignment)]
+        set: Vec<(String, String)>,
+        #[command(flatten)]
+        query: Query,
+    },
+    /// Stop a node gently, unless that costs a quorum; it keeps its replicas
+    #[command(before_help = DRAIN_EXAMPLES)]
+    Drain {
+        /// Its id, as `nodes` prints it
+        node: u64,
+        #[command(flatten)]
+        query: Query,
+    },
     /// Give the replicas of a node to others, so that it can be removed
     #[command(before_help = DECOMMISSION_EXAMPLES)]
     Decommission {
@@ -127,21 +161,43 @@ enum Answer {
     Csv,
 }
 
+fn assignment(text: &str) -> Result<(String, String), &'static str> {
+    let (name, value) = text.split_once('=').ok_or("name a setting and its value: retention=2h")?;
+    Ok((name.trim().replace('-', "_"), value.trim().to_owned()))
+}
+
+/// `text` as a string constant of SQL.
+fn literal(text: &str) -> String {
+    format!("'{}'", text.replace('\'', "''"))
+}
+
 /// Asks one node.
 pub fn run(context: &Context, args: ClusterArgs) -> Result<(), Failure> {
-    let query = args.what.query();
-    if let (What::Ca(_), Address::Directory(path)) = (&args.what, Address::parse(Some(&query.target))) {
+    let what = match args.command {
+        Command::Ask(what) => what,
+        Command::Recover(args) => return recover::run(&args),
+    };
+    let query = what.query();
+    if let (What::Ca(_), Address::Directory(path)) = (&what, Address::parse(Some(&query.target))) {
         return print_ca(&ca_of(&path)?, query.format);
     }
     let address = target(&query.target)?;
     let format = query.format;
     let runtime = runtime()?;
     let opened = Opened::open(&runtime, &address)?;
-    let done = runtime.block_on(async {
+    let asked = async {
         let mut connection = opened.connector.connect(None).await?;
-        let done = ask(connection.as_mut(), &args.what, format, context).await;
+        let done = ask(connection.as_mut(), &what, format, context).await;
         connection.close().await;
         done
+    };
+    let done = runtime.block_on(async {
+        match (&what, Address::parse(Some(&query.target))) {
+            (What::Status(_) | What::Nodes(_), Address::Directory(path)) => {
+                outage::unless_unavailable(asked, &path, &what, context).await
+            }
+            _ => asked.await,
+        }
     });
     done.and(opened.close(&runtime))
 }
@@ -150,7 +206,10 @@ impl What {
     fn query(&self) -> &Query {
         match self {
             What::Status(query) | What::Nodes(query) | What::Ranges(query) | What::Ca(query) => query,
-            What::Decommission { query, .. } | What::Remove { query, .. } => query,
+            What::Settings { query, .. }
+            | What::Drain { query, .. }
+            | What::Decommission { query, .. }
+            | What::Remove { query, .. } => query,
             What::Token(Token::Create(query) | Token::List(query) | Token::Revoke { query, .. }) => query,
         }
     }
@@ -170,11 +229,23 @@ fn target(text: &str) -> Result<Address, Failure> {
 
 async fn ask(connection: &mut dyn Connection, what: &What, format: Answer, context: &Context) -> Result<(), Failure> {
     match what {
-        What::Status(_) => status(connection, format).await,
+        What::Status(_) => health::status(connection, format).await,
         What::Nodes(_) => list(connection, "nodes", "SHOW NODES", format, context).await,
         What::Ranges(_) => list(connection, "ranges", "SHOW RANGES", format, context).await,
-        What::Decommission { node, wait, undo, .. } => decommission(connection, *node, (*wait, *undo), context).await,
-        What::Remove { node, .. } => remove(connection, *node, context).await,
+        What::Settings { set, .. } => {
+            for (name, value) in set {
+                fetch(
+                    connection,
+                    &format!("SELECT quorate.set_cluster_setting({}, {})", literal(name), literal(value)),
+                )
+                .await?;
+            }
+            list(connection, "settings", "SELECT * FROM quorate.cluster_settings", format, context).await
+        }
+        What::Drain { node, .. } => leave::drain(connection, *node, context).await,
+        What::Decommission { node, undo: true, .. } => leave::recommission(connection, *node, context).await,
+        What::Decommission { node, wait, .. } => leave::decommission(connection, *node, *wait, context).await,
+        What::Remove { node, .. } => leave::remove(connection, *node, context).await,
         What::Ca(_) => {
             let rows = fetch(connection, "SELECT quorate.ca_certificate()").await?;
             print_ca(&rows.into_iter().flatten().next().flatten().unwrap_or_default(), format)
@@ -202,7 +273,10 @@ async fn list(
     format: Answer,
     context: &Context,
 ) -> Result<(), Failure> {
-    let rows = query(connection, sql).await?;
+    print_rows(name, query(connection, sql).await?, format, context)
+}
+
+fn print_rows(name: &str, rows: Rows, format: Answer, context: &Context) -> Result<(), Failure> {
     let mut out = io::stdout().lock();
     let style = |format| Style { format, palette: Palette::plain(), max_rows: None, width: None };
     match format {
@@ -263,201 +337,12 @@ async fn create(connection: &mut dyn Connection, format: Answer) -> Result<(), F
     Ok(())
 }
 
-async fn decommission(
-    connection: &mut dyn Connection,
-    node: u64,
-    (wait, undo): (bool, bool),
-    context: &Context,
-) -> Result<(), Failure> {
-    let function = if undo { "recommission_node" } else { "decommission_node" };
-    fetch(connection, &format!("SELECT quorate.{function}({node})")).await?;
-    if undo {
-        context.note(&format!("node {node} stays"));
-        return Ok(());
-    }
-    let mut before = None;
-    loop {
-        let rows = fetch(connection, &format!("SELECT ranges FROM quorate.nodes WHERE node_id = {node}")).await?;
-        let left: u64 = rows.first().and_then(|row| row.first()?.as_deref()?.parse().ok()).unwrap_or(0);
-        if before.replace(left) != Some(left) {
-            context.note(&format!("node {node} has {left} replicas"));
-        }
-        if !wait {
-            context.note(&format!("when it has none: quorate cluster remove {node} TARGET"));
-            return Ok(());
-        }
-        if left == 0 {
-            return remove(connection, node, context).await;
-        }
-        tokio::time::sleep(POLL).await;
-    }
-}
-
-async fn remove(connection: &mut dyn Connection, node: u64, context: &Context) -> Result<(), Failure> {
-    fetch(connection, &format!("SELECT quorate.remove_node({node})")).await?;
-    context.note(&format!("node {node} is no member any more; its process can be stopped and its directory deleted"));
-    Ok(())
-}
-
 async fn revoke(connection: &mut dyn Connection, id: &str) -> Result<(), Failure> {
-    let sql = format!("SELECT quorate.revoke_join_token('{}')", id.replace('\'', "''"));
+    let sql = format!("SELECT quorate.revoke_join_token({})", literal(id));
     let rows = fetch(connection, &sql).await?;
     match rows.first().and_then(|row| row.first()).and_then(Option::as_deref) {
         Some("t") => Ok(()),
         _ => Err(Failure::new(Exit::Failed, format!("there is no token \"{id}\" that could still be used"))
             .with_hint("quorate cluster token list TARGET")),
-    }
-}
-
-/// What the nodes and ranges of a cluster add up to.
-#[derive(Debug, Default, PartialEq, Eq)]
-struct Health {
-    nodes: usize,
-    live: usize,
-    ranges: usize,
-    leaderless: usize,
-    under_replicated: usize,
-    without_majority: usize,
-}
-
-async fn status(connection: &mut dyn Connection, format: Answer) -> Result<(), Failure> {
-    let nodes = query(connection, "SHOW NODES").await?;
-    let ranges = query(connection, "SHOW RANGES").await?;
-    let health = Health::of(&nodes, &ranges);
-    // Servers that do not know this setting are of the release in which the version was 1.
-    let version = query(connection, "SHOW cluster_version").await.ok();
-    let version = version.and_then(|rows| rows.rows.first()?.first()?.as_deref()?.parse().ok()).unwrap_or(1);
-    let text = match upgraded(&nodes, version) {
-        0 => health.sentence(),
-        newer => {
-            format!("{} Being upgraded: {newer} of {} nodes run a newer release.", health.sentence(), health.nodes)
-        }
-    };
-    let mut out = io::stdout().lock();
-    match format {
-        Answer::Table | Answer::Csv => writeln!(out, "{text}")?,
-        Answer::Json | Answer::Jsonl => writeln!(
-            out,
-            "{}",
-            json!({
-                "schema": 1,
-                "healthy": health.is_healthy(),
-                "nodes": health.nodes,
-                "live_nodes": health.live,
-                "ranges": health.ranges,
-                "leaderless_ranges": health.leaderless,
-                "under_replicated_ranges": health.under_replicated,
-                "ranges_without_majority": health.without_majority,
-                "cluster_version": version,
-                "text": text,
-            })
-        )?,
-    }
-    Ok(())
-}
-
-/// How many nodes run a release that knows more than the version that the cluster has reached.
-fn upgraded(nodes: &Rows, version: u16) -> usize {
-    let known = |row| field(nodes, row, "max_cluster_version").and_then(|known| known.parse::<u16>().ok());
-    nodes.rows.iter().filter(|row| known(row).is_some_and(|known| known > version)).count()
-}
-
-impl Health {
-    fn of(nodes: &Rows, ranges: &Rows) -> Health {
-        let mut health = Health { nodes: nodes.rows.len(), ranges: ranges.rows.len(), ..Health::default() };
-        let mut live = Vec::new();
-        for row in &nodes.rows {
-            if field(nodes, row, "status") == Some("live") {
-                live.push(field(nodes, row, "node_id").unwrap_or_default());
-            }
-        }
-        health.live = live.len();
-        for row in &ranges.rows {
-            // `{1,2,3}`: those that vote.
-            let replicas = field(ranges, row, "replicas").unwrap_or_default().trim_matches(['{', '}']);
-            let voters: Vec<&str> = replicas.split(',').filter(|voter| !voter.is_empty()).collect();
-            let up = voters.iter().filter(|voter| live.contains(*voter)).count();
-            health.leaderless += usize::from(field(ranges, row, "lease_holder").is_none());
-            health.under_replicated += usize::from(voters.len() < health.nodes.min(3));
-            health.without_majority += usize::from(up * 2 <= voters.len());
-        }
-        health
-    }
-
-    fn is_healthy(&self) -> bool {
-        self.live == self.nodes && self.under_replicated == 0 && self.without_majority == 0
-    }
-
-    fn sentence(&self) -> String {
-        let Health { nodes, live, ranges, under_replicated, without_majority, .. } = self;
-        let replicas = (*nodes).min(3);
-        let head = format!("{live} of {nodes} nodes are up, {ranges} ranges.");
-        if *without_majority > 0 {
-            return format!("Not available in part. {head} {without_majority} ranges have no majority of replicas.");
-        }
-        let mut notes = Vec::new();
-        if *under_replicated > 0 {
-            notes.push(format!("{under_replicated} ranges have fewer than {replicas} replicas."));
-        }
-        if live < nodes {
-            notes.push("What is down should be started again, or removed.".to_owned());
-        }
-        match (self.is_healthy(), replicas) {
-            (true, 3) => {
-                format!("Healthy. {head} Every range has 3 replicas. One node may fail without data loss or downtime.")
-            }
-            (true, _) => format!("Healthy. {head} No node may fail: a third one would change that."),
-            (false, _) => format!("Degraded, still available. {head} {}", notes.join(" ")),
-        }
-    }
-}
-
-fn field<'a>(rows: &Rows, row: &'a crate::client::Row, name: &str) -> Option<&'a str> {
-    let at = rows.columns.iter().position(|column| column.name == name)?;
-    row.get(at)?.as_deref()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn rows(columns: &[&str], rows: &[&[&str]]) -> Rows {
-        Rows {
-            columns: columns.iter().copied().map(Column::text).collect(),
-            rows: rows
-                .iter()
-                .map(|row| row.iter().map(|cell| (*cell != "-").then(|| (*cell).to_owned())).collect())
-                .collect(),
-        }
-    }
-
-    #[test]
-    fn health_counts_voters_on_live_nodes() {
-        let nodes = rows(&["node_id", "status"], &[&["1", "live"], &["2", "live"], &["3", "down"]]);
-        let ranges = rows(
-            &["range_id", "lease_holder", "replicas", "learners"],
-            &[&["1", "1", "{1,2,3}", "{}"], &["2", "-", "{3}", "{}"], &["3", "2", "{2}", "{3}"]],
-        );
-        let health = Health::of(&nodes, &ranges);
-        let expected = Health { nodes: 3, live: 2, ranges: 3, leaderless: 1, under_replicated: 2, without_majority: 1 };
-        assert_eq!(health, expected);
-        assert!(health.sentence().starts_with("Not available in part. 2 of 3 nodes are up, 3 ranges."));
-    }
-
-    #[test]
-    fn nodes_of_a_newer_release_are_counted_until_the_cluster_has_its_version() {
-        let nodes = rows(&["node_id", "max_cluster_version"], &[&["1", "2"], &["2", "1"], &["3", "2"]]);
-        assert_eq!([1, 2].map(|version| upgraded(&nodes, version)), [2, 0]);
-        assert_eq!(upgraded(&rows(&["node_id"], &[&["1"]]), 1), 0, "a server that tells of no versions");
-    }
-
-    #[test]
-    fn three_full_nodes_are_healthy() {
-        let nodes = rows(&["node_id", "status"], &[&["1", "live"], &["2", "live"], &["3", "live"]]);
-        let ranges = rows(&["lease_holder", "replicas"], &[&["1", "{1,2,3}"]]);
-        assert_eq!(
-            Health::of(&nodes, &ranges).sentence(),
-            "Healthy. 3 of 3 nodes are up, 1 ranges. Every range has 3 replicas. One node may fail without data loss or downtime."
-        );
     }
 }

@@ -1,0 +1,115 @@
+#!/bin/bash
+# What splits, moves, a new node, a lost node and many ranges cost, on three or four processes. Needs pgbench.
+#
+#   [QUORATE=PATH] [WAREHOUSES=2] [CLIENTS=6] [ROWS=200000] [RANGES=3000] [RATE=200] [TIME=8] benches/cluster.sh [PART...]
+#
+#   moves    failures and p99 of RATE writes a second on ROWS rows: calm, during splits, during moves
+#   growth   a fourth node joins beside TPC-C (two warehouses are a million rows); then a node is lost
+#   ranges   point reads and writes with 1, RANGES/30 and RANGES/3 ranges; splits; a restart with RANGES
+set -euo pipefail
+cd "$(dirname "$0")/.."
+. benches/nodes.sh
+warehouses=${WAREHOUSES:-2} clients=${CLIENTS:-6} rows=${ROWS:-200000} ranges=${RANGES:-3000} rate=${RATE:-200} time=${TIME:-8}
+
+three_nodes() {
+  stop_all
+  rm -rf "$dir"/n?
+  start 1
+  join 2 1
+  join 3 1
+  await is_healthy 1
+}
+
+table() { # ROWS
+  sql 1 'CREATE TABLE t (id int PRIMARY KEY, n int, pad text)'
+  for from in $(seq 1 5000 "$1"); do
+    sql 1 "INSERT INTO t SELECT i, 0, repeat('x', 100) FROM generate_series($from, least($from + 4999, $1)) AS i"
+  done
+  printf '\\set id random(1, %d)\nSELECT n FROM t WHERE id = :id;\n' "$1" >"$dir/read.sql"
+  printf '\\set id random(1, %d)\nUPDATE t SET n = n + 1 WHERE id = :id;\n' "$1" >"$dir/write.sql"
+}
+
+split_at() { sed 's/.*/ALTER TABLE t SPLIT AT VALUES (&);/' | psql -q -v ON_ERROR_STOP=1 "$(url 1)"; }
+bench() { pgbench -n -M prepared -c "$clients" -T "$time" --max-tries 10 -f "$dir/$1.sql" "${@:2}" "$(url 1)"; }
+ratio() { awk -v a="$1" -v b="$2" 'BEGIN { printf "%.2f", a / b }'; }
+
+steady() { # NAME COMMAND...: the steady write load, with the command beside it
+  bench write -R "$rate" -l --log-prefix "$dir/$1.latency" >"$dir/$1.out" &
+  local load=$! p99
+  "${@:2}"
+  wait "$load"
+  p99=$(cut -d' ' -f3 "$dir/$1".latency.* | sort -n | awk '{ v[NR] = $1 } END { print v[int(NR * 0.99)] / 1000 }')
+  calm=${calm:-$p99}
+  echo "$1: p99 $p99 ms, $(ratio "$p99" "$calm") x calm; $(grep -o 'failed transactions: [0-9]*' "$dir/$1.out")"
+}
+
+moves() {
+  local calm=
+  three_nodes
+  table "$rows"
+  steady calm true
+  steady splits split_at < <(for n in $(seq 7); do sleep "$(ratio "$time" 9)" && echo $((n * rows / 8)); done)
+  steady moves join 4 1
+  echo "replicas moved meanwhile: $(sql 1 'SELECT ranges FROM quorate.nodes WHERE node_id = 4')"
+}
+
+under_tpcc() { # NAME COMMAND...: sets $took and $nopm
+  begin_tpcc "$1" 1 2 3
+  local load=$! began
+  sleep 1
+  began=$EPOCHREALTIME
+  "${@:2}"
+  took=$(since "$began")
+  end_tpcc "$load"
+  nopm=$(python3 -c 'import json, sys; print(round(json.load(sys.stdin)["nopm"]))' <"$dir/$1.json")
+}
+
+fourth_node() {
+  join 4 1
+  await holds 1 "SELECT min(size_mb) >= 0.85 * avg(size_mb) AND max(size_mb) <= 1.15 * avg(size_mb)
+    AND (SELECT bool_and(learners = '{}' AND size_mb IS NOT NULL) FROM quorate.ranges) FROM quorate.nodes"
+}
+
+growth() {
+  local calm began
+  three_nodes
+  "$quorate" bench tpcc init --url "$(url 1)" -w "$warehouses" >/dev/null
+  under_tpcc calm sleep "$time"
+  calm=$nopm
+  under_tpcc joining fourth_node
+  echo "a fourth node: bytes within 15 % of the mean after $took; $nopm NOPM meanwhile, $(ratio "$nopm" "$calm") x calm"
+  echo "MiB by node: $(sql 1 'SELECT size_mb FROM quorate.nodes' | paste -sd' ')"
+  began=$EPOCHREALTIME
+  crash 2
+  await replaced 1 2
+  echo "a lost node, dead after 10 s: three replicas again $(since "$began") after the kill"
+}
+
+ranges() {
+  local all=$((ranges * 10)) count kind tps began
+  local -A one
+  three_nodes
+  table "$all"
+  for count in 1 $((ranges / 30)) $((ranges / 3)); do
+    seq $((all / count)) $((all / count)) $((all - 1)) | split_at
+    for kind in read write; do
+      tps=$(bench "$kind" | awk '/^tps/ { printf "%.0f", $3 }')
+      echo "$count ranges: $tps ${kind}s a second, $(ratio "$tps" "${one[$kind]:=$tps}") x one range"
+    done
+  done
+  began=$EPOCHREALTIME
+  seq 10 10 $((all - 1)) | split_at
+  echo "$((ranges - count)) more splits: $(since "$began")"
+  for n in 1 2 3; do crash "$n"; done
+  began=$EPOCHREALTIME
+  for n in 1 2 3; do launch "$n"; done
+  await holds 1 "SELECT count(*) = $all FROM t"
+  echo "all nodes killed and started with $ranges ranges: all rows read after $(since "$began")"
+}
+
+for part in ${*:-moves growth ranges}; do
+  case $part in
+    moves | growth | ranges) "$part" ;;
+    *) echo "no such part: $part" >&2 && exit 2 ;;
+  esac
+done

@@ -1,0 +1,58 @@
+# What `benches/cluster.sh` and `tests/lifecycle.sh` share: nodes below one temporary directory, and TPC-C in the background.
+# Sourced from the top folder of the project, with `set -euo pipefail`. Needs psql and python3.
+#
+# QUORATE=PATH runs another binary than that of this source. Node N listens on the ports PORT+N and PORT+10+N.
+
+if [ -z "${QUORATE:-}" ]; then cargo build --release --quiet; fi
+quorate=${QUORATE:-$PWD/target/release/quorate}
+port=${PORT:-7600}
+dir=$(mktemp -d /var/tmp/cluster.XXXXXX)
+pids=()
+export PGSSLMODE=disable
+
+stop_all() {
+  for pid in $(jobs -p); do kill -KILL "$pid" || true; done
+  wait
+} 2>/dev/null
+finish() {
+  local status=$?
+  stop_all
+  if [ "$status" = 0 ]; then rm -rf "$dir"; else echo "failed; the logs are in $dir" >&2; fi
+}
+trap finish EXIT
+
+url() { echo "postgres://root@127.0.0.1:$((port + $1))/postgres"; }
+urls() { for n in "$@"; do url "$n"; done | paste -sd,; }
+sql() { psql -qAt -v ON_ERROR_STOP=1 "$(url "$1")" -c "$2"; }
+holds() { [ "$(sql "$1" "$2" 2>/dev/null)" = t ]; }
+is_healthy() { [[ "$("$quorate" cluster status "$dir/n$1" 2>/dev/null)" == Healthy* ]]; }
+since() { awk -v a="$1" -v b="$EPOCHREALTIME" 'BEGIN { printf "%.1f s", b - a }'; }
+
+await() { # COMMAND...: until it succeeds, for five minutes at most
+  local deadline=$((SECONDS + 300))
+  until "$@"; do
+    if [ "$SECONDS" -gt "$deadline" ]; then echo "timed out: $*" >&2 && exit 1; fi
+    sleep 0.3
+  done
+}
+
+launch() { # NUMBER [FLAG...]
+  "$quorate" start "$dir/n$1" --dead-node-timeout 10s --sql-addr "127.0.0.1:$((port + $1))" \
+    --node-addr "127.0.0.1:$((port + 10 + $1))" "${@:2}" >>"$dir/n$1.log" 2>&1 &
+  pids[$1]=$!
+}
+start() { launch "$@" && await holds "$1" 'SELECT true'; }
+join() { start "$1" --join "$("$quorate" cluster token create "$dir/n$2")"; } # NUMBER THROUGH
+stop() { kill -TERM "${pids[$1]}" && wait "${pids[$1]}"; }
+crash() { kill -KILL "${pids[$1]}" && { wait "${pids[$1]}" || true; }; } 2>/dev/null
+
+replaced() { # ASKED LOST: every range has three voters without the lost node
+  holds "$1" "SELECT bool_and(cardinality(replicas) = 3 AND $2 <> ALL(replicas)) FROM quorate.ranges"
+}
+
+begin_tpcc() { # NAME NODE...: with the $warehouses and $clients of the script; the report goes to $dir/NAME.json
+  "$quorate" bench tpcc run --url "$(urls "${@:2}")" -w "$warehouses" --clients "$clients" --duration 1h --ramp 1s --json \
+    >"$dir/$1.json" 2>"$dir/$1.err" &
+}
+# A run that has seen errors exits with a failure; its report is judged instead.
+end_tpcc() { kill -INT "$1" && { wait "$1" || true; }; } # PID

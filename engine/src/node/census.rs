@@ -1,0 +1,134 @@
+//! What a node can find out about all ranges and nodes: with a quorum, and without one.
+
+use super::Inner;
+use crate::error::Result;
+use quorate_storage::{Feature, NodeId, RangeDescriptor, RangeId, ReplicaRole, Role};
+use quorate_txn::router::{DirectoryReply, DirectoryRequest};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+/// Ranges that an [`Outage`] names in its text.
+const NAMED_RANGES: usize = 8;
+
+/// All ranges, and the nodes that answered just now.
+pub(super) struct Census {
+    /// By key.
+    pub(super) ranges: Vec<KnownRange>,
+    pub(super) answering: BTreeSet<NodeId>,
+    pub(super) draining: BTreeSet<NodeId>,
+}
+
+pub(super) struct KnownRange {
+    pub(super) descriptor: RangeDescriptor,
+    pub(super) leader: Option<NodeId>,
+    /// Known if the leader has reported.
+    pub(super) bytes: Option<u64>,
+}
+
+impl Census {
+    pub(super) fn held_by(&self, node: NodeId) -> impl Iterator<Item = &KnownRange> {
+        self.ranges.iter().filter(move |range| range.descriptor.replica_on(node).is_some())
+    }
+
+    /// A range that has no majority once `node` stops.
+    pub(super) fn needing(&self, node: NodeId) -> Option<RangeId> {
+        let others = self.answering.difference(&self.draining).copied().filter(|other| *other != node).collect();
+        self.held_by(node).find(|range| !has_majority(&range.descriptor, &others)).map(|range| range.descriptor.id)
+    }
+}
+
+/// Whether `nodes` are a majority of the voters; during a change, of the old and of the new ones.
+pub(super) fn has_majority(range: &RangeDescriptor, nodes: &BTreeSet<NodeId>) -> bool {
+    [ReplicaRole::Incoming, ReplicaRole::Outgoing].into_iter().all(|side| {
+        let voters = || range.replicas.iter().filter(move |replica| [ReplicaRole::Voter, side].contains(&replica.role));
+        voters().filter(|voter| nodes.contains(&voter.node)).count() * 2 > voters().count()
+    })
+}
+
+/// Members that a node cannot reach, from its own knowledge: finding this out needs no quorum.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Outage {
+    /// All members by id: where each is dialled, and whether it is connected.
+    pub members: Vec<(u64, String, bool)>,
+    /// The ranges with a replica on this node that lack a majority.
+    pub unavailable: Vec<u64>,
+}
+
+impl fmt::Display for Outage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let missing = self.members.iter().filter(|(.., connected)| !connected);
+        let missing: Vec<String> = missing.map(|(id, address, _)| format!("node {id} at {address}")).collect();
+        write!(f, "No answer from {}.", missing.join(", "))?;
+        let named: Vec<String> = self.unavailable.iter().take(NAMED_RANGES).map(|id| format!("r{id}")).collect();
+        match self.unavailable.len() - named.len() {
+            _ if named.is_empty() => Ok(()),
+            0 => write!(f, " Without a majority: {}.", named.join(", ")),
+            more => write!(f, " Without a majority: {} and {more} more ranges.", named.join(", ")),
+        }
+    }
+}
+
+impl Inner {
+    pub(super) fn find_outage(&self) -> Option<Outage> {
+        let (connected, addresses) = (self.connected_nodes(), self.members.addresses());
+        if addresses.keys().all(|node| connected.contains(node)) {
+            return None;
+        }
+        let listed = |all: &[SocketAddr]| all.iter().map(SocketAddr::to_string).collect::<Vec<_>>().join(",");
+        let others = addresses.iter().map(|(node, all)| (node.0, listed(all), connected.contains(node)));
+        let mut members: Vec<_> = others.chain([(self.id.0, self.advertised.join(","), true)]).collect();
+        members.sort();
+        let ranges = self.running.store.all_views().into_iter().map(|view| view.descriptor);
+        let unavailable = ranges.filter(|range| !has_majority(range, &connected)).map(|range| range.id.0).collect();
+        Some(Outage { members, unavailable })
+    }
+
+    /// The descriptors in the directory, by key.
+    pub(super) async fn listed_ranges(&self) -> Result<Vec<RangeDescriptor>> {
+        let mut listed: Vec<RangeDescriptor> = Vec::new();
+        loop {
+            let from = listed.last().map(|last| last.span.end.clone()).unwrap_or_default();
+            match self.router.ask_directory(&DirectoryRequest::List(from)).await? {
+                DirectoryReply::Found(found) if !found.is_empty() => listed.extend(found),
+                _ => return Ok(listed),
+            }
+        }
+    }
+
+    /// Asks the directory, this node's replicas and all leaders; of each range the newest descriptor counts.
+    pub(super) async fn census(&self) -> Result<Census> {
+        let listed = self.listed_ranges().await?.into_iter().map(|descriptor| (descriptor, None, None));
+        let reports = self.reports().await;
+        let answering: BTreeSet<NodeId> = reports.keys().copied().collect();
+        let draining = reports.iter().filter(|(_, report)| report.draining).map(|(node, _)| *node).collect();
+        let local = self.running.store.all_views().into_iter().map(|view| {
+            let leader = if let Role::Follower(leader) = view.role { leader } else { None };
+            (Arc::unwrap_or_clone(view.descriptor), leader.filter(|leader| answering.contains(leader)), None)
+        });
+        let reported = reports.into_values().flat_map(|report| report.ranges);
+        let reported = reported.map(|range| (range.descriptor, Some(range.leader), Some(range.bytes)));
+        let mut known: BTreeMap<RangeId, KnownRange> = BTreeMap::new();
+        for (descriptor, leader, bytes) in listed.chain(local).chain(reported) {
+            if known.get(&descriptor.id).is_none_or(|known| !known.descriptor.is_newer_than(&descriptor)) {
+                known.insert(descriptor.id, KnownRange { descriptor, leader, bytes });
+            }
+        }
+        if !self.running.store.version().has(Feature::Planner) {
+            self.inspect_leaders(&mut known).await;
+        }
+        let mut ranges: Vec<KnownRange> = known.into_values().collect();
+        ranges.sort_by(|a, b| a.descriptor.span.cmp(&b.descriptor.span));
+        Ok(Census { ranges, answering, draining })
+    }
+
+    /// Older releases send no reports, but tell what they lead when they are inspected.
+    async fn inspect_leaders(&self, known: &mut BTreeMap<RangeId, KnownRange>) {
+        for (node, shown) in self.running.client.inspect().await {
+            for range in shown.leads {
+                known.entry(range).and_modify(|range| range.leader = Some(node));
+            }
+        }
+    }
+}

@@ -1,0 +1,100 @@
+//! Which voter leads each range.
+//!
+//! ```text
+//!   on a node that drains or leaves            goes to a live voter
+//!   nearly all requests come from one voter    goes there, and stays
+//!   busy, with callers on several nodes        balanced by requests per second
+//!   otherwise                                  balanced by count
+//! ```
+//! A leader near its callers spares them messages: it costs a node less to evaluate a request than to send it away. Attracting
+//! a leader takes a clearer majority of the requests than keeping it, and a new leader is given time to be used, so that
+//! leaders do not go back and forth. The catalog and the directory stay where they are led, since few requests need them.
+
+use super::survey::{LedRange, NodeState, Order, Survey};
+use quorate_storage::{FIRST_USER_RANGE, NodeId, ORACLE_RANGE, ReplicaRole};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// With this many votes a caller attracts the leader.
+pub(super) const ATTRACTS: u32 = 1000;
+/// With this many it keeps it.
+pub(super) const KEEPS: u32 = 50;
+/// From this many requests per second on, a range is busy.
+const BUSY: u64 = 100;
+/// How long a leader stays before it is balanced by count, and by load.
+const SETTLING: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(30));
+
+#[derive(Clone, Copy, Default)]
+struct Load {
+    leaders: u64,
+    rate: u64,
+}
+
+/// Of user ranges, once the transfers planned so far are done.
+#[derive(Default)]
+struct Loads(BTreeMap<NodeId, Load>);
+
+impl Loads {
+    fn of(&self, node: NodeId) -> Load {
+        self.0.get(&node).copied().unwrap_or_default()
+    }
+
+    fn shift(&mut self, range: &LedRange, from: Option<NodeId>, to: NodeId) {
+        if range.descriptor.id < FIRST_USER_RANGE {
+            return;
+        }
+        if let Some(load) = from.and_then(|from| self.0.get_mut(&from)) {
+            *load = Load { leaders: load.leaders - 1, rate: load.rate - range.rate };
+        }
+        let load = self.0.entry(to).or_default();
+        *load = Load { leaders: load.leaders + 1, rate: load.rate + range.rate };
+    }
+}
+
+/// Adds transfers for ranges that have no step yet, and sorts the choices of all transfers, best first.
+pub(super) fn plan(survey: &Survey, steps: &mut [Option<Order>]) {
+    // While replicas move, the voters to choose from are not the final ones.
+    let balances = survey.is_complete() && steps.iter().all(Option::is_none);
+    let mut loads = Loads::default();
+    survey.ranges.iter().for_each(|range| loads.shift(range, None, range.leader));
+    for (range, step) in survey.ranges.iter().zip(steps) {
+        if step.is_none() && !range.descriptor.is_joint() {
+            *step = successors(survey, range, balances.then_some(&loads))
+                .map(|to| Order::Transfer(range.descriptor.id, to));
+        }
+        if let Some(Order::Transfer(_, choices)) = step {
+            choices.sort_by_key(|node| loads.of(*node).leaders);
+            match choices.first() {
+                Some(to) => loads.shift(range, Some(range.leader), *to),
+                None => *step = None,
+            }
+        }
+    }
+}
+
+fn successors(survey: &Survey, range: &LedRange, loads: Option<&Loads>) -> Option<Vec<NodeId>> {
+    let voters = survey.live(range.nodes_with(ReplicaRole::Voter));
+    if survey.state(range.leader) != NodeState::Live {
+        return Some(voters);
+    }
+    let (caller, votes) = range.caller;
+    let is_user = range.descriptor.id >= FIRST_USER_RANGE;
+    if caller == range.leader && votes >= KEEPS {
+        return None;
+    }
+    if votes >= ATTRACTS && voters.contains(&caller) && (is_user || range.descriptor.id == ORACLE_RANGE) {
+        return Some(vec![caller]);
+    }
+    balance(range, voters, loads.filter(|_| is_user)?).map(|to| vec![to])
+}
+
+fn balance(range: &LedRange, voters: Vec<NodeId>, loads: &Loads) -> Option<NodeId> {
+    let own = loads.of(range.leader);
+    if range.rate >= BUSY {
+        let to = voters.into_iter().min_by_key(|node| loads.of(*node).rate)?;
+        // Rates vary more than counts, so they need a wider margin.
+        return (range.led_for >= SETTLING.1 && loads.of(to).rate + range.rate + own.rate / 4 < own.rate).then_some(to);
+    }
+    let to = voters.into_iter().min_by_key(|node| loads.of(*node).leaders)?;
+    (range.led_for >= SETTLING.0 && loads.of(to).leaders + 1 + own.leaders / 20 < own.leaders).then_some(to)
+}

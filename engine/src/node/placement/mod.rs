@@ -1,0 +1,38 @@
+//! Where replicas and leaders are, and how large ranges get.
+//!
+//! ```text
+//!   planner, on the leader of r1          every node
+//!     survey ───────────────────────────► reports the ranges that it leads: descriptor, size, use
+//!     plan(survey), a pure function
+//!     orders ───────────────────────────► changes members, or hands a leadership over
+//! ```
+//! The planner remembers no plans. The next step follows from the descriptors and the states of the nodes, so a new planner
+//! finishes what an old one left half done. An outdated order is harmless: a change names the `conf_ver` that it was made
+//! for, and the range's leader refuses one whose new majority is not alive and caught up.
+//!
+//! | file | job |
+//! |---|---|
+//! | `survey.rs` | the planner's input and output, as data |
+//! | `replicas.rs` | repairs and balances replicas (pure) |
+//! | `leaders.rs` | places leaders (pure) |
+//! | `locality.rs` | failure domains |
+//! | `planner.rs` | the loop that surveys, plans and sends orders |
+//! | `orders.rs` | a node's side of it: reports, and carrying out orders |
+//! | `sizes.rs` | measures the ranges that a node leads, and splits large ones |
+//!
+//! Invariant: a range gets at most one step per round.
+
+mod leaders;
+mod locality;
+mod orders;
+mod planner;
+mod replicas;
+mod sizes;
+mod survey;
+#[cfg(test)]
+mod tests;
+
+pub use locality::Locality;
+pub(super) use planner::run as plan;
+pub(super) use sizes::{Sizes, run as split_by_size};
+pub(super) use survey::{NodeState, Order, voters_among};

@@ -1,0 +1,101 @@
+//! A node's side of placement: it reports the ranges that it leads, carries out orders, and hands over before it stops.
+
+use super::survey::{LedRange, Order, Report};
+use crate::node::Inner;
+use crate::node::start::tell;
+use futures::{StreamExt, stream};
+use quorate_storage::store::{ChangeOutcome, Event, ReplicaView};
+use quorate_storage::{NodeId, ORACLE_RANGE, RangeId, ReplicaRole, Role};
+use quorate_txn::timing::RAFT_TICK;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Orders that are carried out at a time; they share fsyncs.
+const CONCURRENT: usize = 64;
+/// Rounds of transfers before a node stops with what it still leads.
+const HAND_OVER_ROUNDS: usize = 20;
+
+impl Inner {
+    /// The replicas that lead.
+    pub(crate) fn led_views(&self) -> Vec<ReplicaView> {
+        self.running.store.all_views().into_iter().filter(|view| view.role == Role::Leader).collect()
+    }
+
+    /// What this node leads; `None` if its store has failed.
+    pub(crate) async fn report(&self) -> Option<Report> {
+        let led = self.led_views();
+        self.measure(led.iter().filter(|view| !self.sizes.knows(view)).cloned().collect()).await?;
+        let mut usage = self.running.participants.usage();
+        // The oracle has no participant.
+        usage.insert(ORACLE_RANGE, (Duration::ZERO, self.running.client.oracle().service().usage()));
+        let ranges = led.into_iter().map(|view| {
+            let descriptor = Arc::unwrap_or_clone(view.descriptor);
+            let (led_for, usage) = usage.remove(&descriptor.id).unwrap_or_default();
+            let (bytes, rate) = self.sizes.bytes_and_rate(descriptor.id);
+            LedRange { descriptor, leader: self.id, led_for, bytes, rate, caller: (usage.node, usage.votes) }
+        });
+        let report = Report { draining: self.draining.is_cancelled(), ranges: ranges.collect() };
+        self.running.store.failure().is_none().then_some(report)
+    }
+
+    /// Carries the orders out in a task, so that a caller that gives up leaves no hand-over half done. Orders that arrive
+    /// meanwhile are dropped: the planner repeats what is still needed.
+    pub(crate) async fn carry_out(self: &Arc<Self>, orders: Vec<Order>) {
+        let Ok(turn) = self.ordered.clone().try_lock_owned() else { return };
+        let inner = self.clone();
+        self.running.tasks.spawn(async move {
+            inner.run_orders(orders).await;
+            drop(turn);
+        });
+        drop(self.ordered.lock().await);
+    }
+
+    async fn run_orders(&self, orders: Vec<Order>) {
+        let run = |order| async move {
+            match order {
+                Order::Transfer(range, choices) => self.transfer(range, &choices).await,
+                Order::Change(range, change) => match self.running.store.change_replicas(range, change.clone()).await {
+                    ChangeOutcome::Applied(_) => {
+                        tracing::info!(%range, changes = ?change.changes, "changed the replicas")
+                    }
+                    // Mostly a learner that has not caught up yet.
+                    outcome => tracing::trace!(%range, ?outcome, "the replicas were not changed"),
+                },
+            }
+        };
+        stream::iter(orders).for_each_concurrent(CONCURRENT, run).await;
+    }
+
+    async fn transfer(&self, range: RangeId, choices: &[NodeId]) {
+        // The range stands still during a hand-over, so none begins that the store would refuse.
+        let ready = self.running.store.successors(range).await;
+        let Some(to) = choices.iter().copied().find(|node| ready.contains(node)) else { return };
+        if self.running.participants.hand_over(range).await {
+            tracing::info!(%range, %to, "hands over the leadership");
+            tell(&self.running.store, Event::TransferLeader { range, to });
+        }
+    }
+
+    /// Gives every led range to another voter, so that a planned stop costs no election timeout.
+    pub(crate) async fn hand_over(&self) {
+        self.draining.cancel();
+        for round in 0..HAND_OVER_ROUNDS {
+            let mut others = self.connected_nodes();
+            others.remove(&self.id);
+            let order = |(at, view): (usize, ReplicaView)| {
+                let voters = view.descriptor.replicas.iter().filter(|replica| replica.role != ReplicaRole::Learner);
+                let mut choices: Vec<NodeId> =
+                    voters.map(|voter| voter.node).filter(|node| others.contains(node)).collect();
+                let first = (at + round).checked_rem(choices.len())?;
+                choices.rotate_left(first);
+                Some(Order::Transfer(view.descriptor.id, choices))
+            };
+            let orders: Vec<Order> = self.led_views().into_iter().enumerate().filter_map(order).collect();
+            if orders.is_empty() {
+                return;
+            }
+            self.run_orders(orders).await;
+            self.runtime.sleep(RAFT_TICK).await;
+        }
+    }
+}

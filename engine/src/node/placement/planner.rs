@@ -1,0 +1,127 @@
+//! The planner's loop: survey, plan, send orders. It runs on every node, and works on the one that leads the directory.
+
+use super::survey::{LedRange, NodeState, Order, Report, Survey};
+use crate::node::Inner;
+use crate::node::dispatch::{LEADS, ORDERS, SURVEY};
+use futures::future::join_all;
+use quorate_net::runtime::Instant;
+use quorate_storage::{DIRECTORY_RANGE, Feature, NodeId, RangeId, ReplicaRole, Role, codec};
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+/// The pause after a round without orders, and after one with.
+const PAUSE: (Duration, Duration) = (Duration::from_millis(500), Duration::from_millis(100));
+/// The pause grows by itself for every so many ranges, so that the planner's share of a processor does not.
+const RANGES_PER_PAUSE: u32 = 1000;
+/// How long a node may take to report.
+const REPORTING: Duration = Duration::from_secs(1);
+/// How long a round waits for a node to carry out its orders.
+const ORDERING: Duration = Duration::from_secs(5);
+/// A learner that is not promoted in this time is given up, and its node is avoided for as long again.
+const STALLED: Duration = Duration::from_secs(600);
+
+/// Plans until the node ends.
+pub(crate) async fn run(node: Weak<Inner>) {
+    let mut learners = Learners::default();
+    while let Some(inner) = node.upgrade() {
+        let pause = inner.plan_round(&mut learners).await.unwrap_or(PAUSE.0);
+        let runtime = inner.runtime.clone();
+        drop(inner);
+        runtime.sleep(pause).await;
+    }
+}
+
+/// The pause after a round.
+pub(super) fn pause(ranges: usize, has_orders: bool) -> Duration {
+    let base = if has_orders { PAUSE.1 } else { PAUSE.0 };
+    base + base * u32::try_from(ranges).unwrap_or(u32::MAX) / RANGES_PER_PAUSE
+}
+
+/// Since when this planner has seen each learner that is to become a voter.
+#[derive(Default)]
+struct Learners(BTreeMap<(RangeId, NodeId), Instant>);
+
+impl Learners {
+    fn stalled(&mut self, survey: &Survey, now: Instant) -> BTreeSet<(RangeId, NodeId)> {
+        let of = |range: &LedRange| std::iter::repeat(range.descriptor.id).zip(range.nodes_with(ReplicaRole::Learner));
+        // With an even number of copies, one of them is a learner for good.
+        let awaited = survey.copies() % 2 == 1;
+        let current: BTreeSet<_> = survey.ranges.iter().filter(|_| awaited).flat_map(of).collect();
+        self.0.retain(|learner, since| {
+            now < *since + 2 * STALLED && (current.contains(learner) || now >= *since + STALLED)
+        });
+        for learner in current {
+            self.0.entry(learner).or_insert(now);
+        }
+        self.0.iter().filter(|(_, since)| now >= **since + STALLED).map(|(learner, _)| *learner).collect()
+    }
+}
+
+impl Inner {
+    /// One round, if this node is the planner; the pause before the next.
+    async fn plan_round(self: &Arc<Self>, learners: &mut Learners) -> Option<Duration> {
+        let store = &self.running.store;
+        let is_central = store.version().has(Feature::Planner);
+        let leads = store.view(DIRECTORY_RANGE).is_some_and(|view| view.role == Role::Leader);
+        // Every node keeps track of the silence of the others, for when it becomes the planner.
+        let members = self.member_states().len();
+        if (is_central && !leads) || members < 2 {
+            learners.0.clear();
+            return None;
+        }
+        let mut survey = self.survey(is_central).await;
+        survey.stalled = learners.stalled(&survey, self.runtime.now());
+        let ranges = survey.ranges.len();
+        let orders = self.runtime.blocking(move || survey.plan()).await?;
+        let pause = pause(ranges, !orders.is_empty());
+        join_all(orders.into_iter().map(|(node, orders)| self.send_orders(node, orders))).await;
+        Some(pause)
+    }
+
+    async fn survey(&self, is_central: bool) -> Survey {
+        let reports = self.reports().await;
+        let nodes = self.member_states().into_iter().map(|(node, state)| {
+            let state = match (state, reports.get(&node)) {
+                (NodeState::Live, None) => NodeState::Suspect,
+                (NodeState::Live, Some(report)) if report.draining => NodeState::Draining,
+                _ => state,
+            };
+            (node, (state, self.members.locality(node)))
+        });
+        let nodes = nodes.collect();
+        let mut ranges: Vec<LedRange> = reports.into_values().flat_map(|report| report.ranges).collect();
+        // A deposed leader may report a range too.
+        let age = |range: &LedRange| (Reverse((range.descriptor.generation, range.descriptor.conf_ver)), range.led_for);
+        ranges.sort_by(|a, b| (&a.descriptor.span.start, age(a)).cmp(&(&b.descriptor.span.start, age(b))));
+        ranges.dedup_by_key(|range| range.descriptor.id);
+        let (replication_factor, range_size) = (self.settings().replication_factor(), self.range_size(ranges.len()));
+        Survey { nodes, ranges, replication_factor, range_size, stalled: BTreeSet::new(), is_central }
+    }
+
+    /// The reports of all nodes that answer now, this one included. In a cluster with older releases those of other nodes
+    /// are empty.
+    pub(crate) async fn reports(&self) -> BTreeMap<NodeId, Report> {
+        let ask = |node| async move {
+            let report = if node == self.id {
+                self.report().await?
+            } else if self.running.store.version().has(Feature::Planner) {
+                codec::decode(&self.call(node, SURVEY, Vec::new(), REPORTING).await?).ok()?
+            } else {
+                self.call(node, LEADS, Vec::new(), REPORTING).await.map(|_| Report::default())?
+            };
+            Some((node, report))
+        };
+        join_all(self.connected_nodes().into_iter().map(ask)).await.into_iter().flatten().collect()
+    }
+
+    /// What comes of the orders shows in the next survey.
+    async fn send_orders(self: &Arc<Self>, node: NodeId, orders: Vec<Order>) {
+        if node == self.id {
+            self.runtime.timeout(ORDERING, self.carry_out(orders)).await;
+        } else {
+            self.call(node, ORDERS, codec::encode(&orders), ORDERING).await;
+        }
+    }
+}

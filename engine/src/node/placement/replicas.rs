@@ -1,0 +1,277 @@
+//! The next step of each range's replicas: repair first, then balance.
+//!
+//! ```text
+//!   a learner on a lost node, or one that is stuck     remove it
+//!   a voter on a lost node, and a learner              promote and remove, in one joint change
+//!   too few replicas                                   add a learner
+//!   too few voters                                     promote learners, as many as make an odd number: 1 ─► 3 ─► 5
+//!   too many voters                                    remove the worst placed ones
+//!   a learner beside enough voters (a move)            it replaces the worst placed replica, which may be itself
+//!   nothing of this, and a better node                 add a learner there, which begins a move
+//! ```
+//! A replica is placed the worse the more failure domains it shares with the others, and then the fuller its node is. Large
+//! ranges are balanced by bytes and small ones by count, apart from each other, so that neither hides the other.
+//!
+//! Invariant: a move lowers the overlap of domains, or keeps it and lowers the sum of the squared loads. So moves end.
+
+use super::Locality;
+use super::survey::{LedRange, NodeState, Order, Survey, voters_among};
+use quorate_storage::range::ReplicaChange::{AddLearner, Promote, Remove};
+use quorate_storage::range::{MemberChange, ReplicaChange};
+use quorate_storage::{FIRST_USER_RANGE, NodeId, ReplicaRole};
+use std::collections::BTreeMap;
+
+/// From this size on a range is balanced by bytes.
+const LARGE: u64 = 1 << 20;
+/// Bytes that may be on their way to one node before it is given no more moves. Repairs do not wait for this.
+const INCOMING: u64 = 64 << 20;
+/// A move must gain this fraction (1/n) of the fuller node's load, since sizes are estimates and change all the time.
+const HYSTERESIS: u64 = 20;
+
+/// One step or none for each range of the survey.
+pub(super) fn plan(survey: &Survey) -> Vec<Option<Order>> {
+    let mut planner = Planner::new(survey);
+    let mut steps: Vec<_> = survey.ranges.iter().map(|range| planner.repair(range)).collect();
+    let is_calm = survey.nodes.values().all(|(state, _)| !matches!(state, NodeState::Suspect | NodeState::Draining));
+    if planner.is_complete && is_calm {
+        let mut idle: Vec<_> = survey.ranges.iter().zip(&mut steps).filter(|(_, step)| step.is_none()).collect();
+        // Moving a range that is little used disturbs least.
+        idle.sort_by_key(|(range, _)| range.rate);
+        idle.into_iter().for_each(|(range, step)| *step = planner.begin_move(range));
+    }
+    steps
+}
+
+/// What a node holds once the steps planned so far are done.
+#[derive(Clone, Copy, Default)]
+struct Load {
+    small_ranges: u64,
+    large_bytes: u64,
+    /// Bytes of its learners.
+    incoming: u64,
+}
+
+impl Load {
+    /// The measure by which `range` is balanced.
+    fn like(&self, range: &LedRange) -> u64 {
+        if range.bytes < LARGE { self.small_ranges } else { self.large_bytes }
+    }
+
+    fn like_mut(&mut self, range: &LedRange) -> &mut u64 {
+        if range.bytes < LARGE { &mut self.small_ranges } else { &mut self.large_bytes }
+    }
+}
+
+/// What a replica adds to [`Load::like`].
+fn weight(range: &LedRange) -> u64 {
+    if range.bytes < LARGE { 1 } else { range.bytes }
+}
+
+fn change(range: &LedRange, changes: impl IntoIterator<Item = ReplicaChange>) -> Order {
+    let change = MemberChange { conf_ver: range.descriptor.conf_ver, changes: changes.into_iter().collect() };
+    Order::Change(range.descriptor.id, change)
+}
+
+struct Planner<'a> {
+    survey: &'a Survey,
+    copies: usize,
+    is_complete: bool,
+    loads: BTreeMap<NodeId, Load>,
+    /// The live nodes, by locality.
+    domains: BTreeMap<&'a Locality, Vec<NodeId>>,
+}
+
+impl<'a> Planner<'a> {
+    fn new(survey: &'a Survey) -> Planner<'a> {
+        let mut domains: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for (node, (_, locality)) in survey.nodes.iter().filter(|(_, (state, _))| *state == NodeState::Live) {
+            domains.entry(locality).or_default().push(*node);
+        }
+        let (copies, is_complete) = (survey.copies(), survey.is_complete());
+        let mut planner = Planner { survey, copies, is_complete, loads: BTreeMap::new(), domains };
+        for range in &survey.ranges {
+            for replica in range.descriptor.replicas.iter().filter(|replica| replica.role != ReplicaRole::Outgoing) {
+                planner.count(range, replica.node, replica.role);
+            }
+        }
+        planner
+    }
+
+    fn count(&mut self, range: &LedRange, node: NodeId, role: ReplicaRole) {
+        let load = self.loads.entry(node).or_default();
+        *load.like_mut(range) += weight(range);
+        if role == ReplicaRole::Learner {
+            load.incoming += range.bytes.max(LARGE);
+        }
+    }
+
+    fn discount(&mut self, range: &LedRange, node: NodeId) {
+        *self.loads.entry(node).or_default().like_mut(range) -= weight(range);
+    }
+
+    fn load(&self, node: NodeId) -> Load {
+        self.loads.get(&node).copied().unwrap_or_default()
+    }
+
+    /// Whether the range is between two changes, and all its nodes are known here.
+    fn may_change(&self, range: &LedRange) -> bool {
+        let known = range.descriptor.replicas.iter().all(|replica| self.survey.nodes.contains_key(&replica.node));
+        known && !range.descriptor.is_joint()
+    }
+
+    fn repair(&mut self, range: &LedRange) -> Option<Order> {
+        if !self.may_change(range) {
+            return None;
+        }
+        let survey = self.survey;
+        let (voters, learners) = (range.nodes_with(ReplicaRole::Voter), range.nodes_with(ReplicaRole::Learner));
+        let (kept, lost): (Vec<NodeId>, Vec<NodeId>) = voters.iter().partition(|node| survey.state(**node).stays());
+        let staying = [kept.as_slice(), &learners].concat();
+        let has_surplus = staying.len() > self.copies;
+        if let Some(useless) = learners.iter().find(|learner| self.is_useless(range, **learner, has_surplus)) {
+            return Some(change(range, [Remove(*useless)]));
+        }
+        let ready = survey.live(learners);
+        if let (Some(learner), Some(going)) = (ready.first(), self.worst(range, &lost)) {
+            return Some(self.replace(range, going, *learner));
+        }
+        if staying.len() < self.copies
+            && let Some(node) = self.best_node(range, &staying)
+        {
+            self.count(range, node, ReplicaRole::Learner);
+            return Some(change(range, [AddLearner(node)]));
+        }
+        let reachable = voters_among(self.copies.min(voters.len() + ready.len()));
+        if reachable > voters.len() {
+            return Some(change(range, ready.into_iter().take(reachable - voters.len()).map(Promote)));
+        }
+        let wanted = self.voters_to_keep(kept.len(), lost.len());
+        if voters.len() > wanted {
+            return self.shrink(range, voters, wanted);
+        }
+        self.finish_move(range, &staying, *ready.first().filter(|_| has_surplus)?)
+    }
+
+    fn is_useless(&self, range: &LedRange, learner: NodeId, has_surplus: bool) -> bool {
+        let state = self.survey.state(learner);
+        let is_stuck = state != NodeState::Live || self.survey.stalled.contains(&(range.descriptor.id, learner));
+        !state.stays() || (is_stuck && (has_surplus || self.best_node(range, &[]).is_some()))
+    }
+
+    /// A lost voter without a replacement stays, since it may come back, unless the others are a sound group by themselves.
+    fn voters_to_keep(&self, kept: usize, lost: usize) -> usize {
+        let is_sound = kept == self.copies && kept % 2 == 1 && (kept > 1 || lost == 1);
+        if is_sound { kept } else { self.survey.replication_factor }
+    }
+
+    fn shrink(&mut self, range: &LedRange, mut voters: Vec<NodeId>, wanted: usize) -> Option<Order> {
+        let mut going = Vec::new();
+        while voters.len() > wanted {
+            let worst = self.worst(range, &voters)?;
+            self.discount(range, worst);
+            voters.retain(|voter| *voter != worst);
+            going.push(Remove(worst));
+        }
+        Some(if voters.contains(&range.leader) {
+            change(range, going)
+        } else {
+            Order::Transfer(range.descriptor.id, voters)
+        })
+    }
+
+    /// The next step of replacing a voter by a learner. A leader cannot be removed: it hands over first, and for that a
+    /// lone voter needs a second one for a moment.
+    fn replace(&mut self, range: &LedRange, going: NodeId, learner: NodeId) -> Order {
+        self.discount(range, going);
+        if going != range.leader {
+            return change(range, [Promote(learner), Remove(going)]);
+        }
+        let mut others = range.nodes_with(ReplicaRole::Voter);
+        others.retain(|voter| *voter != going);
+        if others.is_empty() {
+            return change(range, [Promote(learner)]);
+        }
+        Order::Transfer(range.descriptor.id, self.survey.live(others))
+    }
+
+    fn finish_move(&mut self, range: &LedRange, replicas: &[NodeId], learner: NodeId) -> Option<Order> {
+        let going = match (self.survey.is_central, self.is_complete) {
+            (false, _) => learner,
+            (true, false) => return None,
+            (true, true) => self.worst(range, replicas)?,
+        };
+        if range.nodes_with(ReplicaRole::Voter).contains(&going) {
+            return Some(self.replace(range, going, learner));
+        }
+        self.discount(range, going);
+        Some(change(range, [Remove(going)]))
+    }
+
+    fn begin_move(&mut self, range: &LedRange) -> Option<Order> {
+        let voters = self.survey.live(range.nodes_with(ReplicaRole::Voter));
+        if voters.len() != range.descriptor.replicas.len() {
+            return None;
+        }
+        let has_room = |node: &NodeId| self.load(*node).incoming < INCOMING;
+        let moves = self.candidates(range).filter(has_room).filter_map(|to| {
+            let from = self.worst_of(range, &voters, &[voters.as_slice(), &[to]].concat())?;
+            Some((self.gain(range, &voters, from, to)?, from, to))
+        });
+        let (_, from, to) = moves.max()?;
+        self.count(range, to, ReplicaRole::Learner);
+        self.discount(range, from);
+        Some(change(range, [AddLearner(to)]))
+    }
+
+    /// By how much a move lowers the overlap and the difference of the two loads; `None` if it is not worth making.
+    fn gain(&self, range: &LedRange, voters: &[NodeId], from: NodeId, to: NodeId) -> Option<(u64, u64)> {
+        let others: Vec<NodeId> = voters.iter().copied().filter(|voter| *voter != from).collect();
+        let spread = self.overlap(from, &others).checked_sub(self.overlap(to, &others))?;
+        let fuller = self.load(from).like(range);
+        let difference = fuller.saturating_sub(self.load(to).like(range));
+        // Every transaction needs the system's ranges, so they do not move for load.
+        let is_movable = range.descriptor.id >= FIRST_USER_RANGE && range.bytes <= self.survey.range_size;
+        (spread > 0 || (is_movable && difference > weight(range) + fuller / HYSTERESIS)).then_some((spread, difference))
+    }
+
+    /// Of each locality, the emptiest live node that could take a replica.
+    fn candidates(&self, range: &LedRange) -> impl Iterator<Item = NodeId> {
+        let is_free = |node: &NodeId| {
+            range.descriptor.replica_on(*node).is_none() && !self.survey.stalled.contains(&(range.descriptor.id, *node))
+        };
+        let domains = self.domains.values();
+        domains.filter_map(move |nodes| {
+            nodes.iter().copied().filter(is_free).min_by_key(|node| self.load(*node).like(range))
+        })
+    }
+
+    fn best_node(&self, range: &LedRange, beside: &[NodeId]) -> Option<NodeId> {
+        self.candidates(range).min_by_key(|node| (self.overlap(*node, beside), self.load(*node).like(range)))
+    }
+
+    fn worst(&self, range: &LedRange, replicas: &[NodeId]) -> Option<NodeId> {
+        self.worst_of(range, replicas, replicas)
+    }
+
+    /// The one of `choice` that `all` replicas can best do without. Among equals, a voter that does not lead.
+    fn worst_of(&self, range: &LedRange, choice: &[NodeId], all: &[NodeId]) -> Option<NodeId> {
+        choice.iter().copied().max_by_key(|node| {
+            let absence = match self.survey.state(*node) {
+                NodeState::Live => 0,
+                NodeState::Draining | NodeState::Suspect => 1,
+                NodeState::Leaving => 2,
+                NodeState::Dead | NodeState::Gone => 3,
+            };
+            let load = if absence == 0 { self.load(*node).like(range) } else { 0 };
+            let overlap = if absence == 0 { self.overlap(*node, all) } else { 0 };
+            let votes = range.descriptor.replica_on(*node).is_some_and(|replica| replica.role == ReplicaRole::Voter);
+            (absence, overlap, load, votes, *node != range.leader)
+        })
+    }
+
+    fn overlap(&self, node: NodeId, others: &[NodeId]) -> u64 {
+        let locality = |node: &NodeId| self.survey.nodes.get(node).map(|(_, locality)| locality);
+        let Some(own) = locality(&node) else { return 0 };
+        others.iter().filter(|other| **other != node).filter_map(locality).map(|other| own.overlap(other)).sum()
+    }
+}

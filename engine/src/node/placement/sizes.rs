@@ -1,0 +1,225 @@
+//! How large and how busy the ranges are that this node leads, and splitting those that are too large.
+//!
+//! Sizes and split keys come from the engine's samples, off the Raft and apply threads. A range above the limit is cut into
+//! pieces of about half the limit. It is left alone while a large transaction has intents in it, and where no key divides it,
+//! as with one row that has a long history.
+
+use crate::node::Inner;
+use crate::session::ClusterInfo;
+use parking_lot::Mutex;
+use quorate_storage::keys::unescape_terminated;
+use quorate_storage::store::ReplicaView;
+use quorate_storage::{Engine, Error, FIRST_USER_RANGE, Keyspace, RangeId, Span};
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+/// The shortest pause between two rounds.
+const PAUSE: Duration = Duration::from_secs(2);
+/// The pause is at least this many times as long as measuring took, within [`LONGEST_PAUSE`].
+const IDLE_FACTOR: u32 = 200;
+const LONGEST_PAUSE: Duration = Duration::from_secs(30);
+/// The bounds of the automatic limit.
+const AUTOMATIC: (u64, u64) = (64 << 20, 512 << 20);
+/// Between the bounds, the limit is this much for each range that a node leads.
+const GROWTH: u64 = 1 << 20;
+/// This many intents, or bytes of them, are taken for a large transaction.
+const LARGE_TRANSACTION: (usize, usize) = (2000, 1 << 20);
+
+/// The last measurements.
+pub(crate) struct Sizes {
+    engine: Arc<dyn Engine>,
+    /// Never held while the engine is read.
+    ranges: Mutex<BTreeMap<RangeId, Measured>>,
+}
+
+#[derive(Default)]
+struct Measured {
+    generation: u64,
+    applied: u64,
+    bytes: u64,
+    /// The leadership's count of requests at the last round.
+    requests: u64,
+    /// Requests per second, smoothed.
+    rate: u64,
+}
+
+impl Sizes {
+    pub(crate) fn new(engine: Arc<dyn Engine>) -> Sizes {
+        Sizes { engine, ranges: Mutex::default() }
+    }
+
+    /// Whether the range was measured since its last split.
+    pub(super) fn knows(&self, view: &ReplicaView) -> bool {
+        self.ranges.lock().get(&view.descriptor.id).is_some_and(|known| known.generation == view.descriptor.generation)
+    }
+
+    fn is_current(&self, view: &ReplicaView) -> bool {
+        self.ranges.lock().get(&view.descriptor.id).is_some_and(|known| known.applied == view.applied)
+    }
+
+    pub(super) fn bytes_and_rate(&self, range: RangeId) -> (u64, u64) {
+        self.ranges.lock().get(&range).map_or((0, 0), |known| (known.bytes, known.rate))
+    }
+
+    fn measure(&self, view: &ReplicaView) -> Result<(), Error> {
+        let mut bytes = 0;
+        for keyspace in [Keyspace::Data, Keyspace::History] {
+            let samples = self.engine.sample(keyspace, &view.descriptor.span.in_keyspace(keyspace))?;
+            bytes += samples.iter().map(|sample| sample.bytes).sum::<u64>();
+        }
+        let mut ranges = self.ranges.lock();
+        let known = ranges.entry(view.descriptor.id).or_default();
+        (known.generation, known.applied, known.bytes) = (view.descriptor.generation, view.applied, bytes);
+        Ok(())
+    }
+
+    /// Where to cut `span` now, ascending.
+    fn split_keys(&self, span: &Span, limit: u64) -> Result<Vec<Vec<u8>>, Error> {
+        if self.has_large_transaction(span)? {
+            return Ok(Vec::new());
+        }
+        let mut weights: BTreeMap<Vec<u8>, u64> = BTreeMap::new();
+        for sample in self.engine.sample(Keyspace::Data, span)? {
+            *weights.entry(sample.key.into()).or_default() += sample.bytes;
+        }
+        for sample in self.engine.sample(Keyspace::History, &span.in_keyspace(Keyspace::History))? {
+            if let Some((key, _)) = unescape_terminated(&sample.key) {
+                *weights.entry(key).or_default() += sample.bytes;
+            }
+        }
+        Ok(cuts(weights, limit))
+    }
+
+    fn has_large_transaction(&self, span: &Span) -> Result<bool, Error> {
+        let mut bytes = 0;
+        for (count, intent) in self.engine.scan(Keyspace::Lock, span).enumerate() {
+            bytes += intent?.1.len();
+            if count >= LARGE_TRANSACTION.0 || bytes >= LARGE_TRANSACTION.1 {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
+
+/// Keys that divide weighted keys into equal pieces of at least half the limit. No cut leaves a sliver.
+fn cuts(weights: BTreeMap<Vec<u8>, u64>, limit: u64) -> Vec<Vec<u8>> {
+    let mut rest: u64 = weights.values().sum();
+    let piece = rest / (2 * rest / limit).max(1);
+    let (mut keys, mut gathered) = (Vec::new(), 0);
+    for (key, bytes) in weights {
+        if gathered + bytes / 2 >= piece && gathered.min(rest) >= limit / 4 {
+            keys.push(key);
+            gathered = 0;
+        }
+        gathered += bytes;
+        rest -= bytes;
+    }
+    keys
+}
+
+/// Measures and splits until the node ends.
+pub(crate) async fn run(node: Weak<Inner>) {
+    let mut last = None;
+    while let Some(inner) = node.upgrade() {
+        let (runtime, began, led) = (inner.runtime.clone(), inner.runtime.now(), inner.led_views());
+        inner.measure(led.iter().filter(|view| !inner.sizes.is_current(view)).cloned().collect()).await;
+        inner.update_rates(last.replace(began).map_or(PAUSE, |last| began - last));
+        let pause = ((runtime.now() - began) * IDLE_FACTOR).clamp(PAUSE, LONGEST_PAUSE);
+        inner.split_large(led).await;
+        drop(inner);
+        runtime.sleep(pause).await;
+    }
+}
+
+impl Inner {
+    /// The size above which a range is split, on a node that leads this many.
+    ///
+    /// A commit over several ranges costs more than one in a single range, and while every node holds every range, small
+    /// ranges balance nothing. So the automatic limit drops only when there are nodes to move ranges to.
+    pub(super) fn range_size(&self, led: usize) -> u64 {
+        let settings = self.settings();
+        let staying = self.member_states().values().filter(|state| state.stays()).count();
+        let has_room = staying > settings.replication_factor();
+        let automatic = if has_room { (led as u64 * GROWTH).clamp(AUTOMATIC.0, AUTOMATIC.1) } else { AUTOMATIC.1 };
+        settings.range_size.unwrap_or(automatic)
+    }
+
+    /// Runs a read of the engine on the blocking pool. Its failure stops the store.
+    async fn read_sizes<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&Sizes) -> Result<T, Error> + Send + 'static,
+    ) -> Option<T> {
+        let sizes = self.sizes.clone();
+        self.runtime.blocking(move || read(&sizes)).await?.map_err(|error| self.running.store.fail(error)).ok()
+    }
+
+    pub(super) async fn measure(&self, views: Vec<ReplicaView>) -> Option<()> {
+        if views.is_empty() {
+            return Some(());
+        }
+        self.read_sizes(move |sizes| views.iter().try_for_each(|view| sizes.measure(view))).await
+    }
+
+    /// Also forgets the user ranges that are led elsewhere by now.
+    fn update_rates(&self, elapsed: Duration) {
+        let usage = self.running.participants.usage();
+        self.sizes.ranges.lock().retain(|range, known| {
+            let Some((_, usage)) = usage.get(range) else { return *range < FIRST_USER_RANGE };
+            let requests = usage.requests.saturating_sub(std::mem::replace(&mut known.requests, usage.requests));
+            let rate = (requests as f64 / elapsed.max(PAUSE).as_secs_f64()) as u64;
+            known.rate = if known.rate == 0 { rate } else { known.rate.midpoint(rate) };
+            true
+        });
+    }
+
+    async fn split_large(&self, led: Vec<ReplicaView>) {
+        let limit = self.range_size(led.len());
+        for view in led {
+            let range = view.descriptor.id;
+            if range < FIRST_USER_RANGE || self.sizes.bytes_and_rate(range).0 <= limit {
+                continue;
+            }
+            let keys = self.read_sizes(move |sizes| sizes.split_keys(&view.descriptor.span, limit)).await;
+            // From the right, so that every cut is made by this leader.
+            for key in keys.into_iter().flatten().rev() {
+                if let Err(error) = self.split_at(key).await {
+                    tracing::debug!(%range, %error, "a large range will be split later");
+                    break;
+                }
+                tracing::info!(%range, "split a large range");
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_storage::Op;
+    use quorate_storage::engine::MemoryEngine;
+
+    #[test]
+    fn pieces_are_even_and_a_heavy_key_sheds_no_slivers() {
+        let cut =
+            |weights: &[u64]| cuts((0..).map(|key| vec![key]).zip(weights.iter().copied()).collect(), 100).concat();
+        assert_eq!(cut(&[10; 12]), [6]);
+        assert_eq!(cut(&[10; 20]), [5, 10, 15]);
+        assert_eq!(cut(&[1, 500, 1]), [0_u8; 0]);
+        assert_eq!(cut(&[30, 500, 30]), [1, 2]);
+    }
+
+    #[test]
+    fn a_range_with_a_large_transaction_is_left_alone() {
+        let sizes = Sizes::new(Arc::new(MemoryEngine::new()));
+        let cuts_after = |keyspace, rows: u16| {
+            let put = |row: u16| Op::Put { keyspace, key: row.to_be_bytes().into(), value: vec![0; 8] };
+            sizes.engine.write((0..rows).map(put).collect()).unwrap();
+            sizes.split_keys(&Span::all(), 25_000).unwrap().len()
+        };
+        assert_eq!(cuts_after(Keyspace::Data, 3000), 1);
+        assert_eq!(cuts_after(Keyspace::Lock, 30), 1);
+        assert_eq!(cuts_after(Keyspace::Lock, 3000), 0);
+    }
+}

@@ -1,0 +1,125 @@
+//! What the planner looks at, and what it orders.
+
+use super::{Locality, leaders, replicas};
+use bincode::{Decode, Encode};
+use quorate_storage::keys::{DIRECTORY_PREFIX, END_PREFIX};
+use quorate_storage::range::MemberChange;
+use quorate_storage::{NodeId, RangeDescriptor, RangeId, ReplicaRole};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+/// What a node may be given, and what is taken from it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum NodeState {
+    /// Takes replicas and leaderships.
+    Live,
+    /// About to stop: keeps its replicas, and gives up its leaderships.
+    Draining,
+    /// Silent, but may come back: keeps its replicas.
+    Suspect,
+    /// Being decommissioned: its replicas go to other nodes.
+    Leaving,
+    /// Silent for too long: its replicas are replaced.
+    Dead,
+    /// Removed from the cluster.
+    Gone,
+}
+
+impl NodeState {
+    /// Whether the node keeps its replicas.
+    pub(crate) fn stays(self) -> bool {
+        matches!(self, NodeState::Live | NodeState::Draining | NodeState::Suspect)
+    }
+}
+
+/// The number of voters among this many replicas. It is odd: an even number tolerates no more failures, and has one more
+/// node that can fail.
+pub(crate) fn voters_among(replicas: usize) -> usize {
+    replicas.saturating_sub(1) | 1
+}
+
+/// A node's answer to a survey.
+#[derive(Clone, Debug, Default, Encode, Decode)]
+pub(crate) struct Report {
+    pub(crate) draining: bool,
+    pub(crate) ranges: Vec<LedRange>,
+}
+
+/// A range as its leader reports it.
+#[derive(Clone, Debug, Encode, Decode)]
+pub(crate) struct LedRange {
+    pub(crate) descriptor: RangeDescriptor,
+    pub(crate) leader: NodeId,
+    pub(crate) led_for: Duration,
+    pub(crate) bytes: u64,
+    /// Requests per second.
+    pub(crate) rate: u64,
+    /// The node that most requests come from, and its votes: see [`quorate_txn::Usage`].
+    pub(crate) caller: (NodeId, u32),
+}
+
+impl LedRange {
+    pub(super) fn nodes_with(&self, role: ReplicaRole) -> Vec<NodeId> {
+        self.descriptor.replicas.iter().filter(|replica| replica.role == role).map(|replica| replica.node).collect()
+    }
+}
+
+/// One step for one range, sent to its leader.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub(crate) enum Order {
+    Change(RangeId, MemberChange),
+    /// Hand the leadership to the first of these nodes that keeps up.
+    Transfer(RangeId, Vec<NodeId>),
+}
+
+/// The cluster at one moment.
+#[derive(Clone, Debug)]
+pub(super) struct Survey {
+    pub(super) nodes: BTreeMap<NodeId, (NodeState, Locality)>,
+    /// In key order.
+    pub(super) ranges: Vec<LedRange>,
+    pub(super) replication_factor: usize,
+    /// A larger range is about to be split.
+    pub(super) range_size: u64,
+    /// Learners that did not catch up in a long time.
+    pub(super) stalled: BTreeSet<(RangeId, NodeId)>,
+    /// Whether other nodes report to this planner. In a cluster with older releases each node only repairs what it leads.
+    pub(super) is_central: bool,
+}
+
+impl Survey {
+    /// The orders of this round, by the node that carries them out.
+    pub(super) fn plan(&self) -> BTreeMap<NodeId, Vec<Order>> {
+        let mut steps = replicas::plan(self);
+        leaders::plan(self, &mut steps);
+        let mut orders: BTreeMap<NodeId, Vec<Order>> = BTreeMap::new();
+        for (range, step) in self.ranges.iter().zip(steps) {
+            if let Some(step) = step {
+                orders.entry(range.leader).or_default().push(step);
+            }
+        }
+        orders
+    }
+
+    pub(super) fn state(&self, node: NodeId) -> NodeState {
+        self.nodes.get(&node).map_or(NodeState::Suspect, |(state, _)| *state)
+    }
+
+    /// Those of `nodes` that are live.
+    pub(super) fn live(&self, nodes: impl IntoIterator<Item = NodeId>) -> Vec<NodeId> {
+        nodes.into_iter().filter(|node| self.state(*node) == NodeState::Live).collect()
+    }
+
+    /// How many replicas a range has at rest.
+    pub(super) fn copies(&self) -> usize {
+        self.nodes.values().filter(|(state, _)| state.stays()).count().clamp(1, self.replication_factor)
+    }
+
+    /// Whether every range was reported. If not, the loads of nodes are unknown, and nothing is balanced.
+    pub(super) fn is_complete(&self) -> bool {
+        let spans = || self.ranges.iter().map(|range| &range.descriptor.span);
+        let starts = spans().map(|span| span.start.as_slice()).chain([[END_PREFIX].as_slice()]);
+        let ends = [[DIRECTORY_PREFIX].as_slice()].into_iter().chain(spans().map(|span| span.end.as_slice()));
+        self.is_central && starts.eq(ends)
+    }
+}

@@ -1,0 +1,231 @@
+//! The pure planner against a model cluster that carries out every order at once.
+
+use super::leaders::{ATTRACTS, KEEPS};
+use super::planner::pause;
+use super::survey::{LedRange, NodeState, Order, Survey};
+use quorate_storage::range::ReplicaChange;
+use quorate_storage::{NodeId, RangeDescriptor, RangeId, ReplicaDescriptor, ReplicaId, ReplicaRole, Span};
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+const MIB: u64 = 1 << 20;
+
+/// What it took to come to rest.
+#[derive(Debug, Default)]
+struct Effort {
+    time: Duration,
+    copies: usize,
+    /// Replicas that went to a node which the range had left.
+    returns: usize,
+    /// The numbers of voters that ranges had on the way.
+    voters: BTreeSet<usize>,
+}
+
+/// Node 1 with the system's ranges and user ranges of these sizes.
+fn founded(sizes: impl IntoIterator<Item = u64>) -> Survey {
+    let key = |at: u64| [&[0x10][..], &at.to_be_bytes()].concat();
+    let range = |(id, bytes)| {
+        let replicas = vec![ReplicaDescriptor { node: NodeId(1), replica: ReplicaId(1), role: ReplicaRole::Voter }];
+        let (span, next_replica) = (Span::new(key(id), key(id + 1)), ReplicaId(2));
+        let descriptor = RangeDescriptor { id: RangeId(id), span, generation: 1, conf_ver: 1, replicas, next_replica };
+        LedRange { descriptor, leader: NodeId(1), led_for: Duration::MAX, bytes, rate: 0, caller: (NodeId(0), 0) }
+    };
+    let mut ranges: Vec<LedRange> = (1..).zip([0; 3].into_iter().chain(sizes)).map(range).collect();
+    ranges[0].descriptor.span.start = vec![0x01];
+    ranges.last_mut().unwrap().descriptor.span.end = vec![0xff];
+    let (nodes, stalled) = Default::default();
+    Survey { nodes, ranges, replication_factor: 3, range_size: 64 * MIB, stalled, is_central: true }
+}
+
+impl Survey {
+    fn grow_to(&mut self, nodes: u64) -> Effort {
+        for node in 1..=nodes {
+            self.nodes.entry(NodeId(node)).or_insert((NodeState::Live, Default::default()));
+        }
+        self.settle()
+    }
+
+    fn set(&mut self, node: u64, state: NodeState) -> Effort {
+        self.nodes.get_mut(&NodeId(node)).unwrap().0 = state;
+        self.settle()
+    }
+
+    fn settle(&mut self) -> Effort {
+        let (mut effort, mut left) = (Effort::default(), BTreeSet::new());
+        for _ in 0..1000 {
+            let orders = self.plan();
+            if orders.is_empty() {
+                return effort;
+            }
+            effort.time += pause(self.ranges.len(), true);
+            orders.into_values().flatten().for_each(|order| self.obey(order, &mut effort, &mut left));
+        }
+        panic!("no rest: {:?}", self.plan());
+    }
+
+    fn obey(&mut self, order: Order, effort: &mut Effort, left: &mut BTreeSet<(RangeId, NodeId)>) {
+        let (Order::Change(id, _) | Order::Transfer(id, _)) = order;
+        let range = &mut self.ranges[id.0 as usize - 1];
+        match order {
+            Order::Transfer(_, choices) => range.leader = choices[0],
+            Order::Change(_, change) => {
+                let entered = range.descriptor.enter(&change).unwrap();
+                range.descriptor = entered.leave().unwrap_or(entered);
+                for step in change.changes {
+                    match step {
+                        ReplicaChange::AddLearner(node) => {
+                            effort.copies += 1;
+                            effort.returns += usize::from(left.contains(&(id, node)));
+                        }
+                        ReplicaChange::Remove(node) => drop(left.insert((id, node))),
+                        ReplicaChange::Promote(_) => {}
+                    }
+                }
+            }
+        }
+        let voters = range.nodes_with(ReplicaRole::Voter);
+        assert!(voters.contains(&range.leader), "{range:?}");
+        effort.voters.insert(voters.len());
+    }
+
+    /// The numbers of voters and learners, which must be the same in all ranges.
+    fn shape(&self) -> [usize; 2] {
+        let shape =
+            |range: &LedRange| [ReplicaRole::Voter, ReplicaRole::Learner].map(|role| range.nodes_with(role).len());
+        assert!(self.ranges.iter().all(|range| shape(range) == shape(&self.ranges[0])), "{self:?}");
+        shape(&self.ranges[0])
+    }
+
+    /// For each node, the sum of `weigh` over its replicas.
+    fn held(&self, weigh: impl Fn(&LedRange, NodeId) -> u64) -> Vec<u64> {
+        let on = |node| self.ranges.iter().filter(move |range| range.descriptor.replica_on(node).is_some());
+        self.nodes.keys().map(|node| on(*node).map(|range| weigh(range, *node)).sum()).collect()
+    }
+
+    fn leaders(&self) -> Vec<u64> {
+        self.held(|range, node| u64::from(range.leader == node && range.descriptor.id.0 > 3))
+    }
+}
+
+#[track_caller]
+fn assert_even(loads: &[u64], percent: u64) {
+    let mean = loads.iter().sum::<u64>() / loads.len() as u64;
+    assert!(loads.iter().all(|load| load.abs_diff(mean) * 100 <= mean * percent), "{loads:?}");
+}
+
+#[test]
+fn the_number_of_voters_is_never_even() {
+    let mut cluster = founded([0; 6]);
+    cluster.replication_factor = 5;
+    for (nodes, shape) in [(1, [1, 0]), (2, [1, 1]), (3, [3, 0]), (4, [3, 1]), (5, [5, 0]), (6, [5, 0])] {
+        assert!(cluster.grow_to(nodes).voters.iter().all(|voters| voters % 2 == 1));
+        assert_eq!(cluster.shape(), shape, "{nodes} nodes");
+    }
+    for factor in [3, 1, 5] {
+        cluster.replication_factor = factor;
+        cluster.settle();
+        assert_eq!(cluster.shape(), [factor, 0]);
+    }
+}
+
+#[test]
+fn a_dead_voter_stays_until_there_is_a_replacement() {
+    let mut cluster = founded([0]);
+    cluster.grow_to(3);
+    cluster.set(3, NodeState::Dead);
+    assert_eq!(cluster.held(|_, _| 1), [4, 4, 4]);
+    cluster.set(3, NodeState::Suspect);
+    assert_eq!(cluster.grow_to(4).copies, 0, "it may come back");
+    assert_eq!(cluster.set(3, NodeState::Dead).voters, [3].into());
+    assert_eq!(cluster.held(|_, _| 1), [4, 4, 0, 4]);
+}
+
+#[test]
+fn a_lone_voter_leaves() {
+    let mut cluster = founded([0]);
+    cluster.grow_to(2);
+    cluster.set(1, NodeState::Leaving);
+    assert_eq!((cluster.held(|_, _| 1), cluster.shape()), (vec![0, 4], [1, 0]));
+}
+
+#[test]
+fn a_stalled_learner_is_given_up_for_another_node() {
+    let mut cluster = founded([0]);
+    cluster.grow_to(2);
+    cluster.stalled.insert((RangeId(4), NodeId(2)));
+    cluster.grow_to(4);
+    assert_eq!(cluster.ranges[3].nodes_with(ReplicaRole::Voter), [1, 3, 4].map(NodeId));
+}
+
+#[test]
+fn many_small_ranges_do_not_hide_a_few_large_ones() {
+    let mut cluster = founded([0; 200].into_iter().chain([33, 40, 50, 36, 60, 45].map(|size| size * MIB)));
+    cluster.grow_to(3);
+    assert_eq!(cluster.grow_to(4).returns, 0);
+    assert_even(&cluster.held(|range, _| range.bytes), 15);
+    assert_even(&cluster.held(|_, _| 1), 6);
+    assert_even(&cluster.leaders(), 10);
+}
+
+#[test]
+fn nothing_is_balanced_while_a_range_is_unreported() {
+    let mut cluster = founded([0; 20]);
+    cluster.grow_to(3);
+    cluster.ranges.pop();
+    assert_eq!(cluster.grow_to(4).copies, 0);
+}
+
+#[test]
+fn replicas_spread_over_zones_and_are_even_inside_each() {
+    let mut cluster = founded([0; 57]);
+    for (node, zone) in (1..).zip("aaabbc".chars()) {
+        cluster.nodes.insert(NodeId(node), (NodeState::Live, format!("region=eu,zone={zone}").parse().unwrap()));
+        cluster.settle();
+    }
+    let held = cluster.held(|_, _| 1);
+    for zone in [&held[..3], &held[3..5], &held[5..]] {
+        assert_eq!(zone.iter().sum::<u64>(), 60, "{held:?}");
+        assert_even(zone, 10);
+    }
+}
+
+#[test]
+fn leaders_follow_callers_then_load_and_leave_a_draining_node() {
+    let mut cluster = founded([0; 6]);
+    cluster.grow_to(3);
+    assert_eq!(cluster.leaders(), [2, 2, 2]);
+    for (votes, rate, leaders) in
+        [(KEEPS, 0, [2, 2, 2]), (ATTRACTS, 0, [0, 6, 0]), (KEEPS, 500, [0, 6, 0]), (0, 500, [2, 2, 2])]
+    {
+        cluster.ranges.iter_mut().for_each(|range| (range.caller, range.rate) = ((NodeId(2), votes), rate));
+        cluster.settle();
+        assert_eq!(cluster.leaders(), leaders, "{votes} votes, {rate} requests a second");
+    }
+    assert_eq!(cluster.set(2, NodeState::Draining).copies, 0);
+    assert_eq!(cluster.leaders(), [3, 0, 3]);
+}
+
+/// Three nodes become fifty. One range in twenty is large.
+fn fifty_nodes_settle(ranges: u64) -> Survey {
+    let mut cluster = founded((0..ranges).map(|at| if at % 20 == 0 { (32 + at % 31) * MIB } else { 0 }));
+    cluster.grow_to(3);
+    let effort = cluster.grow_to(50);
+    eprintln!("{effort:?}");
+    assert!(effort.time < Duration::from_secs(300) && effort.copies as u64 <= 3 * ranges, "{effort:?}");
+    assert_eq!((effort.returns, cluster.shape()), (0, [3, 0]));
+    assert_even(&cluster.held(|_, _| 1), 10);
+    cluster
+}
+
+#[test]
+fn fifty_nodes_settle_with_a_thousand_ranges() {
+    fifty_nodes_settle(1000);
+}
+
+#[test]
+#[ignore = "takes a minute without optimization"]
+fn fifty_nodes_settle_with_twenty_thousand_ranges() {
+    let cluster = fifty_nodes_settle(20_000);
+    assert_even(&cluster.held(|range, _| range.bytes), 10);
+    assert_even(&cluster.leaders(), 15);
+}

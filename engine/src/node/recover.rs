@@ -1,0 +1,219 @@
+//! Recovery from a lost quorum: one stopped node becomes a cluster of its own, with the newest data that survives.
+//!
+//! ```text
+//!   1  mark all directories as unusable             an interrupted recovery is repeated, never started from
+//!   2  apply their whole logs                       `quorate_storage::store::salvage`
+//!   3  copy what other survivors have newer; make this node the only voter of every range; rebuild directory and oracle
+//!   4  remove all other members from the catalog
+//!   5  mark this directory with the next epoch
+//! ```
+//! Every handshake compares epochs, and a node of an earlier one stops. Otherwise the lost nodes could come back as a majority
+//! of the old members and overwrite what was recovered. All counters jump, because the lost nodes may have used values that no
+//! survivor knows. The ids of an epoch's new nodes begin at a million times the epoch, which tells a joining node its epoch.
+
+use super::census::has_majority;
+use super::options::{NodeOptions, Storage};
+use super::start::{self, Ground};
+use super::storage::{self, Cluster, Opened, Place, storage_error};
+use crate::error::{Error, Result, SqlState};
+use crate::sql::exec::cluster::key_text;
+use bincode::{Decode, Encode};
+use quorate_net::runtime::Runtime;
+use quorate_storage::keys::{CATALOG_PREFIX, DIRECTORY_PREFIX, END_PREFIX, ORACLE_PREFIX, USER_PREFIX};
+use quorate_storage::range::local;
+use quorate_storage::store::salvage::{self, Piece, Survivor};
+use quorate_storage::version::NEWEST;
+use quorate_storage::{Keyspace, NodeId, RangeId, Span};
+use quorate_txn::oracle::OracleService;
+use quorate_txn::participant::{ATTEMPT_FLOOR, FLOOR, HISTORY_FLOOR};
+use quorate_txn::router::DirectoryService;
+use std::collections::BTreeSet;
+use std::path::Path;
+
+/// How far node ids, range ids and generations jump.
+const ID_GAP: u64 = 1_000_000;
+/// How far the oracle jumps.
+const ORACLE_GAP: u64 = 1 << 40;
+
+/// What a directory says of recoveries.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub(super) struct Epoch {
+    pub(super) number: u64,
+    /// False once a recovery has changed the directory, until that recovery has made it the new cluster.
+    pub(super) is_usable: bool,
+}
+
+impl Epoch {
+    pub(super) fn of(place: &Place, node: NodeId) -> Result<Epoch> {
+        Ok(place.epoch()?.unwrap_or(Epoch { number: node.0 / ID_GAP, is_usable: true }))
+    }
+
+    /// Refuses a directory from which no node may start.
+    pub(super) fn check(self) -> Result<()> {
+        if self.is_usable {
+            return Ok(());
+        }
+        let hint =
+            "If the recovery was interrupted, run it again. Otherwise let this machine join with a new directory.";
+        Err(Error::new(SqlState::CONFIG_FILE_ERROR, "the data directory was used up by a recovery").with_hint(hint))
+    }
+}
+
+/// What a recovery keeps, and what it may lose.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct RecoveryPlan {
+    /// The node that becomes the cluster.
+    pub node: u64,
+    /// The epoch that begins.
+    pub epoch: u64,
+    /// The other members, which are removed.
+    pub removed: Vec<u64>,
+    /// Ranges of which a majority survives.
+    pub intact: usize,
+    /// Ranges of which only a minority survives: their last commits may be missing.
+    pub doubtful: Vec<u64>,
+    /// First and end key of each span without a surviving replica: its rows are lost.
+    pub lost: Vec<(String, String)>,
+}
+
+/// The directories of stopped nodes, opened to recover their cluster from a lost quorum. It can lose acknowledged commits,
+/// and parts of them: it is for a majority that will not come back.
+pub struct Recovery {
+    /// The first becomes the cluster.
+    survivors: Vec<Survivor>,
+    places: Vec<Place>,
+    plan: RecoveryPlan,
+    runtime: Runtime,
+}
+
+impl Recovery {
+    /// Opens `target`, which is to become the cluster, and the directories of `others` that survive. Changes no data.
+    ///
+    /// # Errors
+    /// A directory is in use, damaged or of another cluster; no replica of the catalog survives.
+    pub async fn open(target: &Path, others: &[impl AsRef<Path>]) -> Result<Recovery> {
+        let runtime = Runtime::real();
+        let (mut survivors, mut places, mut clusters) = (Vec::new(), Vec::new(), Vec::new());
+        for path in std::iter::once(target).chain(others.iter().map(AsRef::as_ref)) {
+            let (survivor, place) = open_survivor(path, &runtime).await?;
+            clusters.push((place.identity()?.map(|own| own.cluster()), Epoch::of(&place, survivor.node)?.number));
+            if clusters.first() != clusters.last() {
+                let message = format!("{} is of another cluster or epoch than {}", path.display(), target.display());
+                return Err(Error::new(SqlState::CONFIG_FILE_ERROR, message));
+            }
+            survivors.push(survivor);
+            places.push(place);
+        }
+        let removed = places[0].cluster()?.members.iter().map(|(node, _)| *node).collect();
+        let plan = RecoveryPlan { node: survivors[0].node.0, epoch: clusters[0].1 + 1, removed, ..assess(&survivors)? };
+        Ok(Recovery { survivors, places, plan, runtime })
+    }
+
+    /// What [`Recovery::run`] will do.
+    #[must_use]
+    pub fn plan(&self) -> &RecoveryPlan {
+        &self.plan
+    }
+
+    /// Recovers. Afterwards the target starts as a cluster of one node, and the other directories do not start at all.
+    ///
+    /// # Errors
+    /// A disk fails or is full. The recovery can then be repeated with the same directories.
+    pub async fn run(self) -> Result<()> {
+        let Recovery { mut survivors, mut places, plan, runtime } = self;
+        places.iter().try_for_each(|place| place.set_epoch(Epoch { number: plan.epoch - 1, is_usable: false }))?;
+        let rebuilt = runtime.blocking(move || rebuild(&survivors).map(|()| survivors.swap_remove(0))).await;
+        let Survivor { node: id, engine, log } =
+            rebuilt.ok_or_else(|| Error::internal("the recovery panicked"))?.map_err(storage_error)?;
+        let place = places.swap_remove(0);
+        place.set_cluster(&Cluster { members: Vec::new(), ..place.cluster()? })?;
+        let node = start::build(Ground::new(Opened { engine, log, kept: None, place }, id, runtime), None).await?;
+        node.inner.membership.keep_only(id, NodeId(plan.epoch * ID_GAP + 1)).await?;
+        let epoch = Epoch { number: plan.epoch, is_usable: true };
+        node.inner.running.place.lock().as_ref().map_or(Ok(()), |place| place.set_epoch(epoch))?;
+        node.shutdown().await
+    }
+}
+
+async fn open_survivor(path: &Path, runtime: &Runtime) -> Result<(Survivor, Place)> {
+    let no_node =
+        || Error::new(SqlState::CONFIG_FILE_ERROR, format!("{} is not the directory of a node", path.display()));
+    if !path.join(storage::NODE_FILE).is_file() {
+        return Err(no_node());
+    }
+    let opened = storage::open(Storage::Directory(path.into()), NEWEST, NodeOptions::memory().cache_bytes, runtime);
+    let Opened { engine, log, kept, place } = opened.await?;
+    if let Some(kept) = kept {
+        kept.forget();
+    }
+    Ok((Survivor { node: place.node()?.ok_or_else(no_node)?, engine, log }, place))
+}
+
+/// The pieces of the keyspace. The system's ranges are pieces of their own even where no replica survives.
+fn pieces(survivors: &[Survivor]) -> Result<Vec<Piece>, quorate_storage::Error> {
+    salvage::pieces(
+        survivors,
+        &[&[DIRECTORY_PREFIX], &[ORACLE_PREFIX], &[CATALOG_PREFIX], &[USER_PREFIX], &[END_PREFIX]],
+    )
+}
+
+fn assess(survivors: &[Survivor]) -> Result<RecoveryPlan> {
+    let nodes: BTreeSet<NodeId> = survivors.iter().map(|survivor| survivor.node).collect();
+    let shown = |key: &[u8]| key_text(&Default::default(), key);
+    let mut plan = RecoveryPlan::default();
+    for Piece { span, source } in pieces(survivors).map_err(storage_error)? {
+        match source {
+            Some((_, range)) if range.span == span && has_majority(&range, &nodes) => plan.intact += 1,
+            Some((_, range)) => plan.doubtful.push(range.id.0),
+            None if span.start == [CATALOG_PREFIX] => {
+                let message = "none of these directories has a replica of the catalog";
+                return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+                    .with_hint("Name the directories of all surviving nodes."));
+            }
+            None if span.end.as_slice() > [USER_PREFIX].as_slice() => {
+                plan.lost.push((shown(&span.start), shown(&span.end)))
+            }
+            // Directory and oracle are rebuilt.
+            None => {}
+        }
+    }
+    Ok(plan)
+}
+
+/// Makes the first survivor the only replica of everything.
+fn rebuild(survivors: &[Survivor]) -> Result<(), quorate_storage::Error> {
+    survivors.iter().try_for_each(Survivor::apply_whole_log)?;
+    let (target, pieces) = (&survivors[0], pieces(survivors)?);
+    let known = || pieces.iter().filter_map(|piece| piece.source.as_ref()).map(|(_, range)| range);
+    let generation = known().map(|range| range.generation).max().unwrap_or(0) + ID_GAP;
+    let mut last_id = known().map(|range| range.id.0).max().unwrap_or(0) + ID_GAP;
+    let first_ranges = start::first_ranges(target.node);
+    let (mut ranges, mut ops, mut seen) = (Vec::new(), Vec::new(), 0);
+    for Piece { span, source } in &pieces {
+        // An id stays with its first key.
+        let mut former = source.iter().map(|(_, range)| range).chain(&first_ranges);
+        let id = former.find(|range| range.span.start == span.start).map_or_else(
+            || {
+                last_id += 1;
+                RangeId(last_id)
+            },
+            |range| range.id,
+        );
+        ranges.push(start::lone_range(id, span.clone(), generation, target.node));
+        if !matches!(source, Some((0, _))) {
+            target.replace_data(span, source.as_ref().map(|(at, _)| &survivors[*at]))?;
+        }
+        let Some((at, range)) = source else { continue };
+        let floors = local::floors(|span| survivors[*at].engine.scan(Keyspace::Local, span), range.id)?;
+        for (suffix, value) in floors {
+            if [FLOOR, HISTORY_FLOOR, ATTEMPT_FLOOR].contains(&suffix.as_slice()) {
+                seen = value.first_chunk().map_or(0, |id| u64::from_be_bytes(*id)).max(seen);
+            }
+            ops.push(local::put_floor(id, &suffix, value));
+        }
+    }
+    target.replace_data(&Span::prefix(&[DIRECTORY_PREFIX]), None)?;
+    ops.extend(DirectoryService::rebuild(&ranges, RangeId(last_id)));
+    ops.extend(OracleService::skip_ahead(target.engine.as_ref(), seen, ORACLE_GAP)?);
+    target.restart_with(&ranges, ops)
+}

@@ -1,0 +1,214 @@
+//! Settings that are the same on all nodes: one row of the catalog, which every node reads with the members.
+//!
+//! A node may be started with values of its own. Each becomes the cluster's if the cluster has none yet; otherwise the
+//! cluster's value holds, and the node says so. A node keeps a copy in its directory, so that it collects nothing too early
+//! between its start and its first read of the row.
+
+use super::Inner;
+use super::options::RETENTION;
+use crate::error::{Error, Result, SqlState};
+use crate::sql::exec::cluster::SettingStatus;
+use crate::sql::exec::settings::Unit;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+const REPLICATION_FACTOR: u8 = 3;
+const DEAD_NODE_TIMEOUT: Duration = Duration::from_secs(300);
+const DAY_MS: u64 = 24 * 3_600_000;
+
+/// Settings of the whole cluster; `None` is the default.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ClusterSettings {
+    /// Replicas of each range: 1, 3 (the default) or 5.
+    pub replication_factor: Option<u8>,
+    /// How long rows are kept after they were changed or deleted; an hour by default.
+    pub retention: Option<Duration>,
+    /// The silence after which a node's replicas are replaced; five minutes by default.
+    pub dead_node_timeout: Option<Duration>,
+    /// Bytes above which a range is split; by default between 64 and 512 MiB, depending on the cluster.
+    pub range_size: Option<u64>,
+}
+
+/// The values that are set, by name, each in its unit. Names of later releases are kept as they are.
+pub(super) type Values = BTreeMap<String, u64>;
+
+struct Definition {
+    name: &'static str,
+    unit: Unit,
+    /// `None` is shown as `auto`.
+    default: Option<u64>,
+    allows: fn(u64) -> bool,
+    description: &'static str,
+}
+
+const DEFINITIONS: [Definition; 4] = [
+    Definition {
+        name: "replication_factor",
+        unit: Unit::None,
+        default: Some(REPLICATION_FACTOR as u64),
+        allows: |factor| matches!(factor, 1 | 3 | 5),
+        description: "Replicas of each range: 1, 3 or 5.",
+    },
+    Definition {
+        name: "retention",
+        unit: Unit::Milliseconds,
+        default: Some(RETENTION.as_millis() as u64),
+        // Gateways report transactions only after some seconds, and a node keeps a sample of the IDs for every ten seconds.
+        allows: |millis| (20_000..=90 * DAY_MS).contains(&millis),
+        description: "How long changed and deleted rows are kept: 20s to 90d.",
+    },
+    Definition {
+        name: "dead_node_timeout",
+        unit: Unit::Milliseconds,
+        default: Some(DEAD_NODE_TIMEOUT.as_millis() as u64),
+        // An election or a restart must not cost a node its replicas.
+        allows: |millis| millis >= 5_000,
+        description: "Silence after which the replicas of a node are replaced: 5s or more.",
+    },
+    Definition {
+        name: "range_size",
+        unit: Unit::Bytes,
+        default: None,
+        allows: |bytes| (1 << 20..=64 << 30).contains(&bytes),
+        description: "Size above which a range is split: 1MB to 64GB, or auto.",
+    },
+];
+
+impl Definition {
+    fn show(&self, value: Option<u64>) -> String {
+        value.map_or_else(|| "auto".to_owned(), |value| self.unit.show(value as f64))
+    }
+
+    fn invalid(&self, text: &str) -> Error {
+        let message = format!("invalid value for cluster setting \"{}\": \"{text}\"", self.name);
+        Error::new(SqlState::INVALID_PARAMETER_VALUE, message).with_hint(self.description)
+    }
+}
+
+/// The value to store for `text`. `default` is stored too where it is a number, so that no node's flag replaces it.
+pub(super) fn parse(name: &str, text: &str) -> Result<Option<u64>> {
+    let Some(definition) = DEFINITIONS.iter().find(|definition| definition.name == name) else {
+        let names = DEFINITIONS.map(|definition| definition.name).join(", ");
+        return Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("unrecognized cluster setting \"{name}\""))
+            .with_hint(format!("The settings are: {names}.")));
+    };
+    if text.eq_ignore_ascii_case("default") || text == definition.show(definition.default) {
+        return Ok(definition.default);
+    }
+    // Flags write MiB where PostgreSQL writes MB.
+    let number = definition.unit.read(&text.replace("iB", "B")).ok().filter(|number| number.fract() == 0.0);
+    let value = number.map(|number| number as u64).filter(|value| (definition.allows)(*value));
+    value.map(Some).ok_or_else(|| definition.invalid(text))
+}
+
+impl ClusterSettings {
+    fn of(values: &Values) -> ClusterSettings {
+        let [factor, retention, timeout, range_size] =
+            DEFINITIONS.map(|definition| values.get(definition.name).copied());
+        ClusterSettings {
+            replication_factor: factor.and_then(|factor| factor.try_into().ok()),
+            retention: retention.map(Duration::from_millis),
+            dead_node_timeout: timeout.map(Duration::from_millis),
+            range_size,
+        }
+    }
+
+    fn defined(&self) -> impl Iterator<Item = (Definition, Option<u64>)> + use<> {
+        let millis = |time: Option<Duration>| time.map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
+        let factor = self.replication_factor.map(u64::from);
+        DEFINITIONS.into_iter().zip([factor, millis(self.retention), millis(self.dead_node_timeout), self.range_size])
+    }
+
+    pub(super) fn values(&self) -> Values {
+        self.defined().filter_map(|(definition, value)| Some((definition.name.to_owned(), value?))).collect()
+    }
+
+    /// Checks that each value is within its bounds.
+    ///
+    /// # Errors
+    /// 22023, with the bounds as its hint.
+    pub fn check(&self) -> Result<()> {
+        let invalid = self.defined().find(|(definition, value)| !value.is_none_or(definition.allows));
+        invalid.map_or(Ok(()), |(definition, value)| Err(definition.invalid(&definition.show(value))))
+    }
+
+    pub(super) fn replication_factor(&self) -> usize {
+        self.replication_factor.unwrap_or(REPLICATION_FACTOR).max(1).into()
+    }
+
+    pub(super) fn dead_node_timeout(&self) -> Duration {
+        self.dead_node_timeout.unwrap_or(DEAD_NODE_TIMEOUT)
+    }
+
+    pub(super) fn shown(&self) -> Vec<SettingStatus> {
+        let status = |(definition, value): (Definition, Option<u64>)| SettingStatus {
+            name: definition.name,
+            value: definition.show(value.or(definition.default)),
+            default: definition.show(definition.default),
+            description: definition.description,
+        };
+        self.defined().map(status).collect()
+    }
+}
+
+impl Inner {
+    /// The settings in effect on this node.
+    pub(super) fn settings(&self) -> ClusterSettings {
+        *self.settings.lock()
+    }
+
+    /// Puts the cluster's values into effect; this node's own fill the gaps. Without a network its own come first.
+    pub(super) fn adopt_settings(&self, stored: &Values) {
+        let (own, stored) = (self.own_settings.values(), stored.clone());
+        let layers = if self.running.transport.is_some() { [own, stored] } else { [stored, own] };
+        let new = ClusterSettings::of(&layers.into_iter().flatten().collect());
+        let old = std::mem::replace(&mut *self.settings.lock(), new);
+        if new.retention != old.retention {
+            self.running.client.retain(Some(new.retention.unwrap_or(RETENTION)));
+        }
+        if new.dead_node_timeout != old.dead_node_timeout {
+            self.members.replace_after(new.dead_node_timeout());
+        }
+    }
+
+    /// Makes this node's values the cluster's where it has none, and warns of those that differ.
+    pub(super) async fn offer_settings(&self) -> Result<()> {
+        let own = self.own_settings.values();
+        if own.is_empty() {
+            return Ok(());
+        }
+        let stored = self.membership.change_settings(|stored| own.clone().into_iter().chain(stored).collect()).await?;
+        for (definition, own) in self.own_settings.defined() {
+            let (name, stored) = (definition.name, stored.get(definition.name).copied());
+            if own.is_some() && own != stored {
+                let (own, stored) = (definition.show(own), definition.show(stored));
+                tracing::warn!(
+                    "this node was started with {name} {own}, but the cluster's {stored} holds; \
+                     to change it: quorate cluster settings --set {name}={own} TARGET"
+                );
+            }
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn values_are_read_with_units_and_within_bounds() {
+        for (name, text, value) in [
+            ("retention", "2h", Some(7_200_000)),
+            ("range_size", "8MiB", Some(8 << 20)),
+            ("range_size", "auto", None),
+            ("replication_factor", "default", Some(3)),
+        ] {
+            assert_eq!(parse(name, text).unwrap(), value);
+        }
+        for text in ["2", "3.5", "-3", "", "auto", "1e400"] {
+            assert!(parse("replication_factor", text).unwrap_err().is(SqlState::INVALID_PARAMETER_VALUE), "{text}");
+        }
+        assert!(parse("factor", "3").unwrap_err().is(SqlState::UNDEFINED_OBJECT));
+    }
+}

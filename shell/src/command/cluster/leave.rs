@@ -1,0 +1,105 @@
+//! Nodes that go: `drain` for a while, `decommission` and `remove` for good.
+
+use super::health::field;
+use super::{Context, query};
+use crate::client::{Connection, ErrorKind, Rows, SqlError, fetch};
+use crate::exit::Failure;
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+/// How often the node is looked at.
+const POLL: Duration = Duration::from_millis(500);
+/// After this long without progress, the user is told what may be the reason.
+const STUCK: Duration = Duration::from_secs(30);
+/// How long a drained node is waited for. One inside another program stops only when that program stops it.
+const STOPPING: Duration = Duration::from_secs(30);
+
+/// A node's row of `quorate.nodes`.
+struct NodeRow(Rows);
+
+impl NodeRow {
+    async fn read(connection: &mut dyn Connection, node: u64) -> Result<NodeRow, SqlError> {
+        query(connection, &format!("SELECT * FROM quorate.nodes WHERE node_id = {node}")).await.map(NodeRow)
+    }
+
+    fn text(&self, column: &str) -> Option<&str> {
+        field(&self.0, self.0.rows.first()?, column)
+    }
+
+    fn number(&self, column: &str) -> u64 {
+        self.text(column).and_then(|text| text.parse().ok()).unwrap_or(0)
+    }
+}
+
+pub(super) async fn drain(connection: &mut dyn Connection, node: u64, context: &Context) -> Result<(), Failure> {
+    fetch(connection, &format!("SELECT quorate.drain_node({node})")).await?;
+    context.note(&format!("node {node} finishes its transactions, hands over what it leads, and stops"));
+    let deadline = Instant::now() + STOPPING;
+    while Instant::now() < deadline {
+        match NodeRow::read(connection, node).await {
+            Ok(row) if row.text("status") == Some("live") => sleep(POLL).await,
+            Ok(_) => {
+                context.note(&format!("node {node} has stopped; start it again before it counts as dead"));
+                return Ok(());
+            }
+            // This session was on the drained node.
+            Err(error) if error.kind == ErrorKind::Connection || error.sqlstate.as_deref() == Some("57P01") => {
+                return Ok(());
+            }
+            Err(error) => return Err(error.into()),
+        }
+    }
+    context.note(&format!("node {node} still runs, and takes no leaderships until it is restarted"));
+    Ok(())
+}
+
+pub(super) async fn decommission(
+    connection: &mut dyn Connection,
+    node: u64,
+    wait: bool,
+    context: &Context,
+) -> Result<(), Failure> {
+    fetch(connection, &format!("SELECT quorate.decommission_node({node})")).await?;
+    let (began, first) = (Instant::now(), NodeRow::read(connection, node).await?);
+    let all = first.number("ranges");
+    context.note(&format!("node {node} has {all} replicas, {} MiB", first.number("size_mb")));
+    if !wait {
+        context.note(&format!("when it has none: quorate cluster remove {node} TARGET"));
+        return Ok(());
+    }
+    let (mut left, mut told) = (all, began);
+    while left > 0 {
+        sleep(POLL).await;
+        let row = NodeRow::read(connection, node).await?;
+        if row.number("ranges") != left {
+            (left, told) = (row.number("ranges"), Instant::now());
+            context.note(&format!("node {node} has {left} replicas{}", estimate(&first, &row, began.elapsed())));
+        } else if told.elapsed() >= STUCK {
+            told = Instant::now();
+            context.note("no replica has moved for a while: a large one is being copied, or the other nodes are down");
+        }
+    }
+    remove(connection, node, context).await
+}
+
+/// The time left at the pace so far. A replica counts as one MiB more than it holds.
+fn estimate(first: &NodeRow, now: &NodeRow, elapsed: Duration) -> String {
+    let [all, left] = [first, now].map(|row| row.number("ranges") + row.number("size_mb"));
+    if left == 0 || left >= all {
+        return String::new();
+    }
+    let seconds = (elapsed.as_secs_f64() * left as f64 / (all - left) as f64).ceil();
+    format!(", {} MiB; about {seconds} s left", now.number("size_mb"))
+}
+
+pub(super) async fn recommission(connection: &mut dyn Connection, node: u64, context: &Context) -> Result<(), Failure> {
+    fetch(connection, &format!("SELECT quorate.recommission_node({node})")).await?;
+    context.note(&format!("node {node} stays"));
+    Ok(())
+}
+
+pub(super) async fn remove(connection: &mut dyn Connection, node: u64, context: &Context) -> Result<(), Failure> {
+    fetch(connection, &format!("SELECT quorate.remove_node({node})")).await?;
+    context.note(&format!("node {node} is no member any more; its process can be stopped and its directory deleted"));
+    Ok(())
+}

@@ -1,0 +1,106 @@
+//! `status` and `nodes` without a quorum, when no SQL session can begin.
+//!
+//! While a node misses other members, it keeps what it knows in `DIR/quorate.outage`. A command that was given the directory
+//! falls back on that file. One that was given a URL gets the same facts as the DETAIL of its error.
+
+use super::{Answer, Context, What, print_rows};
+use crate::client::{Column, Kind, Rows};
+use crate::exit::{Exit, Failure};
+use quorate::node::{Node, Outage};
+use serde_json::json;
+use std::convert::Infallible;
+use std::io::{self, Write};
+use std::path::Path;
+use std::time::Duration;
+use tokio::time::sleep;
+
+const FILE: &str = "quorate.outage";
+/// How often the file is brought up to date, and looked for.
+const REFRESH: Duration = Duration::from_secs(1);
+
+/// What an operator can do about missing nodes.
+pub const ADVICE: &str = "Start them again. If their addresses have changed, restart with --peer ID=HOST:PORT. \
+    If a majority is lost for good, see: quorate cluster recover --help";
+
+/// Keeps the file up to date while the node runs.
+pub async fn publish(node: &Node, directory: &Path) -> Infallible {
+    // A file of an earlier run goes first. The node gets a moment to connect before it reports members as missing.
+    let (mut written, mut outage) = (None, None);
+    loop {
+        if written.as_ref() != Some(&outage) {
+            match write(directory, outage.as_ref()) {
+                Ok(()) => written = Some(outage),
+                Err(error) => tracing::debug!(%error, "the outage file was not written"),
+            }
+        }
+        sleep(REFRESH).await;
+        outage = node.outage();
+    }
+}
+
+fn write(directory: &Path, outage: Option<&Outage>) -> io::Result<()> {
+    let path = directory.join(FILE);
+    match outage {
+        Some(outage) => std::fs::write(path, json!([outage.members, outage.unavailable]).to_string()),
+        None if path.exists() => std::fs::remove_file(path),
+        None => Ok(()),
+    }
+}
+
+/// A file that is half written counts as none.
+fn read(directory: &Path) -> Option<Outage> {
+    let (members, unavailable) = serde_json::from_slice(&std::fs::read(directory.join(FILE)).ok()?).ok()?;
+    Some(Outage { members, unavailable })
+}
+
+/// The outcome of `asked`, unless it hangs while the node reports ranges without a majority: then that report is printed.
+pub(super) async fn unless_unavailable(
+    asked: impl Future<Output = Result<(), Failure>>,
+    directory: &Path,
+    what: &What,
+    context: &Context,
+) -> Result<(), Failure> {
+    let unavailable = async {
+        loop {
+            sleep(REFRESH).await;
+            if let Some(outage) = read(directory).filter(|outage| !outage.unavailable.is_empty()) {
+                return outage;
+            }
+        }
+    };
+    let outage = tokio::select! {
+        done = asked => return done,
+        outage = unavailable => outage,
+    };
+    let (nodes, live) = (outage.members.len(), outage.members.iter().filter(|(.., connected)| *connected).count());
+    let text = format!("Not available. {live} of {nodes} nodes are up. {outage} {ADVICE}");
+    match (what, what.query().format) {
+        (What::Nodes(_), format) => {
+            print_rows("nodes", node_rows(&outage), format, context)?;
+            context.note(&text);
+        }
+        (_, Answer::Table | Answer::Csv) => writeln!(io::stdout(), "{text}")?,
+        (_, Answer::Json | Answer::Jsonl) => {
+            let status = json!({
+                "schema": 1,
+                "healthy": false,
+                "nodes": nodes,
+                "live_nodes": live,
+                "ranges_without_majority": outage.unavailable.len(),
+                "tolerated_failures": 0,
+                "text": text,
+            });
+            writeln!(io::stdout(), "{status}")?;
+        }
+    }
+    Err(Failure::told(Exit::TimedOut))
+}
+
+fn node_rows(outage: &Outage) -> Rows {
+    let columns =
+        vec![Column { kind: Kind::Number, ..Column::text("node_id") }, Column::text("address"), Column::text("status")];
+    let rows = outage.members.iter().map(|(id, address, connected)| {
+        [id.to_string(), address.clone(), if *connected { "live" } else { "down" }.to_owned()].map(Some).into()
+    });
+    Rows { columns, rows: rows.collect() }
+}

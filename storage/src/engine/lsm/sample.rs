@@ -1,0 +1,93 @@
+//! Samples of a span that read none of its data: tables are sampled by their index, memtables while they are written.
+
+use super::LsmEngine;
+use crate::engine::sample::{Sample, merge_neighbours};
+use crate::{Error, Keyspace, Span};
+use bytes::Bytes;
+use lsm_tree::table::block::decoder::ParsedItem;
+use lsm_tree::table::{Block, IndexBlock};
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::ops::Bound;
+
+/// Bytes of a memtable that one sample stands for, on average.
+const MEMTABLE_STEP: u64 = 32 << 10;
+/// Samples that are kept of one table.
+const PER_TABLE: u64 = 128;
+/// Bytes of keys and values after which lsm-tree closes a block.
+const BLOCK_BYTES: u64 = 4 << 10;
+
+/// The samples of a memtable, by keyspace. A lock is held for one insertion or one span.
+#[derive(Default)]
+pub(super) struct WriteSamples([Mutex<BTreeMap<Bytes, u64>>; Keyspace::ALL.len()]);
+
+impl WriteSamples {
+    /// Samples a write with a probability proportional to its size. The key's hash decides, so a key that is overwritten
+    /// counts once.
+    pub(super) fn offer(&self, keyspace: Keyspace, key: &Bytes, hash: u64, value: &[u8]) {
+        let bytes = (key.len() + value.len()) as u64;
+        if hash % MEMTABLE_STEP < bytes {
+            self.0[keyspace as usize].lock().insert(key.clone(), bytes.max(MEMTABLE_STEP));
+        }
+    }
+
+    fn within(&self, keyspace: Keyspace, span: &Span) -> Vec<Sample> {
+        let bounds = (Bound::Included(span.start.as_slice()), Bound::Excluded(span.end.as_slice()));
+        let samples = self.0[keyspace as usize].lock();
+        samples.range::<[u8], _>(bounds).map(|(key, bytes)| Sample { key: key.clone(), bytes: *bytes }).collect()
+    }
+}
+
+/// Samples a table by the top level of its index, ascending.
+pub(super) fn of_index(table: &lsm_tree::Table) -> lsm_tree::Result<Vec<Sample>> {
+    let (file, metadata) = (File::open(table.path.as_path())?, &table.metadata);
+    let index = IndexBlock::new(Block::from_file(&file, table.regions.tli, metadata.index_block_compression)?);
+    let total = (metadata.data_block_count * BLOCK_BYTES).max(metadata.file_size);
+    let bytes = total / index.len().max(1) as u64;
+    // The keys are copied, so that they do not keep the whole index in memory.
+    let keys = index.iter().map(|entry| Bytes::copy_from_slice(entry.materialize(index.as_slice()).end_key()));
+    let mut samples = keys.map(|key| Sample { key, bytes }).collect();
+    merge_neighbours(&mut samples, total / PER_TABLE);
+    samples.shrink_to_fit();
+    Ok(samples)
+}
+
+impl LsmEngine {
+    pub(super) fn sample_span(&self, keyspace: Keyspace, span: &Span) -> Result<Vec<Sample>, Error> {
+        if span.start >= span.end {
+            return Ok(Vec::new());
+        }
+        let layers = self.layers();
+        let memtables = layers.sealed.iter().chain([&layers.active]);
+        let mut samples: Vec<Sample> = memtables.flat_map(|memtable| memtable.samples.within(keyspace, span)).collect();
+        for (table, part) in layers.tables.runs(keyspace, span).into_iter().flatten() {
+            samples.extend(table.samples()?.iter().filter(|sample| part.contains(&sample.key)).cloned());
+        }
+        Ok(samples)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::{EngineSettings, MemoryEngine};
+    use crate::{Engine, Op};
+
+    #[test]
+    fn samples_weigh_a_span_in_memory_and_in_tables() {
+        let directory = tempfile::tempdir().unwrap();
+        let lsm = LsmEngine::open(&directory.path().join("state"), &EngineSettings::default()).unwrap();
+        let put = |row: u32| Op::Put { keyspace: Keyspace::Data, key: row.to_be_bytes().into(), value: vec![7; 396] };
+        let span = Span::new(5_000_u32.to_be_bytes(), 15_000_u32.to_be_bytes());
+        for engine in [&lsm as &dyn Engine, &MemoryEngine::new()] {
+            let size = || engine.sample(Keyspace::Data, &span).unwrap().iter().map(|sample| sample.bytes).sum::<u64>();
+            engine.write((0..20_000).map(put).collect()).unwrap();
+            assert!(size().abs_diff(4_000_000) < 800_000, "{}", size());
+            engine.persist().unwrap();
+            assert!(size().abs_diff(4_000_000) < 400_000, "{}", size());
+            engine.discard(Keyspace::Data, &span).unwrap();
+            assert_eq!(size(), 0);
+        }
+    }
+}

@@ -1,0 +1,53 @@
+//! What the store does when a split was applied: it starts the right side, without waiting for the engine to be durable.
+//!
+//! The right side votes and acknowledges entries in a log of its own. A crash may take the split out of the engine, so the
+//! split must then be applied again, or that log would have no state to go with. Two rules make sure of it:
+//!
+//! 1. the left side's commit index, at or above the split, is in the log ahead of the right side's first write;
+//! 2. a replica is neither replaced by an image nor deleted until it has applied what was committed when it started.
+//!
+//! The leader of the left side campaigns for the right side at once. Its requests for votes may overtake the split on a
+//! follower, which keeps them and answers as soon as it has applied the split.
+
+use super::Store;
+use crate::log::{GroupAppend, LogBatch};
+use crate::mutation::planted;
+use crate::{Error, RangeDescriptor, RangeId};
+use std::sync::Arc;
+
+/// A chain of splits is replayed one by one, so this many of them bring a checkpoint forward.
+const SPLITS_PER_CHECKPOINT: u64 = 128;
+
+impl Store {
+    /// Logs that `range` is committed up to `index`. The next fsync of any group covers it.
+    pub(super) fn log_split(&mut self, range: RangeId, index: u64) -> Result<(), Error> {
+        self.log_bytes += self.settings.checkpoint_bytes / SPLITS_PER_CHECKPOINT;
+        let mut state = self.log.hard_state(range)?.unwrap_or_default();
+        if state.commit >= index || planted("split-unpersisted") {
+            return Ok(());
+        }
+        state.commit = index;
+        let group = GroupAppend { hard_state: Some(state), ..GroupAppend::new(range) };
+        self.log.append(LogBatch { groups: vec![group], ..LogBatch::default() }, false)
+    }
+
+    /// Gives the left side its new descriptor; returns whether this replica leads it.
+    pub(super) fn on_shrunk(&mut self, range: RangeId, left: Arc<RangeDescriptor>) -> bool {
+        let Some(peer) = self.touch(range) else { return false };
+        peer.node.skip_bcast_commit(true);
+        peer.set_descriptor(left);
+        peer.lead.is_some()
+    }
+
+    /// Starts the right side, if this store may hold it: its replica may replace an uninitialized one.
+    pub(super) fn on_split_off(&mut self, right: Option<Arc<RangeDescriptor>>, leads: bool) -> Result<(), Error> {
+        let Some(right) = right.filter(|right| !self.removing.contains_key(&right.id)) else { return Ok(()) };
+        let range = right.id;
+        let Some(replica) = right.replica_on(self.node).map(|member| member.replica) else { return Ok(()) };
+        self.insert_new(right, replica)?;
+        if leads && let Some(peer) = self.touch(range) {
+            peer.campaign();
+        }
+        self.on_created(range, None)
+    }
+}

@@ -1,0 +1,68 @@
+#!/bin/bash
+# The life of a cluster under TPC-C: it grows from one node to four, loses one, replaces it, decommissions the first, and
+# restarts the rest in turn. Passes if all twelve conditions hold, and clients saw only retryable errors and the ends of
+# connections to stopped nodes.
+#
+#   [QUORATE=PATH] [WAREHOUSES=1] [CLIENTS=3] [RANGE_SIZE=16MB] tests/lifecycle.sh
+set -euo pipefail
+cd "$(dirname "$0")/.."
+. benches/nodes.sh
+warehouses=${WAREHOUSES:-1} clients=${CLIENTS:-3}
+
+step() { printf '%4d s  %s\n' "$SECONDS" "$1"; }
+
+step "one node; loading"
+start 1
+"$quorate" cluster settings --set "range_size=${RANGE_SIZE:-16MB}" "$dir/n1" >/dev/null
+"$quorate" bench tpcc init --url "$(url 1)" -w "$warehouses" >/dev/null
+# Each terminal begins on node 1, and goes on to the next URL when it loses its connection.
+begin_tpcc first $(for _ in $(seq "$clients"); do echo 1; done) 2 4 5
+first=$!
+
+step "two nodes join"
+join 2 1
+join 3 1
+await is_healthy 1
+begin_tpcc second 3 2 1 $(for _ in $(seq "$clients"); do echo 2; done) 4 5
+second=$!
+
+step "a fourth joins and gets its share"
+join 4 2
+await holds 1 'SELECT min(size_mb) > 0.7 * avg(size_mb) FROM quorate.nodes'
+
+step "node 3 is killed, and a fifth replaces it"
+crash 3
+join 5 2
+await replaced 2 3
+"$quorate" cluster remove 3 "$dir/n2"
+
+step "node 1 is decommissioned"
+"$quorate" cluster decommission 1 --wait "$dir/n2"
+stop 1
+
+for n in 2 4 5; do
+  step "node $n restarts"
+  await is_healthy "$n"
+  "$quorate" cluster drain "$n" "$dir/n$n"
+  wait "${pids[$n]}"
+  start "$n"
+done
+await is_healthy 2
+
+step "checking"
+end_tpcc "$first"
+end_tpcc "$second"
+"$quorate" cluster nodes "$dir/n2"
+"$quorate" bench tpcc check --url "$(url 2)" -w "$warehouses"
+python3 - "$dir" <<'END'
+import collections, json, sys
+
+# Only the second run has a terminal on the node that is killed.
+for name, lost in ("first", 0), ("second", 1):
+    report = json.load(open(f"{sys.argv[1]}/{name}.json"))
+    errors = sum((collections.Counter(kind["errors_by_state"]) for kind in report["types"]), collections.Counter())
+    print(f"{name} run: {report['new_orders'][0]} new orders, retried {report['retried']}, errors {dict(errors)}")
+    assert report["new_orders"][0] > 0 and errors["08006"] <= lost, report["first_error"]
+    assert set(errors) <= {"40001", "40P01", "57P01", "08006"}, report["first_error"]
+END
+step passed
