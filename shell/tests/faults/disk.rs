@@ -237,7 +237,8 @@ async fn a_power_loss_loses_nothing() {
     let Some(image) = make_xfs(root.path()) else { return };
     let at = root.path().join("disk");
     let mut acknowledged = 0;
-    for round in 0..3 {
+    // Rows within a page, and over many.
+    for (round, bytes) in [1_000, 5_000, 30_000].into_iter().enumerate() {
         let mut mount = Mount::image(at.clone(), &image);
         if mount.is_none() {
             return;
@@ -245,7 +246,7 @@ async fn a_power_loss_loses_nothing() {
         let mut server = Server::new(at.join(format!("n{round}")), LOOPBACK);
         server.start(None);
         server.answers().await;
-        let rows = write(&mut server, 200, 100).await;
+        let rows = write(&mut server, 200, bytes).await;
         assert_eq!(rows.acknowledged.len(), 200, "{}", server.log());
         lose_power(&at);
         server.kill();

@@ -9,6 +9,7 @@
 //!   clock      wall clocks that jump, clocks that run twice or half as fast (faketime), likewise
 //!   disk       one server: a crash at every sync point, failing fsyncs; a full disk; power loss
 //!   upgrade    servers of an older release replaced one by one, likewise
+//!   released   directories that an older release wrote
 //! ```
 //! What a machine cannot do (no root, a tool that is not installed) is skipped, with a message.
 //!
@@ -24,6 +25,7 @@ mod kill;
 mod member;
 mod network;
 mod proxy;
+mod released;
 mod servers;
 mod upgrade;
 mod workloads;

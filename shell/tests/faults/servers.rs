@@ -38,6 +38,11 @@ impl Server {
         Server { directory, ip: ip.to_owned(), advertise: None, under, binary, sql, node, process: None }
     }
 
+    pub fn with_node_port(mut self, port: u16) -> Server {
+        self.node = port;
+        self
+    }
+
     /// Where clients connect.
     pub fn url(&self) -> String {
         format!("postgres://root@{}:{}/postgres?connect_timeout=2", self.ip, self.sql)

@@ -1,0 +1,37 @@
+//! Directories that 0.1.0 filled by `tests/released/fill.sql` and left by `kill -9`, with a prepared transaction, open whole.
+
+use crate::runs;
+use crate::servers::{LOOPBACK, Server};
+use std::path::Path;
+use std::process::Command;
+
+/// Starts the nodes of an archive; returns their answers to `ask.sql`, and those of 0.1.0.
+async fn answers(archive: &str, servers: impl FnOnce(&Path) -> Vec<Server>) -> [String; 2] {
+    let (data, root) = (Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/released"), tempfile::tempdir().unwrap());
+    assert!(
+        Command::new("tar").arg("-xf").arg(data.join(archive)).arg("-C").arg(root.path()).status().unwrap().success()
+    );
+    let mut servers = servers(root.path());
+    servers.iter_mut().for_each(|server| server.start(None));
+    for server in &servers {
+        server.answers().await;
+    }
+    let asked = Command::new("psql").arg("-XqAtf").arg(data.join("ask.sql")).arg(servers[0].url()).output().unwrap();
+    [[asked.stdout, asked.stderr].concat(), std::fs::read(data.join("answers.txt")).unwrap()]
+        .map(|text| String::from_utf8(text).unwrap())
+}
+
+#[tokio::test]
+async fn directories_of_format_1_give_the_answers_of_their_release() {
+    if !runs("psql", &["--version"]) || !runs("xz", &["--version"]) {
+        return;
+    }
+    let [found, expected] =
+        answers("format1-one-node.tar.xz", |root| vec![Server::new(root.join("one"), LOOPBACK)]).await;
+    assert_eq!(found, expected);
+    // The nodes look for each other where they were.
+    let node = |root: &Path, n: u16| Server::new(root.join(format!("c/n{n}")), LOOPBACK).with_node_port(7220 + n);
+    let [found, expected] =
+        answers("format1-three-nodes.tar.xz", |root| (1..=3).map(|n| node(root, n)).collect()).await;
+    assert_eq!(found, expected.replace("second2\n", ""));
+}
