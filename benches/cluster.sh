@@ -6,6 +6,7 @@
 #   moves    failures and p99 of RATE writes a second on ROWS rows: calm, during splits, during moves
 #   growth   a fourth node joins beside TPC-C (two warehouses are a million rows); then a node is lost
 #   ranges   point reads and writes with 1, RANGES/30 and RANGES/3 ranges; splits; a restart with RANGES
+#   wide     one INSERT of ten rows into each of 900 ranges, and the p99 of the writes beside it
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . benches/nodes.sh
@@ -107,9 +108,27 @@ ranges() {
   echo "all nodes killed and started with $ranges ranges: all rows read after $(since "$began")"
 }
 
-for part in ${*:-moves growth ranges}; do
+wide_insert() {
+  sleep 2
+  local began=$EPOCHREALTIME
+  sql 1 'INSERT INTO wide SELECT i FROM generate_series(0, 8999) AS i'
+  echo "one INSERT into 900 ranges: $(since "$began")"
+}
+
+wide() {
+  local calm=
+  three_nodes
+  table 10000
+  sql 1 'CREATE TABLE wide (id int PRIMARY KEY)'
+  sql 1 "ALTER TABLE wide SPLIT AT VALUES $(seq -s, -f '(%g)' 0 10 8990)"
+  sleep 5
+  steady before true
+  steady beside wide_insert
+}
+
+for part in ${*:-moves growth ranges wide}; do
   case $part in
-    moves | growth | ranges) "$part" ;;
+    moves | growth | ranges | wide) "$part" ;;
     *) echo "no such part: $part" >&2 && exit 2 ;;
   esac
 done

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # Measures large tables on one node against PostgreSQL: same machine, in turns, medians.
 #
-#   benches/large.sh [--rows 1000000] [--runs 3] [--seconds 10] [--only tables|pgbench|device|steady] [--minutes 10]
+#   benches/large.sh [--rows 1000000] [--runs 3] [--seconds 10] [--only tables|reads|pgbench|device|steady] [--minutes 10]
 #
 # tables: `big (id bigint primary key, t text, n int)` with rows of 87 bytes is loaded by one COPY and then read, indexed,
-# changed and started again after `kill -9`. pgbench: `pgbench -i -s 10`. device: what TPC-C writes to the device for each
+# changed and started again after `kill -9`. reads: the same without the index and the changes.
+# pgbench: `pgbench -i -s 10`. device: what TPC-C writes to the device for each
 # new order. steady: 5,000 updates a second of 100 rows for some minutes; memory, disk and the time of a scan have to stay
 # flat. PostgreSQL has its defaults and 1 GB of shared_buffers, Quorate 1 GiB of cache.
 set -euo pipefail
@@ -61,6 +62,12 @@ killed_and_started() { # SYSTEM
   timed "$1" restart start_and_read "$1"
 }
 start_and_read() { start "$1" && sql "$1" "select n from big where id = $((rows / 3))"; }
+changes() { # SYSTEM
+  timed "$1" create-index sql "$1" "create index on big (n)"
+  timed "$1" update-all sql "$1" "update big set n = n + 1"
+  timed "$1" delete-half sql "$1" "delete from big where id % 2 = 0"
+  timed "$1" count-after sql "$1" "select count(*) from big"
+}
 
 report() { # WORK...: median of each system and their ratio
   printf '%-28s %12s %12s %8s\n' "" PostgreSQL Quorate ratio
@@ -71,7 +78,8 @@ report() { # WORK...: median of each system and their ratio
   done
 }
 
-if wanted tables; then
+seqscan=on
+if wanted tables || [ "$only" = reads ]; then
   awk -v n="$rows" 'BEGIN { srand(7); for (i = 1; i <= n; i++)
     printf "%d\t%08x%08x%08x%08x%08x%08x%08x%08x\t%d\n", i, rand() * 4294967295, rand() * 4294967295, rand() * 4294967295,
       rand() * 4294967295, rand() * 4294967295, rand() * 4294967295, rand() * 4294967295, rand() * 4294967295, i % 1000 }' >"$dir/rows"
@@ -81,20 +89,18 @@ if wanted tables; then
       sql "$system" "create table big (id bigint primary key, t text, n int)"
       timed "$system" copy sql "$system" "\\copy big from '$dir/rows'"
       first_read "$system"
+      if [ "$system" = quorate ]; then echo "quorate: at most $(peak "${pids[0]}") resident during the load"; fi
       timed "$system" count sql "$system" "select count(*) from big"
       timed "$system" group-by sql "$system" "select n % 10, sum(n) from big group by 1"
       points "$system"
       killed_and_started "$system"
-      timed "$system" create-index sql "$system" "create index on big (n)"
-      timed "$system" update-all sql "$system" "update big set n = n + 1"
-      timed "$system" delete-half sql "$system" "delete from big where id % 2 = 0"
-      timed "$system" count-after sql "$system" "select count(*) from big"
-      if [ "$system" = quorate ]; then echo "quorate: resident at the end $(resident "${pids[0]}")"; fi
+      if wanted tables; then changes "$system"; fi
       stop_all
       rm -rf "$dir"/pg-a "$dir"/q1
     done
   done
-  report copy first-read count group-by point-reads restart create-index update-all delete-half count-after
+  report copy first-read count group-by point-reads restart
+  if wanted tables; then report create-index update-all delete-half count-after; fi
   rm "$dir/rows"
 fi
 
@@ -111,6 +117,7 @@ if wanted pgbench; then
 fi
 
 if wanted device; then
+  seqscan=off
   device=$(basename "$(df --output=source "$dir" | tail -n 1)")
   written() { sync && awk -v d="$device" '$3 == d { printf "%.0f", $10 * 512 }' /proc/diskstats; }
   for system in postgres quorate; do

@@ -1,4 +1,4 @@
-# What `benches/cluster.sh` and `tests/lifecycle.sh` share: nodes below one temporary directory, and TPC-C in the background.
+# What `benches/cluster.sh` and the scripts in `tests` share: nodes below one temporary directory, and TPC-C in the background.
 # Sourced from the top folder of the project, with `set -euo pipefail`. Needs psql and python3.
 #
 # QUORATE=PATH runs another binary than that of this source. Node N listens on the ports PORT+N and PORT+10+N.

@@ -31,7 +31,7 @@ pg_settings() {
   # With the default, transactions at SERIALIZABLE end with "out of shared memory" now and then.
   printf "max_pred_locks_per_transaction=1024\n"
   # A sequential scan of a small table locks all of it at SERIALIZABLE: an analyzed PostgreSQL would be three times slower.
-  printf "enable_seqscan=off\n"
+  printf "enable_seqscan=%s\n" "${seqscan:-off}"
 }
 # Each of these starts what it finds, and makes it first when there is nothing.
 pg_start() { as_postgres "$pg/pg_ctl -D $dir/$1 -l $dir/$1/log -w start" >/dev/null; }
@@ -83,4 +83,5 @@ load() { "$quorate" bench tpcc init --url "$1" -w "$warehouses" >/dev/null; }
 check() { "$quorate" bench tpcc check --url "$1" -w "$warehouses"; }
 ratio() { awk -v a="$1" -v b="$2" 'BEGIN { printf "%.2f", a / b }'; }
 resident() { awk '/VmRSS/ { printf "%.0f MiB\n", $2 / 1024 }' "/proc/$1/status"; }
+peak() { awk '/VmHWM/ { printf "%.0f MiB\n", $2 / 1024 }' "/proc/$1/status"; }
 cpu_ticks() { local sum=0; for pid in "${pids[@]}"; do sum=$((sum + $(awk '{ print $14 + $15 }' "/proc/$pid/stat"))); done; echo "$sum"; }

@@ -155,13 +155,26 @@ pub fn prefix_end(prefix: &[u8]) -> Vec<u8> {
 /// `key` with 00 written as 00 ff, without a terminator: a lower bound of everything under `key`.
 pub fn escape(key: &[u8]) -> Vec<u8> {
     let mut out = Vec::with_capacity(key.len() + 4);
+    escape_into(&mut out, key);
+    out
+}
+
+/// Makes `out` the key in [`Keyspace::History`] of the version `id` of `key`.
+pub fn set_history_key(out: &mut Vec<u8>, key: &[u8], id: u64) {
+    out.clear();
+    out.reserve(2 * key.len() + 10);
+    escape_into(out, key);
+    out.extend_from_slice(&[0, 1]);
+    out.extend_from_slice(&(!id).to_be_bytes());
+}
+
+fn escape_into(out: &mut Vec<u8>, key: &[u8]) {
     for &byte in key {
         out.push(byte);
         if byte == 0 {
             out.push(0xff);
         }
     }
-    out
 }
 
 /// `escape(key) 00 01`: the prefix of the satellites of exactly this key.

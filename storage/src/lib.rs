@@ -31,6 +31,7 @@ pub mod log;
 pub mod mutation;
 pub mod range;
 pub mod scratch;
+pub mod sorted;
 pub mod store;
 pub mod version;
 

@@ -1,27 +1,23 @@
-//! Room on disk for what need not survive: sorted runs of pairs, and chunks to be read again once. They go with their owner.
+//! Room on disk for what need not survive: files without a name, which the system removes with their last user.
 //!
-//! ```text
-//!   scratch/7/   one fjall database per owner
-//!     run 0      a=1  c=2  d=3        written in one go as tables: no journal, no memtable
-//!     run 1      b=4  c=5             engine key: run (4, BE) | key
-//! ```
-//! Invariant: a run that was written never changes.
+//! A [`BlockFile`] holds sorted blocks that are read in any order, a [`Spool`] chunks that are read one after the other.
+//!
 //! Invariant: nothing here is read by another process than the one that wrote it.
 
-use crate::engine::{Pairs, map_error};
-use crate::{Error, Span};
-use bytes::Bytes;
-use fjall::{Database, Keyspace, KeyspaceCreateOptions};
+use crate::Error;
+use crate::sorted::Block;
+use lsm_tree::table::filter::standard_bloom::{Builder as Filter, StandardBloomFilterReader};
+use parking_lot::Mutex;
 use std::fs::{self, File};
-use std::io::{BufReader, Read, Seek, Write};
-use std::path::{Path, PathBuf};
+use std::io::{BufReader, Read, Seek, SeekFrom, Write};
+use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Memory for blocks that were read, for one owner, in bytes.
-const CACHE_BYTES: u64 = 8 << 20;
+/// Bits in memory for each key of a block on disk: one lookup in a hundred reads a block in vain.
+const FILTER_BITS: f32 = 10.0;
 
-/// The place of all runs of a node.
+/// The place of all such files of a node.
 #[derive(Debug)]
 pub struct Scratch {
     directory: PathBuf,
@@ -41,30 +37,29 @@ impl Scratch {
         Ok(Scratch { directory, next: AtomicU64::new(0) })
     }
 
-    /// Room for one owner.
+    /// Room for blocks.
     ///
     /// # Errors
     /// [`Error::DiskFull`], [`Error::Io`].
-    pub fn runs(&self) -> Result<Runs, Error> {
-        let path = self.directory.join(self.next.fetch_add(1, Ordering::Relaxed).to_string());
-        let database = Database::builder(&path).temporary(true).cache_size(CACHE_BYTES).worker_threads(1).open();
-        let database = database.map_err(|error| map_error(error, &path, "making"))?;
-        let pairs = database.keyspace("runs", KeyspaceCreateOptions::default);
-        let pairs = pairs.map_err(|error| map_error(error, &path, "making"))?;
-        Ok(Runs { pairs, _database: database, path: path.into(), next: Arc::default() })
+    pub fn block_file(&self) -> Result<BlockFile, Error> {
+        Ok(BlockFile(Arc::new(Mutex::new(self.file()?))))
     }
 
-    /// Room for chunks, in a file that has no name any more: the system removes it with its last user.
+    /// Room for chunks.
     ///
     /// # Errors
     /// [`Error::DiskFull`], [`Error::Io`].
     pub fn spool(&self) -> Result<Spool, Error> {
+        self.file().map(Spool::File)
+    }
+
+    fn file(&self) -> Result<File, Error> {
         let path = self.directory.join(format!("{}.spool", self.next.fetch_add(1, Ordering::Relaxed)));
         let io = |error| Error::io(format!("making {}", path.display()), error);
         fs::create_dir_all(&self.directory).map_err(io)?;
         let file = File::options().read(true).write(true).create_new(true).open(&path).map_err(io)?;
         fs::remove_file(&path).map_err(io)?;
-        Ok(Spool::File(file))
+        Ok(file)
     }
 }
 
@@ -129,72 +124,55 @@ fn next_chunk(file: &mut BufReader<&mut File>) -> std::io::Result<Option<Vec<u8>
     Ok(Some(chunk))
 }
 
-/// The runs of one owner, cheap to clone; the files go with the last clone.
-#[derive(Clone)]
-pub struct Runs {
-    pairs: Keyspace,
-    /// Removes its files when it is dropped.
-    _database: Database,
-    path: Arc<Path>,
-    next: Arc<AtomicU32>,
+/// A file of blocks; clones share it. The lock is held for one read or write.
+#[derive(Clone, Debug)]
+pub struct BlockFile(Arc<Mutex<File>>);
+
+/// A block in a file, which lives as long as this does.
+#[derive(Debug)]
+pub struct StoredBlock {
+    file: BlockFile,
+    offset: u64,
+    length: usize,
+    checksum: u32,
+    filter: Vec<u8>,
 }
 
-/// Names a run among those of its owner.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Run(u32);
-
-impl Run {
-    fn key(self, key: &[u8]) -> Vec<u8> {
-        [&self.0.to_be_bytes(), key].concat()
-    }
-}
-
-/// Bytes of a key that name the run.
-const RUN_BYTES: usize = size_of::<u32>();
-
-impl Runs {
-    /// Writes a run. The keys must ascend, and none may come twice. Blocks for as long as the disk takes.
+impl BlockFile {
+    /// Appends a block. Blocks the thread for as long as the disk takes.
     ///
     /// # Errors
-    /// [`Error::DiskFull`], [`Error::Io`]: there is no such run.
-    pub fn write(&self, pairs: impl Iterator<Item = (impl AsRef<[u8]>, Vec<u8>)>) -> Result<Run, Error> {
-        let run = Run(self.next.fetch_add(1, Ordering::Relaxed));
-        let written = || {
-            let mut tables = self.pairs.start_ingestion()?;
-            for (key, value) in pairs {
-                tables.write(run.key(key.as_ref()), value)?;
-            }
-            tables.finish()
-        };
-        written().map_err(|error| map_error(error, &self.path, "writing"))?;
-        Ok(run)
+    /// [`Error::DiskFull`], [`Error::Io`].
+    pub fn write(&self, block: &Block) -> Result<StoredBlock, Error> {
+        let mut filter = Filter::with_bpk(block.count(), FILTER_BITS);
+        block.keys().for_each(|key| filter.set_with_hash(Filter::get_hash(key)));
+        let (mut file, bytes) = (self.0.lock(), block.bytes());
+        let offset = file.seek(SeekFrom::End(0)).and_then(|offset| file.write_all(bytes).map(|()| offset));
+        let offset = offset.map_err(|error| Error::io("writing to the scratch directory", error))?;
+        let (length, checksum) = (bytes.len(), crc32fast::hash(bytes));
+        Ok(StoredBlock { file: self.clone(), offset, length, checksum, filter: filter.build() })
+    }
+}
+
+impl StoredBlock {
+    /// Whether the block may have `key`, as far as memory tells.
+    pub fn may_have(&self, key: &[u8]) -> bool {
+        let filter = StandardBloomFilterReader::new(&self.filter).ok();
+        filter.is_none_or(|filter| filter.contains_hash(Filter::get_hash(key)))
     }
 
-    /// The value of `key` in `run`, if it is there.
+    /// Reads the block.
     ///
     /// # Errors
     /// [`Error::Io`], [`Error::Damaged`].
-    pub fn get(&self, run: Run, key: &[u8]) -> Result<Option<Bytes>, Error> {
-        let value = self.pairs.get(run.key(key)).map_err(|error| map_error(error, &self.path, "reading"))?;
-        Ok(value.map(Bytes::from))
-    }
-
-    /// The pairs of `span` in `run`, in order.
-    pub fn scan(&self, run: Run, span: &Span, reverse: bool) -> Pairs<'_> {
-        if span.start >= span.end {
-            return Box::new(std::iter::empty());
+    pub fn read(&self) -> Result<Block, Error> {
+        let (mut file, mut bytes) = (self.file.0.lock(), vec![0; self.length]);
+        let read = file.seek(SeekFrom::Start(self.offset)).and_then(|_| file.read_exact(&mut bytes));
+        read.map_err(|error| Error::io("reading from the scratch directory", error))?;
+        if crc32fast::hash(&bytes) != self.checksum {
+            return Err(Error::Damaged("a block in the scratch directory does not match its checksum".into()));
         }
-        let pairs = self.pairs.range(run.key(&span.start)..run.key(&span.end)).map(|pair| {
-            let (key, value) = pair.into_inner().map_err(|error| map_error(error, &self.path, "reading"))?;
-            Ok((Bytes::from(key).slice(RUN_BYTES..), Bytes::from(value)))
-        });
-        if reverse { Box::new(pairs.rev()) } else { Box::new(pairs) }
-    }
-}
-
-impl std::fmt::Debug for Runs {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Runs").field("path", &self.path).finish_non_exhaustive()
+        Block::from_bytes(bytes.into())
     }
 }
 
@@ -217,29 +195,21 @@ mod tests {
     }
 
     #[test]
-    fn runs_are_apart_and_go_with_their_owner() {
+    fn blocks_come_back_as_written_or_are_refused() {
         let place = tempfile::tempdir().unwrap();
         let directory = place.path().join("scratch");
         fs::create_dir_all(directory.join("0/left")).unwrap();
         let scratch = Scratch::open(directory.clone()).unwrap();
         assert!(!directory.exists());
-        let runs = scratch.runs().unwrap();
-        let pair = |key: &'static str, value: u8| (key, vec![value]);
-        let first = runs.write([pair("a", 1), pair("b", 2), pair("d", 3)].into_iter()).unwrap();
-        let second = runs.write([pair("b", 4)].into_iter()).unwrap();
-        assert_eq!(runs.get(first, b"b").unwrap().as_deref(), Some(&[2][..]));
-        assert_eq!(runs.get(second, b"b").unwrap().as_deref(), Some(&[4][..]));
-        assert_eq!(runs.get(second, b"a").unwrap(), None);
-        let seen = |run, span: &Span, reverse| -> Vec<u8> {
-            runs.scan(run, span, reverse).map(|pair| pair.unwrap().1[0]).collect()
-        };
-        assert_eq!(seen(first, &Span::new(*b"a", *b"d"), true), [2, 1]);
-        assert_eq!(seen(first, &Span::new(*b"b", *b"z"), false), [2, 3]);
-        assert_eq!(seen(first, &Span::new(*b"c", *b"b"), false), []);
-        let other = scratch.runs().unwrap();
-        drop(runs);
-        assert_eq!(fs::read_dir(&directory).unwrap().count(), 1, "the other one's");
-        drop(other);
-        assert_eq!(fs::read_dir(&directory).unwrap().count(), 0);
+        let (file, mut builder) = (scratch.block_file().unwrap(), crate::sorted::BlockBuilder::default());
+        let stored = [b"a", b"b"].map(|key| {
+            builder.push(key, &[b"value"]);
+            file.write(&builder.finish().unwrap()).unwrap()
+        });
+        assert_eq!(stored[0].read().unwrap().key(0), b"a");
+        assert!(stored[1].may_have(b"b"));
+        // The position is at the key of the second block now.
+        file.0.lock().write_all(b"c").unwrap();
+        assert!(matches!(stored[1].read(), Err(Error::Damaged(_))));
     }
 }

@@ -8,7 +8,7 @@
 //!   version   known to              adds
 //!   1         0.1.0 and later       -
 //!   2         later than 0.1.0      LockGrants, Definitions
-//!   3         later than 0.1.0      Planner, Reductions, Jobs
+//!   3         later than 0.1.0      Planner, Reductions, Jobs, LargeWrites
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it (`engine/src/node/version.rs`). Here is the
 //! switch that all layers ask: one atomic number, shared by everybody who has a [`crate::StoreHandle`].
@@ -40,6 +40,8 @@ pub enum Feature {
     Reductions,
     /// The call that lists the running statements of a node.
     Jobs,
+    /// Large commits that reserve their keys and write each row once; commits over many ranges that send one call per node.
+    LargeWrites,
 }
 
 impl Feature {
@@ -48,7 +50,7 @@ impl Feature {
     pub const fn since(self) -> u16 {
         match self {
             Feature::LockGrants | Feature::Definitions => 2,
-            Feature::Planner | Feature::Reductions | Feature::Jobs => 3,
+            Feature::Planner | Feature::Reductions | Feature::Jobs | Feature::LargeWrites => 3,
         }
     }
 }

@@ -191,3 +191,19 @@ mod id_leases {
         finds(Change::Grow, Mutant::GrantOverChange, 12);
     }
 }
+
+#[test]
+fn rows_in_place_need_each_of_their_rules() {
+    use quorate_tests::models::in_place::{InPlace, Mutant};
+    holds("rows in place", InPlace(None));
+    let (read, whole) = ("a read finds what is committed at its ID", "all rows or none");
+    for (mutant, property, steps) in [
+        (Mutant::IdBeforeVote, read, 7),
+        (Mutant::FillUnguarded, whole, 6),
+        (Mutant::RecoveryCommits, whole, 2),
+        (Mutant::IdUnloaded, whole, 7),
+        (Mutant::HistoryAlone, read, 10),
+    ] {
+        violates(&format!("{mutant:?}"), property, steps, InPlace(Some(mutant)));
+    }
+}

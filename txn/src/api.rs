@@ -15,6 +15,8 @@ use crate::oracle::CommitIds;
 use crate::{Attempt, Ballot, ReadSpan, StartId, TxnId};
 use bincode::{Decode, Encode};
 use quorate_storage::keys::ARBITER_PREFIX;
+use quorate_storage::range::NewVersions;
+use quorate_storage::sorted::Block;
 use quorate_storage::store::Siblings;
 use quorate_storage::{NodeId, RangeDescriptor, RangeId, Span};
 use std::cmp::Ordering;
@@ -281,6 +283,13 @@ pub enum Request {
         /// For [`crate::reduce::Reduce::begin`].
         program: Blob,
     },
+    // From here on: known since `Feature::LargeWrites`.
+    /// As a [`Request::Spill`] without writes, but with a block of keys whose rows come after the vote. The blocks of an attempt
+    /// do not overlap.
+    Reserve(Prepare, Block),
+    /// Rows for keys that a prepared attempt has reserved, always under the same ID. Answered by [`Reply::Ok`],
+    /// [`Reply::WriteConflict`], [`Reply::TooMuch`], or the register if that is not PREPARED.
+    Fill(RecordKey, NewVersions),
 }
 
 /// Names a participant record: the smallest key of the attempt in the range when it was prepared, and the attempt.
@@ -369,6 +378,19 @@ pub enum Base {
 }
 
 impl Base {
+    /// The greatest ID that it accepts.
+    pub(crate) fn limit(self) -> u64 {
+        match self {
+            Base::NotAfter(id) | Base::Is(id) => id.0,
+            Base::Any => u64::MAX,
+        }
+    }
+
+    /// The base that accepts all IDs up to `limit`.
+    pub(crate) fn up_to(limit: u64) -> Base {
+        if limit == u64::MAX { Base::Any } else { Base::NotAfter(TxnId(limit)) }
+    }
+
     /// Whether a write may replace the version `newest`.
     pub fn accepts(self, newest: TxnId) -> bool {
         match self {
@@ -557,7 +579,7 @@ impl Register {
 }
 
 /// States of a register; it never leaves `Committed` or `Aborted`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub enum RegisterState {
     /// Never heard of the attempt.
     #[default]

@@ -9,6 +9,7 @@
 //!  TooOld            the versions that it would read are collected                                    72000
 //!  NotYet            a read at an ID that has not been handed out                                     22023
 //!  TooLarge          one key or value does not fit into a proposal                                    54000
+//!  TooManyRanges     the writes lie in too many ranges                                                54000
 //!  OutOfMemory       open transactions have written more than the node has memory for                 53200
 //!  DiskFull          the disk has no room for what memory should not hold                            53100
 //!  ReadOnly          a write in a read-only transaction                                               25006
@@ -71,6 +72,9 @@ pub enum Error {
         /// Bytes allowed.
         limit: usize,
     },
+    /// One transaction writes in more ranges than a commit can hold together (SQLSTATE 54000).
+    #[error("the transaction writes in {ranges} ranges; the limit is {limit}")]
+    TooManyRanges { ranges: usize, limit: usize },
     /// The writes of this node's open transactions take more memory than there is for them (SQLSTATE 53200).
     #[error("the writes of open transactions take more than {limit} bytes of memory")]
     OutOfMemory {

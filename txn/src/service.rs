@@ -40,6 +40,8 @@ pub mod kind {
     pub const TERM: u16 = 0x0206;
     /// A node tells who waits for locks: a [`crate::deadlock::Report`].
     pub const WAITS: u16 = 0x0207;
+    /// Several encoded [`crate::api::RangeRequest`]s; answered by their replies, in order.
+    pub const RANGES: u16 = 0x0211;
 }
 
 /// Largest payload of a request or a reply that is decoded.

@@ -43,6 +43,10 @@ const _: () = {
 
 /// How long a coordinator waits for votes, including their waits for other transactions.
 pub const VOTE_TIMEOUT: Duration = Duration::from_millis(1200);
+/// The same for a wide attempt, whose participants do not recover while its gateway announces it.
+pub const WIDE_VOTE_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time-out of one call with requests for many ranges, after which they are sent one by one.
+pub const BATCH_CALL: Duration = Duration::from_secs(3);
 /// How often a coordinator that is busy with other ranges contacts its participants.
 pub const COORDINATOR_HEARTBEAT: Duration = Duration::from_secs(1);
 /// How often the coordinator of a paused commit contacts its participants.
@@ -60,6 +64,8 @@ pub const RECOVERY_ROUND: Duration = Duration::from_secs(2);
 
 const _: () = {
     assert!(shorter(VOTE_TIMEOUT, PREPARED_SILENCE), "a coordinator must give up before its participants recover");
+    assert!(fits(2, BATCH_CALL, WIDE_VOTE_TIMEOUT), "a lost call must leave time for single ones");
+    assert!(fits(2, GATEWAY_HEARTBEAT, PREPARED_SILENCE), "a wide attempt must be announced before it is due");
     assert!(shorter(COORDINATOR_HEARTBEAT, PREPARED_SILENCE), "a busy coordinator must not look dead");
     assert!(fits(3, PAUSED_HEARTBEAT, PREPARED_SILENCE), "a paused commit must survive a lost heartbeat");
     assert!(shorter(HOUSEKEEPING_TICK, PROPOSED_SILENCE), "the shortest silence must span more than one check");

@@ -143,6 +143,10 @@ pub enum Phase {
     PrepareFast,
     /// Lay a chunk of intents.
     Spill,
+    /// Reserve a block of keys.
+    Reserve,
+    /// Write a block of rows in place.
+    Fill,
     CanCommit,
     /// Accept the commit.
     PreCommit,
@@ -243,6 +247,8 @@ fn said(answer: &Answer) -> (Said, u64) {
         Answer::Reply(reply) => match reply {
             Reply::Register(register) => (Said::Register(register.state), register.index),
             Reply::Committed { index, .. } => (Said::Register(RegisterState::Committed), *index),
+            // The answer to rows, which only a prepared attempt writes.
+            Reply::Ok => (Said::Register(RegisterState::Prepared), 0),
             Reply::Aborted => (Said::Register(RegisterState::Aborted), 0),
             Reply::ReadInvalid { .. } => (Said::Refused("something read has changed"), 0),
             Reply::WriteConflict { .. } => (Said::Refused("a row to be written has changed"), 0),

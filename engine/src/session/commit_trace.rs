@@ -105,6 +105,8 @@ fn phase_name(phase: Phase) -> &'static str {
         Phase::CommitOne => "commit",
         Phase::PrepareFast => "prepare",
         Phase::Spill => "intents",
+        Phase::Reserve => "keys",
+        Phase::Fill => "rows",
         Phase::CanCommit => "can commit",
         Phase::PreCommit => "pre-commit",
         Phase::PreAbort => "pre-abort",

@@ -5,7 +5,7 @@ use super::execution::{ExecuteMode, unless_stopped};
 use super::{CommandTag, CopyFormat, ResultSink, Session};
 use crate::error::{Error, SqlState};
 use crate::sql::exec::copy::{Decoder, Line};
-use crate::sql::exec::{Inserter, Run};
+use crate::sql::exec::{Inserter, Run, Step};
 use crate::sql::parser::Statement;
 use crate::sql::plan::{CopyFrom, PlanBody};
 use crate::sql::types::Value;
@@ -155,7 +155,11 @@ impl Session {
             let values = copy.values(plan, line)?;
             copy.run.set_params(values);
             let mut context = copy.run.context(txn, &self.gateway.client);
-            rows.extend(context.collect(&source).await?);
+            match &source.step {
+                // Without WHERE a line is one row of expressions, which needs no operator.
+                Step::Values(values) if values.len() == 1 => rows.push(context.evaluate(&values[0], &[]).await?),
+                _ => rows.extend(context.collect(&source).await?),
+            }
             origins.resize(rows.len(), line);
         }
         let mut context = copy.run.context(txn, &self.gateway.client);

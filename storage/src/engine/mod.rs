@@ -12,16 +12,19 @@
 //! | `memory.rs` | nodes without a directory, tests, simulation |
 //!
 //! `copy.rs` brings the state of one into another, for directories of format 1. `sample.rs` estimates the size of a span.
+//! `lookup.rs` reads many ascending keys.
 //!
 //! Readers see the newest batches; a scan sees the state of the moment when it began. Reads never block on writes.
 //!
 //! Invariant: the engine never knows what a key means.
 
+use crate::sorted::Block;
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
 
 mod copy;
 mod disk;
+mod lookup;
 mod lsm;
 mod memory;
 mod recall;
@@ -29,8 +32,8 @@ mod sample;
 #[cfg(test)]
 mod tests;
 pub(crate) use copy::copy;
-pub(crate) use disk::map_error;
 pub use disk::{DiskEngine, EngineSettings};
+pub use lookup::SortedLookup;
 pub use lsm::LsmEngine;
 pub use memory::MemoryEngine;
 pub use sample::Sample;
@@ -81,7 +84,10 @@ const MAX_KEY_BYTES: usize = u16::MAX as usize;
 
 /// Refuses keys that are not stored on disk.
 fn check_keys(ops: &[Op]) -> Result<(), Error> {
-    let mut keys = ops.iter().map(|(Op::Put { key, .. } | Op::Delete { key, .. })| key.len());
+    check_lengths(ops.iter().map(|(Op::Put { key, .. } | Op::Delete { key, .. })| key.len()))
+}
+
+fn check_lengths(mut keys: impl Iterator<Item = usize>) -> Result<(), Error> {
     let Some(bytes) = keys.find(|bytes| !(1..=MAX_KEY_BYTES).contains(bytes)) else {
         return Ok(());
     };
@@ -106,6 +112,14 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
 
     /// Applies all writes at once: visible together, surviving a crash together. Not yet durable.
     fn write(&self, ops: Vec<Op>) -> Result<(), Error>;
+
+    /// As [`Engine::write`], with blocks of pairs to put. No key of a block is written twice in the batch.
+    fn write_blocks(&self, blocks: Vec<(Keyspace, Block)>, mut ops: Vec<Op>) -> Result<(), Error> {
+        for (keyspace, block) in blocks {
+            ops.extend(block.pairs().map(|(key, value)| Op::Put { keyspace, key: key.into(), value: value.into() }));
+        }
+        self.write(ops)
+    }
 
     /// Makes every batch written so far durable.
     fn persist(&self) -> Result<(), Error>;

@@ -88,6 +88,11 @@ impl Recall {
         }
     }
 
+    /// Forgets keys that the batch which has begun writes in a block.
+    pub fn forget<'a>(&self, keys: impl Iterator<Item = &'a [u8]>) {
+        keys.for_each(|key| drop(self.values.remove(key)));
+    }
+
     /// Forgets everything; a batch has begun.
     pub fn clear(&self) {
         drop(self.filling.write());

@@ -14,9 +14,11 @@ pub mod local;
 mod membership;
 mod span_data;
 mod split;
+mod versions;
 pub use membership::{ChangeRefusal, MemberChange, ReplicaChange, raft_change};
 pub(crate) use span_data::delete_data;
 pub(crate) use split::create_right;
+pub use versions::NewVersions;
 
 /// Largest encoded [`Command`] that is proposed; larger writes go down in several.
 pub const MAX_COMMAND_BYTES: usize = 8 << 20;
@@ -91,7 +93,7 @@ pub struct Command {
     pub guards: Vec<Guard>,
     /// What is written if everything holds.
     pub ops: Vec<Op>,
-    /// A change of the range itself, applied in the same batch.
+    /// What else it does, in the same batch.
     pub admin: Option<Admin>,
 }
 
@@ -153,7 +155,7 @@ pub fn writes(engine: &dyn Engine, guards: Vec<Guard>, mut ops: Vec<Op>) -> Resu
     Ok(Ok(ops))
 }
 
-/// A change of the range itself.
+/// What a command does besides its ops.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Admin {
     /// Cuts the range at `key`: this range keeps `[start, key)`, the new range `right` gets `[key, end)` on the same
@@ -164,6 +166,9 @@ pub enum Admin {
         /// Id of the new range, from the directory.
         right: RangeId,
     },
+    /// Writes a block of versions. Its rows count as guards behind those of the command. Known since
+    /// [`Feature::LargeWrites`](crate::Feature::LargeWrites).
+    Versions(NewVersions),
 }
 
 /// What applying a proposal did.
@@ -192,4 +197,44 @@ pub enum Outcome {
     TooLarge,
     /// The store stopped.
     Stopped,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::codec;
+    use crate::sorted::BlockBuilder;
+
+    /// The table of an entry in `FORMAT.md`, field by field.
+    #[test]
+    fn a_command_has_the_documented_bytes() {
+        let (u32, u64) = (|number: u32| number.to_le_bytes().to_vec(), |number: u64| number.to_le_bytes().to_vec());
+        let text = |bytes: &[u8]| [u64(bytes.len() as u64), bytes.to_vec()].concat();
+        let moves = Expect::Moves { prefix: b"p".into(), keyspace: Keyspace::History, key: b"h".into() };
+        let expects = [Expect::Absent, Expect::Equals(b"e".into()), Expect::StartsWith(b"s".into()), moves];
+        let guards = expects.map(|expect| Guard { keyspace: Keyspace::Data, key: b"g".into(), expect }).to_vec();
+        let ops = vec![
+            Op::Put { keyspace: Keyspace::Record, key: b"k".into(), value: b"v".into() },
+            Op::Delete { keyspace: Keyspace::Local, key: b"d".into() },
+        ];
+        let fields = [
+            vec![u64(7), u64(9), u64(4)],
+            vec![u32(0), text(b"g"), u32(0)],
+            vec![u32(0), text(b"g"), u32(1), text(b"e")],
+            vec![u32(0), text(b"g"), u32(2), text(b"s")],
+            vec![u32(0), text(b"g"), u32(3), text(b"p"), u32(1), text(b"h")],
+            vec![u64(2), u32(0), u32(3), text(b"k"), text(b"v"), u32(1), u32(4), text(b"d")],
+        ];
+        let mut rows = BlockBuilder::default();
+        rows.push(b"r", &[b"w"]);
+        let versions = Admin::Versions(NewVersions { id: 6, rows: rows.finish().unwrap() });
+        for (admin, end) in [
+            (None, vec![vec![0]]),
+            (Some(Admin::Split { key: b"m".into(), right: RangeId(5) }), vec![vec![1], u32(0), text(b"m"), u64(5)]),
+            (Some(versions), vec![vec![1], u32(1), u64(6), u64(14), b"rw".into(), u32(1), u32(2), u32(1)]),
+        ] {
+            let command = Command { generation: 7, term: 9, guards: guards.clone(), ops: ops.clone(), admin };
+            assert_eq!(codec::encode(&command), [fields.concat(), end].concat().concat());
+        }
+    }
 }

@@ -119,7 +119,7 @@ impl Applier {
             }
             self.state(range)?.applied = applied;
             self.batch.ranges.insert(range, applied);
-            if self.batch.ops.len() >= BATCH_OPS || self.batch.bytes >= BATCH_BYTES {
+            if self.batch.ops.len() >= BATCH_OPS || self.batch.bytes >= BATCH_BYTES || !self.batch.blocks.is_empty() {
                 self.flush()?;
             }
         }
@@ -155,13 +155,20 @@ impl Applier {
         if command.generation != descriptor.generation && !planted("generation-unchecked") {
             return Ok((Outcome::GenerationMismatch(Box::new(descriptor.as_ref().clone())), None));
         }
-        if self.batch.has_touched(&command.guards) {
+        if self.batch.has_touched(&command.guards) || matches!(command.admin, Some(Admin::Versions(_))) {
             self.flush()?;
         }
+        let guards = command.guards.len();
         let ops = match range::writes(self.engine.as_ref(), command.guards, command.ops)? {
             Ok(ops) => ops,
             Err(guard) => return Ok((Outcome::GuardFailed { guard }, None)),
         };
+        if let Some(Admin::Versions(versions)) = &command.admin {
+            match versions.writes(self.engine.as_ref())? {
+                Ok(blocks) => self.batch.blocks = blocks,
+                Err(row) => return Ok((Outcome::GuardFailed { guard: guards + row }, None)),
+            }
+        }
         let applied = Outcome::Applied { index: position.index };
         let Some(Admin::Split { key, right }) = command.admin else {
             self.batch.extend(ops);
@@ -242,8 +249,8 @@ impl Applier {
         } else {
             batch.ops.extend(positions);
         }
-        if !batch.ops.is_empty() {
-            self.engine.write(batch.ops)?;
+        if !batch.ops.is_empty() || !batch.blocks.is_empty() {
+            self.engine.write_blocks(batch.blocks, batch.ops)?;
         }
         if !applied.is_empty() {
             self.views.apply(batch.descriptors, &applied);

@@ -2,7 +2,8 @@
 
 use super::event::ChangeOutcome;
 use crate::range::local::{self, Position};
-use crate::{Guard, Op, Outcome, RangeDescriptor, RangeId, Span};
+use crate::sorted::Block;
+use crate::{Guard, Keyspace, Op, Outcome, RangeDescriptor, RangeId, Span};
 use ahash::RandomState;
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
@@ -12,6 +13,8 @@ use tokio::sync::oneshot::Sender;
 #[derive(Debug)]
 pub(super) struct Batch {
     pub(super) ops: Vec<Op>,
+    /// Of one entry, which has the batch to itself.
+    pub(super) blocks: Vec<(Keyspace, Block)>,
     /// Bytes of the values in `ops`.
     pub(super) bytes: usize,
     /// Hashes of the keys in `ops`.
@@ -31,6 +34,7 @@ impl Default for Batch {
         let hasher = RandomState::with_seeds(1, 2, 3, 4);
         Batch {
             ops: Vec::new(),
+            blocks: Vec::new(),
             bytes: 0,
             touched: HashSet::with_hasher(hasher.clone()),
             hasher,

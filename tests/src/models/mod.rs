@@ -4,6 +4,7 @@
 //!   registers     one attempt's registers: the product's `step` and `Survey`, in two bytes each
 //!   three_phase   a coordinator and its terminators over two to four participants, with or without an arbiter
 //!   fast          one round, a gateway that tries a second attempt, a recoverer, registers that are collected
+//!   in_place      a large commit whose rows are written before the decision, a read, an undo
 //!   leases        promises up to a granted ID: leaders, grants, floors, a split, a change of voters
 //! ```
 //! Simulation draws executions; a model visits all of them, within bounds that each chapter names. Nothing is a message
@@ -23,6 +24,7 @@
 //! (`RefusedBelowFloor`).
 
 pub mod fast;
+pub mod in_place;
 pub mod leases;
 pub mod registers;
 pub mod three_phase;

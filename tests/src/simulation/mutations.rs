@@ -205,6 +205,27 @@ pub const MUTATIONS: &[Mutation] = &[
         within: Some(200),
     },
     Mutation {
+        name: "aborted-rows-seen",
+        what: "reads take rows of an aborted large commit for versions until they are undone",
+        workload: "large",
+        seed: Some(0),
+        within: Some(1_000),
+    },
+    Mutation {
+        name: "fill-id-unloaded",
+        what: "a new leader does not undo the rows of an aborted large commit",
+        workload: "large",
+        seed: Some(0),
+        within: Some(1_000),
+    },
+    Mutation {
+        name: "unfilled-recovered",
+        what: "recovery commits an attempt whose rows are not all written",
+        workload: "large",
+        seed: Some(0),
+        within: Some(1_000),
+    },
+    Mutation {
         name: "committed-unnoted",
         what: "a refresh finds nothing changed where a large transaction was committed",
         workload: "large",

@@ -67,7 +67,7 @@ impl Trips {
 /// Whether a request is a step of the commit protocol.
 fn commits(request: &Message) -> bool {
     if request.kind != kind::RANGE {
-        return false;
+        return request.kind == kind::RANGES;
     }
     let bytes = &request.payload;
     let request = quorate_net::codec::decode::<RangeRequest>(bytes, bytes.len() + 1);

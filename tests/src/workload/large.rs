@@ -1,5 +1,5 @@
-//! Pages that are written as a whole, and some of them with so much in them that their rows are resolved one by one after the
-//! commit.
+//! Pages that are written as a whole, some with so much in them that their rows are written in place, or resolved one by one
+//! after the commit. An index adds inserts and deletions.
 
 use super::{Client, Outcome, Workload, split_at};
 use parking_lot::Mutex;
@@ -8,8 +8,8 @@ use rand::RngExt;
 
 const PAGES: i64 = 4;
 const LINES: i64 = 3;
-/// Bytes of a line of a large page: together they are too much for one entry of the log.
-const LARGE: u32 = 400_000;
+/// Bytes of the lines of large pages: too much for a vote, and too much for the entry of a decision.
+const LARGE: [u32; 3] = [350_000, 350_000, 180_000];
 
 /// The workload.
 #[derive(Default)]
@@ -32,6 +32,7 @@ impl Workload for Large {
         connection
             .batch("CREATE TABLE line (id BIGINT PRIMARY KEY, mark BIGINT NOT NULL, visits INT NOT NULL, text TEXT)")
             .await?;
+        connection.batch("CREATE INDEX ON line (mark)").await?;
         let rows = (0..PAGES).flat_map(|page| (0..LINES).map(move |line| format!("({}, 0, 0, '')", page * 10 + line)));
         connection.batch(&format!("INSERT INTO line VALUES {}", rows.collect::<Vec<_>>().join(","))).await?;
         split_at(target, 0, "line", PAGES / 2 * 10).await;
@@ -43,7 +44,8 @@ impl Workload for Large {
         let lines = format!("id BETWEEN {page} AND {}", page + LINES - 1);
         match client.rng.random_range(0..100) {
             0..40 => {
-                let bytes = if client.rng.random_bool(0.25) { LARGE } else { 1 };
+                let bytes =
+                    if client.rng.random_bool(0.25) { LARGE[client.rng.random_range(0..LARGE.len())] } else { 1 };
                 let mark = {
                     let mut state = self.state.lock();
                     state.marks += 1;

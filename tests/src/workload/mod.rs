@@ -37,6 +37,7 @@ mod set;
 mod skew;
 mod tpcc;
 mod unique;
+mod wide;
 
 pub use clients::{Client, Clients, Outcome, PROTOCOLS};
 
@@ -44,7 +45,7 @@ use quorate_bench::target::{Target, TargetError};
 use std::sync::Arc;
 
 /// The names of the workloads.
-pub const NAMES: [&str; 16] = [
+pub const NAMES: [&str; 17] = [
     "bank",
     "list-append",
     "register",
@@ -61,6 +62,7 @@ pub const NAMES: [&str; 16] = [
     "large",
     "mutex",
     "schema",
+    "wide",
 ];
 
 /// The operations of clients, and the invariants to check.
@@ -105,6 +107,7 @@ pub fn named(name: &str) -> Arc<dyn Workload> {
         "schema" => Arc::new(schema::Schema::default()),
         "prepared" => Arc::new(prepared::Prepared::default()),
         "large" => Arc::new(large::Large::default()),
+        "wide" => Arc::new(wide::Wide::default()),
         "tpcc" => Arc::new(tpcc::Tpcc),
         _ => Arc::new(bank::Bank::default()),
     }

@@ -6,7 +6,12 @@ use quorate_storage::mutation::planted;
 use std::collections::BTreeMap;
 
 /// Acceptors at most; more would only add messages.
-const MAX_ACCEPTORS: usize = 5;
+pub const MAX_ACCEPTORS: usize = 5;
+
+/// Whether an attempt has so many participants that only its acceptors name them all.
+pub fn is_wide(participants: usize) -> bool {
+    participants > 16
+}
 
 /// What a proposal proposes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

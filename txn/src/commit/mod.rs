@@ -44,5 +44,5 @@
 mod decide;
 mod register;
 
-pub use decide::{Decision, Survey, Value, choose_acceptors, quorum, wants_arbiter};
+pub use decide::{Decision, MAX_ACCEPTORS, Survey, Value, choose_acceptors, is_wide, quorum, wants_arbiter};
 pub use register::{Core, Message, Step, step, step_arbiter};

@@ -22,6 +22,12 @@
 //! A *detached* attempt stops after the first phase, at a commit ID where all reads hold: its record ([`crate::detached`])
 //! decides, whichever node drives it.
 //!
+//! An attempt with reserved keys writes its rows between the first two phases, and is marked `foreign_reads` too.
+//!
+//! So is a *wide* one, of more than 16 participants, whose cost must grow no faster than their number. Its votes and its outcome
+//! travel in one call per node, and proposals go to the acceptors alone. Only their records name all participants. Any other
+//! participant recovers by asking the acceptors, and may forget a commit as soon as these know it.
+//!
 //! Invariant: PreCommit is sent only after every participant has voted yes and all reads were refreshed at C.
 //! Invariant: COMMIT or ABORT is told to a client only when a quorum of PRECOMMIT / PREABORT, a decided register, or a
 //! durable NO says so.
@@ -42,4 +48,5 @@ pub(crate) use outcome::unexpected;
 pub use outcome::{Abort, Coordinator};
 pub use pause::CommitPause;
 pub(crate) use terminate::Members;
-pub use three_phase::{Decision, Plan};
+pub(crate) use three_phase::Filler;
+pub use three_phase::{Decision, Plan, Shape};

@@ -2,6 +2,7 @@
 
 use super::pause::CommitPause;
 use crate::api::{Holding, RecordKey, Register, RegisterState, Reply, Request, TxnMeta};
+use crate::commit::is_wide;
 use crate::error::{Error, Result, RetryReason};
 use crate::oracle::OracleClient;
 use crate::router::{Answer, Route, Router};
@@ -9,7 +10,8 @@ use crate::trace::{Phase, Recorder};
 use crate::{Attempt, ReadSpan, TxnId, TxnStatus};
 use futures::future::{join_all, try_join_all};
 use quorate_net::{Backoff, Runtime};
-use quorate_storage::Span;
+use quorate_storage::{Feature, Span};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -185,19 +187,35 @@ impl Coordinator {
     pub(super) async fn tell_all(
         &self,
         attempt: Attempt,
-        participants: Vec<Vec<u8>>,
+        mut participants: Vec<Vec<u8>>,
         commit_id: Option<TxnId>,
     ) -> bool {
+        if is_wide(participants.len()) && self.router.version().has(Feature::LargeWrites) {
+            let mut replies = Box::pin(self.tell_by_node(attempt, &participants, commit_id)).await.into_iter();
+            participants.retain(|_| !matches!(replies.next(), Some(Some(Reply::Register(_)))));
+        }
         let tell = |part_key| self.tell(RecordKey { part_key, attempt }, commit_id);
         join_all(participants.into_iter().map(tell)).await.into_iter().all(|told| told)
     }
 
+    /// One try for all participants; their replies, as far as their ranges are known.
+    async fn tell_by_node(
+        &self,
+        attempt: Attempt,
+        participants: &[Vec<u8>],
+        commit_id: Option<TxnId>,
+    ) -> Vec<Option<Reply>> {
+        let mut requests = Vec::with_capacity(participants.len());
+        for part_key in participants {
+            let Ok(route) = self.router.locate(part_key).await else { break };
+            requests.push((route, outcome(RecordKey { part_key: part_key.clone(), attempt }, commit_id)));
+        }
+        self.router.send_many(requests).await
+    }
+
     async fn tell(&self, record: RecordKey, commit_id: Option<TxnId>) -> bool {
         let mut backoff = Backoff::new(Duration::from_millis(20), SLOWEST_SPREAD);
-        let make = || match commit_id {
-            Some(commit_id) => Request::DoCommit { record: record.clone(), commit_id },
-            None => Request::DoAbort { record: record.clone() },
-        };
+        let make = || outcome(record.clone(), commit_id);
         for _ in 0..MOST_SPREADS {
             match self.router.send_to_key(&record.part_key, make).await {
                 Ok(Reply::Failed(text)) => {
@@ -246,11 +264,20 @@ impl Coordinator {
     }
 }
 
+fn outcome(record: RecordKey, commit_id: Option<TxnId>) -> Request {
+    match commit_id {
+        Some(commit_id) => Request::DoCommit { record, commit_id },
+        None => Request::DoAbort { record },
+    }
+}
+
 /// Joins the parts that go to the same range; order of ranges is kept.
 fn group<T>(parts: Vec<(Arc<Route>, T)>) -> Vec<(Arc<Route>, Vec<T>)> {
     let mut groups: Vec<(Arc<Route>, Vec<T>)> = Vec::new();
+    let mut places = BTreeMap::new();
     for (route, part) in parts {
-        match groups.iter_mut().find(|(known, _)| known.descriptor.id == route.descriptor.id) {
+        let count = groups.len();
+        match groups.get_mut(*places.entry(route.descriptor.id).or_insert(count)) {
             Some((_, members)) => members.push(part),
             None => groups.push((route, vec![part])),
         }

@@ -9,7 +9,7 @@
 use super::arbiter::enlisting;
 use super::outcome::{Coordinator, Heard, register};
 use crate::api::{RecordKey, Register, RegisterState, Request, TxnMeta};
-use crate::commit::{Decision, Survey, Value};
+use crate::commit::{Decision, MAX_ACCEPTORS, Survey, Value, is_wide};
 use crate::error::Error;
 use crate::oracle::CommitIds;
 use crate::timing::{RECOVERY_ROUND, UNAVAILABLE_AFTER};
@@ -208,12 +208,18 @@ impl Round {
         let open = self.registers.values().any(|register| !register.state.is_decided());
         if open {
             let aborted = || register(RegisterState::Aborted, TxnId(0));
-            self.registers.extend(self.forgotten.iter().map(|part_key| (part_key.clone(), aborted())));
+            // The other participants of a wide attempt may forget a commit while some are still undecided.
+            let proves = |part_key: &&Vec<u8>| !is_wide(self.participants.len()) || self.acceptors.contains(part_key);
+            self.registers.extend(self.forgotten.iter().filter(proves).map(|part_key| (part_key.clone(), aborted())));
         }
     }
 
     /// Takes the members that registers name; whether that added any.
     fn learn_members(&mut self) -> bool {
+        // The lists come from a record then, and a participant of a wide attempt is not to ask all the others.
+        if self.acceptors.len() == MAX_ACCEPTORS {
+            return false;
+        }
         let before = self.members().len();
         if let Some(register) = self.registers.values().find(|register| !register.participants.is_empty()) {
             self.participants.clone_from(&register.participants);

@@ -13,6 +13,7 @@ use crate::router::Route;
 use crate::timing::COORDINATOR_HEARTBEAT;
 use crate::trace::{Event, Phase, Recorder};
 use crate::{Attempt, Ballot, ReadSpan, TxnId};
+use async_trait::async_trait;
 use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt};
 use quorate_storage::Span;
@@ -34,7 +35,7 @@ pub struct Plan {
     meta: TxnMeta,
     prepares: Vec<(Arc<Route>, Prepare)>,
     reads: Vec<ReadSpan>,
-    changes_catalog: bool,
+    shape: Shape,
     /// What the transaction knew of the catalog: the newest change, and what of it must be unchanged.
     catalog: (TxnId, Vec<ReadSpan>),
     participants: Vec<Vec<u8>>,
@@ -44,6 +45,23 @@ pub struct Plan {
     drawn: Option<CommitIds>,
     /// Locks that the transaction must still have.
     locks: Vec<(Span, Holding)>,
+}
+
+/// What sets an attempt apart from an ordinary one.
+#[derive(Debug, Default)]
+pub struct Shape {
+    pub changes_catalog: bool,
+    /// See [`crate::commit::is_wide`].
+    pub wide: bool,
+    /// The part keys of the participants that have reserved keys, and where these lie.
+    pub reserved: Vec<(Vec<u8>, Span)>,
+}
+
+/// The rows of an attempt that has reserved keys.
+#[async_trait]
+pub(crate) trait Filler: Sync {
+    /// Writes them under `id`; returns when all are applied.
+    async fn fill(&self, reserved: &[(Vec<u8>, Span)], id: TxnId, recorder: &Recorder) -> Result<()>;
 }
 
 /// How an attempt ended.
@@ -64,17 +82,22 @@ impl Plan {
         (mut prepares, arbiter): (Vec<(Arc<Route>, Prepare)>, Option<Vec<u8>>),
         outside: Vec<ReadSpan>,
         catalog: (TxnId, Vec<ReadSpan>),
-        changes_catalog: bool,
+        shape: Shape,
     ) -> Plan {
+        let changes_catalog = shape.changes_catalog;
         let participants: Vec<Vec<u8>> = prepares.iter().map(|(_, prepare)| prepare.part_key.clone()).collect();
         let acceptors = choose_acceptors(&participants, arbiter.clone());
         let reserve = arbiter.map(|part_key| enlisting(part_key, meta.attempt, &participants, &acceptors));
         // Nodes of older releases take no reads of other ranges into their records.
         let is_told = catalog.1.iter().all(ReadSpan::is_of_definition);
+        let is_unfilled = !shape.reserved.is_empty() && !planted("unfilled-recovered");
         for (_, prepare) in &mut prepares {
-            prepare.participants.clone_from(&participants);
+            prepare.participants = match shape.wide && !acceptors.contains(&prepare.part_key) {
+                true => acceptors.iter().chain([&prepare.part_key]).cloned().collect(),
+                false => participants.clone(),
+            };
             prepare.acceptors.clone_from(&acceptors);
-            prepare.foreign_reads = changes_catalog || !outside.is_empty();
+            prepare.foreign_reads = changes_catalog || !outside.is_empty() || shape.wide || is_unfilled;
             // Otherwise recovery looks at what was relied on, not at how new the catalog is.
             prepare.catalog_id = (changes_catalog || !is_told).then_some(catalog.0);
         }
@@ -84,7 +107,7 @@ impl Plan {
             first.reads.extend(catalog.1.iter().cloned());
         }
         let (drawn, locks) = (None, Vec::new());
-        Plan { meta, prepares, reads, changes_catalog, catalog, participants, acceptors, reserve, drawn, locks }
+        Plan { meta, prepares, reads, shape, catalog, participants, acceptors, reserve, drawn, locks }
     }
 
     /// The same for a transaction that was granted these locks.
@@ -96,7 +119,8 @@ impl Plan {
     /// The same for an attempt for which a commit ID was drawn along with its S.
     #[must_use]
     pub fn drawn(self, drawn: Option<CommitIds>) -> Plan {
-        Plan { drawn, ..self }
+        // Rows in place must lie above the floor of any collection that began before the votes.
+        Plan { drawn: drawn.filter(|_| self.shape.reserved.is_empty()), ..self }
     }
 
     /// The same for an attempt that the record under `detached` decides.
@@ -122,8 +146,12 @@ impl Coordinator {
     ///
     /// # Errors
     /// [`Error::Ambiguous`] when the deciding quorum cannot be reached.
-    pub(crate) async fn commit(&self, plan: Plan, recorder: &Recorder) -> Result<Decision> {
-        let bound = match self.votes(&plan.prepares, Phase::CanCommit, Request::CanCommit, recorder).await {
+    pub(crate) async fn commit(&self, plan: Plan, filler: &dyn Filler, recorder: &Recorder) -> Result<Decision> {
+        let votes = match plan.shape.wide {
+            true => self.votes_by_node(&plan.prepares, recorder).await,
+            false => self.votes(&plan.prepares, Phase::CanCommit, Request::CanCommit, recorder).await,
+        };
+        let bound = match votes {
             Ok(bound) => bound,
             Err(Refusal::No(abort)) => {
                 self.spread(plan.attempt(), plan.participants, None);
@@ -132,29 +160,47 @@ impl Coordinator {
             Err(Refusal::Open(abort)) => return self.end_plan(&plan, abort, recorder).await,
         };
         self.pause_if_armed(plan.attempt(), &plan.participants).await;
-        match self.fix_commit_id(&plan, bound, recorder).await {
+        match self.complete(&plan, bound, filler, recorder).await {
             Ok(commit_id) => self.pre_commit(&plan, commit_id, recorder).await,
             Err(abort) => self.pre_abort(&plan, abort, recorder).await,
         }
     }
 
-    /// The first phase of a detached attempt: all participants have voted yes, and all reads hold at the ID that is
-    /// returned. The commit at that ID cannot be refused any more: intents protect the writes, promises the reads, and
-    /// every later leader's floor is above it. Nothing is proposed.
-    pub(crate) async fn prepare(&self, plan: &Plan, recorder: &Recorder) -> Result<TxnId, Abort> {
+    /// The first phase of a detached attempt: all have voted yes, and all reads hold at the ID that is returned.
+    /// The commit at that ID cannot be refused any more: intents protect the writes, promises the reads, and every
+    /// later leader's floor is above it. Nothing is proposed.
+    pub(crate) async fn prepare(&self, plan: &Plan, filler: &dyn Filler, recorder: &Recorder) -> Result<TxnId, Abort> {
         match self.votes(&plan.prepares, Phase::CanCommit, Request::CanCommit, recorder).await {
-            Ok(bound) => self.fix_commit_id(plan, bound, recorder).await,
+            Ok(bound) => self.complete(plan, bound, filler, recorder).await,
             Err(Refusal::No(abort) | Refusal::Open(abort)) => Err(abort),
         }
     }
 
-    /// Between the phases: a commit ID not below `bound` at which everything that was read is still valid.
+    /// Between the phases: fixes the commit ID, and has the rows of reserved keys written.
+    async fn complete(
+        &self,
+        plan: &Plan,
+        bound: TxnId,
+        filler: &dyn Filler,
+        recorder: &Recorder,
+    ) -> Result<TxnId, Abort> {
+        let fill = |id| self.with_signs_of_life(plan, filler.fill(&plan.shape.reserved, id, recorder));
+        let has_rows = !plan.shape.reserved.is_empty();
+        if has_rows && plan.shape.changes_catalog {
+            // The rows are private, and all statements of the cluster wait once the commit ID is drawn.
+            let ids = self.oracle.commit_id(TxnId(bound.0.saturating_sub(1))).await.map_err(aborted)?;
+            fill(ids.commit_id).await.map_err(aborted)?;
+            return self.fix_commit_id(plan, TxnId(ids.commit_id.0 + 1), recorder).await;
+        }
+        let commit_id = self.fix_commit_id(plan, bound, recorder).await?;
+        if has_rows {
+            fill(commit_id).await.map_err(aborted)?;
+        }
+        Ok(commit_id)
+    }
+
+    /// A commit ID not below `bound` at which everything that was read is still valid.
     async fn fix_commit_id(&self, plan: &Plan, bound: TxnId, recorder: &Recorder) -> Result<TxnId, Abort> {
-        let aborted = |error: Error| match error {
-            Error::Retry(reason) => Abort::Conflict(reason),
-            Error::TooOld { floor, .. } => Abort::TooOld { floor },
-            _ => Abort::Conflict(RetryReason::Aborted),
-        };
         let at = recorder.now();
         let ids = self.commit_ids(plan, bound).await.map_err(aborted)?;
         recorder.note(at, Event::CommitId(ids.commit_id));
@@ -191,7 +237,8 @@ impl Coordinator {
             if let Some(done) = self.runtime().timeout(COORDINATOR_HEARTBEAT, work.as_mut()).await {
                 return done;
             }
-            for (_, prepare) in &plan.prepares {
+            // Of a wide attempt, the announcements of its gateway tell each node once.
+            for (_, prepare) in plan.prepares.iter().filter(|_| !plan.shape.wide) {
                 let record = RecordKey { part_key: prepare.part_key.clone(), attempt: plan.meta.attempt };
                 let coordinator = self.clone();
                 self.router.tasks().spawn(async move {
@@ -206,7 +253,7 @@ impl Coordinator {
     async fn commit_ids(&self, plan: &Plan, bound: TxnId) -> Result<CommitIds> {
         let above = plan.meta.read_id.max(TxnId(bound.0.saturating_sub(1)));
         match plan.drawn.filter(|drawn| drawn.commit_id > above) {
-            _ if plan.changes_catalog => self.oracle.catalog_commit_id(above).await,
+            _ if plan.shape.changes_catalog => self.oracle.catalog_commit_id(above).await,
             Some(drawn) => Ok(drawn),
             None => self.oracle.commit_id(above).await,
         }
@@ -246,7 +293,8 @@ impl Coordinator {
         let attempt = plan.attempt();
         let phase = if matches!(value, Value::Commit(_)) { Phase::PreCommit } else { Phase::PreAbort };
         let mut waiting: FuturesUnordered<BoxFuture<'static, (Vec<u8>, Option<Heard>)>> = FuturesUnordered::new();
-        for part_key in plan.participants.iter().cloned() {
+        let deciding = if plan.shape.wide { &plan.acceptors } else { &plan.participants };
+        for part_key in deciding.iter().cloned() {
             let (coordinator, make, recorder) = (self.clone(), make.clone(), recorder.clone());
             waiting.push(Box::pin(async move {
                 let record = RecordKey { part_key, attempt };
@@ -313,5 +361,17 @@ impl Coordinator {
         let commit_id = if let Decision::Committed(commit_id) = decision { Some(commit_id) } else { None };
         recorder.note(at, Event::Terminated { commit_id });
         Ok(decision)
+    }
+}
+
+/// What an error between the phases makes of the attempt.
+fn aborted(error: Error) -> Abort {
+    match error {
+        Error::Retry(reason) => Abort::Conflict(reason),
+        Error::TooOld { floor, .. } => Abort::TooOld { floor },
+        error => {
+            tracing::info!(%error, "a commit is given up after its votes");
+            Abort::Conflict(RetryReason::Aborted)
+        }
     }
 }

@@ -4,7 +4,7 @@ use super::outcome::{Abort, Coordinator};
 use crate::api::{Prepare, RegisterState, Reply, Request};
 use crate::error::RetryReason;
 use crate::router::{Answer, Delivery, Route};
-use crate::timing::VOTE_TIMEOUT;
+use crate::timing::{VOTE_TIMEOUT, WIDE_VOTE_TIMEOUT};
 use crate::trace::{Phase, Recorder};
 use crate::{Attempt, TxnId};
 use futures::future::try_join_all;
@@ -43,11 +43,37 @@ impl Coordinator {
         // Those that have a way to go leave first: what is evaluated here keeps none of them waiting.
         let (here, away): (Vec<_>, Vec<_>) =
             prepares.iter().partition(|(route, _)| self.router.is_local(route.descriptor.id));
-        match self.runtime().timeout(VOTE_TIMEOUT, try_join_all(away.into_iter().chain(here).map(vote))).await {
-            Some(votes) => votes.map(|bounds| bounds.into_iter().max().unwrap_or_default()),
-            None => Err(Refusal::Open(Abort::Conflict(RetryReason::Aborted))),
-        }
+        greatest_bound(self.runtime().timeout(VOTE_TIMEOUT, try_join_all(away.into_iter().chain(here).map(vote))).await)
     }
+
+    /// The same for the CanCommit of a wide attempt.
+    pub(super) async fn votes_by_node(
+        &self,
+        prepares: &[(Arc<Route>, Prepare)],
+        recorder: &Recorder,
+    ) -> Result<TxnId, Refusal> {
+        recorder.round();
+        let at = recorder.now();
+        let requests = prepares.iter().map(|(route, prepare)| (Arc::clone(route), Request::CanCommit(prepare.clone())));
+        let sending = self.router.send_many(requests.collect());
+        let vote = |(place, reply): (usize, Option<Reply>)| async move {
+            let (route, prepare) = &prepares[place];
+            let delivery = match reply {
+                Some(reply) => Delivery { answer: Answer::Reply(reply), in_doubt: false, calls: 0 },
+                None => self.router.send(route, || Request::CanCommit(prepare.clone())).await,
+            };
+            recorder.answered(at, Phase::CanCommit, (route.descriptor.id, &prepare.part_key), &delivery);
+            vote_in(delivery, prepare)
+        };
+        let votes = async { try_join_all(sending.await.into_iter().enumerate().map(vote)).await };
+        greatest_bound(self.runtime().timeout(WIDE_VOTE_TIMEOUT, votes).await)
+    }
+}
+
+/// `votes` are `None` if their time ran out.
+fn greatest_bound(votes: Option<Result<Vec<TxnId>, Refusal>>) -> Result<TxnId, Refusal> {
+    let bounds = votes.ok_or(Refusal::Open(Abort::Conflict(RetryReason::Aborted)))??;
+    Ok(bounds.into_iter().max().unwrap_or_default())
 }
 
 /// All votes of an attempt are written on the same nodes, at the same time; `None` if they are not.

@@ -12,10 +12,13 @@
 
 use super::{Keys, Own};
 use crate::api::{RecordKey, RegisterState};
+use crate::commit::Core;
 use crate::mvcc::Unresolved;
+use crate::record::Header;
 use crate::{Attempt, StartId, TxnId};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
+use quorate_storage::sorted::Block;
 use quorate_storage::store::Siblings;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -42,9 +45,23 @@ pub struct Holder {
     pub siblings: Option<Siblings>,
     /// Its keys in this range.
     pub keys: Keys,
+    /// The ID of the rows under its reserved keys, once there may be any.
+    pub fill_id: Option<TxnId>,
 }
 
 impl Holder {
+    /// The holder of `keys` whose register is as in `header`.
+    pub fn new(record: RecordKey, header: &Header, keys: Keys) -> Holder {
+        let Core { state, min_commit_id, commit_id, .. } = header.core;
+        let (start, commit_id) = (header.start, (commit_id > TxnId(0)).then_some(commit_id));
+        Holder { record, start, state, min_commit_id, commit_id, detached: false, siblings: None, keys, fill_id: None }
+    }
+
+    /// The ID of rows that have to be undone.
+    pub fn aborted_id(&self) -> Option<TxnId> {
+        self.fill_id.filter(|_| self.state == RegisterState::Aborted)
+    }
+
     /// Reads below it need not wait.
     pub fn visible_from(&self) -> TxnId {
         self.commit_id.unwrap_or(self.min_commit_id)
@@ -126,7 +143,7 @@ impl Intents {
         let few = self.by_key.range::<[u8], _>(super::bounds(span));
         let few = few.filter_map(|(key, id)| Some((key.as_slice(), self.holders.get(id)?)));
         let large = self.large.iter().filter_map(|id| self.holders.get(id)).filter(move |holder| blocks(holder));
-        let large = large.flat_map(move |holder| holder.keys.within(span).map(move |key| (key.as_slice(), holder)));
+        let large = large.flat_map(move |holder| holder.keys.within(span).map(move |key| (key, holder)));
         few.filter(move |(_, holder)| blocks(holder)).chain(large)
     }
 
@@ -140,13 +157,13 @@ impl Intents {
         let known = self.holders.remove(&id).map(|known| known.keys).unwrap_or_default();
         let news = std::mem::replace(&mut holder.keys, known);
         if !self.large.contains(&id) {
-            if holder.keys.len() + news.len() > FEW {
+            if holder.keys.len() + news.len() > FEW || !news.blocks().is_empty() {
                 for key in holder.keys.iter() {
                     self.by_key.remove(key);
                 }
                 self.large.push(id);
             } else {
-                self.by_key.extend(news.iter().map(|key| (key.clone(), id)));
+                self.by_key.extend(news.iter().map(|key| (key.to_vec(), id)));
             }
         }
         holder.keys.add(news);
@@ -172,6 +189,34 @@ impl Intents {
                 self.tell_readers();
             }
         }
+    }
+
+    /// Notes the ID of the rows that a holder writes in place; `false` if it is not prepared for that.
+    pub fn begin_fill(&mut self, record: &RecordKey, id: TxnId) -> bool {
+        let holder = self.by_record.get(record).and_then(|id| self.holders.get_mut(id));
+        let prepared = holder.filter(|holder| holder.state == RegisterState::Prepared && holder.min_commit_id <= id);
+        prepared.is_some_and(|holder| !holder.keys.blocks().is_empty() && *holder.fill_id.get_or_insert(id) == id)
+    }
+
+    /// The blocks of a decided holder that are released next, `most` at most: from the first one that a writer waits for.
+    pub fn next_blocks(&self, record: &RecordKey, most: usize) -> Vec<Block> {
+        let Some(blocks) = self.get(record).map(|holder| holder.keys.blocks()) else { return Vec::new() };
+        let wanted = self.by_record.get(record).and_then(|id| self.wanted.get(id)?.first());
+        let from = wanted.filter(|key| blocks.around(key).is_some()).cloned().unwrap_or_default();
+        blocks.overlapping(&Span { start: from, ..Span::all() }).iter().take(most).cloned().collect()
+    }
+
+    /// Some blocks of a decided holder are released; other keys are left.
+    pub fn release(&mut self, record: &RecordKey, blocks: &[Block]) {
+        if let Some(holder) = self.by_record.get(record).and_then(|id| self.holders.get_mut(id)) {
+            blocks.iter().for_each(|block| holder.keys.release(block));
+        }
+        self.free(record, &[]);
+    }
+
+    /// Whether any attempt but `own` holds a key in `span`.
+    pub fn foreign_within(&self, span: &Span, own: Own) -> bool {
+        self.holders().any(|holder| !own.contains(&holder.record.attempt) && holder.keys.within(span).next().is_some())
     }
 
     /// Forgets a resolved holder; its keys are free.
@@ -224,7 +269,7 @@ impl Intents {
         let Some((id, holder)) = id.and_then(|id| Some((id, self.holders.get(id)?))) else { return (Vec::new(), true) };
         let next: Vec<Vec<u8>> = match self.wanted.get(id).filter(|wanted| !wanted.is_empty()) {
             Some(wanted) => wanted.iter().take(most).cloned().collect(),
-            None => holder.keys.iter().take(most).cloned().collect(),
+            None => holder.keys.single().take(most).map(<[u8]>::to_vec).collect(),
         };
         let all = next.len() == holder.keys.len();
         (next, all)
@@ -238,10 +283,11 @@ impl Intents {
     fn tell_readers(&mut self) {
         let committed = self.holders.values().filter(|holder| holder.state == RegisterState::Committed);
         let spans = committed.filter_map(|holder| {
-            let span = Span { start: holder.keys.first()?.clone(), end: Span::point(holder.keys.last()?).end };
+            let span = Span::new(holder.keys.single().next()?, Span::point(holder.keys.single().next_back()?).end);
             Some((holder.record.attempt, holder.commit_id?, span))
         });
-        self.unresolved = Unresolved::new(spans).map(Arc::new);
+        let aborted = self.holders().filter_map(Holder::aborted_id).collect();
+        self.unresolved = Unresolved::with_aborted(Unresolved::new(spans), aborted).map(Arc::new);
     }
 
     /// All holders.
@@ -264,6 +310,7 @@ mod tests {
             commit_id: None,
             detached: false,
             siblings: None,
+            fill_id: None,
             keys: keys.map(|key| key.to_be_bytes().to_vec()).collect::<Vec<_>>().into(),
         }
     }

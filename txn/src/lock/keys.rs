@@ -1,55 +1,77 @@
-//! The keys that one attempt holds: runs in order, one for each chunk that was laid.
+//! The keys that one attempt holds: runs in order, one for each chunk of intents, and blocks of reserved keys.
 //!
 //! A large transaction has millions. They stay in the lists that they came in, and leave from the front as their intents are
 //! resolved; nothing is done key by key as long as chunks ascend.
 
 use quorate_storage::Span;
+use quorate_storage::sorted::{Block, Disjoint, KeyBounds};
 use smallvec::{SmallVec, smallvec};
 use std::collections::VecDeque;
 
 type Run = VecDeque<Vec<u8>>;
 
-/// Keys in order, each once.
+/// A set of keys.
 #[derive(Clone, Debug, Default)]
 pub struct Keys {
     /// Ascending, apart from each other; none is empty.
     runs: SmallVec<[Run; 1]>,
+    blocks: Disjoint<Block>,
 }
 
 impl From<Vec<Vec<u8>>> for Keys {
     /// `keys` ascend.
     fn from(keys: Vec<Vec<u8>>) -> Keys {
-        if keys.is_empty() { Keys::default() } else { Keys { runs: smallvec![keys.into()] } }
+        if keys.is_empty() { Keys::default() } else { Keys { runs: smallvec![keys.into()], ..Keys::default() } }
     }
 }
 
 impl Keys {
+    /// The keys of a reservation.
+    pub fn reserved(block: Block) -> Keys {
+        let mut keys = Keys::default();
+        keys.blocks.insert(block);
+        keys
+    }
+
     /// Whether there are none.
     pub fn is_empty(&self) -> bool {
-        self.runs.is_empty()
+        self.runs.is_empty() && self.blocks.is_empty()
     }
 
     /// How many there are.
     pub fn len(&self) -> usize {
-        self.runs.iter().map(Run::len).sum()
+        self.runs.iter().map(Run::len).chain(self.blocks.iter().map(Block::count)).sum()
     }
 
-    /// The least.
-    pub fn first(&self) -> Option<&Vec<u8>> {
-        self.runs.first()?.front()
+    /// The least key.
+    pub fn first(&self) -> Option<&[u8]> {
+        self.single().take(1).chain(self.blocks.first().map(Block::first_key)).min()
     }
 
-    /// The greatest.
-    pub fn last(&self) -> Option<&Vec<u8>> {
-        self.runs.last()?.back()
+    /// The greatest key.
+    pub fn last(&self) -> Option<&[u8]> {
+        self.single().next_back().max(self.blocks.last().map(Block::last_key))
     }
 
-    /// All of them, ascending.
-    pub fn iter(&self) -> impl Iterator<Item = &Vec<u8>> {
-        self.runs.iter().flatten()
+    pub fn iter(&self) -> impl Iterator<Item = &[u8]> {
+        self.single().chain(self.blocks.iter().flat_map(Block::keys))
     }
 
-    /// All of them in few pieces.
+    /// Those that have an intent of their own, ascending.
+    pub fn single(&self) -> impl DoubleEndedIterator<Item = &[u8]> {
+        self.runs.iter().flatten().map(Vec::as_slice)
+    }
+
+    /// Those that are reserved.
+    pub fn blocks(&self) -> &Disjoint<Block> {
+        &self.blocks
+    }
+
+    pub fn release(&mut self, block: &Block) {
+        self.blocks.remove(block.first_key());
+    }
+
+    /// Those that have an intent of their own, in few pieces.
     pub fn slices(&self) -> impl Iterator<Item = &[Vec<u8>]> {
         self.runs.iter().flat_map(|run| <[_; 2]>::from(run.as_slices()))
     }
@@ -57,18 +79,26 @@ impl Keys {
     /// Whether `key` is one of them.
     pub fn contains(&self, key: &[u8]) -> bool {
         self.runs.get(self.run_up_to(key)).is_some_and(|run| place(run, key).is_ok())
+            || self.blocks.around(key).is_some_and(|block| block.find(key).is_some())
     }
 
-    /// Those in `span`, ascending.
-    pub fn within(&self, span: &Span) -> impl Iterator<Item = &Vec<u8>> {
+    /// Those in `span`.
+    pub fn within(&self, span: &Span) -> impl Iterator<Item = &[u8]> {
+        let blocks = self.blocks.overlapping(span).iter();
+        let reserved = blocks.flat_map(move |block| block.within(span).map(|place| block.key(place)));
         let (start, end) = (span.start.clone(), span.end.clone());
         let runs = self.runs[self.run_up_to(&start)..].iter();
         let inside = runs.flat_map(move |run| run.range(place(run, &start).unwrap_or_else(|next| next)..));
-        inside.take_while(move |key| **key < end)
+        inside.take_while(move |key| **key < end).map(Vec::as_slice).chain(reserved)
     }
 
     /// Adds keys, some of which may be here already.
     pub fn add(&mut self, keys: Keys) {
+        for block in keys.blocks.iter() {
+            if self.blocks.has_room_for(block) {
+                self.blocks.insert(block.clone());
+            }
+        }
         for mut run in keys.runs {
             let (Some(first), Some(last)) = (run.front(), run.back()) else { continue };
             let at = self.run_up_to(first);
@@ -138,14 +168,14 @@ mod tests {
                 }
             }
             prop_assert_eq!((held.len(), held.is_empty()), (model.len(), model.is_empty()));
-            prop_assert_eq!(held.iter().cloned().collect::<Vec<_>>(), keys(&model));
+            prop_assert_eq!(held.iter().collect::<Vec<_>>(), keys(&model));
             prop_assert_eq!(held.slices().flatten().cloned().collect::<Vec<_>>(), keys(&model));
             let expected = keys(&model);
-            prop_assert_eq!((held.first(), held.last()), (expected.first(), expected.last()));
+            prop_assert_eq!((held.first(), held.last()), (expected.first().map(Vec::as_slice), expected.last().map(Vec::as_slice)));
             prop_assert!((0..60).all(|key| held.contains(&[key]) == model.contains(&key)));
             let inside: BTreeSet<u8> = model.into_iter().filter(|key| span.0 <= *key && *key < span.1).collect();
             let span = Span::new([span.0], [span.1]);
-            prop_assert_eq!(held.within(&span).cloned().collect::<Vec<_>>(), keys(&inside));
+            prop_assert_eq!(held.within(&span).collect::<Vec<_>>(), keys(&inside));
         }
     }
 }

@@ -12,6 +12,7 @@ use crate::api::Write;
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
 use quorate_storage::Span;
+use quorate_storage::sorted::Block;
 use std::collections::BTreeMap;
 
 /// A write under way.
@@ -60,6 +61,8 @@ pub struct Latches {
     held: BTreeMap<Vec<u8>, (Latch, u64)>,
     /// Oldest first; no list is empty.
     proposed: BTreeMap<Vec<u8>, Vec<UnderWay>>,
+    /// Keys that are being reserved, under the latch of their record.
+    blocks: Vec<(Vec<u8>, Block, Latch)>,
     /// How many were ever taken.
     taken: u64,
 }
@@ -72,7 +75,23 @@ impl Latches {
 
     /// Whether `key` is latched: the newest version may be about to be replaced.
     pub fn is_evaluated(&self, key: &[u8]) -> bool {
-        self.held.contains_key(key)
+        self.latch_of(key).is_some()
+    }
+
+    fn latch_of(&self, key: &[u8]) -> Option<&Latch> {
+        let in_block = || self.blocks.iter().find_map(|(_, keys, latch)| keys.find(key).map(|_| latch));
+        self.held.get(key).map(|(latch, _)| latch).or_else(in_block)
+    }
+
+    /// Latches `keys`, which the caller has seen free, for as long as it holds the latch of `record`.
+    pub fn take_block(&mut self, record: Vec<u8>, keys: Block, latch: Latch) {
+        self.blocks.push((record, keys, latch));
+    }
+
+    /// Unlatches the block that was taken with the latch of `record`, if there is one.
+    pub fn release_block(&mut self, record: &[u8]) -> Option<Block> {
+        let place = self.blocks.iter().position(|(of, ..)| of == record)?;
+        Some(self.blocks.remove(place).1)
     }
 
     /// The newest version of `key` that is not applied yet.
@@ -88,7 +107,7 @@ impl Latches {
 
     /// Whether the next attempt after `before` finds `key` latched, other than by a claim for it.
     pub fn is_held_besides(&self, key: &[u8], before: Option<Attempt>) -> bool {
-        self.held.get(key).is_some_and(|(latch, _)| !latch.is_claim_of(before)) || self.proposed.contains_key(key)
+        self.latch_of(key).is_some_and(|latch| !latch.is_claim_of(before)) || self.proposed.contains_key(key)
     }
 
     /// Whether nothing is latched.
@@ -98,12 +117,16 @@ impl Latches {
 
     /// Whether a read of `key` at `at` must wait.
     pub fn blocks_key(&self, key: &[u8], at: TxnId) -> bool {
-        self.held.get(key).is_some_and(|(latch, _)| latch.at <= at)
+        self.latch_of(key).is_some_and(|latch| latch.at <= at)
             || self.proposed.get(key).is_some_and(|versions| versions[0].version.id <= at)
     }
 
     /// A key of `span` for which a read at `at` must wait, but for latches of `own` attempts.
     pub fn blocks_span(&self, span: &Span, at: TxnId, own: Own) -> Option<&[u8]> {
+        let mut blocks = self.blocks.iter().filter(|(.., latch)| latch.at <= at && !own.contains(&latch.attempt));
+        if let Some(key) = blocks.find_map(|(_, keys, _)| Some(keys.key(keys.within(span).next()?))) {
+            return Some(key);
+        }
         let mut latched = self.held.range::<[u8], _>(super::bounds(span));
         let found = latched.find(|(_, (latch, _))| latch.at <= at && !own.contains(&latch.attempt));
         let foreign = |one: &UnderWay| one.version.id <= at && !own.contains(&one.version.attempt);

@@ -16,7 +16,7 @@ use super::Ticket;
 use crate::api::{Holding, LockMode};
 use crate::{Attempt, StartId};
 use bincode::{Decode, Encode};
-use quorate_storage::RangeId;
+use quorate_storage::{RangeId, Span};
 use smallvec::SmallVec;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -150,6 +150,12 @@ impl LockTable {
         let is_own = |hold: &Hold| hold.owner.start == own;
         entry.holders.iter().any(|hold| !is_own(hold) && hold.mode.conflicts(LockMode::NoKeyUpdate))
             && !entry.holders.iter().any(is_own)
+    }
+
+    /// Whether a transaction other than `own` has locked a key in `span`.
+    pub fn foreign_within(&self, span: &Span, own: StartId) -> bool {
+        let mut locked = self.keys.range::<[u8], _>(super::bounds(span));
+        locked.any(|(_, entry)| entry.holders.iter().any(|hold| hold.owner.start != own))
     }
 
     /// Takes a waiting request out of its queue.

@@ -92,7 +92,8 @@ impl Sweep {
             at.tombstone = at.tombstone.filter(|id| *id <= self.floor);
         }
         let newer = at.newer.replace(id);
-        Ok(newer.is_some_and(|newer| newer <= self.floor))
+        // An undo may have made this very version the newest again since the walk began.
+        Ok(newer.is_some_and(|newer| id < newer && newer <= self.floor))
     }
 
     /// Whether the step makes progress if it ends here.

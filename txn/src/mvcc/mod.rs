@@ -11,8 +11,8 @@
 //! never steps over old versions. A commit replaces it and moves it to History in the same batch; a reader that finds
 //! a version above its ID in Data therefore finds the one it wants in History, whatever happens in between.
 //!
-//! Only committed versions are in here; intents have a keyspace of their own. For a while after the commit of a large
-//! transaction, some of them stand for versions (`unresolved.rs`).
+//! Intents have a keyspace of their own. A large commit writes its versions before it is decided, under keys that it has
+//! reserved. Until such an attempt is cleaned up, reads apply its outcome themselves (`unresolved.rs`).
 //!
 //! Old versions, and tombstones that are the newest version for long, are garbage once nobody may read so far back.
 //!
@@ -28,7 +28,7 @@ mod write;
 pub use collect::{Garbage, Sweep};
 pub use read::{Limits, Looked, Scanned, Tombstones, Versions, newest};
 pub use unresolved::Unresolved;
-pub use version::{Version, decode_history, decode_newest, encode_newest, history_id, newest_id};
+pub use version::{Version, decode_history, decode_newest, encode_newest, history_id, is_version, newest_id, push_row};
 pub use write::Batch;
 
 #[cfg(test)]

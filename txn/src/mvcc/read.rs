@@ -4,7 +4,7 @@ use super::unresolved::Unresolved;
 use super::version::{self, Version};
 use crate::TxnId;
 use bytes::Bytes;
-use quorate_storage::engine::{Pair, Pairs};
+use quorate_storage::engine::{EngineView, Pair, Pairs};
 use quorate_storage::{Engine, Error, Keyspace, Span, keys};
 use std::cmp::Ordering;
 use std::iter::Peekable;
@@ -183,8 +183,18 @@ impl<'a> Versions<'a> {
             None => None,
         };
         let stored = self.engine.get(Keyspace::Data, key)?;
-        let stored = stored.map(|stored| version::decode_newest(&stored)).transpose()?;
-        Ok(Top::of(intent, stored))
+        let stored = stored.map(|stored| self.unless_aborted(key, &stored)).transpose()?;
+        Ok(Top::of(intent, stored.flatten()))
+    }
+
+    /// The version in a Data value, or the one before it if its attempt has aborted.
+    #[inline]
+    fn unless_aborted(&self, key: &[u8], stored: &Bytes) -> Result<Option<Version>, Error> {
+        let version = version::decode_newest(stored)?;
+        if self.unresolved.is_some_and(|unresolved| unresolved.is_aborted(version.id)) {
+            return older(self.engine, key, TxnId(version.id.0 - 1));
+        }
+        Ok(Some(version))
     }
 
     /// The newest versions of a span, in the order asked for.
@@ -198,9 +208,10 @@ impl<'a> Versions<'a> {
             });
             versions.filter_map(Result::transpose)
         });
-        let stored = self.pairs(Keyspace::Data, span, reverse).map(|pair| {
-            let (key, stored) = pair?;
-            Ok((key, version::decode_newest(&stored)?))
+        let versions = *self;
+        let stored = self.pairs(Keyspace::Data, span, reverse).filter_map(move |pair| {
+            pair.and_then(|(key, stored)| Ok(versions.unless_aborted(&key, &stored)?.map(|version| (key, version))))
+                .transpose()
         });
         match intents {
             None => Box::new(stored.map(|pair| pair.map(|(key, newest)| (key, Top { newest, below: None })))),
@@ -214,7 +225,7 @@ impl<'a> Versions<'a> {
 
     /// The newest version of `key` with an ID <= `at`.
     fn as_of(&self, key: &[u8], top: Top, at: TxnId) -> Result<Option<Version>, Error> {
-        let known = [Some(top.newest), top.below].into_iter().flatten().find(|version| version.id <= at);
+        let known = if top.newest.id <= at { Some(top.newest) } else { top.below.filter(|below| below.id <= at) };
         known.map_or_else(|| older(self.engine, key, at), |version| Ok(Some(version)))
     }
 }
@@ -273,10 +284,20 @@ pub fn newest(engine: &dyn Engine, key: &[u8]) -> Result<Option<Version>, Error>
     engine.get(Keyspace::Data, key)?.map(|stored| version::decode_newest(&stored)).transpose()
 }
 
-/// The newest version of `key` in History with an ID <= `at`.
+/// The newest version of `key` with an ID <= `at`, after a newer one was seen in Data. An undo may move it back from History
+/// meanwhile, so both are read in one view.
 fn older(engine: &dyn Engine, key: &[u8], at: TxnId) -> Result<Option<Version>, Error> {
+    let view = engine.view();
+    match view.get(Keyspace::Data, key)?.map(|stored| version::decode_newest(&stored)).transpose()? {
+        Some(newest) if newest.id > at => in_history(view.as_ref(), key, at),
+        restored => Ok(restored),
+    }
+}
+
+/// The newest version of `key` in History with an ID <= `at`.
+pub(super) fn in_history(view: &dyn EngineView, key: &[u8], at: TxnId) -> Result<Option<Version>, Error> {
     let span = Span::new(version::history_key(key, at), keys::prefix_end(&keys::escape_terminated(key)));
-    let Some(pair) = engine.scan(Keyspace::History, &span).next() else {
+    let Some(pair) = view.scan(Keyspace::History, &span).next() else {
         return Ok(None);
     };
     let (engine_key, stored) = pair?;

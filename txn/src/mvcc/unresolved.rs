@@ -1,6 +1,8 @@
-//! Intents that stand for versions.
+//! Outcomes that reads apply themselves: intents that stand for versions, and versions that are aborted.
 //!
-//! A large transaction is committed by a small entry in each of its ranges. Its intents become versions behind that, piece by
+//! Versions that an aborted attempt has written in place are known by their ID, and skipped until they are undone.
+//!
+//! A transaction with many intents is committed by a small entry in each of its ranges. Its intents become versions behind that, piece by
 //! piece, and until its turn has come, readers take an intent for the version that it will be:
 //!
 //! ```text
@@ -18,27 +20,46 @@ use super::Version;
 use crate::record::Intent;
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
+use quorate_storage::mutation::planted;
 use quorate_storage::{Error, Span};
 use std::collections::BTreeMap;
 
-/// The committed transactions of a range that have intents left.
+/// The decided attempts of a range that are not cleaned up yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unresolved {
     committed: BTreeMap<Attempt, TxnId>,
     /// No intent of theirs lies outside.
     span: Span,
+    aborted: Vec<TxnId>,
 }
 
 impl Unresolved {
     /// Attempts, their commit IDs, and where their intents are; `None` if there are none.
     pub fn new(holders: impl Iterator<Item = (Attempt, TxnId, Span)>) -> Option<Unresolved> {
         holders.fold(None, |known: Option<Unresolved>, (attempt, id, span)| {
-            let mut known = known.unwrap_or_else(|| Unresolved { committed: BTreeMap::new(), span: span.clone() });
+            let mut known = known.unwrap_or_else(|| Unresolved {
+                committed: BTreeMap::new(),
+                span: span.clone(),
+                aborted: Vec::new(),
+            });
             known.committed.insert(attempt, id);
             known.span.start = known.span.start.min(span.start);
             known.span.end = known.span.end.max(span.end);
             Some(known)
         })
+    }
+
+    /// `known`, and the IDs of versions that are aborted.
+    pub fn with_aborted(known: Option<Unresolved>, aborted: Vec<TxnId>) -> Option<Unresolved> {
+        match known {
+            Some(known) => Some(Unresolved { aborted, ..known }),
+            None if aborted.is_empty() => None,
+            None => Some(Unresolved { committed: BTreeMap::new(), span: Span::new([], []), aborted }),
+        }
+    }
+
+    pub fn is_aborted(&self, id: TxnId) -> bool {
+        self.aborted.contains(&id) && !planted("aborted-rows-seen")
     }
 
     /// Where there may be intents of theirs.
@@ -48,7 +69,7 @@ impl Unresolved {
 
     /// The version that a stored intent stands for, if it is one of theirs.
     pub fn version(&self, stored: &Bytes) -> Result<Option<Version>, Error> {
-        let Intent { attempt, value, .. } = Intent::decode(stored)?;
-        Ok(self.committed.get(&attempt).map(|id| Version { id: *id, value }))
+        let Intent { attempt, value, reserved, .. } = Intent::decode(stored)?;
+        Ok(self.committed.get(&attempt).filter(|_| reserved.is_none()).map(|id| Version { id: *id, value }))
     }
 }

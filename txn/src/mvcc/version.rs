@@ -10,6 +10,7 @@
 
 use crate::TxnId;
 use bytes::Bytes;
+use quorate_storage::sorted::BlockBuilder;
 use quorate_storage::{Error, keys};
 
 /// Length of the ID in front of a Data value.
@@ -40,6 +41,17 @@ pub fn encode_newest(id: TxnId, value: Option<&[u8]>) -> Vec<u8> {
     bytes
 }
 
+/// Adds a row of [`quorate_storage::range::NewVersions`], which may replace versions up to `limit`.
+pub fn push_row(rows: &mut BlockBuilder, key: &[u8], limit: u64, value: Option<&[u8]>) {
+    let kind = if value.is_some() { VALUE } else { TOMBSTONE };
+    rows.push(key, &[&limit.to_be_bytes(), &[kind], value.unwrap_or_default()]);
+}
+
+/// Whether these bytes have the form of a Data value.
+pub fn is_version(stored: &[u8]) -> bool {
+    matches!(stored.get(ID_LEN..), Some([TOMBSTONE] | [VALUE, ..]))
+}
+
 /// Reads a Data value; the version's value shares its bytes.
 pub fn decode_newest(stored: &Bytes) -> Result<Version, Error> {
     Ok(Version { id: newest_id(stored)?, value: decode_kind(stored, ID_LEN)? })
@@ -58,8 +70,8 @@ pub fn decode_history(stored: &Bytes) -> Result<Option<Bytes>, Error> {
 
 /// The key of an older version in [`quorate_storage::Keyspace::History`].
 pub fn history_key(key: &[u8], id: TxnId) -> Vec<u8> {
-    let mut out = keys::escape_terminated(key);
-    out.extend_from_slice(&(!id.0).to_be_bytes());
+    let mut out = Vec::new();
+    keys::set_history_key(&mut out, key, id.0);
     out
 }
 

@@ -3,7 +3,13 @@
 use super::version;
 use crate::TxnId;
 use bytes::Bytes;
+use quorate_storage::engine::{EngineView, SortedLookup};
+use quorate_storage::sorted::{Block, KeyBounds};
 use quorate_storage::{Error, Expect, Guard, Keyspace, Op};
+
+/// Keys that one entry undoes, and the bytes after which it is cut.
+const UNDONE_KEYS: usize = 2048;
+const UNDONE_BYTES: usize = 512 << 10;
 
 /// Guards and writes of one Raft entry under construction.
 #[derive(Debug, Default)]
@@ -41,6 +47,31 @@ impl Batch {
             _ => None,
         };
         self.ops.iter().filter_map(newest).collect()
+    }
+
+    /// Puts back what the versions `id` have replaced, for `keys` from the place `from` on, until an entry is full. Returns the place
+    /// at which to go on.
+    pub fn undo(&mut self, view: &dyn EngineView, keys: &Block, from: usize, id: TxnId) -> Result<usize, Error> {
+        let mut stored = SortedLookup::new(view, Keyspace::Data, keys.span());
+        let has_history = view.scan(Keyspace::History, &keys.span().in_keyspace(Keyspace::History)).next().is_some();
+        let (mut place, mut bytes) = (from, 0);
+        while place < keys.count().min(from + UNDONE_KEYS) && bytes < UNDONE_BYTES {
+            let key = keys.key(place);
+            place += 1;
+            if stored.get(key)?.map(|stored| version::newest_id(&stored)).transpose()? != Some(id) {
+                continue;
+            }
+            bytes += 3 * key.len();
+            match if has_history { super::read::in_history(view, key, id)? } else { None } {
+                None => self.delete(Keyspace::Data, key.to_vec()),
+                Some(old) => {
+                    bytes += old.value.as_ref().map_or(0, Bytes::len);
+                    self.put(Keyspace::Data, key.to_vec(), version::encode_newest(old.id, old.value.as_deref()));
+                    self.delete(Keyspace::History, version::history_key(key, old.id));
+                }
+            }
+        }
+        Ok(place)
     }
 
     /// Makes `value` the newest version of `key` at `id`; `stored` is the Data value that it replaces, as read under

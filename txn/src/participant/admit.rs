@@ -8,6 +8,7 @@ use crate::mvcc::Unresolved;
 use crate::{Attempt, ReadSpan, TxnId};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
+use quorate_storage::sorted::{self, KeyBounds};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -269,19 +270,59 @@ impl State {
             if busy {
                 return Err(Block::Busy(write.key.clone()));
             }
-            match self.intents.foreign(&write.key, prepare.own()) {
-                Some(holder) if holder.state.is_decided() => unresolved.push(write.key.clone()),
-                Some(holder) => return Err(intent_block(&write.key, holder, patience)),
-                // A vote takes the place of the lock, so that another one may have been granted it meanwhile.
-                None if self.locks.keeps_out(&write.key, prepare.meta.start)
-                    && !self.intents.own(&write.key, prepare.own()) =>
-                {
-                    return Err(Block::Locked(write.key.clone()));
-                }
-                None => {}
-            }
+            self.not_held(&write.key, prepare, patience, &mut unresolved)?;
         }
         if unresolved.is_empty() { Ok(()) } else { Err(Block::Unresolved(unresolved)) }
+    }
+
+    /// No other transaction has a lock or an undecided intent on `key`. With a decided one, the key joins `unresolved`.
+    fn not_held(
+        &self,
+        key: &[u8],
+        prepare: &Prepare,
+        patience: Patience<'_>,
+        unresolved: &mut Vec<Vec<u8>>,
+    ) -> Result<(), Block> {
+        match self.intents.foreign(key, prepare.own()) {
+            Some(holder) if holder.state.is_decided() => unresolved.push(key.to_vec()),
+            Some(holder) => return Err(intent_block(key, holder, patience)),
+            // A vote takes the place of the lock, so that another one may have been granted it meanwhile.
+            None if self.locks.keeps_out(key, prepare.meta.start) && !self.intents.own(key, prepare.own()) => {
+                return Err(Block::Locked(key.to_vec()));
+            }
+            None => {}
+        }
+        Ok(())
+    }
+
+    /// Latches a block of keys that is to be reserved; otherwise as [`State::admit_prepare`].
+    pub fn admit_reservation(
+        &mut self,
+        prepare: &Prepare,
+        keys: &sorted::Block,
+        record: &[u8],
+    ) -> Result<TxnId, Block> {
+        let (meta, span) = (&prepare.meta, keys.span());
+        self.keys_free(prepare, record, Patience::Older(meta), Over::Applied)?;
+        // No base of its rows is older.
+        self.has_history(meta.attempt.birth)?;
+        if self.latches.blocks_span(&span, TxnId(u64::MAX), [meta.attempt; 2]).is_some()
+            && let Some(key) = keys.keys().find(|key| self.latches.is_held(key))
+        {
+            return Err(Block::Busy(key.to_vec()));
+        }
+        if self.intents.foreign_within(&span, prepare.own()) || self.locks.foreign_within(&span, meta.start) {
+            let mut unresolved = Vec::new();
+            keys.keys().try_for_each(|key| self.not_held(key, prepare, Patience::Older(meta), &mut unresolved))?;
+            if !unresolved.is_empty() {
+                return Err(Block::Unresolved(unresolved));
+            }
+        }
+        self.saw(meta.read_id);
+        let at = TxnId(self.max_seen.max(self.floor).0 + 1);
+        self.latch(prepare, record, at);
+        self.latches.take_block(record.to_vec(), keys.clone(), Latch { attempt: meta.attempt, at, claim: false });
+        Ok(at)
     }
 
     fn latch(&mut self, prepare: &Prepare, record: &[u8], at: TxnId) {

@@ -122,6 +122,13 @@ impl Gateways {
         heard.is_some_and(|heard| self.is_recent(heard.last) && !heard.is_over(attempt))
     }
 
+    /// Whether the attempt's gateway has lately named it as one that goes on.
+    pub(super) fn names(&self, attempt: Attempt) -> bool {
+        let heard = self.heard.lock();
+        let heard = heard.get(&(attempt.gateway, attempt.incarnation));
+        heard.is_some_and(|heard| self.is_recent(heard.last) && heard.active.contains(&attempt.counter))
+    }
+
     pub(super) fn forget_old(&self) {
         let now = self.runtime.now();
         let recent = |last| now.saturating_duration_since(last) < 2 * GATEWAY_SILENCE;

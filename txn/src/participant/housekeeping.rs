@@ -69,7 +69,7 @@ impl Participant {
         // What is decided is in nobody's way for long.
         let undecided = || state.intents.holders().filter(|holder| !holder.state.is_decided());
         let intents = undecided().flat_map(|holder| {
-            let lock = |key: &Vec<u8>| (key.clone(), None, holder.record.attempt, true);
+            let lock = |key: &[u8]| (key.to_vec(), None, holder.record.attempt, true);
             holder.keys.iter().map(lock)
         });
         let volatile =
@@ -136,6 +136,10 @@ impl Participant {
                 return Ended::Perhaps;
             }
         };
+        // Recovery could only abort such an attempt, which is often a long one, and its gateway says that it goes on.
+        if plan.foreign_reads && plan.detached.is_none() && self.gateways.names(record.attempt) {
+            return Ended::Perhaps;
+        }
         if plan.participants.is_empty() {
             // Its chunks were still being laid: nobody else can have decided it.
             plan.participants = vec![record.part_key.clone()];

@@ -74,6 +74,7 @@ mod read;
 mod reduce;
 mod registers;
 mod registry;
+mod reserve;
 mod resolve;
 mod service;
 mod split;

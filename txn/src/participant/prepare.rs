@@ -120,16 +120,7 @@ impl Participant {
         let core = Core { state: RegisterState::Prepared, commit_id, min_commit_id: commit_id, ..Core::default() };
         let header = Header { seq: 1, core, start: prepare.meta.start, read_id: prepare.meta.read_id };
         let batch = self.intents(record, prepare, None, &header)?;
-        let holder = Holder {
-            record: record.clone(),
-            start: header.start,
-            state: core.state,
-            min_commit_id: core.min_commit_id,
-            commit_id: Some(commit_id),
-            detached: false,
-            siblings: prepare.siblings,
-            keys: keys.into(),
-        };
+        let holder = Holder { siblings: prepare.siblings, ..Holder::new(record.clone(), &header, keys.into()) };
         let generation = view.descriptor.generation;
         let (latched, siblings) = (Some(latched), prepare.siblings);
         let entry = Entry { latched, siblings, ..Entry::new(generation, batch) };
@@ -146,12 +137,23 @@ impl Participant {
         becomes: RegisterState,
     ) -> Result<Reply, Halt> {
         let record = RecordKey { part_key: prepare.part_key.clone(), attempt: prepare.meta.attempt };
-        match self.try_lay(view, &record, prepare, becomes).await {
+        let laid = self.try_lay(view, &record, prepare, becomes).await;
+        self.answer_vote(view, &record, laid).await
+    }
+
+    /// The reply to a vote of three-phase commit, or to a piece before it: a refusal is made final first.
+    pub(super) async fn answer_vote(
+        self: &Arc<Self>,
+        view: &ReplicaView,
+        record: &RecordKey,
+        laid: Result<Reply, Halt>,
+    ) -> Result<Reply, Halt> {
+        match laid {
             Err(halt) if matches!(*halt, Reply::Aborted | Reply::WriteConflict { .. }) => {
-                self.refuse(view, &record, halt).await
+                self.refuse(view, record, halt).await
             }
             Err(halt) if matches!(*halt, Reply::TooOld { .. } | Reply::Forgotten) => {
-                match self.header(&record).map_err(|error| self.failed(error))? {
+                match self.header(record).map_err(|error| self.failed(error))? {
                     Some(header) => Ok(vote(&header)),
                     None => Err(self.refusal(record.attempt, halt)),
                 }
@@ -178,17 +180,8 @@ impl Participant {
         }
         let header = next_header(before.as_ref(), &prepare, min_commit_id, becomes);
         let batch = self.intents(record, &prepare, before.as_ref(), &header)?;
-        let core = header.core;
-        let holder = Holder {
-            record: record.clone(),
-            start: header.start,
-            state: becomes,
-            min_commit_id: core.min_commit_id,
-            commit_id: None,
-            detached: prepare.detached.is_some(),
-            siblings: prepare.siblings,
-            keys: keys.into(),
-        };
+        let (detached, siblings) = (prepare.detached.is_some(), prepare.siblings);
+        let holder = Holder { detached, siblings, ..Holder::new(record.clone(), &header, keys.into()) };
         let generation = view.descriptor.generation;
         let (latched, siblings) = (Some(latched), prepare.siblings);
         let entry = Entry { latched, siblings, ..Entry::new(generation, batch) };
@@ -200,7 +193,7 @@ impl Participant {
 
     /// Once the intents are in the engine, the index knows them, and a vote needs no volatile locks on their keys any more.
     /// Those on other keys stay until the decision: who waits for them may read what this transaction has yet to commit.
-    async fn propose_holder(
+    pub(super) async fn propose_holder(
         self: &Arc<Self>,
         entry: Entry,
         holder: Holder,
@@ -222,7 +215,7 @@ impl Participant {
     }
 
     /// Header, plan and intents; guarded by the header before and by the versions that were validated.
-    fn intents(
+    pub(super) fn intents(
         &self,
         record: &RecordKey,
         prepare: &Prepare,
@@ -317,7 +310,7 @@ impl Participant {
 }
 
 /// What the coordinator needs to know of a register.
-fn vote(header: &Header) -> Reply {
+pub(super) fn vote(header: &Header) -> Reply {
     Reply::Register(Header::register(Some(header), Plan::default()))
 }
 
@@ -332,7 +325,12 @@ fn plan_of(prepare: &Prepare) -> Plan {
     }
 }
 
-fn next_header(before: Option<&Header>, prepare: &Prepare, min_commit_id: TxnId, state: RegisterState) -> Header {
+pub(super) fn next_header(
+    before: Option<&Header>,
+    prepare: &Prepare,
+    min_commit_id: TxnId,
+    state: RegisterState,
+) -> Header {
     let min_commit_id = before.map_or(min_commit_id, |header| header.core.min_commit_id.max(min_commit_id));
     let core = Core { state, min_commit_id, ..Core::default() };
     Header {

@@ -4,6 +4,7 @@
 //!   few keys    one entry: the decision, and the versions
 //!   many        one entry: the decision ─► readers apply it themselves, and whoever sent it is answered
 //!                   └► a task, beside other work: versions, entry by entry; first those of keys that somebody waits to write
+//!   reserved    the same, but the task only releases the keys, after an abort it undoes their rows first (`reserve.rs`)
 //! ```
 //! So nobody waits for the end of it, however large the transaction was. Why that is right:
 //!
@@ -119,11 +120,15 @@ impl Participant {
         let latch = latch_key(record);
         self.admit(&view, record.attempt, |state| state.admit_resolution(record.attempt, &latch)).await?;
         let latched = Latched::new(self, latch, Vec::new());
-        let (mut keys, all) = self.state.lock().intents.next(record, PIECE_KEYS);
         let header = self.header(record).map_err(|error| self.failed(error))?;
-        let Some(header) = header.filter(|header| header.core.state.is_decided() && !keys.is_empty()) else {
+        let Some(header) = header.filter(|header| header.core.state.is_decided()) else { return Ok(true) };
+        if self.state.lock().intents.get(record).is_some_and(|holder| !holder.keys.blocks().is_empty()) {
+            return self.release_next(generation, record, &header).await;
+        }
+        let (mut keys, all) = self.state.lock().intents.next(record, PIECE_KEYS);
+        if keys.is_empty() {
             return Ok(true);
-        };
+        }
         let mut batch = Batch::with_capacity(keys.len());
         batch.guard(Keyspace::Record, record::header_key(record), Header::guard(Some(&header)));
         let taken = self.resolve_some(&mut batch, record, &header, &keys)?;
@@ -192,7 +197,12 @@ impl Participant {
 
     /// Once nothing is left to do in this range, the plan goes. Whoever collects the record of a commit over several ranges
     /// asks the others first, arbiters included, so it keeps their names.
-    fn leave_participants(&self, batch: &mut Batch, record: &RecordKey, header: &Header) -> Result<(), Error> {
+    pub(super) fn leave_participants(
+        &self,
+        batch: &mut Batch,
+        record: &RecordKey,
+        header: &Header,
+    ) -> Result<(), Error> {
         let plan_key = record::plan_key(record);
         let Plan { mut participants, acceptors, .. } = self.plan(record)?;
         let arbiters: Vec<_> = acceptors.into_iter().filter(|acceptor| !participants.contains(acceptor)).collect();

@@ -12,11 +12,12 @@ use crate::lock::LockTable;
 use crate::oracle::CommitIds;
 use crate::record::Plan;
 use crate::reduce::Reduce;
-use crate::{TxnId, Usage};
+use crate::{TxnId, Usage, mvcc};
 use async_trait::async_trait;
 use parking_lot::Mutex;
 use quorate_net::runtime::{Instant, Runtime, boxed};
 use quorate_storage::keys::MAX_KEY_BYTES;
+use quorate_storage::sorted::KeyBounds;
 use quorate_storage::store::{Lease, ReplicaView};
 use quorate_storage::{Engine, Error, NodeId, RangeId, Role, Span, StoreHandle};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -238,6 +239,8 @@ impl Participant {
                 boxed(|| self.prepare_fast(&view, prepare, Some(&holding))).await
             }
             Request::Spill(prepare) => boxed(|| self.spill(&view, prepare)).await,
+            Request::Reserve(prepare, keys) => boxed(|| self.reserve(&view, prepare, keys)).await,
+            Request::Fill(record, versions) => boxed(|| self.fill(&view, record, versions)).await,
             Request::Split { key, right } => boxed(|| self.split(&view, key, right)).await,
             Request::Ended { records } => self.ended(&records).await,
             Request::CloseToken { record, aborted } => boxed(|| self.close_token(&view, &record, aborted)).await,
@@ -322,6 +325,15 @@ fn is_well_formed(request: &Request) -> bool {
         }),
         Request::Reduce { span, .. } => span_ok(span),
         Request::Refresh { spans, .. } => spans_ok(spans),
+        Request::Reserve(prepare, keys) => {
+            prepare.writes.is_empty()
+                && prepare.supersedes.is_none()
+                && fits(&prepare.part_key)
+                && keys.keys().all(fits)
+        }
+        Request::Fill(record, versions) => {
+            fits(&record.part_key) && versions.rows.pairs().all(|(key, row)| fits(key) && mvcc::is_version(row))
+        }
         Request::CommitOne(prepare) | Request::CommitOneHolding(prepare, _) if prepare.supersedes.is_some() => false,
         Request::CommitOne(prepare)
         | Request::CommitOneHolding(prepare, _)
@@ -377,6 +389,8 @@ fn covers(view: &ReplicaView, request: &Request) -> bool {
         | Request::Settle { record }
         | Request::CloseToken { record, .. } => range.contains(&record.part_key),
         Request::Split { key, .. } | Request::Holds { key, .. } => range.contains(key),
+        Request::Reserve(prepare, keys) => range.contains(&prepare.part_key) && range.covers(&keys.span()),
+        Request::Fill(record, versions) => range.contains(&record.part_key) && range.covers(&versions.rows.span()),
         Request::Ended { records } => records.iter().all(|record| range.contains(&record.part_key)),
     }
 }

@@ -80,7 +80,7 @@ impl Participant {
             loop {
                 let waiting = {
                     let mut state = self.state.lock();
-                    let held = state.intents.get(&record).and_then(|holder| holder.keys.first().cloned());
+                    let held = state.intents.get(&record).and_then(|holder| holder.keys.first().map(<[u8]>::to_vec));
                     let Some(held) = held else { break };
                     Waiting::new(self, state.wait_on(held, None))
                 };
@@ -141,7 +141,7 @@ impl State {
 
 /// Whether it holds keys on the side of `key` where its record is not.
 fn is_astride(holder: &Holder, key: &[u8]) -> bool {
-    let right = |own: &Vec<u8>| own.as_slice() >= key;
+    let right = |own: &[u8]| own >= key;
     let record = right(&holder.record.part_key);
     [holder.keys.first(), holder.keys.last()].into_iter().flatten().any(|own| right(own) != record)
 }

@@ -8,13 +8,14 @@ use super::propose::{Applied, Entry};
 use super::service::{Halt, Participant};
 use super::state::Floors;
 use crate::api::RecordKey;
-use crate::lock::{Holder, Recent, Travelling, Vacant};
+use crate::lock::{Holder, Keys, Recent, Travelling, Vacant};
 use crate::mvcc::Batch;
-use crate::record::{self, Header, Intent};
+use crate::record::{self, Intent};
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
 use quorate_storage::keys::ARBITER_PREFIX;
 use quorate_storage::mutation::planted;
+use quorate_storage::sorted::Block;
 use quorate_storage::{Error, Keyspace, Span, keys};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -99,13 +100,18 @@ impl Participant {
 
     /// All holders of intents in the engine.
     fn stored_holders(&self, span: &Span) -> Result<Vec<Holder>, Error> {
-        let mut keys_of: BTreeMap<(Bytes, Attempt), Vec<Vec<u8>>> = BTreeMap::new();
+        let mut keys_of: BTreeMap<(Bytes, Attempt), (Vec<Vec<u8>>, Keys)> = BTreeMap::new();
         for pair in self.engine.scan(Keyspace::Lock, &span.in_keyspace(Keyspace::Lock)) {
             let (key, stored) = pair?;
             let intent = Intent::decode(&stored)?;
-            keys_of.entry((intent.part_key, intent.attempt)).or_default().push(key.to_vec());
+            let (single, reserved) = keys_of.entry((intent.part_key, intent.attempt)).or_default();
+            match intent.reserved {
+                Some(block) => reserved.add(Keys::reserved(Block::from_bytes(block)?)),
+                None => single.push(key.to_vec()),
+            }
         }
-        let holder = |((part_key, attempt), keys): ((Bytes, Attempt), _)| {
+        let holder = |((part_key, attempt), (single, mut keys)): ((Bytes, Attempt), (Vec<_>, Keys))| {
+            keys.add(single.into());
             self.stored_holder(RecordKey { part_key: part_key.to_vec(), attempt }, keys)
         };
         keys_of.into_iter().map(holder).collect()
@@ -117,17 +123,15 @@ impl Participant {
             return Ok(Vec::new());
         };
         let undecided = record::undecided(self.engine.as_ref(), &span)?;
-        undecided.into_iter().map(|record| self.stored_holder(record, Vec::new())).collect()
+        undecided.into_iter().map(|record| self.stored_holder(record, Keys::default())).collect()
     }
 
-    fn stored_holder(&self, record: RecordKey, keys: Vec<Vec<u8>>) -> Result<Holder, Error> {
-        let Some(Header { core, start, .. }) = self.header(&record)? else {
+    fn stored_holder(&self, record: RecordKey, keys: Keys) -> Result<Holder, Error> {
+        let Some(header) = self.header(&record)? else {
             return Err(Error::Damaged(format!("{}: intents without a record", record.attempt)));
         };
-        let commit_id = (core.commit_id > TxnId(0)).then_some(core.commit_id);
-        let detached = self.plan(&record)?.detached.is_some();
-        let (state, min_commit_id, keys) = (core.state, core.min_commit_id, keys.into());
-        Ok(Holder { record, start, state, min_commit_id, commit_id, detached, siblings: None, keys })
+        let (detached, fill_id) = (self.plan(&record)?.detached.is_some(), self.stored_fill_id(&record)?);
+        Ok(Holder { detached, fill_id, ..Holder::new(record, &header, keys) })
     }
 
     fn install(&self, floor: TxnId, floors: Floors, holders: Vec<Holder>, locks: Vec<Travelling>) {

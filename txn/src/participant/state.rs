@@ -7,6 +7,7 @@ use crate::{Attempt, TxnId};
 use bytes::Bytes;
 use quorate_net::runtime::Instant;
 use quorate_storage::mutation::planted;
+use quorate_storage::sorted::{Block, KeyBounds};
 use smallvec::SmallVec;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -150,7 +151,7 @@ impl State {
     pub fn waited_for(&self, record: &RecordKey) -> Vec<Vec<u8>> {
         let Some(holder) = self.intents.get(record).filter(|_| !self.waiters.is_empty()) else { return Vec::new() };
         if holder.keys.len() < self.waiters.len() {
-            holder.keys.iter().filter(|key| self.waiters.contains_key(*key)).cloned().collect()
+            holder.keys.iter().filter(|key| self.waiters.contains_key(*key)).map(<[u8]>::to_vec).collect()
         } else {
             self.waiters.keys().filter(|key| holder.keys.contains(key)).cloned().collect()
         }
@@ -244,6 +245,9 @@ impl State {
     pub fn unlatch(&mut self, keys: Vec<Vec<u8>>, proposed: Option<Attempt>, wrote: Option<TxnId>) {
         for key in keys {
             self.latches.release(&key, proposed);
+            if let Some(block) = self.latches.release_block(&key) {
+                self.wake_block(&block);
+            }
             self.wake(&key);
             if let Some(id) = wrote {
                 self.recent.wrote(key, id);
@@ -268,7 +272,7 @@ impl State {
         };
         if let Some(id) = wrote {
             for key in holder.keys.iter() {
-                self.recent.wrote(key.clone(), id);
+                self.recent.wrote(key.to_vec(), id);
             }
             self.saw(id);
         }
@@ -282,9 +286,31 @@ impl State {
             if !planted("committed-unnoted") {
                 self.recent.forget(id);
             }
+            // Deletions of absent keys among them have left no version: see `Participant::deletes_nothing`.
+            for block in self.intents.get(record).iter().flat_map(|holder| holder.keys.blocks().iter()) {
+                self.cache.promise_span(&block.span(), id, record.attempt);
+            }
             self.saw(id);
         }
         self.wake_for(record);
+    }
+
+    /// A holder is about to write rows in place under `id`; `false` if it is not prepared for that.
+    pub fn begin_fill(&mut self, record: &RecordKey, id: TxnId, now: Instant) -> bool {
+        self.saw(id);
+        self.news.entry(record.clone()).and_modify(|news| *news = now);
+        self.intents.begin_fill(record, id)
+    }
+
+    /// Some blocks of a holder that is decided are released.
+    pub fn released(&mut self, record: &RecordKey, blocks: &[Block]) {
+        self.intents.release(record, blocks);
+        blocks.iter().for_each(|block| self.wake_block(block));
+    }
+
+    fn wake_block(&mut self, block: &Block) {
+        let waited_for: Vec<Vec<u8>> = self.waiters.keys().filter(|key| block.find(key).is_some()).cloned().collect();
+        waited_for.iter().for_each(|key| self.wake(key));
     }
 
     /// Some intents of a holder that is decided are resolved.

@@ -4,10 +4,11 @@
 //!  Record   escape(part_key) 00 01 | attempt (32)               header
 //!           escape(part_key) 00 01 | attempt (32) | 01          plan: participants, acceptors, reads, catalog, holder
 //!           escape(anchor) 00 01 | first attempt (32) | 02      commit token: 0 closed, or 1 | newest attempt (32)
+//!           escape(part_key) 00 01 | attempt (32) | 03          ID (8, BE) of the rows that it has written in place
 //!  Lock     key                                                 intent
 //!
 //!  header   seq (8, BE) | state (1) | commit ID (8, BE) | if undecided: Undecided (bincode)
-//!  intent   attempt (32) | length of part_key (8, BE) | part_key | 1 if a value follows, 0 deletes | value
+//!  intent   attempt (32) | length of part_key (8, BE) | part_key | 0 deletes; 1, value; 2, block of reserved keys
 //!  attempt  gateway (8, BE) | incarnation (8, BE) | counter (8, BE) | birth (8, BE)
 //! ```
 //! `seq` counts the header's changes, so that a guard compares eight bytes ([`quorate_storage::Expect::StartsWith`]). A
@@ -27,11 +28,15 @@ use crate::commit::Core;
 use crate::{Attempt, Ballot, ReadSpan, StartId, TxnId};
 use bincode::{Decode, Encode};
 use bytes::Bytes;
+use quorate_storage::sorted::Block;
 use quorate_storage::{Engine, Error, Expect, Keyspace, Span, codec, keys};
 
 /// What follows the header's key in the key of a plan.
 pub const PLAN: u8 = 1;
 const TOKEN: u8 = 2;
+/// The same in the key of the ID of rows that are written in place.
+pub const FILL: u8 = 3;
+const RESERVATION: u8 = 2;
 const CLOSED: u8 = 0;
 const NEWEST: u8 = 1;
 /// Entries looked at by one call of [`decided`].
@@ -95,6 +100,8 @@ pub struct Intent {
     pub part_key: Bytes,
     /// The value to be; `None` deletes.
     pub value: Option<Bytes>,
+    /// In the place of a value: the bytes of a [`Block`] of reserved keys, of which the intent's own is the first.
+    pub reserved: Option<Bytes>,
 }
 
 /// The engine key of a record's header.
@@ -109,6 +116,11 @@ pub fn plan_key(record: &RecordKey) -> Vec<u8> {
     let mut key = header_key(record);
     key.push(PLAN);
     key
+}
+
+/// The engine key of the ID under which an attempt writes rows in place.
+pub fn fill_key(record: &RecordKey) -> Vec<u8> {
+    [header_key(record), vec![FILL]].concat()
 }
 
 /// The engine key of the record of a token, which is named by its anchor and its first attempt.
@@ -307,12 +319,21 @@ impl TokenState {
 impl Intent {
     /// The bytes of an intent; they begin with its attempt.
     pub fn encode(attempt: Attempt, part_key: &[u8], value: Option<&[u8]>) -> Vec<u8> {
-        let mut bytes = Vec::with_capacity(ATTEMPT_LEN + 9 + part_key.len() + value.map_or(0, <[u8]>::len));
+        Intent::encode_kind(attempt, part_key, u8::from(value.is_some()), value.unwrap_or_default())
+    }
+
+    /// The bytes of the intent that stands for a block of reserved keys.
+    pub fn encode_reservation(record: &RecordKey, keys: &Block) -> Vec<u8> {
+        Intent::encode_kind(record.attempt, &record.part_key, RESERVATION, keys.bytes())
+    }
+
+    fn encode_kind(attempt: Attempt, part_key: &[u8], kind: u8, content: &[u8]) -> Vec<u8> {
+        let mut bytes = Vec::with_capacity(ATTEMPT_LEN + 9 + part_key.len() + content.len());
         bytes.extend_from_slice(&attempt_bytes(attempt));
         bytes.extend_from_slice(&(part_key.len() as u64).to_be_bytes());
         bytes.extend_from_slice(part_key);
-        bytes.push(u8::from(value.is_some()));
-        bytes.extend_from_slice(value.unwrap_or_default());
+        bytes.push(kind);
+        bytes.extend_from_slice(content);
         bytes
     }
 
@@ -323,12 +344,13 @@ impl Intent {
         let (len, rest) = rest.split_first_chunk::<8>().ok_or_else(bad)?;
         let len = usize::try_from(u64::from_be_bytes(*len)).map_err(|_| bad())?;
         let (part_key, rest) = rest.split_at_checked(len).ok_or_else(bad)?;
-        let value = match rest.split_first().ok_or_else(bad)? {
-            (0, []) => None,
-            (1, value) => Some(stored.slice_ref(value)),
+        let (value, reserved) = match rest.split_first().ok_or_else(bad)? {
+            (0, []) => (None, None),
+            (1, value) => (Some(stored.slice_ref(value)), None),
+            (&RESERVATION, keys) => (None, Some(stored.slice_ref(keys))),
             _ => return Err(bad()),
         };
-        Ok(Intent { attempt: attempt_of(attempt), part_key: stored.slice_ref(part_key), value })
+        Ok(Intent { attempt: attempt_of(attempt), part_key: stored.slice_ref(part_key), value, reserved })
     }
 }
 

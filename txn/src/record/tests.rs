@@ -43,7 +43,7 @@ proptest! {
     #[test]
     fn intents_round_trip(part_key: Vec<u8>, value: Option<Vec<u8>>) {
         let bytes = Intent::encode(attempt(), &part_key, value.as_deref());
-        let intent = Intent { attempt: attempt(), part_key: part_key.into(), value: value.map(Bytes::from) };
+        let intent = Intent { attempt: attempt(), part_key: part_key.into(), value: value.map(Bytes::from), reserved: None };
         prop_assert_eq!(Intent::decode(&bytes.into()).unwrap(), intent);
     }
 

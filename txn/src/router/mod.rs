@@ -18,6 +18,7 @@
 mod cache;
 mod directory;
 mod health;
+mod many;
 mod send;
 mod server;
 

@@ -63,7 +63,7 @@ pub enum Answer {
 pub struct Router {
     node: NodeId,
     peers: Peers,
-    participants: Arc<Participants>,
+    pub(super) participants: Arc<Participants>,
     directory: Caller<DirectoryService>,
     /// Held for one lookup or change.
     cache: RwLock<Cache>,

@@ -1,13 +1,14 @@
 //! The receiving side: what other nodes' routers, oracles' and directory's clients ask of this node.
 
 use super::directory::DirectoryService;
-use crate::api::{RangeRequest, Reply};
+use crate::api::{Blob, RangeRequest, Reply};
 use crate::deadlock::Detector;
 use crate::inspect::{Commits, Inspection, Open};
 use crate::oracle::{OracleService, Witness};
 use crate::participant::Participants;
 use crate::service::{MOST_BYTES, kind, serve_encoded};
 use bytes::Bytes;
+use futures::future::join_all;
 use quorate_net::codec;
 use quorate_storage::{NodeId, Role, StoreHandle};
 use std::sync::Arc;
@@ -42,6 +43,12 @@ impl Server {
             kind::RANGE => {
                 let request: RangeRequest = codec::decode(payload, MOST_BYTES).ok()?;
                 Some(Bytes::from(codec::encode(&self.handle(request).await)))
+            }
+            kind::RANGES => {
+                let encoded: Vec<Blob> = codec::decode(payload, MOST_BYTES).ok()?;
+                let handle = |bytes: Blob| Some(self.handle(codec::decode(&bytes, MOST_BYTES).ok()?));
+                let handling: Vec<_> = encoded.into_iter().map(handle).collect::<Option<_>>()?;
+                Some(Bytes::from(codec::encode(&self.participants.together(join_all(handling)).await)))
             }
             kind::ORACLE => serve_encoded(&*self.oracle, payload).await,
             kind::DIRECTORY => serve_encoded(&*self.directory, payload).await,

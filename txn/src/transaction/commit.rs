@@ -5,42 +5,32 @@
 //!                                               NeedHigherId: new C, again     no answer: Settle, then it is known
 //!   several ranges             FAST         C := oracle ─► refresh reads elsewhere ─► PrepareFast to all
 //!        pushed, moved ... ──►              NeedHigherId: a new attempt at a new C, which supersedes the votes
-//!                              THREE-PHASE  spill what is too large for a proposal ─► CanCommit ...
+//!                              THREE-PHASE  what is too large for a vote (`large`) ─► CanCommit ...
 //! ```
 //! When a range was split between cutting and committing, the attempt is made ABORTED and the same writes are cut again
 //! as a new attempt. The client asks for all of them by one token ([`crate::token`]).
 //!
 //! Invariant: what is sent for one attempt differs in nothing but C.
 
+use super::cut::Part;
 use super::handle::Transaction;
 use super::observer::End;
 use super::options::{Committed, Isolation};
-use super::overlay::Buffered;
-use super::path::{Load, PROPOSAL_BYTES, Past, Way, choose};
-use super::read::check_key;
-use crate::api::{Base, Holding, Prepare, RecordKey, RegisterState, Reply, Request, TxnMeta, Write};
-use crate::coordinator::{Abort, Decision, Plan, Refused, unexpected};
+use super::path::{Load, Past, Way, choose};
+use crate::api::{Holding, Prepare, RecordKey, Reply, Request, TxnMeta};
+use crate::coordinator::{Abort, Decision, Refused, unexpected};
 use crate::error::{Error, Result, RetryReason};
 use crate::oracle::CommitIds;
 use crate::router::{Answer, Route};
 use crate::trace::{CommitPath, Event, Phase, Recorder};
-use crate::{Attempt, ReadSpan, TxnId};
-use bytes::Bytes;
-use futures::future::join;
+use crate::{ReadSpan, TxnId};
 use quorate_net::Backoff;
 use quorate_net::runtime::boxed;
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
-use quorate_storage::range::MAX_COMMAND_BYTES;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Size at which a chunk is full.
-const CHUNK_BYTES: usize = 512 << 10;
-/// Most bytes of one key and its value: the rest of a proposal is for the names of the key in guards, and for the plan.
-const MOST_WRITE_BYTES: usize = MAX_COMMAND_BYTES - (1 << 20);
-/// Bytes counted for every write in addition to key and value.
-const WRITE_OVERHEAD: usize = 32;
 /// Attempts of one commit before the transaction is run again.
 pub(super) const MOST_ATTEMPTS: usize = 8;
 /// IDs that a commit in one range is tried with.
@@ -55,53 +45,6 @@ struct Outside {
 impl Outside {
     fn is_empty(&self) -> bool {
         self.reads.is_empty() && self.locks.is_empty()
-    }
-}
-
-/// What a transaction does in one range.
-pub(super) struct Part {
-    route: Arc<Route>,
-    /// The least key written.
-    part_key: Vec<u8>,
-    /// Empty if they do not fit into a proposal: then they are laid from the overlay, chunk by chunk.
-    writes: Vec<Write>,
-    keys: usize,
-    reads: Vec<ReadSpan>,
-    bytes: usize,
-    /// See [`Prepare::token`].
-    token: Option<Attempt>,
-    /// See [`Prepare::supersedes`].
-    supersedes: Option<Attempt>,
-    /// Locks of the transaction in the range.
-    holding: Option<Holding>,
-}
-
-impl Part {
-    pub(super) fn part_key(&self) -> Vec<u8> {
-        self.part_key.clone()
-    }
-
-    fn is_large(&self) -> bool {
-        self.bytes > PROPOSAL_BYTES
-    }
-
-    fn prepare(self, meta: TxnMeta, commit_id: TxnId, foreign_reads: bool) -> (Arc<Route>, Prepare) {
-        let prepare = Prepare {
-            meta,
-            participants: vec![self.part_key.clone()],
-            acceptors: vec![self.part_key.clone()],
-            part_key: self.part_key,
-            commit_id,
-            writes: self.writes,
-            reads: self.reads,
-            foreign_reads,
-            catalog_id: None,
-            token: self.token,
-            supersedes: self.supersedes,
-            detached: None,
-            siblings: None,
-        };
-        (self.route, prepare)
     }
 }
 
@@ -166,7 +109,7 @@ impl Transaction {
             let (decision, left) = match way {
                 Way::One => (self.commit_one(parts, outside, (past.above, recorder)).await?, None),
                 Way::Fast => self.commit_fast(parts, outside, (past.above, recorder)).await?,
-                Way::ThreePhase(_) => (self.commit_many(parts, outside, recorder).await?, None),
+                Way::ThreePhase(_) => (boxed(|| self.commit_many(parts, outside, recorder)).await?, None),
             };
             match decision {
                 Decision::Committed(commit_id) => {
@@ -217,67 +160,6 @@ impl Transaction {
         let loads: Vec<Load> = parts.iter().map(load).collect();
         let suspicion = |at: usize| self.client.router().suspicion(&parts[at].route);
         choose(&loads, past, self.protocol, self.changes_catalog, suspicion)
-    }
-
-    /// Writes and reads by range; reads in ranges without writes apart.
-    pub(super) async fn cut(&mut self) -> Result<(Vec<Part>, Vec<ReadSpan>)> {
-        let serializable = self.options.isolation == Isolation::Serializable;
-        self.reads.settle();
-        let mut parts: Vec<Part> = Vec::new();
-        for write in self.overlay.iter(&Span::all(), false) {
-            let (key, write) = write?;
-            let size = key.len() + write.value.as_ref().map_or(0, |value| value.len());
-            check_key(&key)?;
-            if size > MOST_WRITE_BYTES {
-                return Err(Error::TooLarge { what: "a key with its value", size, limit: MOST_WRITE_BYTES });
-            }
-            if !parts.last().is_some_and(|part| part.route.descriptor.span.contains(&key)) {
-                let route = self.client.router().locate(&key).await?;
-                // The first part is that of the anchor.
-                let token = Some(self.first).filter(|first| parts.is_empty() && *first != self.attempt);
-                let (part_key, writes, reads) = (key.to_vec(), Vec::new(), Vec::new());
-                let (supersedes, holding) = (None, None);
-                parts.push(Part { route, part_key, writes, keys: 0, reads, bytes: 0, token, supersedes, holding });
-            }
-            if let Some(part) = parts.last_mut() {
-                part.bytes += size + WRITE_OVERHEAD + part.part_key.len();
-                part.keys += 1;
-                if part.is_large() {
-                    part.writes = Vec::new();
-                } else {
-                    part.writes.push(self.to_write(&key, write));
-                }
-            }
-        }
-        let mut reads = if serializable {
-            // Without an answer of the disk a read stays in the set, which is safe.
-            self.reads.spans(|key| matches!(self.overlay.get(key), Ok(Some(_))))
-        } else {
-            self.promised_spans()
-        };
-        if self.changes_catalog {
-            reads.extend(self.relied());
-        }
-        let mut outside = Vec::new();
-        for (route, span) in self.client.router().cut(reads).await? {
-            match parts.iter_mut().find(|part| part.route.descriptor.id == route.descriptor.id) {
-                Some(part) => part.reads.push(span),
-                None => outside.push(span),
-            }
-        }
-        Ok((parts, outside))
-    }
-
-    /// A write as its range gets it. The read set must be settled.
-    fn to_write(&self, key: &Bytes, write: Buffered) -> Write {
-        let base = match &self.speculated {
-            Some(speculated) if speculated.key == *key => Base::Is(speculated.id),
-            _ if self.options.isolation == Isolation::Serializable && self.reads.was_read(key) => {
-                Base::NotAfter(self.read_id)
-            }
-            _ => write.base,
-        };
-        Write { key: key.to_vec(), value: write.value.map(|value| value.to_vec()), base }
     }
 
     /// Path ONE.
@@ -477,130 +359,10 @@ impl Transaction {
             Ok(plan) => plan.drawn(self.drawn.take()),
             Err(abort) => return Ok(Decision::Aborted(abort)),
         };
-        let decision = self.client.coordinator().commit(plan, recorder).await?;
+        let decision = self.client.coordinator().commit(plan, self, recorder).await?;
         if matches!(decision, Decision::Committed(_)) {
             self.unlocked_by_commit(&ranges);
         }
         Ok(decision)
-    }
-
-    /// The plan of an attempt, after the intents that do not fit into a proposal were laid. One that the record `detached`
-    /// decides needs no arbiter.
-    pub(super) async fn lay(
-        &mut self,
-        parts: Vec<Part>,
-        outside: Vec<ReadSpan>,
-        detached: Option<&[u8]>,
-        recorder: &Recorder,
-    ) -> Result<Result<Plan, Abort>> {
-        let meta = self.meta();
-        let foreign_reads = self.changes_catalog || !outside.is_empty();
-        let part_keys: Vec<_> = parts.iter().map(Part::part_key).collect();
-        if (detached.is_some() || parts.iter().any(Part::is_large)) && self.locker.is_none() {
-            self.locker = Some(self.attempt);
-            self.client.begin_laying(self.attempt);
-        }
-        let mut prepares = Vec::with_capacity(parts.len());
-        for part in parts {
-            let large = part.is_large();
-            let (route, mut prepare) = part.prepare(meta, TxnId(0), foreign_reads);
-            if large && let Err(abort) = self.spill(&route, &mut prepare, recorder).await? {
-                self.client.coordinator().spread(self.attempt, part_keys, None);
-                return Ok(Err(abort));
-            }
-            prepares.push((route, prepare));
-        }
-        let coordinator = self.client.coordinator();
-        let arbiter = if detached.is_none() { coordinator.arbiter(self.attempt, &prepares).await } else { None };
-        let locks = self.holdings().map(|(span, holding)| (span.clone(), holding)).collect();
-        let catalog = (self.catalog.id, if self.changes_catalog { Vec::new() } else { self.relied() });
-        let plan = Plan::new(meta, (prepares, arbiter), outside, catalog, self.changes_catalog).holding(locks);
-        Ok(Ok(match detached {
-            Some(name) => plan.detached(name),
-            None => plan,
-        }))
-    }
-
-    /// Lays intents in chunks; the last chunk stays for CanCommit.
-    async fn spill(&self, route: &Arc<Route>, prepare: &mut Prepare, recorder: &Recorder) -> Result<Result<(), Abort>> {
-        let writes = self.overlay.iter(&route.descriptor.span, false);
-        let writes = writes.map(|write| write.map(|(key, write)| self.to_write(&key, write)));
-        let reads = std::mem::take(&mut prepare.reads);
-        let mut chunks = chunks(writes, prepare.part_key.len());
-        let (mut next, mut after) = (chunks.next().transpose()?, chunks.next().transpose()?);
-        while let Some(writes) = next {
-            if after.is_none() {
-                prepare.writes = writes;
-                break;
-            }
-            let chunk = Prepare { writes, ..prepare.clone() };
-            let conflict = |reason| Ok(Err(Abort::Conflict(reason)));
-            let at = recorder.now();
-            // Another one is made while this one is on its way into the log.
-            let sending = self.client.router().send(route, || Request::Spill(chunk.clone()));
-            let (delivery, following) = join(sending, async { chunks.next().transpose() }).await;
-            (next, after) = (after, following?);
-            recorder.answered(at, Phase::Spill, (route.descriptor.id, &prepare.part_key), &delivery);
-            recorder.round();
-            match delivery.answer {
-                Answer::Reply(Reply::Ok) => {}
-                Answer::Reply(Reply::Register(register)) if register.state == RegisterState::Pending => {}
-                Answer::Reply(Reply::WriteConflict { newest, .. }) => {
-                    return conflict(RetryReason::WriteConflict { newest });
-                }
-                Answer::Reply(Reply::ReadInvalid { .. }) => return conflict(RetryReason::ReadConflict),
-                Answer::Reply(Reply::TooOld { floor }) => return Ok(Err(Abort::TooOld { floor })),
-                // A chunk alone commits nothing.
-                Answer::Reply(Reply::Aborted | Reply::Register(_) | Reply::Forgotten) => {
-                    return conflict(RetryReason::Aborted);
-                }
-                Answer::Reply(other) => return Err(unexpected(&other)),
-                Answer::Moved => return Ok(Err(Abort::Moved)),
-                Answer::Unavailable => return Err(Error::Unavailable(Some(route.descriptor.id))),
-            }
-        }
-        prepare.reads = reads;
-        Ok(Ok(()))
-    }
-}
-
-/// Cuts writes into chunks of about [`CHUNK_BYTES`], in order; the intent of each names its record with so many bytes.
-fn chunks(writes: impl Iterator<Item = Result<Write>>, record: usize) -> impl Iterator<Item = Result<Vec<Write>>> {
-    let size =
-        move |write: &Write| write.key.len() + write.value.as_ref().map_or(0, Vec::len) + WRITE_OVERHEAD + record;
-    let mut writes = writes.peekable();
-    std::iter::from_fn(move || {
-        let mut chunk = match writes.next()? {
-            Ok(first) => vec![first],
-            Err(error) => return Some(Err(error)),
-        };
-        let mut room = CHUNK_BYTES.saturating_sub(size(&chunk[0]));
-        while let Some(Ok(write)) = writes.next_if(|write| write.as_ref().is_ok_and(|write| size(write) <= room)) {
-            room -= size(&write);
-            chunk.push(write);
-        }
-        Some(Ok(chunk))
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn chunks_are_full_but_not_overfull_and_keep_the_order() {
-        let write = |key: u8, size: usize| Write { key: vec![key], value: Some(vec![0; size]), base: Base::Any };
-        let third = CHUNK_BYTES / 3;
-        let sizes = [third, third, third, 2 * CHUNK_BYTES, 1, 1];
-        let writes = sizes.iter().enumerate().map(|(key, size)| Ok(write(key as u8, *size)));
-        let keys: Vec<Vec<u8>> =
-            chunks(writes, 0).map(|chunk| chunk.unwrap().iter().map(|write| write.key[0]).collect()).collect();
-        assert_eq!(keys, [vec![0, 1], vec![2], vec![3], vec![4, 5]]);
-        assert_eq!(chunks(std::iter::empty(), 0).count(), 0);
-        let named = (0..4).map(|key| Ok(write(key, 1)));
-        assert_eq!(chunks(named, third).count(), 2);
-        let broken = [Ok(write(1, 1)), Err(Error::Finished), Ok(write(2, 1))];
-        let seen: Vec<_> = chunks(broken.into_iter(), 0).map(|chunk| chunk.map(|chunk| chunk.len())).collect();
-        assert_eq!(seen, [Ok(1), Err(Error::Finished), Ok(1)]);
     }
 }

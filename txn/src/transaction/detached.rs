@@ -17,7 +17,8 @@
 //! Invariant: an error other than [`Error::Ambiguous`] means that the attempt is not and will never be prepared.
 
 use super::client::{Client, Shared};
-use super::commit::{MOST_ATTEMPTS, Part};
+use super::commit::MOST_ATTEMPTS;
+use super::cut::Part;
 use super::handle::Transaction;
 use super::observer::End;
 use super::options::{Scan, TxnOptions};
@@ -149,7 +150,7 @@ impl Transaction {
     ) -> Result<Result<TxnId, Abort>> {
         let recorder = Recorder::new(self.client.router().runtime());
         let voted = match self.lay(parts, outside, Some(name), &recorder).await {
-            Ok(Ok(plan)) => Ok(self.client.coordinator().prepare(&plan, &recorder).await),
+            Ok(Ok(plan)) => Ok(self.client.coordinator().prepare(&plan, self, &recorder).await),
             Ok(Err(abort)) => Ok(Err(abort)),
             Err(error) => Err(error),
         };

@@ -5,8 +5,9 @@ use super::client::Client;
 use super::known::Known;
 use super::memory::Used;
 use super::observer::Watch;
-use super::options::{CommitProtocol, Isolation, Mark, TxnOptions};
+use super::options::{CommitProtocol, First, Isolation, Mark, TxnOptions};
 use super::overlay::Overlay;
+use super::progress::Progress;
 use super::reads::{MOST_BYTES, MOST_SPANS, ReadSet};
 use super::speculation::Speculated;
 use crate::api::{Base, Holding, Request, TxnMeta};
@@ -21,12 +22,15 @@ use futures::future::BoxFuture;
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, RangeId, Span};
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::sync::oneshot;
 
 /// How long the end of a transaction waits until ranges of other nodes have let go of its locks.
 const UNLOCKING: Duration = Duration::from_millis(50);
+
+/// Rows that a single statement locks before it goes on without locks.
+const MANY_LOCKS: usize = 4096;
 
 /// What a transaction has locked in a range.
 #[derive(Clone, Debug)]
@@ -72,6 +76,13 @@ pub struct Transaction {
     pub(super) has_read: bool,
     /// Ranges that may hold volatile locks of the transaction.
     pub(super) locked: BTreeMap<RangeId, Locked>,
+    /// Rows that it has locked, counted at each request.
+    pub(super) locked_rows: usize,
+    /// Ascending; see [`Transaction::mark_private`].
+    pub(super) private: Vec<Span>,
+    /// Whether the cluster had [`Feature::LargeWrites`] when it began: all steps of a commit must agree on that.
+    pub(super) large_writes: bool,
+    progress: OnceLock<Arc<Progress>>,
     /// Requests for locks up to now.
     pub(super) lock_requests: u32,
     /// Whether rows were locked to keep others out, not only to be written.
@@ -95,6 +106,7 @@ impl Transaction {
     ) -> Transaction {
         Transaction {
             memory: Used::of(client.write_memory()),
+            large_writes: client.version().has(Feature::LargeWrites),
             client,
             options,
             attempt,
@@ -115,6 +127,9 @@ impl Transaction {
             promised_before: Vec::new(),
             has_read: false,
             locked: BTreeMap::new(),
+            locked_rows: 0,
+            private: Vec::new(),
+            progress: OnceLock::new(),
             lock_requests: 0,
             keeps_out: false,
             locker: None,
@@ -155,6 +170,18 @@ impl Transaction {
     /// Isolation level.
     pub fn isolation(&self) -> Isolation {
         self.options.isolation
+    }
+
+    /// How far its commit has come.
+    pub fn progress(&self) -> Arc<Progress> {
+        Arc::clone(self.progress.get_or_init(Arc::default))
+    }
+
+    /// Whether rows should be locked before they are changed. A lock costs more than the write, so a large statement that is a
+    /// transaction of its own relies on the validation at its commit. If that fails it is run again, and locks every row.
+    pub fn locks_to_write(&self) -> bool {
+        let is_validated = self.options.isolation == Isolation::Serializable && self.options.first == First::OnlyWrite;
+        self.locked_rows < MANY_LOCKS || !is_validated || self.is_again()
     }
 
     /// Tells what the transaction is at, to be shown to people: a statement of a session.
@@ -203,7 +230,7 @@ impl Transaction {
     }
 
     /// What a write assumes of the version that it replaces. At SERIALIZABLE the read set tells at commit.
-    fn base(&self) -> Base {
+    pub(super) fn base(&self) -> Base {
         match self.options.isolation {
             Isolation::Serializable => Base::Any,
             Isolation::Snapshot | Isolation::ReadCommitted => Base::NotAfter(self.read_id),
@@ -312,7 +339,7 @@ impl Transaction {
     pub fn rollback_to(&mut self, mark: Mark) {
         let before = self.overlay.writes();
         self.overlay.undo(mark.writes);
-        self.memory.undo(before, self.overlay.writes());
+        self.memory.undo(before, self.overlay.writes(), self.overlay.spilled.resident());
         // Otherwise the statement of the mark still runs.
         if self.promised_before.len() >= mark.promises {
             self.promised_before.truncate(mark.promises);

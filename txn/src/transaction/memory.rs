@@ -6,16 +6,19 @@
 
 use super::handle::Transaction;
 use crate::error::{Error, Result};
+use quorate_storage::scratch::Scratch;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// What one write costs its gateway beside key and value, in bytes: the overlay and its journal.
 const BUFFERED: u64 = 300;
-/// What one write costs the leader of its range beside the key, in bytes, at most: its place among the keys of the attempt, and
-/// its latch while it is laid.
-const INTENT: u64 = 160;
-/// Writes of one transaction beyond this many bytes go to disk.
-const MOST_BUFFERED: u64 = 256 << 20;
+/// What the leader of a range keeps for one write beside its key, in bytes, and for one locked row.
+const INTENT: u64 = 32;
+const LOCK: u64 = 200;
+/// Single writes beyond this many bytes become sorted blocks.
+const MOST_BUFFERED: u64 = 8 << 20;
+/// Blocks of one transaction beyond this many bytes go to disk.
+const MOST_SORTED: u64 = 128 << 20;
 
 /// What every transaction may write, whatever the others have.
 const SPARE: u64 = 1 << 20;
@@ -43,10 +46,12 @@ impl WriteMemory {
 #[derive(Debug)]
 pub(super) struct Used {
     memory: Arc<WriteMemory>,
-    /// For writes that are in memory.
+    /// For single writes, and for sorted blocks in memory.
     buffered: u64,
-    /// For their intents, and for those of the writes on disk.
+    sorted: u64,
+    /// For the keys of both at their ranges.
     intents: [u64; 2],
+    locks: u64,
     /// The limit that its last write broke.
     broke: Option<u64>,
 }
@@ -54,50 +59,60 @@ pub(super) struct Used {
 impl Used {
     /// Nothing yet.
     pub fn of(memory: Arc<WriteMemory>) -> Used {
-        Used { memory, buffered: 0, intents: [0; 2], broke: None }
+        Used { memory, buffered: 0, sorted: 0, intents: [0; 2], locks: 0, broke: None }
     }
 
-    /// Counts a write of so many bytes of key and value.
+    /// Counts a single write of so many bytes of key and value.
     pub fn write(&mut self, key: usize, value: usize) {
-        let (buffered, intent) = ((key + value) as u64 + BUFFERED, key as u64 + INTENT);
-        self.buffered += buffered;
-        self.intents[0] += intent;
-        let used = self.memory.used.fetch_add(buffered + intent, Ordering::Relaxed) + buffered + intent;
-        let limit = self.memory.limit.load(Ordering::Relaxed);
-        self.broke = (used > limit && self.total() > SPARE).then_some(limit);
+        self.change(|used| {
+            used.buffered += (key + value) as u64 + BUFFERED;
+            used.intents[0] += key as u64 + INTENT;
+        });
     }
 
-    fn total(&self) -> u64 {
-        self.buffered + self.intents[0] + self.intents[1]
+    /// Counts the keys of a batch.
+    pub fn keys(&mut self, count: usize, bytes: usize) {
+        self.change(|used| used.intents[1] += bytes as u64 + count as u64 * INTENT);
     }
 
-    /// Whether the writes in memory should go to disk.
-    pub fn is_much(&self) -> bool {
-        self.buffered > MOST_BUFFERED || self.broke.is_some() && self.buffered > 0
+    pub fn lock(&mut self, rows: usize) {
+        self.change(|used| used.locks += rows as u64 * LOCK);
     }
 
-    /// All writes are on disk now.
-    pub fn spilled(&mut self) {
-        let (intents, broke) = (self.intents[0] + self.intents[1], self.broke);
-        let used = self.shrink_to(0, [0, intents]);
-        self.broke = broke.filter(|limit| used > *limit && self.total() > SPARE);
+    /// All writes are in sorted blocks now, of which so many bytes are in memory.
+    pub fn sorted(&mut self, resident: u64) {
+        self.change(|used| (used.buffered, used.sorted, used.intents) = (0, resident, [0, used.intents.iter().sum()]));
     }
 
-    /// Writes are undone: so many there were in memory and on disk, and so many are left.
-    pub fn undo(&mut self, before: [u64; 2], left: [u64; 2]) {
+    /// Writes are undone: so many single and sorted ones there were, and so many are left.
+    pub fn undo(&mut self, before: [u64; 2], left: [u64; 2], resident: u64) {
         let part = |bytes: u64, place: usize| {
             let all = u128::from(bytes) * u128::from(left[place]);
             all.checked_div(u128::from(before[place])).unwrap_or_default() as u64
         };
-        self.shrink_to(part(self.buffered, 0), [part(self.intents[0], 0), part(self.intents[1], 1)]);
+        self.change(|used| {
+            (used.buffered, used.sorted) = (part(used.buffered, 0), resident);
+            used.intents = [part(used.intents[0], 0), part(used.intents[1], 1)];
+        });
+        self.broke = None;
     }
 
-    /// Returns what all transactions use then.
-    fn shrink_to(&mut self, buffered: u64, intents: [u64; 2]) -> u64 {
+    fn total(&self) -> u64 {
+        self.buffered + self.sorted + self.intents[0] + self.intents[1] + self.locks
+    }
+
+    fn change(&mut self, change: impl FnOnce(&mut Used)) {
         let before = self.total();
-        (self.buffered, self.intents, self.broke) = (buffered, intents, None);
-        let freed = before - self.total();
-        self.memory.used.fetch_sub(freed, Ordering::Relaxed) - freed
+        change(self);
+        let growth = self.total().wrapping_sub(before);
+        let used = self.memory.used.fetch_add(growth, Ordering::Relaxed).wrapping_add(growth);
+        let limit = self.memory.limit.load(Ordering::Relaxed);
+        self.broke = (used > limit && self.total() > SPARE).then_some(limit);
+    }
+
+    /// Whether the writes in memory should go to disk.
+    fn is_much(&self) -> bool {
+        self.sorted > MOST_SORTED || self.broke.is_some() && self.buffered + self.sorted > 0
     }
 }
 
@@ -108,21 +123,21 @@ impl Transaction {
     /// # Errors
     /// [`Error::OutOfMemory`], [`Error::DiskFull`]: the transaction is still open, and goes on once enough is undone.
     pub async fn make_room(&mut self) -> Result<()> {
-        if self.memory.is_much() && self.client.scratch().is_some() {
-            Box::pin(self.spill_writes()).await?;
+        let scratch = self.client.scratch().filter(|_| self.memory.is_much()).cloned();
+        if scratch.is_some() || self.memory.buffered > MOST_BUFFERED || self.overlay.spilled.crowded().is_some() {
+            Box::pin(self.spill_writes(scratch)).await?;
         }
         self.memory.broke.map_or(Ok(()), |limit| Err(Error::OutOfMemory { limit }))
     }
 
-    async fn spill_writes(&mut self) -> Result<()> {
-        let Some(scratch) = self.client.scratch().cloned() else { return Ok(()) };
+    async fn spill_writes(&mut self, scratch: Option<Arc<Scratch>>) -> Result<()> {
         self.overlay.spill();
-        while let Some(write) = self.overlay.spilled.to_write(&scratch) {
-            let written = self.client.router().runtime().blocking(write).await;
-            let panicked = || Error::Stopped("writing to the scratch directory panicked".into());
-            self.overlay.spilled.wrote(written.ok_or_else(panicked)??);
-        }
-        self.memory.spilled();
+        self.memory.sorted(self.overlay.spilled.resident());
+        let spilled = self.overlay.spilled.clone();
+        let tidied = self.client.router().runtime().blocking(move || spilled.tidied(scratch.as_deref())).await;
+        self.overlay.spilled =
+            tidied.ok_or_else(|| Error::Stopped("sorting a transaction's writes panicked".into()))??;
+        self.memory.sorted(self.overlay.spilled.resident());
         Ok(())
     }
 }
@@ -150,14 +165,14 @@ mod tests {
         assert_eq!((one.broke, two.broke), (None, Some(limit)), "small ones go on");
         one.write(0, much);
         assert_eq!(one.broke, Some(limit));
-        two.undo([2, 0], [1, 0]);
-        one.undo([2, 0], [1, 0]);
+        two.undo([2, 0], [1, 0], 0);
+        one.undo([2, 0], [1, 0], 0);
         one.write(0, much / 4);
         assert_eq!((one.broke, two.broke), (None, None));
-        one.spilled();
+        one.sorted(0);
         let intents = one.total();
         assert_eq!((one.buffered, intents), (0, 2 * INTENT));
-        one.undo([0, 2], [0, 1]);
+        one.undo([0, 2], [0, 1], 0);
         assert_eq!(one.total(), INTENT);
         drop((one, two));
         assert_eq!(memory.used.load(Ordering::Relaxed), 0);

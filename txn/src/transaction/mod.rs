@@ -6,9 +6,9 @@
 //!               is not asked for again at the same S
 //!   lock        granted on a version newer than S: earlier reads are refreshed and S moves up (SERIALIZABLE),
 //!               or the transaction gives up (snapshot), or the statement starts again (READ COMMITTED)
-//!   put         into the overlay; from there to disk, if it is much
+//!   put         into the overlay; many at once (`batch`) into sorted blocks (`spilled`), which go to disk if they are much
 //!   commit      nothing written: done.   one range: C := oracle, CommitOne.   several: PrepareFast at C, or three-phase
-//!               commit (which way and why: `path`)
+//!               commit (by ranges: `cut`; which way and why: `path`; much in one range: `large`, `progress`)
 //! ```
 //! What is checked at commit:
 //!
@@ -33,28 +33,34 @@
 //! Invariant: an attempt commits once: a commit that must be sent anew with other contents is a new attempt, after the
 //! old one was made ABORTED.
 
+mod batch;
 mod catalog;
 mod client;
 mod commit;
+mod cut;
 mod detached;
 mod handle;
 mod known;
+mod large;
 mod memory;
 mod observer;
 mod options;
 mod overlay;
 mod path;
+mod progress;
 mod read;
 mod reads;
 mod reduce;
 mod speculation;
 mod spilled;
 
+pub use batch::WriteBatch;
 pub use client::{Client, Setup, WRITE_MEMORY};
 pub use detached::{Detach, Finish};
 pub use handle::Transaction;
 pub use observer::{End, Observed, ObservedRead, Observer};
 pub use options::{CommitProtocol, Committed, First, Isolation, Mark, Page, Scan, TxnOptions};
+pub use progress::Progress;
 pub use reduce::{Reduced, ReducedScan};
 
 #[cfg(test)]

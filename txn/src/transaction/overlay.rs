@@ -6,16 +6,17 @@
 //!  seen      a=1   b=2  c=9                    in scan order, either direction
 //!  journal   (b, none) (c, none) (d, d=5)      what each write replaced: a mark is a position in it
 //! ```
-//! Of a large transaction, older writes lie on disk ([`super::spilled`]), and the journal begins where they end.
+//! Of a large transaction, older writes lie in sorted blocks ([`super::spilled`]), and the journal begins where they end.
 //!
 //! Invariant: undoing to a mark restores exactly the writes that were there when the mark was taken.
 
-use super::spilled::{Merged, Sorted, Spilled};
+use super::batch::WriteBatch;
+use super::spilled::Spilled;
 use crate::api::{Base, Blob};
 use crate::error::Result;
 use bytes::Bytes;
 use quorate_storage::Span;
-use smallvec::smallvec;
+use quorate_storage::sorted::Source;
 use std::collections::{BTreeMap, btree_map};
 use std::iter::Peekable;
 use std::ops::Bound;
@@ -69,9 +70,15 @@ impl Overlay {
     /// Buffers a write; the base of an earlier write of the same key stays.
     pub fn write(&mut self, key: Vec<u8>, value: Option<Bytes>, base: Base) {
         let key = Bytes::from(key);
-        let before = self.writes.get(&key).cloned();
-        let base = before.as_ref().map_or(base, |earlier| earlier.base);
-        self.writes.insert(key.clone(), Buffered { value, base });
+        let before = match self.writes.entry(key.clone()) {
+            btree_map::Entry::Occupied(mut earlier) => {
+                Some(earlier.insert(Buffered { value, base: earlier.get().base }))
+            }
+            btree_map::Entry::Vacant(free) => {
+                free.insert(Buffered { value, base });
+                None
+            }
+        };
         self.journal.push((key, before));
     }
 
@@ -80,7 +87,7 @@ impl Overlay {
         self.spilled.end() + self.journal.len() as u64
     }
 
-    /// How many writes are in memory, and how many on disk.
+    /// How many writes are in the journal, and how many in blocks.
     pub fn writes(&self) -> [u64; 2] {
         [self.journal.len() as u64, self.spilled.writes()]
     }
@@ -106,25 +113,19 @@ impl Overlay {
         write.map(|write| (key, write))
     }
 
-    /// Makes a run of all that is in the journal.
+    /// Makes sorted blocks of all that is in the journal.
     pub fn spill(&mut self) {
-        let end = self.mark();
-        let mut sorted = Sorted::new();
-        if self.journal.iter().all(|(_, before)| before.is_none()) {
-            // Each key was written once: what is in order already stays so.
-            let first = self.spilled.end();
-            let keys = self.journal.drain(..).zip(first..).map(|((key, _), position)| (key, position));
-            let mut positions: Vec<(Bytes, u64)> = keys.collect();
-            positions.sort_unstable();
-            let writes = std::mem::take(&mut self.writes).into_iter().zip(positions);
-            sorted = writes.map(|((key, write), (_, position))| (key, smallvec![(position, write)])).collect();
-        }
-        while let Some((key, write)) = self.undo_last() {
-            sorted.entry(key).or_default().push((self.mark(), write));
-        }
-        if !sorted.is_empty() {
-            self.spilled.add(sorted, end);
-        }
+        let mut writes: Vec<_> = std::iter::from_fn(|| self.undo_last()).collect();
+        writes.reverse();
+        let mut batch = WriteBatch::default();
+        writes.iter().for_each(|(key, write)| batch.push(key, write.value.as_deref()));
+        self.spilled.add(&batch, |place| writes[place].1.base);
+    }
+
+    /// Buffers many writes.
+    pub fn write_all(&mut self, batch: &WriteBatch, base: Base) {
+        self.spill();
+        self.spilled.add(batch, |_| base);
     }
 
     /// How many stored pairs of `span` the overlay hides, as far as memory tells: what a limited read asks for in addition.
@@ -166,7 +167,7 @@ impl Overlay {
 }
 
 /// The entries of a map whose keys lie in `span`.
-pub(super) fn range<'a, T>(map: &'a BTreeMap<Bytes, T>, span: &Span) -> btree_map::Range<'a, Bytes, T> {
+fn range<'a, T>(map: &'a BTreeMap<Bytes, T>, span: &Span) -> btree_map::Range<'a, Bytes, T> {
     let start = span.start.as_slice();
     map.range::<[u8], _>((Bound::Included(start), Bound::Excluded(span.end.as_slice().max(start))))
 }
@@ -175,8 +176,8 @@ pub(super) fn range<'a, T>(map: &'a BTreeMap<Bytes, T>, span: &Span) -> btree_ma
 pub struct Written<'a> {
     newer: btree_map::Range<'a, Bytes, Buffered>,
     next_newer: Option<(&'a Bytes, &'a Buffered)>,
-    /// Those on disk, if there are any.
-    older: Option<Peekable<Merged<'a>>>,
+    /// Those in blocks, if there are any.
+    older: Option<Peekable<Source<'a, Buffered>>>,
     reverse: bool,
 }
 
@@ -192,6 +193,9 @@ impl Iterator for Written<'_> {
 
     fn next(&mut self) -> Option<Self::Item> {
         let newer = self.next_newer;
+        if newer.is_none() {
+            return Some(self.older.as_mut()?.next()?.map_err(Into::into));
+        }
         let older = self.older.as_mut().and_then(|older| {
             older.next_if(|pair| match (pair, newer) {
                 (Ok((key, _)), Some((newer, _))) => key == newer || (key < newer) != self.reverse,
@@ -221,6 +225,7 @@ mod tests {
     #[derive(Clone, Debug)]
     enum Step {
         Write(Vec<u8>, Option<u8>),
+        Batch(Vec<(Vec<u8>, Option<u8>)>),
         Mark,
         /// To one of the marks that are left; it stays.
         Undo(usize),
@@ -238,6 +243,7 @@ mod tests {
     fn step() -> impl Strategy<Value = Step> {
         prop_oneof![
             6 => (small_key(), proptest::option::of(0u8..9)).prop_map(|(key, value)| Step::Write(key, value)),
+            6 => proptest::collection::vec((small_key(), proptest::option::of(0u8..9)), 0..6).prop_map(Step::Batch),
             1 => Just(Step::Mark),
             1 => any::<usize>().prop_map(Step::Undo),
             1 => any::<bool>().prop_map(Step::Spill),
@@ -271,9 +277,15 @@ mod tests {
                 }
                 Step::Spill(to_disk) => {
                     overlay.spill();
-                    while let Some(write) = overlay.spilled.to_write(&SCRATCH.1).filter(|_| to_disk) {
-                        overlay.spilled.wrote(write().unwrap());
+                    overlay.spilled = overlay.spilled.tidied(to_disk.then_some(&SCRATCH.1)).unwrap();
+                }
+                Step::Batch(writes) => {
+                    let mut batch = WriteBatch::default();
+                    for (key, value) in writes {
+                        batch.push(&key, value.as_ref().map(std::slice::from_ref));
+                        model.entry(key).or_insert((value, at as u64)).0 = value;
                     }
+                    overlay.write_all(&batch, Base::NotAfter(TxnId(at as u64)));
                 }
             }
         }
@@ -283,7 +295,7 @@ mod tests {
     proptest! {
         #[test]
         fn shows_and_undoes_like_a_map(
-            steps in proptest::collection::vec(step(), 0..40),
+            steps in proptest::collection::vec(step(), 0..120),
             stored in proptest::collection::btree_map(small_key(), 0u8..9, 0..8),
             start in small_key(),
             end in small_key(),

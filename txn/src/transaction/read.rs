@@ -2,6 +2,7 @@
 
 use super::handle::{Locked, Transaction};
 use super::options::{Isolation, Page, Scan};
+use super::reads::MOST_SPANS;
 use crate::Columns;
 use crate::TxnId;
 use crate::api::{Blob, LockMode, LockWait, Read, ReadResult, Reply, Request};
@@ -109,23 +110,40 @@ impl Transaction {
         self.read_many(keys, None, (columns, false)).await
     }
 
-    /// Whether there is nothing under any of `keys`, which ascend, nor between them: one look instead of one for each. If so, each
-    /// is noted as read.
+    /// Whether one look at their range finds nothing under `keys`, which ascend, nor between them. If so, the commit relies on their
+    /// absence, at every level; if not, they have to be read one by one.
     ///
     /// # Errors
     /// As [`Transaction::get`].
-    pub async fn finds_gap(&mut self, keys: &[&[u8]], columns: &Columns) -> Result<bool> {
+    pub async fn finds_gap(&mut self, keys: &[&[u8]]) -> Result<bool> {
         let (Some(first), Some(last)) = (keys.first(), keys.last()) else { return Ok(true) };
+        self.check_open()?;
+        check_key(first).and(check_key(last))?;
         let span = Span::new(first.to_vec(), Span::point(last).end);
-        if self.overlay.iter(&span, false).next().is_some() {
+        let look = Scan { looks_only: true, ..Scan::all(span.clone()) };
+        let stored = self.scan_range(&span, Some(1), (&look, &None)).await?;
+        if !stored.is_some_and(|(covered, pairs)| covered == span && pairs.is_empty()) {
             return Ok(false);
         }
-        let page = self.scan(Scan { limit: Some(1), looks_only: true, ..Scan::all(span) }).await?;
-        let is_gap = page.pairs.is_empty() && page.resume.is_none();
-        for key in keys.iter().filter(|_| is_gap) {
-            self.note_point(key, None, None, columns);
+        if self.overlay.iter(&span, false).next().is_some() {
+            for key in keys {
+                if self.overlay.get(key)?.is_some() {
+                    return Ok(false);
+                }
+            }
         }
-        Ok(is_gap)
+        // The read set would join so many keys over their gaps anyway.
+        if self.overlay.mark() + keys.len() as u64 > MOST_SPANS as u64 {
+            self.note_span(&span, &[], &Scan { looks_only: false, ..look }, &None);
+            self.must_stay_valid(span, &None);
+            return Ok(true);
+        }
+        let is_there = Some([].into());
+        for key in keys {
+            self.note_point(key, None, None, &is_there);
+            self.must_stay_valid(Span::point(key), &is_there);
+        }
+        Ok(true)
     }
 
     async fn read_many(
@@ -162,6 +180,7 @@ impl Transaction {
             }
             missing = moved;
             for (asked, rows) in found {
+                self.count_locks(asked.len(), lock);
                 for (at, result) in asked.into_iter().zip(rows.results) {
                     let ReadResult::Value(value) = result else { return Err(misfit(Some(&result))) };
                     values[at] = value.map(Bytes::from);
@@ -239,10 +258,11 @@ impl Transaction {
             let left = limit.map(|limit| limit - pairs.len());
             let wanted = left.map(|left| left.saturating_add(hidden));
             let Some((covered, stored)) = self.scan_range(&rest, wanted, (&scan, columns)).await? else { continue };
-            if !self.overlay.spilled.is_empty() {
-                hidden = stored.len().saturating_mul(2);
-            }
+            let count = stored.len();
             let (mut merged, covered) = self.overlay.merge(covered, scan.reverse, stored)?;
+            if !self.overlay.spilled.is_empty() {
+                hidden = 2 * count.saturating_sub(merged.len());
+            }
             rest = behind(rest, &covered, scan.reverse);
             if let Some(left) = left
                 && merged.len() >= left
@@ -288,6 +308,7 @@ impl Transaction {
         match rows.results.into_iter().next() {
             Some(ReadResult::Pairs { pairs, resume }) => {
                 let covered = resume.map_or_else(|| part.clone(), |resume| before(&part, &resume, scan.reverse));
+                self.count_locks(pairs.len(), scan.lock);
                 self.note_span(&covered, &pairs, scan, columns);
                 Ok(Some((covered, pairs)))
             }
@@ -347,6 +368,13 @@ impl Transaction {
     fn keep(&mut self, key: &[u8], value: Option<&Bytes>, lock: Lock) {
         if shows_all(lock) {
             self.known.add(key, value, self.read_id, lock.map(|(mode, _)| mode));
+        }
+    }
+
+    fn count_locks(&mut self, rows: usize, lock: Lock) {
+        if lock.is_some() {
+            self.locked_rows += rows;
+            self.memory.lock(rows);
         }
     }
 

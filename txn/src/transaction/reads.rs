@@ -95,7 +95,10 @@ impl ReadSet {
     /// Whether `key` was noted as a point, or in a span of which only some columns were used: then nothing else makes sure
     /// that a write of it replaces what was read. Call [`ReadSet::settle`] before.
     pub fn was_read(&self, key: &[u8]) -> bool {
-        let point = self.points.partition_point(|(point, _)| point.as_slice() < key);
+        // A load has noted its first keys only.
+        let is_behind = self.points.last().is_none_or(|(last, _)| last.as_slice() < key);
+        let point =
+            if is_behind { usize::MAX } else { self.points.partition_point(|(point, _)| point.as_slice() < key) };
         let last = self.partial.partition_point(|span| span.start.as_slice() <= key);
         self.points.get(point).is_some_and(|(point, _)| point == key)
             || last.checked_sub(1).is_some_and(|at| self.partial[at].contains(key))

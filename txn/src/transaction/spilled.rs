@@ -1,56 +1,65 @@
-//! Older writes of a large transaction: sorted runs on disk, of which any part can be undone.
+//! The bulk of a large transaction's writes: sorted blocks, in memory or on disk, of which any part can be undone.
 //!
 //! ```text
-//!   run 0     a=1 @0    b=3 @2, 2 @1         positions 0..3 of the journal, all versions of a key together
-//!   run 1     b=4 @3    c=5 @4               positions 3..5; until it is written it stays in memory, too
-//!   undone    [2, 4)                         so b is 2 again
-//!   seen      a=1       b=2       c=5
+//!   run 0     [a=1 @0   b=2 @1, 3 @2]   [d=6 @5]       each write with its position in the journal
+//!   run 1     [b=4 @3   c=5 @4]                        a block joins the first run in which it overlaps nothing
+//!   undone    [2, 4)                                   so b is 2 again
+//!   seen       a=1      b=2     c=5      d=6
 //! ```
-//! A run is never changed: who undoes notes positions only, which takes no disk and cannot fail.
+//! An ascending load stays one run and is never copied. Runs of similar size are merged when there are many, so their number
+//! grows with the logarithm of the writes. Undoing notes positions only, which takes no disk and cannot fail.
 //!
-//! Invariant: a run leaves memory when the disk has it, so a statement that is broken off while it waits loses nothing.
+//! Invariant: merging and writing to disk work on a copy, so a statement that is cancelled meanwhile loses nothing.
 
+use super::batch::WriteBatch;
 use super::overlay::Buffered;
 use crate::api::Base;
 use bytes::Bytes;
-use quorate_storage::scratch::{Run as OnDisk, Runs, Scratch};
-use quorate_storage::{Error, Span, codec};
-use smallvec::SmallVec;
-use std::collections::BTreeMap;
-use std::iter::Peekable;
+use quorate_storage::scratch::{BlockFile, Scratch, StoredBlock};
+use quorate_storage::sorted::{Block, BlockBuilder, Disjoint, KeyBounds, Merge, Source, directed};
+use quorate_storage::{Error, Span};
 use std::ops::Range;
 use std::sync::Arc;
 
-/// One write of a key and its position in the journal.
-type Version = (u64, Buffered);
-/// The versions of a key in one run, newest first.
-type Versions = SmallVec<[Version; 1]>;
-/// A run before it is on disk.
-pub(super) type Sorted = BTreeMap<Bytes, Versions>;
-/// Keys with their versions, in order.
-type Pairs<'a> = Box<dyn Iterator<Item = Result<(Bytes, Versions), Error>> + Send + 'a>;
+/// Size at which a block is full: a lookup on disk reads a whole one.
+const BLOCK_BYTES: usize = 32 << 10;
+/// Runs of one tier that are merged, and the factor between the sizes of two tiers.
+const FAN_OUT: usize = 16;
+/// In the place of a value's length.
+const DELETED: u32 = u32::MAX;
 
+/// A block, and what is known of it without a read. The value of a key is the list of its [`Version`]s.
 #[derive(Debug)]
-enum Place {
-    Memory(Arc<Sorted>),
-    Disk(Runs, OnDisk),
-}
-
-#[derive(Debug)]
-struct Run {
-    /// What it holds of the journal.
-    positions: Range<u64>,
+struct Piece {
+    first: Vec<u8>,
+    last: Vec<u8>,
+    bytes: usize,
+    /// No position in it is smaller.
+    oldest: u64,
     place: Place,
 }
 
-/// The runs of a transaction.
-#[derive(Debug, Default)]
+#[derive(Debug)]
+enum Place {
+    Memory(Block),
+    Disk(StoredBlock),
+}
+
+#[derive(Clone, Debug, Default)]
+struct Run {
+    pieces: Arc<Disjoint<Arc<Piece>>>,
+    bytes: usize,
+}
+
+/// The runs of a transaction. Cheap to clone.
+#[derive(Clone, Debug, Default)]
 pub(super) struct Spilled {
-    /// Oldest first.
     runs: Vec<Run>,
     /// Positions that are undone: ascending, apart from each other.
     undone: Vec<Range<u64>>,
     end: u64,
+    resident: usize,
+    file: Option<BlockFile>,
 }
 
 impl Spilled {
@@ -69,38 +78,97 @@ impl Spilled {
         self.end - self.undone.iter().map(|undone| undone.end - undone.start).sum::<u64>()
     }
 
-    /// Adds the writes of the positions from [`Spilled::end`] to `end`.
-    pub fn add(&mut self, sorted: Sorted, end: u64) {
-        self.runs.push(Run { positions: self.end..end, place: Place::Memory(Arc::new(sorted)) });
-        self.end = end;
+    /// Bytes of the blocks in memory.
+    pub fn resident(&self) -> u64 {
+        self.resident as u64
     }
 
-    /// The work of bringing a run to disk, if one is in memory. It blocks; give its result to [`Spilled::wrote`].
-    pub fn to_write(
-        &self,
-        scratch: &Arc<Scratch>,
-    ) -> Option<impl FnOnce() -> Result<(Runs, OnDisk), Error> + Send + 'static> {
-        let sorted = self.runs.iter().find_map(|run| match &run.place {
-            Place::Memory(sorted) => Some(Arc::clone(sorted)),
-            Place::Disk(..) => None,
-        })?;
-        let known = self.runs.iter().find_map(|run| match &run.place {
-            Place::Disk(runs, _) => Some(runs.clone()),
-            Place::Memory(_) => None,
-        });
-        let scratch = Arc::clone(scratch);
-        Some(move || {
-            let runs = known.map_or_else(|| scratch.runs(), Ok)?;
-            let run = runs.write(sorted.iter().map(|(key, versions)| (key, encode(versions))))?;
-            Ok((runs, run))
-        })
+    /// First key and bytes of every block, ascending.
+    pub fn sizes(&self) -> Vec<(&[u8], usize)> {
+        let mut sizes: Vec<_> = pieces(&self.runs).map(|piece| (piece.first_key(), piece.bytes)).collect();
+        sizes.sort_unstable();
+        sizes
     }
 
-    /// The run that [`Spilled::to_write`] has taken is on disk.
-    pub fn wrote(&mut self, (runs, run): (Runs, OnDisk)) {
-        if let Some(first) = self.runs.iter_mut().find(|run| matches!(run.place, Place::Memory(_))) {
-            first.place = Place::Disk(runs, run);
+    /// Adds writes at the positions from [`Spilled::end`] on; `base` tells that of each by its place.
+    pub fn add(&mut self, batch: &WriteBatch, base: impl Fn(usize) -> Base) {
+        let (mut builder, mut versions) = (BlockBuilder::default(), Vec::new());
+        let order = batch.order();
+        let mut keys = order.chunk_by(|one, other| batch.get(*one).0 == batch.get(*other).0).peekable();
+        while let Some(places) = keys.next() {
+            versions.clear();
+            for &place in places {
+                Version { position: self.end + place as u64, base: base(place), value: batch.get(place).1 }
+                    .encode(&mut versions);
+            }
+            builder.push(batch.get(places[0]).0, &[&versions]);
+            if (builder.size() >= BLOCK_BYTES || keys.peek().is_none())
+                && let Some(block) = builder.finish()
+            {
+                self.place(Piece::new(&block, self.end, Place::Memory(block.clone())));
+            }
         }
+        self.end += batch.count() as u64;
+    }
+
+    fn place(&mut self, piece: Arc<Piece>) {
+        self.resident += piece.resident();
+        let at = self.runs.iter().position(|run| run.pieces.has_room_for(&piece)).unwrap_or_else(|| {
+            self.runs.push(Run::default());
+            self.runs.len() - 1
+        });
+        self.runs[at].bytes += piece.bytes;
+        Arc::make_mut(&mut self.runs[at].pieces).insert(piece);
+    }
+
+    /// Takes the runs out that `wanted` picks.
+    fn take(&mut self, wanted: impl Fn(&Run) -> bool) -> Vec<Run> {
+        let taken: Vec<Run> = self.runs.extract_if(.., |run| wanted(run)).collect();
+        self.resident -= pieces(&taken).map(|piece| piece.resident()).sum::<usize>();
+        taken
+    }
+
+    /// A tier whose runs should be merged.
+    pub fn crowded(&self) -> Option<u32> {
+        let tiers = (self.runs.len() >= FAN_OUT).then(|| self.runs.iter().map(Run::tier))?;
+        tiers.clone().find(|tier| tiers.clone().filter(|other| other == tier).count() >= FAN_OUT)
+    }
+
+    /// The same writes without a crowded tier; all on disk, if there is a `scratch`. Blocks the thread.
+    pub fn tidied(mut self, scratch: Option<&Scratch>) -> Result<Spilled, Error> {
+        while let Some(tier) = self.crowded() {
+            self.merge(tier)?;
+        }
+        let Some(scratch) = scratch else { return Ok(self) };
+        let file = self.file.take().map_or_else(|| scratch.block_file(), Ok)?;
+        for piece in pieces(&self.take(|_| true)) {
+            self.place(match &piece.place {
+                Place::Memory(block) => Piece::new(block, piece.oldest, Place::Disk(file.write(block)?)),
+                Place::Disk(_) => Arc::clone(piece),
+            });
+        }
+        Ok(Spilled { file: Some(file), ..self })
+    }
+
+    fn merge(&mut self, tier: u32) -> Result<(), Error> {
+        let runs = self.take(|run| run.tier() == tier);
+        let oldest = pieces(&runs).map(|piece| piece.oldest).min().unwrap_or(0);
+        let file = self.file.clone().filter(|_| pieces(&runs).any(|piece| piece.resident() == 0));
+        let (mut builder, mut pairs) = (BlockBuilder::default(), merged(&runs, &Span::all(), false).peekable());
+        while let Some((key, versions)) = pairs.next().transpose()? {
+            builder.push(&key, &[&versions]);
+            if (builder.size() >= BLOCK_BYTES || pairs.peek().is_none())
+                && let Some(block) = builder.finish()
+            {
+                let stored = file.as_ref().map(|file| file.write(&block)).transpose()?;
+                self.place(Piece::new(
+                    &block,
+                    oldest,
+                    stored.map_or_else(|| Place::Memory(block.clone()), Place::Disk),
+                ));
+            }
+        }
+        Ok(())
     }
 
     /// Undoes the writes from position `mark` on.
@@ -110,131 +178,134 @@ impl Spilled {
             start = start.min(last.start);
         }
         self.undone.push(start..self.end);
-        self.runs.retain(|run| run.positions.start < start);
+        for piece in pieces(&self.take(|_| true)).filter(|piece| piece.oldest < start) {
+            self.place(Arc::clone(piece));
+        }
     }
 
     /// What was written last under `key`.
     pub fn get(&self, key: &[u8]) -> Result<Option<Buffered>, Error> {
-        for run in self.runs.iter().rev() {
-            let versions = match &run.place {
-                Place::Memory(sorted) => sorted.get(key).cloned(),
-                Place::Disk(runs, run) => runs.get(*run, key)?.map(decode).transpose()?,
-            };
-            if let Some((_, write)) = versions.into_iter().flatten().find(|(at, _)| !is_undone(&self.undone, *at)) {
-                return Ok(Some(write));
+        let mut versions = Bytes::new();
+        for piece in self.runs.iter().filter_map(|run| run.pieces.around(key)) {
+            if !matches!(&piece.place, Place::Disk(stored) if !stored.may_have(key)) {
+                let block = piece.read()?;
+                block.find(key).into_iter().for_each(|place| append(&mut versions, block.pair(place).1));
             }
         }
-        Ok(None)
+        Ok(self.current(&versions))
     }
 
     /// The newest write of each key in `span`, with the base of its oldest.
-    pub fn iter(&self, span: &Span, reverse: bool) -> Merged<'_> {
-        let runs = self.runs.iter().rev().map(|run| run.iter(span, reverse).peekable()).collect();
-        Merged { runs, undone: &self.undone, reverse }
+    pub fn iter(&self, span: &Span, reverse: bool) -> Source<'_, Buffered> {
+        Box::new(merged(&self.runs, span, reverse).filter_map(|pair| match pair {
+            Ok((key, versions)) => Some(Ok((key, self.current(&versions)?))),
+            Err(error) => Some(Err(error)),
+        }))
     }
+
+    /// The value of the newest version that is not undone, with the base of the oldest.
+    fn current(&self, versions: &Bytes) -> Option<Buffered> {
+        let mut rest = versions.as_ref();
+        let mut live =
+            std::iter::from_fn(|| Version::decode(&mut rest)).filter(|version| !self.is_undone(version.position));
+        let mut oldest = live.next()?;
+        let mut newest = oldest;
+        for version in live {
+            oldest = std::cmp::min_by_key(oldest, version, |version| version.position);
+            newest = std::cmp::max_by_key(newest, version, |version| version.position);
+        }
+        Some(Buffered { value: newest.value.map(|value| versions.slice_ref(value)), base: oldest.base })
+    }
+
+    fn is_undone(&self, position: u64) -> bool {
+        let later = self.undone.partition_point(|range| range.start <= position);
+        later.checked_sub(1).is_some_and(|at| self.undone[at].contains(&position))
+    }
+}
+
+fn pieces(runs: &[Run]) -> impl Iterator<Item = &Arc<Piece>> {
+    runs.iter().flat_map(|run| run.pieces.iter())
+}
+
+/// The keys of `span`, each with its versions of all runs.
+fn merged<'a>(runs: &'a [Run], span: &Span, reverse: bool) -> Merge<'a, Bytes> {
+    let source = |pieces: &'a [Arc<Piece>]| -> Source<'a, Bytes> {
+        let span = span.clone();
+        Box::new(directed(pieces.iter(), reverse).flat_map(move |piece| {
+            let block = piece.read();
+            let places = block.as_ref().map_or(0..1, |block| block.within(&span));
+            directed(places, reverse)
+                .map(move |place| block.as_ref().map(|block| block.pair(place)).map_err(Error::clone))
+        }))
+    };
+    let overlapping = runs.iter().map(|run| run.pieces.overlapping(span)).filter(|pieces| !pieces.is_empty());
+    Merge::new(overlapping.map(source).collect(), reverse, append)
+}
+
+fn append(versions: &mut Bytes, more: Bytes) {
+    *versions = if versions.is_empty() { more } else { [versions.as_ref(), &more].concat().into() };
 }
 
 impl Run {
-    fn iter(&self, span: &Span, reverse: bool) -> Pairs<'_> {
+    fn tier(&self) -> u32 {
+        (self.bytes / (2 * BLOCK_BYTES)).max(1).ilog(FAN_OUT)
+    }
+}
+
+impl Piece {
+    fn new(block: &Block, oldest: u64, place: Place) -> Arc<Piece> {
+        let (first, last) = (block.first_key().to_vec(), block.last_key().to_vec());
+        Arc::new(Piece { first, last, bytes: block.bytes().len(), oldest, place })
+    }
+
+    fn read(&self) -> Result<Block, Error> {
         match &self.place {
-            Place::Memory(sorted) => {
-                let pairs =
-                    super::overlay::range(sorted, span).map(|(key, versions)| Ok((key.clone(), versions.clone())));
-                if reverse { Box::new(pairs.rev()) } else { Box::new(pairs) }
-            }
-            Place::Disk(runs, run) => Box::new(runs.scan(*run, span, reverse).map(|pair| {
-                let (key, stored) = pair?;
-                Ok((key, decode(stored)?))
-            })),
+            Place::Memory(block) => Ok(block.clone()),
+            Place::Disk(stored) => stored.read(),
         }
     }
-}
 
-/// See [`Spilled::iter`].
-pub(super) struct Merged<'a> {
-    /// Newest first.
-    runs: Vec<Peekable<Pairs<'a>>>,
-    undone: &'a [Range<u64>],
-    reverse: bool,
-}
-
-impl Merged<'_> {
-    /// The next key of any run.
-    fn next_key(&mut self) -> Result<Option<Bytes>, Error> {
-        let mut next: Option<&Bytes> = None;
-        for run in &mut self.runs {
-            match run.peek() {
-                Some(Ok((key, _))) if next.is_none_or(|next| (key < next) != self.reverse) => next = Some(key),
-                Some(Err(error)) => return Err(error.clone()),
-                _ => {}
-            }
-        }
-        Ok(next.cloned())
+    fn resident(&self) -> usize {
+        if matches!(self.place, Place::Memory(_)) { self.bytes } else { 0 }
     }
 }
 
-impl Iterator for Merged<'_> {
-    type Item = Result<(Bytes, Buffered), Error>;
+impl KeyBounds for Piece {
+    fn first_key(&self) -> &[u8] {
+        &self.first
+    }
 
-    fn next(&mut self) -> Option<Self::Item> {
-        loop {
-            let key = match self.next_key() {
-                Ok(key) => key?,
-                Err(error) => {
-                    self.runs.clear();
-                    return Some(Err(error));
-                }
-            };
-            let mut seen: Option<Buffered> = None;
-            for run in &mut self.runs {
-                let Some(Ok((_, versions))) = run.next_if(|pair| pair.as_ref().is_ok_and(|(own, _)| *own == key))
-                else {
-                    continue;
-                };
-                for (_, write) in versions.into_iter().filter(|(at, _)| !is_undone(self.undone, *at)) {
-                    let base = write.base;
-                    seen.get_or_insert(write).base = base;
-                }
-            }
-            if let Some(write) = seen {
-                return Some(Ok((key, write)));
-            }
-        }
+    fn last_key(&self) -> &[u8] {
+        &self.last
     }
 }
 
-fn is_undone(undone: &[Range<u64>], position: u64) -> bool {
-    let later = undone.partition_point(|range| range.start <= position);
-    later.checked_sub(1).is_some_and(|at| undone[at].contains(&position))
+/// One write of a key: position (8), limit of the base (8), length of the value (4), value.
+#[derive(Clone, Copy)]
+struct Version<'a> {
+    position: u64,
+    base: Base,
+    value: Option<&'a [u8]>,
 }
 
-/// Each version as the length of its head (one byte), the head, and the value.
-fn encode(versions: &[Version]) -> Vec<u8> {
-    let mut stored = Vec::new();
-    for (at, Buffered { value, base }) in versions {
-        let head: Head = (*at, *base, value.as_ref().map(|value| value.len() as u64));
-        let head = codec::encode(&head);
-        stored.push(head.len() as u8);
-        stored.extend(head);
-        stored.extend(value.iter().flatten());
+impl<'a> Version<'a> {
+    fn encode(self, out: &mut Vec<u8>) {
+        out.extend_from_slice(&self.position.to_le_bytes());
+        out.extend_from_slice(&self.base.limit().to_le_bytes());
+        out.extend_from_slice(&self.value.map_or(DELETED, |value| value.len() as u32).to_le_bytes());
+        out.extend_from_slice(self.value.unwrap_or_default());
     }
-    stored
-}
 
-/// Position, base and length of the value.
-type Head = (u64, Base, Option<u64>);
-
-fn decode(mut stored: Bytes) -> Result<Versions, Error> {
-    let cut = |stored: &mut Bytes, length: usize| {
-        let whole = length <= stored.len();
-        whole.then(|| stored.split_to(length)).ok_or_else(|| Error::Damaged("a write that was spilled".into()))
-    };
-    let mut versions = Versions::new();
-    while !stored.is_empty() {
-        let length = usize::from(cut(&mut stored, 1)?[0]);
-        let (at, base, length): Head = codec::decode(&cut(&mut stored, length)?)?;
-        let value = length.map(|length| cut(&mut stored, length as usize)).transpose()?;
-        versions.push((at, Buffered { value, base }));
+    /// Takes the first version off `bytes`.
+    fn decode(bytes: &mut &'a [u8]) -> Option<Version<'a>> {
+        let (position, rest) = bytes.split_first_chunk()?;
+        let (limit, rest) = rest.split_first_chunk()?;
+        let (length, rest) = rest.split_first_chunk()?;
+        *bytes = rest;
+        let value = match u32::from_le_bytes(*length) {
+            DELETED => None,
+            length => Some(bytes.split_off(..length as usize)?),
+        };
+        Some(Version { position: u64::from_le_bytes(*position), base: Base::up_to(u64::from_le_bytes(*limit)), value })
     }
-    Ok(versions)
 }

@@ -105,18 +105,20 @@ impl IndexLayout {
         (!has_null || self.nulls_equal).then_some(UniqueKey { key, is_prefix: has_null })
     }
 
-    /// The entry of a row in this secondary index: key, value, and whether the key is one that must be unique.
-    pub fn entry(&self, primary: &IndexLayout, row: &[Value]) -> (Vec<u8>, Vec<u8>, bool) {
-        let mut key = Vec::with_capacity(self.prefix.len() + 10 * (self.columns.len() + primary.columns.len()));
+    /// Makes `key` that of a row in this index: the primary one, or another with the row's primary key columns as `suffix`.
+    pub fn set_key(&self, key: &mut Vec<u8>, row: &[Value], suffix: &[u8]) {
+        key.clear();
         key.extend_from_slice(&self.prefix);
-        let has_null = self.append_columns(row, &mut key);
-        let mut suffix = Vec::with_capacity(10 * primary.columns.len());
-        primary.append_columns(row, &mut suffix);
-        let unique = self.unique && !has_null;
-        if !unique {
-            key.extend_from_slice(&suffix);
+        if self.append_columns(row, key) || !self.unique {
+            key.extend_from_slice(suffix);
         }
-        (key, suffix, unique)
+    }
+
+    /// Makes `entry` key and value of a row in this secondary index.
+    pub fn set_entry(&self, (key, suffix): &mut (Vec<u8>, Vec<u8>), primary: &IndexLayout, row: &[Value]) {
+        suffix.clear();
+        primary.append_columns(row, suffix);
+        self.set_key(key, row, suffix);
     }
 
     /// The span of all entries whose first columns equal `values`.

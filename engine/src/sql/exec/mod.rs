@@ -48,7 +48,7 @@ pub use env::{Effects, Env, Facts, SessionSequences, pg_to_wall, wall_to_pg};
 pub use keys::ScanLayout;
 pub use memory::{QueryMemory, Reservation, SessionMemory};
 pub use notice::{Notice, Severity};
-pub use program::Program;
+pub use program::{Program, Step};
 pub use pushdown::RowReduce;
 pub use run::{Context, Outcome, Run};
 pub use sequence::{Sequences, retry};

@@ -31,6 +31,8 @@ impl From<TxnError> for Error {
                 .with_hint("Read a newer state, or start the nodes with a longer --retention."),
             TxnError::NotYet { .. } => Error::new(SqlState::INVALID_PARAMETER_VALUE, error.to_string()),
             TxnError::TooLarge { .. } => Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, error.to_string()),
+            TxnError::TooManyRanges { .. } => Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, error.to_string())
+                .with_hint("Write fewer rows in one transaction."),
             TxnError::OutOfMemory { limit } => Error::new(SqlState::OUT_OF_MEMORY, "the transaction writes too much")
                 .with_detail(format!(
                     "Open transactions of this node may take {limit} bytes of memory for what they write."

@@ -5,6 +5,7 @@
 
 use super::inventory::Edit;
 use super::memtable::Memtable;
+use super::scan::Written;
 use super::table::Series;
 use super::version::Version;
 use super::{LsmEngine, NewTable, Table};
@@ -31,19 +32,28 @@ impl LsmEngine {
         Ok(true)
     }
 
-    fn write_out(&self, memtable: &Memtable, below: &Version) -> Result<Vec<NewTable>, Error> {
+    fn write_out(&self, memtable: &Arc<Memtable>, below: &Version) -> Result<Vec<NewTable>, Error> {
         let mut new = Vec::new();
         let mut step = 0;
         for keyspace in Keyspace::ALL {
             let mut series = Series::new(&self.tables, keyspace, memtable.newest());
+            // A load gets tables of its own, which overlap no others and so are never merged.
+            let load = memtable.extent_of_blocks(keyspace, self.sizes.small);
+            let mut fences = load.into_iter().flat_map(|span| [span.start, span.end]).peekable();
             for entry in memtable.entries(keyspace) {
-                step += (entry.key.user_key.len() + entry.value.len()) as u64;
+                let (key, Written { batch, value }) = entry?;
+                step += (key.len() + value.as_ref().map_or(0, Bytes::len)) as u64;
                 if step >= self.sizes.step {
                     self.pace.wrote_out(std::mem::take(&mut step));
                 }
-                // A deletion is of use only if there is something below that it hides.
-                if !entry.is_tombstone() || !below.lacks(keyspace, &entry.key.user_key) {
-                    series.add(entry)?;
+                while fences.next_if(|fence| **fence <= *key).is_some() {
+                    series.cut()?;
+                }
+                match value {
+                    Some(value) => series.add(InternalValue::from_components(key, value, batch, ValueType::Value))?,
+                    // A deletion is of use only if there is something below that it hides.
+                    None if below.lacks(keyspace, &key) => {}
+                    None => series.add(InternalValue::new_tombstone(key, batch))?,
                 }
             }
             new.extend(series.finish()?);
@@ -100,7 +110,7 @@ impl LsmEngine {
         let keys = self.look(span, keyspace, false).take(self.sizes.many_keys).map(|pair| Ok(pair?.0.to_vec()));
         let keys = keys.collect::<Result<Vec<_>, Error>>()?;
         if keys.len() < self.sizes.many_keys {
-            return self.write_batch(keys.into_iter().map(|key| Op::Delete { keyspace, key }).collect());
+            return self.write_batch(&[], keys.into_iter().map(|key| Op::Delete { keyspace, key }).collect());
         }
         self.flush_beside_writer()?;
         let mut writer = self.writer.lock();

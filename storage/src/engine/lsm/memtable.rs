@@ -1,4 +1,4 @@
-//! What was written since the last flush began: skip lists of crossbeam, one for each keyspace.
+//! What was written since the last flush began: skip lists of crossbeam, one for each keyspace, and sorted blocks beside them.
 //!
 //! ```text
 //!   key   versions, oldest first                      open views: 12
@@ -13,12 +13,15 @@
 //!
 //! One thread writes. Readers hold the lock of a single key for as long as it takes to copy a reference.
 
+use super::blocks::Blocks;
 use super::sample::WriteSamples;
+use super::scan::{self, Written};
 use super::table;
-use crate::{Keyspace, Span};
+use crate::engine::MAX_KEY_BYTES;
+use crate::sorted::{Block, Merge, Source};
+use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
 use crossbeam_skiplist::SkipMap;
-use lsm_tree::{InternalValue, ValueType};
 use parking_lot::Mutex;
 use smallvec::SmallVec;
 use std::ops::Bound;
@@ -57,8 +60,10 @@ pub(super) enum Found {
 }
 
 impl Versions {
-    fn as_of(&self, batch: u64) -> Found {
+    /// What counts as of `batch`, unless it was written before the batch `since`.
+    fn as_of(&self, batch: u64, since: u64) -> Found {
         match self.kept.iter().rev().find(|version| version.batch <= batch) {
+            Some(version) if batch < version.until && version.batch < since => Found::Nothing,
             Some(version) if batch < version.until => Found::Value(version.value.clone()),
             // Kept for an older view.
             Some(_) => Found::Overwritten,
@@ -119,6 +124,8 @@ impl Filter {
 /// The newest writes, in order.
 pub(super) struct Memtable {
     maps: [SkipMap<Bytes, Mutex<Versions>>; Keyspace::ALL.len()],
+    blocks: [Blocks; Keyspace::ALL.len()],
+    /// Of the keys in `maps`.
     filter: Filter,
     pub(super) samples: WriteSamples,
     /// Bytes of all writes that came, also of those that were overwritten: the Raft log replays them after a crash.
@@ -137,8 +144,8 @@ impl Default for Memtable {
 impl Memtable {
     /// An empty one, which is to take about so many bytes of writes.
     pub(super) fn new(bytes: u64) -> Memtable {
-        let (samples, written, oldest, newest) = Default::default();
-        Memtable { maps: Default::default(), filter: Filter::new(bytes), samples, written, oldest, newest }
+        let (maps, blocks, samples, written, oldest, newest) = Default::default();
+        Memtable { maps, blocks, filter: Filter::new(bytes), samples, written, oldest, newest }
     }
 
     pub(super) fn written(&self) -> u64 {
@@ -176,11 +183,27 @@ impl Memtable {
         entry.value().lock().push(batch, value, views);
     }
 
+    /// Sets the keys of a block.
+    pub(super) fn write_block(&self, keyspace: Keyspace, block: &Block, batch: u64, views: &[u64]) {
+        if self.blocks[keyspace as usize].add(block, batch) {
+            self.samples.offer_block(keyspace, block);
+        } else {
+            for (key, value) in (0..block.count()).map(|place| block.pair(place)) {
+                self.write(keyspace, key, Some(value), batch, views);
+            }
+        }
+    }
+
+    /// Where a load of at least so many bytes lies.
+    pub(super) fn extent_of_blocks(&self, keyspace: Keyspace, least: u64) -> Option<Span> {
+        self.blocks[keyspace as usize].extent(least)
+    }
+
     /// Forgets that `key` was deleted by `batch`, if that is the newest that is known of it.
     pub(super) fn forget(&self, keyspace: Keyspace, key: &[u8], batch: u64) {
         if let Some(entry) = self.maps[keyspace as usize].get(key) {
             let newest = entry.value().lock().kept.last().map(|newest| (newest.batch, newest.value.is_none()));
-            if newest == Some((batch, true)) {
+            if newest == Some((batch, true)) && self.blocks[keyspace as usize].get(key, batch).is_none() {
                 entry.remove();
             }
         }
@@ -188,23 +211,35 @@ impl Memtable {
 
     /// What is known of a key, of which the `hash` is [`table::hash`].
     pub(super) fn get(&self, keyspace: Keyspace, key: &[u8], hash: u64, batch: u64) -> Found {
-        if !self.filter.may_have(keyspace, hash) {
-            return Found::Nothing;
+        let in_block = self.blocks[keyspace as usize].get(key, batch);
+        let since = in_block.as_ref().map_or(0, |written| written.batch);
+        let entry = self.filter.may_have(keyspace, hash).then(|| self.maps[keyspace as usize].get(key)).flatten();
+        match (entry.map_or(Found::Nothing, |entry| entry.value().lock().as_of(batch, since)), in_block) {
+            (Found::Nothing, Some(written)) => Found::Value(written.value),
+            (found, _) => found,
         }
-        let entry = self.maps[keyspace as usize].get(key);
-        entry.map_or(Found::Nothing, |entry| entry.value().lock().as_of(batch))
     }
 
     pub(super) fn knows(&self, keyspace: Keyspace, key: &[u8]) -> bool {
-        self.filter.may_have(keyspace, table::hash(key)) && self.maps[keyspace as usize].contains_key(key)
+        !matches!(self.get(keyspace, key, table::hash(key), self.newest()), Found::Nothing)
     }
 
     /// The newest version of every key; for a memtable that is not written any more.
-    pub(super) fn entries(&self, keyspace: Keyspace) -> impl Iterator<Item = InternalValue> {
-        self.maps[keyspace as usize].iter().filter_map(|entry| {
-            let versions = entry.value().lock();
-            versions.kept.last().map(|newest| internal(entry.key(), newest))
-        })
+    pub(super) fn entries(self: &Arc<Self>, keyspace: Keyspace) -> Merge<'static, Written> {
+        let all = Span::new([], vec![u8::MAX; MAX_KEY_BYTES + 1]);
+        scan::newest(self.sources(keyspace, &all, false, self.newest()).collect(), false)
+    }
+
+    /// The entries of `span`, which is not empty, as of a batch that a view holds open.
+    pub(super) fn sources(
+        self: &Arc<Self>,
+        keyspace: Keyspace,
+        span: &Span,
+        reverse: bool,
+        batch: u64,
+    ) -> impl Iterator<Item = Source<'static, Written>> {
+        let walk: Source<'static, Written> = Box::new(Walk::new(self.clone(), keyspace, span, reverse, batch));
+        self.blocks[keyspace as usize].sources(span, reverse, batch).into_iter().chain([walk])
     }
 
     /// How many versions of all keys there are.
@@ -220,12 +255,12 @@ impl Memtable {
         reverse: bool,
         batch: u64,
         most: usize,
-    ) -> Vec<InternalValue> {
+    ) -> Vec<(Bytes, Written)> {
         let range = self.maps[keyspace as usize].range::<[u8], _>(bounds);
         let pick = |entry: crossbeam_skiplist::map::Entry<'_, Bytes, Mutex<Versions>>| {
             let versions = entry.value().lock();
             let version = versions.kept.iter().rev().find(|version| version.batch <= batch);
-            version.map(|version| internal(entry.key(), version))
+            version.map(|version| (entry.key().clone(), Written { batch: version.batch, value: version.value.clone() }))
         };
         if reverse {
             range.rev().filter_map(pick).take(most).collect()
@@ -237,30 +272,22 @@ impl Memtable {
 
 type Bounds<'a> = (Bound<&'a [u8]>, Bound<&'a [u8]>);
 
-fn internal(key: &Bytes, version: &Version) -> InternalValue {
-    let (value, kind) = match &version.value {
-        Some(value) => (value.clone(), ValueType::Value),
-        None => (Bytes::new(), ValueType::Tombstone),
-    };
-    InternalValue::from_components(key.clone(), value, version.batch, kind)
-}
-
 /// The entries of a span as of a batch that a view holds open, in steps that grow.
-pub(super) struct Walk {
+struct Walk {
     memtable: Arc<Memtable>,
     keyspace: Keyspace,
     low: Bound<Vec<u8>>,
     high: Bound<Vec<u8>>,
     reverse: bool,
     batch: u64,
-    ready: std::vec::IntoIter<InternalValue>,
+    ready: std::vec::IntoIter<(Bytes, Written)>,
     step: usize,
     done: bool,
 }
 
 impl Walk {
     /// `span` is not empty.
-    pub(super) fn new(memtable: Arc<Memtable>, keyspace: Keyspace, span: &Span, reverse: bool, batch: u64) -> Walk {
+    fn new(memtable: Arc<Memtable>, keyspace: Keyspace, span: &Span, reverse: bool, batch: u64) -> Walk {
         let (low, high) = (Bound::Included(span.start.clone()), Bound::Excluded(span.end.clone()));
         let ready = Vec::new().into_iter();
         Walk { memtable, keyspace, low, high, reverse, batch, ready, step: FIRST_STEP, done: false }
@@ -271,16 +298,16 @@ impl Walk {
         let found = self.memtable.read(self.keyspace, bounds, self.reverse, self.batch, self.step);
         self.done = found.len() < self.step;
         self.step = (self.step * 4).min(MAX_STEP);
-        if let Some(last) = found.last().filter(|_| !self.done) {
+        if let Some((last, _)) = found.last().filter(|_| !self.done) {
             let bound = if self.reverse { &mut self.high } else { &mut self.low };
-            *bound = Bound::Excluded(last.key.user_key.to_vec());
+            *bound = Bound::Excluded(last.to_vec());
         }
         self.ready = found.into_iter();
     }
 }
 
 impl Iterator for Walk {
-    type Item = lsm_tree::Result<InternalValue>;
+    type Item = Result<(Bytes, Written), Error>;
 
     fn next(&mut self) -> Option<Self::Item> {
         if self.ready.len() == 0 && !self.done {

@@ -13,6 +13,7 @@
 //! |---|---|
 //! | `write.rs` | batches, and when a memtable is sealed |
 //! | `memtable.rs` | the newest writes; forgets what was overwritten |
+//! | `blocks.rs` | sorted blocks that a memtable keeps as they came |
 //! | `views.rs` | which views are open, so that the memtable keeps what they see |
 //! | `scan.rs` | merges memtables and tables for a span |
 //! | `sample.rs` | estimates the size of a span without reading it |
@@ -33,6 +34,7 @@
 //! Invariant: after a failure to write, nothing more is written, and no file is removed.
 //! Invariant: opening changes no file of an existing engine but its lock.
 
+mod blocks;
 mod choose;
 mod compact;
 mod files;
@@ -63,6 +65,7 @@ use self::write::Writer;
 use super::recall::Recall;
 use super::{Batches, Duty, Engine, EngineSettings, EngineView, Op, Pairs, Sample};
 use crate::directory::{lock, sync_dir};
+use crate::sorted::Block;
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
 use crossbeam_utils::CachePadded;
@@ -104,7 +107,7 @@ impl Sizes {
 
 /// An [`Engine`] on disk, of format 2.
 pub struct LsmEngine {
-    path: Arc<PathBuf>,
+    path: PathBuf,
     sizes: Sizes,
     /// What readers read. Held to copy or exchange the pointer.
     layers: ShardedLock<Arc<Layers>>,
@@ -169,7 +172,7 @@ impl LsmEngine {
         let version = Arc::new(Version::new(&book.inventory, &book.open, sizes.small));
         let active = Arc::new(Memtable::new(sizes.memtable));
         Ok(LsmEngine {
-            path: Arc::new(path.to_path_buf()),
+            path: path.to_path_buf(),
             sizes,
             layers: ShardedLock::new(Arc::new(Layers { active, sealed: None, tables: version })),
             visible: CachePadded::new(AtomicU64::new(batch)),
@@ -255,7 +258,7 @@ impl LsmEngine {
         // In this order: the view ends with a batch that the layers hold, or with their last.
         let layers = self.layers();
         let view = self.views.open(&self.visible);
-        let scan = Scan::new(&layers, view.batch, keyspace, span, reverse, &self.path);
+        let scan = Scan::new(&layers, view.batch, keyspace, span, reverse);
         Box::new(scan.holding(view))
     }
 }
@@ -326,17 +329,21 @@ impl Engine for LsmEngine {
 
     fn view(&self) -> Box<dyn EngineView> {
         let layers = self.layers();
-        Box::new(LsmView { layers, view: self.views.open(&self.visible), path: self.path.clone() })
+        Box::new(LsmView { layers, view: self.views.open(&self.visible) })
     }
 
     fn settled(&self) -> Result<Box<dyn EngineView>, Error> {
         self.settle()?;
         let layers = Arc::new(Layers { tables: self.layers().tables.clone(), ..Layers::default() });
-        Ok(Box::new(LsmView { layers, view: self.views.open(&self.visible), path: self.path.clone() }))
+        Ok(Box::new(LsmView { layers, view: self.views.open(&self.visible) }))
     }
 
     fn write(&self, ops: Vec<Op>) -> Result<(), Error> {
-        self.write_batch(ops)
+        self.write_batch(&[], ops)
+    }
+
+    fn write_blocks(&self, blocks: Vec<(Keyspace, Block)>, ops: Vec<Op>) -> Result<(), Error> {
+        self.write_batch(&blocks, ops)
     }
 
     fn persist(&self) -> Result<(), Error> {
@@ -381,7 +388,6 @@ impl std::fmt::Debug for LsmEngine {
 struct LsmView {
     layers: Arc<Layers>,
     view: OpenView,
-    path: Arc<PathBuf>,
 }
 
 impl EngineView for LsmView {
@@ -394,6 +400,6 @@ impl EngineView for LsmView {
         if span.start >= span.end {
             return Box::new(std::iter::empty());
         }
-        Box::new(Scan::new(&self.layers, self.view.batch, keyspace, span, false, &self.path))
+        Box::new(Scan::new(&self.layers, self.view.batch, keyspace, span, false))
     }
 }

@@ -2,7 +2,7 @@
 
 use super::LsmEngine;
 use crate::engine::sample::{Sample, merge_neighbours};
-use crate::{Error, Keyspace, Span};
+use crate::{Error, Keyspace, Span, sorted};
 use bytes::Bytes;
 use lsm_tree::table::block::decoder::ParsedItem;
 use lsm_tree::table::{Block, IndexBlock};
@@ -30,6 +30,14 @@ impl WriteSamples {
         if hash % MEMTABLE_STEP < bytes {
             self.0[keyspace as usize].lock().insert(key.clone(), bytes.max(MEMTABLE_STEP));
         }
+    }
+
+    /// Samples a block at even distances.
+    pub(super) fn offer_block(&self, keyspace: Keyspace, block: &sorted::Block) {
+        let bytes = block.bytes().len() as u64;
+        let count = (bytes.div_ceil(MEMTABLE_STEP) as usize).min(block.count());
+        let keys = (0..count).map(|sample| block.pair(sample * block.count() / count).0);
+        self.0[keyspace as usize].lock().extend(keys.map(|key| (key, bytes / count as u64)));
     }
 
     fn within(&self, keyspace: Keyspace, span: &Span) -> Vec<Sample> {

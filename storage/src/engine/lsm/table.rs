@@ -145,6 +145,11 @@ impl Table {
         Ok(found.map(|found| (!found.is_tombstone()).then(|| found.value.into())))
     }
 
+    /// How many of its entries are deletions.
+    pub(super) fn deletions(&self) -> u64 {
+        self.inner.tombstone_count()
+    }
+
     /// The entries of `span`.
     pub(super) fn range(&self, span: &Span) -> BoxedIterator<'static> {
         Box::new(self.inner.range(UserKey::from(span.start.as_slice())..UserKey::from(span.end.as_slice())))

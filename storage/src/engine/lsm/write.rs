@@ -7,7 +7,8 @@
 //! Memtables are sealed between two batches only, under the writer's lock, so a flush holds whole batches of all keyspaces.
 
 use super::{Duty, LsmEngine, Memtable};
-use crate::engine::{Op, check_keys};
+use crate::engine::{Op, check_keys, check_lengths};
+use crate::sorted::Block;
 use crate::{Error, Keyspace};
 use bytes::Bytes;
 use std::sync::Arc;
@@ -34,20 +35,21 @@ pub(super) struct Writer {
 }
 
 impl LsmEngine {
-    pub(super) fn write_batch(&self, ops: Vec<Op>) -> Result<(), Error> {
+    pub(super) fn write_batch(&self, blocks: &[(Keyspace, Block)], ops: Vec<Op>) -> Result<(), Error> {
         check_keys(&ops)?;
+        check_lengths(blocks.iter().flat_map(|(_, block)| block.keys().map(<[u8]>::len)))?;
         let mut writer = self.writer.lock();
         self.check_alive()?;
-        if ops.is_empty() {
+        if ops.is_empty() && blocks.is_empty() {
             return Ok(());
         }
-        let bytes = ops.iter().map(bytes_of).sum();
+        let bytes = ops.iter().map(bytes_of).chain(blocks.iter().map(|(_, block)| block.bytes().len() as u64)).sum();
         self.make_room(&mut writer, bytes)?;
-        self.apply(&mut writer, ops, bytes);
+        self.apply(&mut writer, blocks, ops, bytes);
         Ok(())
     }
 
-    fn apply(&self, writer: &mut Writer, ops: Vec<Op>, bytes: u64) {
+    fn apply(&self, writer: &mut Writer, blocks: &[(Keyspace, Block)], ops: Vec<Op>, bytes: u64) {
         let active = self.layers().active.clone();
         self.views.list(&mut writer.views);
         self.forget_deleted(writer);
@@ -55,6 +57,12 @@ impl LsmEngine {
         self.begun.store(batch, Ordering::Release);
         self.recall.begin_batch(&ops, batch);
         active.begin(batch, bytes);
+        for (keyspace, block) in blocks {
+            if *keyspace == Keyspace::Data {
+                self.recall.forget(block.keys());
+            }
+            active.write_block(*keyspace, block, batch, &writer.views);
+        }
         for op in ops {
             let (keyspace, key, value) = match op {
                 Op::Put { keyspace, key, value } => (keyspace, Bytes::from(key), Some(Bytes::from(value))),

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!   a version     goes only when a newer one lies at or below the history floor of its range
+//!                 (or when an undo makes it the newest again; what an aborted attempt wrote in place is no version)
 //!   a tombstone   goes only when it is the newest version at or below that floor
 //!   a record      goes only decided, born below the attempt floor of its range, and of a commit over several ranges
 //!                 only after all its registers were decided
@@ -17,8 +18,8 @@ use bytes::Bytes;
 use quorate_storage::keys::{CATALOG_PREFIX, END_PREFIX, unescape_terminated};
 use quorate_storage::{Keyspace, Op};
 use quorate_txn::api::RegisterState;
-use quorate_txn::mvcc::{decode_history, decode_newest, history_id};
-use quorate_txn::record::{Header, attempt_of_key};
+use quorate_txn::mvcc::{decode_history, decode_newest, history_id, newest_id};
+use quorate_txn::record::{FILL, Header, attempt_of_key};
 use quorate_txn::{Attempt, TxnId};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,6 +28,9 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) struct Collected {
     versions: BTreeMap<Vec<u8>, BTreeMap<TxnId, Option<Bytes>>>,
     decisions: BTreeMap<Vec<u8>, (Attempt, Option<TxnId>)>,
+    /// The IDs under which attempts have written rows in place, and those of them that are aborted.
+    filled: BTreeMap<Attempt, TxnId>,
+    aborted: BTreeSet<TxnId>,
     gone: BTreeSet<(Vec<u8>, TxnId)>,
     forgotten: BTreeSet<Vec<u8>>,
     findings: Vec<String>,
@@ -35,11 +39,16 @@ pub(super) struct Collected {
 impl Collected {
     /// Node `node` writes a batch, which `replicas` and `registers` have seen.
     pub(super) fn writes(&mut self, node: u64, ops: &[Op], replicas: &Replicas, registers: &Registers) {
-        for op in ops {
+        for (place, op) in ops.iter().enumerate() {
             let found = match op {
                 Op::Put { keyspace: Keyspace::Data, key, value } if is_ours(key) => self.newest(key, value),
                 Op::Put { keyspace: Keyspace::History, key, value } => self.older(key, value),
                 Op::Put { keyspace: Keyspace::Record, key, value } => self.record(key, value),
+                Op::Delete { keyspace: Keyspace::History, key }
+                    if ops[..place].last().is_some_and(|put| restores(put, key)) =>
+                {
+                    None
+                }
                 Op::Delete { keyspace: Keyspace::History, key } => self.version_goes(node, key, replicas),
                 Op::Delete { keyspace: Keyspace::Data, key } if is_ours(key) => {
                     self.tombstone_goes(node, key, replicas)
@@ -70,7 +79,8 @@ impl Collected {
     }
 
     fn newest(&mut self, key: &[u8], value: &[u8]) -> Option<String> {
-        let version = decode_newest(&Bytes::copy_from_slice(value)).ok()?;
+        let version =
+            decode_newest(&Bytes::copy_from_slice(value)).ok().filter(|version| !self.aborted.contains(&version.id))?;
         self.versions.entry(key.to_vec()).or_default().insert(version.id, version.value);
         None
     }
@@ -83,8 +93,16 @@ impl Collected {
     }
 
     fn record(&mut self, engine_key: &[u8], value: &[u8]) -> Option<String> {
+        if let Some(attempt) = engine_key.strip_suffix(&[FILL]).and_then(attempt_of_key) {
+            self.filled.insert(attempt, newest_id(value).ok()?);
+        }
         let attempt = attempt_of_key(engine_key)?;
         let core = Header::decode(value).ok()?.core;
+        if let Some(id) = self.filled.get(&attempt).filter(|_| core.state == RegisterState::Aborted)
+            && self.aborted.insert(*id)
+        {
+            self.versions.values_mut().for_each(|versions| drop(versions.remove(id)));
+        }
         let outcome = (core.state == RegisterState::Committed).then_some(core.commit_id);
         if core.state.is_decided() {
             self.decisions.insert(engine_key.to_vec(), (attempt, outcome));
@@ -120,7 +138,7 @@ impl Collected {
         }
         let is_passed =
             |key: &[u8]| unescape_terminated(key).is_some_and(|(key, _)| replicas.has_passed(&key, attempt.birth));
-        (outcome.is_some() && !registers.are_all_decided(attempt, is_passed))
+        (outcome.is_some() && !registers.are_all_decided(attempt, key, is_passed))
             .then(|| format!("forgets attempt {attempt}, which was committed, before all know it"))
     }
 }
@@ -128,4 +146,11 @@ impl Collected {
 /// Whether a key of Data is one of the transactional map's.
 fn is_ours(key: &[u8]) -> bool {
     key.first().is_some_and(|first| (CATALOG_PREFIX..END_PREFIX).contains(first))
+}
+
+/// Whether `op` makes the version under a key of History the newest one.
+fn restores(op: &Op, engine_key: &[u8]) -> bool {
+    let Op::Put { keyspace: Keyspace::Data, key, value } = op else { return false };
+    unescape_terminated(engine_key).is_some_and(|(of, _)| of == *key)
+        && history_id(engine_key).ok() == newest_id(value).ok()
 }

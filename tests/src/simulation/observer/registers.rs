@@ -14,7 +14,7 @@ use super::MOST;
 use quorate_storage::keys::{ARBITER_PREFIX, unescape_terminated};
 use quorate_storage::{Keyspace, Op};
 use quorate_txn::api::{RecordKey, RegisterState};
-use quorate_txn::commit::{Core, quorum};
+use quorate_txn::commit::{Core, is_wide, quorum};
 use quorate_txn::record::{self, Header, Plan, attempt_of_key};
 use quorate_txn::{Attempt, Ballot, TxnId};
 use std::collections::{BTreeMap, BTreeSet};
@@ -55,11 +55,13 @@ impl Registers {
         puts(ops).filter_map(|(key, value)| self.header(key, value)).collect()
     }
 
-    /// Whether each register of an attempt has been decided. One that an arbiter has not, `is_passed` says that it will never
+    /// Whether each register has been decided that may ask the register `own`. One that an arbiter has not, `is_passed` says that it will never
     /// have, by its engine key.
-    pub(super) fn are_all_decided(&self, attempt: Attempt, is_passed: impl Fn(&[u8]) -> bool) -> bool {
+    pub(super) fn are_all_decided(&self, attempt: Attempt, own: &[u8], is_passed: impl Fn(&[u8]) -> bool) -> bool {
         let Some(seen) = self.attempts.get(&attempt) else { return true };
-        seen.participants.iter().all(|key| match seen.registers.get(key) {
+        let is_apart = is_wide(seen.participants.len()) && !seen.acceptors.contains(own);
+        let asking = if is_apart { &seen.acceptors } else { &seen.participants };
+        asking.iter().all(|key| match seen.registers.get(key) {
             Some(register) => register.values().next_back().is_some_and(|core| core.state.is_decided()),
             None => is_arbiters(key) && is_passed(key),
         })

@@ -9,5 +9,6 @@ mod locks;
 mod one;
 mod phases;
 mod pipeline;
+mod reserve;
 mod token;
 mod world;

@@ -151,7 +151,7 @@ async fn a_new_leader_knows_the_intents_and_has_silent_ones_recovered() {
         let holder = state.intents.get(&record(&txn)).unwrap();
         assert_eq!(
             (holder.keys.len(), holder.keys.first(), holder.min_commit_id),
-            (1, Some(&vec![0x20]), register.min_commit_id)
+            (1, Some(&[0x20][..]), register.min_commit_id)
         );
     }
     assert!(!reader.is_finished());

@@ -2,7 +2,8 @@
 
 use super::single::names;
 use super::world::{World, key};
-use crate::{CommitPath, CommitProtocol, Error, Reason, Scan, TxnOptions};
+use crate::trace::{Event, Phase};
+use crate::{CommitPath, CommitProtocol, Committed, Error, Reason, Scan, TxnOptions, WriteBatch};
 use quorate_storage::Span;
 
 #[tokio::test(start_paused = true)]
@@ -97,4 +98,47 @@ async fn every_intent_has_room_for_the_least_key() {
         txn.put(key(0, &format!("1{number}")), vec![]);
     }
     txn.commit().await.unwrap();
+}
+
+/// The phases that a commit went through, and where it drew its commit ID (`None`).
+fn phases(committed: &Committed) -> Vec<Option<Phase>> {
+    let phase = |event: &Event| match event {
+        Event::Answered { phase, .. } => Some(Some(*phase)),
+        Event::CommitId(_) => Some(None),
+        _ => None,
+    };
+    let mut phases: Vec<_> = committed.trace.steps.iter().filter_map(|step| phase(&step.event)).collect();
+    phases.dedup();
+    phases
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_change_of_the_catalog_writes_no_rows_after_its_commit_id() {
+    let world = World::new(7, 1).await;
+    let (mut txn, all) = (world.begin().await, Scan::all(Span::new([0x10], [0xff])));
+    txn.changes_catalog();
+    txn.mark_private(Span::prefix(&key(0, "new")));
+    assert!(names(&mut txn, all.clone()).await.is_empty(), "its own rows must not invalidate this read");
+    for name in ["known", "new", "old"].iter().flat_map(|table| (0..4).map(move |row| format!("{table}{row}"))) {
+        txn.put(key(0, &name), vec![0; 200_000]);
+    }
+    let before = [Phase::Reserve, Phase::Spill, Phase::CanCommit, Phase::Fill].map(Some);
+    assert_eq!(phases(&txn.commit().await.unwrap()), [&before[..], &[None, Some(Phase::PreCommit)]].concat());
+    assert_eq!(names(&mut world.begin().await, all).await.len(), 12);
+    world.write(&[(&key(0, "new0"), "free"), (&key(0, "old3"), "free")]).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_block_that_replaces_much_goes_in_halves() {
+    let (world, mut deletions) = (World::new(7, 1).await, WriteBatch::default());
+    for number in 0..4 {
+        world.write(&[(&key(0, &format!("{number}")), &"x".repeat(6_000_000))]).await;
+        deletions.push(&key(0, &format!("{number}")), None);
+    }
+    deletions.push(&key(0, "last"), Some(&[0; 2 << 20]));
+    let mut txn = world.begin().await;
+    txn.write_all(&mut deletions).await.unwrap();
+    txn.commit().await.unwrap();
+    assert_eq!(txn.progress().committed(), Some((5, 5)));
+    assert_eq!(names(&mut world.begin().await, Scan::all(Span::new([0x10], [0xff]))).await, ["last"]);
 }

@@ -218,8 +218,8 @@ async fn add_column(
                 continue;
             }
             row.insert(place, value);
-            let key = after.primary.row_key(&row);
-            writer.context.txn.put(key, after.row_value(&row)?);
+            let (key, value) = after.row_pair(&row);
+            writer.context.txn.put(key, value);
         }
     }
     if let Some((state, sequence)) = numbers {
@@ -402,7 +402,7 @@ async fn convert_rows(
         parents_changed(writer.context, &before, &convert.referenced_by, &changes).await?;
         let converted: Vec<Row> = changes.into_iter().map(|(_, new)| new).collect();
         check_children(writer.context, &table, &convert.foreign_keys, &converted, None).await?;
-        build::write_rows(writer, &new, &converted).await?;
+        build::write_rows(writer, &new, converted).await?;
     }
     writer.put_table(table).await
 }

@@ -1,26 +1,24 @@
 //! Building indexes, and tables anew, from the rows that exist.
 
-use super::super::dml::{TableLayout, find_keys};
+use super::super::dml::{TableLayout, are_new, find_keys};
 use super::super::keys::{IndexLayout, UniqueKey};
 use super::super::sequence::retry;
 use super::super::{Env, Row};
 use super::writer::Writer;
 use crate::error::{Error, Result, SqlState};
+use crate::interrupt;
 use crate::sql::catalog::{Index, IndexId, Table};
 use crate::sql::exec::dml::key_detail;
 use quorate_storage::Span;
-use quorate_txn::{Isolation, Scan};
+use quorate_txn::{Isolation, Scan, Transaction, WriteBatch};
+use std::collections::BTreeSet;
+use std::sync::Arc;
 
-/// Entries written in one transaction.
-const CHUNK: usize = 2_000;
-
-/// A pair to be written: key, value, and the key that must be free.
-type Entry = (Vec<u8>, Vec<u8>, Option<UniqueKey>);
-
-fn entry(layout: &TableLayout, index: &IndexLayout, row: &Row) -> Entry {
-    let (key, value, _) = index.entry(&layout.primary, row);
-    (key, value, index.unique_key(row))
-}
+/// Rows that are converted and written at a time, and the bytes after which they are fewer.
+const CHUNK_ROWS: usize = 64 << 10;
+const CHUNK_BYTES: usize = 8 << 20;
+/// Keys that one request looks up.
+pub const LOOKUPS: usize = 2048;
 
 /// Visits all rows of a table, page by page, so that the transaction's commit fails if one is changed meanwhile.
 pub struct Rows<'t> {
@@ -40,24 +38,28 @@ impl<'t> Rows<'t> {
 
     /// The next rows; `None` at the end.
     pub async fn next(&mut self, writer: &mut Writer<'_, '_>) -> Result<Option<Vec<Row>>> {
-        let Some(span) = self.next.take() else { return Ok(None) };
-        let page = writer.context.txn.scan(Scan { limit: Some(CHUNK as u64), ..Scan::all(span) }).await?;
-        self.next = page.resume;
-        page.pairs.iter().map(|(_, value)| self.layout.decode(value)).collect::<Result<_>>().map(Some)
+        let (mut rows, mut bytes) = (Vec::new(), 0);
+        while let Some(span) = self.next.take_if(|_| rows.len() < CHUNK_ROWS && bytes < CHUNK_BYTES) {
+            let page = writer.context.txn.scan(Scan::all(span)).await?;
+            self.next = page.resume;
+            for (_, value) in &page.pairs {
+                interrupt::turn(8).await?;
+                bytes += value.len();
+                rows.push(self.layout.decode(value)?);
+            }
+        }
+        Ok((!rows.is_empty()).then_some(rows))
     }
 }
 
 /// Writes the entries of a new index of `table`.
 pub async fn build_index(writer: &mut Writer<'_, '_>, table: &Table, index: &Index) -> Result<()> {
-    let layout = TableLayout::new(std::sync::Arc::new(table.clone()));
+    let layout = TableLayout::new(Arc::new(table.clone()));
     let index_layout = IndexLayout::new(table, index);
     let mut rows = Rows::new(writer, &layout);
     while let Some(page) = rows.next(writer).await? {
-        let entries: Vec<Entry> = page.iter().map(|row| entry(&layout, &index_layout, row)).collect();
-        let duplicate = write_entries(writer, entries).await?;
-        if let Some(place) = duplicate {
-            return Err(not_unique(writer.context.env, table, index, &index_layout, &page[place]));
-        }
+        let encode = |pair: &mut _, row: &Row| index_layout.set_entry(pair, &layout.primary, row);
+        write_entries(writer, table, index, &Arc::new(page), encode).await?;
     }
     Ok(())
 }
@@ -69,32 +71,22 @@ pub async fn rebuild(
     new: &Table,
     mut convert: impl FnMut(&Env, Row) -> Result<Row>,
 ) -> Result<()> {
-    let old_layout = TableLayout::new(std::sync::Arc::new(old.clone()));
-    let layout = TableLayout::new(std::sync::Arc::new(new.clone()));
+    let old_layout = TableLayout::new(Arc::new(old.clone()));
+    let layout = TableLayout::new(Arc::new(new.clone()));
     let mut rows = Rows::new(writer, &old_layout);
     while let Some(page) = rows.next(writer).await? {
         let converted = page.into_iter().map(|row| convert(writer.context.env, row)).collect::<Result<Vec<Row>>>()?;
-        write_rows(writer, &layout, &converted).await?;
+        write_rows(writer, &layout, converted).await?;
     }
     Ok(())
 }
 
 /// Writes rows into all indexes of a table that is built anew.
-pub async fn write_rows(writer: &mut Writer<'_, '_>, layout: &TableLayout, rows: &[Row]) -> Result<()> {
-    let table = &layout.table;
-    let mut primary = Vec::with_capacity(rows.len());
-    for row in rows {
-        let key = layout.primary.row_key(row);
-        primary.push((key.clone(), layout.row_value(row)?, Some(UniqueKey { key, is_prefix: false })));
-    }
-    if let Some(place) = write_entries(writer, primary).await? {
-        return Err(not_unique(writer.context.env, table, &table.primary, &layout.primary, &rows[place]));
-    }
-    for (index, index_layout) in table.indexes.iter().zip(&layout.secondary) {
-        let entries = rows.iter().map(|row| entry(layout, index_layout, row)).collect();
-        if let Some(place) = write_entries(writer, entries).await? {
-            return Err(not_unique(writer.context.env, table, index, index_layout, &rows[place]));
-        }
+pub async fn write_rows(writer: &mut Writer<'_, '_>, layout: &TableLayout, rows: Vec<Row>) -> Result<()> {
+    let (table, rows) = (&layout.table, Arc::new(rows));
+    for place in layout.indexes() {
+        let index = place.map_or(&table.primary, |place| &table.indexes[place]);
+        write_entries(writer, table, index, &rows, |pair, row| layout.set_pair(pair, place, row)).await?;
     }
     Ok(())
 }
@@ -108,38 +100,54 @@ pub async fn renew_index_ids(writer: &mut Writer<'_, '_>, table: &mut Table) -> 
     Ok(())
 }
 
-/// Writes entries; the place of one whose key is taken though it must be free.
-async fn write_entries(writer: &mut Writer<'_, '_>, entries: Vec<Entry>) -> Result<Option<usize>> {
-    if let Some(place) = repeated(&entries) {
-        return Ok(Some(place));
+/// Writes what `encode` makes of each row into an index: in a transaction of its own, unless the statement is part of a block.
+async fn write_entries(
+    writer: &mut Writer<'_, '_>,
+    table: &Table,
+    index: &Index,
+    rows: &Arc<Vec<Row>>,
+    encode: impl Fn(&mut (Vec<u8>, Vec<u8>), &Row),
+) -> Result<()> {
+    let (layout, mut batch, mut pair) = (IndexLayout::new(table, index), WriteBatch::default(), Default::default());
+    for row in rows.iter() {
+        interrupt::turn(8).await?;
+        encode(&mut pair, row);
+        batch.push(&pair.0, Some(&pair.1));
     }
-    if !writer.in_block {
-        let shared = std::sync::Arc::new(entries);
-        return retry(writer.context.client, |txn| {
-            let entries = shared.clone();
-            Box::pin(async move { write_chunk(txn, &entries).await })
+    let duplicate = if writer.in_block {
+        write_chunk(writer.context.txn, &layout, rows, batch).await?
+    } else {
+        retry(writer.context.client, |txn| {
+            let (layout, rows, batch) = (layout.clone(), Arc::clone(rows), batch.clone());
+            Box::pin(async move { write_chunk(txn, &layout, &rows, batch).await })
         })
-        .await;
-    }
-    write_chunk(writer.context.txn, &entries).await
+        .await?
+    };
+    duplicate.map_or(Ok(()), |place| Err(not_unique(writer.context.env, table, index, &layout, &rows[place])))
 }
 
-fn repeated(entries: &[Entry]) -> Option<usize> {
-    let mut seen = std::collections::BTreeSet::new();
-    entries.iter().position(|(_, _, unique)| unique.as_ref().is_some_and(|unique| !seen.insert(unique)))
-}
-
-/// A key that is taken is a duplicate, never an entry of an attempt before: what `retry` runs again has not committed.
-async fn write_chunk(txn: &mut quorate_txn::Transaction, entries: &[Entry]) -> Result<Option<usize>> {
-    let places: Vec<usize> = (0..entries.len()).filter(|place| entries[*place].2.is_some()).collect();
-    let keys: Vec<UniqueKey> = entries.iter().filter_map(|(_, _, unique)| unique.clone()).collect();
-    let present = find_keys(txn, &keys, None).await?;
-    if let Some((place, _)) = places.into_iter().zip(present).find(|(_, present)| present.is_some()) {
-        return Ok(Some(place));
+/// Buffers the entries of `rows`, or returns the place of one whose key is taken. That is a duplicate, never an entry of an attempt
+/// before: what `retry` runs again has not committed.
+async fn write_chunk(
+    txn: &mut Transaction,
+    index: &IndexLayout,
+    rows: &[Row],
+    mut batch: WriteBatch,
+) -> Result<Option<usize>> {
+    if index.unique && !are_new(txn, index, rows).await? {
+        let unique = rows.iter().enumerate().filter_map(|(place, row)| Some((place, index.unique_key(row)?)));
+        let (places, keys): (Vec<usize>, Vec<UniqueKey>) = unique.unzip();
+        let mut seen = BTreeSet::new();
+        for (places, keys) in places.chunks(LOOKUPS).zip(keys.chunks(LOOKUPS)) {
+            interrupt::turn(keys.len()).await?;
+            let present = find_keys(txn, keys, None).await?;
+            if let Some(at) = keys.iter().zip(present).position(|(key, present)| present.is_some() || !seen.insert(key))
+            {
+                return Ok(Some(places[at]));
+            }
+        }
     }
-    for (key, value, _) in entries {
-        txn.put(key.clone(), value.clone());
-    }
+    txn.write_all(&mut batch).await?;
     Ok(None)
 }
 

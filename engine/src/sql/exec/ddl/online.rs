@@ -13,11 +13,11 @@
 //! `\d` shows it as invalid, and it can be dropped.
 
 use super::super::Row;
-use super::super::dml::TableLayout;
-use super::super::keys::{IndexLayout, UniqueKey};
+use super::super::dml::{TableLayout, are_new};
+use super::super::keys::IndexLayout;
 use super::super::run::Context;
 use super::apart::change_table;
-use super::build::not_unique;
+use super::build::{LOOKUPS, not_unique};
 use crate::error::{Error, Result, SqlState};
 use crate::interrupt;
 use crate::sql::catalog::{Index, IndexId, Table, TableId, store};
@@ -26,13 +26,19 @@ use futures::future::join;
 use quorate_net::runtime::Runtime;
 use quorate_storage::Span;
 use quorate_txn::{
-    Client, Columns, Error as TxnError, Isolation, LockMode, LockWait, RetryReason, Scan, Transaction, TxnOptions,
+    Client, Columns, Error as TxnError, Isolation, LockMode, LockWait, Page, RetryReason, Scan, Transaction,
+    TxnOptions, WriteBatch,
 };
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Rows per batch while there are no conflicts.
-const BATCH: u64 = 4_000;
+/// Rows of a batch on a quiet table, and the bytes of entries after which it ends earlier. Writers of its rows wait while it commits.
+const LARGE_BATCH: u64 = 512 << 10;
+const BATCH_BYTES: usize = 32 << 20;
+/// Up to so many rows, a batch relies on its rows alone, not on the gaps between them: inserts do not disturb it.
+const SMALL_BATCH: u64 = 4_000;
+/// Bytes of rows whose entries are checked and sorted at a time.
+const SORTED_BYTES: usize = 3 << 20;
 
 /// Builds an index; the table is as the statement was planned for it.
 ///
@@ -139,17 +145,19 @@ impl<E: Into<Error>> From<E> for Failed {
 
 /// Writes the entries of all rows.
 async fn fill(client: &Client, table: &Arc<Table>, index: &Index) -> Result<(), Failed> {
-    let filler = Filler {
-        layout: TableLayout::new(table.clone()),
-        index: IndexLayout::new(table, index),
-        columns: Some(index.columns.iter().map(|key| key.column.0).collect()),
-    };
+    let mut layout = TableLayout::new(table.clone());
+    let is_needed = |id| index.columns.iter().chain(&table.primary.columns).any(|key| key.column.0 == id);
+    layout.all_columns.retain(|(id, ..)| is_needed(*id));
+    let columns = Some(index.columns.iter().map(|key| key.column.0).collect());
+    let filler = Filler { layout, index: IndexLayout::new(table, index), columns };
     // Of two batches, one is read while the other is committed.
-    let mut todo = vec![(Span::prefix(&filler.layout.primary.prefix), BATCH)];
+    let mut todo = vec![(Span::prefix(&filler.layout.primary.prefix), LARGE_BATCH)];
+    // Follows the traffic on the table, so that few large batches are read in vain.
+    let mut most = LARGE_BATCH;
     let mut committing: Option<Batch> = None;
     while !todo.is_empty() || committing.is_some() {
         interrupt::turn(1).await?;
-        let next = todo.pop();
+        let next = todo.pop().map(|(span, size)| (span, size.min(most)));
         let reading = async {
             match &next {
                 Some((span, size)) => filler.batch(client, span.clone(), *size).await.map(Some),
@@ -166,13 +174,16 @@ async fn fill(client: &Client, table: &Arc<Table>, index: &Index) -> Result<(), 
         let disturbed = |(span, size): (Span, u64)| (span, (size / 8).max(1));
         let before = committing.take();
         match (committed, before) {
-            (Err(TxnError::Retry(_)), Some(batch)) => todo.push(disturbed((batch.span, batch.size))),
+            (Err(TxnError::Retry(_)), Some(batch)) => {
+                most = (most / 16).max(SMALL_BATCH);
+                todo.push(disturbed((batch.span, batch.size)));
+            }
             (Err(error), _) => return Err(error.into()),
-            (Ok(()), _) => {}
+            (Ok(()), before) => most += before.map_or(0, |batch| batch.size / 4),
         }
         match (read, next) {
             (Ok(Some((batch, rest))), _) => {
-                todo.extend(rest.map(|rest| (rest, (batch.size * 2).min(BATCH))));
+                todo.extend(rest.map(|rest| (rest, (batch.size * 2).min(LARGE_BATCH))));
                 committing = Some(batch);
             }
             (Err(Failed { error, row: None }), Some(next)) if error.is_retryable() => todo.push(disturbed(next)),
@@ -191,6 +202,7 @@ struct Batch {
 }
 
 struct Filler {
+    /// Decodes only the columns that an entry is made of.
     layout: TableLayout,
     index: IndexLayout,
     /// What of a row its entry depends on.
@@ -202,37 +214,79 @@ impl Filler {
     async fn batch(&self, client: &Client, span: Span, size: u64) -> Result<(Batch, Option<Span>), Failed> {
         let options = TxnOptions { isolation: Isolation::Snapshot, ..TxnOptions::default() };
         let mut txn = client.begin(options).await?;
-        let page = txn.scan(Scan { limit: Some(size), looks_only: true, ..Scan::all(span.clone()) }).await?;
-        let mut pairs = page.pairs;
-        if let ([(key, value)], 1) = (pairs.as_mut_slice(), size) {
-            // The lock keeps it from changing, and as the transaction's first read it returns the newest state.
-            match txn.get(key, Some((LockMode::Update, LockWait::Wait))).await? {
-                Some(newest) => *value = newest,
-                None => pairs.clear(),
-            }
-        }
-        let mut taken: BTreeMap<UniqueKey, Vec<u8>> = BTreeMap::new();
-        for (key, value) in &pairs {
-            let row = self.layout.decode(value)?;
-            txn.must_stay_valid(Span::point(key), &self.columns);
-            let (entry, suffix, _) = self.index.entry(&self.layout.primary, &row);
-            if let Some(unique) = self.index.unique_key(&row) {
-                let other = taken.insert(unique.clone(), suffix.clone());
-                if other.is_some() || self.is_taken(&mut txn, &unique, &suffix).await? {
-                    return Err(Failed { error: Error::internal("a key is taken"), row: Some(row) });
+        let (mut rest, mut count, mut bytes) = (Some(span.clone()), 0, 0);
+        let (mut keys, mut rows) = (Vec::new(), Vec::new());
+        let mut unwritten = 0;
+        while let Some(next) = rest.take_if(|_| count < size && bytes < BATCH_BYTES) {
+            let limit = (size <= SMALL_BATCH).then_some(size - count);
+            let Page { mut pairs, resume } = txn.scan(Scan { limit, looks_only: true, ..Scan::all(next) }).await?;
+            (rest, count) = (resume, count + pairs.len() as u64);
+            if let ([(key, value)], 1) = (pairs.as_mut_slice(), size) {
+                // The lock keeps the row as it is; and it is the first that the transaction reads, so this is its newest state.
+                match txn.get(key, Some((LockMode::Update, LockWait::Wait))).await? {
+                    Some(newest) => *value = newest,
+                    None => pairs.clear(),
                 }
             }
-            txn.put(entry, suffix);
+            for (key, value) in pairs {
+                interrupt::turn(8).await?;
+                rows.push(self.layout.decode(&value)?);
+                unwritten += value.len();
+                keys.extend((count <= SMALL_BATCH).then(|| Span::point(&key)));
+            }
+            if unwritten >= SORTED_BYTES {
+                bytes += self.write(&mut txn, std::mem::take(&mut rows)).await?;
+                unwritten = 0;
+            }
         }
-        let done = page.resume.as_ref().map_or(span.end.clone(), |rest| rest.start.clone());
-        Ok((Batch { txn, span: Span::new(span.start, done), size }, page.resume))
+        self.write(&mut txn, rows).await?;
+        let span = Span::new(span.start, rest.as_ref().map_or(span.end, |rest| rest.start.clone()));
+        for relied in if count <= SMALL_BATCH { keys } else { vec![span.clone()] } {
+            txn.must_stay_valid(relied, &self.columns);
+        }
+        Ok((Batch { txn, span, size: size.min(count.max(SMALL_BATCH)) }, rest))
     }
 
-    /// Whether another row has the key; its own writer may have put its entry there.
-    async fn is_taken(&self, txn: &mut Transaction, unique: &UniqueKey, suffix: &[u8]) -> Result<bool, Failed> {
-        let span = if unique.is_prefix { Span::prefix(&unique.key) } else { Span::point(&unique.key) };
-        txn.must_stay_valid(span.clone(), &None);
-        let found = txn.scan(Scan { limit: Some(2), ..Scan::all(span) }).await?;
-        Ok(found.pairs.iter().any(|(_, other)| **other != *suffix))
+    /// Buffers the entries of rows; returns their bytes.
+    async fn write(&self, txn: &mut Transaction, rows: Vec<Row>) -> Result<usize, Failed> {
+        let (mut entries, mut pair) = (WriteBatch::default(), Default::default());
+        for row in &rows {
+            self.index.set_entry(&mut pair, &self.layout.primary, row);
+            entries.push(&pair.0, Some(&pair.1));
+        }
+        if self.index.unique
+            && !are_new(txn, &self.index, &rows).await?
+            && let Some(place) = self.first_taken(txn, &rows, &entries).await?
+        {
+            return Err(Failed { error: Error::internal("a key is taken"), row: rows.into_iter().nth(place) });
+        }
+        let bytes = entries.size();
+        txn.write_all(&mut entries).await?;
+        Ok(bytes)
+    }
+
+    /// The first row whose key another row has; its own writer may have put its entry there.
+    async fn first_taken(&self, txn: &mut Transaction, rows: &[Row], entries: &WriteBatch) -> Result<Option<usize>> {
+        let (mut seen, mut stored) = (BTreeSet::new(), Vec::new());
+        for (place, row) in rows.iter().enumerate() {
+            interrupt::turn(16).await?;
+            if place % LOOKUPS == 0 {
+                // What is read here is written, too, so the commit validates it.
+                let keys = entries.keys().skip(place).take(LOOKUPS).map(<[u8]>::to_vec).collect();
+                stored = txn.get_many(keys, None).await?;
+            }
+            let Some(unique) = self.index.unique_key(row) else { continue };
+            let mut owners = Vec::from_iter(stored[place % LOOKUPS].take());
+            if unique.is_prefix {
+                let span = Span::prefix(&unique.key);
+                txn.must_stay_valid(span.clone(), &None);
+                let found = txn.scan(Scan { limit: Some(2), ..Scan::all(span) }).await?;
+                owners.extend(found.pairs.into_iter().map(|(_, owner)| owner));
+            }
+            if !seen.insert(unique) || owners.iter().any(|owner| Some(&**owner) != entries.get(place).1) {
+                return Ok(Some(place));
+            }
+        }
+        Ok(None)
     }
 }

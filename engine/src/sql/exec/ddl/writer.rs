@@ -12,6 +12,7 @@ use crate::sql::catalog::{
     Table, TableId,
 };
 use crate::sql::exec::Notice;
+use crate::sql::row::TableKey;
 use crate::sql::types::ObjectKind;
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
@@ -204,6 +205,14 @@ impl<'w, 'a> Writer<'w, 'a> {
         }
         if let (Some(Descriptor::Table(before)), Descriptor::Table(after)) = (&known, &descriptor) {
             self.keep_comments(before, after);
+        }
+        if let Descriptor::Table(table) = &descriptor {
+            let before = self.view.table(table.id);
+            for index in table.indexes.iter().chain([&table.primary]) {
+                if before.is_none_or(|before| before.index(index.id).is_none()) {
+                    self.context.txn.mark_private(Span::prefix(&TableKey::prefix(id, index.id.0)));
+                }
+            }
         }
         let made = known.is_none().then(|| descriptor.clone());
         self.view = Arc::new(self.view.with(descriptor));

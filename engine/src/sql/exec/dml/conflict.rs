@@ -82,7 +82,7 @@ pub async fn upsert(
     let keys = &insert.foreign_keys;
     let Some(existing) = existing_row(context, layout, insert, &row).await? else {
         check_unique(context, layout, std::slice::from_ref(&row)).await?;
-        layout.put(context.txn, &row).await?;
+        layout.put(context.txn, std::slice::from_ref(&row)).await?;
         let rows = std::slice::from_ref(&row);
         foreign_key::check_children(context, &layout.table, keys, rows, Some(orphans)).await?;
         touched.insert(layout.primary.row_key(&row));

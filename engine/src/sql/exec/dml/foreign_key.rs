@@ -237,9 +237,7 @@ async fn move_children<'a>(
             }
         }
     }
-    for row in &gone {
-        layout.delete(context.txn, row).await?;
-    }
+    layout.delete(context.txn, &gone).await?;
     for (_, new) in &replaced {
         check_row(context, &action.child, &action.checks, new).await?;
     }
@@ -338,7 +336,7 @@ async fn check_followers(context: &mut Context<'_>, cause: &ForeignKeyAction, ch
     let stored = context.txn.get_many(keys, None).await?;
     let mut rows = Vec::with_capacity(changes.len());
     for ((_, new), stored) in changes.iter().zip(stored) {
-        if stored.is_some_and(|stored| layout.row_value(new).is_ok_and(|new| stored == new)) {
+        if stored.is_some_and(|stored| stored == layout.row_pair(new).1) {
             rows.push(new.clone());
         }
     }

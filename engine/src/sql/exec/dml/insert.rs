@@ -1,18 +1,14 @@
 //! INSERT, and the rows of COPY FROM.
 
-use super::super::keys::UniqueKey;
 use super::super::operator::Operator;
 use super::super::run::Context;
-use super::write::{TableLayout, check_row, is_gap, read_keys, waits};
+use super::write::{TableLayout, are_new, check_row, read_keys, waits};
 use super::{Row, conflict, foreign_key, layout, returning, violation};
 use crate::error::{Error, Result};
 use crate::sql::plan::Insert;
 use crate::sql::types::Value;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-
-/// Rows for which it pays to look whether there is anything between them.
-const MANY: usize = 64;
 
 /// Runs an INSERT.
 pub async fn run(context: &mut Context<'_>, insert: &Insert) -> Result<(u64, Option<Vec<Row>>)> {
@@ -78,9 +74,7 @@ impl Inserter {
             self.place = place;
             return Err(violation::unique(context.env, &layout, index, &rows[place]));
         }
-        for row in &rows {
-            layout.put(context.txn, row).await?;
-        }
+        layout.put(context.txn, &rows).await?;
         let orphans = Some(&mut self.orphans);
         foreign_key::check_children(context, &layout.table, &insert.foreign_keys, &rows, orphans).await?;
         self.count += rows.len() as u64;
@@ -131,37 +125,25 @@ pub async fn check_unique(context: &mut Context<'_>, layout: &TableLayout, rows:
     }
 }
 
-/// Whether the keys of all rows ascend in every index that has unique ones, and each index has nothing there: as when a table
-/// is loaded in order.
-async fn are_new(context: &mut Context<'_>, layout: &TableLayout, rows: &[Row]) -> Result<bool> {
-    if waits(context.txn) {
-        return Ok(false);
-    }
-    let unique = (0..layout.secondary.len()).filter(|place| layout.secondary[*place].unique).map(Some);
-    for index in layout.rowid.is_none().then_some(None).into_iter().chain(unique) {
-        let keys: Vec<UniqueKey> = rows.iter().filter_map(|row| layout.index(index).unique_key(row)).collect();
-        let ascend = keys.iter().all(|key| !key.is_prefix) && keys.is_sorted_by(|one, next| one.key < next.key);
-        let keys: Vec<&[u8]> = keys.iter().map(|key| key.key.as_slice()).collect();
-        if !ascend || !is_gap(context.txn, &keys).await? {
-            return Ok(false);
-        }
-    }
-    Ok(true)
-}
-
 /// The first row of which a key exists, in the table or among the rows before it, and the index of that key.
 async fn first_taken(
     context: &mut Context<'_>,
     layout: &TableLayout,
     rows: &[Row],
 ) -> Result<Option<(usize, Option<usize>)>> {
-    if rows.len() >= MANY && are_new(context, layout, rows).await? {
-        return Ok(None);
+    // A hidden row id is new by construction (`Sequences::rowid`).
+    let mut unknown = Vec::new();
+    for index in layout.indexes().skip(usize::from(layout.rowid.is_some())) {
+        if layout.index(index).unique
+            && (waits(context.txn) || !are_new(context.txn, layout.index(index), rows).await?)
+        {
+            unknown.push(index);
+        }
     }
     let mut keys = Vec::with_capacity(rows.len());
     let mut owners = Vec::with_capacity(rows.len());
     for (place, row) in rows.iter().enumerate() {
-        for (index, key) in layout.unique_keys(row) {
+        for (index, key) in unknown.iter().filter_map(|index| Some((*index, layout.index(*index).unique_key(row)?))) {
             keys.push(key);
             owners.push((place, index));
         }

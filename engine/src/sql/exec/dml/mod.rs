@@ -6,12 +6,13 @@
 //!                                            row            key ─► value  │  put / delete in the transaction's buffer
 //!                                            index entries  key ─► suffix ┘
 //! ```
-//! * UPDATE and DELETE read their whole source before they write, so that no row is met again under its new key; INSERT
-//!   too if it reads what it writes.
+//! * Rows go in batches, one index after the other. UPDATE and DELETE read their whole source first where their writes could disturb
+//!   it (`changed_rows.rs`); INSERT does if it reads what it writes.
 //! * Reads that a constraint depends on are promised at commit at every isolation level.
 //!
 //! Invariant: an error leaves the session to undo the statement's writes; nothing is undone here.
 
+mod changed_rows;
 mod conflict;
 mod delete;
 mod foreign_key;
@@ -23,7 +24,7 @@ mod write;
 pub use foreign_key::{check_children, parents_changed};
 pub use insert::Inserter;
 pub use violation::key_detail;
-pub use write::{TableLayout, find_keys};
+pub use write::{TableLayout, are_new, find_keys};
 
 use super::Row;
 use super::run::Context;

@@ -1,23 +1,35 @@
 //! UPDATE.
 
-use super::super::operator::Operator;
 use super::super::run::Context;
+use super::changed_rows::ChangedRows;
 use super::write::{check_row, replace};
 use super::{Row, foreign_key, layout, returning};
-use crate::error::{Error, Result};
-use crate::sql::plan::Update;
-use std::collections::BTreeSet;
+use crate::error::Result;
+use crate::sql::plan::{Scan, Update};
 
 /// Runs an UPDATE.
 pub async fn run(context: &mut Context<'_>, update: &Update) -> Result<(u64, Option<Vec<Row>>)> {
-    let source = context.program.source.clone().ok_or_else(|| Error::internal("UPDATE without source"))?;
+    let mut source = ChangedRows::new(context, |scan| may_page(update, scan))?;
+    let (mut count, mut out) = (0, Vec::new());
+    while let Some(rows) = source.next(context).await? {
+        count += rows.len() as u64;
+        change(context, update, rows, &mut out).await?;
+    }
+    Ok((count, update.returning.is_some().then_some(out)))
+}
+
+/// Whether no row moves in the index that is scanned, and no unique key changes: that is checked when all old ones are gone.
+fn may_page(update: &Update, scan: &Scan) -> bool {
+    let table = &update.table;
+    let fixed = table.indexes.iter().filter(|index| index.unique || index.id == scan.index).chain([&table.primary]);
+    let is_set = |column| update.set.iter().any(|(place, _)| table.columns[*place].id == column);
+    update.referenced_by.is_empty() && !fixed.flat_map(|index| &index.columns).any(|key| is_set(key.column))
+}
+
+/// Changes rows, and appends those of RETURNING to `out`.
+async fn change(context: &mut Context<'_>, update: &Update, rows: Vec<Row>, out: &mut Vec<Row>) -> Result<()> {
     let layout = layout(context)?;
     let width = layout.table.columns.len();
-    let mut rows = Operator::new(&source).collect(context).await?;
-    if rows.len() > 1 {
-        let mut seen = BTreeSet::new();
-        rows.retain(|row| seen.insert(layout.primary.row_key(row)));
-    }
     let mut changes = Vec::with_capacity(rows.len());
     let mut extras = Vec::new();
     for mut row in rows {
@@ -32,12 +44,10 @@ pub async fn run(context: &mut Context<'_>, update: &Update) -> Result<(u64, Opt
     replace(context, &layout, &changes).await?;
     foreign_key::check_changed_children(context, &layout.table, &update.foreign_keys, &changes, None).await?;
     foreign_key::parents_changed(context, &layout.table, &update.referenced_by, &changes).await?;
-    let count = changes.len() as u64;
-    let Some(exprs) = update.returning.as_deref() else { return Ok((count, None)) };
-    let mut out = Vec::with_capacity(changes.len());
+    let Some(exprs) = update.returning.as_deref() else { return Ok(()) };
     for ((_, mut new), extra) in changes.into_iter().zip(extras) {
         new.extend(extra);
-        returning(context, Some(exprs), &new, &mut out).await?;
+        returning(context, Some(exprs), &new, out).await?;
     }
-    Ok((count, Some(out)))
+    Ok(())
 }

@@ -10,9 +10,21 @@ use crate::sql::plan::TableCheck;
 use crate::sql::row;
 use crate::sql::types::Value;
 use quorate_storage::Span;
-use quorate_txn::{Isolation, LockMode, LockWait, Scan, Transaction};
+use quorate_txn::{Isolation, LockMode, LockWait, Scan, Transaction, WriteBatch};
 use std::collections::BTreeSet;
 use std::sync::Arc;
+
+/// Size at which a batch of writes is handed to the transaction.
+const BATCH_BYTES: usize = 1 << 20;
+/// Keys for which it pays to look whether there is anything between them.
+const MANY: usize = 64;
+
+/// A key and its value; reused from row to row.
+type Pair = (Vec<u8>, Vec<u8>);
+
+fn spare_pair() -> Pair {
+    (Vec::with_capacity(64), Vec::with_capacity(256))
+}
 
 /// How rows of a table are stored, worked out once per plan.
 #[derive(Debug)]
@@ -44,39 +56,80 @@ impl TableLayout {
         }
     }
 
-    /// The value under the row's key.
-    pub fn row_value(&self, row: &[Value]) -> Result<Vec<u8>> {
-        let mut value = Vec::with_capacity(16 + 8 * row.len());
-        row::encode_row(self.all_columns.iter().map(|(id, place, _)| (*id, &row[*place])), &mut value);
-        Ok(value)
+    /// Makes `pair` key and value of a row in an index (`None` is the primary one).
+    pub fn set_pair(&self, pair: &mut Pair, index: Option<usize>, row: &[Value]) {
+        self.set_keys(pair, index, row);
+        if index.is_none() {
+            row::encode_row(self.all_columns.iter().map(|(id, place, _)| (*id, &row[*place])), &mut pair.1);
+        }
+    }
+
+    /// Key and value of a row in the primary index.
+    pub fn row_pair(&self, row: &[Value]) -> Pair {
+        let mut pair = Pair::default();
+        self.set_pair(&mut pair, None, row);
+        pair
+    }
+
+    /// As [`TableLayout::set_pair`], without the row's value.
+    fn set_keys(&self, pair: &mut Pair, index: Option<usize>, row: &[Value]) {
+        pair.1.clear();
+        match index {
+            Some(place) => self.secondary[place].set_entry(pair, &self.primary, row),
+            None => self.primary.set_key(&mut pair.0, row, &[]),
+        }
+    }
+
+    /// The places of all indexes, the primary one first.
+    pub fn indexes(&self) -> impl Iterator<Item = Option<usize>> + use<> {
+        [None].into_iter().chain((0..self.secondary.len()).map(Some))
     }
 
     /// A whole row from its value.
     pub fn decode(&self, value: &[u8]) -> Result<Row> {
-        let mut out = vec![Value::Null; self.all_columns.len()];
+        let mut out = vec![Value::Null; self.table.columns.len()];
         row::decode_row(value, &self.all_columns, &mut out)?;
         Ok(out)
     }
 
-    /// Writes a new row and its index entries.
-    pub async fn put(&self, txn: &mut Transaction, row: &[Value]) -> Result<()> {
-        interrupt::turn(16).await?;
-        for index in &self.secondary {
-            let (key, suffix, _) = index.entry(&self.primary, row);
-            txn.put(key, suffix);
-        }
-        txn.put(self.primary.row_key(row), self.row_value(row)?);
-        Ok(txn.make_room().await?)
+    /// Writes new rows and their index entries.
+    pub async fn put(&self, txn: &mut Transaction, rows: &[Row]) -> Result<()> {
+        let mut pair = spare_pair();
+        self.write(txn, rows.len(), |batch, index, place| {
+            self.set_pair(&mut pair, index, &rows[place]);
+            batch.push(&pair.0, Some(&pair.1));
+        })
+        .await
     }
 
-    /// Removes a row and its index entries.
-    pub async fn delete(&self, txn: &mut Transaction, row: &[Value]) -> Result<()> {
-        interrupt::turn(16).await?;
-        for index in &self.secondary {
-            txn.delete(index.entry(&self.primary, row).0);
+    /// Removes rows and their index entries.
+    pub async fn delete(&self, txn: &mut Transaction, rows: &[Row]) -> Result<()> {
+        let mut pair = spare_pair();
+        self.write(txn, rows.len(), |batch, index, place| {
+            self.set_keys(&mut pair, index, &rows[place]);
+            batch.push(&pair.0, None);
+        })
+        .await
+    }
+
+    /// Buffers what `add` writes for each index and each of so many rows, in batches of one index.
+    async fn write(
+        &self,
+        txn: &mut Transaction,
+        rows: usize,
+        mut add: impl FnMut(&mut WriteBatch, Option<usize>, usize),
+    ) -> Result<()> {
+        let mut batch = WriteBatch::default();
+        for index in self.indexes() {
+            for place in 0..rows {
+                interrupt::turn(8).await?;
+                add(&mut batch, index, place);
+                if batch.size() >= BATCH_BYTES || place + 1 == rows {
+                    txn.write_all(&mut batch).await?;
+                }
+            }
         }
-        txn.delete(self.primary.row_key(row));
-        Ok(txn.make_room().await?)
+        Ok(())
     }
 
     /// The keys of a row that must be unique: index (`None` is the primary one) and key.
@@ -136,14 +189,17 @@ pub async fn read_keys(txn: &mut Transaction, keys: &[UniqueKey]) -> Result<Vec<
     find_keys(txn, keys, lock).await
 }
 
-/// Whether nothing is there under these keys, which ascend, nor between them.
-pub async fn is_gap(txn: &mut Transaction, keys: &[&[u8]]) -> Result<bool> {
-    let there = Some([].into());
-    if !txn.finds_gap(keys, &there).await? {
+/// Whether one look shows that the keys of these rows in a unique index differ and are free, as when a table is empty or loaded in
+/// order. If not, they have to be read one by one.
+pub async fn are_new(txn: &mut Transaction, index: &IndexLayout, rows: &[Row]) -> Result<bool> {
+    if rows.len() < MANY {
         return Ok(false);
     }
-    keys.iter().for_each(|key| depend_on(txn, key));
-    Ok(true)
+    let unique: Vec<UniqueKey> = rows.iter().filter_map(|row| index.unique_key(row)).collect();
+    let mut keys: Vec<&[u8]> = unique.iter().map(|unique| unique.key.as_slice()).collect();
+    keys.sort_unstable();
+    let differ = unique.iter().all(|unique| !unique.is_prefix) && keys.is_sorted_by(|key, next| key < next);
+    Ok(differ && txn.finds_gap(&keys).await?)
 }
 
 /// The value of each key that exists.
@@ -185,21 +241,19 @@ async fn first_entry(
 /// Replaces rows: `changes` are old and new rows. Keys that change must be free once all old ones are gone.
 pub async fn replace(context: &mut Context<'_>, layout: &TableLayout, changes: &[(Row, Row)]) -> Result<()> {
     let mut wanted: Vec<(usize, Option<usize>, UniqueKey)> = Vec::new();
-    for (place, (old, new)) in changes.iter().enumerate() {
-        let (old_key, new_key) = (layout.primary.row_key(old), layout.primary.row_key(new));
-        if old_key != new_key {
-            context.txn.delete(old_key);
-            wanted.push((place, None, UniqueKey { key: new_key, is_prefix: false }));
+    let (mut before, mut after) = (spare_pair(), spare_pair());
+    let remove_old = |batch: &mut WriteBatch, index, place: usize| {
+        let (old, new) = &changes[place];
+        layout.set_keys(&mut before, index, old);
+        layout.set_keys(&mut after, index, new);
+        if before.0 != after.0 {
+            batch.push(&before.0, None);
+            wanted.extend(layout.index(index).unique_key(new).map(|key| (place, index, key)));
         }
-        for (index_place, index) in layout.secondary.iter().enumerate() {
-            let (old_key, ..) = index.entry(&layout.primary, old);
-            let (new_key, ..) = index.entry(&layout.primary, new);
-            if old_key != new_key {
-                context.txn.delete(old_key);
-                wanted.extend(index.unique_key(new).map(|key| (place, Some(index_place), key)));
-            }
-        }
-    }
+    };
+    layout.write(context.txn, changes.len(), remove_old).await?;
+    // The first row that breaks a constraint is the one to report.
+    wanted.sort_by_key(|(place, ..)| *place);
     let keys: Vec<UniqueKey> = wanted.iter().map(|(_, _, key)| key.clone()).collect();
     let present = read_keys(context.txn, &keys).await?;
     let mut taken = BTreeSet::new();
@@ -208,21 +262,13 @@ pub async fn replace(context: &mut Context<'_>, layout: &TableLayout, changes: &
             return Err(violation::unique(context.env, layout, index, &changes[place].1));
         }
     }
-    for (old, new) in changes {
-        put_changed(context.txn, layout, old, new).await?;
-    }
-    Ok(())
-}
-
-/// Writes the new row, and those of its index entries that changed.
-async fn put_changed(txn: &mut Transaction, layout: &TableLayout, old: &[Value], new: &[Value]) -> Result<()> {
-    for index in &layout.secondary {
-        let (old_key, old_suffix, _) = index.entry(&layout.primary, old);
-        let (key, suffix, _) = index.entry(&layout.primary, new);
-        if old_key != key || old_suffix != suffix {
-            txn.put(key, suffix);
+    let add_new = |batch: &mut WriteBatch, index: Option<usize>, place: usize| {
+        let (old, new) = &changes[place];
+        layout.set_keys(&mut before, index, old);
+        layout.set_pair(&mut after, index, new);
+        if index.is_none() || before != after {
+            batch.push(&after.0, Some(&after.1));
         }
-    }
-    txn.put(layout.primary.row_key(new), layout.row_value(new)?);
-    Ok(txn.make_room().await?)
+    };
+    layout.write(context.txn, changes.len(), add_new).await
 }

@@ -231,7 +231,8 @@ impl ScanOperator {
             Some(most) if scan.filter.is_none() => most.min(MAX_PAGE),
             _ => self.page,
         };
-        let lock = if in_scan { lock_request(scan.lock) } else { None };
+        let locks = locks_rows(scan, context);
+        let lock = lock_request(scan.lock).filter(|_| in_scan && locks);
         let looks_only = lock.is_none() && skips_locked(scan);
         let request = quorate_txn::Scan { span, limit: Some(limit), reverse: scan.reverse, lock, looks_only };
         let used = if layout.is_primary { &layout.used } else { &None };
@@ -244,7 +245,7 @@ impl ScanOperator {
         if let Some(resume) = page.resume {
             self.spans.push_front(resume);
         }
-        if scan.lock.is_none() || scan.filter.is_none() {
+        if !locks || scan.filter.is_none() {
             return read_entries(scan, layout, page.pairs, context).await;
         }
         let rows = stored_rows(scan, layout, page.pairs, false, context).await?;
@@ -282,6 +283,11 @@ fn kept_columns(scan: &Scan, mode: LockMode) -> Columns {
     (mode == LockMode::KeyShare).then(|| scan.table.key_columns().into())
 }
 
+/// Whether the next rows are locked: a lock that only prepares a write is up to the transaction.
+fn locks_rows(scan: &Scan, context: &Context<'_>) -> bool {
+    scan.lock.is_some_and(|lock| lock.must_hold || context.txn.locks_to_write())
+}
+
 fn skips_locked(scan: &Scan) -> bool {
     scan.lock.is_some_and(|lock| lock.wait == LockWait::SkipLocked)
 }
@@ -303,8 +309,9 @@ pub async fn read_entries(
         }
         return Ok(rows);
     }
-    let pairs = stored_rows(scan, layout, pairs, scan.filter.is_none(), context).await?;
-    if scan.lock.is_some() && scan.filter.is_some() {
+    let locks = locks_rows(scan, context);
+    let pairs = stored_rows(scan, layout, pairs, locks && scan.filter.is_none(), context).await?;
+    if locks && scan.filter.is_some() {
         let keys = passing_keys(scan, layout, pairs, context).await?;
         return lock_rows(scan, layout, &keys, context).await;
     }

@@ -4,9 +4,10 @@
 use super::dying::{Dying, Fault, next};
 use crate::engine::lsm::files::Disk;
 use crate::engine::lsm::{LsmEngine, Sizes};
-use crate::engine::{Engine, EngineView, Op};
+use crate::engine::{Engine, EngineView, Op, SortedLookup};
+use crate::sorted::BlockBuilder;
 use crate::{Error, Keyspace, Span};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -95,6 +96,21 @@ impl Run {
         engine.write(ops)
     }
 
+    fn write_block(&mut self, engine: &LsmEngine) -> Result<(), Error> {
+        let (keyspace, span, mut block) = (self.keyspace(), self.span(), BlockBuilder::default());
+        for key in self.keys_in(&span) {
+            let value = vec![self.below(256) as u8; self.below(20) as usize];
+            block.push(&key, &[&value]);
+            self.model.insert((keyspace, key), value);
+        }
+        self.possible.push(self.model.clone());
+        engine.write_blocks(Vec::from_iter(block.finish().map(|block| (keyspace, block))), Vec::new())
+    }
+
+    fn keys_in(&mut self, span: &Span) -> BTreeSet<Vec<u8>> {
+        (0..self.below(30)).map(|_| self.key()).filter(|key| span.contains(key)).collect()
+    }
+
     fn discard(&mut self, engine: &LsmEngine) -> Result<(), Error> {
         let (keyspace, span) = (self.keyspace(), self.span());
         self.model.retain(|(held, key), _| *held != keyspace || !span.contains(key));
@@ -150,7 +166,11 @@ impl Run {
             let found = engine.get(keyspace, &key)?.map(Vec::from);
             assert_eq!(found.as_ref(), self.model.get(&(keyspace, key)));
         }
-        for (view, model) in self.views.drain(..) {
+        for (view, model) in std::mem::take(&mut self.views) {
+            let mut lookup = SortedLookup::new(view.as_ref(), keyspace, span.clone());
+            for key in self.keys_in(&span) {
+                assert_eq!(lookup.get(&key)?.map(Vec::from).as_ref(), model.get(&(keyspace, key)));
+            }
             assert_eq!(of_view(view.as_ref())?, model, "a view has changed");
         }
         Ok(())
@@ -168,6 +188,7 @@ impl Run {
                 Ok(())
             }
             7 => engine.compact().map(|_| ()),
+            8..18 => self.write_block(engine),
             _ => self.write(engine),
         }
     }

@@ -1,0 +1,80 @@
+//! Sorted blocks that a memtable keeps as they came, so that a large write costs nothing for each key.
+//!
+//! ```text
+//!   row 0    [a .. f] batch 7   [g .. m] batch 8   [n .. z] batch 9
+//!   row 1         [c ........ k] batch 12                              for a key, the greatest batch counts
+//! ```
+//! Every lookup searches each row, so there are only a few. A block that fits into none goes into the skip list.
+
+use super::scan::Written;
+use crate::Span;
+use crate::sorted::{Block, Disjoint, KeyBounds, Source, directed};
+use parking_lot::RwLock;
+use std::sync::{Arc, OnceLock};
+
+const ROWS: usize = 4;
+
+#[derive(Clone)]
+struct Stamped {
+    batch: u64,
+    block: Block,
+}
+
+impl KeyBounds for Stamped {
+    fn first_key(&self) -> &[u8] {
+        self.block.first_key()
+    }
+
+    fn last_key(&self) -> &[u8] {
+        self.block.last_key()
+    }
+}
+
+/// The blocks of one keyspace. The lock is held for one search; a memtable without blocks has none to take.
+#[derive(Default)]
+pub(super) struct Blocks(OnceLock<RwLock<[Arc<Disjoint<Stamped>>; ROWS]>>);
+
+impl Blocks {
+    /// Keeps a block; `false` if no row has room for it.
+    pub(super) fn add(&self, block: &Block, batch: u64) -> bool {
+        let stamped = Stamped { batch, block: block.clone() };
+        let mut rows = self.0.get_or_init(RwLock::default).write();
+        let Some(row) = rows.iter_mut().find(|row| row.has_room_for(&stamped)) else { return false };
+        Arc::make_mut(row).insert(stamped);
+        true
+    }
+
+    /// The newest value of `key` as of `batch`.
+    pub(super) fn get(&self, key: &[u8], batch: u64) -> Option<Written> {
+        let rows = self.0.get()?.read();
+        let around = rows.iter().filter_map(|row| row.around(key)).filter(|stamped| stamped.batch <= batch);
+        let found = around.filter_map(|stamped| Some((stamped, stamped.block.find(key)?)));
+        let (stamped, place) = found.max_by_key(|(stamped, _)| stamped.batch)?;
+        Some(Written { batch: stamped.batch, value: Some(stamped.block.pair(place).1) })
+    }
+
+    /// The pairs of `span` as of `batch`: one source for each row that reaches into it.
+    pub(super) fn sources(&self, span: &Span, reverse: bool, batch: u64) -> Vec<Source<'static, Written>> {
+        let Some(rows) = self.0.get() else { return Vec::new() };
+        let source = |row: &Arc<Disjoint<Stamped>>| -> Option<Source<'static, Written>> {
+            let count = Some(row.overlapping(span).len()).filter(|count| *count > 0)?;
+            let (row, span) = (Arc::clone(row), span.clone());
+            Some(Box::new(directed(0..count, reverse).flat_map(move |number| {
+                let stamped = row.overlapping(&span)[number].clone();
+                let places = if stamped.batch <= batch { stamped.block.within(&span) } else { 0..0 };
+                directed(places, reverse).map(move |place| {
+                    let (key, value) = stamped.block.pair(place);
+                    Ok((key, Written { batch: stamped.batch, value: Some(value) }))
+                })
+            })))
+        };
+        rows.read().iter().filter_map(source).collect()
+    }
+
+    /// Where the first row begins and ends, if it has at least so many bytes.
+    pub(super) fn extent(&self, least: u64) -> Option<Span> {
+        let row = Arc::clone(&self.0.get()?.read()[0]);
+        let bytes: u64 = row.iter().map(|stamped| stamped.block.bytes().len() as u64).sum();
+        Some(Span { start: row.first()?.span().start, end: row.last()?.span().end }).filter(|_| bytes >= least)
+    }
+}

@@ -1,0 +1,65 @@
+//! Thousands of new versions in one entry: what guards and ops do key by key, in one pass over a sorted block.
+//!
+//! ```text
+//!   row of the entry (ID 90)      Data before     Data after      History gets
+//!   a -> limit 50 | "a2"          a -> 40 | "a1"  a -> 90 | "a2"  a·!40 -> "a1"
+//!   b -> limit 50 | "b1"          -               b -> 90 | "b1"
+//!   c -> limit 50 | deleted       -               -
+//!   d -> limit 50 | "d2"          d -> 90 | "d2"  as before: the entry was sent twice
+//!   e -> limit 50 | "e2"          e -> 60 | "e1"  the whole entry has no effect
+//! ```
+//! The layout of Data and History is that of [`crate::keys`].
+
+use crate::engine::SortedLookup;
+use crate::mutation::planted;
+use crate::sorted::{Block, BlockBuilder, KeyBounds};
+use crate::{Engine, Error, Keyspace, keys};
+use bincode::{Decode, Encode};
+
+/// What follows the ID of a deleted key.
+const DELETED: &[u8] = &[0];
+/// Bytes that one entry moves to History, unless one version is larger. It decides what an entry does, so it is part of the format.
+const MOST_MOVED: usize = 16 << 20;
+
+/// New versions of many keys.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct NewVersions {
+    /// The ID of all of them.
+    pub id: u64,
+    /// For each key: the greatest ID that it may replace (8, BE), then what follows the ID in Data.
+    pub rows: Block,
+}
+
+impl NewVersions {
+    /// The blocks to write. Otherwise the place of the first row that may not replace what is there, or the number of rows if
+    /// they replace too much for one entry.
+    pub(crate) fn writes(&self, engine: &dyn Engine) -> Result<Result<Vec<(Keyspace, Block)>, usize>, Error> {
+        let view = engine.view();
+        let mut stored = SortedLookup::new(view.as_ref(), Keyspace::Data, self.rows.span());
+        let (mut data, mut history, mut history_key) = (BlockBuilder::default(), BlockBuilder::default(), Vec::new());
+        for (place, (key, row)) in self.rows.pairs().enumerate() {
+            if history.size() > MOST_MOVED {
+                return Ok(Err(self.rows.count()));
+            }
+            let (limit, new) = split_id(row)?;
+            match stored.get(key)?.as_deref().map(split_id).transpose()? {
+                None if new == DELETED => continue,
+                None => {}
+                Some((id, _)) if id == self.id => continue,
+                Some((id, _)) if id > limit.min(self.id) && !planted("base-unchecked") => return Ok(Err(place)),
+                Some((id, old)) => {
+                    keys::set_history_key(&mut history_key, key, id);
+                    history.push(&history_key, &[old]);
+                }
+            }
+            data.push(key, &[&self.id.to_be_bytes(), new]);
+        }
+        let blocks = [(Keyspace::Data, data.finish()), (Keyspace::History, history.finish())];
+        Ok(Ok(blocks.into_iter().filter_map(|(keyspace, block)| Some((keyspace, block?))).collect()))
+    }
+}
+
+fn split_id(version: &[u8]) -> Result<(u64, &[u8]), Error> {
+    let (id, rest) = version.split_first_chunk().ok_or_else(|| Error::Damaged("a version without an ID".into()))?;
+    Ok((u64::from_be_bytes(*id), rest))
+}

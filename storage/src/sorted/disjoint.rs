@@ -1,0 +1,81 @@
+//! Blocks that do not overlap, in the order of their keys: one search finds the only one that may hold a key.
+
+use crate::Span;
+
+/// Something that holds keys from a first to a last one.
+pub trait KeyBounds {
+    fn first_key(&self) -> &[u8];
+    fn last_key(&self) -> &[u8];
+
+    /// The least span that holds all its keys.
+    fn span(&self) -> Span {
+        Span { start: self.first_key().to_vec(), end: Span::point(self.last_key()).end }
+    }
+}
+
+impl<T: KeyBounds> KeyBounds for std::sync::Arc<T> {
+    fn first_key(&self) -> &[u8] {
+        T::first_key(self)
+    }
+
+    fn last_key(&self) -> &[u8] {
+        T::last_key(self)
+    }
+}
+
+/// Ascending blocks; reads as a slice of them.
+#[derive(Clone, Debug)]
+pub struct Disjoint<T>(Vec<T>);
+
+impl<T> Default for Disjoint<T> {
+    fn default() -> Self {
+        Disjoint(Vec::new())
+    }
+}
+
+impl<T> std::ops::Deref for Disjoint<T> {
+    type Target = [T];
+
+    fn deref(&self) -> &[T] {
+        &self.0
+    }
+}
+
+impl<T: KeyBounds> Disjoint<T> {
+    /// Whether `block` overlaps none of these.
+    pub fn has_room_for(&self, block: &T) -> bool {
+        self.get(self.reaching(block.first_key())).is_none_or(|next| block.last_key() < next.first_key())
+    }
+
+    /// Adds a block for which there is room.
+    pub fn insert(&mut self, block: T) {
+        assert!(self.has_room_for(&block), "the caller has asked for room");
+        self.0.insert(self.reaching(block.first_key()), block);
+    }
+
+    /// Removes the block that reaches over `key`.
+    pub fn remove(&mut self, key: &[u8]) -> Option<T> {
+        self.around(key)?;
+        Some(self.0.remove(self.reaching(key)))
+    }
+
+    /// The block that reaches over `key`.
+    pub fn around(&self, key: &[u8]) -> Option<&T> {
+        self.get(self.reaching(key)).filter(|block| block.first_key() <= key)
+    }
+
+    /// The blocks that reach into `span`.
+    pub fn overlapping(&self, span: &Span) -> &[T] {
+        let rest = &self[self.reaching(&span.start)..];
+        &rest[..rest.partition_point(|block| block.first_key() < span.end.as_slice())]
+    }
+
+    /// The place of the first block that does not end before `key`.
+    fn reaching(&self, key: &[u8]) -> usize {
+        // Loads ascend: most keys lie behind the last block.
+        if self.last().is_none_or(|last| last.last_key() < key) {
+            return self.len();
+        }
+        self.partition_point(|block| block.last_key() < key)
+    }
+}

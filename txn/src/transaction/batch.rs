@@ -1,0 +1,91 @@
+//! Many writes that a statement hands over at once: they are sorted together and never become single entries of a map.
+
+use super::handle::Transaction;
+use crate::error::Result;
+use std::ops::Range;
+
+/// Fewer writes than these are buffered one by one, where later reads find them faster.
+const MANY: usize = 256;
+
+/// Writes in any order; of two for one key, the later one counts. Keys that lie close together, as those of one index,
+/// make the cheapest batch.
+#[derive(Clone, Debug, Default)]
+pub struct WriteBatch {
+    bytes: Vec<u8>,
+    /// Where each key is, and where the value behind it ends; `None` deletes.
+    writes: Vec<(Range<usize>, Option<usize>)>,
+}
+
+impl WriteBatch {
+    /// Adds a write; `None` deletes.
+    pub fn push(&mut self, key: &[u8], value: Option<&[u8]>) {
+        let start = self.bytes.len();
+        self.bytes.reserve(key.len() + value.map_or(0, <[u8]>::len));
+        self.bytes.extend_from_slice(key);
+        self.bytes.extend_from_slice(value.unwrap_or_default());
+        self.writes.push((start..start + key.len(), value.map(|_| self.bytes.len())));
+    }
+
+    /// The number of writes.
+    pub fn count(&self) -> usize {
+        self.writes.len()
+    }
+
+    /// The bytes of their keys and values.
+    pub fn size(&self) -> usize {
+        self.bytes.len()
+    }
+
+    /// Key and value of a write, by the order of their arrival.
+    pub fn get(&self, place: usize) -> (&[u8], Option<&[u8]>) {
+        let (key, end) = &self.writes[place];
+        (&self.bytes[key.clone()], end.map(|end| &self.bytes[key.end..end]))
+    }
+
+    pub fn keys(&self) -> impl Iterator<Item = &[u8]> {
+        self.writes.iter().map(|(key, _)| &self.bytes[key.clone()])
+    }
+
+    /// The places of the writes in the order of their keys.
+    pub fn order(&self) -> Vec<usize> {
+        if self.keys().is_sorted() {
+            return (0..self.count()).collect();
+        }
+        // Most comparisons are decided by the eight bytes behind the common prefix, without a look at the keys.
+        let (first, _) = self.get(0);
+        let common = |most, key: &[u8]| key.iter().zip(&first[..most]).take_while(|(one, other)| one == other).count();
+        let prefix = self.keys().fold(first.len(), common);
+        let abbreviated =
+            |key: &[u8]| u64::from_be_bytes(std::array::from_fn(|at| *key.get(prefix + at).unwrap_or(&0)));
+        let mut order: Vec<(u64, usize)> = self.keys().map(abbreviated).zip(0..).collect();
+        order.sort_unstable_by_key(|(short, _)| *short);
+        for tied in order.chunk_by_mut(|one, other| one.0 == other.0) {
+            tied.sort_unstable_by_key(|(_, place)| self.get(*place).0);
+        }
+        order.into_iter().map(|(_, place)| place).collect()
+    }
+}
+
+impl Transaction {
+    /// Buffers the writes of `batch`, as [`Transaction::put`] and [`Transaction::delete`] do, and empties it.
+    ///
+    /// # Errors
+    /// Those of [`Transaction::make_room`].
+    pub async fn write_all(&mut self, batch: &mut WriteBatch) -> Result<()> {
+        if batch.count() < MANY {
+            for place in 0..batch.count() {
+                match batch.get(place) {
+                    (key, Some(value)) => self.put(key.to_vec(), value.to_vec()),
+                    (key, None) => self.delete(key.to_vec()),
+                }
+            }
+        } else {
+            self.overlay.write_all(batch, self.base());
+            self.memory.keys(batch.count(), batch.keys().map(<[u8]>::len).sum());
+            self.memory.sorted(self.overlay.spilled.resident());
+        }
+        batch.bytes.clear();
+        batch.writes.clear();
+        self.make_room().await
+    }
+}

@@ -1,0 +1,191 @@
+//! A transaction's writes and reads, cut by ranges.
+//!
+//! ```text
+//!   writes of one range    how they travel
+//!   fit into a proposal    with the vote
+//!   more                   keys are reserved, rows are written in place (`large.rs`)
+//!                          where that cannot be: as chunks of intents before the vote
+//! ```
+
+use super::handle::Transaction;
+use super::options::Isolation;
+use super::overlay::Buffered;
+use super::path::PROPOSAL_BYTES;
+use super::read::check_key;
+use crate::api::{Base, Holding, Prepare, TxnMeta, Write};
+use crate::error::{Error, Result};
+use crate::router::Route;
+use crate::{Attempt, ReadSpan, TxnId};
+use quorate_storage::Span;
+use quorate_storage::range::MAX_COMMAND_BYTES;
+use quorate_storage::sorted::{Block, BlockBuilder};
+use std::sync::Arc;
+
+/// Most bytes of one key and its value: the rest of a proposal is for the names of the key in guards, and for the plan.
+const MOST_WRITE_BYTES: usize = MAX_COMMAND_BYTES - (1 << 20);
+/// Bytes counted for every write in addition to key and value.
+pub(super) const WRITE_OVERHEAD: usize = 32;
+/// Bytes of writes in all votes of a commit, which are sent at once. The parts behind that count as large.
+const MOST_VOTED_BYTES: usize = 16 << 20;
+/// Size at which a block of reserved keys is full.
+const RESERVATION_BYTES: usize = 256 << 10;
+/// Ranges that one transaction may write in, and the bytes of their names in the record of an acceptor.
+const MOST_PARTS: usize = 10_000;
+const MOST_PART_KEY_BYTES: usize = 4 << 20;
+
+/// What a transaction does in one range.
+pub(super) struct Part {
+    pub route: Arc<Route>,
+    /// The least key written.
+    pub part_key: Vec<u8>,
+    /// Empty if the part is large.
+    writes: Vec<Write>,
+    /// Of a large part: the keys whose rows are written in place.
+    pub reserved: Vec<Block>,
+    pub is_large: bool,
+    pub keys: usize,
+    pub bytes: usize,
+    reads: Vec<ReadSpan>,
+    /// See [`Prepare::token`].
+    token: Option<Attempt>,
+    /// See [`Prepare::supersedes`].
+    pub supersedes: Option<Attempt>,
+    /// Locks of the transaction in the range.
+    pub holding: Option<Holding>,
+}
+
+impl Part {
+    fn new(route: Arc<Route>, part_key: Vec<u8>, token: Option<Attempt>) -> Part {
+        let (writes, reserved, reads, supersedes, holding) = Default::default();
+        Part {
+            route,
+            part_key,
+            writes,
+            reserved,
+            is_large: false,
+            keys: 0,
+            bytes: 0,
+            reads,
+            token,
+            supersedes,
+            holding,
+        }
+    }
+
+    pub fn part_key(&self) -> Vec<u8> {
+        self.part_key.clone()
+    }
+
+    pub fn prepare(self, meta: TxnMeta, commit_id: TxnId, foreign_reads: bool) -> (Arc<Route>, Prepare) {
+        let prepare = Prepare {
+            meta,
+            participants: vec![self.part_key.clone()],
+            acceptors: vec![self.part_key.clone()],
+            part_key: self.part_key,
+            commit_id,
+            writes: self.writes,
+            reads: self.reads,
+            foreign_reads,
+            catalog_id: None,
+            token: self.token,
+            supersedes: self.supersedes,
+            detached: None,
+            siblings: None,
+        };
+        (self.route, prepare)
+    }
+}
+
+impl Transaction {
+    /// Writes and reads by range; reads in ranges without writes apart.
+    pub(super) async fn cut(&mut self) -> Result<(Vec<Part>, Vec<ReadSpan>)> {
+        self.reads.settle();
+        if !self.overlay.spilled.is_empty() {
+            Box::pin(self.split_ahead()).await?;
+        }
+        let mut parts = self.cut_writes().await?;
+        let mut reads = if self.options.isolation == Isolation::Serializable {
+            // Without an answer of the disk a read stays in the set, which is safe.
+            self.reads.spans(|key| matches!(self.overlay.get(key), Ok(Some(_))))
+        } else {
+            self.promised_spans()
+        };
+        if self.changes_catalog {
+            reads = self.outside_private(reads);
+            reads.extend(self.relied());
+        }
+        let mut outside = Vec::new();
+        for (route, read) in self.client.router().cut(reads).await? {
+            let at = parts.partition_point(|part| part.part_key < route.descriptor.span.start);
+            match parts.get_mut(at).filter(|part| part.route.descriptor.id == route.descriptor.id) {
+                Some(part) => part.reads.push(read),
+                None => outside.push(read),
+            }
+        }
+        Ok((parts, outside))
+    }
+
+    async fn cut_writes(&self) -> Result<Vec<Part>> {
+        let (mut parts, mut room, mut reserved) = (Vec::new(), MOST_VOTED_BYTES, BlockBuilder::default());
+        let mut writes = self.overlay.iter(&Span::all(), false);
+        let mut next = writes.next().transpose()?;
+        while let Some((first, _)) = &next {
+            check_key(first)?;
+            // The first part is that of the anchor.
+            let token = Some(self.first).filter(|first| parts.is_empty() && *first != self.attempt);
+            let mut part = Part::new(self.client.router().locate(first).await?, first.to_vec(), token);
+            while let Some((key, write)) = next.take_if(|(key, _)| **key < *part.route.descriptor.span.end) {
+                part.bytes += checked_size(&key, &write)? + WRITE_OVERHEAD + part.part_key.len();
+                part.keys += 1;
+                part.is_large = part.bytes > PROPOSAL_BYTES.min(room);
+                if part.is_large {
+                    let earlier = std::mem::take(&mut part.writes);
+                    let keys = earlier.iter().map(|write| write.key.as_slice()).chain([key.as_ref()]);
+                    keys.filter(|key| self.goes_in_place(key)).for_each(|key| reserved.push(key, &[]));
+                } else {
+                    part.writes.push(self.to_write(&key, write));
+                }
+                if reserved.size() >= RESERVATION_BYTES {
+                    part.reserved.extend(reserved.finish());
+                    tokio::task::yield_now().await;
+                }
+                next = writes.next().transpose()?;
+            }
+            part.reserved.extend(reserved.finish());
+            room -= if part.is_large { 0 } else { part.bytes };
+            parts.push(part);
+        }
+        check_width(&parts).map(|()| parts)
+    }
+
+    /// A write as its range gets it. The read set must be settled.
+    pub(super) fn to_write(&self, key: &[u8], write: Buffered) -> Write {
+        Write { key: key.to_vec(), base: self.base_of(key, &write), value: write.value.map(|value| value.to_vec()) }
+    }
+
+    pub(super) fn base_of(&self, key: &[u8], write: &Buffered) -> Base {
+        match &self.speculated {
+            Some(speculated) if speculated.key == key => Base::Is(speculated.id),
+            _ if self.options.isolation == Isolation::Serializable && self.reads.was_read(key) => {
+                Base::NotAfter(self.read_id)
+            }
+            _ => write.base,
+        }
+    }
+}
+
+/// The bytes of a key with its value, if a range can store them.
+fn checked_size(key: &[u8], write: &Buffered) -> Result<usize> {
+    check_key(key)?;
+    let (size, limit) = (key.len() + write.value.as_ref().map_or(0, |value| value.len()), MOST_WRITE_BYTES);
+    if size > limit { Err(Error::TooLarge { what: "a key with its value", size, limit }) } else { Ok(size) }
+}
+
+fn check_width(parts: &[Part]) -> Result<()> {
+    let (size, limit) = (parts.iter().map(|part| part.part_key.len()).sum(), MOST_PART_KEY_BYTES);
+    match parts.len() {
+        ranges if ranges > MOST_PARTS => Err(Error::TooManyRanges { ranges, limit: MOST_PARTS }),
+        _ if size > limit => Err(Error::TooLarge { what: "the list of a transaction's ranges", size, limit }),
+        _ => Ok(()),
+    }
+}

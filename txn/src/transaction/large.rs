@@ -1,0 +1,337 @@
+//! The gateway's side of three-phase commit, and of parts that are too large for a vote.
+//!
+//! ```text
+//!   split ranges ─► Reserve keys ─► votes ─► commit ID, reads refreshed ─► Fill rows ─► PreCommit
+//! ```
+//! What the ranges do meanwhile is described in `participant/reserve.rs`.
+//!
+//! A change of the catalog makes every statement of the cluster wait from its commit ID to its decision, so no rows are written
+//! in between. Rows of the tables that it creates are *private*: no other transaction can name them before the commit, so they
+//! are written first, under an ID of their own. Its other rows go as intents, as do all in a cluster with older nodes.
+
+use super::cut::{Part, WRITE_OVERHEAD};
+use super::handle::Transaction;
+use crate::api::{Prepare, RecordKey, RegisterState, Reply, Request, Write};
+use crate::commit::is_wide;
+use crate::coordinator::{Abort, Filler, Plan, Shape, unexpected};
+use crate::error::{Error, Result, RetryReason};
+use crate::router::{Answer, Route};
+use crate::trace::{Phase, Recorder};
+use crate::{ReadSpan, TxnId, mvcc};
+use async_trait::async_trait;
+use futures::future::{join, try_join_all};
+use futures::stream::{FuturesUnordered, StreamExt};
+use quorate_storage::Span;
+use quorate_storage::range::NewVersions;
+use quorate_storage::sorted::{Block, BlockBuilder, KeyBounds};
+use std::sync::Arc;
+
+/// Size at which a chunk of intents or a block of rows is full.
+const CHUNK_BYTES: usize = 512 << 10;
+/// Rows of a block: entries of other ranges wait while it is applied.
+const BLOCK_ROWS: usize = 8192;
+/// Blocks on their way at once: one is logged, one applied, and one made.
+const IN_FLIGHT: usize = 3;
+/// A range that would get more than this is split first, into parts that leave room to grow.
+const MOST_RANGE_BYTES: usize = 64 << 20;
+const PART_BYTES: usize = 48 << 20;
+/// Row locks travel in the entry of a split. With more than these, splitting is left until after the commit.
+const MOST_MOVED_LOCKS: usize = 16 << 10;
+
+impl Transaction {
+    /// Declares that no other transaction reads or writes in `span` before this one has committed its change of the catalog.
+    pub fn mark_private(&mut self, span: Span) {
+        if let Err(place) = self.private.binary_search(&span) {
+            self.private.insert(place, span);
+        }
+    }
+
+    fn private_from(&self, key: &[u8]) -> &[Span] {
+        &self.private[self.private.partition_point(|span| span.end.as_slice() <= key)..]
+    }
+
+    /// The parts of `reads` that another transaction can have changed.
+    pub(super) fn outside_private(&self, reads: Vec<ReadSpan>) -> Vec<ReadSpan> {
+        let mut outside = Vec::with_capacity(reads.len());
+        for mut read in reads {
+            let end = read.span.end.clone();
+            for private in self.private_from(&read.span.start).iter().take_while(|private| private.start < end) {
+                let start = std::mem::replace(&mut read.span.start, private.end.clone());
+                outside.push(ReadSpan { span: Span::new(start, private.start.clone()), ..read.clone() });
+            }
+            outside.push(read);
+        }
+        outside.retain(|read| read.span.start < read.span.end);
+        outside
+    }
+
+    /// Whether the row of `key` is written in place, if its part is large.
+    pub(super) fn goes_in_place(&self, key: &[u8]) -> bool {
+        self.large_writes
+            && self.speculated.as_ref().is_none_or(|speculated| speculated.key != key)
+            && (!self.changes_catalog || self.private_from(key).first().is_some_and(|span| span.contains(key)))
+    }
+
+    /// Splits the ranges that the writes would make too large: they cannot be split while the commit is under way.
+    pub(super) async fn split_ahead(&self) -> Result<()> {
+        let (router, sizes, mut keys) = (self.client.router(), self.overlay.spilled.sizes(), Vec::new());
+        let mut rest = if self.locked_rows > MOST_MOVED_LOCKS { &[] } else { sizes.as_slice() };
+        while let Some((first, _)) = rest.first() {
+            let route = router.locate(first).await?;
+            let (inside, behind) = rest.split_at(rest.partition_point(|(key, _)| route.descriptor.span.contains(key)));
+            keys.extend(split_keys(inside));
+            rest = behind;
+        }
+        // From the right, so that each split goes to the leader that is there already.
+        let mut done = Vec::new();
+        for key in keys.into_iter().rev() {
+            let split = Request::Split { key: key.to_vec(), right: router.new_range_id().await? };
+            match router.send_to_key(key, || split.clone()).await? {
+                Reply::Ok => done.push((key, split)),
+                // Another transaction is in the way. The range is split by its size later.
+                _ => break,
+            }
+        }
+        // A repeated split changes nothing. It is answered once the router knows the new range and that serves.
+        try_join_all(done.iter().map(|(key, split)| router.send_to_key(key, || split.clone()))).await.map(drop)
+    }
+
+    /// The plan of an attempt, after all that does not fit into its votes was reserved or laid. One that the record `detached`
+    /// decides needs no arbiter.
+    pub(super) async fn lay(
+        &mut self,
+        parts: Vec<Part>,
+        outside: Vec<ReadSpan>,
+        detached: Option<&[u8]>,
+        recorder: &Recorder,
+    ) -> Result<Result<Plan, Abort>> {
+        let part_keys: Vec<_> = parts.iter().map(Part::part_key).collect();
+        let shape = Shape {
+            changes_catalog: self.changes_catalog,
+            wide: is_wide(parts.len()) && detached.is_none() && self.large_writes,
+            reserved: parts.iter().filter_map(|part| Some((part.part_key(), extent(&part.reserved)?))).collect(),
+        };
+        if (detached.is_some() || shape.wide || parts.iter().any(|part| part.is_large)) && self.locker.is_none() {
+            self.locker = Some(self.attempt);
+            self.client.begin_laying(self.attempt);
+        }
+        self.progress().begin(parts.iter().filter(|part| part.is_large).map(|part| part.keys).sum());
+        let mut prepares = Vec::with_capacity(parts.len());
+        for part in parts {
+            match self.lay_part(part, recorder).await {
+                Ok(prepare) => prepares.push(prepare),
+                Err(refusal) => {
+                    self.client.coordinator().spread(self.attempt, part_keys, None);
+                    return refusal.map(Err);
+                }
+            }
+        }
+        let coordinator = self.client.coordinator();
+        let arbiter = if detached.is_none() { coordinator.arbiter(self.attempt, &prepares).await } else { None };
+        let locks = self.holdings().map(|(span, holding)| (span.clone(), holding)).collect();
+        let catalog = (self.catalog.id, if self.changes_catalog { Vec::new() } else { self.relied() });
+        let plan = Plan::new(self.meta(), (prepares, arbiter), outside, catalog, shape).holding(locks);
+        Ok(Ok(match detached {
+            Some(name) => plan.detached(name),
+            None => plan,
+        }))
+    }
+
+    /// Sends what goes before the vote of a part; returns the vote.
+    async fn lay_part(&self, mut part: Part, recorder: &Recorder) -> Result<(Arc<Route>, Prepare), Refusal> {
+        let reserved = std::mem::take(&mut part.reserved);
+        let has_chunks = part.is_large && reserved.iter().map(Block::count).sum::<usize>() < part.keys;
+        let (route, mut prepare) = part.prepare(self.meta(), TxnId(0), false);
+        let reads = std::mem::take(&mut prepare.reads);
+        for keys in reserved {
+            let reserve = || Request::Reserve(prepare.clone(), keys.clone());
+            self.send_ahead(&route, &prepare.part_key, Phase::Reserve, reserve, recorder).await?;
+        }
+        if has_chunks {
+            prepare.writes = self.spill(&route, &prepare, recorder).await?;
+        }
+        Ok((route, Prepare { reads, ..prepare }))
+    }
+
+    /// Lays intents in chunks; returns the last chunk, which goes with the vote.
+    async fn spill(&self, route: &Arc<Route>, prepare: &Prepare, recorder: &Recorder) -> Result<Vec<Write>, Refusal> {
+        let writes = self.overlay.iter(&route.descriptor.span, false);
+        let writes = writes.filter(|write| !write.as_ref().is_ok_and(|(key, _)| self.goes_in_place(key)));
+        let writes = writes.map(|write| write.map(|(key, write)| self.to_write(&key, write)));
+        let mut chunks = chunks(writes, prepare.part_key.len());
+        let mut next = move || chunks.next().transpose().map_err(Err);
+        let (mut writes, mut following) = (next()?.unwrap_or_default(), next()?);
+        while let Some(after) = following {
+            let chunk = Prepare { writes: std::mem::replace(&mut writes, after), ..prepare.clone() };
+            let spill = || Request::Spill(chunk.clone());
+            // Another one is made while this one is on its way into the log.
+            let (sent, made) =
+                join(self.send_ahead(route, &prepare.part_key, Phase::Spill, spill, recorder), async { next() }).await;
+            following = sent.and(made)?;
+            self.progress().advance(chunk.writes.len());
+        }
+        Ok(writes)
+    }
+
+    /// Sends a request that leaves the register PENDING.
+    async fn send_ahead(
+        &self,
+        route: &Arc<Route>,
+        part_key: &[u8],
+        phase: Phase,
+        make: impl Fn() -> Request,
+        recorder: &Recorder,
+    ) -> Result<(), Refusal> {
+        let at = recorder.now();
+        let delivery = self.client.router().send(route, make).await;
+        recorder.answered(at, phase, (route.descriptor.id, part_key), &delivery);
+        recorder.round();
+        match delivery.answer {
+            Answer::Reply(Reply::Register(register)) if register.state == RegisterState::Pending => Ok(()),
+            Answer::Reply(Reply::TooOld { floor }) => Err(Ok(Abort::TooOld { floor })),
+            Answer::Reply(reply) => Err(conflict(&reply).map(Abort::Conflict)),
+            Answer::Moved => Err(Ok(Abort::Moved)),
+            Answer::Unavailable => Err(Err(Error::Unavailable(Some(route.descriptor.id)))),
+        }
+    }
+
+    /// Sends one block of rows; in halves, if it replaces more than an entry may.
+    async fn send_rows(&self, part_key: &[u8], id: TxnId, rows: Block, recorder: &Recorder) -> Result<()> {
+        let record = RecordKey { part_key: part_key.to_vec(), attempt: self.attempt };
+        let mut blocks = vec![rows];
+        while let Some(rows) = blocks.pop() {
+            let (at, count) = (recorder.now(), rows.count());
+            let fill = || Request::Fill(record.clone(), NewVersions { id: id.0, rows: rows.clone() });
+            let (range, delivery) = self.client.router().deliver_to_key(part_key, fill).await?;
+            recorder.answered(at, Phase::Fill, (range, part_key), &delivery);
+            recorder.round();
+            match delivery.answer {
+                Answer::Reply(Reply::Ok) => self.progress().advance(count),
+                Answer::Reply(Reply::TooMuch) if count > 1 => {
+                    blocks.extend([count / 2..count, 0..count / 2].into_iter().filter_map(|half| rows.part(half)));
+                }
+                Answer::Reply(reply) => return Err(Error::Retry(conflict(&reply)?)),
+                Answer::Moved | Answer::Unavailable => return Err(Error::Unavailable(Some(range))),
+            }
+        }
+        Ok(())
+    }
+
+    /// The rows of `span` that are written in place, in blocks.
+    fn blocks_of(&self, span: &Span) -> impl Iterator<Item = Result<Block>> {
+        let (mut writes, mut block) = (self.overlay.iter(span, false), BlockBuilder::default());
+        std::iter::from_fn(move || {
+            while block.size() < CHUNK_BYTES && block.count() < BLOCK_ROWS {
+                match writes.next() {
+                    Some(Ok((key, write))) if self.goes_in_place(&key) => {
+                        mvcc::push_row(&mut block, &key, self.base_of(&key, &write).limit(), write.value.as_deref());
+                    }
+                    Some(Ok(_)) => {}
+                    Some(Err(error)) => return Some(Err(error)),
+                    None => break,
+                }
+            }
+            block.finish().map(Ok)
+        })
+    }
+}
+
+#[async_trait]
+impl Filler for Transaction {
+    async fn fill(&self, reserved: &[(Vec<u8>, Span)], id: TxnId, recorder: &Recorder) -> Result<()> {
+        let mut sending = FuturesUnordered::new();
+        for (part_key, span) in reserved {
+            for rows in self.blocks_of(span) {
+                sending.push(self.send_rows(part_key, id, rows?, recorder));
+                if sending.len() >= IN_FLIGHT {
+                    sending.next().await.transpose()?;
+                }
+            }
+        }
+        while sending.next().await.transpose()?.is_some() {}
+        Ok(())
+    }
+}
+
+/// Why a part was not laid: the attempt is aborted, or the commit fails.
+type Refusal = Result<Abort>;
+
+/// Why a range has refused a piece of an attempt. A piece alone commits nothing.
+fn conflict(reply: &Reply) -> Result<RetryReason> {
+    match reply {
+        Reply::WriteConflict { newest, .. } => Ok(RetryReason::WriteConflict { newest: *newest }),
+        Reply::Aborted | Reply::Register(_) | Reply::Forgotten => Ok(RetryReason::Aborted),
+        other => Err(unexpected(other)),
+    }
+}
+
+fn extent(blocks: &[Block]) -> Option<Span> {
+    Some(Span { start: blocks.first()?.span().start, end: blocks.last()?.span().end })
+}
+
+/// Where to split a range that gets blocks with these first keys and sizes, so that its parts are equal.
+fn split_keys<'a>(blocks: &[(&'a [u8], usize)]) -> Vec<&'a [u8]> {
+    let total: usize = blocks.iter().map(|(_, bytes)| bytes).sum();
+    if total <= MOST_RANGE_BYTES {
+        return Vec::new();
+    }
+    let (part, mut before, mut keys) = (total.div_ceil(total.div_ceil(PART_BYTES)), 0, Vec::new());
+    for (key, bytes) in blocks {
+        if before >= part * (keys.len() + 1) {
+            keys.push(*key);
+        }
+        before += bytes;
+    }
+    keys.dedup();
+    keys
+}
+
+/// Cuts writes into chunks of about [`CHUNK_BYTES`], in order; the intent of each names its record with so many bytes.
+fn chunks(writes: impl Iterator<Item = Result<Write>>, record: usize) -> impl Iterator<Item = Result<Vec<Write>>> {
+    let size =
+        move |write: &Write| write.key.len() + write.value.as_ref().map_or(0, Vec::len) + WRITE_OVERHEAD + record;
+    let mut writes = writes.peekable();
+    std::iter::from_fn(move || {
+        let mut chunk = match writes.next()? {
+            Ok(first) => vec![first],
+            Err(error) => return Some(Err(error)),
+        };
+        let mut room = CHUNK_BYTES.saturating_sub(size(&chunk[0]));
+        while let Some(Ok(write)) = writes.next_if(|write| write.as_ref().is_ok_and(|write| size(write) <= room)) {
+            room -= size(&write);
+            chunk.push(write);
+        }
+        Some(Ok(chunk))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::api::Base;
+
+    #[test]
+    fn a_range_that_gets_too_much_is_split_evenly() {
+        let keys: Vec<[u8; 1]> = (0..120).map(|key| [key]).collect();
+        let blocks: Vec<(&[u8], usize)> = keys.iter().map(|key| (key.as_slice(), 1 << 20)).collect();
+        assert_eq!(split_keys(&blocks), [[40], [80]]);
+        assert!(split_keys(&blocks[..64]).is_empty());
+    }
+
+    #[test]
+    fn chunks_are_full_but_not_overfull_and_keep_the_order() {
+        let write = |key: u8, size: usize| Write { key: vec![key], value: Some(vec![0; size]), base: Base::Any };
+        let third = CHUNK_BYTES / 3;
+        let sizes = [third, third, third, 2 * CHUNK_BYTES, 1, 1];
+        let writes = sizes.iter().enumerate().map(|(key, size)| Ok(write(key as u8, *size)));
+        let keys: Vec<Vec<u8>> =
+            chunks(writes, 0).map(|chunk| chunk.unwrap().iter().map(|write| write.key[0]).collect()).collect();
+        assert_eq!(keys, [vec![0, 1], vec![2], vec![3], vec![4, 5]]);
+        assert_eq!(chunks(std::iter::empty(), 0).count(), 0);
+        let named = (0..4).map(|key| Ok(write(key, 1)));
+        assert_eq!(chunks(named, third).count(), 2);
+        let broken = [Ok(write(1, 1)), Err(Error::Finished), Ok(write(2, 1))];
+        let seen: Vec<_> = chunks(broken.into_iter(), 0).map(|chunk| chunk.map(|chunk| chunk.len())).collect();
+        assert_eq!(seen, [Ok(1), Err(Error::Finished), Ok(1)]);
+    }
+}
