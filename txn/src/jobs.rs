@@ -4,13 +4,14 @@
 //! open and a [`Running`] of it exists. Its counters are for display: nothing is decided by them.
 
 use crate::inspect::shown_statement;
+use crate::transaction::Progress;
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
 use quorate_net::runtime::Instant;
 use std::ops::Deref;
-use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64};
+use std::sync::atomic::{AtomicU32, AtomicU64};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 /// One statement of a session.
@@ -21,7 +22,7 @@ pub struct Job {
     user: Arc<str>,
     began: Instant,
     running: AtomicU32,
-    committing: AtomicBool,
+    commit: OnceLock<Arc<Progress>>,
     rows_read: AtomicU64,
     rows_written: AtomicU64,
     /// Held for one copy.
@@ -72,8 +73,8 @@ pub struct JobStatus {
 impl Job {
     /// A job that does not run yet.
     pub fn new(session: i32, user: Arc<str>, statement: Arc<str>, began: Instant) -> Arc<Job> {
-        let (running, committing, rows_read, rows_written, stage) = Default::default();
-        Arc::new(Job { session, statement, user, began, running, committing, rows_read, rows_written, stage })
+        let (running, commit, rows_read, rows_written, stage) = Default::default();
+        Arc::new(Job { session, statement, user, began, running, commit, rows_read, rows_written, stage })
     }
 
     /// Lists the job until the result is dropped.
@@ -83,8 +84,8 @@ impl Job {
     }
 
     /// The same, for the commit of its transaction.
-    pub fn commit(self: &Arc<Self>) -> Running {
-        self.committing.store(true, Relaxed);
+    pub fn commit(self: &Arc<Self>, progress: Arc<Progress>) -> Running {
+        self.commit.get_or_init(|| progress);
         self.run()
     }
 
@@ -110,10 +111,13 @@ impl Job {
             user: self.user.to_string(),
             statement: shown_statement(&self.statement),
             elapsed: now.saturating_duration_since(self.began),
-            committing: self.committing.load(Relaxed),
+            committing: self.commit.get().is_some(),
             rows_read: self.rows_read.load(Relaxed),
             rows_written: self.rows_written.load(Relaxed),
-            stage: *self.stage.lock(),
+            stage: match self.commit.get() {
+                Some(commit) => commit.committed().map(|(done, total)| Stage { unit: Unit::Writes, done, total }),
+                None => *self.stage.lock(),
+            },
         })
     }
 }

@@ -273,7 +273,6 @@ impl Session {
         if self.block.as_ref().is_some_and(|block| block.explicit) {
             self.begin_job("COMMIT".into());
         }
-        let _committing = self.job.commit();
         let protocol = self.settings.derived().commit_protocol;
         let Some(block) = &mut self.block else { return Ok(()) };
         let result = match block.txn.take() {
@@ -282,6 +281,7 @@ impl Session {
                 txn.set_commit_protocol(protocol);
                 let (read_id, view) = (txn.read_id(), block.view.take().unwrap_or_default());
                 let token = txn.token();
+                let _committing = txn.has_writes().then(|| self.job.commit(txn.progress()));
                 match txn.commit().await {
                     Ok(committed) => {
                         self.last_commit = Some(LastCommit { committed, read_id, view });

@@ -42,6 +42,7 @@ impl<'t> Rows<'t> {
         while let Some(span) = self.next.take_if(|_| rows.len() < CHUNK_ROWS && bytes < CHUNK_BYTES) {
             let page = writer.context.txn.scan(Scan::all(span)).await?;
             self.next = page.resume;
+            writer.context.env.facts.job.read(page.pairs.len());
             for (_, value) in &page.pairs {
                 interrupt::turn(8).await?;
                 bytes += value.len();
@@ -58,6 +59,7 @@ pub async fn build_index(writer: &mut Writer<'_, '_>, table: &Table, index: &Ind
     let index_layout = IndexLayout::new(table, index);
     let mut rows = Rows::new(writer, &layout);
     while let Some(page) = rows.next(writer).await? {
+        writer.context.env.facts.job.wrote(page.len());
         let encode = |pair: &mut _, row: &Row| index_layout.set_entry(pair, &layout.primary, row);
         write_entries(writer, table, index, &Arc::new(page), encode).await?;
     }
@@ -83,6 +85,7 @@ pub async fn rebuild(
 
 /// Writes rows into all indexes of a table that is built anew.
 pub async fn write_rows(writer: &mut Writer<'_, '_>, layout: &TableLayout, rows: Vec<Row>) -> Result<()> {
+    writer.context.env.facts.job.wrote(rows.len());
     let (table, rows) = (&layout.table, Arc::new(rows));
     for place in layout.indexes() {
         let index = place.map_or(&table.primary, |place| &table.indexes[place]);

@@ -25,6 +25,7 @@ use crate::sql::plan::ddl::NewIndex;
 use futures::future::join;
 use quorate_net::runtime::Runtime;
 use quorate_storage::Span;
+use quorate_txn::jobs::Job;
 use quorate_txn::{
     Client, Columns, Error as TxnError, Isolation, LockMode, LockWait, Page, RetryReason, Scan, Transaction,
     TxnOptions, WriteBatch,
@@ -64,7 +65,8 @@ pub async fn create_index(context: &mut Context<'_>, table: &Arc<Table>, index: 
         Ok(())
     })
     .await?;
-    if let Err(failed) = fill(client, table, &index).await {
+    let job = context.env.facts.job.clone();
+    if let Err(failed) = fill(client, table, &index, &job).await {
         let Failed { error, row } = failed;
         unfinished.remove().await?;
         return Err(match row {
@@ -144,7 +146,7 @@ impl<E: Into<Error>> From<E> for Failed {
 }
 
 /// Writes the entries of all rows.
-async fn fill(client: &Client, table: &Arc<Table>, index: &Index) -> Result<(), Failed> {
+async fn fill(client: &Client, table: &Arc<Table>, index: &Index, job: &Job) -> Result<(), Failed> {
     let mut layout = TableLayout::new(table.clone());
     let is_needed = |id| index.columns.iter().chain(&table.primary.columns).any(|key| key.column.0 == id);
     layout.all_columns.retain(|(id, ..)| is_needed(*id));
@@ -166,7 +168,7 @@ async fn fill(client: &Client, table: &Arc<Table>, index: &Index) -> Result<(), 
         };
         let commit = async {
             match &mut committing {
-                Some(batch) => batch.txn.commit().await.map(drop),
+                Some(batch) => batch.txn.commit().await.map(|_| job.wrote(batch.rows)),
                 None => Ok(()),
             }
         };
@@ -199,6 +201,7 @@ struct Batch {
     txn: Transaction,
     span: Span,
     size: u64,
+    rows: usize,
 }
 
 struct Filler {
@@ -244,7 +247,7 @@ impl Filler {
         for relied in if count <= SMALL_BATCH { keys } else { vec![span.clone()] } {
             txn.must_stay_valid(relied, &self.columns);
         }
-        Ok((Batch { txn, span, size: size.min(count.max(SMALL_BATCH)) }, rest))
+        Ok((Batch { txn, rows: count as usize, span, size: size.min(count.max(SMALL_BATCH)) }, rest))
     }
 
     /// Buffers the entries of rows; returns their bytes.

@@ -14,6 +14,7 @@ pub async fn run(context: &mut Context<'_>, delete: &Delete) -> Result<(u64, Opt
     while let Some(rows) = source.next(context).await? {
         layout.delete(context.txn, &rows).await?;
         foreign_key::parents_gone(context, &layout.table, &delete.referenced_by, &rows).await?;
+        context.env.facts.job.wrote(rows.len());
         count += rows.len() as u64;
         for row in &rows {
             returning(context, delete.returning.as_deref(), row, &mut out).await?;

@@ -18,6 +18,7 @@ pub async fn run(context: &mut Context<'_>, insert: &Insert) -> Result<(u64, Opt
     let mut held = Vec::new();
     while let Some(rows) = operator.next(context).await? {
         if context.program.reads_own_writes {
+            context.env.held.hold_rows(&rows)?;
             held.push(rows);
         } else {
             inserter.insert(context, insert, rows).await?;
@@ -77,6 +78,7 @@ impl Inserter {
         layout.put(context.txn, &rows).await?;
         let orphans = Some(&mut self.orphans);
         foreign_key::check_children(context, &layout.table, &insert.foreign_keys, &rows, orphans).await?;
+        context.env.facts.job.wrote(rows.len());
         self.count += rows.len() as u64;
         for row in &rows {
             returning(context, insert.returning.as_deref(), row, &mut self.returned).await?;
@@ -99,6 +101,7 @@ impl Inserter {
             let (touched, orphans) = (&mut self.touched, &mut self.orphans);
             let written = conflict::upsert(context, &layout, insert, row, touched, orphans).await?;
             if let Some(row) = written {
+                context.env.facts.job.wrote(1);
                 self.count += 1;
                 returning(context, insert.returning.as_deref(), &row, &mut self.returned).await?;
             }

@@ -32,16 +32,19 @@ async fn change(context: &mut Context<'_>, update: &Update, rows: Vec<Row>, out:
     let width = layout.table.columns.len();
     let mut changes = Vec::with_capacity(rows.len());
     let mut extras = Vec::new();
+    let mut held = context.reserve("the rows of an UPDATE");
     for mut row in rows {
         let mut new = row[..width].to_vec();
         for (place, expr) in &update.set {
             new[*place] = context.evaluate(std::slice::from_ref(expr), &row).await?.pop().unwrap_or_default();
         }
         check_row(context, &layout.table, &update.checks, &new).await?;
+        held.hold(update.set.iter().map(|(place, _)| &new[*place]), size_of_val(&*new))?;
         extras.push(row.split_off(width));
         changes.push((row, new));
     }
     replace(context, &layout, &changes).await?;
+    context.env.facts.job.wrote(changes.len());
     foreign_key::check_changed_children(context, &layout.table, &update.foreign_keys, &changes, None).await?;
     foreign_key::parents_changed(context, &layout.table, &update.referenced_by, &changes).await?;
     let Some(exprs) = update.returning.as_deref() else { return Ok(()) };
