@@ -11,7 +11,7 @@ pub(super) const TABLES: &[&str] = &[
      session:int4 statement:text",
     "in_doubt 12804 v range_id:int8 transaction:text coordinator:int8 state:text commit_id:int8 keys:int8 key:text \
      silent:interval recovering:bool gid:text",
-    "jobs 12820 v node_id:int8 session:int4 user_name:text state:text elapsed:interval rows_read:int8 \
+    "jobs 12840 v node_id:int8 session:int4 user_name:text state:text elapsed:interval rows_read:int8 \
      rows_written:int8 done:int8 total:int8 unit:text statement:text",
     "commits 12805 v node_id:int8 path:text reason:text transactions:int8",
 ];
