@@ -1,4 +1,4 @@
-//! The keyspace map: who owns which first byte, and where a key's satellites live.
+//! The keyspace map: which component owns which first byte, and where a key's satellites live.
 //!
 //! ```text
 //!  first byte   owner                                            range of a new cluster
@@ -47,7 +47,6 @@ pub enum Keyspace {
     Data,
     /// Older versions.
     History,
-    /// Intents.
     Lock,
     /// Participant records and markers.
     Record,

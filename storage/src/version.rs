@@ -10,8 +10,8 @@
 //!   2         later than 0.1.0      LockGrants, Definitions
 //!   3         later than 0.1.0      Planner, Reductions, Jobs, LargeWrites
 //! ```
-//! The node finds out what the cluster has reached, and keeps older nodes out of it (`engine/src/node/version.rs`). Here is the
-//! switch that all layers ask: one atomic number, shared by everybody who has a [`crate::StoreHandle`].
+//! The node finds out what the cluster has reached, and keeps older nodes out of it (`engine/src/node/version.rs`). Here is
+//! the switch that all layers ask: one atomic number, shared by every [`crate::StoreHandle`].
 //!
 //! To add something to what nodes exchange: add a feature under [`NEWEST`], or raise that by one if a release knows it already.
 //! Understand the addition always, and send it only where [`ClusterVersion::has`] says so: nodes learn of a new version one
@@ -22,7 +22,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU16, Ordering};
 
-/// The version of clusters in which nobody has announced any.
+/// The version of clusters that have never recorded one.
 pub const OLDEST: u16 = 1;
 /// The newest version that this release knows.
 pub const NEWEST: u16 = 3;

@@ -276,9 +276,7 @@ pub enum Request {
     /// Scans the first part of a span as [`Request::Read`] does, and answers with what a program makes of the pairs (see
     /// [`crate::reduce`]). Known since `Feature::Reductions`.
     Reduce {
-        /// Who.
         meta: TxnMeta,
-        /// Where.
         span: Span,
         /// For [`crate::reduce::Reduce::begin`].
         program: Blob,

@@ -13,7 +13,7 @@ use quorate_net::token::JoinToken;
 use quorate_storage::NodeId;
 use std::net::SocketAddr;
 
-/// Joins the token's cluster with a release that knows this version of clusters, and keeps what it is told: who it is, its
+/// Joins the token's cluster with a release that knows this version of clusters, and stores the reply: its node id, its
 /// identity, the members. The token is used up afterwards.
 pub(super) async fn join(
     token: &JoinToken,
@@ -67,7 +67,7 @@ pub(super) async fn found(
         }
         None => {
             let (cluster, identity) = membership::new_cluster(node, runtime)?;
-            // Whoever joins is told of it, and must find it again also if both stop soon.
+            // A joining node learns this address, and must find it again even if both nodes stop soon.
             let node_addresses = addresses(network, network.listen).iter().map(SocketAddr::to_string).collect();
             let first = NodeRecord { id: node, node_addresses, sql_address: None, joined_at: runtime.wall() };
             members.found(Some(&cluster), &first).await?;

@@ -1,10 +1,10 @@
 //! A transport that is bound after the layers above it were built.
 //!
 //! A node that founds a cluster needs transactions to write its authority, the authority to get a certificate, and the
-//! certificate to open its socket. Until then nobody is reachable.
+//! certificate to open its socket. Until then no peer is reachable.
 //!
-//! The transport serves peers with the layers above it, so it leads back to whoever sends through this: closing lets go
-//! of it, or a node that has ended would keep its data directory open.
+//! The transport's handler refers back to the layers that send through it. Closing breaks that cycle, which would keep the
+//! data directory of a stopped node open.
 
 use async_trait::async_trait;
 use bytes::Bytes;

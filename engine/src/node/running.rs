@@ -1,5 +1,5 @@
-//! What runs for a node, and how it all ends: after a shutdown, when a start fails on its way or is given up, and when the
-//! last handle on the node is dropped.
+//! The tasks and threads of a node, and how they are stopped: after a shutdown, when a start fails on its way or is given
+//! up, and when the last handle on the node is dropped.
 //!
 //! `start` fills this in; everything else only uses it. It knows nothing of what the tasks and threads do.
 //!
@@ -100,13 +100,13 @@ impl Running {
 }
 
 impl Drop for Running {
-    /// If the runtime ended before the node, nobody has told the storage threads to end, and they would keep the directory.
+    /// If the runtime ended before the node, the storage threads were never told to end, and they would keep the directory.
     fn drop(&mut self) {
         self.store.try_send(Event::Shutdown);
     }
 }
 
-/// Whoever holds this keeps a node running. Dropping it ends the node in the background, unless it has ended before.
+/// Keeps a node running until it is dropped. Dropping it ends the node in the background, unless it has ended before.
 pub(super) struct Lives(pub(super) Arc<Running>);
 
 impl Deref for Lives {

@@ -1,7 +1,7 @@
-//! How a cluster comes to a new version, while its nodes are replaced one by one under load.
+//! Raises the cluster version while nodes are replaced one by one under load.
 //!
-//! What nodes of an older release could not decode is switched on by the cluster's version ([`quorate_storage::version`]). Nobody
-//! sets it: it rises when every member runs a release that knows it, in two steps, each a row of the catalog
+//! What nodes of an older release could not decode is switched on by the cluster's version ([`quorate_storage::version`]).
+//! It is not a setting: it rises when every member runs a release that knows it, in two steps, each a row of the catalog
 //! ([`super::records`]), which releases before these rows store like any other and never read.
 //!
 //! ```text
@@ -10,10 +10,10 @@
 //!   all know 2       required 2, reached 1        notes in its directory that 2 is required  known 2, noted 2
 //!   all have noted   required 2, reached 2        switches on what belongs to 2
 //! ```
-//! So no directory of the cluster can be opened any more by a release that does not know 2 before the first message or entry
-//! of version 2 exists, whichever binary a node is started with next, and whatever it has missed while it was down. Connections and
-//! joins of such releases are refused in words (`quorate_net::Versions`, [`super::membership`]), for those who take another
-//! directory.
+//! So no directory of the cluster can be opened any more by a release that does not know 2 before the first message or
+//! entry of version 2 exists, whichever binary a node is started with next, and whatever it has missed while it was down.
+//! Connections and joins of such releases are refused with an explanation (`quorate_net::Versions`, [`super::membership`]),
+//! in case they start on another directory.
 //!
 //! A member that is down holds the version back until it has run the new release.
 //!

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-/// Output that nobody reads.
+/// Discarded output.
 const NOWHERE: &str = "/dev/null";
 
 /// Rows that a writer knows of.
@@ -217,7 +217,7 @@ async fn a_full_disk_loses_nothing() {
     server.start(None);
     server.answers().await;
     let filler = mount.at.join("filler");
-    // What somebody else has written leaves a few megabytes.
+    // An unrelated file leaves only a few megabytes free.
     let mut dd = Command::new("dd");
     dd.args(["if=/dev/zero", "bs=1M", "count=90"]).arg(format!("of={}", filler.display()));
     drop(dd.stderr(Stdio::null()).status());

@@ -1,6 +1,6 @@
-//! Three real `quorate start` processes on disks: a bank runs while the process that leads is killed (SIGKILL) again
-//! and again and started anew. No acknowledged transfer is lost, nothing refused is there, and the sums hold. And all three
-//! are killed, and find each other again. The first is killed when those that joined it late have its rows. Nobody is killed
+//! Three real `quorate start` processes on disks: a bank runs while the process that leads is killed (SIGKILL) again and
+//! again and started anew. No acknowledged transfer is lost, nothing refused is there, and the sums hold. And all three are
+//! killed, and find each other again. The first is killed when those that joined it late have its rows. No server is killed
 //! when leaders go to the process that is asked.
 //!
 //! How long the clients of the bank had to wait after each kill is printed; `QUORATE_KILLS=30` makes that a measurement.

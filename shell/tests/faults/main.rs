@@ -1,8 +1,8 @@
 //! Real `quorate start` processes, and what the operating system can do to them.
 //!
 //! ```text
-//!   kill       SIGKILL to whoever leads, again and again, under a bank
-//!   workloads  SIGKILL and SIGSTOP to anybody, under workloads of the simulator and their checkers
+//!   kill       SIGKILL to the leader, again and again, under a bank
+//!   workloads  SIGKILL and SIGSTOP to any server, under workloads of the simulator and their checkers
 //!   network    partitions, one-way cuts and loss (iptables, in a network namespace of its own), under the same workloads
 //!   proxy      delay, reordering and duplicates (a proxy of our own between the nodes), likewise
 //!   member     one disk of three slow (strace), full (tmpfs), or without power (XFS shutdown), likewise

@@ -1,8 +1,8 @@
 //! One disk of three: slow, full, or without power, while a workload goes on and the other two servers run.
 //!
 //! ```text
-//!   slow    whoever is hurt keeps running, and every fsync takes 100 ms more (strace, attached for a while)
-//!   full    somebody else fills the disk (tmpfs), the log of its messages too: the server goes on as long as its own files have
+//!   slow    the server keeps running, and every fsync takes 100 ms more (strace, attached for a while)
+//!   full    another file fills the disk (tmpfs), the log of its messages too: the server goes on as long as its own files have
 //!           room, else it ends itself, and starts again when there is room
 //!   power   everything that was not synced is gone (XFS shutdown): unmounted, mounted, the server starts again
 //! ```

@@ -1,7 +1,7 @@
 //! Partitions, one-way cuts and loss between real processes, by iptables.
 //!
-//! The test starts itself again in a network namespace of its own: the rules that it makes are nobody else's, and vanish
-//! with it.
+//! The test starts itself again in a network namespace of its own: the rules that it makes affect no other process, and
+//! vanish with it.
 
 use crate::runs;
 use crate::servers::Cluster;
@@ -50,7 +50,7 @@ async fn cut(cluster: &mut Cluster, rng: &mut StdRng) {
     let at = rng.random_range(0..ips.len());
     let (one, other) = (&ips[at], &ips[(at + 1) % ips.len()]);
     match rng.random_range(0..3) {
-        // One server hears and is heard by nobody.
+        // One server is cut off in both directions.
         0 => {
             for ip in ips.iter().filter(|ip| *ip != one) {
                 drop_datagrams(one, ip, &[]);

@@ -45,7 +45,7 @@ struct Network {
     counts: Counts,
 }
 
-/// Datagrams.
+/// Counts of datagrams.
 #[derive(Debug, Default)]
 struct Counts {
     passed: AtomicU64,
@@ -109,7 +109,7 @@ impl Way {
         let times = self.network.times();
         self.network.counts.duplicated.fetch_add(times.len() as u64 - 1, Relaxed);
         for (copy, time) in times.into_iter().enumerate() {
-            // A copy overtakes nobody, nor is it overtaken.
+            // A duplicate does not count as reordered.
             let number = if copy == 0 { number } else { 0 };
             if time.is_zero() {
                 self.deliver(number, datagram).await;

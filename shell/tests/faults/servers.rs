@@ -169,8 +169,7 @@ fn runs_in_group(group: u32) -> bool {
     })
 }
 
-/// A port that nobody uses at `ip`: below those that the system gives to whoever connects, so that it stays free while
-/// its server is down.
+/// A free port at `ip`, below the ephemeral range, so that it stays free while its server is down.
 fn free_port(ip: &str) -> u16 {
     static NEXT: AtomicU16 = AtomicU16::new(0);
     let first = 10_000 + std::process::id() % 10_000;

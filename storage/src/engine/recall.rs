@@ -6,7 +6,7 @@
 //! ```text
 //!   reader   sees batch 20 ─► cached, by a batch up to 20? it is right
 //!                 └─► read the tree ─► `fill`: no batch begun since 20? keep a copy       (under `filling`, shared)
-//!   writer   batch 21 begins ─► `begin_batch`: wait for those who fill now, update what is cached ─► tree ─► published
+//!   writer   batch 21 begins ─► `begin_batch`: wait for fills in progress, update what is cached ─► tree ─► published
 //! ```
 //! A reader that fills has seen that no batch has begun, or sees that one has; so nothing older than a batch is put into the
 //! cache after the batch has updated it.
@@ -70,7 +70,7 @@ impl Recall {
         }
     }
 
-    /// `batch` has begun and writes this. What is known of its keys becomes what it writes; other keys do not enter.
+    /// `batch` has begun and writes this. Cached keys are updated with its writes; other keys are not added.
     pub fn begin_batch(&self, ops: &[Op], batch: u64) {
         // A reader that is putting in what it read before the batch ends first.
         drop(self.filling.write());

@@ -23,7 +23,7 @@ pub use versions::NewVersions;
 /// Largest encoded [`Command`] that is proposed; larger writes go down in several.
 pub const MAX_COMMAND_BYTES: usize = 8 << 20;
 
-/// Where a range is and who holds it. Replicated in the range itself (the truth); copies in the directory are hints.
+/// The span and the replicas of a range. Replicated in the range itself (the truth); copies in the directory are hints.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct RangeDescriptor {
     /// The range.
@@ -54,7 +54,6 @@ pub struct ReplicaDescriptor {
 /// What a replica may do in its group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
 pub enum ReplicaRole {
-    /// Votes.
     Voter,
     /// Receives the log, does not vote.
     Learner,

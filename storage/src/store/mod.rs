@@ -10,9 +10,11 @@
 //! ```text
 //!   interface   handle.rs (in)   event.rs (events and effects)   views.rs (published state)   settings.rs
 //!   the loop    open.rs   driver.rs (threads or tasks)   core.rs (events)   process.rs (one pass)   siblings.rs
-//!   a replica   peer.rs   replica_log.rs   lease.rs   membership.rs   images.rs
+//!   a replica   peer.rs   replica_log.rs   lease.rs   membership.rs   images.rs   splits.rs
 //!   messages    message.rs   validate.rs
 //!   applying    applier.rs   batch.rs   lifecycle.rs (create, install, destroy)   checkpoint.rs (log truncation)
+//!               background.rs (the slow parts of lifecycle)
+//!   offline     salvage.rs (after a lost quorum)
 //! ```
 //!
 //! For example, proposals for r4 and r7 arrive together, and this node leads both. One pass sends one envelope to each follower

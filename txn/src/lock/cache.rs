@@ -5,8 +5,8 @@
 //! that counts for every key. Each step only ever raises what a writer must exceed (two keys with one hash share their
 //! promises), so forgetting costs a writer another ID, never a wrong answer.
 //!
-//! A promise remembers who made it, because an attempt that promised its own reads at C must still be able to write
-//! at C. Own promises above the ID of a write are not ignored: they may hide another attempt's promise below.
+//! A promise remembers its attempt, because an attempt that promised its own reads at C must still be able to write at C.
+//! Own promises above the ID of a write are not ignored: they may hide another attempt's promise below.
 
 use crate::{Attempt, TxnId};
 use quorate_storage::Span;
@@ -19,7 +19,7 @@ const MAX_POINTS: usize = 32 << 10;
 const MAX_STEPS: usize = 8 << 10;
 const MAX_BYTES: usize = 4 << 20;
 
-/// A promise that nobody commits at or below `id` any more.
+/// A promise that no write commits at or below `id` any more.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Promise {
     /// The ID.

@@ -4,8 +4,8 @@
 //! without reading the engine. A new leader fills it before it serves.
 //!
 //! ```text
-//!   by key     k -> who        holders of few keys: one lookup, however many there are
-//!   large      who -> keys     holders of many: a lookup each, and nothing is done key by key when one of them changes
+//!   by key     k -> holder     holders of few keys: one lookup, however many there are
+//!   large      holder -> keys  holders of many: a lookup each, and nothing is done key by key when one of them changes
 //! ```
 //! What is undecided blocks readers and writers. What is decided blocks writers alone, until its key is resolved; readers
 //! apply the decision themselves ([`crate::mvcc::Unresolved`]).
@@ -23,7 +23,7 @@ use quorate_storage::store::Siblings;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Who holds more keys than these is a large holder.
+/// A holder of more keys than this counts as large.
 const FEW: usize = 4096;
 
 /// An attempt that holds intents.
@@ -80,13 +80,13 @@ pub struct HolderId(u64);
 /// All intents of a range.
 #[derive(Debug, Default)]
 pub struct Intents {
-    /// Who holds a key, but for large holders.
+    /// The holder of each key, except for large holders.
     by_key: BTreeMap<Vec<u8>, HolderId>,
     large: Vec<HolderId>,
     by_record: BTreeMap<RecordKey, HolderId>,
     holders: BTreeMap<HolderId, Holder>,
     next: u64,
-    /// Keys of decided holders that somebody waits for to write there.
+    /// Keys of decided holders that a writer waits for.
     wanted: BTreeMap<HolderId, BTreeSet<Vec<u8>>>,
     /// The committed holders, for readers.
     unresolved: Option<Arc<Unresolved>>,
@@ -98,14 +98,14 @@ impl Intents {
         self.holders.is_empty()
     }
 
-    /// Who holds `key`.
+    /// The holder of `key`.
     fn holder_of(&self, key: &[u8]) -> Option<(HolderId, &Holder)> {
         let known = |id: &HolderId| Some((*id, self.holders.get(id)?));
         let few = self.by_key.get(key).and_then(known);
         few.or_else(|| self.large.iter().filter_map(known).find(|(_, holder)| holder.keys.contains(key)))
     }
 
-    /// Whether anybody holds `key`.
+    /// Whether `key` has an intent.
     pub fn is_held(&self, key: &[u8]) -> bool {
         self.holder_of(key).is_some()
     }
@@ -115,7 +115,7 @@ impl Intents {
         self.holder_of(key).is_some_and(|(_, holder)| holder.detached && holder.commit_id.is_none())
     }
 
-    /// Who holds `key`, if it is none of `own`.
+    /// The holder of `key`, if it is none of `own`.
     pub fn foreign(&self, key: &[u8], own: Own) -> Option<&Holder> {
         let (_, holder) = self.holder_of(key)?;
         (!own.contains(&holder.record.attempt)).then_some(holder)
@@ -253,7 +253,7 @@ impl Intents {
         self.tell_readers();
     }
 
-    /// Somebody waits to write these keys, which decided holders have: they are resolved first.
+    /// Marks keys of decided holders that a writer waits for, so that they are resolved first.
     pub fn want(&mut self, keys: &[Vec<u8>]) {
         for key in keys {
             if let Some((id, _)) = self.holder_of(key) {
@@ -262,8 +262,8 @@ impl Intents {
         }
     }
 
-    /// The keys of a holder that are to be resolved next, `most` at most: those that somebody waits for alone, so that they
-    /// are quickly done, or else the first. And whether they are all.
+    /// Up to `most` keys of a holder to resolve next: only the awaited ones if there are any, so that they finish quickly,
+    /// else the first. And whether they are all.
     pub fn next(&self, record: &RecordKey, most: usize) -> (Vec<Vec<u8>>, bool) {
         let id = self.by_record.get(record);
         let Some((id, holder)) = id.and_then(|id| Some((id, self.holders.get(id)?))) else { return (Vec::new(), true) };

@@ -35,7 +35,7 @@ impl Latch {
 /// A version whose entry is in the log and not applied yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Proposed {
-    /// Who wrote it.
+    /// The attempt that wrote it.
     pub attempt: Attempt,
     /// Its commit ID.
     pub id: TxnId,
@@ -54,7 +54,7 @@ struct UnderWay {
     over: bool,
 }
 
-/// Latched keys. A request takes all its latches at once or none, so that nobody waits while holding some.
+/// Latched keys. A request takes all its latches at once or none, so that it never waits while holding some.
 #[derive(Debug, Default)]
 pub struct Latches {
     /// With the number of each.

@@ -1,4 +1,4 @@
-//! What a leaseholder remembers in memory about who reads and writes its range: events in, decisions out.
+//! What a leaseholder remembers in memory about the readers and writers of its range: events in, decisions out.
 //!
 //! ```text
 //!  read cache   span or key -> greatest promised ID             a writer needs C above it
@@ -8,7 +8,7 @@
 //!  recent       key -> newest commit ID                         answers "changed since?" without the engine
 //!  vacant       span -> nothing visible in it as of an ID       scans begin behind the tombstones
 //! ```
-//! Readers take no latch: a read at S enters the read cache, after which nobody can commit at or below S, and needs to
+//! Readers take no latch: a read at S enters the read cache, after which no write can commit at or below S, and needs to
 //! wait only for a write at or below S that is under way at that moment (a latch or an intent).
 //!
 //! A blocked request holds a [`Ticket`]; the table answers later that the ticket is woken. It then starts over, except
@@ -45,8 +45,7 @@ fn bounds(span: &Span) -> (Bound<&[u8]>, Bound<&[u8]>) {
     (Bound::Included(start), Bound::Excluded(end.max(start)))
 }
 
-/// The attempts whose latches and intents are in nobody's way for a request: its own, and the one that it supersedes, or
-/// its own twice.
+/// The attempts whose latches and intents do not block a request: its own, and the one that it supersedes, or its own twice.
 pub type Own = [Attempt; 2];
 
 /// Names a request that waits.

@@ -1,7 +1,8 @@
 //! Spans in which scans met nothing but deleted keys.
 //!
-//! A deleted key leaves a tombstone until nobody may read so far back, and a scan steps over each. Where rows are taken
-//! in their order (a queue), all of them lie before the first row that is left, and there are more with every row taken.
+//! A deleted key leaves a tombstone until no transaction may read so far back, and a scan steps over each. Where rows are
+//! taken in their order (a queue), all of them lie before the first row that is left, and there are more with every row
+//! taken.
 //!
 //! ```text
 //!   scan as of 50     † † † † † a b c        nothing in [start, a) between the newest † and 50
@@ -59,7 +60,7 @@ impl Vacant {
     }
 
     /// The part of `span` in which a scan of it meets nothing as of `at`, from its start or from its end. The rest of the
-    /// vacancy is none of the scan's business: nobody is promised anything there.
+    /// vacancy lies outside the scan, so no promise covers it.
     pub fn at_border(&self, span: &Span, reverse: bool, at: TxnId, recent: &Recent) -> Option<Vacancy> {
         let up_to = if reverse { Bound::Excluded(span.end.as_slice()) } else { Bound::Included(span.start.as_slice()) };
         let (start, found) = self.found.range::<[u8], _>((Bound::Unbounded, up_to)).next_back()?;

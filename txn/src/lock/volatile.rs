@@ -1,13 +1,13 @@
 //! Volatile locks: what statements lock until their transaction ends. They save aborts, and keep others out of what a
 //! transaction has locked by name; the rows themselves are validated again at commit.
 //!
-//! Each key has holders and a queue ordered by age. A lock is granted when it is compatible with all holders and nobody
-//! older waits before it. A request waits for as long as it takes, unless it is refused to end a deadlock
-//! ([`crate::deadlock`]): the table tells who waits for whom.
+//! Each key has holders and a queue ordered by age. A lock is granted when it is compatible with all holders and no older
+//! request waits before it. A request waits for as long as it takes, unless it is refused to end a deadlock
+//! ([`crate::deadlock`]): the table supplies the edges of the wait-for graph.
 //!
-//! All that an attempt locks in one range goes by one name, its [`Grant`]. It is given with the first lock, travels with the
-//! locks to other leaderships and over splits, and is never given again: who names it can be told whether anything was lost in
-//! between.
+//! All that an attempt locks in one range goes by one name, its [`Grant`]. It is given with the first lock, travels with
+//! the locks to other leaderships and over splits, and is never given again: a request that names it learns whether
+//! anything was lost in between.
 //!
 //! Invariant: no two holders of a key have modes that conflict.
 //! Invariant: an attempt is in the queue of at most one key per ticket, and in no queue of a key it holds in that mode.
@@ -40,7 +40,7 @@ pub struct Travelling {
     holds: Vec<(Vec<u8>, LockMode, u32)>,
 }
 
-/// Who asks for a lock.
+/// The transaction that requests a lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Owner {
     /// The attempt.
@@ -144,7 +144,7 @@ impl LockTable {
         })
     }
 
-    /// Whether another transaction than `own` has locked `key` against those who write it, and `own` has not locked it.
+    /// Whether another transaction than `own` has locked `key` against writers, and `own` has not locked it.
     pub fn keeps_out(&self, key: &[u8], own: StartId) -> bool {
         let Some(entry) = self.keys.get(key) else { return false };
         let is_own = |hold: &Hold| hold.owner.start == own;
@@ -241,7 +241,7 @@ impl LockTable {
         }
     }
 
-    /// The keys from `from` on belong to another range now. Whoever waits comes again.
+    /// The keys from `from` on belong to another range now. Waiting requests are sent again.
     pub fn cut(&mut self, from: &[u8]) {
         drop(self.keys.split_off(from));
         self.waiting.clear();
@@ -287,7 +287,7 @@ impl LockTable {
         entry.queue.iter().find(|waiter| waiter.ticket == ticket).map(|waiter| waiter.owner.attempt)
     }
 
-    /// Who waits for whom: everybody in a queue for the one before, the first for the holders in its way.
+    /// The wait-for edges: each request waits for its predecessor in the queue, the first for the conflicting holders.
     pub fn waits(&self) -> impl Iterator<Item = (Ticket, Owner, Attempt)> {
         let busy = self.waiting.values().collect::<BTreeSet<_>>().into_iter().filter_map(|key| self.keys.get(key));
         busy.flat_map(|entry| {
@@ -306,7 +306,7 @@ impl LockTable {
         keys.filter_map(|key| self.keys.get(key)).map(|entry| entry.queue.len()).sum()
     }
 
-    /// Who holds and who waits for what, by key: holders first, then the queue in its order.
+    /// All locks and waits, by key: holders first, then the queue in its order.
     pub fn list(&self) -> impl Iterator<Item = (&[u8], LockMode, Attempt, bool)> {
         self.keys.iter().flat_map(Self::listed)
     }
@@ -328,12 +328,12 @@ impl LockTable {
         self.attempts.keys().copied()
     }
 
-    /// Whether nobody holds or waits for anything.
+    /// Whether there are no locks and no waits.
     pub fn is_empty(&self) -> bool {
         self.attempts.is_empty()
     }
 
-    /// Grants what can be granted at `key` and forgets it if nobody is left.
+    /// Grants what can be granted at `key` and forgets it if no holder or waiter is left.
     fn settle(&mut self, key: &[u8], wakes: &mut Vec<Wake>) {
         let Some(entry) = self.keys.get_mut(key) else { return };
         let first = wakes.len();

@@ -1,10 +1,10 @@
-//! What no reader will ever see again.
+//! Finds the versions that no read can see any more.
 //!
 //! ```text
 //!                 floor 50
-//!   a   70 | 40 | 12        12 is garbage: whoever reads at 50 or above sees 70 or 40
+//!   a   70 | 40 | 12        12 is garbage: a read at 50 or above sees 70 or 40
 //!   b   45 | 30 | 20        30 and 20 are
-//!   c   41 (deleted) | 9    all of it is, and the tombstone goes last: nobody finds it without its history
+//!   c   41 (deleted) | 9    all of it is, and the tombstone goes last: no read finds it without its history
 //! ```
 //! Only the history is searched, so that the search costs what there is to forget and what must be kept for the past,
 //! not what the table holds.

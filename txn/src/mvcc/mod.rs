@@ -14,7 +14,7 @@
 //! Intents have a keyspace of their own. A large commit writes its versions before it is decided, under keys that it has
 //! reserved. Until such an attempt is cleaned up, reads apply its outcome themselves (`unresolved.rs`).
 //!
-//! Old versions, and tombstones that are the newest version for long, are garbage once nobody may read so far back.
+//! Old versions, and tombstones that are the newest version for long, are garbage once no transaction may read so far back.
 //!
 //! Invariant: a key that ever had a version has one in Data (a tombstone after a delete, until that is garbage).
 //! Invariant: Data holds the greatest ID of a key; History holds the others.

@@ -208,7 +208,7 @@ proptest! {
                 apply(engine, batch);
             }
         }
-        // Only what is resolved is written again. And somebody else has an intent that means nothing yet.
+        // Only what is resolved is written again. Another attempt has an undecided intent.
         let free = |key: &u8| !large.contains_key(key) || resolved.contains(key);
         for (n, (key, value)) in after.iter().enumerate().filter(|(_, (key, _))| free(key)) {
             for engine in [&by_intents, &by_versions] {

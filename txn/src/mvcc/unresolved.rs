@@ -9,12 +9,12 @@
 //!   Data  a -> 40 | "a1"     Lock  a -> attempt 7 | "a2"     attempt 7 is committed at 55
 //!   read at 60:   a -> "a2"                                  read at 50:   a -> "a1"
 //! ```
-//! The entry that resolves an intent writes the version and removes the intent at once. So whoever looks for the intent
-//! first, and for the version then, finds one of them at least; and if it finds both, Data is as new, and counts.
+//! The entry that resolves an intent writes the version and removes the intent at once. So a reader that looks for the
+//! intent first, and for the version then, finds one of them at least; and if it finds both, Data is as new, and counts.
 //!
-//! What is not in the list is no version, and need not be: a reader is admitted only when every intent that may commit at or
-//! below its ID is decided in this range, and gets the list of that moment or a later one. Whoever is missing has aborted,
-//! is resolved, or commits above the reader's ID.
+//! What is not in the list is no version, and need not be: a reader is admitted only when every intent that may commit at
+//! or below its ID is decided in this range, and gets the list of that moment or a later one. An attempt that is missing
+//! has aborted, is resolved, or commits above the reader's ID.
 
 use super::Version;
 use crate::record::Intent;

@@ -39,8 +39,8 @@ pub(super) enum Block {
 /// have a commit ID. A FAST attempt never waits for one that has no commit ID yet, so no circle leads over both.
 #[derive(Clone, Copy, Debug)]
 enum Patience<'a> {
-    /// It holds no intents itself: for everybody's, but for what is detached, perhaps for days, while its client sees a COMMIT that
-    /// nothing can cancel.
+    /// It has no intents itself, so it waits for any holder except a detached one, which could block an uncancellable
+    /// COMMIT for days.
     Unprepared,
     /// It is, or wants to be, prepared by three-phase commit.
     Older(&'a TxnMeta),
@@ -179,7 +179,7 @@ impl State {
         Ok(changes)
     }
 
-    /// Nobody was promised that the keys of `prepare` stay as they are at its commit ID, or has proposed more there.
+    /// Checks that no promise or proposed version on the keys of `prepare` rules out its commit ID.
     fn nothing_promised(&self, prepare: &Prepare) -> Result<(), Block> {
         let (at, attempt) = (prepare.commit_id, prepare.meta.attempt);
         let promised = prepare.writes.iter().map(|write| self.cache.promised(&write.key));
@@ -215,9 +215,9 @@ impl State {
         })
     }
 
-    /// A vote on path FAST was refused for its ID: claims its keys for the next attempt, if nobody else is at them. Readers
-    /// of what was handed out up to now pass, and the ID of the next attempt will be above them; later ones wait. Without
-    /// it these would be promised what that attempt breaks, again. Returns the keys.
+    /// A vote on path FAST was refused for its ID: claims its keys for the next attempt, if no other attempt uses them.
+    /// Readers of what was handed out up to now pass, and the ID of the next attempt will be above them; later ones wait.
+    /// Without it these would be promised what that attempt breaks, again. Returns the keys.
     pub fn claim(&mut self, prepare: &Prepare, record: &[u8]) -> Option<Vec<Vec<u8>>> {
         self.keys_free(prepare, record, Patience::Below(prepare.commit_id), Over::Applied).ok()?;
         let above = self.max_seen.max(self.floor).max(self.raising.history);
@@ -249,7 +249,8 @@ impl State {
         Ok(if prepare.writes.is_empty() { TxnId(0) } else { min_commit_id })
     }
 
-    /// Nobody else writes the keys of `prepare`, unless that is proposed already and this may be evaluated over it.
+    /// Checks that no other attempt writes the keys of `prepare`, unless that is proposed already and this may be evaluated
+    /// over it.
     fn keys_free(&self, prepare: &Prepare, record: &[u8], patience: Patience<'_>, over: Over) -> Result<(), Block> {
         self.not_frozen()?;
         for record in [Some(record.to_vec()), superseded_latch(prepare)].into_iter().flatten() {
@@ -346,7 +347,7 @@ impl State {
         if self.latches.is_held(record) {
             return Err(Block::Busy(record.to_vec()));
         }
-        // Nobody reads records through the tables: the ID is never looked at.
+        // Records are not read through the tables: the ID is never looked at.
         self.latches.take(record.to_vec(), Latch { attempt, at: TxnId(0), claim: false });
         Ok(())
     }
@@ -382,7 +383,7 @@ impl State {
 fn intent_block(key: &[u8], holder: &Holder, patience: Patience<'_>) -> Block {
     let may_wait = match patience {
         Patience::Unprepared => holder.commit_id.is_some() || !holder.detached,
-        // What is detached may be so for days, and who is prepared must not be as long.
+        // A detached holder may stay for days, and a prepared attempt must not wait that long.
         Patience::Older(meta) => holder.commit_id.is_some() || (holder.start <= meta.start && !holder.detached),
         Patience::Below(at) => holder.commit_id.is_some_and(|id| id < at),
     };

@@ -1,8 +1,8 @@
-//! Commit IDs that are drawn ahead, for those who wait for locks.
+//! Commit IDs that are drawn ahead, for requests that wait for locks.
 //!
 //! ```text
 //!   the holder commits ─► propose ──► lock granted: with the newest value goes an ID above it
-//!                    └──► oracle ─► IDs, one for each who waits ──┘
+//!                    └──► oracle ─► IDs, one for each waiter ── ──┘
 //! ```
 //! On a row that many change, the way to the oracle is then no part of the time from one commit to the next: one request
 //! serves many. An ID that comes too late, or turns out too low, is of no use and does no harm: its gateway asks for
@@ -19,7 +19,7 @@ use std::sync::Arc;
 /// IDs that are drawn at once at most.
 const MOST: usize = 16;
 
-/// IDs that nobody has taken yet.
+/// IDs that are drawn but not yet taken.
 #[derive(Debug, Default)]
 pub(super) struct Ahead {
     /// In ascending order.
@@ -29,7 +29,7 @@ pub(super) struct Ahead {
 }
 
 impl Ahead {
-    /// The least above `at`. Those below are of no use to those who come later either.
+    /// The least above `at`. Those below are of no use to later waiters either.
     pub fn take(&mut self, at: TxnId) -> Option<CommitIds> {
         let place = self.ids.iter().position(|drawn| drawn.commit_id > at).unwrap_or(self.ids.len());
         self.ids.drain(..(place + 1).min(self.ids.len())).nth(place)
@@ -53,7 +53,7 @@ impl Ahead {
 }
 
 impl Participant {
-    /// Draws IDs above `above` if somebody waits for what `attempt` has locked; whether somebody does.
+    /// Draws IDs above `above` if a request waits for what `attempt` has locked; returns whether one does.
     pub(super) fn draw_ahead(self: &Arc<Self>, attempt: Attempt, above: TxnId) -> bool {
         let (waiting, wanted) = {
             let mut state = self.state.lock();
@@ -71,7 +71,7 @@ impl Participant {
         waiting > 0
     }
 
-    /// An ID that was drawn, for one who read the state at `at`.
+    /// An ID that was drawn, for a request that read the state at `at`.
     pub(super) fn drawn_ahead(&self, at: TxnId) -> Option<CommitIds> {
         self.state.lock().ahead.take(at)
     }

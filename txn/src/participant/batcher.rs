@@ -4,17 +4,17 @@
 //!   DoCommit ─► join ─────────────────┐
 //!   DoCommit ─► join ─────────────────┤            what waited, then the entry itself: one batch of the store
 //!   any other entry of this node ─► propose
-//!     while somebody gathers what one transaction proposes here ─► once it is all there
-//!   somebody waits for an intent, or nothing came for a while ─► flush
+//!     while a commit gathers its proposals here ─► once it is all there
+//!   a request waits for an intent, or nothing came for a while ─► flush
 //! ```
-//! Only what nobody waits for joins: the outcome has been answered, and its intents are in nobody's way. Without this the
-//! entry that turns the intents of one transaction into versions delays the votes of the next.
+//! Only entries that no request waits for are delayed: the outcome has been answered, and the intents block nothing.
+//! Without this the entry that turns the intents of one transaction into versions delays the votes of the next.
 //!
 //! The votes of a one-round commit over ranges that are led here are gathered for the same reason: they are written, sent
 //! and acknowledged as one. That takes one poll of the commit, and nothing is awaited meanwhile. Votes for ranges that are led
 //! elsewhere are their siblings, and meet them in the store.
 //!
-//! Invariant: what has joined leaves, whatever becomes of whoever brought it, and in the order in which it joined.
+//! Invariant: queued entries are proposed in order, even if their callers are dropped.
 
 use parking_lot::Mutex;
 use quorate_net::Runtime;
@@ -26,7 +26,7 @@ use tokio::sync::oneshot::{self, Receiver};
 
 /// How long an entry waits for another.
 const LINGER: Duration = Duration::from_millis(5);
-/// So many do not wait any longer.
+/// A queue of this length is proposed at once.
 const FULL: usize = 64;
 
 /// The entries of a node that wait.
@@ -55,12 +55,11 @@ impl Drop for Gathering<'_> {
 }
 
 impl ProposalBatcher {
-    /// Nobody waits yet.
     pub fn new(store: StoreHandle) -> ProposalBatcher {
         ProposalBatcher { store, waiting: Mutex::default() }
     }
 
-    /// Proposes what waits, unless somebody gathers.
+    /// Proposes the queued entries, unless a commit is gathering.
     pub fn flush(&self) {
         let mut waiting = self.waiting.lock();
         if waiting.gathering == 0 && !waiting.entries.is_empty() {

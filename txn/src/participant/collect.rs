@@ -1,19 +1,20 @@
-//! Collecting garbage: old versions that nobody may read any more, and decided records that nobody may ask about.
+//! Garbage collection of versions that can no longer be read, and of decided records that can no longer be asked for.
 //!
 //! ```text
 //!   1  is there any?            no: nothing is written, a range at rest stays at rest
-//!   2  raise the floor          who lies below it waits; who was admitted before is waited for; one entry
+//!   2  raise the floor          new requests below it wait, admitted ones finish; one entry
 //!   3  delete                   History and tombstones; markers, records, commit tokens
 //! ```
 //! A floor is in the log before anything is deleted by it, so every later leader refuses what would miss the deleted.
 //! Reads take no latch: they look at the floor again after they have read.
 //!
-//! A record that says COMMITTED, of an attempt over several ranges, is collected only once all the other participants
-//! have no more than such a record themselves. So whoever holds intents of the attempt finds it. ABORTED needs no such care:
-//! a participant without a record of an old attempt will never have one, and the attempt cannot be committed. An arbiter that was
-//! not needed has no record, and could still be given one by somebody late: it has ended when its floor has passed the attempt,
-//! for who finds an undecided register and others that have forgotten takes the attempt for aborted. The record of
-//! a commit token goes with its time: all attempts of a token are of one birth, so none of them prepares below the floor.
+//! A record that says COMMITTED, of an attempt over several ranges, is collected only once all the other participants have
+//! no more than such a record themselves. So any range with intents of the attempt finds it. ABORTED needs no such care: a
+//! participant without a record of an old attempt will never have one, and the attempt cannot be committed. An arbiter that
+//! was not needed has no record, and could still be given one by a late request: it has ended when its floor has passed the
+//! attempt, because a terminator that finds an undecided register and others that have forgotten takes the attempt for
+//! aborted. The record of a commit token goes with its time: all attempts of a token are of one birth, so none of them
+//! prepares below the floor.
 //!
 //! Invariant: floors rise only after every write that was admitted below them has been applied.
 //! Invariant: for each version that a read at or above the history floor sees, the engine holds it.
@@ -166,7 +167,7 @@ impl Participant {
         self.current(view.descriptor.generation).ok()
     }
 
-    /// Raises floors: whoever is below them from now on is refused, and nobody who was admitted before is under way.
+    /// Raises floors: later requests below them are refused, and those admitted earlier have finished.
     async fn raise(self: &Arc<Self>, view: &ReplicaView, to: Floors) -> Result<(), Halt> {
         let (raising, admitted, floors) = {
             let mut state = self.state.lock();
@@ -229,7 +230,7 @@ impl Participant {
                 batch.guard(Keyspace::Data, key.clone(), Expect::StartsWith(id.0.to_be_bytes().to_vec()));
                 batch.delete(Keyspace::Data, key);
             } else {
-                // Somebody writes it. A tombstone is found by what it hides, so that stays with it.
+                // A write to it is in progress. A tombstone is found by what it hides, so that stays with it.
                 let prefix = keys::escape_terminated(&key);
                 history.retain(|engine_key| !engine_key.starts_with(&prefix));
             }
@@ -240,7 +241,7 @@ impl Participant {
         self.delete(view, batch, Some(latched)).await
     }
 
-    /// Latches the key of a tombstone, unless somebody writes it.
+    /// Latches the key of a tombstone, unless it is being written.
     fn latch_tombstone(&self, key: &[u8], latched: &mut Latched) -> bool {
         let mut state = self.state.lock();
         let attempt = crate::Attempt::default();

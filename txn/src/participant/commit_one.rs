@@ -3,13 +3,14 @@
 //! ```text
 //!   admitted at C                              ─► evaluate ─► propose
 //!   C promised away already ─► latch for an ID to be drawn ─► C' := oracle ─► promise reads at C' ─► evaluate ─► propose
-//!                              readers up to the greatest ID seen pass, later ones wait: C' is above all who passed
+//!                              readers up to the greatest ID seen pass, later ones wait: C' is above all that passed
 //! ```
 //! So a commit is pushed once at most, however many readers there are. It holds latches while it asks the oracle, so it
-//! waits for nobody else then: what it would wait for is answered [`Reply::NeedHigherId`], and the gateway comes again.
+//! waits for no other transaction then: what it would wait for is answered [`Reply::NeedHigherId`], and the gateway comes
+//! again.
 //!
-//! **A row that many change** is not held until the entry is applied. Once that is on its way into the log, who waits for
-//! the lock is granted it, reads what was proposed, and commits on top of it, so that many commits of one row share an
+//! **A row that many change** is not held until the entry is applied. Once that is on its way into the log, the next waiter
+//! for the lock is granted it, reads what was proposed, and commits on top of it, so that many commits of one row share an
 //! fsync:
 //!
 //! ```text
@@ -41,7 +42,7 @@ use std::time::Duration;
 
 /// How long latches are held for an ID that is yet to be drawn.
 const DRAWING: Duration = Duration::from_millis(250);
-/// Bytes of versions that one entry may replace: they are not in it, but whoever applies it moves them at once.
+/// Bytes of versions that one entry may replace: they are not in it, but the applier moves them at once.
 const MOST_MOVED: usize = 32 << 20;
 
 impl Participant {

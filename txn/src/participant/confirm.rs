@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tokio::sync::oneshot;
 
-/// The round under way, and who waits for the next one.
+/// The round under way, and the reads that wait for the next one.
 #[derive(Debug, Default)]
 pub(super) struct Rounds {
     running: bool,
@@ -22,7 +22,7 @@ pub(super) struct Rounds {
 type Asking = (TxnId, oneshot::Sender<bool>);
 
 impl Rounds {
-    /// Nobody waits any more.
+    /// Drops all waiting reads.
     pub fn abandon(&mut self) {
         self.next.clear();
     }
@@ -83,7 +83,7 @@ impl Participant {
         }
     }
 
-    /// Those who wait, and the greatest ID known to be handed out before the round starts.
+    /// The waiting reads, and the greatest ID known to be handed out before the round starts.
     fn next_round(&self) -> Option<(Vec<Asking>, TxnId)> {
         let mut state = self.state.lock();
         let waiting = std::mem::take(&mut state.confirm.next);

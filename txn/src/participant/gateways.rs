@@ -1,4 +1,4 @@
-//! What is heard of gateways: that they live, which of their attempts hold locks or lay intents, how far back they read.
+//! Tracks gateways: whether they are alive, which of their attempts hold locks or lay intents, how far back they read.
 
 use crate::timing::GATEWAY_SILENCE;
 use crate::{Attempt, TxnId};

@@ -2,17 +2,17 @@
 //!
 //! ```text
 //!   planned hand-over   nothing is locked any more ─► LOCKS := table ─► another node leads ─► takes the table, deletes LOCKS
-//!                                                                   └─► nobody took over in time: deletes LOCKS, goes on
+//!                                                                   └─► no successor in time: deletes LOCKS, goes on
 //!   split               the entry writes LOCKS for the right half, whose first leader takes it; the left half keeps its own
 //!   crash               the next leader finds no LOCKS, and begins with an empty table
 //! ```
-//! LOCKS lies in the range's own state, so whoever leads next has it, and it is there only while nobody has served since it was
-//! written. What is lost is lost for good: a transaction names the [grant](crate::lock::Grant) of its locks in later
+//! LOCKS lies in the range's own state, so the next leader has it, and it is there only while no leader has served since it
+//! was written. What is lost is lost for good: a transaction names the [grant](crate::lock::Grant) of its locks in later
 //! requests for locks and in its commit, and a range that does not know it refuses both. Others may have the rows by then.
 //!
-//! A commit asks each range where it has locked: with the prepare if it writes there, apart ([`Request::Holds`]) if not, and then
-//! only after its commit ID was drawn. So whoever gets a lock after that answer, from whichever leader, reads at a greater S in
-//! its next statement, and sees the commit or makes it impossible.
+//! A commit asks each range where it has locked: with the prepare if it writes there, apart ([`Request::Holds`]) if not,
+//! and then only after its commit ID was drawn. So a transaction that gets a lock after that answer, from whichever leader,
+//! reads at a greater S in its next statement, and sees the commit or makes it impossible.
 //!
 //! [`Request::Holds`]: crate::api::Request::Holds
 
@@ -44,7 +44,8 @@ const LOOK: Duration = Duration::from_millis(20);
 /// What [`LOCKS`] holds.
 #[derive(Encode, Decode)]
 struct Packed {
-    /// For whom: the right half of a split inherits what the left one has there, and the other way round.
+    /// The range that they are meant for: the right half of a split inherits what the left one has there, and the other way
+    /// round.
     range: RangeId,
     locks: Vec<Travelling>,
 }
@@ -84,7 +85,7 @@ impl Participant {
 
     /// A [`crate::api::Request::Holds`].
     pub(super) async fn holds(&self, holding: &Holding) -> Result<Reply, Halt> {
-        // A deposed leader does not know who has got them since.
+        // A deposed leader does not know whether they were granted again since.
         self.confirmed_leader().await?;
         self.still_has(Some(holding)).map(|()| Reply::Ok)
     }
@@ -113,8 +114,8 @@ impl Participant {
         Ok(Reply::Ok)
     }
 
-    /// The write that leaves the locks from the key `from` on to the next leader of `range`, if there are any and it can take
-    /// them. Nobody may lock or unlock until it is applied.
+    /// The write that leaves the locks from the key `from` on to the next leader of `range`, if there are any and it can
+    /// take them. The lock table must not change until it is applied.
     pub(super) fn pack_locks(&self, range: RangeId, from: &[u8], bug: &str) -> Option<Batch> {
         if !self.store.version().has(Feature::LockGrants) || planted(bug) {
             return None;
@@ -144,8 +145,8 @@ impl Participant {
         batch.delete(Keyspace::Local, keys::local_key(self.range, LOCKS));
     }
 
-    /// Leaves the locks to whoever leads next, and stands still until somebody does. The caller hands the leadership over right
-    /// after this; `false`: not now.
+    /// Leaves the locks to the next leader, and suspends requests until there is one. The caller hands the leadership over
+    /// right after this; `false`: not now.
     pub(super) async fn hand_over(self: &Arc<Self>) -> Result<bool, Halt> {
         let Some(view) = self.store.view(self.range).filter(|_| self.is_ready()) else { return Ok(false) };
         let latched = {
@@ -202,7 +203,7 @@ impl Participant {
     }
 }
 
-/// Whether a bug is planted by which locks are lost, and nobody notices.
+/// Whether a bug is planted by which locks are lost unnoticed.
 fn is_unasked() -> bool {
     planted("locks-lost-at-hand-over") || planted("locks-lost-at-split")
 }

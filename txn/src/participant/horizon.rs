@@ -1,12 +1,12 @@
-//! How far back this node lets its ranges forget.
+//! The horizon of garbage collection for this node's ranges.
 //!
 //! ```text
 //!   samples    (time, newest ID) ── (time, newest ID) ── ... ── now
 //!                    ▲ retention                ▲ a minute
 //!                    history floor              attempt floor          neither above the oldest transaction known of
 //! ```
-//! Time is this node's own, and only age is taken from it: a wrong clock makes a node forget too early or too late, and
-//! the ranges refuse whoever comes too late. Nothing else depends on it.
+//! Time is this node's own, and only age is taken from it: a wrong clock makes a node forget too early or too late, and the
+//! ranges refuse requests that come too late. Nothing else depends on it.
 
 use super::state::Floors;
 use crate::TxnId;

@@ -1,4 +1,4 @@
-//! What happens without a request: recovery of silent attempts, release of locks whose gateway is gone.
+//! Background work: recovery of silent attempts, release of locks whose gateway is gone.
 //!
 //! Timers start recovery and release volatile locks; they decide nothing.
 
@@ -55,7 +55,7 @@ impl Participant {
         }
     }
 
-    /// Adds to `all` who waits for whose volatile locks in this range.
+    /// Adds to `all` the waits for volatile locks in this range.
     pub(super) fn add_waits(&self, all: &mut Vec<Wait>) {
         let (range, state) = (self.range, self.state.lock());
         all.extend(state.locks.waits().map(|(ticket, waiter, holder)| Wait { range, ticket, waiter, holder }));
@@ -66,7 +66,7 @@ impl Participant {
         let (range, now) = (self.range, self.runtime.now());
         let state = self.state.lock();
         let room = MOST.saturating_sub(all.locks.len());
-        // What is decided is in nobody's way for long.
+        // A decided holder blocks requests only briefly.
         let undecided = || state.intents.holders().filter(|holder| !holder.state.is_decided());
         let intents = undecided().flat_map(|holder| {
             let lock = |key: &[u8]| (key.to_vec(), None, holder.record.attempt, true);
@@ -112,7 +112,7 @@ impl Participant {
         most.mul_f64((self.runtime.random_u64() % 1024) as f64 / 1024.0)
     }
 
-    /// Has an attempt terminated that nobody seems to go on with.
+    /// Starts recovery of an attempt that seems abandoned.
     async fn look_after(self: Arc<Self>, record: RecordKey, began: Instant) {
         let ended = self.terminate(&record).await;
         let mut state = self.state.lock();
@@ -141,7 +141,7 @@ impl Participant {
             return Ended::Perhaps;
         }
         if plan.participants.is_empty() {
-            // Its chunks were still being laid: nobody else can have decided it.
+            // Its chunks were still being laid: no other range can have decided it.
             plan.participants = vec![record.part_key.clone()];
             plan.acceptors = plan.participants.clone();
         }

@@ -1,14 +1,14 @@
 //! Reads that lock: `FOR UPDATE`, `FOR SHARE`, and rows about to be written.
 //!
-//! Keys are locked first, then their newest state is read, so that whoever waited goes on with what the holder before
-//! it wrote. What is read is the state at one ID: at S if nothing newer was met, else at the newest ID met.
+//! Keys are locked first, then their newest state is read, so that a request that waited sees what the previous holder
+//! wrote. What is read is the state at one ID: at S if nothing newer was met, else at the newest ID met.
 //!
 //! Locks can be lost while a request waits for more of them: a gateway that was silent has its own given to others, and those that
 //! it waits for may come to it in that very moment. All locks of an attempt have one [grant](Grant) as long as none is lost, so the
 //! request compares it after each.
 //!
-//! Who locks one key and tells nobody what it reads before it has committed need not wait until that is applied: it gets
-//! what is proposed (see [`super::commit_one`]), without a promise, and its commit assumes exactly that version.
+//! A transaction that locks one key and reveals nothing before it has committed need not wait until that is applied: it
+//! gets what is proposed (see [`super::commit_one`]), without a promise, and its commit assumes exactly that version.
 
 use super::admit::{Block, Reading};
 use super::read::NEWEST;
@@ -24,7 +24,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How often a read starts over because somebody wrote meanwhile, before its gateway is asked to come again.
+/// How often a read starts over after concurrent writes, before its gateway is asked to come again.
 const MAX_ROUNDS: usize = 16;
 
 /// How long NOWAIT and SKIP LOCKED wait for a row that is being committed: its client may have been told so, while this range
@@ -41,7 +41,7 @@ struct Locker<'a> {
     order: u32,
     /// Rows of scans that are locked.
     locked: BTreeSet<Vec<u8>>,
-    /// Keys that are left out because somebody else has them.
+    /// Keys that are left out because another transaction holds them.
     skipped: BTreeSet<Vec<u8>>,
     /// Whether it had to wait for a lock.
     waited: bool,
@@ -87,7 +87,7 @@ impl Participant {
             let Newest { results, at, shown } = self.read_newest(view, &mut locker).await?;
             let found = locker.not_yet_locked(&results);
             if found.is_empty() {
-                // Who skips rows depends on those that it gets alone: what has become of others need not hold for it.
+                // A read that skips rows depends only on those that it returns.
                 let since = if wait == LockWait::SkipLocked { shown } else { at };
                 let newest = (since > meta.read_id).then_some(since);
                 let drawn = if locker.waited { self.drawn_ahead(at) } else { None };
@@ -219,7 +219,7 @@ impl Locker<'_> {
         Ok(true)
     }
 
-    /// The key is held by somebody else, and this request does not wait.
+    /// The key is held by another transaction, and this request does not wait.
     fn give_up(&mut self, key: &[u8]) -> Result<bool, Halt> {
         if self.wait == LockWait::NoWait {
             return Err(Box::new(Reply::LockNotAvailable { key: key.to_vec() }));

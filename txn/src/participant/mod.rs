@@ -15,7 +15,9 @@
 //!   life      registry.rs (one per led range)   start.rs   service.rs (dispatch)   split.rs   holding.rs (locks at hand-over)
 //!   memory    state.rs (behind the mutex)   admit.rs (go, wait or refuse)   wait.rs   gateways.rs (liveness)
 //!   reads     read.rs   locked_read.rs   confirm.rs (lease or round)   ahead.rs (commit IDs for waiters)
+//!             reduce.rs (filters and aggregates of long scans)
 //!   commits   commit_one.rs (one range)   prepare.rs (votes)   registers.rs   token.rs   resolve.rs (intents to versions)
+//!             reserve.rs (large commits)
 //!   to Raft   propose.rs   batcher.rs
 //!   upkeep    housekeeping.rs (starts recovery)   collect.rs, horizon.rs (garbage)
 //! ```
@@ -25,16 +27,15 @@
 //! latched and proposed. Until it is applied, a read of `k` at 10 passes the latch and one at 11 waits.
 //!
 //! A promise at S is allowed at once when S is at most the bound of the [lease](quorate_storage::store::Lease): a quorum of
-//! voters has granted it to this term, and tells of it whomever it elects later. Or when S is at most `confirmed`: the
-//! greatest ID known to be handed out when a round started that confirmed this leadership. Every leader elected after that
-//! takes as its floor the greatest of what its voters granted, what its log holds, and an oracle ID drawn after its own
-//! first entry, which is above `confirmed`; so it refuses whatever would break the promise. Otherwise the read joins the
-//! next round, which asks for a bound ahead of it as well. A range with one voter needs neither: nobody else can be
-//! elected.
+//! voters has granted it to this term, and reports it with every later vote. Or when S is at most `confirmed`: the greatest
+//! ID known to be handed out when a round started that confirmed this leadership. Every leader elected after that takes as
+//! its floor the greatest of what its voters granted, what its log holds, and an oracle ID drawn after its own first entry,
+//! which is above `confirmed`; so it refuses whatever would break the promise. Otherwise the read joins the next round,
+//! which asks for a bound ahead of it as well. A range with one voter needs neither: no other replica can be elected.
 //!
-//! Whether a promise is allowed is asked before it enters the read cache. Nothing is lost by that order: later leaders
-//! refuse by their floor, and writes of this one are held against the cache under the mutex that the promise enters it
-//! under. A bound that is taken away in between does not matter, since S had been handed out before.
+//! Whether a promise is allowed is asked before it enters the read cache. That order is safe: later leaders refuse by their
+//! floor, and this one checks writes against the cache under the same mutex that adds the promise. A bound that is taken
+//! away in between does not matter, since S had been handed out before.
 //!
 //! A split is evaluated alone: new requests wait from its evaluation until this replica has applied it, because from
 //! its commit on another node may lead the right half, with a floor that knows nothing of bounds granted to the left. A
@@ -43,8 +44,8 @@
 //! A request whose caller goes away while its entry is under way is finished by a task, so that latches are never
 //! released before the outcome is known.
 //!
-//! A row that many change is handed on as soon as its next version is on its way into the log: whoever waits for it is
-//! granted the newest value, with an ID that was drawn meanwhile (`ahead`), and commits on top of what is not applied yet
+//! A contended row is handed on as soon as its next version is on its way into the log: the next waiter is granted the
+//! newest value, with an ID that was drawn meanwhile (`ahead`), and commits on top of what is not applied yet
 //! (`commit_one`). Writers that lock nothing take turns at a key in the order of their IDs.
 //!
 //! Volatile locks outlive a planned end of the leadership, and a transaction that has lost some cannot commit (`holding`).

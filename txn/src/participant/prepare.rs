@@ -8,8 +8,8 @@
 //!   both          below the floor of what is collected: for ever, nothing is written
 //! ```
 //! A vote may supersede an earlier one of the same transaction, which was refused elsewhere: one entry makes that ABORTED
-//! and lays the intents anew, under the latches of both records. Who is refused for a promise claims its keys for a moment, so that the next attempt is not
-//! refused for a later one.
+//! and lays the intents anew, under the latches of both records. An attempt that is refused because of a promise claims its
+//! keys for a moment, so that the next attempt is not refused for a later one.
 //!
 //! A promise refuses for ever only once this leadership was confirmed after it: every later leader's floor is then above
 //! it. Otherwise a copy of the same prepare might still be taken by another leader.
@@ -192,7 +192,7 @@ impl Participant {
     }
 
     /// Once the intents are in the engine, the index knows them, and a vote needs no volatile locks on their keys any more.
-    /// Those on other keys stay until the decision: who waits for them may read what this transaction has yet to commit.
+    /// Those on other keys stay until the decision: their waiters may read what this transaction has yet to commit.
     pub(super) async fn propose_holder(
         self: &Arc<Self>,
         entry: Entry,

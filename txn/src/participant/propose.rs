@@ -79,14 +79,14 @@ pub(super) struct Entry {
     pub wrote: Option<TxnId>,
     /// Versions of this attempt that others may write on top of as soon as the entry is on its way into the log.
     pub open: Option<(Attempt, Vec<(Vec<u8>, Bytes)>)>,
-    /// Nobody waits for it: it may wait for others itself.
+    /// No request waits for it, so it may be delayed to share a batch.
     pub patient: bool,
     /// What is proposed to other ranges at the same time.
     pub siblings: Option<Siblings>,
 }
 
 impl Entry {
-    /// An entry that somebody waits for, with nothing latched.
+    /// An entry that a request waits for, with nothing latched.
     pub fn new(generation: u64, batch: Batch) -> Entry {
         Entry { generation, batch, admin: None, latched: None, wrote: None, open: None, patient: false, siblings: None }
     }

@@ -168,7 +168,7 @@ impl Participant {
         let limits = Limits { pairs, bytes: SCAN_BYTES };
         let scanned = versions.scan_at(&rest, at, reverse, limits)?;
         let since = known.as_ref().map_or(TxnId(0), |known| known.since);
-        // Who has read nothing behind it knows nothing new; its part of the vacancy would only hide the rest.
+        // A scan that has read nothing behind it knows nothing new; its part of the vacancy would only hide the rest.
         if rest.start < rest.end && (known.is_some() || scanned.tombstones.keys >= MANY_TOMBSTONES) {
             vacant.push(joined(known, rest, reverse, scanned.tombstones));
         }

@@ -1,7 +1,7 @@
 //! Registers of three-phase commit and markers of path ONE, and their transitions.
 //!
-//! Invariant: the latch of a record is held by whoever changes its register before it is decided, or reads it together with
-//! its plan.
+//! Invariant: the latch of a record is held by any request that changes its register before it is decided, or reads it
+//! together with its plan.
 
 use super::admit::Block;
 use super::propose::{Applied, Entry, Latched};
@@ -25,7 +25,8 @@ pub(super) fn latch_key(record: &RecordKey) -> Vec<u8> {
     key
 }
 
-/// What latches the record that the vote of `prepare` ends: whoever reads or changes it meanwhile comes before or after.
+/// What latches the record that the vote of `prepare` ends: concurrent reads and changes of it are ordered before or after
+/// the vote.
 pub(super) fn superseded_latch(prepare: &Prepare) -> Option<Vec<u8>> {
     prepare.superseded().map(|record| latch_key(&record))
 }
@@ -179,7 +180,7 @@ impl Participant {
         }
         let prepared = header.is_some_and(|header| header.core.state == RegisterState::Prepared);
         if prepared && plan.participants.is_empty() {
-            // Whoever ends the attempt would take this vote for the only one.
+            // Recovery would take this vote for the only one.
             return Err(Error::Damaged(format!("{}: a vote that names no participants", record.attempt)));
         }
         Ok(Some(Header::register(header, plan)))

@@ -53,7 +53,7 @@ impl Participants {
         self.parts.gateways.begins(incarnation);
     }
 
-    /// Lets reads that used some columns only be held against those. Without it, a change of any is a change of all.
+    /// Lets a read be validated against only the columns that it used. Without it, a change of any is a change of all.
     pub fn compare_with(&self, compare: Arc<dyn Compare>) {
         if self.parts.seams.compare.set(compare).is_err() {
             tracing::warn!("participants know how to compare values already");
@@ -101,8 +101,8 @@ impl Participants {
         }
     }
 
-    /// Prepares the range for another leader, who gets its volatile locks; call it right before the leadership is handed over.
-    /// `false`: it cannot be now.
+    /// Prepares the range for another leader, which gets its volatile locks; call it right before the leadership is handed
+    /// over. `false`: it cannot be now.
     pub async fn hand_over(&self, range: RangeId) -> bool {
         // Directory and oracle have none, and nothing is locked there.
         let Some(participant) = self.get(range) else { return true };
@@ -185,7 +185,7 @@ impl Participants {
         self.parts.seams.waiting.notified().await;
     }
 
-    /// Who waits for whose volatile locks, in the ranges that this node leads.
+    /// The waits for volatile locks in the ranges that this node leads.
     pub(crate) fn waits(&self) -> Vec<Wait> {
         let mut all = Vec::new();
         for participant in self.map.read().values() {

@@ -1,18 +1,18 @@
-//! What a decision does to the intents of an attempt: they become versions, or go.
+//! Resolves the intents of a decided attempt: they become versions, or are removed.
 //!
 //! ```text
 //!   few keys    one entry: the decision, and the versions
-//!   many        one entry: the decision ─► readers apply it themselves, and whoever sent it is answered
-//!                   └► a task, beside other work: versions, entry by entry; first those of keys that somebody waits to write
+//!   many        one entry: the decision ─► readers apply it themselves, and the sender is answered
+//!                   └► a task, beside other work: versions, entry by entry; first those of keys that a writer waits for
 //!   reserved    the same, but the task only releases the keys, after an abort it undoes their rows first (`reserve.rs`)
 //! ```
-//! So nobody waits for the end of it, however large the transaction was. Why that is right:
+//! So no request waits for the end of it, however large the transaction was. Why that is right:
 //!
 //! - A reader is let in when everything is decided here that could commit at or below its ID, and applies that to what it
 //!   finds: [`crate::mvcc::Unresolved`]. The entries say the same as it does, in whichever order they and the reader come.
-//! - What has changed since an ID is known key by key only for few keys. For many, the recent writes forget everything up to
-//!   the commit ID, in the moment in which readers begin to pass; who asks looks at the versions, and at the intents that
-//!   stand for some.
+//! - What has changed since an ID is known key by key only for few keys. For many, the recent writes forget everything up
+//!   to the commit ID, in the moment in which readers begin to pass; validation then looks at the versions, and at the
+//!   intents that stand for some.
 //! - A writer waits until its key is resolved, so it finds the engine as if that had been so from the beginning.
 //! - Every entry is evaluated and applied under the latch of the record, which a later attempt of the same transaction takes
 //!   as well before it puts its own intents in the place of these.
@@ -36,9 +36,9 @@ use std::sync::Arc;
 /// Bytes of versions, and keys, after which an entry is cut; the rest follows in further entries.
 const ENTRY_BYTES: usize = 512 << 10;
 const ENTRY_KEYS: usize = 2048;
-/// Keys of an entry that others do not wait for: they, and who wants to write one of the next, wait until it is applied.
+/// Keys per background entry. Bounded, because other entries and writers of the next keys wait until it is applied.
 const PIECE_KEYS: usize = 1024;
-/// Bytes of replaced versions after which it is cut too: they are not in the entry, but whoever applies it moves them.
+/// Bytes of replaced versions after which it is cut too: they are not in the entry, but the applier moves them.
 const MOVED_BYTES: usize = 8 << 20;
 
 impl Participant {
@@ -96,8 +96,8 @@ impl Participant {
         });
     }
 
-    /// Resolves what is left, entry by entry. Others have the range, and the node, for as long in between, unless somebody
-    /// waits for this.
+    /// Resolves what is left, entry by entry. Pause as long between entries to leave time for other work, unless a request
+    /// waits for this one.
     async fn resolve_rest(self: &Arc<Self>, record: &RecordKey) -> Result<(), Halt> {
         loop {
             let began = self.runtime.now();
@@ -186,17 +186,17 @@ impl Participant {
         Ok(keys.len())
     }
 
-    /// A deletion of what is not there leaves no version. Still, nobody may put something there at a smaller ID from now on: who
-    /// writes without a look at the key, as an index that is being built, would undo the deletion. Only this leader remembers
-    /// it: the next one starts with a floor above every ID given out before.
+    /// A deletion of what is not there leaves no version. Still, later writes at a smaller ID must be refused: a blind
+    /// write, such as that of an index build, would undo the deletion. Only this leader remembers it: the next one starts
+    /// with a floor above every ID given out before.
     pub(super) fn deletes_nothing(&self, key: &[u8], commit_id: TxnId, attempt: Attempt) {
         if !planted("deletion-unpromised") {
             self.state.lock().cache.promise_key(key, commit_id, attempt);
         }
     }
 
-    /// Once nothing is left to do in this range, the plan goes. Whoever collects the record of a commit over several ranges
-    /// asks the others first, arbiters included, so it keeps their names.
+    /// Once nothing is left to do in this range, the plan goes. Collection of the record of a commit over several ranges
+    /// asks the others first, arbiters included, so the record keeps their names.
     pub(super) fn leave_participants(
         &self,
         batch: &mut Batch,
@@ -215,7 +215,7 @@ impl Participant {
         Ok(())
     }
 
-    /// Whether somebody waits until the intents of a record are gone, or its locks.
+    /// Whether a request waits until the intents of a record are gone, or its locks.
     fn is_waited_for(&self, record: &RecordKey) -> bool {
         let state = self.state.lock();
         state.locks.waiting_for(record.attempt) > 0 || !state.waited_for(record).is_empty()

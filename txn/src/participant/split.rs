@@ -1,7 +1,7 @@
 //! A split, evaluated alone in the range.
 //!
 //! ```text
-//!   who is prepared on both sides ends (requests are served) ─► the range stands still ─► writes under way end ─► split
+//!   attempts on both sides end (requests are served) ─► the range stands still ─► writes under way end ─► split
 //!                            ▲                                                                │ they take long
 //!                            └────────────────────────────────────────────────────────────────┘
 //! ```
@@ -20,12 +20,12 @@ use quorate_storage::store::ReplicaView;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long requests wait at most while writes that were under way end: much longer than these take, and short for who waits.
+/// How long requests wait at most while writes that were under way end: much longer than these take, and short for a client.
 const STANDSTILL: Duration = Duration::from_millis(500);
 
 impl Participant {
-    /// Splits the range at `key`, once nobody is prepared on both sides, so that a record and its intents never part. It is
-    /// refused for one that its client holds, and for one that does not end soon.
+    /// Splits the range at `key`, once no attempt is prepared on both sides, so that a record and its intents never part.
+    /// It is refused for one that its client holds, and for one that does not end soon.
     pub(super) async fn split(
         self: &Arc<Self>,
         view: &ReplicaView,
@@ -33,7 +33,7 @@ impl Participant {
         right: RangeId,
     ) -> Result<Reply, Halt> {
         if key == view.descriptor.span.start {
-            // Somebody else split here, or this is a second try after an answer that was lost.
+            // Another request split here, or this is a second try after an answer that was lost.
             return Ok(Reply::Ok);
         }
         if let Some(key) = self.state.lock().detached_astride(&key) {
@@ -55,7 +55,7 @@ impl Participant {
         }
     }
 
-    /// Latches the whole range when no write is under way, and nobody is prepared on both sides of `key`.
+    /// Latches the whole range when no write is under way, and no attempt is prepared on both sides of `key`.
     async fn stand_still(self: &Arc<Self>, key: &[u8]) -> Result<Latched, Halt> {
         loop {
             self.outlast(key).await?;
@@ -72,8 +72,8 @@ impl Participant {
         }
     }
 
-    /// Until all who are prepared on both sides of `key` have ended. Not those who come meanwhile: somebody always may. The
-    /// range must not stand still for it, since one that lays chunk after chunk could not go on.
+    /// Waits until the attempts prepared on both sides of `key` have ended. It ignores later arrivals, which might never
+    /// cease. The range must not stand still for it, since one that lays chunk after chunk could not go on.
     async fn outlast(&self, key: &[u8]) -> Result<(), Halt> {
         let astride: Vec<RecordKey> = self.state.lock().astride(key).map(|holder| holder.record.clone()).collect();
         for record in astride {
@@ -90,7 +90,7 @@ impl Participant {
         Ok(())
     }
 
-    /// Until no write is under way, and nobody is prepared on both sides of `key`.
+    /// Waits until no write is under way, and no attempt is prepared on both sides of `key`.
     async fn alone(&self, key: &[u8]) -> Result<(), Halt> {
         loop {
             let waiting = {
@@ -110,7 +110,7 @@ impl State {
         self.latches.is_empty() && self.astride(key).next().is_none()
     }
 
-    /// Who is prepared on both sides of `key`.
+    /// The attempts prepared on both sides of `key`.
     fn astride(&self, key: &[u8]) -> impl Iterator<Item = &Holder> {
         self.intents.holders().filter(move |holder| is_astride(holder, key))
     }

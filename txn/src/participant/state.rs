@@ -1,4 +1,4 @@
-//! What a participant holds behind its mutex: the tables of [`crate::lock`], and who waits.
+//! What a participant holds behind its mutex: the tables of [`crate::lock`], and the waiting requests.
 
 use super::ahead::Ahead;
 use crate::api::{RecordKey, RegisterState};
@@ -54,13 +54,13 @@ pub(super) struct State {
     pub max_seen: TxnId,
     /// As replicated.
     pub floors: Floors,
-    /// As they will be: whoever lies between waits.
+    /// The floors being raised to; requests between the old and the new ones wait.
     pub raising: Floors,
     /// Records are collected elsewhere once the floor of attempts has passed them here: a range at rest would not raise it.
     pub floor_awaited: bool,
     /// A split is under way.
     pub frozen: bool,
-    /// The term is over: whoever would wait is told at once.
+    /// The term is over: requests fail instead of waiting.
     pub stopped: bool,
     pub cache: ReadCache,
     pub recent: Recent,
@@ -68,7 +68,7 @@ pub(super) struct State {
     pub latches: Latches,
     pub intents: Intents,
     pub locks: LockTable,
-    /// Commit IDs for those who wait for locks.
+    /// Commit IDs for requests that wait for locks.
     pub ahead: Ahead,
     /// When each holder of intents was last heard of.
     pub news: BTreeMap<RecordKey, Instant>,
@@ -146,8 +146,8 @@ impl State {
         held.flat_map(|(key, waiting)| waiting.iter().filter_map(move |(_, attempt)| Some((key, (*attempt)?))))
     }
 
-    /// The keys of a holder that somebody waits on. It may have millions, so it is asked about those who wait if they are
-    /// fewer.
+    /// The keys of a holder that a request waits on. A holder may have millions, so the awaited keys are iterated if they
+    /// are fewer.
     pub fn waited_for(&self, record: &RecordKey) -> Vec<Vec<u8>> {
         let Some(holder) = self.intents.get(record).filter(|_| !self.waiters.is_empty()) else { return Vec::new() };
         if holder.keys.len() < self.waiters.len() {
@@ -157,15 +157,15 @@ impl State {
         }
     }
 
-    /// Lets those look again who wait for what a holder has.
+    /// Wakes the requests that wait for a holder's keys.
     pub fn wake_for(&mut self, record: &RecordKey) {
         for key in self.waited_for(record) {
             self.wake(&key);
         }
     }
 
-    /// Wakes everybody who waits on `key`, in the order of their IDs, so that who writes with an ID that was drawn early is
-    /// not overtaken by a later one.
+    /// Wakes all waiters on `key`, in the order of their IDs, so that a writer with an early ID is not overtaken by a later
+    /// one.
     pub fn wake(&mut self, key: &[u8]) {
         if self.waiters.is_empty() {
             return;
@@ -177,7 +177,7 @@ impl State {
         }
     }
 
-    /// Lets everybody who waits look again.
+    /// Wakes all waiting requests.
     pub fn signal_all(&mut self) {
         self.waiters.clear();
         let tickets: Vec<Ticket> = self.tickets.keys().copied().collect();
@@ -210,8 +210,8 @@ impl State {
         self.deliver(wakes);
     }
 
-    /// Refuses a request that waits for a lock, unless it was granted it meanwhile. Tickets of another term name nobody,
-    /// or somebody else: the first of the circle is who asks.
+    /// Refuses a request that waits for a lock, unless it was granted it meanwhile. A ticket of another term may match no
+    /// request or the wrong one, so the requester is checked against the head of the cycle.
     pub fn refuse(&mut self, ticket: Ticket, circle: Vec<Attempt>) {
         if self.locks.waits_as(ticket) == circle.first().copied() {
             self.signal(ticket, Signal::Deadlock(circle));
@@ -231,8 +231,8 @@ impl State {
         self.deliver(wakes);
     }
 
-    /// Versions are on their way into the log: others may write on top of them, and need not wait for the locks of who
-    /// wrote them.
+    /// Versions are on their way into the log: others may write on top of them, and need not wait for the locks of their
+    /// writer.
     pub fn proposed(&mut self, attempt: Attempt, id: TxnId, versions: Vec<(Vec<u8>, Bytes)>) {
         self.saw(id);
         for (key, stored) in versions {
@@ -321,7 +321,7 @@ impl State {
         }
     }
 
-    /// The term is over: whoever waits is told by a closed channel.
+    /// The term is over: waiting requests see a closed channel.
     pub fn stop(&mut self) {
         self.stopped = true;
         self.tickets.clear();
@@ -329,7 +329,7 @@ impl State {
         self.confirm.abandon();
     }
 
-    /// Who waits for latches of all keys looks again.
+    /// Wakes the requests that wait for latches on all keys.
     pub fn look_again(&mut self) {
         if self.frozen || self.raising != self.floors {
             self.wake(WHOLE_RANGE);

@@ -1,4 +1,4 @@
-//! The record of a commit token, at its anchor: who has prepared under it, and whether it is closed.
+//! The record of a commit token, at its anchor: which attempt has prepared under it, and whether it is closed.
 //!
 //! ```text
 //!   state \\ event     attempt n prepares              status: newest known ABORTED is m
@@ -7,10 +7,10 @@
 //!                     k >  n: n is refused            k <= m: closed
 //!   closed            n is refused                    =
 //! ```
-//! The attempts of a token are of one gateway and count up. A late copy of an older one does not move the record back, or
-//! somebody would find the older ABORTED and close the token over the newer.
+//! The attempts of a token are of one gateway and count up. A late copy of an older one does not move the record back, or a
+//! status query would find the older ABORTED and close the token over the newer.
 //!
-//! Invariant: the record changes in the entry that prepares, guarded by what was read; so the log says who was first.
+//! Invariant: the record changes in the entry that prepares, guarded by what was read; so the log decides the order.
 
 use super::propose::{Applied, Entry};
 use super::registers::MAX_RACES;

@@ -1,6 +1,6 @@
 //! Requests to many ranges in one call for each node, where they are proposed together and share their fsyncs.
 //!
-//! This is one try. What finds no leaseholder by it is left to the caller, who sends it alone with all retries.
+//! This is one try. A request that finds no leaseholder this way is left to the caller, which sends it alone with all retries.
 
 use super::{Route, Router};
 use crate::api::{Blob, RangeRequest, Reply, Request};

@@ -1,4 +1,4 @@
-//! What a transaction takes from the catalog, which others change beside it.
+//! A transaction's dependencies on the catalog, checked against concurrent changes.
 //!
 //! ```text
 //!   statement   planned with some spans of the catalog as they were at S: relied on
@@ -6,9 +6,9 @@
 //!               a newer one                                    the spans must be unchanged at the commit ID: a refresh
 //!   new S       the same, up to that S; the next statement is planned with the catalog of then
 //! ```
-//! So a change ends the transactions that have used what it changed, and no others. Whoever changes the catalog asks in any
-//! case, as other changes may have come first. A vote of three-phase commit names the spans among what was read, so that recovery
-//! asks the same.
+//! So a change ends the transactions that have used what it changed, and no others. A transaction that changes the catalog
+//! always checks, as other changes may have come first. A vote of three-phase commit names the spans among what was read,
+//! so that recovery asks the same.
 
 use super::handle::Transaction;
 use crate::error::{Error, Result, RetryReason};
@@ -59,7 +59,7 @@ impl Catalog {
         distinct.into_iter().map(|(_, _, span)| span)
     }
 
-    /// What it relies on, as reads: of what a definition means, or of all that it says.
+    /// Its dependencies on the catalog, as reads of a definition's meaning or of its whole value.
     pub fn reads(&self, columns: &Columns) -> Vec<ReadSpan> {
         if planted("catalog-unchecked") {
             return Vec::new();
@@ -75,7 +75,8 @@ impl Transaction {
         self.catalog.id
     }
 
-    /// What follows was planned with what these spans of the catalog hold: if others change that, the transaction cannot commit.
+    /// Records that the following statements were planned from these spans of the catalog: if they change, the transaction
+    /// cannot commit.
     pub fn rely_on(&mut self, spans: &Arc<[Span]>) {
         self.catalog.rely_on(spans);
     }
@@ -85,7 +86,7 @@ impl Transaction {
         self.client.begin_beside(Reading { read_id: self.catalog.seen, catalog_id: self.catalog.id })
     }
 
-    /// What it relies on, as reads. Who writes definitions himself begins with all that they say.
+    /// What it relies on, as reads. A transaction that writes definitions depends on them as a whole.
     pub(super) fn relied(&self) -> Vec<ReadSpan> {
         let compares = !self.changes_catalog && self.client.version().has(Feature::Definitions);
         self.catalog.reads(&compares.then(|| [DEFINITION].into()))
@@ -105,7 +106,7 @@ impl Transaction {
 
     /// S moves: what it relies on has to hold there.
     pub(super) async fn move_catalog(&mut self, to: Reading) -> Result<()> {
-        // Who changes the catalog goes on with its own, which is compared when it commits.
+        // A transaction that changes the catalog keeps its own version, which is compared when it commits.
         if self.changes_catalog {
             return Ok(());
         }
@@ -117,7 +118,7 @@ impl Transaction {
         Ok(())
     }
 
-    /// Nothing was written, so nobody has compared the catalog with that of the ID at which rows were locked.
+    /// Nothing was written, so no commit has compared the catalog with that of the ID at which rows were locked.
     pub(super) async fn check_catalog(&self) -> Result<()> {
         if self.catalog_assumed {
             let newest = self.client.oracle().read_id().await?.catalog_id;

@@ -45,7 +45,7 @@ pub struct Setup {
     pub runtime: Runtime,
     /// Where large transactions keep what memory should not hold; without it they are refused when memory is full.
     pub scratch: Option<Scratch>,
-    /// Who watches the transactions of this gateway, if anybody does.
+    /// An optional observer of this gateway's transactions.
     pub observer: Option<Arc<dyn Observer>>,
 }
 
@@ -77,9 +77,9 @@ pub(super) struct Shared {
 
 /// The attempts of this gateway that hold volatile locks, or may, and those that lay intents, which may take long.
 ///
-/// A request for a lock that is delivered late or twice can lock for an attempt that is over, and nobody would ever unlock
-/// it. So ranges are told now and then which attempts may hold something: another one of those that were there by then holds
-/// nothing any more, also while an older one goes on.
+/// A request for a lock that is delivered late or twice can lock for an attempt that is over, and that lock would never be
+/// released. So ranges are told now and then which attempts may hold something: another one of those that were there by
+/// then holds nothing any more, also while an older one goes on.
 #[derive(Default)]
 struct Locking {
     active: BTreeSet<u64>,
@@ -167,8 +167,8 @@ impl Client {
         }
     }
 
-    /// Tells the detector of deadlocks who waits for locks in the ranges that this node leads, and refuses those whom it
-    /// names; for ever. The node runs it as a task.
+    /// Reports the lock waits in this node's ranges to the deadlock detector and refuses the victims that it names. Never
+    /// returns. The node runs it as a task.
     pub async fn watch_locks(&self) {
         let Shared { participants, detector, .. } = &*self.shared;
         watch(Arc::clone(participants), detector, self.router().runtime()).await;

@@ -177,7 +177,7 @@ impl Transaction {
         let (range, holding) = (part.route.descriptor.id, part.holding);
         let outside = Outside { reads: outside, locks };
         let (route, mut prepare) = part.prepare(meta, TxnId(0), !outside.reads.is_empty());
-        // Nobody else draws an ID for what has to be asked for elsewhere after it.
+        // The participant may draw a new ID only if nothing has to be checked elsewhere at that ID.
         prepare.catalog_id = (outside.is_empty() && !self.changes_catalog).then_some(self.catalog.id);
         prepare.commit_id = above;
         let mut in_doubt = false;
@@ -213,7 +213,7 @@ impl Transaction {
                 return conflict(RetryReason::CatalogChanged);
             }
             prepare.commit_id = ids.commit_id;
-            // Whoever draws another ID need not ask again about what was found to change nothing.
+            // A new ID needs no second check of catalog changes that were found harmless.
             prepare.catalog_id = prepare.catalog_id.map(|known| known.max(ids.catalog_id));
             if !self.refresh_outside(prepare.meta, outside, ids.commit_id, recorder).await? {
                 return conflict(RetryReason::ReadConflict);

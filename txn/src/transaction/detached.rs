@@ -10,8 +10,9 @@
 //! Each change of the record is a transaction of its own, so that a commit, a roll-back and recovery exclude each other
 //! ([`crate::detached`]). Volatile locks go as at a commit; intents keep the rows that were written.
 //!
-//! Who prepares, commits or rolls back may die at any step. The participants then ask for the word of the record, and a
-//! record that no participant asks about (nobody was prepared, or all have ended) is cleared away by [`Client::look_after_detached`].
+//! The gateway that prepares, commits or rolls back may die at any step. The participants then ask for the word of the
+//! record, and a record that no participant asks about (none was prepared, or all have ended) is cleared away by
+//! [`Client::look_after_detached`].
 //!
 //! Invariant: [`Detach::Prepared`] is told only when the record says so.
 //! Invariant: an error other than [`Error::Ambiguous`] means that the attempt is not and will never be prepared.
@@ -56,7 +57,7 @@ pub enum Detach {
     NameTaken,
 }
 
-/// What became of the word on a detached transaction.
+/// The result of committing or rolling back a detached transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Finish {
     /// It is done, for good; a participant that could not be reached learns it later.
@@ -123,7 +124,7 @@ impl Transaction {
             match self.client.insert_detached(name, &detached).await {
                 Ok(true) => {}
                 Ok(false) => return Ok(Detach::NameTaken),
-                // Nobody has been asked to prepare, so nothing of it can be committed.
+                // No participant has been asked to prepare, so nothing of it can be committed.
                 Err(Error::Ambiguous) => return Err(Error::Unavailable(None)),
                 Err(error) => return Err(error),
             }
@@ -229,8 +230,8 @@ impl Client {
     /// Says what shall become of the attempt that is prepared under `name`, and tells its participants.
     ///
     /// # Errors
-    /// [`Error::Ambiguous`] when it is not known whether the word was written: say it again. [`Error::Unavailable`] when
-    /// it was not.
+    /// [`Error::Ambiguous`] when it is not known whether the decision was written: repeat the call. [`Error::Unavailable`]
+    /// when it was not.
     pub async fn end_detached(&self, name: &[u8], attempt: Attempt, commit: bool) -> Result<Finish> {
         let go = |detached: Detached, change, value| (change, Ok((detached, value)));
         let said =
@@ -241,7 +242,7 @@ impl Client {
                         go(detached, Change::Put(committing), Value::Commit(commit_id))
                     }
                     Stage::Prepared(_) => go(detached, Change::Delete, Value::Abort),
-                    // Whoever began it may be gone.
+                    // The gateway that began the commit may be gone.
                     Stage::Committing(commit_id) if commit => go(detached, Change::Keep, Value::Commit(commit_id)),
                     Stage::Committing(_) => (Change::Keep, Err(Finish::Committing)),
                     Stage::Preparing => (Change::Keep, Err(Finish::Unknown)),
@@ -263,7 +264,7 @@ impl Client {
         let mut before: BTreeMap<Vec<u8>, (Attempt, Stage)> = BTreeMap::new();
         loop {
             self.router().runtime().sleep(SWEEP).await;
-            // A range at rest stays at rest: nobody is asked while there is nothing.
+            // Check locally first, so that an idle range gets no requests.
             let any = self.shared.participants.holds_any(&span).unwrap_or(false);
             if !any || !self.leads(&span.start).await {
                 before.clear();
@@ -347,7 +348,7 @@ impl Client {
         }
     }
 
-    /// Brings the attempt to `value`; its record goes when nobody has to ask it any more.
+    /// Brings the attempt to `value`; its record goes when no participant needs it any more.
     async fn bring(&self, name: &[u8], attempt: Attempt, members: Members<'_>, value: Value) {
         let all_know = self.coordinator().finish(attempt, members, value).await;
         if !all_know || value == Value::Abort {

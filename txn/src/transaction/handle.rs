@@ -87,8 +87,8 @@ pub struct Transaction {
     pub(super) lock_requests: u32,
     /// Whether rows were locked to keep others out, not only to be written.
     pub(super) keeps_out: bool,
-    /// The attempt that asked for these locks, or lays intents in pieces; the node counts it among those that do. Locks stay
-    /// with it when a commit is pushed and needs another attempt, so that nobody comes in between.
+    /// The attempt that asked for these locks, or lays intents in pieces; the node counts it among those that do. Locks
+    /// stay with it when a commit is pushed and needs another attempt, so that no other writer comes in between.
     pub(super) locker: Option<Attempt>,
     pub(super) finished: bool,
     /// What an observer is told at the end.
@@ -184,7 +184,7 @@ impl Transaction {
         self.locked_rows < MANY_LOCKS || !is_validated || self.is_again()
     }
 
-    /// Tells what the transaction is at, to be shown to people: a statement of a session.
+    /// Records the session and statement that `quorate.locks` shows for this transaction.
     pub fn works_on(&mut self, job: Arc<Job>) {
         self.client.open().works_on(self.first, job);
     }
@@ -208,8 +208,8 @@ impl Transaction {
     }
 
     /// Buffers a write; `commit` refuses it in a read-only transaction. If it needs more memory than there is for writes
-    /// ([`Client::limit_writes`]), what follows is refused with [`Error::OutOfMemory`] until it is undone; whoever writes
-    /// much without reading calls [`Transaction::make_room`].
+    /// ([`Client::limit_writes`]), what follows is refused with [`Error::OutOfMemory`] until it is undone; a caller that
+    /// writes much without reading calls [`Transaction::make_room`].
     pub fn put(&mut self, key: Vec<u8>, value: Vec<u8>) {
         let base = self.base();
         self.memory.write(key.len(), value.len());
@@ -261,7 +261,7 @@ impl Transaction {
         spans
     }
 
-    /// The promises of the statement that is over are held against the S that it had. When there are too many, all are
+    /// The promises of the statement that is over are checked against the S that it had. When there are too many, all are
     /// brought to the new one, and kept as one set, which is bounded.
     async fn keep_promises(&mut self, before: TxnId) -> Result<()> {
         if !self.promised.is_empty() {
@@ -461,9 +461,9 @@ impl Transaction {
         }
     }
 
-    /// Does what concerns a range: at once if it is led here, else behind the caller's back. Whoever has locked rows to keep
-    /// others out waits a moment for it, so that these find them free when they are told. The work is boxed: it is large, and
-    /// whoever ends a transaction would carry it along.
+    /// Does what concerns a range: at once if it is led here, else behind the caller's back. A transaction with explicit
+    /// locks waits briefly for their release, so that the rows are free when its client gets the answer. The future is
+    /// boxed because it is large, and would otherwise be part of every caller's future.
     async fn now_or_later(&self, range: RangeId, work: BoxFuture<'static, ()>) {
         let router = self.client.router();
         if router.is_local(range) {

@@ -1,8 +1,8 @@
 //! Memory for what open transactions have written: one account per node.
 //!
 //! A transaction keeps its writes at its gateway until it commits. What is too much for memory goes to disk
-//! ([`super::spilled`]), but the ranges keep the keys of its intents in memory until they are resolved. Who writes much when
-//! there is no room left is refused; small transactions go on beside one that takes all there is.
+//! ([`super::spilled`]), but the ranges keep the keys of its intents in memory until they are resolved. A large transaction
+//! is refused when no room is left; small transactions go on beside one that takes all there is.
 
 use super::handle::Transaction;
 use crate::error::{Error, Result};
@@ -36,7 +36,7 @@ impl WriteMemory {
         WriteMemory { used: AtomicU64::new(0), limit: AtomicU64::new(limit) }
     }
 
-    /// Another limit for whoever writes from now on.
+    /// Sets the limit for later writes.
     pub fn limit(&self, bytes: u64) {
         self.limit.store(bytes, Ordering::Relaxed);
     }
@@ -117,8 +117,8 @@ impl Used {
 }
 
 impl Transaction {
-    /// Brings what was written to disk if it is too much for memory. Whoever writes much without reading calls it now and then;
-    /// reads and commits do.
+    /// Brings what was written to disk if it is too much for memory. Reads and commits call it; a long run of writes must
+    /// call it now and then.
     ///
     /// # Errors
     /// [`Error::OutOfMemory`], [`Error::DiskFull`]: the transaction is still open, and goes on once enough is undone.

@@ -22,7 +22,7 @@
 //!
 //! A row that many lock one after the other may be read before it is applied (`speculation`).
 //!
-//! `detach` stops after the votes and leaves the rest to whoever knows the name (`detached`).
+//! `detach` stops after the votes and leaves the rest to any session that knows the name (`detached`).
 //!
 //! What is written, and at SERIALIZABLE everything that was read, is validated again at commit whatever was locked. Still a lock
 //! excludes others until the transaction ends: one that has lost a lock with its leader cannot commit, and is told so when it

@@ -100,7 +100,7 @@ impl Watch {
         self.seen.reads.push(ObservedRead { read_id, span, pairs: Vec::new(), reduced: Some(reduced), columns });
     }
 
-    /// An attempt to commit begins: until it ends otherwise, nobody knows how.
+    /// An attempt to commit begins; its outcome counts as unknown until one is reported.
     pub(super) fn commits(&mut self, attempt: Attempt, writes: Vec<(Vec<u8>, Option<Bytes>)>) {
         self.seen.attempts.push(attempt);
         self.seen.writes = writes;

@@ -34,10 +34,10 @@ pub enum CommitProtocol {
 /// What a transaction does first: decides how its S is asked for.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum First {
-    /// It reads, or nobody knows.
+    /// It reads, or its first operation is unknown.
     #[default]
     Read,
-    /// It writes, and does not wait for the many who only read.
+    /// It writes, and does not queue behind readers.
     Write,
     /// It writes, and is committed right after that: its commit ID is drawn along with S, in one request to the oracle. A
     /// writer that waits long is likely to need another one in the end.
@@ -53,7 +53,7 @@ pub struct TxnOptions {
     pub read_only: bool,
     /// What it will do first, as far as that is known.
     pub first: First,
-    /// Nothing that it reads, and no error that comes of it, is told to anybody before it has committed or
+    /// Nothing that it reads, and no error that comes of it, is revealed before it has committed or
     /// [confirmed](super::Transaction::confirm) what it read: so a locked row may be read before it is applied.
     pub speculative: bool,
     /// Age kept from an earlier attempt of the same transaction.

@@ -5,8 +5,8 @@
 //!   FAST   2 to 16 ranges, each with at most 1,024 keys and 256 KiB, and none of the reasons below
 //!   3PC    otherwise
 //! ```
-//! One-round commit has one weakness: if its coordinator dies, every participant must be asked before anybody knows the
-//! outcome. [`crate::Reason`] lists what makes that likely to matter, or impossible. Two things that might be expected there are
+//! One-round commit has one weakness: if its coordinator dies, every participant must be asked before the outcome is known.
+//! [`crate::Reason`] lists what makes that likely to matter, or impossible. Two things that might be expected there are
 //! not: reads in ranges that cannot be reached make either way fail, and ranges that move are followed by the refresh.
 
 use super::options::CommitProtocol;

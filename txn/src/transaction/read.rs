@@ -249,7 +249,7 @@ impl Transaction {
         let mut rest = scan.span.clone();
         let mut pairs: Vec<(Bytes, Bytes)> = Vec::new();
         let limit = scan.limit.map(|limit| usize::try_from(limit).unwrap_or(usize::MAX));
-        // Deletions on disk are not counted: who meets many asks for more and more.
+        // Deletions on disk are not counted: a scan that meets many asks for growing pages.
         let mut hidden = 0usize;
         if limit == Some(0) {
             return Ok(Page { pairs, resume: (rest.start < rest.end).then_some(rest) });

@@ -27,7 +27,7 @@ pub struct ReadSet {
     points: Vec<(Vec<u8>, usize)>,
     spans: Vec<(Span, usize)>,
     columns: Vec<Columns>,
-    /// What all of it takes when it is encoded; what was read twice counts twice.
+    /// The encoded size of all spans; a span that was read twice counts twice.
     bytes: usize,
     /// What of `spans` was read in part, joined, since [`ReadSet::settle`].
     partial: Vec<Span>,

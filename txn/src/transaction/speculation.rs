@@ -5,9 +5,8 @@
 //!                                                 └─► anything else: confirm ─► read again, at the same S
 //! ```
 //! So a row that many change is locked for the time between two entries of the log, instead of between two fsyncs. What was
-//! read may never be applied, and then the commit fails. So it must not be told to anybody before the commit has
-//! succeeded, or [`Transaction::confirm`] has: who begins the transaction says that it keeps to that, in
-//! [`TxnOptions::speculative`](super::TxnOptions).
+//! read may never be applied, and then the commit fails. So it must not be revealed before the commit has succeeded, or
+//! [`Transaction::confirm`] has: the caller agrees to that in [`TxnOptions::speculative`](super::TxnOptions).
 //!
 //! Invariant: at most one row is speculated on at a time.
 

@@ -31,7 +31,6 @@ pub enum Op {
     Column(u16),
     /// The constant in this place.
     Constant(u16),
-    /// NOT.
     Not,
     /// AND of so many operands.
     And(u16),
@@ -72,7 +71,6 @@ pub enum Op {
 /// What is kept of the values of a group besides their number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Fold {
-    /// Nothing.
     Count,
     /// Their exact sum.
     Sum,
@@ -89,7 +87,6 @@ pub struct PartialCall<E> {
     pub fold: Fold,
     /// `None` for `count(*)`.
     pub argument: Option<E>,
-    /// FILTER.
     pub filter: Option<E>,
 }
 

@@ -56,7 +56,7 @@ async fn versions_below_the_floor_go_and_reads_there_are_refused() {
     assert_eq!(world.ask(LEFT, Request::CommitOne(stale.clone())).await, Reply::TooOld { floor });
     stale.commit_id = TxnId(0);
     assert_eq!(world.ask(LEFT, Request::CanCommit(stale)).await, Reply::TooOld { floor });
-    // And nobody commits below it.
+    // And no write commits below it.
     let mut low = prepare(world.begin(4), 0x30, "x");
     (low.writes[0].base, low.commit_id) = (Base::Any, floor);
     assert!(matches!(world.ask(LEFT, Request::CommitOne(low)).await, Reply::NeedHigherId { .. }));

@@ -211,15 +211,15 @@ async fn the_next_attempt_takes_the_place_of_one_that_was_refused() {
     assert_eq!(state(world.ask(LEFT, Request::CanCommit(three)).await), RegisterState::Prepared);
     assert_eq!(world.ask(LEFT, Request::Settle { record: record(&pushed) }).await, Reply::Aborted);
 
-    // What was committed is not superseded, whoever says so.
+    // No request can supersede a committed attempt.
     let mut wrong = next(&world, &taken);
     wrong.reads.clear();
     assert!(matches!(vote(&world, &wrong).await, Reply::Failed(_)));
     assert_eq!(world.leader(LEFT).await.header(&record(&wrong)).unwrap(), None);
 }
 
-/// Who inquires after a vote reads its state, and then whom else to ask. Were the vote superseded in between, it would look
-/// like one that nobody else has a part in, and the attempt like a commit.
+/// An inquiry reads the state of a vote, and then its list of participants. Were the vote superseded in between, it would
+/// look like one without other participants, and the attempt like a commit.
 #[tokio::test(start_paused = true)]
 async fn the_next_attempt_waits_for_who_reads_the_record_of_the_one_before() {
     let world = World::new(1).await;

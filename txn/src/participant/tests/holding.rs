@@ -27,7 +27,7 @@ async fn holds(world: &World, range: RangeId, key: u8, holding: Holding) -> Repl
     world.ask(range, Request::Holds { key: vec![key], holding }).await
 }
 
-/// Until somebody leads after `term`.
+/// Waits for a leader in a term after `term`.
 async fn led_after(world: &World, term: u64) {
     while world.leader(LEFT).await.term() == term {
         world.pause(10).await;

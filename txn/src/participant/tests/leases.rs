@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-/// Reads at a participant that is held to lead.
+/// Reads at a participant that believes that it leads.
 async fn read(at: &Arc<Participant>, meta: TxnMeta) -> Reply {
     let request = RangeRequest { range: LEFT, generation: at.generation(), request: get(meta, 0x20) };
     at.handle(request).await

@@ -1,4 +1,4 @@
-//! The record of a commit token: who may prepare under it, and when it is closed.
+//! The record of a commit token: which attempts may prepare under it, and when it is closed.
 
 use super::world::*;
 use crate::api::{Prepare, RegisterState, Reply, Request};

@@ -26,7 +26,7 @@ pub const RIGHT: RangeId = RangeId(5);
 #[derive(Default)]
 pub struct Seam {
     next: AtomicU64,
-    /// Who holds it keeps commit IDs from being drawn by participants.
+    /// While it is held, participants cannot draw commit IDs.
     pub drawing: tokio::sync::Mutex<()>,
     /// The newest change of the catalog.
     pub catalog_id: AtomicU64,

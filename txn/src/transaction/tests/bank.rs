@@ -1,4 +1,4 @@
-//! Money moves between accounts in several ranges; the sum never changes, whoever looks, whatever is cut off.
+//! Money moves between accounts in several ranges; the sum never changes, for any reader and under any partition.
 
 use super::world::{World, key};
 use crate::{Client, Error, LockMode, LockWait, Scan, StartId, TxnOptions};

@@ -32,7 +32,7 @@ async fn a_catalog_change_ends_those_who_rely_on_what_it_changes_and_nobody_else
     let commit_id = ddl.commit().await.unwrap().commit_id.unwrap();
     for (place, (mut txn, (isolation, protocol, keys, fails))) in begun.into_iter().enumerate() {
         for key in keys {
-            // Nobody is to meet what another has written.
+            // Distinct keys keep the transactions from conflicting.
             txn.put([key, vec![place as u8]].concat(), b"1".to_vec());
         }
         let ended = txn.commit().await.map(|committed| committed.commit_id > Some(commit_id));
@@ -46,7 +46,8 @@ async fn a_catalog_change_ends_those_who_rely_on_what_it_changes_and_nobody_else
     fresh.commit().await.unwrap();
 }
 
-/// Who goes on at another S looks at the catalog again, and so is told at once if what was written fits the old one only.
+/// A transaction that moves to another S checks the catalog again, and so is told at once if what was written fits the old
+/// one only.
 #[tokio::test(start_paused = true)]
 async fn a_new_snapshot_shows_the_catalog_of_then() {
     let world = World::new(8, 1).await;

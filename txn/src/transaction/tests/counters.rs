@@ -1,5 +1,5 @@
-//! Counters that everybody raises: no acknowledged step is lost, none is made twice, and whoever begins after an
-//! acknowledgement sees it. Steps of unknown outcome are asked for by their commit tokens.
+//! Counters that all clients raise: no acknowledged step is lost, none is made twice, and a transaction that begins after
+//! an acknowledgement sees it. Steps of unknown outcome are asked for by their commit tokens.
 
 use super::world::{World, key};
 use crate::{Client, CommitToken, Error, LockMode, LockWait, TxnOptions, TxnStatus};
@@ -22,7 +22,7 @@ fn number(bytes: Option<bytes::Bytes>) -> u64 {
 /// Raises all counters by one; they lie in different ranges when `ranges` says so. Gives what was there before.
 async fn raise(client: &Client, keys: &[Vec<u8>], lock: bool, known: &Mutex<Known>) -> Result<(), Error> {
     let least = known.lock().done;
-    // What is read is told to nobody before the commit has succeeded.
+    // What is read is not revealed before the commit has succeeded.
     let mut txn = client.begin(TxnOptions { speculative: lock, ..TxnOptions::default() }).await?;
     let lock = lock.then_some((LockMode::Update, LockWait::Wait));
     for key in keys {

@@ -70,7 +70,7 @@ async fn its_locks_are_gone_within_three_seconds() {
     }
 }
 
-/// The last range's only node is cut off. A majority decides three-phase commit; one-round commit needs everybody.
+/// The last range's only node is cut off. A majority decides three-phase commit; one-round commit needs every participant.
 #[tokio::test(start_paused = true)]
 async fn with_a_range_cut_off_three_phases_free_the_others_and_one_round_waits() {
     for (reached, expected) in [(Reached::CanCommit, None), (Reached::PreCommit, new())] {
@@ -123,7 +123,7 @@ async fn with_one_of_two_ranges_cut_off_the_arbiter_frees_the_other() {
     assert_eq!(in_doubt, []);
 }
 
-/// One of two ranges is lost after it has voted: the arbiter accepts in its place, and nobody waits for recovery.
+/// One of two ranges is lost after it has voted: the arbiter accepts in its place, and no recovery is needed.
 #[tokio::test(start_paused = true)]
 async fn a_client_is_answered_though_one_of_two_ranges_is_lost() {
     let world = World::with_a_range_apart(65, 3).await;

@@ -8,7 +8,7 @@ const WAIT: Option<(LockMode, LockWait)> = Some((LockMode::Update, LockWait::Wai
 /// A deadlock is over by then.
 const SOON: Duration = Duration::from_millis(200);
 
-/// The transactions of a circle, whom the answer names: each waited for the next.
+/// The transactions of the cycle that the error names: each waited for the next.
 fn circle_of(error: &Error) -> &[crate::Attempt] {
     match error {
         Error::Retry(RetryReason::Deadlock { circle }) => circle,
@@ -84,7 +84,7 @@ async fn a_detector_learns_of_a_circle_that_was_there_before_it() {
         tokio::join!(victim, middle, first.get(&b, WAIT))
     };
     let cut = async {
-        // Nobody can tell the node that leads r2.
+        // No report reaches the leader of r2.
         world.cut_off(1);
         world.runtime.sleep(Duration::from_secs(2)).await;
         world.hub.heal();

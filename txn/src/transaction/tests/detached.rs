@@ -1,4 +1,4 @@
-//! Transactions that are detached: they survive everybody, and are ended by their record alone.
+//! Detached transactions survive their session and any node, and are ended by their record alone.
 
 use super::world::{World, key, poll_some};
 use crate::api::{Reply, Request};
@@ -102,7 +102,7 @@ async fn it_is_rolled_back_and_its_name_is_free() {
     assert_eq!(world.clients[1].end_detached(NAME, next, true).await, Ok(Finish::Done));
 }
 
-/// Who prepares dies: afterwards it is prepared, with everything locked, or nothing is left.
+/// The gateway dies while it prepares: afterwards the transaction is prepared, with everything locked, or nothing is left.
 #[tokio::test(start_paused = true)]
 async fn who_prepares_may_die_at_any_step() {
     let (mut gone, mut kept) = (0, 0);
@@ -147,7 +147,7 @@ async fn a_large_one_is_prepared_for_as_long_as_it_takes() {
     assert!(world.value(&key(2, "k")).await.is_some());
 }
 
-/// Who commits dies: it is still prepared, or committed everywhere, and then the record goes.
+/// The gateway dies while it commits: the transaction is still prepared, or committed everywhere, and then the record goes.
 async fn who_ends_it_may_die(seed: u64, commit: bool) -> usize {
     let mut decided = 0;
     for polls in 1.. {

@@ -30,7 +30,7 @@ async fn an_answer_holds_while_the_asker_is_in_the_term_of_the_one_who_gave_it()
     assert!(!confirms(&world, leader, witness).await, "that is another replica");
     assert!(!confirms(&world, asker, Witness { term: witness.term - 1, ..witness }).await);
 
-    // Its own answers are confirmed by others, whom it asks.
+    // For its own requests the leader asks other voters to confirm.
     let alone = Ask { confirm: true, asker: Some(NodeId(leader)), ..Ask::default() };
     let oracle = world.clients[leader as usize - 1].oracle();
     assert!(matches!(oracle.service().serve(&alone).await, Answer::Done(answer) if answer.witness.is_none()));
@@ -44,7 +44,7 @@ async fn an_answer_holds_while_the_asker_is_in_the_term_of_the_one_who_gave_it()
     assert!(!confirms(&world, asker, witness).await, "there is a later term");
 }
 
-/// Somebody may ask for the past while a new leader begins: its term begins once.
+/// A query of the past during a new leader's start must not initialize the term twice.
 #[tokio::test(start_paused = true)]
 async fn a_term_begins_once() {
     let world = World::new(33, 1).await;
@@ -58,7 +58,8 @@ async fn a_term_begins_once() {
     }
 }
 
-/// Who leads and who asks are a majority of three; who leads and asks, asks somebody else if the first is silent.
+/// The leader and the asking node are a majority of three. For its own requests the leader tries a second voter if the
+/// first is silent.
 #[tokio::test(start_paused = true)]
 async fn a_dead_node_delays_nobody_who_asks_the_oracle() {
     let world = World::new(32, 3).await;

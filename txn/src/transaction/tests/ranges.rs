@@ -93,7 +93,7 @@ async fn locks_are_dropped_on_both_sides_of_a_split() {
     }
 }
 
-/// What a gateway knows of a range's members outlives them, if nobody tells it.
+/// A gateway's cached members of a range may all be out of date.
 #[tokio::test(start_paused = true)]
 async fn a_range_that_has_moved_to_other_nodes_is_found_again() {
     let world = World::with_a_range_apart(47, 1).await;

@@ -1,4 +1,4 @@
-//! What recovery decides, case by case: how far the coordinator had come, and who can be reached.
+//! What recovery decides, case by case: how far the coordinator had come, and which registers can be reached.
 //!
 //! ```text
 //!   P  PREPARED     C  PRECOMMIT     A  PREABORT     D  COMMITTED     N  ABORTED     -  has not heard of the attempt
@@ -64,7 +64,7 @@ async fn decided(seed: u64, letters: &str, fast: bool, reachable: usize) -> Stri
     world.runtime.sleep(Duration::from_secs(8)).await;
     let mut outcomes = Vec::new();
     for (at, letter) in letters.chars().enumerate().take(reachable) {
-        // A register that has not heard of the attempt changes only if somebody inquires: this must not be it.
+        // An inquiry would change a register that has not heard of the attempt, so this check must not be one.
         let make = || Request::Settle { record: left.record(at) };
         if letter == '-' && outcomes.contains(&"wait") {
             continue;

@@ -74,7 +74,7 @@ async fn asked_at_every_step(world: &World, mut begin: impl AsyncFnMut(usize) ->
         if poll_some(&mut commit, polls).await.is_some() {
             return (committed, aborted);
         }
-        // Both go on: a commit that nobody polls would keep its latches.
+        // Poll both: a commit that is not polled would keep its latches.
         let (status, told) = tokio::join!(world.clients[2].status(&token), commit);
         let (status, told) = (status.unwrap(), told.map(|committed| committed.commit_id.unwrap()));
         match status {

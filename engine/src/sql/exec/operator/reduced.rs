@@ -23,13 +23,12 @@ const LONG: usize = 1_024;
 
 /// What a scan gives to an aggregation.
 pub enum Batch {
-    /// Rows.
     Rows(Vec<Row>),
     /// Groups of rows: the key, then count and value of each aggregate.
     Groups(Vec<Row>),
 }
 
-/// Who evaluates the first span of a scan.
+/// Where the first span of a scan is evaluated.
 pub enum Evaluation {
     /// The gateway, which has read so many of its entries.
     Gateway(usize),

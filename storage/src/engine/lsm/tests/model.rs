@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 type Model = BTreeMap<(Keyspace, Vec<u8>), Vec<u8>>;
 
-/// What the engine is compared with, and what it may be after a crash.
+/// The model of the engine, and the states allowed after a crash.
 struct Run {
     random: u64,
     model: Model,
