@@ -137,7 +137,7 @@ impl Participant {
                 Read::Get { key } => get(versions, key, at)?,
                 Read::Scan { span, limit, reverse } => {
                     let pairs = usize::try_from(*limit).ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX);
-                    self.scan(versions, (span, *reverse, pairs), at, &mut evaluated.vacant)?
+                    self.scan(versions, span, *reverse, pairs, at, &mut evaluated.vacant)?
                 }
             };
             evaluated.greatest = evaluated.greatest.max(newest);
@@ -151,7 +151,9 @@ impl Participant {
     fn scan(
         &self,
         versions: Versions<'_>,
-        (span, reverse, pairs): (&Span, bool, usize),
+        span: &Span,
+        reverse: bool,
+        pairs: usize,
         at: TxnId,
         vacant: &mut Vec<Vacancy>,
     ) -> Result<(ReadResult, (TxnId, TxnId)), Error> {

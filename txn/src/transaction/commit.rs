@@ -107,8 +107,8 @@ impl Transaction {
             };
             recorder.note(recorder.now(), Event::Attempt { attempt: self.attempt, path });
             let (decision, left) = match way {
-                Way::One => (self.commit_one(parts, outside, (past.above, recorder)).await?, None),
-                Way::Fast => self.commit_fast(parts, outside, (past.above, recorder)).await?,
+                Way::One => (self.commit_one(parts, outside, past.above, recorder).await?, None),
+                Way::Fast => self.commit_fast(parts, outside, past.above, recorder).await?,
                 Way::ThreePhase(_) => (boxed(|| self.commit_many(parts, outside, recorder)).await?, None),
             };
             match decision {
@@ -167,7 +167,8 @@ impl Transaction {
         &mut self,
         mut parts: Vec<Part>,
         outside: Vec<ReadSpan>,
-        (above, recorder): (TxnId, &Recorder),
+        above: TxnId,
+        recorder: &Recorder,
     ) -> Result<Decision> {
         let meta = self.meta();
         let locks = self.cut_locks(&mut parts);
@@ -181,7 +182,7 @@ impl Transaction {
         prepare.catalog_id = (outside.is_empty() && !self.changes_catalog).then_some(self.catalog.id);
         prepare.commit_id = above;
         let mut in_doubt = false;
-        let result = self.push_one((&route, holding), &mut prepare, &outside, (&mut in_doubt, recorder)).await;
+        let result = self.push_one(&route, holding, &mut prepare, &outside, &mut in_doubt, recorder).await;
         if matches!(result, Ok(Decision::Committed(_))) {
             self.unlocked_by_commit(&[range]);
         } else if in_doubt {
@@ -197,10 +198,12 @@ impl Transaction {
     /// copy that was not answered may still be taken.
     async fn push_one(
         &mut self,
-        (route, holding): (&Arc<Route>, Option<Holding>),
+        route: &Arc<Route>,
+        holding: Option<Holding>,
         prepare: &mut Prepare,
         outside: &Outside,
-        (in_doubt, recorder): (&mut bool, &Recorder),
+        in_doubt: &mut bool,
+        recorder: &Recorder,
     ) -> Result<Decision> {
         let conflict = |reason| Ok(Decision::Aborted(Abort::Conflict(reason)));
         let mut backoff = Backoff::new(Duration::from_micros(200), Duration::from_millis(5));
@@ -270,7 +273,8 @@ impl Transaction {
         &mut self,
         mut parts: Vec<Part>,
         outside: Vec<ReadSpan>,
-        (above, recorder): (TxnId, &Recorder),
+        above: TxnId,
+        recorder: &Recorder,
     ) -> Result<(Decision, Option<Refused>)> {
         let meta = self.meta();
         let ids = self.commit_ids(above, recorder).await?;

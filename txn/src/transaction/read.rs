@@ -60,8 +60,8 @@ impl Transaction {
             let route = self.client.router().locate(key).await?;
             let make = || vec![Read::Get { key: key.to_vec() }];
             self.note_lock(route.descriptor.id, || Span::point(key), lock);
-            let how = (lock, self.may_speculate(lock));
-            let Some(rows) = self.send_read(&route, &make, how).await? else { continue };
+            let speculative = self.may_speculate(lock);
+            let Some(rows) = self.send_read(&route, &make, lock, speculative).await? else { continue };
             self.granted(rows.range, rows.grant)?;
             self.drawn = rows.drawn.or(self.drawn);
             if let Some(newest) = rows.newest
@@ -99,7 +99,7 @@ impl Transaction {
         lock: Lock,
         columns: &Columns,
     ) -> Result<Vec<Option<Bytes>>> {
-        self.read_many(keys, lock, (columns, true)).await
+        self.read_many(keys, lock, columns, true).await
     }
 
     /// As [`Transaction::get_many_columns`] without locks, as a [`Scan`] that looks only.
@@ -107,7 +107,7 @@ impl Transaction {
     /// # Errors
     /// As [`Transaction::get`].
     pub async fn look_at_many(&mut self, keys: &[Vec<u8>], columns: &Columns) -> Result<Vec<Option<Bytes>>> {
-        self.read_many(keys, None, (columns, false)).await
+        self.read_many(keys, None, columns, false).await
     }
 
     /// Whether one look at their range finds nothing under `keys`, which ascend, nor between them. If so, the commit relies on their
@@ -121,7 +121,7 @@ impl Transaction {
         check_key(first).and(check_key(last))?;
         let span = Span::new(first.to_vec(), Span::point(last).end);
         let look = Scan { looks_only: true, ..Scan::all(span.clone()) };
-        let stored = self.scan_range(&span, Some(1), (&look, &None)).await?;
+        let stored = self.scan_range(&span, Some(1), &look, &None).await?;
         if !stored.is_some_and(|(covered, pairs)| covered == span && pairs.is_empty()) {
             return Ok(false);
         }
@@ -150,7 +150,8 @@ impl Transaction {
         &mut self,
         keys: &[Vec<u8>],
         lock: Lock,
-        (columns, holds): (&Columns, bool),
+        columns: &Columns,
+        holds: bool,
     ) -> Result<Vec<Option<Bytes>>> {
         self.check_open()?;
         self.make_room().await?;
@@ -214,7 +215,7 @@ impl Transaction {
         let this = &*self;
         let reads = by_range.into_values().map(|(route, asked)| async move {
             let make = || asked.iter().map(|&at| Read::Get { key: keys[at].clone() }).collect();
-            let rows = this.send_read(&route, &make, (lock, false)).await?;
+            let rows = this.send_read(&route, &make, lock, false).await?;
             Ok::<_, Error>((asked, rows))
         });
         let (mut found, mut moved) = (Vec::new(), Vec::new());
@@ -257,7 +258,7 @@ impl Transaction {
         while rest.start < rest.end {
             let left = limit.map(|limit| limit - pairs.len());
             let wanted = left.map(|left| left.saturating_add(hidden));
-            let Some((covered, stored)) = self.scan_range(&rest, wanted, (&scan, columns)).await? else { continue };
+            let Some((covered, stored)) = self.scan_range(&rest, wanted, &scan, columns).await? else { continue };
             let count = stored.len();
             let (mut merged, covered) = self.overlay.merge(covered, scan.reverse, stored)?;
             if !self.overlay.spilled.is_empty() {
@@ -288,7 +289,8 @@ impl Transaction {
         &mut self,
         rest: &Span,
         left: Option<usize>,
-        (scan, columns): (&Scan, &Columns),
+        scan: &Scan,
+        columns: &Columns,
     ) -> Result<Option<(Span, Vec<(Blob, Blob)>)>> {
         let router = self.client.router();
         let route =
@@ -297,7 +299,7 @@ impl Transaction {
         let limit = left.map_or(0, |left| left.saturating_add(self.overlay.deletes_in(&part)) as u64);
         let make = || vec![Read::Scan { span: part.clone(), limit, reverse: scan.reverse }];
         self.note_lock(route.descriptor.id, || part.clone(), scan.lock);
-        let Some(rows) = self.send_read(&route, &make, (scan.lock, false)).await? else { return Ok(None) };
+        let Some(rows) = self.send_read(&route, &make, scan.lock, false).await? else { return Ok(None) };
         self.granted(rows.range, rows.grant)?;
         self.drawn = rows.drawn.or(self.drawn);
         if let Some(newest) = rows.newest
@@ -321,7 +323,8 @@ impl Transaction {
         &self,
         route: &Arc<Route>,
         make: &(dyn Fn() -> Vec<Read> + Sync),
-        (lock, speculative): (Lock, bool),
+        lock: Lock,
+        speculative: bool,
     ) -> Result<Option<Rows>> {
         let meta = self.meta();
         let router = self.client.router();

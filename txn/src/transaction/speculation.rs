@@ -53,7 +53,7 @@ impl Transaction {
         while let Some(speculated) = &self.speculated {
             let route = self.client.router().locate(&speculated.key).await?;
             let make = || vec![Read::Get { key: speculated.key.clone() }];
-            let Some(rows) = self.send_read(&route, &make, (None, false)).await? else { continue };
+            let Some(rows) = self.send_read(&route, &make, None, false).await? else { continue };
             if rows.results != [ReadResult::Value(speculated.value.clone().map(Blob))] {
                 return Err(Error::Retry(RetryReason::ReadConflict));
             }

@@ -15,7 +15,8 @@ impl Planner {
     pub(super) fn aggregate(
         &mut self,
         input: Rel,
-        (groups, sets): (Vec<(Col, Expr)>, Vec<Vec<usize>>),
+        groups: Vec<(Col, Expr)>,
+        sets: Vec<Vec<usize>>,
         aggregates: Vec<(Col, AggregateCall)>,
         conjuncts: Vec<Expr>,
         want: &Want,

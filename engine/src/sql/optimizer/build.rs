@@ -174,10 +174,10 @@ impl Planner {
             Rel::Extend { input, columns } => self.extend(*input, columns, conjuncts, want),
             Rel::ExtendSet { input, functions } => self.extend_set(*input, functions, conjuncts, want),
             Rel::Aggregate { input, groups, aggregates, sets } => {
-                self.aggregate(*input, (groups, sets), aggregates, conjuncts, want)
+                self.aggregate(*input, groups, sets, aggregates, conjuncts, want)
             }
             Rel::Sort { input, keys } => self.sort(*input, keys, conjuncts, want),
-            Rel::Limit { input, limit, offset, ties } => self.limit(*input, (limit, offset), ties, conjuncts, want),
+            Rel::Limit { input, limit, offset, ties } => self.limit(*input, limit, offset, ties, conjuncts, want),
             Rel::Distinct { input, columns, on } => self.distinct(*input, columns, on, conjuncts, want),
             Rel::SetOp { operation, all, left, right, columns } => {
                 let built = self.set_op(operation, all, *left, *right, columns)?;

@@ -14,7 +14,8 @@ impl Planner {
     pub(super) fn limit(
         &mut self,
         input: Rel,
-        (limit, offset): (Option<Expr>, Option<Expr>),
+        limit: Option<Expr>,
+        offset: Option<Expr>,
         ties: Vec<SortKey>,
         conjuncts: Vec<Expr>,
         want: &Want,

@@ -56,7 +56,7 @@ pub async fn keep_out(context: &mut Context<'_>, table: &Table) -> Result<()> {
         if is_quick(context, table).await? {
             return Ok(());
         }
-        close(context.client, table.id, (LockWait::Wait, true)).await?;
+        close(context.client, table.id, LockWait::Wait, true).await?;
         return Err(TxnError::Retry(RetryReason::Aborted).into());
     }
     let lock = Some((LockMode::Update, LockWait::Wait));
@@ -83,7 +83,7 @@ async fn has_few_rows(context: &mut Context<'_>, table: &Table) -> Result<bool> 
 pub fn open_again(context: &Context<'_>, table: TableId) {
     let client = context.client.clone();
     let opening = async move {
-        if let Err(error) = close(&client, table, (LockWait::Wait, false)).await {
+        if let Err(error) = close(&client, table, LockWait::Wait, false).await {
             tracing::debug!(%table, %error, "a closed table is left to those who want to write to it");
         }
     };
@@ -92,13 +92,13 @@ pub fn open_again(context: &Context<'_>, table: TableId) {
 
 /// Opens a closed table that no transaction is changing.
 pub async fn open_abandoned(client: &Client, table: TableId) -> Result<()> {
-    match close(client, table, (LockWait::NoWait, false)).await {
+    match close(client, table, LockWait::NoWait, false).await {
         Err(error) if error.is(SqlState::LOCK_NOT_AVAILABLE) => Ok(()),
         other => other,
     }
 }
 
-async fn close(client: &Client, id: TableId, (wait, closed): (LockWait, bool)) -> Result<()> {
+async fn close(client: &Client, id: TableId, wait: LockWait, closed: bool) -> Result<()> {
     change_table(client, id, wait, |table| {
         table.closed = closed;
         Ok(())

@@ -108,7 +108,7 @@ pub async fn rights(
         } else if let Some((_, name)) = foreign.each().next() {
             return wrong_grant(format!("invalid privilege type {name} for table"));
         }
-        let ownership = changed(writer, grant, &wanted, (class, id), &grantees)?;
+        let ownership = changed(writer, grant, &wanted, class, id, &grantees)?;
         writer.put_ownership(class, id, ownership).await?;
     }
     Ok(())
@@ -119,7 +119,8 @@ fn changed(
     writer: &Writer<'_, '_>,
     grant: &Grant,
     wanted: &Wanted,
-    (class, id): (ObjectClass, u32),
+    class: ObjectClass,
+    id: u32,
     grantees: &[RoleId],
 ) -> Result<Ownership> {
     let mut ownership = writer.ownership(class, id);
