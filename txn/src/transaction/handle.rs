@@ -184,6 +184,11 @@ impl Transaction {
         self.locked_rows < MANY_LOCKS || !is_validated || self.is_again()
     }
 
+    /// Whether anything has been written.
+    pub fn has_writes(&self) -> bool {
+        !self.overlay.is_empty()
+    }
+
     /// Records the session and statement that `quorate.locks` shows for this transaction.
     pub fn works_on(&mut self, job: Arc<Job>) {
         self.client.open().works_on(self.first, job);
