@@ -123,6 +123,11 @@ impl Actor {
     pub fn owns(&self, view: &CatalogView, class: ObjectClass, id: u32) -> bool {
         self.holds(view.owner(class, id))
     }
+
+    /// Whether it may see what other sessions do.
+    pub fn sees_others(&self) -> bool {
+        self.holds(READ_ALL_STATS)
+    }
 }
 
 impl Ownership {
