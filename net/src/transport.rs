@@ -219,7 +219,6 @@ pub enum NetError {
     Bind {
         /// The address.
         address: SocketAddr,
-        /// Why.
         source: std::io::Error,
     },
     /// This node's own certificate or key does not work.

@@ -1,6 +1,7 @@
 //! The rules of the house as data: which module may use which, and what every file must have.
 
 mod patterns;
+mod prose;
 
 use std::fmt;
 use std::fs;
@@ -66,6 +67,8 @@ pub fn findings(root: &Path) -> std::io::Result<Vec<Finding>> {
             let text = fs::read_to_string(&file)?;
             let name = file.strip_prefix(root).unwrap_or(&file).to_path_buf();
             check_head(&name, &text, &mut found);
+            prose::check_comments(&name, &text, &mut found);
+            prose::check_mapped(root, &name, &mut found)?;
             if is_test(&name) {
                 continue;
             }
@@ -75,6 +78,7 @@ pub fn findings(root: &Path) -> std::io::Result<Vec<Finding>> {
         }
         check_invariants(root, folder, &mut found)?;
     }
+    prose::check_pages(root, &mut found)?;
     found.sort();
     Ok(found)
 }

@@ -13,8 +13,7 @@ fn the_house_is_tidy() {
     assert!(found.is_empty(), "{}", lines.join("\n"));
 }
 
-#[test]
-fn a_broken_rule_is_found() {
+fn tidy_workspace() -> tempfile::TempDir {
     let root = tempfile::tempdir().unwrap();
     for folder in ["net", "storage", "txn", "engine", "benches", "shell", "tests"] {
         let src = root.path().join(folder).join("src");
@@ -22,6 +21,13 @@ fn a_broken_rule_is_found() {
         let head = "//! Head.\n//! Invariant: a.\n//! Invariant: b.\n//! Invariant: c.\n";
         std::fs::write(src.join("lib.rs"), head).unwrap();
     }
+    std::fs::create_dir(root.path().join("docs")).unwrap();
+    root
+}
+
+#[test]
+fn a_broken_rule_is_found() {
+    let root = tidy_workspace();
     std::fs::write(root.path().join("txn/src/mvcc.rs"), "//! Head.\nuse crate::router::Router;\n").unwrap();
     std::fs::write(root.path().join("storage/src/keys.rs"), "use quorate_txn::TxnId;\n").unwrap();
     let binder = root.path().join("engine/src/sql/binder");
@@ -33,4 +39,18 @@ fn a_broken_rule_is_found() {
     let keys = PathBuf::from("storage/src/keys.rs");
     let insert = PathBuf::from("engine/src/sql/binder/insert.rs");
     assert_eq!(places, [(insert, 3), (keys.clone(), 1), (keys, 1), (PathBuf::from("txn/src/mvcc.rs"), 2)]);
+}
+
+#[test]
+fn vague_comments_and_stale_references_are_found() {
+    let root = tidy_workspace();
+    std::fs::create_dir(root.path().join("storage/src/store")).unwrap();
+    let write = |file: &str, text: &str| std::fs::write(root.path().join(file), text).unwrap();
+    write("docs/a.md", "[a](a.md#top) `net/src/lib.rs`\n[b](b.md)\n`net/src/gone.rs`\n");
+    write("storage/src/store/mod.rs", "//! Has old.rs.\n");
+    write("storage/src/store/old.rs", "//! Head.\n\n/// A sentence that\n/// wraps.\nconst ROLE: &str = \"nobody\";\n");
+    write("storage/src/store/new.rs", "//! Whoever leads.\n\n/// Which.\nstruct Id;\n");
+    let found = findings(root.path()).unwrap();
+    let places: Vec<_> = found.iter().map(|it| (it.file.file_name().unwrap().to_str().unwrap(), it.line)).collect();
+    assert_eq!(places, [("a.md", 2), ("a.md", 3), ("mod.rs", 1), ("new.rs", 1), ("new.rs", 3)]);
 }

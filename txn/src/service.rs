@@ -1,4 +1,4 @@
-//! Services of fixed ranges: a gateway asks whoever leads the range.
+//! Services of fixed ranges: a gateway asks the range's leader.
 //!
 //! The oracle (r2) and the directory (r1) are not transactional: their leader answers from memory or from its engine.
 //! Their ranges are known by id, so finding the leader needs no directory, or a cold start would be circular:
@@ -38,7 +38,7 @@ pub mod kind {
     pub const JOBS: u16 = 0x0210;
     /// The leader of r2 asks whether a replica is still in its term: a [`crate::oracle::Witness`]; answered by a `bool`.
     pub const TERM: u16 = 0x0206;
-    /// A node tells who waits for locks: a [`crate::deadlock::Report`].
+    /// A node reports its lock waits: a [`crate::deadlock::Report`].
     pub const WAITS: u16 = 0x0207;
     /// Several encoded [`crate::api::RangeRequest`]s; answered by their replies, in order.
     pub const RANGES: u16 = 0x0211;
@@ -104,7 +104,7 @@ impl std::fmt::Debug for Peers {
 }
 
 impl Peers {
-    /// Whether this node was closed or its store failed: nobody waits for an answer any more.
+    /// Whether this node was closed or its store failed, so that retries are pointless.
     pub fn is_over(&self) -> bool {
         self.tasks.is_closed() || self.store.failure().is_some()
     }

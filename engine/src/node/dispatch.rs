@@ -1,4 +1,4 @@
-//! What other nodes send to this one: Raft envelopes to the store, calls to the transaction layer, images.
+//! Dispatches incoming messages: Raft envelopes to the store, calls to the transaction layer, images.
 
 use super::members::Members;
 use super::placement::Order;

@@ -4,8 +4,9 @@
 //!   live ──no connection──► suspect ──for dead_node_timeout──► dead ──connects──► live
 //!     └─ decommission ─► leaving ─ remove ─► gone: its connections are refused
 //! ```
-//! Each node measures the silence of the others itself, from when it began to look. So a restart makes no node dead too soon,
-//! and a new planner does not begin to count anew. The timer only starts a replacement: the ranges decide who is in them.
+//! Each node measures the silence of the others itself, from when it began to look. So a restart makes no node dead too
+//! soon, and a new planner does not begin to count anew. The timer only starts a replacement: each range changes its own
+//! membership.
 
 use super::ClusterSettings;
 use super::placement::{Locality, NodeState};

@@ -1,4 +1,4 @@
-//! Who belongs to the cluster: join tokens, admission of nodes, the address book.
+//! Cluster membership: join tokens, admission of nodes, the address book.
 //!
 //! ```text
 //!   token create   random id and secret; TokenRecord with the secret's hash          one transaction

@@ -136,7 +136,7 @@ impl Node {
         self.inner.id.0
     }
 
-    /// The cluster's name for people; none if the node is alone without a network.
+    /// The cluster's display name; none if the node is alone without a network.
     #[must_use]
     pub fn cluster_name(&self) -> Option<&str> {
         self.inner.cluster_name.as_deref()

@@ -1,4 +1,4 @@
-//! What a node is started with.
+//! The options of a node.
 
 use super::settings::Values;
 use super::storage::Cluster;

@@ -74,7 +74,7 @@ pub(crate) struct ReleaseRecord {
     pub(crate) known: u16,
     /// The version that its directory requires of a release that opens it.
     pub(crate) noted: u16,
-    /// Its name for people.
+    /// Its display name.
     pub(crate) release: String,
 }
 

@@ -22,7 +22,7 @@ use std::sync::Arc;
 
 /// What a simulated node stands on.
 pub struct Simulated {
-    /// Who it is: node 1, or one that was enrolled ([`Node::enrol`]).
+    /// Its id: node 1, or one that was enrolled ([`Node::enrol`]).
     pub node: u64,
     /// Whether it founds the cluster: node 1, until its first start was successful.
     pub founds: bool,

@@ -40,7 +40,7 @@ use tokio_util::sync::CancellationToken;
 /// The node that creates a cluster.
 pub(super) const FIRST_NODE: NodeId = NodeId(1);
 
-/// What a node is built on, once it is known who it is.
+/// The parts that a node is built from, once its id is known.
 pub(super) struct Ground {
     pub(super) opened: storage::Opened,
     pub(super) id: NodeId,

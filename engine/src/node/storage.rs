@@ -39,7 +39,7 @@ const ENDING: Duration = Duration::from_secs(2);
 /// What a node must know of its cluster before it has found a majority of it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Cluster {
-    /// Its name for people.
+    /// Its display name.
     pub(super) name: Option<String>,
     /// Where this node listened last.
     pub(super) listened: Option<SocketAddr>,
@@ -47,7 +47,7 @@ pub(super) struct Cluster {
     pub(super) members: Vec<(u64, Vec<SocketAddr>)>,
 }
 
-/// What was opened, and what it says about the node.
+/// The opened storage, and the facts about the node that it records.
 pub(super) struct Opened {
     pub(super) engine: Arc<dyn Engine>,
     pub(super) log: Arc<dyn LogStore>,

@@ -69,8 +69,7 @@ pub(super) async fn directory(node: Weak<Inner>) {
     }
 }
 
-/// Tells replicas that stay without a leader or a vote who the members of their ranges are by now: all members that they
-/// knew may be gone.
+/// Sends the current membership to replicas that stay without a leader or a vote: all members that they knew may be gone.
 pub(super) async fn orphans(node: Weak<Inner>) {
     let mut before = BTreeSet::new();
     while let Some(inner) = node.upgrade() {

@@ -25,7 +25,7 @@ fn fakes() -> bool {
     runs("faketime", &["-m", "-f", "+10s", "true"])
 }
 
-/// Takes away what processes have left behind that were killed under faketime: it fails in whoever gets their number.
+/// Removes the files of processes that were killed under faketime: they make it fail in a later process with the same id.
 fn sweep() {
     for entry in std::fs::read_dir("/dev/shm").into_iter().flatten().flatten() {
         let name = entry.file_name().into_string().unwrap_or_default();

@@ -149,8 +149,8 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
         Ok(())
     }
 
-    /// Does the engine's own work of one kind on this thread until [`Engine::end_service`]. An engine whose work nobody does
-    /// does it while it is written.
+    /// Does the engine's own work of one kind on this thread until [`Engine::end_service`]. Without a background worker,
+    /// the engine does this work during writes.
     fn serve(&self, _duty: Duty) {}
 
     /// Lets the threads in [`Engine::serve`] return soon.

@@ -239,7 +239,7 @@ impl Applier {
         Ok(change)
     }
 
-    /// Writes the batch, publishes what it changed, then answers who waits for it.
+    /// Writes the batch, publishes what it changed, then answers the proposers.
     pub(super) fn flush(&mut self) -> Result<(), Error> {
         let mut batch = std::mem::take(&mut self.batch);
         let applied: Vec<(RangeId, u64)> = batch.ranges.iter().map(|(range, at)| (*range, at.index)).collect();

@@ -7,11 +7,11 @@
 //!                 └──────Results────────┴──────────────────────┘
 //! ```
 //! In a simulation an append to the log returns at once, but what depends on its durability is held back until the
-//! simulated disk says that it is done. If the node dies meanwhile, the disk decides what of the append is found again.
-//! The events channel is bounded, the tasks channel is not: the apply loop may block on the raft loop, never the other
-//! way round. Both are the standard library's. When the receiver of the events goes, it drops what is queued, so whoever
-//! waits for an answer learns that none will come; and who waits for work sleeps at once, where crossbeam's channel
-//! yields the processor a few times first, which others need.
+//! simulated disk says that it is done. If the node dies meanwhile, the disk decides what of the append is found again. The
+//! events channel is bounded, the tasks channel is not: the apply loop may block on the raft loop, never the other way
+//! round. Both are the standard library's. Dropping the receiver drops the queued events, so waiting callers learn that no
+//! answer will come. An idle receiver sleeps at once, whereas crossbeam's channel first yields a few times and so takes
+//! processor time from other threads.
 
 use super::event::{ApplyTask, EffectSink, Effects, Event, Notice};
 use super::message::RaftMessage;
@@ -26,7 +26,7 @@ use tokio::sync::Notify;
 /// Events taken in before they are processed together.
 const BATCH: usize = 4096;
 
-/// [Siblings](super::Siblings) are a message away: who is later than this is not on the way.
+/// How long to wait for [siblings](super::Siblings), which are one message away if they come at all.
 const LONGEST_WAY: Duration = Duration::from_millis(1);
 
 /// Where a store's events arrive.

@@ -114,7 +114,7 @@ pub struct Participant {
     since: Instant,
     /// Which node's transactions come here. Held for a count or a copy.
     usage: Mutex<Usage>,
-    /// Told when somebody waits to write what a decided attempt holds.
+    /// Notified when a request waits to write what a decided attempt holds.
     pub(super) wanted: Notify,
     /// See [`State`] for what it guards and how long it is held.
     pub(super) state: Mutex<State>,
@@ -154,7 +154,7 @@ impl Participant {
         Box::new(Reply::NotLeader { leader: None, maybe_applied: false })
     }
 
-    /// Who can take values apart.
+    /// Compares values by column.
     pub(super) fn compare(&self) -> &dyn Compare {
         self.seams.compare.get().map_or(&Whole, |compare| compare.as_ref())
     }
@@ -182,7 +182,7 @@ impl Participant {
         self.ready.store(true, Ordering::Release);
     }
 
-    /// The term is over: nothing is answered any more, and whoever waits is told so.
+    /// The term is over: nothing is answered any more, and waiting requests fail.
     pub fn step_down(&self) {
         self.stopped.store(true, Ordering::Release);
         self.state.lock().stop();

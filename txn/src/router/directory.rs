@@ -45,7 +45,6 @@ pub enum DirectoryRequest {
 pub enum DirectoryReply {
     /// Descriptors found.
     Found(Vec<RangeDescriptor>),
-    /// Noted.
     Updated,
     /// The id.
     NewRange(RangeId),

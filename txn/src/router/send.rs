@@ -31,7 +31,7 @@ const ANNOUNCING: Duration = Duration::from_secs(1);
 /// have to catch up first.
 const MOST_MISMATCHES: usize = 3;
 
-/// Refusals in a row after which somebody else is asked where the range is: all its replicas may have moved.
+/// Refusals in a row after which the range is looked up again: all its replicas may have moved.
 const MOST_REFUSALS: usize = 8;
 /// How long the directory may take to say so.
 const ASKING: Duration = Duration::from_secs(1);
@@ -282,7 +282,7 @@ impl Router {
         None
     }
 
-    /// Whether something else is known by now of a range that nobody seems to lead, here or by the directory.
+    /// Whether this node or the directory has newer information on a range that seems to have no leader.
     async fn is_outdated(&self, route: &Arc<Route>) -> bool {
         let start = &route.descriptor.span.start;
         if let Some(view) = self.peers.store.view(route.descriptor.id) {
@@ -296,7 +296,7 @@ impl Router {
         !self.cache.read().holding(start).is_some_and(|known| Arc::ptr_eq(known, route))
     }
 
-    /// Whom to ask when this node does not serve the range.
+    /// The node to ask when this node does not serve the range.
     pub(super) fn target(&self, route: &Route, count: usize) -> Option<NodeId> {
         if count < 2 {
             match self.peers.store.view(route.descriptor.id).map(|view| view.role) {

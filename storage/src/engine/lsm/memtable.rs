@@ -3,7 +3,7 @@
 //! ```text
 //!   key   versions, oldest first                      open views: 12
 //!   a     9 "x" | 20 "y"          9 stays for view 12, and until batch 20 is published
-//!   b     14 "u" | 17 deleted     when 18 replaces 17, nobody needs 14 any more
+//!   b     14 "u" | 17 deleted     when 18 replaces 17, no reader needs 14 any more
 //! ```
 //! A key keeps its newest version, the one that readers see while the next batch is being written, and those that open views
 //! need: memory and scans do not grow with what was overwritten. A reader without a view may come too late for its

@@ -5,9 +5,9 @@
 //!              64 MiB written     flush                                        one fsync: now it is durable
 //!   tables ─► levels 1 .. 6       compaction, a few tables at a time
 //! ```
-//! The Raft log is the redo log. What a crash leaves is what the newest edit names: the state after one batch, of all
-//! keyspaces together, with the applied positions that belong to it. [`Engine::settled`] shows it: only what it holds may be
-//! cut from the log.
+//! The Raft log is the redo log. A crash leaves the tables of the newest edit: the state after one batch, of all keyspaces
+//! together, with the applied positions that belong to it. [`Engine::settled`] shows it: only what it holds may be cut from
+//! the log.
 //!
 //! | file | what it does |
 //! |---|---|

@@ -294,7 +294,7 @@ impl World {
         leaders.max_by_key(|(_, view)| view.term).map(|(id, _)| id)
     }
 
-    /// Ticks until somebody reachable leads `range`.
+    /// Ticks until a reachable node leads `range`.
     pub fn elect(&mut self, range: RangeId) -> NodeId {
         for _ in 0..400 {
             self.settle();
@@ -325,7 +325,7 @@ impl World {
         answer.try_recv().unwrap()
     }
 
-    /// Writes at whoever leads; the write must succeed.
+    /// Writes at the current leader; the write must succeed.
     pub fn write(&mut self, range: RangeId, ops: Vec<Op>) {
         let leader = self.elect(range);
         let command = self.command(leader, range, ops);
