@@ -72,6 +72,7 @@ QUERY PLAN
 Project
   ->  Seq Scan on made
         Filter: (a = $1)
+        At Leaseholders: filter (if the scan is long)
 EXPLAIN
 
 EXPLAIN (VERBOSE, COSTS OFF, FORMAT JSON) EXECUTE by_a(1)
@@ -87,7 +88,8 @@ QUERY PLAN
           "Node Type": "Seq Scan",
           "Relation Name": "made",
           "Alias": "made",
-          "Filter": "(a = $1)"
+          "Filter": "(a = $1)",
+          "At Leaseholders": "filter (if the scan is long)"
         }
       ]
     }
@@ -136,7 +138,8 @@ QUERY PLAN
                   "Node Type": "Seq Scan",
                   "Relation Name": "made",
                   "Alias": "made",
-                  "Filter": "(a IS NOT NULL)"
+                  "Filter": "(a IS NOT NULL)",
+                  "At Leaseholders": "filter, aggregate"
                 }
               ]
             }
