@@ -192,7 +192,7 @@ impl Connection {
     /// Gives up what is left of a portal. An error of it concerns rows that the client no longer wants.
     pub(super) async fn close_portal(&mut self, progress: Progress) {
         if let Progress::Running(execution) = progress
-            && let Err(error) = self.session.close(execution).await
+            && let Err(error) = self.session.close(*execution).await
         {
             tracing::debug!(%error, "closing a portal failed");
         }

@@ -197,7 +197,7 @@ impl Connection {
         let (execution, resumed) = match run.progress {
             Progress::Running(execution) => {
                 self.session.forget_cancel();
-                (execution, true)
+                (*execution, true)
             }
             Progress::Done(tag) => {
                 self.finish(run.name, &tag, Some(0));
@@ -249,7 +249,7 @@ impl Connection {
         // A limit that is reached suspends, even if no row is left.
         if !done || sent > 0 && sent == rows.max_rows {
             self.bare(Bare::PortalSuspended);
-            self.put_back(rows.name, Progress::Running(execution));
+            self.put_back(rows.name, Progress::Running(Box::new(execution)));
             return Ok(Ok(()));
         }
         self.send_notices()?;

@@ -60,7 +60,7 @@ pub(super) enum Progress {
     /// Bound, not executed.
     Bound(Vec<Value>),
     /// Executed; rows are left.
-    Running(Execution),
+    Running(Box<Execution>),
     /// Executed to its end, with this tag.
     Done(CommandTag),
     /// Being executed, or an error ended it.

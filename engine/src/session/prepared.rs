@@ -347,7 +347,7 @@ impl Session {
             Err(error) => Err(error),
         };
         if !was_open {
-            self.abandon().await;
+            Box::pin(self.abandon()).await;
         }
         result
     }
