@@ -58,7 +58,7 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "reduction-unnoted",
         what: "a scan that the leaseholders aggregate does not enter the read set",
         workload: "skew",
-        seed: Some(0),
+        seed: Some(1),
         within: Some(200),
     },
     Mutation {

@@ -43,8 +43,9 @@ async fn rows_and_errors_are_those_of_a_plain_scan() {
         let plan = answer(&mut session, &format!("explain {sql}")).await;
         let pushed = plan.lines().find_map(|line| line.trim().strip_prefix("At Leaseholders: "));
         assert_eq!(pushed.unwrap_or_default(), *expected, "{sql}\n{plan}");
-        let plain = format!("with w as materialized (select * from t) {}", sql.replace("from t", "from w"));
-        let plain = answer(&mut session, plain.trim_end_matches(" for update")).await;
+        let plain = sql.replace("from t", "from (select * from t limit 10000) t").replace(" for update", "");
+        assert!(!answer(&mut session, &format!("explain {plain}")).await.contains("At Leaseholders"), "{plain}");
+        let plain = answer(&mut session, &plain).await;
         assert_eq!(answer(&mut session, sql).await, plain, "{sql}");
     }
     node.shutdown().await.unwrap();
