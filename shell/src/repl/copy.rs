@@ -22,6 +22,8 @@ pub(super) struct CopyData<'a> {
     origin: Origin<'a>,
     /// A line that was taken from the origin to look at it.
     first: Option<Vec<u8>>,
+    /// Whether empty lines at the end are left out.
+    trims_end: bool,
     lines: usize,
     ended: bool,
 }
@@ -37,7 +39,7 @@ pub(super) enum Origin<'a> {
 
 impl<'a> CopyData<'a> {
     pub(super) fn new(origin: Origin<'a>) -> CopyData<'a> {
-        CopyData { origin, first: None, lines: 0, ended: false }
+        CopyData { origin, first: None, trims_end: false, lines: 0, ended: false }
     }
 
     /// The data of a statement that stands in this script.
@@ -49,6 +51,10 @@ impl<'a> CopyData<'a> {
         CopyData { first: Some(line.into_bytes()), ..self }
     }
 
+    pub(super) fn trimming_end(self, trims_end: bool) -> CopyData<'a> {
+        CopyData { trims_end, ..self }
+    }
+
     /// Passes over what a failed COPY has left of its lines in a script.
     pub(super) fn skip(&mut self) -> Result<(), SqlError> {
         while let (Origin::Script(script), false) = (&mut self.origin, self.ended) {
@@ -58,8 +64,9 @@ impl<'a> CopyData<'a> {
     }
 
     fn piece(&mut self, encoding: Encoding, keyboard: &mut Keyboard) -> Result<Vec<u8>, SqlError> {
-        let mut piece = Vec::new();
-        while piece.len() < PIECE && !self.ended {
+        // Bytes up to the last line that is sure to be sent; the empty ones after it may turn out to be the end.
+        let (mut piece, mut sure) = (Vec::new(), 0);
+        while sure < PIECE && piece.len() - sure < PIECE && !self.ended {
             let line = match (self.first.take(), &mut self.origin) {
                 (Some(first), _) => first,
                 (None, Origin::Script(script)) => script.copy_line(encoding)?,
@@ -71,7 +78,13 @@ impl<'a> CopyData<'a> {
             };
             self.ended = line.is_empty();
             self.lines += usize::from(!self.ended);
-            piece.extend(line);
+            piece.extend_from_slice(&line);
+            if !self.trims_end || !line.trim_ascii().is_empty() {
+                sure = piece.len();
+            }
+        }
+        if self.ended {
+            piece.truncate(sure);
         }
         keyboard.check().map(|()| piece)
     }

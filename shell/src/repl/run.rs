@@ -142,7 +142,7 @@ impl Shell {
         self.session()?;
         if let Err(error) = self.drive(sql, out, copy) {
             self.note_failure(&error, sql);
-            return Err(SqlError { statement: Some(sql.to_owned()), ..error });
+            return Err(SqlError { statement: Some(sql.to_owned()), ..with_invisible_cause(error, sql) });
         }
         self.unknown = false;
         self.note_change(sql);
@@ -295,6 +295,16 @@ pub(super) async fn interruptible<T>(
     };
     interrupts.abort();
     done
+}
+
+/// Text from web pages and word processors has characters that look like space, or like nothing, and are part of a word in SQL.
+fn with_invisible_cause(error: SqlError, sql: &str) -> SqlError {
+    let blamed =
+        error.span.and_then(|(start, _)| sql.get(start..)?.split_ascii_whitespace().next()).unwrap_or_default();
+    match blamed.chars().find(|c| matches!(c, '\u{a0}' | '\u{200b}' | '\u{202f}' | '\u{feff}')) {
+        Some(c) => error.with_hint(format!("The text has the invisible character U+{:04X} here.", u32::from(c))),
+        None => error,
+    }
 }
 
 pub(super) fn left_behind() -> SqlError {

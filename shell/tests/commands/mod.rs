@@ -28,6 +28,7 @@ fn a_command_that_fails_ends_the_script() {
         ("\\set AUTOCOMMIT off", "not supported"),
         ("\\copy t", "from|to FILE"),
         ("\\e", "at the prompt only"),
+        ("select\u{a0}1;", "invisible character U+00A0"),
         (".dump nope", "no table or sequence matches nope"),
     ] {
         let ran = pipe(["sql"], &format!("{script}\nselect 1;"));

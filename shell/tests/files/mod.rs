@@ -91,7 +91,7 @@ fn an_export_replaces_its_file_only_if_the_query_runs() {
 #[test]
 fn import_finds_delimiter_and_header() {
     let files = [
-        "N;Name\n1;a,b\n",
+        "N;Name\n1;a,b\n\n \n",
         "sep=|\nc;d|2\n",
         "name,count\ne,3\n",
         "Title\nId\t\"x\"\");\"\n4\tf\n",

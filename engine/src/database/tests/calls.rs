@@ -57,6 +57,7 @@ async fn copy_reads_saved_files_or_names_the_cause() {
         ("CSV", &b"\xe9,\x80\n"[..], "ENCODING 'WIN1252'"),
         ("CSV HEADER", b"\xff\xfea\0,\0b\0", "in UTF-16"),
         ("CSV ENCODING 'latin1'", b"\xef\xbb\xbfa,b", "in Unicode"),
+        ("CSV", b"\\. \n", "no spaces around it"),
         ("CSV", b"a;b\n", "DELIMITER ';'"),
         ("CSV", b"a,b\n\n", "The line is empty"),
     ] {

@@ -48,7 +48,9 @@ pub(super) fn run(shell: &mut Shell, args: &[&str]) -> Result<(), SqlError> {
         header.is_some(),
         literal(&char::from(delimiter).to_string()),
     );
-    let done = shell.statement(&sql, false, CopyData::new(Origin::File(source)).starting_with(first));
+    // With one column, an empty line is a NULL.
+    let data = CopyData::new(Origin::File(source)).starting_with(first).trimming_end(names.len() > 1);
+    let done = shell.statement(&sql, false, data);
     done.map_err(|error| explained(error, skipped))?;
     if let Some(create) = create.filter(|_| !shell.options.quiet) {
         shell.tell(&format!("NOTICE:  the table is new: {}", create.trim_end()));

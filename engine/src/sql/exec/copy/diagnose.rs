@@ -35,6 +35,9 @@ pub fn with_cause(error: Error, line: &[u8], layout: &Layout, columns: usize) ->
     if line.trim_ascii().is_empty() {
         return error.with_hint("The line is empty, and COPY takes every line for a row.");
     }
+    if line.trim_ascii() == b"\\." {
+        return error.with_hint("The end marker \\. must have no spaces around it.");
+    }
     let fits = |delimiter: u8| {
         let other = Layout { delimiter, encoding: layout.encoding, ..Layout::csv() };
         delimiter != layout.delimiter && csv::split(line, &other).is_ok_and(|fields| fields.len() == columns)

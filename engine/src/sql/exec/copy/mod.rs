@@ -149,6 +149,7 @@ impl Decoder {
         let fields = if self.layout.csv { csv::split(line, &self.layout) } else { text::split(line, &self.layout) };
         let fields = fields.and_then(|fields| match is_header {
             true => self.check_header(fields).map(|()| None),
+            false if self.names.is_empty() && line.is_empty() => Ok(Some(Vec::new())),
             false => self.complete(fields).map(Some),
         });
         match fields {
