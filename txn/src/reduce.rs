@@ -21,7 +21,7 @@ pub trait Reduction: Send {
     /// Takes the next pair in key order; `None` declines the piece.
     fn add(&mut self, key: &[u8], value: &[u8]) -> Option<()>;
 
-    /// Whether the output is large enough to be sent. The rest of the current page is still added.
+    /// Whether the output is large enough to be sent. It is asked only every few pairs.
     fn is_full(&self) -> bool;
 
     /// The output; `None` declines the piece.

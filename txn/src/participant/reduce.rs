@@ -1,4 +1,4 @@
-//! One piece of a reduced scan ([`crate::reduce`]): pages of a plain scan, with a turn for other tasks after each.
+//! One piece of a reduced scan ([`crate::reduce`]): pages of a plain scan, with turns for other tasks in between.
 
 use super::service::{Halt, Participant};
 use crate::api::{Read, ReadResult, Reply, TxnMeta};
@@ -7,10 +7,14 @@ use quorate_storage::store::ReplicaView;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Pairs that are read and reduced without giving way.
+/// Pairs that are read at a time.
 const PAGE_PAIRS: u64 = 4_096;
-/// Pages of a piece: the most work that is left when a gateway on another node goes away.
-const PIECE_PAGES: usize = 16;
+/// Pairs that are reduced between two looks at the clock: a program may be long.
+const STEP_PAIRS: usize = 64;
+/// How long a piece keeps its thread, which may be one of the network's.
+const SLICE: Duration = Duration::from_micros(500);
+/// Pairs of a piece: the most work that is left when a gateway on another node goes away.
+const PIECE_PAIRS: u64 = 16 * PAGE_PAIRS;
 /// A piece on a slow node ends early, far from the deadline of its call.
 const PIECE_TIME: Duration = Duration::from_millis(100);
 
@@ -25,24 +29,28 @@ impl Participant {
     ) -> Result<Reply, Halt> {
         let declined = || Box::new(Reply::Declined);
         let mut reduction = self.seams.reduce.get().and_then(|reduce| reduce.begin(program)).ok_or_else(declined)?;
-        let deadline = self.runtime.now() + PIECE_TIME;
-        let (mut rest, mut count) = (Some(span), 0);
-        for _ in 0..PIECE_PAGES {
-            let Some(span) = rest.take() else { break };
-            let page = [Read::Scan { span, limit: PAGE_PAIRS, reverse: false }];
+        let (mut turn, mut deadline) = (self.runtime.now(), None);
+        let (mut resume, mut count) = (Some(span.start.clone()), 0_u64);
+        'piece: while let Some(start) = resume.take_if(|_| count < PIECE_PAIRS) {
+            let page = [Read::Scan { span: Span { start, end: span.end.clone() }, limit: PAGE_PAIRS, reverse: false }];
             let Reply::Rows { mut results, .. } = self.read(view, meta, &page).await? else { return Err(declined()) };
-            let Some(ReadResult::Pairs { pairs, resume }) = results.pop() else { return Err(declined()) };
-            count += pairs.len() as u64;
-            pairs.into_iter().try_for_each(|(key, value)| reduction.add(&key, &value)).ok_or_else(declined)?;
-            rest = resume;
-            if rest.is_some() {
-                tokio::task::yield_now().await;
-            }
-            if reduction.is_full() || self.runtime.now() >= deadline {
-                break;
+            let Some(ReadResult::Pairs { pairs, resume: rest }) = results.pop() else { return Err(declined()) };
+            resume = rest.map(|rest| rest.start);
+            for step in pairs.chunks(STEP_PAIRS) {
+                let now = self.runtime.now();
+                if reduction.is_full() || now >= *deadline.get_or_insert(now + PIECE_TIME) {
+                    resume = step.first().map(|(key, _)| key.to_vec());
+                    break 'piece;
+                }
+                if now >= turn + SLICE {
+                    tokio::task::yield_now().await;
+                    turn = self.runtime.now();
+                }
+                step.iter().try_for_each(|(key, value)| reduction.add(key, value)).ok_or_else(declined)?;
+                count += step.len() as u64;
             }
         }
         let output = reduction.finish().ok_or_else(declined)?.into();
-        Ok(Reply::Reduced { output, pairs: count, resume: rest.map(|rest| rest.start) })
+        Ok(Reply::Reduced { output, pairs: count, resume })
     }
 }

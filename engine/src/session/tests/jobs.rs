@@ -20,7 +20,7 @@ async fn a_statement_is_listed_while_it_runs() {
     let node = node().await;
     let mut root = connect_as(&node, "root").await;
     run_all(&mut root, &["create user ann", "create user bob", "create table t (n int primary key)"]).await;
-    run_all(&mut root, &["grant all on t to ann", "alter table t split at values (2000), (2500)"]).await;
+    run_all(&mut root, &["grant all on t to ann", "alter table t split at values (2000), (2064)"]).await;
     let mut ann = connect_as(&node, "ann").await;
 
     let mut copy = ann.simple("copy t from stdin", &mut Lines::default()).await.unwrap().unwrap();
@@ -33,12 +33,12 @@ async fn a_statement_is_listed_while_it_runs() {
     assert!(answer(&mut connect_as(&node, "bob").await, "show jobs").await.ends_with("statement\nSELECT 0\n"));
     ann.copy_done(copy, &mut Lines::default()).await.unwrap();
 
-    // The first rows come from the second range, which its leaseholder has filtered.
+    // The first 256 rows end with the second range, which is too short to come in two pieces.
     run_all(&mut ann, &["begin"]).await;
-    let prepared = ann.prepare("select n from t where n + 0 >= 2000", &[]).await.unwrap();
+    let prepared = ann.prepare("select n from t where n + 0 >= 1808", &[]).await.unwrap();
     let mut portal = ann.execute(&prepared, Vec::new(), ExecuteMode::Pipelined).await.unwrap();
-    assert_eq!(jobs(&mut root, "rows_read, done, total, unit").await, ["2500 | 2 | 3 | ranges"]);
-    assert_eq!(ann.fetch(&mut portal, usize::MAX).await.unwrap().rows.len(), 3_000);
+    assert_eq!(jobs(&mut root, "rows_read, done, total, unit").await, ["2064 | 2 | 3 | ranges"]);
+    assert_eq!(ann.fetch(&mut portal, usize::MAX).await.unwrap().rows.len(), 3_192);
     assert!(answer(&mut root, "show jobs").await.ends_with("SELECT 0\n"), "an idle transaction is no job");
     node.shutdown().await.unwrap();
 }

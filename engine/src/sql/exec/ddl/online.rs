@@ -151,7 +151,7 @@ async fn fill(client: &Client, table: &Arc<Table>, index: &Index, job: &Job) -> 
     let is_needed = |id| index.columns.iter().chain(&table.primary.columns).any(|key| key.column.0 == id);
     layout.all_columns.retain(|(id, ..)| is_needed(*id));
     let columns = Some(index.columns.iter().map(|key| key.column.0).collect());
-    let filler = Filler { layout, index: IndexLayout::new(table, index), columns };
+    let filler = Filler { layout, index: IndexLayout::new(table, index), columns, job };
     // Of two batches, one is read while the other is committed.
     let mut todo = vec![(Span::prefix(&filler.layout.primary.prefix), LARGE_BATCH)];
     // Follows the traffic on the table, so that few large batches are read in vain.
@@ -204,7 +204,8 @@ struct Batch {
     rows: usize,
 }
 
-struct Filler {
+struct Filler<'j> {
+    job: &'j Job,
     /// Decodes only the columns that an entry is made of.
     layout: TableLayout,
     index: IndexLayout,
@@ -212,7 +213,7 @@ struct Filler {
     columns: Columns,
 }
 
-impl Filler {
+impl Filler<'_> {
     /// Prepares a batch of the first rows of `span`; also what is left of it.
     async fn batch(&self, client: &Client, span: Span, size: u64) -> Result<(Batch, Option<Span>), Failed> {
         let options = TxnOptions { isolation: Isolation::Snapshot, ..TxnOptions::default() };
@@ -223,6 +224,7 @@ impl Filler {
         while let Some(next) = rest.take_if(|_| count < size && bytes < BATCH_BYTES) {
             let limit = (size <= SMALL_BATCH).then_some(size - count);
             let Page { mut pairs, resume } = txn.scan(Scan { limit, looks_only: true, ..Scan::all(next) }).await?;
+            self.job.read(pairs.len());
             (rest, count) = (resume, count + pairs.len() as u64);
             if let ([(key, value)], 1) = (pairs.as_mut_slice(), size) {
                 // The lock keeps the row as it is; and it is the first that the transaction reads, so this is its newest state.

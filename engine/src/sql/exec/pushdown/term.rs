@@ -11,7 +11,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::slice::Iter;
 
-/// Matching takes up to pattern times text, and a leaseholder gives way only between pages.
+/// Matching takes up to pattern times text, and a leaseholder gives way only between rows.
 const MOST_PATTERN_BYTES: usize = 128;
 
 /// An expression; see [`Op`].
