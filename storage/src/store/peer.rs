@@ -17,9 +17,9 @@ use super::message::{round_from, round_to};
 use super::replica_log::ReplicaLog;
 use super::settings::StoreSettings;
 use super::siblings::Siblings;
-use crate::range::MAX_COMMAND_BYTES;
 use crate::range::image::Image;
 use crate::range::local::Position;
+use crate::range::{Admin, MAX_COMMAND_BYTES};
 use crate::{Command, Error, LogStore, NodeId, Outcome, RangeDescriptor, RangeId, ReplicaId, Span, codec};
 use raft::eraftpb::{Entry, EntryType, HardState};
 use raft::{RawNode, Ready, StateRole};
@@ -292,7 +292,7 @@ impl Peer {
             answer(reply, Outcome::TooLarge);
             return false;
         }
-        let splits = command.admin.is_some();
+        let splits = matches!(command.admin, Some(Admin::Split { .. }));
         if splits {
             self.node.skip_bcast_commit(false);
         }

@@ -10,7 +10,7 @@ use super::propose::{Applied, Entry, Latched};
 use super::service::{Halt, Participant};
 use super::state::{State, WHOLE_RANGE};
 use super::wait::Waiting;
-use crate::api::{RecordKey, Reply};
+use crate::api::{RecordKey, RegisterState, Reply};
 use crate::lock::{Holder, LockTable};
 use crate::timing::SPLIT_WAIT;
 use quorate_storage::RangeId;
@@ -23,7 +23,20 @@ use std::time::Duration;
 /// How long requests wait at most while writes that were under way end: much longer than these take, and short for a client.
 const STANDSTILL: Duration = Duration::from_millis(500);
 
+/// An attempt with this many keys in a range is a large one.
+const LARGE: usize = 1000;
+
 impl Participant {
+    /// Whether a large transaction has rows here that are undecided or unresolved. A split would have to wait for it, or make it
+    /// lay them again.
+    pub fn has_large_transaction(&self) -> bool {
+        self.state.lock().intents.holders().any(|holder| {
+            let keys = holder.keys.len();
+            let has_reservations = holder.keys.single().take(LARGE).count() < keys;
+            holder.state == RegisterState::Pending || keys >= LARGE || has_reservations
+        })
+    }
+
     /// Splits the range at `key`, once no attempt is prepared on both sides, so that a record and its intents never part.
     /// It is refused for one that its client holds, and for one that does not end soon.
     pub(super) async fn split(

@@ -1,7 +1,7 @@
 //! How large and how busy the ranges are that this node leads, and splitting those that are too large.
 //!
 //! Sizes and split keys come from the engine's samples, off the Raft and apply threads. A range above the limit is cut into
-//! pieces of about half the limit. It is left alone while a large transaction has intents in it, and where no key divides it,
+//! pieces of about half the limit. It is left alone while a large transaction has rows in it, and where no key divides it,
 //! as with one row that has a long history.
 
 use crate::node::Inner;
@@ -23,8 +23,6 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(30);
 const AUTOMATIC: (u64, u64) = (64 << 20, 512 << 20);
 /// Between the bounds, the limit is this much for each range that a node leads.
 const GROWTH: u64 = 1 << 20;
-/// This many intents, or bytes of them, are taken for a large transaction.
-const LARGE_TRANSACTION: (usize, usize) = (2000, 1 << 20);
 
 /// The last measurements.
 pub(crate) struct Sizes {
@@ -76,9 +74,6 @@ impl Sizes {
 
     /// Where to cut `span` now, ascending.
     fn split_keys(&self, span: &Span, limit: u64) -> Result<Vec<Vec<u8>>, Error> {
-        if self.has_large_transaction(span)? {
-            return Ok(Vec::new());
-        }
         let mut weights: BTreeMap<Vec<u8>, u64> = BTreeMap::new();
         for sample in self.engine.sample(Keyspace::Data, span)? {
             *weights.entry(sample.key.into()).or_default() += sample.bytes;
@@ -89,17 +84,6 @@ impl Sizes {
             }
         }
         Ok(cuts(weights, limit))
-    }
-
-    fn has_large_transaction(&self, span: &Span) -> Result<bool, Error> {
-        let mut bytes = 0;
-        for (count, intent) in self.engine.scan(Keyspace::Lock, span).enumerate() {
-            bytes += intent?.1.len();
-            if count >= LARGE_TRANSACTION.0 || bytes >= LARGE_TRANSACTION.1 {
-                return Ok(true);
-            }
-        }
-        Ok(false)
     }
 }
 
@@ -184,6 +168,9 @@ impl Inner {
             let keys = self.read_sizes(move |sizes| sizes.split_keys(&view.descriptor.span, limit)).await;
             // From the right, so that every cut is made by this leader.
             for key in keys.into_iter().flatten().rev() {
+                if self.running.participants.get(range).is_none_or(|leader| leader.has_large_transaction()) {
+                    break;
+                }
                 if let Err(error) = self.split_at(key).await {
                     tracing::debug!(%range, %error, "a large range will be split later");
                     break;
@@ -197,8 +184,6 @@ impl Inner {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_storage::Op;
-    use quorate_storage::engine::MemoryEngine;
 
     #[test]
     fn pieces_are_even_and_a_heavy_key_sheds_no_slivers() {
@@ -208,18 +193,5 @@ mod tests {
         assert_eq!(cut(&[10; 20]), [5, 10, 15]);
         assert_eq!(cut(&[1, 500, 1]), [0_u8; 0]);
         assert_eq!(cut(&[30, 500, 30]), [1, 2]);
-    }
-
-    #[test]
-    fn a_range_with_a_large_transaction_is_left_alone() {
-        let sizes = Sizes::new(Arc::new(MemoryEngine::new()));
-        let cuts_after = |keyspace, rows: u16| {
-            let put = |row: u16| Op::Put { keyspace, key: row.to_be_bytes().into(), value: vec![0; 8] };
-            sizes.engine.write((0..rows).map(put).collect()).unwrap();
-            sizes.split_keys(&Span::all(), 25_000).unwrap().len()
-        };
-        assert_eq!(cuts_after(Keyspace::Data, 3000), 1);
-        assert_eq!(cuts_after(Keyspace::Lock, 30), 1);
-        assert_eq!(cuts_after(Keyspace::Lock, 3000), 0);
     }
 }

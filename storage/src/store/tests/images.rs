@@ -330,3 +330,53 @@ fn engine_and_log_that_do_not_belong_together_are_refused() {
     };
     assert!(text.contains("the log has lost its vote"), "{text}");
 }
+
+#[test]
+fn a_split_that_a_crash_undid_is_applied_again_before_an_image_is_taken() {
+    let right = RangeId(9);
+    let mut world = World::new(3, &[1, 2, 3], small_checkpoints());
+    let leader = world.elect(R);
+    let late = world.nodes.keys().copied().find(|id| *id != leader).unwrap();
+    assert!(matches!(world.split("m", right), Outcome::Applied { .. }));
+    assert_eq!(world.leader(right), Some(leader), "the right side is led without a tick");
+    world.write(right, vec![put("x", "1")]);
+    world.cut.insert(late);
+    fill(&mut world, 0, 600);
+    world.cut.clear();
+    let (from, request) = world.image_wanted();
+    let (arrives, mut taken) = arriving(world.read_image(from, &request));
+
+    world.crash(late, 0);
+    assert!(world.nodes[&late].handle.view(right).is_none(), "the engine has kept the split");
+    world.give(late, vec![arrives]);
+    assert!(!taken.try_recv().unwrap());
+    world.give(from, vec![Event::ImageSent { range: R, to: request.to, ok: false }]);
+    world.assert_equal(R, 3);
+    world.assert_equal(right, 3);
+}
+
+#[test]
+fn other_ranges_are_applied_while_an_image_is_installed() {
+    let right = RangeId(9);
+    let mut world = World::new(3, &[1, 2, 3], small_checkpoints());
+    let leader = world.elect(R);
+    let late = world.nodes.keys().copied().find(|id| *id != leader).unwrap();
+    world.split("m", right);
+    world.cut.insert(late);
+    fill(&mut world, 0, 600);
+    world.cut.clear();
+    let (from, request) = world.image_wanted();
+    let (arrives, _taken) = arriving(world.read_image(from, &request));
+    world.give(late, vec![arrives]);
+    while !world.nodes[&late].tasks.is_empty() {
+        world.node(late.0).apply_one();
+    }
+    let jobs = world.node(late.0).applier.take_jobs();
+
+    world.write(right, vec![put("x", "1")]);
+    world.assert_equal(right, 3);
+    assert_eq!(world.value(late, "k0000"), None);
+    let node = world.node(late.0);
+    node.store.on_results(node.applier.background().run(jobs).unwrap());
+    world.assert_equal(R, 3);
+}

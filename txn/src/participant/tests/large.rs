@@ -216,9 +216,10 @@ async fn a_range_is_split_once_what_lies_on_both_sides_is_resolved() {
     let leader = decided(&world, &txn, Some(commit_id)).await;
     let right = RangeId(9);
     let split = world.start(LEFT, Request::Split { key: key(ROWS / 2), right }).await;
-    assert!(!split.is_finished());
+    assert!(!split.is_finished() && leader.has_large_transaction());
     leader.drop_latch(&latch_key(&record(&txn)));
     assert_eq!(split.await.unwrap(), Reply::Ok);
+    assert!(!leader.has_large_transaction());
     assert_eq!(left(&world, Keyspace::Lock), 0);
     let read = reading(world.begin(2), Read::Get { key: key(ROWS - 1) }, None);
     let large = Reply::Rows {
