@@ -98,9 +98,13 @@ ranges() {
       echo "$count ranges: $tps ${kind}s a second, $(ratio "$tps" "${one[$kind]:=$tps}") x one range"
     done
   done
+  for key in 10 40 70 100 130; do
+    psql -qAt "$(url 1)" -c "SELECT n FROM t WHERE id = 1" -c "ALTER TABLE t SPLIT AT VALUES ($key)" -c '\timing' \
+      -c "SELECT n FROM t WHERE id = $key"
+  done | awk '/^Time/ { all = all " " $2 } END { print "first reads of new right halves, in ms:" all }'
   began=$EPOCHREALTIME
   seq 10 10 $((all - 1)) | split_at
-  echo "$((ranges - count)) more splits: $(since "$began")"
+  echo "$((ranges - count - 5)) more splits: $(since "$began")"
   for n in 1 2 3; do crash "$n"; done
   began=$EPOCHREALTIME
   for n in 1 2 3; do launch "$n"; done

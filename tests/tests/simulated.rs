@@ -293,7 +293,7 @@ async fn until_none(db: &Database, sql: &str) {
     panic!("after a minute, not 0: {sql}");
 }
 
-/// One node leaves and is removed, another dies and is replaced; when that comes back, it holds nothing of what it had.
+/// One node leaves and is removed, another dies and is replaced; when that comes back, it holds only what it is given anew.
 #[test]
 fn nodes_leave_and_are_replaced_while_a_client_writes() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
@@ -335,7 +335,9 @@ fn nodes_leave_and_are_replaced_while_a_client_writes() {
         for _ in 0..600 {
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
-        assert!(back.store().all_views().is_empty(), "{:?}", back.store().all_views());
+        let share: i64 =
+            db.query_one(&format!("SELECT ranges FROM quorate.nodes WHERE node_id = {lost}"), ()).await.unwrap();
+        assert_eq!((back.store().all_views().len(), share), (1, 1), "only the user range moves for balance");
         world.end().await;
     });
 }

@@ -87,7 +87,8 @@ pub struct Recovery {
 }
 
 impl Recovery {
-    /// Opens `target`, which is to become the cluster, and the directories of `others` that survive. Changes no data.
+    /// Opens `target`, which is to become the cluster, and the directories of `others` that survive. They can still be
+    /// started afterwards.
     ///
     /// # Errors
     /// A directory is in use, damaged or of another cluster; no replica of the catalog survives.
@@ -146,7 +147,10 @@ async fn open_survivor(path: &Path, runtime: &Runtime) -> Result<(Survivor, Plac
     if let Some(kept) = kept {
         kept.forget();
     }
-    Ok((Survivor { node: place.node()?.ok_or_else(no_node)?, engine, log }, place))
+    let survivor = Survivor { node: place.node()?.ok_or_else(no_node)?, engine, log };
+    // Otherwise the plan would go by the members and ranges of the engine's last flush.
+    let replayed = runtime.blocking(move || survivor.apply_committed().map(|()| survivor)).await;
+    Ok((replayed.ok_or_else(|| Error::internal("replaying the log panicked"))?.map_err(storage_error)?, place))
 }
 
 /// The pieces of the keyspace. The system's ranges are pieces of their own even where no replica survives.

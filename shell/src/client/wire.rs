@@ -24,7 +24,8 @@ use tokio::net::TcpStream;
 use tokio_postgres::Config;
 use tokio_postgres::config::Host;
 
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+/// Longer than a server waits for a quorum, so that its explanation arrives.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(25);
 const DEFAULT_PORT: u16 = 7432;
 const WANTS_PASSWORD: &str = "the server wants a password";
 

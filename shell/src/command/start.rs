@@ -79,7 +79,7 @@ pub struct StartArgs {
     #[arg(long, value_name = "TIERS", value_parser = locality, env = "QUORATE_LOCALITY")]
     locality: Option<Locality>,
     /// New addresses of members, if all have moved
-    #[arg(long, value_name = "ID=HOST:PORT", value_delimiter = ',', value_parser = peer, env = "QUORATE_PEER")]
+    #[arg(long, value_name = "ID=HOST:PORT", value_delimiter = ',', value_parser = peer, env = "QUORATE_PEER", hide_short_help = true)]
     peer: Vec<(u64, SocketAddr)>,
     /// How long changed and deleted rows are kept (1h)
     ///
@@ -89,13 +89,13 @@ pub struct StartArgs {
     /// Silence after which a node counts as dead (5min)
     ///
     /// Sets the cluster's value if it has none yet; `quorate cluster settings` changes it.
-    #[arg(long, value_name = "TIME", value_parser = units::duration, env = "QUORATE_DEAD_NODE_TIMEOUT")]
+    #[arg(long, value_name = "TIME", value_parser = units::duration, env = "QUORATE_DEAD_NODE_TIMEOUT", hide_short_help = true)]
     dead_node_timeout: Option<Duration>,
     /// Memory for what open transactions have written
-    #[arg(long, value_name = "SIZE", default_value = "2GiB", value_parser = units::size, env = "QUORATE_TXN_MEMORY")]
+    #[arg(long, value_name = "SIZE", default_value = "2GiB", value_parser = units::size, env = "QUORATE_TXN_MEMORY", hide_short_help = true)]
     txn_memory: u64,
     /// Memory for sorts, joins and groups [default: 1/4 of all]
-    #[arg(long, value_name = "SIZE", value_parser = units::size, env = "QUORATE_QUERY_MEMORY")]
+    #[arg(long, value_name = "SIZE", value_parser = units::size, env = "QUORATE_QUERY_MEMORY", hide_short_help = true)]
     query_memory: Option<u64>,
     /// Most SQL sessions at a time; the last three are for superusers
     #[arg(long, value_name = "N", default_value_t = 1000, env = "QUORATE_MAX_CONNECTIONS")]

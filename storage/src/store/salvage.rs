@@ -68,11 +68,23 @@ pub fn pieces(survivors: &[Survivor], cuts: &[&[u8]]) -> Result<Vec<Piece>, Erro
 }
 
 impl Survivor {
+    /// Applies what the log knows to be committed, as a start would. After a crash the engine may be far behind that.
+    ///
+    /// # Errors
+    /// What log or engine fail with.
+    pub fn apply_committed(&self) -> Result<(), Error> {
+        self.apply_up_to(|range| Ok(self.log.hard_state(range)?.map_or(0, |state| state.commit)))
+    }
+
     /// Applies every entry of the log, committed or not. The store must never take part in its old groups again.
     ///
     /// # Errors
     /// What log or engine fail with.
     pub fn apply_whole_log(&self) -> Result<(), Error> {
+        self.apply_up_to(|_| Ok(u64::MAX))
+    }
+
+    fn apply_up_to(&self, limit: impl Fn(RangeId) -> Result<u64, Error>) -> Result<(), Error> {
         let mut applier = Applier::new(self.node, self.engine.clone(), self.log.clone(), Arc::default());
         let mut done = BTreeSet::new();
         // Splits among the entries add ranges, which have logs of their own.
@@ -83,12 +95,12 @@ impl Survivor {
                 return applier.persist();
             }
             for (range, state) in states {
-                self.replay(&mut applier, range, state.applied)?;
+                self.replay(&mut applier, range, state.applied, limit(range)?)?;
             }
         }
     }
 
-    fn replay(&self, applier: &mut Applier, range: RangeId, applied: Position) -> Result<(), Error> {
+    fn replay(&self, applier: &mut Applier, range: RangeId, applied: Position, limit: u64) -> Result<(), Error> {
         let Some((first, last)) = self.log.bounds(range)? else { return Ok(()) };
         if (first..=last).contains(&applied.index) {
             let entry = self.log.entries(range, applied.index, applied.index + 1, u64::MAX)?;
@@ -97,7 +109,7 @@ impl Survivor {
                 return Ok(());
             }
         }
-        let mut next = applied.index + 1;
+        let (mut next, last) = (applied.index + 1, last.min(limit));
         while next <= last {
             let entries = self.log.entries(range, next, last + 1, REPLAY_BYTES)?;
             next += entries.len() as u64;

@@ -37,7 +37,13 @@ pub(super) fn plan(survey: &Survey) -> Vec<Option<Order>> {
         let mut idle: Vec<_> = survey.ranges.iter().zip(&mut steps).filter(|(_, step)| step.is_none()).collect();
         // Moving a range that is little used disturbs least.
         idle.sort_by_key(|(range, _)| range.rate);
-        idle.into_iter().for_each(|(range, step)| *step = planner.begin_move(range));
+        let mut least = planner.least_load();
+        for (range, step) in idle {
+            *step = planner.begin_move(range, least);
+            if step.is_some() {
+                least = planner.least_load();
+            }
+        }
     }
     steps
 }
@@ -65,6 +71,11 @@ impl Load {
 /// What a replica adds to [`Load::like`].
 fn weight(range: &LedRange) -> u64 {
     if range.bytes < LARGE { 1 } else { range.bytes }
+}
+
+/// Whether moving a replica between nodes with these loads brings them clearly closer.
+fn evens_out(range: &LedRange, from: u64, to: u64) -> bool {
+    from.saturating_sub(to) > weight(range) + from / HYSTERESIS
 }
 
 fn change(range: &LedRange, changes: impl IntoIterator<Item = ReplicaChange>) -> Order {
@@ -207,7 +218,20 @@ impl<'a> Planner<'a> {
         Some(change(range, [Remove(going)]))
     }
 
-    fn begin_move(&mut self, range: &LedRange) -> Option<Order> {
+    /// The smallest loads among the nodes that may be given a move.
+    fn least_load(&self) -> Load {
+        let open =
+            || self.domains.values().flatten().map(|node| self.load(*node)).filter(|load| load.incoming < INCOMING);
+        let least = |of: fn(Load) -> u64| open().map(of).min().unwrap_or(u64::MAX);
+        Load { small_ranges: least(|load| load.small_ranges), large_bytes: least(|load| load.large_bytes), incoming: 0 }
+    }
+
+    fn begin_move(&mut self, range: &LedRange, least: Load) -> Option<Order> {
+        // Spares most ranges the search through all nodes.
+        let mut loads = range.descriptor.replicas.iter().map(|replica| self.load(replica.node).like(range));
+        if self.domains.len() == 1 && !loads.any(|load| evens_out(range, load, least.like(range))) {
+            return None;
+        }
         let voters = self.survey.live(range.nodes_with(ReplicaRole::Voter));
         if voters.len() != range.descriptor.replicas.len() {
             return None;
@@ -227,11 +251,11 @@ impl<'a> Planner<'a> {
     fn gain(&self, range: &LedRange, voters: &[NodeId], from: NodeId, to: NodeId) -> Option<(u64, u64)> {
         let others: Vec<NodeId> = voters.iter().copied().filter(|voter| *voter != from).collect();
         let spread = self.overlap(from, &others).checked_sub(self.overlap(to, &others))?;
-        let fuller = self.load(from).like(range);
-        let difference = fuller.saturating_sub(self.load(to).like(range));
+        let [fuller, emptier] = [from, to].map(|node| self.load(node).like(range));
         // Every transaction needs the system's ranges, so they do not move for load.
         let is_movable = range.descriptor.id >= FIRST_USER_RANGE && range.bytes <= self.survey.range_size;
-        (spread > 0 || (is_movable && difference > weight(range) + fuller / HYSTERESIS)).then_some((spread, difference))
+        (spread > 0 || (is_movable && evens_out(range, fuller, emptier)))
+            .then_some((spread, fuller.saturating_sub(emptier)))
     }
 
     /// Of each locality, the emptiest live node that could take a replica.

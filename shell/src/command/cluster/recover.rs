@@ -52,7 +52,7 @@ fn describe(plan: &RecoveryPlan, out: &mut impl Write) -> io::Result<()> {
             listed('n', &plan.removed)
         )?;
     }
-    writeln!(out, "{} ranges survive with a majority of their replicas.", plan.intact)?;
+    writeln!(out, "{} ranges survive with a majority of the replicas that these nodes know of.", plan.intact)?;
     if !plan.doubtful.is_empty() {
         writeln!(out, "WARNING: the last commits may be LOST in {}.", listed('r', &plan.doubtful))?;
     }

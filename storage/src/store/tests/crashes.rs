@@ -3,8 +3,10 @@
 use super::world::*;
 use crate::store::StoreSettings;
 use crate::store::event::Event;
+use crate::store::salvage::{Survivor, pieces};
 use crate::{Command, Expect, Guard, Keyspace, NodeId, Outcome, RangeId};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use tokio::sync::oneshot::Receiver;
 
 struct Run {
@@ -144,4 +146,26 @@ fn a_split_survives_any_crash() {
         run.world.assert_equal(R, 3);
         run.world.assert_equal(right, 3);
     }
+}
+
+#[test]
+fn a_survivor_applies_its_uncommitted_tail_only_when_told_to() {
+    let right = RangeId(9);
+    let mut world = World::new(3, &[1, 2, 3], settings());
+    world.split("m", right);
+    let leader = world.elect(right);
+    let command = world.command(leader, right, vec![put("x", "1")]);
+    let _unanswered = world.start(leader, right, command);
+    let node = &world.nodes[&leader];
+    let survivors =
+        [Survivor { node: leader, engine: Arc::new(node.engine.crash(0)), log: Arc::new(node.log.crash()) }];
+    let state = || {
+        let has_row = survivors[0].engine.get(Keyspace::Data, &key("x")).unwrap().is_some();
+        (pieces(&survivors, &[]).unwrap().len(), has_row)
+    };
+    assert_eq!(state(), (1, false));
+    survivors[0].apply_committed().unwrap();
+    assert_eq!(state(), (2, false));
+    survivors[0].apply_whole_log().unwrap();
+    assert_eq!(state(), (2, true));
 }
