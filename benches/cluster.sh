@@ -93,9 +93,11 @@ ranges() {
   table "$all"
   for count in 1 $((ranges / 30)) $((ranges / 3)); do
     seq $((all / count)) $((all / count)) $((all - 1)) | split_at
+    bench read >/dev/null # the leaders come to their caller
     for kind in read write; do
       tps=$(bench "$kind" | awk '/^tps/ { printf "%.0f", $3 }')
-      echo "$count ranges: $tps ${kind}s a second, $(ratio "$tps" "${one[$kind]:=$tps}") x one range"
+      one[$kind]=${one[$kind]:-$tps}
+      echo "$count ranges: $tps ${kind}s a second, $(ratio "$tps" "${one[$kind]}") x one range"
     done
   done
   for key in 10 40 70 100 130; do

@@ -19,6 +19,8 @@ use std::time::Duration;
 pub(super) const ATTRACTS: u32 = 1000;
 /// With this many it keeps it.
 pub(super) const KEEPS: u32 = 50;
+/// A caller that leads in nine of ten used ranges, and in at least this many, needs no votes in each of them.
+const MANY_RANGES: usize = 16;
 /// From this many requests per second on, a range is busy.
 const BUSY: u64 = 100;
 /// How long a leader stays before it is balanced by count, and by load.
@@ -55,11 +57,12 @@ impl Loads {
 pub(super) fn plan(survey: &Survey, steps: &mut [Option<Order>]) {
     // While replicas move, the voters to choose from are not the final ones.
     let balances = survey.is_complete() && steps.iter().all(Option::is_none);
+    let main_caller = main_caller(survey);
     let mut loads = Loads::default();
     survey.ranges.iter().for_each(|range| loads.shift(range, None, range.leader));
     for (range, step) in survey.ranges.iter().zip(steps) {
         if step.is_none() && !range.descriptor.is_joint() {
-            *step = successors(survey, range, balances.then_some(&loads))
+            *step = successors(survey, range, main_caller, balances.then_some(&loads))
                 .map(|to| Order::Transfer(range.descriptor.id, to));
         }
         if let Some(Order::Transfer(_, choices)) = step {
@@ -72,17 +75,35 @@ pub(super) fn plan(survey: &Survey, steps: &mut [Option<Order>]) {
     }
 }
 
-fn successors(survey: &Survey, range: &LedRange, loads: Option<&Loads>) -> Option<Vec<NodeId>> {
+/// The node that nearly all used ranges are called from. Its requests may be spread so thinly that no single range would
+/// gather votes for minutes.
+fn main_caller(survey: &Survey) -> Option<NodeId> {
+    let mut counts: BTreeMap<NodeId, usize> = BTreeMap::new();
+    for range in survey.ranges.iter().filter(|range| range.rate > 0) {
+        *counts.entry(range.caller.0).or_default() += 1;
+    }
+    let used: usize = counts.values().sum();
+    counts.into_iter().find(|(_, count)| *count >= MANY_RANGES && *count * 10 >= used * 9).map(|(node, _)| node)
+}
+
+fn successors(
+    survey: &Survey,
+    range: &LedRange,
+    main_caller: Option<NodeId>,
+    loads: Option<&Loads>,
+) -> Option<Vec<NodeId>> {
     let voters = survey.live(range.nodes_with(ReplicaRole::Voter));
     if survey.state(range.leader) != NodeState::Live {
         return Some(voters);
     }
     let (caller, votes) = range.caller;
     let is_user = range.descriptor.id >= FIRST_USER_RANGE;
-    if caller == range.leader && votes >= KEEPS {
+    let is_main = main_caller == Some(caller);
+    if caller == range.leader && (votes >= KEEPS || is_main) {
         return None;
     }
-    if votes >= ATTRACTS && voters.contains(&caller) && (is_user || range.descriptor.id == ORACLE_RANGE) {
+    let attracts = votes >= ATTRACTS || (is_main && range.led_for >= SETTLING.0);
+    if attracts && voters.contains(&caller) && (is_user || range.descriptor.id == ORACLE_RANGE) {
         return Some(vec![caller]);
     }
     balance(range, voters, loads.filter(|_| is_user)?).map(|to| vec![to])

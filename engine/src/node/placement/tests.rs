@@ -205,6 +205,15 @@ fn leaders_follow_callers_then_load_and_leave_a_draining_node() {
     assert_eq!(cluster.leaders(), [3, 0, 3]);
 }
 
+#[test]
+fn a_caller_that_uses_many_ranges_a_little_attracts_their_leaders() {
+    let mut cluster = founded([0; 30]);
+    cluster.grow_to(3);
+    cluster.ranges.iter_mut().for_each(|range| (range.caller, range.rate) = ((NodeId(2), 5), 2));
+    cluster.settle();
+    assert_eq!(cluster.leaders(), [0, 30, 0]);
+}
+
 /// Three nodes become fifty. One range in twenty is large.
 fn fifty_nodes_settle(ranges: u64) -> Survey {
     let mut cluster = founded((0..ranges).map(|at| if at % 20 == 0 { (32 + at % 31) * MIB } else { 0 }));
