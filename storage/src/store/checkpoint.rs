@@ -15,7 +15,7 @@ use crate::log::{GroupAppend, LogBatch};
 use crate::range::local::Position;
 use crate::{Error, RangeId};
 
-/// A truncation that gains fewer entries is not worth its write.
+/// A truncation that gains fewer entries is not worth its write, unless the range is at rest or pins old files.
 const MIN_GAIN: u64 = 64;
 
 impl Store {
@@ -66,7 +66,9 @@ fn truncate_at(peer: &Peer, durable: u64, keep: u64, budget: u64) -> Option<Posi
         index = index.saturating_sub(keep);
     }
     let window = peer.node.store();
-    if index < window.begin().index + MIN_GAIN || index > window.last() {
+    // A few entries of a load are many megabytes, and no more may follow them.
+    let gain = if keep == 0 || index == window.last() { 1 } else { MIN_GAIN };
+    if index < window.begin().index + gain || index > window.last() {
         return None;
     }
     Some(Position { index, term: window.term_at(index)? })
