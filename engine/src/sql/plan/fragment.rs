@@ -107,7 +107,9 @@ impl Fragment {
     pub fn of<'p>(scan: &'p Scan, grouping: Option<Grouping<'p>>) -> Option<(Fragment, Vec<&'p Expr>)> {
         let is_primary = scan.index == scan.table.primary.id;
         let of_keys = is_primary && scan.spans.iter().all(|span| span.equal.len() == scan.table.primary.columns.len());
-        let is_plain = scan.lock.is_none() && !scan.reverse && scan.sort.is_empty() && (is_primary || !scan.fetch);
+        // UPDATE and DELETE lock the rows that pass the filter afterwards, wherever that ran.
+        let locks_later = scan.lock.is_none_or(|lock| !lock.must_hold && is_primary && grouping.is_none());
+        let is_plain = locks_later && !scan.reverse && scan.sort.is_empty() && (is_primary || !scan.fetch);
         let has_work = if grouping.is_some() { scan.limit.is_none() } else { scan.filter.is_some() };
         if scan.is_point || of_keys || !is_plain || !has_work {
             return None;
