@@ -26,6 +26,8 @@ const MOST_IN_MEMORY: usize = 2 << 30;
 const NO_ROOM_PAUSE: Duration = Duration::from_secs(30);
 /// The same for which the receiver had no time.
 const BUSY_PAUSE: Duration = Duration::from_millis(50);
+/// After a chunk the sender rests this many times as long as reading it took, so that a copy leaves both nodes to their clients.
+const REST_FACTOR: u32 = 8;
 /// The receiver's answer when the store took the image.
 const TAKEN: &[u8] = b"taken";
 /// The same when the store did not want it.
@@ -98,6 +100,7 @@ impl ChunkSource for ReaderChunks {
         let Some(mut reader) = self.reader.take() else {
             return Ok(None);
         };
+        let began = self.runtime.now();
         let (reader, chunk) = blocking(&self.runtime, move || {
             let chunk = reader.next_chunk();
             (reader, chunk)
@@ -105,6 +108,10 @@ impl ChunkSource for ReaderChunks {
         .await?;
         let chunk = chunk.map_err(|error| NetError::Cancelled(error.to_string()))?;
         self.reader = Some(reader);
+        let rest = ((self.runtime.now() - began) * REST_FACTOR).min(BUSY_PAUSE);
+        if !rest.is_zero() {
+            self.runtime.sleep(rest).await;
+        }
         Ok(chunk.map(Bytes::from))
     }
 }

@@ -11,17 +11,31 @@ use std::num::NonZero;
 use std::thread::JoinHandle;
 use tokio::runtime::{Builder, Handle};
 
+/// The shortest slice that Linux grants, in nanoseconds.
+const SHORT_SLICE: u64 = 100_000;
+/// A sixth of the share of other threads.
+const PATIENT_NICENESS: i32 = 8;
+
 /// Starts a named thread of node `node` that others wait for.
 pub(crate) fn spawn(node: u64, role: &str, run: impl FnOnce() + Send + 'static) -> io::Result<JoinHandle<()>> {
-    spawn_patient(node, role, || {
+    spawn_named(node, role, || {
         ask_for_short_slices();
         run();
     })
 }
 
-/// Starts a named thread of node `node`, with the system's usual slices; its name shows in debuggers and panics.
-#[expect(clippy::disallowed_methods, reason = "this module is where threads are made")]
+/// Starts a named thread of node `node` for long work. While the processors are busy it gets a smaller share than statements do; if
+/// it falls behind, writers wait for it and so leave them to it.
 pub(crate) fn spawn_patient(node: u64, role: &str, run: impl FnOnce() + Send + 'static) -> io::Result<JoinHandle<()>> {
+    spawn_named(node, role, || {
+        schedule(None, PATIENT_NICENESS);
+        run();
+    })
+}
+
+/// The name shows in debuggers and panics.
+#[expect(clippy::disallowed_methods, reason = "this module is where threads are made")]
+fn spawn_named(node: u64, role: &str, run: impl FnOnce() + Send + 'static) -> io::Result<JoinHandle<()>> {
     std::thread::Builder::new().name(format!("n{node}-{role}")).spawn(run)
 }
 
@@ -43,12 +57,14 @@ pub(crate) fn network(
     Ok((handle, spawn(node, "net", move || workers.block_on(end))?))
 }
 
-/// For the calling thread. Whether the system does it or not, everything works.
+fn ask_for_short_slices() {
+    schedule(Some(SHORT_SLICE), 0);
+}
+
+/// Sets the slice of the calling thread and adds to its niceness. Whether the system does it or not, everything works.
 #[cfg(target_os = "linux")]
 #[expect(unsafe_code, reason = "no library offers these two system calls")]
-fn ask_for_short_slices() {
-    /// The shortest that Linux grants, in nanoseconds.
-    const SLICE_NS: u64 = 100_000;
+fn schedule(slice: Option<u64>, nicer: i32) {
     let mut attributes = libc::sched_attr {
         size: 0,
         sched_policy: 0,
@@ -69,14 +85,14 @@ fn ask_for_short_slices() {
             size_of::<libc::sched_attr>(),
             no_flags,
         );
-        // Policy and niceness stay as they are.
-        attributes.sched_runtime = SLICE_NS;
+        attributes.sched_runtime = slice.unwrap_or(attributes.sched_runtime);
+        attributes.sched_nice += nicer;
         known == 0 && libc::syscall(libc::SYS_sched_setattr, this_thread, &raw const attributes, no_flags) == 0
     };
     if !done {
-        tracing::debug!(error = %io::Error::last_os_error(), "a thread keeps its time slice");
+        tracing::debug!(error = %io::Error::last_os_error(), "a thread is scheduled as any other");
     }
 }
 
 #[cfg(not(target_os = "linux"))]
-fn ask_for_short_slices() {}
+fn schedule(_slice: Option<u64>, _nicer: i32) {}

@@ -14,6 +14,7 @@ use crate::engine::Sample;
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
 use lsm_tree::merge::BoxedIterator;
+use lsm_tree::table::filter::BloomConstructionPolicy;
 use lsm_tree::table::filter::standard_bloom::Builder as Filter;
 use lsm_tree::table::{Scanner, Writer};
 use lsm_tree::{Cache, Checksum, CompressionType, DescriptorTable, InternalValue, SeqNo, UserKey};
@@ -256,7 +257,7 @@ impl<'a> Series<'a> {
         }
         let growing = match &mut self.current {
             Some(growing) => growing,
-            empty => empty.insert(Growing::begin(self.tables, &entry.key.user_key)?),
+            empty => empty.insert(Growing::begin(self.tables, self.keyspace, &entry.key.user_key)?),
         };
         growing.add(entry)?;
         if growing.bytes - growing.started >= self.tables.sizes.step {
@@ -304,7 +305,7 @@ impl Drop for Series<'_> {
 }
 
 impl Growing {
-    fn begin(tables: &Tables, first: &UserKey) -> Result<Growing, Error> {
+    fn begin(tables: &Tables, keyspace: Keyspace, first: &UserKey) -> Result<Growing, Error> {
         let id = tables.next.fetch_add(1, Ordering::Relaxed);
         let path = tables.path(id);
         let writer = Writer::new(path.clone(), id, 0).map_err(|error| table_error(error, &path, "creating"))?;
@@ -314,6 +315,11 @@ impl Growing {
             writer
         } else {
             writer.use_partitioned_filter().use_partitioned_index()
+        };
+        let writer = match keyspace {
+            // Old versions are only ever scanned.
+            Keyspace::History => writer.use_bloom_policy(BloomConstructionPolicy::BitsPerKey(0.0)),
+            _ => writer,
         };
         let (smallest, greatest) = (first.clone(), first.clone());
         Ok(Growing { id, path, writer, file, bytes: 0, started: 0, smallest, greatest })
