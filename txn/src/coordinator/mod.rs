@@ -25,7 +25,7 @@
 //! An attempt with reserved keys writes its rows between the first two phases, and is marked `foreign_reads` too.
 //!
 //! So is a *wide* one, of more than 16 participants, whose cost must grow no faster than their number. Its votes and its outcome
-//! travel in one call per node, and proposals go to the acceptors alone. Only their records name all participants. Any other
+//! travel in waves of one call per node, and proposals go to the acceptors alone. Only their records name all participants. Any other
 //! participant recovers by asking the acceptors, and may forget a commit as soon as these know it.
 //!
 //! Invariant: PreCommit is sent only after every participant has voted yes and all reads were refreshed at C.

@@ -5,7 +5,7 @@ use crate::api::{Holding, RecordKey, Register, RegisterState, Reply, Request, Tx
 use crate::commit::is_wide;
 use crate::error::{Error, Result, RetryReason};
 use crate::oracle::OracleClient;
-use crate::router::{Answer, Route, Router};
+use crate::router::{Answer, Route, Router, waves};
 use crate::trace::{Phase, Recorder};
 use crate::{Attempt, ReadSpan, TxnId, TxnStatus};
 use futures::future::{join_all, try_join_all};
@@ -111,11 +111,13 @@ impl Coordinator {
                     Answer::Unavailable => Err(Error::Unavailable(Some(route.descriptor.id))),
                 }
             };
-            for (valid, rest) in try_join_all(parts.into_iter().map(refresh_part)).await? {
-                if !valid {
-                    return Ok(false);
+            for wave in waves(parts) {
+                for (valid, rest) in try_join_all(wave.into_iter().map(refresh_part)).await? {
+                    if !valid {
+                        return Ok(false);
+                    }
+                    left.extend(rest);
                 }
-                left.extend(rest);
             }
         }
         Ok(true)

@@ -1,6 +1,7 @@
-//! Requests to many ranges in one call for each node, where they are proposed together and share their fsyncs.
+//! Requests to many ranges. They go in waves, so that the requests of other transactions wait behind one wave at most.
 //!
-//! This is one try. A request that finds no leaseholder this way is left to the caller, which sends it alone with all retries.
+//! The entries of a wave travel in one call for each node, where they are proposed together and share their fsyncs. That is one
+//! try: a request that finds no leaseholder by it is left to the caller, which sends it alone with all retries.
 
 use super::{Route, Router};
 use crate::api::{Blob, RangeRequest, Reply, Request};
@@ -15,6 +16,16 @@ use std::sync::Arc;
 /// Size after which the requests for a node go on in another call.
 const CALL_BYTES: usize = 2 << 20;
 
+/// Ranges of a wave at least, and waves at most: each costs a round trip.
+const WAVE: usize = 16;
+const MOST_WAVES: usize = 64;
+
+/// `items` in waves.
+pub(crate) fn waves<T>(items: Vec<T>) -> impl Iterator<Item = Vec<T>> {
+    let (size, mut items) = (items.len().div_ceil(MOST_WAVES).max(WAVE), items.into_iter());
+    std::iter::from_fn(move || (items.len() > 0).then(|| items.by_ref().take(size).collect()))
+}
+
 /// Encoded requests for one node, with their places among all.
 #[derive(Default)]
 struct Call {
@@ -26,6 +37,20 @@ struct Call {
 impl Router {
     /// The leaseholder's reply to each request, where the first try gets one. Only for requests that may be repeated.
     pub(crate) async fn send_many(&self, requests: Vec<(Arc<Route>, Request)>) -> Vec<Option<Reply>> {
+        let (count, mut replies) = (requests.len(), Vec::new());
+        for wave in waves(requests) {
+            let began = self.runtime().now();
+            replies.extend(self.send_wave(wave).await);
+            // A silent node would cost every further wave as much.
+            if self.runtime().now() - began >= BATCH_CALL {
+                break;
+            }
+        }
+        replies.resize(count, None);
+        replies
+    }
+
+    async fn send_wave(&self, requests: Vec<(Arc<Route>, Request)>) -> Vec<Option<Reply>> {
         let mut replies = vec![None; requests.len()];
         let (mut here, mut away) = (Vec::new(), BTreeMap::<NodeId, Vec<Call>>::new());
         for (place, (route, request)) in requests.into_iter().enumerate() {

@@ -25,5 +25,6 @@ mod server;
 pub use cache::Route;
 pub use directory::{DirectoryReply, DirectoryRequest, DirectoryService};
 pub use health::Suspicion;
+pub(crate) use many::waves;
 pub use send::{Answer, Delivery, Router};
 pub use server::Server;

@@ -10,7 +10,7 @@ use crate::coordinator::unexpected;
 use crate::error::{Error, Result, RetryReason};
 use crate::lock::Grant;
 use crate::oracle::CommitIds;
-use crate::router::{Answer, Route};
+use crate::router::{Answer, Route, waves};
 use bytes::Bytes;
 use futures::future::try_join_all;
 use quorate_storage::keys::MAX_KEY_BYTES;
@@ -80,7 +80,7 @@ impl Transaction {
         }
     }
 
-    /// The values of `keys`, in their order: one request per range, all at once. With [`LockWait::SkipLocked`] a locked
+    /// The values of `keys`, in their order: one request per range, many at once. With [`LockWait::SkipLocked`] a locked
     /// row shows as absent.
     ///
     /// # Errors
@@ -213,16 +213,18 @@ impl Transaction {
             }
         }
         let this = &*self;
-        let reads = by_range.into_values().map(|(route, asked)| async move {
+        let read = |(route, asked): (Arc<Route>, Vec<usize>)| async move {
             let make = || asked.iter().map(|&at| Read::Get { key: keys[at].clone() }).collect();
             let rows = this.send_read(&route, &make, lock, false).await?;
             Ok::<_, Error>((asked, rows))
-        });
+        };
         let (mut found, mut moved) = (Vec::new(), Vec::new());
-        for (asked, rows) in try_join_all(reads).await? {
-            match rows {
-                Some(rows) => found.push((asked, rows)),
-                None => moved.extend(asked),
+        for wave in waves(by_range.into_values().collect()) {
+            for (asked, rows) in try_join_all(wave.into_iter().map(read)).await? {
+                match rows {
+                    Some(rows) => found.push((asked, rows)),
+                    None => moved.extend(asked),
+                }
             }
         }
         Ok((found, moved))
