@@ -20,6 +20,8 @@ pub struct Large {
 #[derive(Default)]
 struct State {
     marks: i64,
+    /// The next ticket to be taken.
+    ticket: i64,
     /// Visits told, and perhaps made.
     visits: [i64; 2],
     found: Vec<String>,
@@ -33,6 +35,7 @@ impl Workload for Large {
             .batch("CREATE TABLE line (id BIGINT PRIMARY KEY, mark BIGINT NOT NULL, visits INT NOT NULL, text TEXT)")
             .await?;
         connection.batch("CREATE INDEX ON line (mark)").await?;
+        connection.batch("CREATE TABLE ticket (id BIGINT PRIMARY KEY)").await?;
         let rows = (0..PAGES).flat_map(|page| (0..LINES).map(move |line| format!("({}, 0, 0, '')", page * 10 + line)));
         connection.batch(&format!("INSERT INTO line VALUES {}", rows.collect::<Vec<_>>().join(","))).await?;
         split_at(target, 0, "line", PAGES / 2 * 10).await;
@@ -43,7 +46,21 @@ impl Workload for Large {
         let page = client.rng.random_range(0..PAGES) * 10;
         let lines = format!("id BETWEEN {page} AND {}", page + LINES - 1);
         match client.rng.random_range(0..100) {
-            0..40 => {
+            0..6 => {
+                let done = self.write_with_ticket(client, &lines).await;
+                client.end(done).await;
+                let done = self.read(client, &format!("SELECT mark FROM line WHERE {lines}")).await;
+                client.end(done).await;
+            }
+            6..20 => {
+                let ticket = {
+                    let mut state = self.state.lock();
+                    state.ticket += 1;
+                    state.ticket - 1
+                };
+                client.single(&format!("INSERT INTO ticket VALUES ({ticket}) ON CONFLICT DO NOTHING")).await;
+            }
+            20..50 => {
                 let bytes =
                     if client.rng.random_bool(0.25) { LARGE[client.rng.random_range(0..LARGE.len())] } else { 1 };
                 let mark = {
@@ -61,7 +78,7 @@ impl Workload for Large {
                     .single(&format!("UPDATE line SET mark = {mark}, text = repeat('x', {bytes}) WHERE {lines}"))
                     .await;
             }
-            40..70 => {
+            50..70 => {
                 let line = page + client.rng.random_range(0..LINES);
                 let sql = format!("UPDATE line SET visits = visits + 1, text = '' WHERE id = {line}");
                 let (_, outcome) = client.single(&sql).await;
@@ -107,6 +124,17 @@ impl Workload for Large {
 }
 
 impl Large {
+    /// Another client mostly takes the ticket first. That shows only after the first rows are written, which must then be undone.
+    async fn write_with_ticket(&self, client: &mut Client, lines: &str) -> Result<(), TargetError> {
+        client.begin(Isolation::Serializable).await?;
+        client
+            .query(&format!("UPDATE line SET mark = -mark - 1, text = repeat('x', {}) WHERE {lines}", LARGE[0]))
+            .await?;
+        let ticket = self.state.lock().ticket;
+        client.query(&format!("INSERT INTO ticket VALUES ({ticket}) ON CONFLICT DO NOTHING")).await?;
+        client.query("SELECT pg_sleep(0.3) IS NULL").await.map(drop)
+    }
+
     /// A page is seen as one transaction has written it, twice.
     async fn read(&self, client: &mut Client, sql: &str) -> Result<(), TargetError> {
         client.begin(Isolation::RepeatableRead).await?;
