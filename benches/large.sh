@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Measures large tables on one node against PostgreSQL: same machine, in turns, medians.
 #
-#   benches/large.sh [--rows 1000000] [--runs 3] [--seconds 10] [--only tables|reads|pgbench|device|steady] [--minutes 10]
+#   benches/large.sh [--rows 1000000] [--runs 3] [--seconds 10] [--only tables|reads|pgbench|device|steady]
+#                    [--minutes 10] [--warehouses 10]
 #
 # tables: `big (id bigint primary key, t text, n int)` with rows of 87 bytes is loaded by one COPY and then read, indexed,
 # changed and started again after `kill -9`. reads: the same without the index and the changes.
@@ -14,7 +15,7 @@ cd "$(dirname "$0")/.."
 rows=1000000 runs=3 seconds=10 only=all minutes=10 warehouses=10 clients=8
 while [ $# -gt 0 ]; do
   case $1 in
-    --rows) rows=$2 ;; --runs) runs=$2 ;; --seconds) seconds=$2 ;; --only) only=$2 ;; --minutes) minutes=$2 ;;
+    --rows) rows=$2 ;; --runs) runs=$2 ;; --seconds) seconds=$2 ;; --only) only=$2 ;; --minutes) minutes=$2 ;; --warehouses) warehouses=$2 ;;
     *) echo "unknown option $1" >&2; exit 2 ;;
   esac
   shift 2
