@@ -182,6 +182,31 @@ fn a_statement_fails_with_nothing_that_was_never_committed() {
     assert_eq!(ended.unwrap(), "b is 3");
 }
 
+/// Random schedules seldom let `DROP INDEX` wait for another change of its table.
+#[test]
+fn a_change_of_a_table_keeps_the_one_that_it_waited_for() {
+    let column_returns = |bug| {
+        quorate_storage::mutation::plant(bug);
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
+        runtime.block_on(async {
+            let world = World::form(&Plan::of(1, "schema", 3, 0, &[])).await.unwrap();
+            let db = world.running(0).unwrap().0.db();
+            db.batch("CREATE TABLE t (a INT PRIMARY KEY, b INT, c INT); CREATE INDEX i ON t (b)").await.unwrap();
+            let first = db.begin().await.unwrap();
+            first.execute("ALTER TABLE t DROP COLUMN c", ()).await.unwrap();
+            let commit = async {
+                tokio::time::sleep(Duration::from_millis(100)).await;
+                first.commit().await
+            };
+            tokio::try_join!(db.execute("DROP INDEX i", ()), commit).unwrap();
+            let returns = db.execute("SELECT c FROM t", ()).await.is_ok();
+            world.end().await;
+            returns
+        })
+    };
+    assert_eq!(["descriptor-unrelied", ""].map(column_returns), [true, false]);
+}
+
 /// The version rises once the last node knows it, while a client goes on; a node that missed it learns of it; and an older release
 /// that comes back is refused.
 #[test]

@@ -90,12 +90,13 @@ pub const MUTATIONS: &[Mutation] = &[
         seed: Some(30_227),
         within: Some(1_000),
     },
+    // Found by `a_change_of_a_table_keeps_the_one_that_it_waited_for`.
     Mutation {
         name: "descriptor-unrelied",
         what: "a change of a table undoes another one that came first",
         workload: "schema",
-        seed: Some(30_412),
-        within: Some(1_000),
+        seed: None,
+        within: None,
     },
     Mutation {
         name: "catalog-unchecked",
