@@ -223,7 +223,7 @@ impl Node {
     }
 
     /// After how long a silent node counts as dead for this one, from now on and until the cluster's
-    /// [`ClusterSettings::dead_node_timeout`] changes. It matters while this node is the planner.
+    /// the setting `dead_node_timeout` changes. It matters while this node is the planner.
     pub fn replace_after(&self, silence: std::time::Duration) {
         self.inner.members.replace_after(silence);
     }

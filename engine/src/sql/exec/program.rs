@@ -117,7 +117,7 @@ pub enum Step {
     Sort(Vec<SortKey>, Option<Expr>),
     /// LIMIT and OFFSET, and the order of WITH TIES.
     Limit(Option<Expr>, Option<Expr>, Vec<SortKey>),
-    /// DISTINCT [ON].
+    /// `DISTINCT` or `DISTINCT ON`.
     Distinct(Option<Vec<Expr>>),
     /// UNION ALL.
     Append,
