@@ -32,6 +32,8 @@ const OPEN_FILES: usize = 256;
 const EXTENSION: &str = "table";
 /// What filters and indexes may take that stay in memory, as a part of the cache for blocks.
 const RESIDENT: u64 = 4;
+/// The part of the cache for blocks that keyspaces other than Data have.
+const SIDE_CACHE: u64 = 8;
 /// All tables of an engine are of one tree to lsm-tree: their numbers tell them apart.
 const TREE: u64 = 0;
 
@@ -40,7 +42,9 @@ pub(super) struct Tables {
     directory: PathBuf,
     files: Arc<dyn Files>,
     sizes: Sizes,
-    blocks: Arc<Cache>,
+    data_blocks: Arc<Cache>,
+    /// Garbage collection reads all old versions and records once. Their blocks would fill a cache of any size.
+    other_blocks: Arc<Cache>,
     open_files: Arc<DescriptorTable>,
     next: AtomicU64,
     /// Bytes of filters and indexes that are in memory as long as their tables are open, and when they are enough.
@@ -63,7 +67,8 @@ impl Tables {
             directory: directory.to_path_buf(),
             files,
             sizes,
-            blocks: Arc::new(Cache::with_capacity_bytes(cache_bytes)),
+            data_blocks: Arc::new(Cache::with_capacity_bytes(cache_bytes - cache_bytes / SIDE_CACHE)),
+            other_blocks: Arc::new(Cache::with_capacity_bytes(cache_bytes / SIDE_CACHE)),
             open_files: Arc::new(DescriptorTable::new(OPEN_FILES)),
             next: AtomicU64::new(found.iter().max().map_or(1, |last| last + 1)),
             resident: AtomicU64::new(0),
@@ -82,10 +87,11 @@ impl Tables {
     }
 
     /// Opens a table that the manifest names.
-    pub(super) fn open(self: &Arc<Tables>, id: u64, checksum: u128) -> Result<Arc<Table>, Error> {
+    pub(super) fn open(self: &Arc<Tables>, id: u64, keyspace: Keyspace, checksum: u128) -> Result<Arc<Table>, Error> {
+        let blocks = if keyspace == Keyspace::Data { &self.data_blocks } else { &self.other_blocks };
         let path = self.path(id);
         let open = || {
-            let (blocks, files) = (self.blocks.clone(), Some(self.open_files.clone()));
+            let (blocks, files) = (blocks.clone(), Some(self.open_files.clone()));
             lsm_tree::Table::recover(path.clone(), Checksum::from_raw(checksum), 0, TREE, blocks, files, true, true)
         };
         // lsm-tree asserts some of what it reads from a table's metadata: a panic here is damage.
@@ -274,7 +280,7 @@ impl<'a> Series<'a> {
         let Growing { id, path, writer, smallest, greatest, .. } = growing;
         let finished = writer.finish().map_err(|error| table_error(error, &path, "writing"))?;
         let checksum = finished.map_or(0, |(_, checksum)| checksum.into_u128());
-        let table = self.tables.open(id, checksum)?;
+        let table = self.tables.open(id, self.keyspace, checksum)?;
         table.set_in_use(false);
         let record = TableRecord {
             keyspace: self.keyspace,
