@@ -6,6 +6,9 @@
 //! ```
 //! The entry at the new beginning stays in the log: it tells its term after a restart.
 //!
+//! Checkpoints follow the bytes that are logged. A store that falls quiet after large writes makes a few more: otherwise their log
+//! files would stay, and so would the rows that deletions in the memtable hide.
+//!
 //! Invariant: the log is never truncated beyond what the engine holds durably.
 
 use super::Store;
@@ -17,19 +20,61 @@ use crate::{Error, RangeId};
 
 /// A truncation that gains fewer entries is not worth its write, unless the range is at rest or pins old files.
 const MIN_GAIN: u64 = 64;
+/// A store is quiet if it has logged fewer than so many bytes in so many ticks.
+const QUIET: (u64, u64) = (16 << 10, 30);
+/// Bytes logged since a store was last tidied that make it worth another flush.
+const WORTH_TIDYING: u64 = 4 << 20;
+/// Checkpoints that tidy a store: they note the memtable, flush it, truncate the log, and remove its files.
+const TIDYING: u8 = 4;
+
+/// When checkpoints are due.
+#[derive(Default)]
+pub(super) struct Schedule {
+    /// Bytes appended to the log since the store was opened.
+    pub(super) logged: u64,
+    /// What `logged` was at the last checkpoint, at the last check for quiet, and when tidying last began.
+    at_checkpoint: u64,
+    at_check: u64,
+    at_tidying: u64,
+    tidying_left: u8,
+    is_wanted: bool,
+    is_running: bool,
+}
+
+impl Schedule {
+    pub(super) fn tick(&mut self, ticks: u64) {
+        if !ticks.is_multiple_of(QUIET.1) || self.logged - std::mem::replace(&mut self.at_check, self.logged) >= QUIET.0
+        {
+            return;
+        }
+        if self.logged - self.at_tidying >= WORTH_TIDYING {
+            (self.at_tidying, self.tidying_left) = (self.logged, TIDYING);
+        }
+        if self.tidying_left > 0 && !self.is_running {
+            self.tidying_left -= 1;
+            self.is_wanted = true;
+        }
+    }
+
+    /// Whether a checkpoint begins now; one is due after `every` bytes.
+    fn begin(&mut self, every: u64) -> bool {
+        let is_due = !self.is_running && (self.is_wanted || self.logged - self.at_checkpoint >= every);
+        if is_due {
+            (self.at_checkpoint, self.is_wanted, self.is_running) = (self.logged, false, true);
+        }
+        is_due
+    }
+}
 
 impl Store {
-    /// Asks for a checkpoint when enough was logged since the last one.
     pub(super) fn maybe_checkpoint(&mut self) {
-        if !self.checkpointing && self.log_bytes >= self.settings.checkpoint_bytes {
-            self.checkpointing = true;
-            self.log_bytes = 0;
+        if self.checkpoints.begin(self.settings.checkpoint_bytes) {
             self.tasks.push(ApplyTask::Checkpoint);
         }
     }
 
     pub(super) fn on_checkpointed(&mut self, durable: Vec<(RangeId, u64)>, pinned: &[RangeId]) -> Result<(), Error> {
-        self.checkpointing = false;
+        self.checkpoints.is_running = false;
         let mut batch = LogBatch::default();
         for (range, index) in durable {
             let keep = if pinned.contains(&range) { 0 } else { self.settings.keep_entries };
@@ -72,4 +117,24 @@ fn truncate_at(peer: &Peer, durable: u64, keep: u64, budget: u64) -> Option<Posi
         return None;
     }
     Some(Position { index, term: window.term_at(index)? })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_store_that_falls_quiet_after_large_writes_is_tidied() {
+        let mut schedule = Schedule::default();
+        let mut checkpoints = |bytes_per_tick| {
+            let begins = |tick: &u64| {
+                schedule.logged += bytes_per_tick;
+                schedule.is_running = false;
+                schedule.tick(*tick);
+                schedule.begin(64 << 20)
+            };
+            (1..=600).filter(begins).count()
+        };
+        assert_eq!([100, 0, 200 << 10, 100, 0].map(&mut checkpoints), [0, 0, 1, TIDYING.into(), 0]);
+    }
 }

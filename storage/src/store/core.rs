@@ -3,6 +3,7 @@
 //! Events only change memory; [`Store::process`] then makes it durable and lets effects out. A group that an event
 //! touched is in `dirty`; nothing ever scans all groups but a tick.
 
+use super::checkpoint::Schedule;
 use super::event::{ApplyResult, ApplyTask, EffectSink, Event, Notice, Proposal, RangeChange, Results, RoleChange};
 use super::lease::Said;
 use super::message::{RaftBody, RaftMessage, from_wire, in_envelopes};
@@ -58,9 +59,7 @@ pub struct Store {
     stopped: bool,
     serial: u64,
     pub(super) ticks: u64,
-    /// Bytes appended to the log since the last checkpoint began.
-    pub(super) log_bytes: u64,
-    pub(super) checkpointing: bool,
+    pub(super) checkpoints: Schedule,
     /// G: no bound above it is acknowledged.
     pub(super) granted: u64,
     /// What every replica may have granted before the store was opened.
@@ -104,8 +103,7 @@ impl Store {
             stopped: false,
             serial: 0,
             ticks: 0,
-            log_bytes: 0,
-            checkpointing: false,
+            checkpoints: Schedule::default(),
             granted: 0,
             restored: 0,
         }
@@ -213,6 +211,7 @@ impl Store {
 
     fn on_tick(&mut self) {
         self.ticks += 1;
+        self.checkpoints.tick(self.ticks);
         self.catch_up();
         let (ticks, budget) = (self.ticks, self.settings.follower_budget);
         for (range, peer) in &mut self.peers {

@@ -188,7 +188,7 @@ impl Store {
         };
         tasks.extend(peer.hand_over(committed));
         if ready.must_sync() || saves_commit {
-            self.log_bytes += entries.iter().map(|entry| entry.data.len() as u64 + 64).sum::<u64>();
+            self.checkpoints.logged += entries.iter().map(|entry| entry.data.len() as u64 + 64).sum::<u64>();
             let hard_state = Some(peer.node.raft.hard_state());
             pass.batch.groups.push(GroupAppend { entries: entries.clone(), hard_state, ..GroupAppend::new(range) });
         }

@@ -21,7 +21,7 @@ const SPLITS_PER_CHECKPOINT: u64 = 128;
 impl Store {
     /// Logs that `range` is committed up to `index`. The next fsync of any group covers it.
     pub(super) fn log_split(&mut self, range: RangeId, index: u64) -> Result<(), Error> {
-        self.log_bytes += self.settings.checkpoint_bytes / SPLITS_PER_CHECKPOINT;
+        self.checkpoints.logged += self.settings.checkpoint_bytes / SPLITS_PER_CHECKPOINT;
         let mut state = self.log.hard_state(range)?.unwrap_or_default();
         if state.commit >= index || planted("split-unpersisted") {
             return Ok(());
