@@ -128,7 +128,7 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
     /// It may lag behind the newest state: an engine begins to write out what an earlier call found not to be durable.
     fn settled(&self) -> Result<Box<dyn EngineView>, Error>;
 
-    /// Removes all keys of `span`. Not atomic: a crash may leave a part of them.
+    /// Removes all keys of `span`, which must not be written meanwhile. Not atomic: a crash may leave a part of them.
     fn discard(&self, keyspace: Keyspace, span: &Span) -> Result<(), Error> {
         let mut rest = span.clone();
         loop {
@@ -140,8 +140,8 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
         }
     }
 
-    /// Takes in many new keys, keyspace by keyspace and ascending, into spans that hold none. Not atomic: a crash may leave a
-    /// part of them.
+    /// Takes in many new keys, keyspace by keyspace and ascending, into spans that hold none and are not written meanwhile.
+    /// Not atomic: a crash may leave a part of them.
     fn ingest(&self, batches: Batches<'_>) -> Result<(), Error> {
         for batch in batches {
             self.write(batch?)?;

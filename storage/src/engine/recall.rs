@@ -12,7 +12,7 @@
 //! cache after the batch has updated it.
 
 use super::Op;
-use crate::Keyspace;
+use crate::{Keyspace, Span};
 use bytes::Bytes;
 use parking_lot::RwLock;
 use quick_cache::sync::{Cache, DefaultLifecycle};
@@ -91,6 +91,12 @@ impl Recall {
     /// Forgets keys that the batch which has begun writes in a block.
     pub fn forget<'a>(&self, keys: impl Iterator<Item = &'a [u8]>) {
         keys.for_each(|key| drop(self.values.remove(key)));
+    }
+
+    /// Forgets the keys of a span; a batch has begun since they changed.
+    pub fn forget_span(&self, span: &Span) {
+        drop(self.filling.write());
+        self.values.retain(|key, _| !span.contains(key));
     }
 
     /// Forgets everything; a batch has begun.

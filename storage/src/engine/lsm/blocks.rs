@@ -12,7 +12,7 @@ use crate::sorted::{Block, Disjoint, KeyBounds, Source, directed};
 use parking_lot::RwLock;
 use std::sync::{Arc, OnceLock};
 
-const ROWS: usize = 4;
+const ROWS: usize = 12;
 
 #[derive(Clone)]
 struct Stamped {

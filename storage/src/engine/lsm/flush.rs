@@ -2,6 +2,9 @@
 //!
 //! A flush writes one table per keyspace (more if it is large) and names them in one edit, together with the batch that they end
 //! with. Until that edit is durable they do not exist, so a crash leaves all keyspaces at one moment.
+//!
+//! A span is not written while it is ingested or discarded. So after one flush no memtable knows it, and its edit needs no pause of
+//! the writer.
 
 use super::inventory::Edit;
 use super::memtable::Memtable;
@@ -13,13 +16,17 @@ use crate::engine::{Batches, Op};
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
 use lsm_tree::{InternalValue, ValueType};
+use parking_lot::MutexGuard;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 impl LsmEngine {
     /// Writes the sealed memtable out; `false` if there is none.
     pub(super) fn flush(&self) -> Result<bool, Error> {
-        let _one = self.flushing.lock();
+        self.flush_sealed(&self.flushing.lock())
+    }
+
+    pub(super) fn flush_sealed(&self, _flushing: &MutexGuard<'_, ()>) -> Result<bool, Error> {
         self.check_alive()?;
         let layers = self.layers();
         let Some(memtable) = layers.sealed.clone() else { return Ok(false) };
@@ -63,21 +70,24 @@ impl LsmEngine {
 
     /// Takes in ascending runs of writes, one keyspace after the other, into spans that are empty.
     pub(super) fn ingest_runs(&self, batches: Batches<'_>) -> Result<(), Error> {
-        // The long steps come before the writer is locked out. The spans are not written meanwhile.
         let mut new = self.write_runs(batches, self.visible.load(Ordering::Acquire) + 1)?;
-        self.flush_beside_writer()?;
-        let mut writer = self.writer.lock();
         // A deletion in a memtable would hide what is in a table.
-        self.drain(&mut writer)?;
-        let _one = self.flushing.lock();
-        let batch = self.visible.load(Ordering::Relaxed) + 1;
+        let (batch, flushing) = self.flush_beside_writer()?;
         new.iter_mut().for_each(|new| new.record.newest = batch);
+        let rows = || new.iter().map(|new| &new.record).filter(|record| record.keyspace == Keyspace::Data);
+        let ends = rows().next().zip(rows().next_back());
+        let span = ends.map(|(first, last)| Span::new(first.smallest.clone(), Span::point(&last.greatest).end));
         let (edit, tables) = adding(new, batch);
-        self.begun.store(batch, Ordering::Release);
         self.install(&[], edit, tables, |_| {})?;
-        self.recall.clear();
-        self.visible.store(batch, Ordering::Release);
+        drop(flushing);
+        span.iter().for_each(|span| self.forget_values(span));
         Ok(())
+    }
+
+    /// Takes a span of Data that an edit has changed out of the cache of values.
+    fn forget_values(&self, span: &Span) {
+        self.empty_batch(&mut self.writer.lock());
+        self.recall.forget_span(span);
     }
 
     fn write_runs(&self, batches: Batches<'_>, batch: u64) -> Result<Vec<NewTable>, Error> {
@@ -112,15 +122,12 @@ impl LsmEngine {
         if keys.len() < self.sizes.many_keys {
             return self.write_batch(&[], keys.into_iter().map(|key| Op::Delete { keyspace, key }).collect());
         }
-        self.flush_beside_writer()?;
-        let mut writer = self.writer.lock();
-        self.drain(&mut writer)?;
-        let _one = self.flushing.lock();
+        drop(self.flush_beside_writer()?);
         let edit = Edit { discarded: vec![(keyspace, span.clone())], ..Edit::default() };
-        self.begun.fetch_add(1, Ordering::AcqRel);
         self.install(&[], edit, Vec::new(), |_| {})?;
-        self.recall.clear();
-        self.visible.fetch_add(1, Ordering::AcqRel);
+        if keyspace == Keyspace::Data {
+            self.forget_values(span);
+        }
         Ok(())
     }
 }

@@ -288,7 +288,8 @@ impl Book {
             return Ok(Book { manifest, inventory: Inventory::default(), open: BTreeMap::new(), merging: None });
         }
         let (manifest, inventory) = Manifest::open(path, files)?;
-        let open = inventory.tables.iter().map(|(id, record)| Ok((*id, tables.open(*id, record.keyspace, record.checksum)?)));
+        let open =
+            inventory.tables.iter().map(|(id, record)| Ok((*id, tables.open(*id, record.keyspace, record.checksum)?)));
         let open = open.collect::<Result<_, Error>>()?;
         Ok(Book { manifest, inventory, open, merging: None })
     }
@@ -347,7 +348,7 @@ impl Engine for LsmEngine {
     }
 
     fn persist(&self) -> Result<(), Error> {
-        self.flush_beside_writer()
+        self.flush_beside_writer().map(drop)
     }
 
     fn discard(&self, keyspace: Keyspace, span: &Span) -> Result<(), Error> {

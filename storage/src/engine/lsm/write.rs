@@ -11,6 +11,7 @@ use crate::engine::{Op, check_keys, check_lengths};
 use crate::sorted::Block;
 use crate::{Error, Keyspace};
 use bytes::Bytes;
+use parking_lot::MutexGuard;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -129,28 +130,30 @@ impl LsmEngine {
         self.pace.sealed(written);
     }
 
-    /// Brings everything that was written into tables.
-    pub(super) fn drain(&self, writer: &mut Writer) -> Result<(), Error> {
-        self.check_alive()?;
-        while self.flush()? {}
-        if self.layers().active.newest() > 0 {
-            self.seal(writer);
-            self.flush()?;
-        }
-        Ok(())
-    }
-
-    /// Brings everything that was written before the call into tables, while other threads go on writing.
-    pub(super) fn flush_beside_writer(&self) -> Result<(), Error> {
+    /// Brings everything that was written before the call into tables, while other threads go on writing. Returns the number of an
+    /// empty batch that lies between all tables and all memtables, as long as the guard keeps further flushes away.
+    pub(super) fn flush_beside_writer(&self) -> Result<(u64, MutexGuard<'_, ()>), Error> {
         self.flush()?;
         let mut writer = self.writer.lock();
-        // Rarely has work: only if another memtable was sealed since the line above.
-        self.flush()?;
+        let flushing = self.flushing.lock();
+        // Rarely has work: only if another memtable was sealed since the first line.
+        self.flush_sealed(&flushing)?;
         if self.layers().active.newest() > 0 {
             self.seal(&mut writer);
         }
+        let batch = self.empty_batch(&mut writer);
         drop(writer);
-        self.flush().map(|_| ())
+        self.flush_sealed(&flushing)?;
+        Ok((batch, flushing))
+    }
+
+    /// Uses up the number of a batch. What was read before it is not put into the cache of values any more.
+    pub(super) fn empty_batch(&self, writer: &mut Writer) -> u64 {
+        writer.deleted.clear();
+        let batch = self.visible.load(Ordering::Relaxed) + 1;
+        self.begun.store(batch, Ordering::Release);
+        self.visible.store(batch, Ordering::Release);
+        batch
     }
 
     /// Begins to flush what was not durable when this was called last, if that has not happened yet.

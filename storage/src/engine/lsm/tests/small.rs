@@ -144,3 +144,30 @@ fn a_scan_reads_on_in_tables_that_were_merged_away() {
         assert_eq!(rest.unwrap(), 29_999);
     }
 }
+
+#[test]
+fn spans_come_and_go_beside_a_writer_and_merges() {
+    let dir = tempfile::tempdir().unwrap();
+    let engine = open(&dir.path().join("state")).unwrap();
+    let get = |key: u32| engine.get(Keyspace::Data, &key.to_be_bytes()).unwrap().map(|value| value[0]);
+    let span = Span::new(1u32.to_be_bytes(), 10_000u32.to_be_bytes());
+    std::thread::scope(|scope| {
+        let mover = scope.spawn(|| {
+            // Few keys go as deletions, which must not hide the next run; many go by an edit.
+            for (round, keys) in (0..20).zip([100, 5_000].into_iter().cycle()) {
+                let run = (1..keys).map(|key| put(Keyspace::Data, key, &[round])).collect();
+                engine.ingest(&mut std::iter::once(Ok(run))).unwrap();
+                assert_eq!(get(50), Some(round));
+                engine.discard(Keyspace::Data, &span).unwrap();
+                assert_eq!(get(50), None);
+            }
+        });
+        for round in (0..=u8::MAX).cycle().take_while(|_| !mover.is_finished()) {
+            let keys = [0, 10_000 + u32::from(round % 2)];
+            engine.write(keys.map(|key| put(Keyspace::Data, key, &[round; 500])).into()).unwrap();
+            // Keeps the cache of values filled with a key of the span.
+            get(50);
+            assert_eq!(engine.view().get(Keyspace::Data, &keys[1].to_be_bytes()).unwrap().unwrap()[0], round);
+        }
+    });
+}
