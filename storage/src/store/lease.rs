@@ -44,6 +44,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 const LEAST_AHEAD: u64 = 64;
 /// And at most so far.
 const MOST_AHEAD: u64 = 1 << 20;
+/// A range is read rarely if more IDs than the first number pass between its reads. Its bound then covers the second number of such gaps.
+const RARELY: (u64, u64) = (256, 32);
 /// How far G is raised beyond what is granted.
 const RAISE: u64 = 1 << 20;
 
@@ -122,6 +124,8 @@ struct Pace {
     last: u64,
     /// By how much it grew between the last heartbeats.
     steps: [u64; 2],
+    /// The last steps that followed a heartbeat without reads.
+    gaps: [u64; 2],
 }
 
 impl Pace {
@@ -130,14 +134,19 @@ impl Pace {
         let step = seen.saturating_sub(self.last);
         let known = self.last > 0;
         self.last = self.last.max(seen);
+        if known && step > 0 && self.steps[0] == 0 {
+            self.gaps = [step, self.gaps[0]];
+        }
         self.steps = [if known { step } else { 0 }, self.steps[0]];
         step > 0
     }
 
-    /// How far ahead of the greatest ID the bound shall be: what two heartbeats need. Of the last steps the smaller one
-    /// counts, because the oracle skips IDs now and then.
+    /// How far ahead of the greatest ID the bound shall be: what two heartbeats need, or the next rare read. Of the last
+    /// steps the smaller one counts, because the oracle skips IDs now and then.
     fn ahead(&self) -> u64 {
-        self.steps[0].min(self.steps[1]).saturating_mul(2).clamp(LEAST_AHEAD, MOST_AHEAD)
+        let [step, gap] = [self.steps, self.gaps].map(|[last, before]| last.min(before));
+        let rare = if gap > RARELY.0 { gap.saturating_mul(RARELY.1) } else { 0 };
+        step.saturating_mul(2).max(rare).clamp(LEAST_AHEAD, MOST_AHEAD)
     }
 }
 
@@ -335,6 +344,16 @@ mod tests {
         for (granted, bound) in cases {
             assert_eq!(by_majority(granted.to_vec()), bound, "{granted:?}");
         }
+    }
+
+    #[test]
+    fn the_bound_reaches_the_next_read_of_a_range_that_is_read_rarely() {
+        let mut pace = Pace::default();
+        let ahead = [1_000, 1_000, 3_000, 3_000, 3_000, 6_000, 6_000].map(|seen| {
+            pace.beat(seen);
+            pace.ahead()
+        });
+        assert_eq!(ahead, [64, 64, 64, 64, 64, 64_000, 64_000]);
     }
 
     #[test]
