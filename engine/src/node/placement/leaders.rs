@@ -56,7 +56,7 @@ impl Loads {
 /// Adds transfers for ranges that have no step yet, and sorts the choices of all transfers, best first.
 pub(super) fn plan(survey: &Survey, steps: &mut [Option<Order>]) {
     // While replicas move, the voters to choose from are not the final ones.
-    let balances = survey.is_complete() && steps.iter().all(Option::is_none);
+    let balances = survey.is_complete() && steps.iter().flatten().all(|step| matches!(step, Order::Halve(..)));
     let main_caller = main_caller(survey);
     let mut loads = Loads::default();
     survey.ranges.iter().for_each(|range| loads.shift(range, None, range.leader));

@@ -54,6 +54,7 @@ impl Inner {
         let run = |order| async move {
             match order {
                 Order::Transfer(range, choices) => self.transfer(range, &choices).await,
+                Order::Halve(range, generation) => self.halve(range, generation).await,
                 Order::Change(range, change) => match self.running.store.change_replicas(range, change.clone()).await {
                     ChangeOutcome::Applied(_) => {
                         tracing::info!(%range, changes = ?change.changes, "changed the replicas")

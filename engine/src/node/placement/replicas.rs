@@ -8,6 +8,7 @@
 //!   too many voters                                    remove the worst placed ones
 //!   a learner beside enough voters (a move)            it replaces the worst placed replica, which may be itself
 //!   nothing of this, and a better node                 add a learner there, which begins a move
+//!   nodes are uneven, and every move would overshoot   halve a range
 //! ```
 //! A replica is placed the worse the more failure domains it shares with the others, and then the fuller its node is. Large
 //! ranges are balanced by bytes and small ones by count, apart from each other, so that neither hides the other.
@@ -27,6 +28,8 @@ const LARGE: u64 = 1 << 20;
 const INCOMING: u64 = 64 << 20;
 /// A move must gain this fraction (1/n) of the fuller node's load, since sizes are estimates and change all the time.
 const HYSTERESIS: u64 = 20;
+/// A range is split for balance only if two nodes differ by more than this fraction (1/n) of the fuller one, and these bytes.
+const UNEVEN: (u64, u64) = (8, 8 << 20);
 
 /// One step or none for each range of the survey.
 pub(super) fn plan(survey: &Survey) -> Vec<Option<Order>> {
@@ -43,6 +46,11 @@ pub(super) fn plan(survey: &Survey) -> Vec<Option<Order>> {
             if step.is_some() {
                 least = planner.least_load();
             }
+        }
+        if steps.iter().all(Option::is_none)
+            && let Some((at, range)) = planner.too_coarse()
+        {
+            steps[at] = Some(Order::Halve(range.descriptor.id, range.descriptor.generation));
         }
     }
     steps
@@ -245,6 +253,26 @@ impl<'a> Planner<'a> {
         self.count(range, to, ReplicaRole::Learner);
         self.discount(range, from);
         Some(change(range, [AddLearner(to)]))
+    }
+
+    /// The least used of the ranges that could go from the fullest node to the emptiest, if all are too large for that.
+    fn too_coarse(&self) -> Option<(usize, &'a LedRange)> {
+        let nodes = || self.domains.values().flatten().map(|node| (self.load(*node).large_bytes, *node));
+        let ((most, from), (least, to)) = (nodes().max()?, nodes().min()?);
+        if most - least <= (most / UNEVEN.0).max(UNEVEN.1) {
+            return None;
+        }
+        let could_go = |range: &LedRange| {
+            let (own, others): (Vec<_>, Vec<_>) =
+                range.descriptor.replicas.iter().map(|replica| replica.node).partition(|node| *node == from);
+            !own.is_empty() && !others.contains(&to) && self.overlap(to, &others) <= self.overlap(from, &others)
+        };
+        let is_large = |range: &LedRange| range.descriptor.id >= FIRST_USER_RANGE && range.bytes >= LARGE;
+        let ranges = || self.survey.ranges.iter().enumerate().filter(|(_, range)| is_large(range) && could_go(range));
+        if ranges().any(|(_, range)| evens_out(range, most, least)) {
+            return None;
+        }
+        ranges().min_by_key(|(_, range)| range.rate)
     }
 
     /// By how much a move lowers the overlap and the difference of the two loads; `None` if it is not worth making.

@@ -162,21 +162,33 @@ impl Inner {
         let limit = self.range_size(led.len());
         for view in led {
             let range = view.descriptor.id;
-            if range < FIRST_USER_RANGE || self.sizes.bytes_and_rate(range).0 <= limit {
-                continue;
+            if range >= FIRST_USER_RANGE && self.sizes.bytes_and_rate(range).0 > limit {
+                self.split_below(view, limit).await;
             }
-            let keys = self.read_sizes(move |sizes| sizes.split_keys(&view.descriptor.span, limit)).await;
-            // From the right, so that every cut is made by this leader.
-            for key in keys.into_iter().flatten().rev() {
-                if self.running.participants.get(range).is_none_or(|leader| leader.has_large_transaction()) {
-                    break;
-                }
-                if let Err(error) = self.split_at(key).await {
-                    tracing::debug!(%range, %error, "a large range will be split later");
-                    break;
-                }
-                tracing::info!(%range, "split a large range");
+        }
+    }
+
+    pub(super) async fn halve(&self, range: RangeId, generation: u64) {
+        let view = self.running.store.view(range).filter(|view| view.descriptor.generation == generation);
+        // Somewhat below its size, which is an estimate, so that it makes two pieces.
+        let limit = self.sizes.bytes_and_rate(range).0 / 5 * 4;
+        if let Some(view) = view.filter(|_| limit > 0) {
+            self.split_below(view, limit).await;
+        }
+    }
+
+    async fn split_below(&self, view: ReplicaView, limit: u64) {
+        let range = view.descriptor.id;
+        let keys = self.read_sizes(move |sizes| sizes.split_keys(&view.descriptor.span, limit)).await;
+        // From the right, so that every cut is made by this leader.
+        for key in keys.into_iter().flatten().rev() {
+            if self.running.participants.get(range).is_none_or(|leader| leader.has_large_transaction()) {
+                return;
             }
+            if let Err(error) = self.split_at(key).await {
+                return tracing::debug!(%range, %error, "a large range will be split later");
+            }
+            tracing::info!(%range, "split a large range");
         }
     }
 }

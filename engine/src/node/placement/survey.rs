@@ -70,6 +70,8 @@ pub(crate) enum Order {
     Change(RangeId, MemberChange),
     /// Hand the leadership to the first of these nodes that keeps up.
     Transfer(RangeId, Vec<NodeId>),
+    /// Split the range in the middle, if it still has this generation.
+    Halve(RangeId, u64),
 }
 
 /// The cluster at one moment.
