@@ -4,12 +4,14 @@
 
 use crate::TxnId;
 use quorate_storage::Span;
-use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, VecDeque};
 
 /// Keys of a generation before it is full, and their bytes.
 const MAX_KEYS: usize = 16 << 10;
 const MAX_BYTES: usize = 4 << 20;
+/// Large writes that are remembered by their spans.
+const MAX_SPANS: usize = 8;
 
 /// What the recent writes say about a span.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,6 +31,7 @@ pub struct Recent {
     low: TxnId,
     young: Generation,
     old: Generation,
+    spans: VecDeque<(Span, TxnId)>,
 }
 
 #[derive(Debug, Default)]
@@ -41,7 +44,7 @@ struct Generation {
 impl Recent {
     /// Knows every write above `floor`, from now on.
     pub fn new(floor: TxnId) -> Recent {
-        Recent { low: floor, young: Generation::default(), old: Generation::default() }
+        Recent { low: floor, young: Generation::default(), old: Generation::default(), spans: VecDeque::new() }
     }
 
     /// Notes that `key` got a version at `id`.
@@ -61,14 +64,19 @@ impl Recent {
         }
     }
 
-    /// Forgets what was written at or below `id`: more than can be noted key by key.
-    pub fn forget(&mut self, id: TxnId) {
-        self.low = self.low.max(id);
+    /// Notes that more keys of `span` got a version at `id` than can be noted one by one.
+    pub fn wrote_in(&mut self, span: Span, id: TxnId) {
+        if self.spans.len() == MAX_SPANS
+            && let Some((_, oldest)) = self.spans.pop_front()
+        {
+            self.low = self.low.max(oldest);
+        }
+        self.spans.push_back((span, id));
     }
 
     /// Whether a key of `span` got a version in `(from, to]`.
     pub fn changed(&self, span: &Span, from: TxnId, to: TxnId) -> Change {
-        if from < self.low {
+        if from < self.low || self.spans.iter().any(|(written, id)| from < *id && written.overlaps(span)) {
             return Change::Unknown;
         }
         let mut answer = Change::No;
@@ -104,8 +112,13 @@ mod tests {
     #[test]
     fn forgetting_raises_the_low_water_mark() {
         let mut recent = Recent::new(TxnId(0));
-        recent.forget(TxnId(4));
-        let nothing = Span::new("c", "d");
+        let (large, nothing) = (Span::new("a", "c"), Span::new("c", "d"));
+        recent.wrote_in(large.clone(), TxnId(4));
+        assert_eq!(
+            [&large, &nothing].map(|span| recent.changed(span, TxnId(3), TxnId(9))),
+            [Change::Unknown, Change::No]
+        );
+        (0..MAX_SPANS).for_each(|_| recent.wrote_in(large.clone(), TxnId(5)));
         assert_eq!([3, 4].map(|from| recent.changed(&nothing, TxnId(from), TxnId(9))), [Change::Unknown, Change::No]);
         let mut recent = Recent::new(TxnId(0));
         for n in 1..=MAX_KEYS as u64 {

@@ -6,6 +6,7 @@ use crate::lock::{Holder, Intents, Latches, LockTable, Proposed, ReadCache, Rece
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
 use quorate_net::runtime::Instant;
+use quorate_storage::Span;
 use quorate_storage::mutation::planted;
 use quorate_storage::sorted::{Block, KeyBounds};
 use smallvec::SmallVec;
@@ -284,7 +285,9 @@ impl State {
         self.intents.update(record, state, wrote);
         if let Some(id) = wrote {
             if !planted("committed-unnoted") {
-                self.recent.forget(id);
+                let keys = self.intents.get(record).and_then(|holder| holder.keys.first().zip(holder.keys.last()));
+                let span = keys.map_or_else(Span::all, |(first, last)| Span::new(first, Span::point(last).end));
+                self.recent.wrote_in(span, id);
             }
             // Deletions of absent keys among them have left no version: see `Participant::deletes_nothing`.
             for block in self.intents.get(record).iter().flat_map(|holder| holder.keys.blocks().iter()) {

@@ -28,7 +28,7 @@ pub(super) const WRITE_OVERHEAD: usize = 32;
 /// Bytes of writes in all votes of a commit, which are sent at once. The parts behind that count as large.
 const MOST_VOTED_BYTES: usize = 16 << 20;
 /// Size at which a block of reserved keys is full.
-const RESERVATION_BYTES: usize = 256 << 10;
+const RESERVATION_BYTES: usize = 512 << 10;
 /// Ranges that one transaction may write in, and the bytes of their names in the record of an acceptor.
 const MOST_PARTS: usize = 10_000;
 const MOST_PART_KEY_BYTES: usize = 4 << 20;

@@ -22,7 +22,6 @@ use crate::error::{Error, Result, SqlState};
 use crate::interrupt;
 use crate::sql::catalog::{Index, IndexId, Table, TableId, store};
 use crate::sql::plan::ddl::NewIndex;
-use futures::future::join;
 use quorate_net::runtime::Runtime;
 use quorate_storage::Span;
 use quorate_txn::jobs::Job;
@@ -32,9 +31,10 @@ use quorate_txn::{
 };
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use tokio_util::task::AbortOnDropHandle;
 
 /// Rows of a batch on a quiet table, and the bytes of entries after which it ends earlier. Writers of its rows wait while it commits.
-const LARGE_BATCH: u64 = 512 << 10;
+const LARGE_BATCH: u64 = 160 << 10;
 const BATCH_BYTES: usize = 32 << 20;
 /// Up to so many rows, a batch relies on its rows alone, not on the gaps between them: inserts do not disturb it.
 const SMALL_BATCH: u64 = 4_000;
@@ -66,7 +66,7 @@ pub async fn create_index(context: &mut Context<'_>, table: &Arc<Table>, index: 
     })
     .await?;
     let job = context.env.facts.job.clone();
-    if let Err(failed) = fill(client, table, &index, &job).await {
+    if let Err(failed) = fill(client, &unfinished.runtime, table, &index, &job).await {
         let Failed { error, row } = failed;
         unfinished.remove().await?;
         return Err(match row {
@@ -146,47 +146,45 @@ impl<E: Into<Error>> From<E> for Failed {
 }
 
 /// Writes the entries of all rows.
-async fn fill(client: &Client, table: &Arc<Table>, index: &Index, job: &Job) -> Result<(), Failed> {
+async fn fill(client: &Client, runtime: &Runtime, table: &Arc<Table>, index: &Index, job: &Job) -> Result<(), Failed> {
     let mut layout = TableLayout::new(table.clone());
     let is_needed = |id| index.columns.iter().chain(&table.primary.columns).any(|key| key.column.0 == id);
     layout.all_columns.retain(|(id, ..)| is_needed(*id));
     let columns = Some(index.columns.iter().map(|key| key.column.0).collect());
     let filler = Filler { layout, index: IndexLayout::new(table, index), columns, job };
-    // Of two batches, one is read while the other is committed.
+    // Of two batches, one is read while a task commits the other, on another processor if there is one.
     let mut todo = vec![(Span::prefix(&filler.layout.primary.prefix), LARGE_BATCH)];
     // Follows the traffic on the table, so that few large batches are read in vain.
     let mut most = LARGE_BATCH;
-    let mut committing: Option<Batch> = None;
+    let mut committing: Option<(Batch, AbortOnDropHandle<Result<(), TxnError>>)> = None;
     while !todo.is_empty() || committing.is_some() {
         interrupt::turn(1).await?;
         let next = todo.pop().map(|(span, size)| (span, size.min(most)));
-        let reading = async {
-            match &next {
-                Some((span, size)) => filler.batch(client, span.clone(), *size).await.map(Some),
-                None => Ok(None),
-            }
+        let read = match &next {
+            Some((span, size)) => filler.batch(client, span.clone(), *size).await.map(Some),
+            None => Ok(None),
         };
-        let commit = async {
-            match &mut committing {
-                Some(batch) => batch.txn.commit().await.map(|_| job.wrote(batch.rows)),
-                None => Ok(()),
-            }
-        };
-        let (read, committed) = join(reading, commit).await;
         let disturbed = |(span, size): (Span, u64)| (span, (size / 8).max(1));
-        let before = committing.take();
-        match (committed, before) {
-            (Err(TxnError::Retry(_)), Some(batch)) => {
-                most = (most / 16).max(SMALL_BATCH);
-                todo.push(disturbed((batch.span, batch.size)));
+        if let Some((batch, commit)) = committing.take() {
+            match commit.await.map_err(|error| Error::internal(format!("a commit of index entries ended: {error}")))? {
+                Ok(()) => {
+                    job.wrote(batch.rows);
+                    most += batch.size / 4;
+                }
+                Err(TxnError::Retry(_)) => {
+                    most = (most / 16).max(SMALL_BATCH);
+                    todo.push(disturbed((batch.span, batch.size)));
+                }
+                Err(error) => return Err(error.into()),
             }
-            (Err(error), _) => return Err(error.into()),
-            (Ok(()), before) => most += before.map_or(0, |batch| batch.size / 4),
         }
         match (read, next) {
-            (Ok(Some((batch, rest))), _) => {
+            (Ok(Some((mut txn, batch, rest))), _) => {
                 todo.extend(rest.map(|rest| (rest, (batch.size * 2).min(LARGE_BATCH))));
-                committing = Some(batch);
+                let commit = runtime.spawn(async move { txn.commit().await.map(drop) });
+                committing = Some((batch, AbortOnDropHandle::new(commit)));
+                // A new task stays on this thread until the current one gives way.
+                tokio::task::yield_now().await;
             }
             (Err(Failed { error, row: None }), Some(next)) if error.is_retryable() => todo.push(disturbed(next)),
             (Err(failed), _) => return Err(failed),
@@ -196,9 +194,8 @@ async fn fill(client: &Client, table: &Arc<Table>, index: &Index, job: &Job) -> 
     Ok(())
 }
 
-/// Rows of `span` whose entries are written by a transaction that is yet to be committed.
+/// Rows of `span` whose entries are written by one transaction.
 struct Batch {
-    txn: Transaction,
     span: Span,
     size: u64,
     rows: usize,
@@ -215,7 +212,12 @@ struct Filler<'j> {
 
 impl Filler<'_> {
     /// Prepares a batch of the first rows of `span`; also what is left of it.
-    async fn batch(&self, client: &Client, span: Span, size: u64) -> Result<(Batch, Option<Span>), Failed> {
+    async fn batch(
+        &self,
+        client: &Client,
+        span: Span,
+        size: u64,
+    ) -> Result<(Transaction, Batch, Option<Span>), Failed> {
         let options = TxnOptions { isolation: Isolation::Snapshot, ..TxnOptions::default() };
         let mut txn = client.begin(options).await?;
         let (mut rest, mut count, mut bytes) = (Some(span.clone()), 0, 0);
@@ -249,7 +251,7 @@ impl Filler<'_> {
         for relied in if count <= SMALL_BATCH { keys } else { vec![span.clone()] } {
             txn.must_stay_valid(relied, &self.columns);
         }
-        Ok((Batch { txn, rows: count as usize, span, size: size.min(count.max(SMALL_BATCH)) }, rest))
+        Ok((txn, Batch { rows: count as usize, span, size: size.min(count.max(SMALL_BATCH)) }, rest))
     }
 
     /// Buffers the entries of rows; returns their bytes.
