@@ -96,6 +96,7 @@ impl Connection {
                 biased;
                 filled = self.input.fill() => filled?,
                 () = self.seat.drained(), if free => break,
+                () = self.seat.terminated(), if !free => return Err(Ending::Fatal(terminated())),
                 () = self.session.pause(limit.unwrap_or_default()), if limit.is_some() => {
                     return Err(Ending::Fatal(idle_for_too_long(outside)));
                 }

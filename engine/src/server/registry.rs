@@ -35,6 +35,8 @@ pub(super) struct Seat {
     runtime: Runtime,
     draining: AtomicBool,
     drain: Notify,
+    /// Keeps a permit if the connection does not wait for it yet.
+    end: Notify,
 }
 
 /// A seat taken; given back when dropped.
@@ -64,7 +66,7 @@ impl Registry {
         seats.last += 1;
         let number = seats.last;
         let (draining, drain) = (AtomicBool::new(false), Notify::new());
-        let seat = Arc::new(Seat { standing, cancel, runtime: runtime.clone(), draining, drain });
+        let seat = Arc::new(Seat { standing, cancel, runtime: runtime.clone(), draining, drain, end: Notify::new() });
         seats.by_number.insert(number, seat.clone());
         Ok(Place { seat, number, registry: self.clone() })
     }
@@ -101,7 +103,10 @@ impl Registry {
 
     /// Ends everything that runs: the sessions are about to end.
     pub(super) fn terminate_all(&self) {
-        self.seats.lock().by_number.values().for_each(|seat| seat.cancel.terminate());
+        for seat in self.seats.lock().by_number.values() {
+            seat.cancel.terminate();
+            seat.end.notify_one();
+        }
     }
 
     /// Sessions there now.
@@ -121,6 +126,11 @@ impl Seat {
         while !self.is_draining() {
             self.drain.notified().await;
         }
+    }
+
+    /// Waits until the connection has to end even inside a transaction.
+    pub(super) async fn terminated(&self) {
+        self.end.notified().await;
     }
 
     /// Cancels what its session runs, unless that is over by then.

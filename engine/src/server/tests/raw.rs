@@ -335,3 +335,14 @@ async fn a_statement_ends_when_its_client_has_left() {
     }
     server.stop().await;
 }
+
+#[tokio::test]
+async fn a_client_idle_in_a_transaction_is_told_that_the_server_stops() {
+    let server = Server::start().await;
+    let mut raw = Raw::connect(&server).await;
+    raw.send(query("BEGIN")).await;
+    raw.until(b'Z').await;
+    server.listener.shutdown(std::time::Duration::ZERO).await;
+    let told = raw.until(b'E').await;
+    assert!(told.contains("57P01"), "{told}");
+}
