@@ -64,7 +64,9 @@ impl Command {
             (_, 0, true) => "error",
             (Command::Start(_), 0, _) => "info",
             // What a cluster in this process does is the business of its commands.
-            (_, 0, _) => "warn,quorate=error,quorate_net=error,quorate_storage=error,quorate_txn=error",
+            (_, 0, _) => {
+                "warn,raft_engine=error,quorate=error,quorate_net=error,quorate_storage=error,quorate_txn=error"
+            }
             (_, 1, _) => "info",
             _ => "debug",
         }

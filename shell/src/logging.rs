@@ -40,7 +40,6 @@ impl Write for Patient {
 fn filter_of(level: &str) -> EnvFilter {
     let text = match level {
         "info" => QUIET.iter().fold(format!("{level},{ANXIOUS}"), |text, target| format!("{text},{target}=warn")),
-        "warn" => format!("{level},{ANXIOUS}"),
         // At other levels nothing is hidden: they are quiet already, or were chosen to find a fault.
         _ => level.to_owned(),
     };

@@ -310,7 +310,7 @@ impl Membership {
             }
             let state = token_state(&token, now);
             if state != "valid" {
-                return Ok(Err(format!("this token is {state}; make a new one with: quorate cluster token create")));
+                return Ok(Err(format!("this token is {state}")));
             }
             let agreed = read(txn, &records::version_key(), "version").await?.unwrap_or(version::FIRST);
             if known.max(version::FIRST.required) < agreed.required {

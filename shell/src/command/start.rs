@@ -335,7 +335,15 @@ async fn introduction(args: &StartArgs, node: &Node, listener: &Listener) -> Res
     text.push_str(&format!("  data     {dir}; a commit is on the disks of a majority before it is acknowledged\n"));
     if !node.has_valid_token().await? {
         let token = node.create_join_token().await?;
-        let place = if args.advertise.is_some() { " --advertise HOST" } else { "" };
+        let place = match args.advertise {
+            Some(_) => " --advertise HOST".to_owned(),
+            // The new node will run on this machine, where the ports of this one are taken.
+            None => {
+                let next = |own: SocketAddr| SocketAddr::new(own.ip(), own.port().saturating_add(10));
+                let nodes = node.node_address().map(|own| format!(" --node-addr {}", next(own)));
+                format!(" --sql-addr {}{}", next(listener.local_addr()), nodes.unwrap_or_default())
+            }
+        };
         text.push_str(&format!("  add a node (valid 1 h, one use):\n    quorate start DIR{place} --join {token}\n"));
     }
     Ok((text, password))
