@@ -38,7 +38,7 @@ await replaced 2 3
 
 step "node 1 is decommissioned"
 "$quorate" cluster decommission 1 --wait "$dir/n2"
-stop 1
+wait "${pids[1]}"
 
 for n in 2 4 5; do
   step "node $n restarts"

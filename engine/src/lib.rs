@@ -43,6 +43,9 @@ pub mod session;
 pub mod sql;
 mod stack;
 
+/// For large async functions that other crates await: an unboxed future is compiled again in each of them, with all that it awaits.
+use async_recursion::async_recursion as boxed;
+
 #[cfg(feature = "blocking")]
 pub use database::blocking;
 pub use database::{

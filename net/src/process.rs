@@ -156,15 +156,15 @@ impl<F: Future> Future for Scheduled<F> {
     type Output = F::Output;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<F::Output> {
-        let held = {
+        let is_stopped = {
             let mut state = self.process.state.lock();
-            let held = state.paused || state.killed;
-            if held {
+            let is_stopped = state.paused || state.killed;
+            if is_stopped {
                 state.waiting.push(context.waker().clone());
             }
-            held
+            is_stopped
         };
-        if held { Poll::Pending } else { self.future.as_mut().poll(context) }
+        if is_stopped { Poll::Pending } else { self.future.as_mut().poll(context) }
     }
 }
 

@@ -116,6 +116,9 @@ pub trait Handler: Send + Sync + 'static {
     /// A peer with a valid certificate is of a later [epoch](Versions::epoch) than this node.
     fn on_superseded(&self) {}
 
+    /// A peer with a valid certificate has answered with its [refusal](Handler::refusal).
+    fn on_removed(&self) {}
+
     /// Why no connection of this peer is taken, whatever certificate it shows. Asked for each connection.
     fn refusal(&self, _peer: PeerId) -> Option<String> {
         None

@@ -28,7 +28,7 @@ impl fmt::Display for Finding {
 const CRATES: [(&str, &[&str]); 7] = [
     ("net", &[]),
     ("storage", &[]),
-    ("txn", &["quorate_net", "quorate_storage"]),
+    ("txn", &["quorate_net", "quorate_storage", "quorate_derive"]),
     ("engine", &["quorate", "quorate_net", "quorate_storage", "quorate_txn", "quorate_derive"]),
     ("benches", &["quorate", "quorate_net", "quorate_storage", "quorate_txn"]),
     ("shell", &["quorate", "quorate_bench", "quorate_cli"]),

@@ -44,6 +44,9 @@ pub mod trace;
 pub mod transaction;
 mod usage;
 
+/// For large async functions that other crates await: an unboxed future is compiled again in each of them, with all that it awaits.
+use async_recursion::async_recursion as boxed;
+
 pub use api::{LockMode, LockWait};
 pub use columns::{Columns, Compare, DEFINITION, ReadSpan};
 pub use error::{Error, RetryReason};

@@ -14,9 +14,10 @@
 //!  #[quorate(rename_all = "snake_case")]
 //!  enum State { Open, OnHold }           'open', 'on_hold'
 //! ```
-//! Invariant: only paths below `::quorate` are named in what is generated.
+//! Invariant: only paths below `::quorate` and `::core` are named in what is generated.
 
 mod row;
+mod send_sync;
 mod value;
 
 use proc_macro::TokenStream;
@@ -45,6 +46,14 @@ pub fn derive_from_value(input: TokenStream) -> TokenStream {
 pub fn derive_into_value(input: TokenStream) -> TokenStream {
     let input = parse_macro_input!(input as DeriveInput);
     value::into_value(&input).unwrap_or_else(syn::Error::into_compile_error).into()
+}
+
+/// For Quorate's own crates: proves once that a struct is `Send` and `Sync`.
+#[doc(hidden)]
+#[proc_macro_derive(SendSync)]
+pub fn derive_send_sync(input: TokenStream) -> TokenStream {
+    let input = parse_macro_input!(input as DeriveInput);
+    send_sync::expand(&input).unwrap_or_else(syn::Error::into_compile_error).into()
 }
 
 /// The value of `#[quorate(key = "...")]`; any other key is an error.

@@ -92,6 +92,7 @@ impl Builder {
     ///
     /// # Errors
     /// As [`Database::open`].
+    #[crate::boxed]
     pub async fn open(self) -> Result<Database> {
         let mut options = match self.directory {
             Some(path) => NodeOptions::directory(path),

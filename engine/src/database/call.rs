@@ -36,6 +36,7 @@ impl Call {
     }
 
     /// Runs a statement to its end.
+    #[crate::boxed]
     pub(super) async fn run(self, sql: &str, arguments: Arguments) -> Result<Outcome> {
         let mut inner = self.lock(sql).await?;
         let outcome = self.line.watch.run(pin!(inner.run(sql, arguments))).await;
@@ -46,6 +47,7 @@ impl Call {
     }
 
     /// Runs a text with any number of statements.
+    #[crate::boxed]
     pub(super) async fn batch(self, sql: &str) -> Result<()> {
         let mut inner = self.lock(sql).await?;
         let outcome = self.line.watch.run(pin!(inner.batch(sql))).await;

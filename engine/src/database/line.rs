@@ -229,6 +229,7 @@ impl Inner {
         Ok(prepared)
     }
 
+    #[crate::boxed]
     async fn prepare_now(&mut self, sql: &str, values: &[Value]) -> Result<Known> {
         if let Some(prepared) = self.session.prepare_untyped(sql).await? {
             return Ok(Known { prepared, hints: Vec::new() });

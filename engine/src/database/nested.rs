@@ -10,7 +10,7 @@
 
 use crate::error::{Error, Result, SqlState};
 use crate::session::{CancelHandle, Gateway};
-use futures::future::{BoxFuture, Either, select};
+use futures::future::{Either, select};
 use quorate_txn::Attempt;
 use quorate_txn::inspect::Locked;
 use smallvec::SmallVec;
@@ -73,15 +73,14 @@ impl Watch {
         }
     }
 
-    fn until_stuck(&self, enclosing: Sessions) -> BoxFuture<'_, ()> {
-        Box::pin(async move {
-            loop {
-                self.gateway.runtime.sleep(LOOK_EVERY).await;
-                if self.waits_for(&enclosing).await {
-                    return;
-                }
+    #[crate::boxed]
+    async fn until_stuck(&self, enclosing: Sessions) {
+        loop {
+            self.gateway.runtime.sleep(LOOK_EVERY).await;
+            if self.waits_for(&enclosing).await {
+                return;
             }
-        })
+        }
     }
 
     /// Whether this line waits for one of the sessions, directly or through other transactions.

@@ -55,6 +55,7 @@ impl Node {
     ///
     /// # Errors
     /// The ranges cannot be read now.
+    #[crate::boxed]
     pub async fn wait_for_replicas(&self, count: usize) -> Result<()> {
         let gateway = self.gateway();
         let everything = Span::new([DIRECTORY_PREFIX], [END_PREFIX]);
@@ -137,6 +138,7 @@ impl NodeBuilder {
     ///
     /// # Errors
     /// [`ErrorKind::Config`] for a damaged token; else as [`Node::start`].
+    #[crate::boxed]
     pub async fn start(self) -> Result<Node> {
         let mut options = self.options.with_network(self.network);
         if let Some(token) = self.token {

@@ -92,6 +92,7 @@ impl Pool {
     }
 
     /// Lets go of everything, and stops the node if it belongs to the database. The second time nothing happens.
+    #[crate::boxed]
     pub(super) async fn close(&self) -> Result<()> {
         let (node, gateway, idle, of_roles) = {
             let mut state = self.state.lock();
@@ -99,7 +100,7 @@ impl Pool {
             (state.node.take(), state.gateway.take(), std::mem::take(&mut state.idle), of_roles)
         };
         for pool in of_roles.iter().filter_map(Weak::upgrade) {
-            Box::pin(pool.close()).await?;
+            pool.close().await?;
         }
         drop(idle);
         drop(gateway);

@@ -20,7 +20,6 @@
 use super::handle::Database;
 use super::transaction::Transaction;
 use crate::error::{Error, Result, SqlState};
-use futures::future::BoxFuture;
 use quorate_net::Backoff;
 use quorate_net::runtime::Instant;
 use quorate_txn::{CommitToken, Error as TxnError, TxnStatus};
@@ -260,11 +259,8 @@ impl Database {
 
 impl Database {
     /// Finds out how a commit ended, if that can be found out: an error that is still ambiguous says that it cannot.
-    fn resolve(&self, unknown: Error) -> BoxFuture<'_, Result<()>> {
-        Box::pin(self.ask_how_it_ended(unknown))
-    }
-
-    async fn ask_how_it_ended(&self, unknown: Error) -> Result<()> {
+    #[crate::boxed]
+    async fn resolve(&self, unknown: Error) -> Result<()> {
         let Some(Ok(token)) = unknown.txn_token().map(str::parse::<CommitToken>) else { return Err(unknown) };
         // A database that was closed meanwhile cannot be asked.
         let (Ok(gateway), runtime) = (self.pool.gateway(), &self.pool.runtime) else { return Err(unknown) };

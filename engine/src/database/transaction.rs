@@ -33,6 +33,7 @@ struct Guard {
 }
 
 impl Transaction {
+    #[crate::boxed]
     pub(super) async fn begin(call: Call, options: &TxOptions, attempt: u32) -> Result<Transaction> {
         call.line.lock().await?.run(options.begin_statement(), Arguments::default()).await?;
         Ok(Transaction { call, attempt, guard: Guard { over: false } })
@@ -59,6 +60,7 @@ impl Transaction {
     ///
     /// # Errors
     /// Nothing was committed, unless the error [is ambiguous](Error::is_ambiguous).
+    #[crate::boxed]
     pub async fn commit(mut self) -> Result<()> {
         self.guard.over = true;
         let outcome = self.try_commit().await;
@@ -70,6 +72,7 @@ impl Transaction {
     ///
     /// # Errors
     /// The database cannot be reached; nothing will be committed in any case.
+    #[crate::boxed]
     pub async fn rollback(mut self) -> Result<()> {
         self.guard.over = true;
         let outcome = self.try_rollback().await;
@@ -93,6 +96,7 @@ impl Transaction {
     }
 
     /// Makes sure that what it has read is committed. After a call that was cancelled halfway nothing can be asked any more.
+    #[crate::boxed]
     pub(super) async fn confirm(&self) -> Result<()> {
         match self.call.line.lock().await {
             Ok(mut inner) => inner.confirm().await,

@@ -28,14 +28,14 @@ pub(super) struct KnownRange {
 }
 
 impl Census {
-    pub(super) fn held_by(&self, node: NodeId) -> impl Iterator<Item = &KnownRange> {
+    pub(super) fn ranges_on(&self, node: NodeId) -> impl Iterator<Item = &KnownRange> {
         self.ranges.iter().filter(move |range| range.descriptor.replica_on(node).is_some())
     }
 
     /// A range that has no majority once `node` stops.
     pub(super) fn needing(&self, node: NodeId) -> Option<RangeId> {
         let others = self.answering.difference(&self.draining).copied().filter(|other| *other != node).collect();
-        self.held_by(node).find(|range| !has_majority(&range.descriptor, &others)).map(|range| range.descriptor.id)
+        self.ranges_on(node).find(|range| !has_majority(&range.descriptor, &others)).map(|range| range.descriptor.id)
     }
 }
 

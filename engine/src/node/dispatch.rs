@@ -12,6 +12,7 @@ use quorate_storage::{FIRST_USER_RANGE, NodeId, StoreHandle, codec};
 use quorate_txn::router::Server;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
+use tokio_util::sync::CancellationToken;
 
 /// Kind of a call that asks how many user ranges the node leads; answered by a `u32`. Releases before the planner ask it
 /// before a hand-over, and all releases answer it.
@@ -32,6 +33,7 @@ pub(crate) const CANCEL: u16 = 0x0110;
 pub(crate) struct Dispatch {
     pub(super) epoch: u64,
     pub(super) members: Arc<Members>,
+    pub(super) draining: CancellationToken,
     pub(super) store: StoreHandle,
     pub(super) server: Server,
     pub(super) images: images::Receiver,
@@ -89,6 +91,13 @@ impl Handler for Dispatch {
 
     fn on_superseded(&self) {
         self.store.fail(quorate_storage::Error::Superseded);
+    }
+
+    fn on_removed(&self) {
+        if !self.draining.is_cancelled() {
+            tracing::error!("this node was removed from the cluster; its machine can join again with a new directory");
+            self.draining.cancel();
+        }
     }
 
     fn refusal(&self, peer: PeerId) -> Option<String> {

@@ -56,9 +56,9 @@ impl ClusterInfo for Inner {
                         _ if census.draining.contains(&record.id) => "draining",
                         _ => "member",
                     },
-                    replicas: census.held_by(record.id).count() as u64,
-                    leases: census.held_by(record.id).filter(|range| range.leader == Some(record.id)).count() as u64,
-                    bytes: census.held_by(record.id).filter_map(|range| range.bytes).sum(),
+                    replicas: census.ranges_on(record.id).count() as u64,
+                    leases: census.ranges_on(record.id).filter(|range| range.leader == Some(record.id)).count() as u64,
+                    bytes: census.ranges_on(record.id).filter_map(|range| range.bytes).sum(),
                     locality: self.members.locality(record.id).to_string(),
                     version: release.release,
                     max_cluster_version: release.known,
@@ -207,9 +207,9 @@ impl ClusterInfo for Inner {
             return Err(refused(SqlState::OBJECT_IN_USE, message).with_hint("Ask another node."));
         }
         let (node, census) = (NodeId(node), self.census().await?);
-        let held = census.held_by(node).count();
-        if census.answering.contains(&node) && held > 0 {
-            let message = format!("node {} runs, and has {held} replicas", node.0);
+        let count = census.ranges_on(node).count();
+        if census.answering.contains(&node) && count > 0 {
+            let message = format!("node {} runs, and has {count} replicas", node.0);
             let hint = format!("Let it leave first: quorate cluster decommission {} --wait.", node.0);
             return Err(refused(SqlState::OBJECT_IN_USE, message).with_hint(hint));
         }

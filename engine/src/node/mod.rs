@@ -56,7 +56,6 @@ pub use simulated::Simulated;
 
 use crate::error::{Error, Result};
 use crate::session::Gateway;
-use futures::future::BoxFuture;
 use members::Members;
 use membership::Membership;
 use parking_lot::Mutex;
@@ -88,6 +87,7 @@ pub struct Node {
 }
 
 /// What the tasks of a node share.
+#[derive(quorate_derive::SendSync)]
 pub(crate) struct Inner {
     pub(crate) id: NodeId,
     pub(crate) runtime: Runtime,
@@ -170,27 +170,28 @@ impl Node {
     ///
     /// # Errors
     /// The catalog cannot be written now, for want of a majority of the nodes, say. It is written as soon as it can be.
-    pub fn announce(&self, sql_address: Option<String>) -> BoxFuture<'_, Result<()>> {
-        Box::pin(async {
-            *self.inner.sql_address.lock() = sql_address;
-            self.inner.announce().await
-        })
+    #[crate::boxed]
+    pub async fn announce(&self, sql_address: Option<String>) -> Result<()> {
+        *self.inner.sql_address.lock() = sql_address;
+        self.inner.announce().await
     }
 
     /// Makes a token with which one more node can join (valid one hour, one use).
     ///
     /// # Errors
     /// The node has no network, or the catalog cannot be written now.
-    pub fn create_join_token(&self) -> BoxFuture<'_, Result<JoinToken>> {
-        Box::pin(self.inner.membership.create_token(self.inner.advertised.clone()))
+    #[crate::boxed]
+    pub async fn create_join_token(&self) -> Result<JoinToken> {
+        self.inner.membership.create_token(self.inner.advertised.clone()).await
     }
 
     /// Whether any token made before may still be used.
     ///
     /// # Errors
     /// The catalog cannot be read now.
-    pub fn has_valid_token(&self) -> BoxFuture<'_, Result<bool>> {
-        Box::pin(async { Ok(self.inner.membership.tokens().await?.iter().any(|token| token.state == "valid")) })
+    #[crate::boxed]
+    pub async fn has_valid_token(&self) -> Result<bool> {
+        Ok(self.inner.membership.tokens().await?.iter().any(|token| token.state == "valid"))
     }
 
     /// The node's store, for tools that look below SQL.
@@ -223,12 +224,13 @@ impl Node {
     }
 
     /// After how long a silent node counts as dead for this one, from now on and until the cluster's
-    /// the setting `dead_node_timeout` changes. It matters while this node is the planner.
+    /// setting `dead_node_timeout` changes. It matters while this node is the planner.
     pub fn replace_after(&self, silence: std::time::Duration) {
         self.inner.members.replace_after(silence);
     }
 
     /// Gives the leadership of a range to another node, if both can: locks that are held there stay.
+    #[crate::boxed]
     pub async fn hand_over(&self, range: u64, to: u64) {
         let (range, to) = (quorate_storage::RangeId(range), quorate_storage::NodeId(to));
         if self.inner.running.participants.hand_over(range).await {
@@ -241,7 +243,8 @@ impl Node {
         self.inner.draining.cancel();
     }
 
-    /// Resolves once the node drains, by [`Node::drain`] or by `quorate.drain_node(id)`: its program should then shut it down.
+    /// Resolves once the node drains, by [`Node::drain`], by `quorate.drain_node(id)` or because it was removed from the cluster:
+    /// its program should then shut it down.
     pub async fn draining(&self) {
         self.inner.draining.cancelled().await;
     }
@@ -268,20 +271,20 @@ impl Node {
     ///
     /// # Errors
     /// The failure that had stopped the store before.
-    pub fn shutdown(&self) -> BoxFuture<'_, Result<()>> {
-        Box::pin(async {
-            self.inner.hand_over().await;
-            self.inner.running.stop().await;
-            match self.failure() {
-                Some(failure) => Err(failure),
-                None => Ok(()),
-            }
-        })
+    #[crate::boxed]
+    pub async fn shutdown(&self) -> Result<()> {
+        self.inner.hand_over().await;
+        self.inner.running.stop().await;
+        match self.failure() {
+            Some(failure) => Err(failure),
+            None => Ok(()),
+        }
     }
 
     /// Stops at once, as a crash of the process would: nothing is handed over.
-    pub fn kill(&self) -> BoxFuture<'_, ()> {
-        Box::pin(self.inner.running.stop())
+    #[crate::boxed]
+    pub async fn kill(&self) {
+        self.inner.running.stop().await
     }
 }
 

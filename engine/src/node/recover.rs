@@ -120,6 +120,7 @@ impl Recovery {
     ///
     /// # Errors
     /// A disk fails or is full. The recovery can then be repeated with the same directories.
+    #[crate::boxed]
     pub async fn run(self) -> Result<()> {
         let Recovery { mut survivors, mut places, plan, runtime } = self;
         places.iter().try_for_each(|place| place.set_epoch(Epoch { number: plan.epoch - 1, is_usable: false }))?;

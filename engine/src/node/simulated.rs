@@ -11,7 +11,6 @@ use super::storage::{Cluster, Opened, Place};
 use super::version::Noted;
 use super::{ClusterSettings, Node, options::MemoryStorage};
 use crate::error::Result;
-use futures::future::BoxFuture;
 use quorate_net::runtime::Runtime;
 use quorate_net::{Handler, Transport};
 use quorate_storage::store::StoreSettings;
@@ -53,6 +52,7 @@ impl Node {
     ///
     /// # Errors
     /// As [`Node::start`].
+    #[crate::boxed]
     pub async fn start_simulated(simulated: Simulated) -> Result<Node> {
         let Simulated { node, founds, release, files, runtime, engine, log, pace, attach, settings, cluster, observer } =
             simulated;
@@ -78,7 +78,8 @@ impl Node {
     ///
     /// # Errors
     /// The catalog cannot be written now.
-    pub fn enrol(&self) -> BoxFuture<'_, Result<u64>> {
-        Box::pin(async { Ok(self.inner.membership.enrol().await?.0) })
+    #[crate::boxed]
+    pub async fn enrol(&self) -> Result<u64> {
+        Ok(self.inner.membership.enrol().await?.0)
     }
 }

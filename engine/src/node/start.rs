@@ -107,11 +107,8 @@ pub(super) fn start(options: NodeOptions, runtime: Runtime) -> BoxFuture<'static
 }
 
 /// The same for a release that knows this version of clusters.
-pub(super) fn start_release(options: NodeOptions, release: u16, runtime: Runtime) -> BoxFuture<'static, Result<Node>> {
-    Box::pin(start_real(options, release, runtime))
-}
-
-async fn start_real(mut options: NodeOptions, release: u16, runtime: Runtime) -> Result<Node> {
+#[crate::boxed]
+pub(super) async fn start_release(mut options: NodeOptions, release: u16, runtime: Runtime) -> Result<Node> {
     let retention = options.cluster.retention.or(Some(options.retention).filter(|retention| *retention != RETENTION));
     let settings = ClusterSettings { retention, ..options.cluster };
     settings.check().map_err(|error| {
@@ -158,11 +155,8 @@ async fn start_real(mut options: NodeOptions, release: u16, runtime: Runtime) ->
 }
 
 /// Puts a node together.
-pub(super) fn build(ground: Ground, net: Option<Net>) -> BoxFuture<'static, Result<Node>> {
-    Box::pin(put_together(ground, net))
-}
-
-async fn put_together(ground: Ground, net: Option<Net>) -> Result<Node> {
+#[crate::boxed]
+pub(super) async fn build(ground: Ground, net: Option<Net>) -> Result<Node> {
     let Ground { opened, id, founds, known, cluster, mut settings, runtime, observer, retention, runs, profile } =
         ground;
     let noted = match opened.place.noted()? {
@@ -262,6 +256,7 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
     let dispatch = Arc::new(Dispatch {
         epoch: Epoch::of(&place, id)?.number,
         members: members.clone(),
+        draining: CancellationToken::new(),
         store: store.clone(),
         server: client.server().clone(),
         images: images::Receiver::new(store.clone(), client.scratch().cloned(), runtime.clone()),
@@ -321,7 +316,7 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
         peers: profile.peers,
         sizes,
         ordered: Arc::default(),
-        draining: CancellationToken::new(),
+        draining: dispatch.draining.clone(),
         running,
     });
     inner.adopt_settings(&place.settings()?);

@@ -316,3 +316,16 @@ async fn a_retention_of_the_first_start_becomes_that_of_the_cluster() {
         node.shutdown().await.unwrap();
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_removed_node_that_is_started_again_drains() {
+    let root = tempfile::tempdir().unwrap();
+    let mut nodes = three_nodes(root.path()).await;
+    kill_all(nodes.pop()).await;
+    nodes[0].db().execute("SELECT quorate.remove_node(3)", ()).await.unwrap();
+    let removed = Node::builder(root.path().join("n2")).start().await.unwrap();
+    let drained =
+        quorate_net::runtime::Runtime::real().timeout(std::time::Duration::from_secs(60), removed.draining()).await;
+    assert!(drained.is_some());
+    kill_all(nodes.into_iter().chain([removed])).await;
+}

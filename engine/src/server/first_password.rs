@@ -5,7 +5,6 @@ use crate::error::{Error, Result};
 use crate::session::{ExecuteMode, Row, Session, StartupParams};
 use crate::sql::exec::password;
 use crate::sql::types::Value;
-use futures::future::BoxFuture;
 use quorate_net::runtime::Runtime;
 
 /// Letters and digits that are not mistaken for each other; 32 of them.
@@ -20,26 +19,25 @@ impl Listener {
     ///
     /// # Errors
     /// The catalog cannot be read or written now, for want of a majority of the nodes, say.
-    pub fn first_password(&self) -> BoxFuture<'_, Result<Option<String>>> {
-        Box::pin(async {
-            if !self.needs_passwords() {
-                return Ok(None);
+    #[crate::boxed]
+    pub async fn first_password(&self) -> Result<Option<String>> {
+        if !self.needs_passwords() {
+            return Ok(None);
+        }
+        let (gateway, first) = self.first();
+        let first = first.get_or_init(|| draw(&gateway.runtime));
+        let mut session = Session::new(gateway.clone(), StartupParams::default());
+        session.start().await?;
+        let mut attempts = 1;
+        let is_set = loop {
+            match offer(&mut session, first, &gateway.runtime).await {
+                Err(error) if error.is_retryable() && attempts < ATTEMPTS => attempts += 1,
+                done => break done?,
             }
-            let (gateway, first) = self.first();
-            let first = first.get_or_init(|| draw(&gateway.runtime));
-            let mut session = Session::new(gateway.clone(), StartupParams::default());
-            session.start().await?;
-            let mut attempts = 1;
-            let is_set = loop {
-                match offer(&mut session, first, &gateway.runtime).await {
-                    Err(error) if error.is_retryable() && attempts < ATTEMPTS => attempts += 1,
-                    done => break done?,
-                }
-                run(&mut session, "ROLLBACK").await?;
-            };
-            session.end().await;
-            Ok(is_set.then(|| first.clone()))
-        })
+            run(&mut session, "ROLLBACK").await?;
+        };
+        session.end().await;
+        Ok(is_set.then(|| first.clone()))
     }
 }
 

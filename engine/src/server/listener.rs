@@ -34,6 +34,7 @@ pub struct Listener {
     task: Option<JoinHandle<()>>,
 }
 
+#[derive(quorate_derive::SendSync)]
 struct Shared {
     entry: Entry,
     first_password: OnceLock<String>,
@@ -50,6 +51,7 @@ impl Listener {
     /// # Errors
     /// [`ErrorKind::Config`] for an address that others can reach if there is no certificate for TLS, and for names and files
     /// that make none; [`ErrorKind::Io`] if the port is taken.
+    #[crate::boxed]
     pub async fn bind(address: SocketAddr, gateway: Arc<Gateway>, options: ServerOptions) -> Result<Listener> {
         let is_far = !address.ip().to_canonical().is_loopback();
         let certificates = Certificates::new(&gateway, &options).await?;
@@ -102,6 +104,7 @@ impl Listener {
     }
 
     /// Ends all connections; open transactions have `grace` to finish. No task is left when this returns.
+    #[crate::boxed]
     pub async fn shutdown(mut self, grace: Duration) {
         let Some(mut task) = self.task.take() else { return };
         let (shared, runtime) = (self.shared.clone(), self.shared.entry.gateway.runtime.clone());

@@ -15,6 +15,7 @@
 //! Invariant: `failed` means that the statements so far will never be committed.
 
 use super::commit_trace::LastCommit;
+use super::savepoint::Savepoint;
 use super::stream::Stream;
 use super::{CommandTag, Gateway, Notice, Prepared, Session};
 use crate::error::{Error, SqlState};
@@ -61,22 +62,9 @@ pub struct Block {
     /// Statements whose rows are not all taken, by number. The mutex is never locked; it makes the session `Sync`, which
     /// expressions are not.
     pub(super) streams: BTreeMap<u64, Mutex<Stream>>,
-    savepoints: Vec<Savepoint>,
+    pub(super) savepoints: Vec<Savepoint>,
     /// The settings that the running statement found, if it has changed them: another attempt begins with them.
     pub(super) found: Option<Arc<Settings>>,
-}
-
-struct Savepoint {
-    name: String,
-    /// Streams begun before it.
-    streams: u64,
-    mark: Mark,
-    first: bool,
-    /// The catalog, if it held changes of this transaction; otherwise it is that of the transaction's S, which may move.
-    changed: Option<Arc<CatalogView>>,
-    settings: Arc<Settings>,
-    /// What SET TRANSACTION changes after it lasts until the savepoint is released or gone back to.
-    read_only: bool,
 }
 
 /// The isolation of a level named in SQL.
@@ -106,6 +94,16 @@ fn isolation_named(name: &str) -> Isolation {
 }
 
 impl Session {
+    pub(super) fn in_block(&self, what: &str) -> Result<(), Error> {
+        match &self.block {
+            Some(block) if block.explicit => Ok(()),
+            _ => Err(Error::new(
+                SqlState::NO_ACTIVE_SQL_TRANSACTION,
+                format!("{what} can only be used in transaction blocks"),
+            )),
+        }
+    }
+
     /// Opens a block, or an implicit transaction; no request is sent yet.
     pub(super) fn open_block(&mut self, explicit: bool, modes: TransactionModes) {
         let default = self.settings.get("default_transaction_isolation").unwrap_or_default();
@@ -224,6 +222,7 @@ impl Session {
     }
 
     /// Makes sure that what the open transaction has read is committed.
+    #[crate::boxed]
     pub async fn confirm(&mut self) -> Result<(), Error> {
         match self.block.as_mut().and_then(|block| block.txn.as_mut()) {
             Some(txn) => Ok(txn.confirm().await?),
@@ -353,6 +352,7 @@ impl Session {
     }
 
     /// Ends the implicit transaction of a pipeline: commits it, or drops it if a statement failed.
+    #[crate::boxed]
     pub async fn sync(&mut self) -> Result<(), Error> {
         match &self.block {
             Some(block) if block.explicit => Ok(()),
@@ -520,107 +520,4 @@ async fn as_of_id(gateway: &Gateway, as_of: AsOf) -> Result<TxnId, Error> {
         Error::new(SqlState::SNAPSHOT_TOO_OLD, "no state of that time is kept")
             .with_hint("Read a newer state, or start the nodes with a longer --retention.")
     })
-}
-
-/// SAVEPOINT, RELEASE and ROLLBACK TO.
-impl Session {
-    fn in_block(&self, what: &str) -> Result<(), Error> {
-        match &self.block {
-            Some(block) if block.explicit => Ok(()),
-            _ => Err(Error::new(
-                SqlState::NO_ACTIVE_SQL_TRANSACTION,
-                format!("{what} can only be used in transaction blocks"),
-            )),
-        }
-    }
-
-    /// Sets a savepoint.
-    pub(super) async fn savepoint(&mut self, name: &str) -> Result<CommandTag, Error> {
-        self.in_block("SAVEPOINT")?;
-        self.ensure_transaction().await?;
-        let settings = self.settings.clone();
-        if let Some(block) = &mut self.block
-            && let Some(txn) = &block.txn
-        {
-            block.savepoints.push(Savepoint {
-                name: name.to_owned(),
-                streams: self.streams,
-                mark: txn.mark(),
-                first: block.statements == 0,
-                changed: block.view.clone().filter(|_| block.overlay),
-                settings,
-                read_only: block.read_only,
-            });
-        }
-        Ok(CommandTag::new("SAVEPOINT"))
-    }
-
-    fn find_savepoint(&self, name: &str) -> Result<usize, Error> {
-        let savepoints = self.block.as_ref().map_or(&[][..], |block| &block.savepoints);
-        savepoints.iter().rposition(|savepoint| savepoint.name == name).ok_or_else(|| {
-            Error::new(SqlState::S_E_INVALID_SPECIFICATION, format!("savepoint \"{name}\" does not exist"))
-        })
-    }
-
-    /// RELEASE SAVEPOINT. Of a restart savepoint it commits, so that its errors can still be answered by a restart.
-    pub(super) async fn release(&mut self, name: &str) -> Result<CommandTag, Error> {
-        self.in_block("RELEASE SAVEPOINT")?;
-        let place = self.find_savepoint(name)?;
-        if let Some(block) = &mut self.block {
-            block.read_only = block.savepoints[place].read_only;
-            block.savepoints.truncate(place);
-        }
-        Ok(CommandTag::new("RELEASE"))
-    }
-
-    /// ROLLBACK TO SAVEPOINT
-    pub(super) async fn rollback_to(&mut self, name: &str) -> Result<CommandTag, Error> {
-        self.in_block("ROLLBACK TO SAVEPOINT")?;
-        let place = self.find_savepoint(name)?;
-        let Some(block) = &mut self.block else { return Ok(CommandTag::new("ROLLBACK")) };
-        let savepoint = &block.savepoints[place];
-        let (first, mark, settings) = (savepoint.first, savepoint.mark, savepoint.settings.clone());
-        let changed = savepoint.changed.clone();
-        block.read_only = savepoint.read_only;
-        // Streams opened since the savepoint may have read writes that are now undone.
-        let begun = savepoint.streams;
-        block.streams.retain(|number, _| *number <= begun);
-        block.savepoints.truncate(place + 1);
-        match &mut block.txn {
-            Some(txn) => {
-                txn.rollback_to(mark);
-                txn.unlock_since(mark).await;
-                if block.overlay {
-                    let (view, overlay) = match changed {
-                        Some(view) => (view, true),
-                        None => (self.gateway.catalog.at(txn).await?, false),
-                    };
-                    block.view = Some(view);
-                    block.overlay = overlay;
-                }
-            }
-            None if first => {
-                // The attempt is gone; the transaction goes on as a new one of the same age.
-                block.statements = 0;
-            }
-            None => {
-                return Err(Error::new(
-                    SqlState::SERIALIZATION_FAILURE,
-                    "could not serialize access due to concurrent update",
-                )
-                .with_hint("Roll the whole transaction back and run it again."));
-            }
-        }
-        block.failed = false;
-        let revive = block.txn.is_none();
-        self.settings = settings;
-        self.settings_changed();
-        if revive {
-            let savepoints = self.block.as_mut().map(|block| std::mem::take(&mut block.savepoints));
-            for savepoint in savepoints.into_iter().flatten() {
-                self.savepoint(&savepoint.name).await?;
-            }
-        }
-        Ok(CommandTag::new("ROLLBACK"))
-    }
 }

@@ -54,7 +54,8 @@ impl CopyIn {
         run: Box<Run>,
         mode: ExecuteMode,
         left: Option<Duration>,
-        (serial, mark): (u64, Option<Mark>),
+        serial: u64,
+        mark: Option<Mark>,
     ) -> Option<CopyIn> {
         let copy = plan(&run)?;
         let decoder = Decoder::new(copy.format.clone(), &copy.insert.table.name, &copy.names);
@@ -111,6 +112,7 @@ impl CopyIn {
 
 impl Session {
     /// Takes any piece of the data of a COPY; lines may be cut anywhere.
+    #[crate::boxed]
     pub async fn copy_data(&mut self, copy: &mut CopyIn, data: &[u8]) -> Result<(), Error> {
         copy.decode(Some(data))?;
         if copy.pending.len() < BATCH { Ok(()) } else { self.copy_rows(copy, false).await }
@@ -177,6 +179,7 @@ impl Session {
     }
 
     /// The data are complete. Goes on with the statements after the COPY, if it came from [`Session::simple`].
+    #[crate::boxed]
     pub async fn copy_done(&mut self, mut copy: CopyIn, sink: &mut dyn ResultSink) -> Result<Option<CopyIn>, Error> {
         let rest = copy.rest.take();
         let tag = match self.copy_finish(&mut copy).await {
@@ -215,6 +218,7 @@ impl Session {
     }
 
     /// The client gives up: the statement fails with 57014 and this reason.
+    #[crate::boxed]
     pub async fn copy_fail(&mut self, copy: CopyIn, reason: &str) -> Error {
         let error = Error::new(SqlState::QUERY_CANCELED, format!("COPY from stdin failed: {reason}"));
         let error = copy.decoder.at_next_line(error);

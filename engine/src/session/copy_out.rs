@@ -63,6 +63,7 @@ impl CopyOut {
 
 impl Session {
     /// The next rows of COPY TO STDOUT; `None` at the end, when [`Execution::tag`] is final.
+    #[crate::boxed]
     pub async fn fetch_copy(&mut self, execution: &mut Execution) -> Result<Option<CopyRows>, Error> {
         if execution.copy_out.is_none() {
             return Ok(None);

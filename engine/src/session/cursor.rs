@@ -9,7 +9,7 @@ use super::execution::Execution;
 use super::prepared::describe;
 use super::{ColumnDesc, CommandTag, Row, Session};
 use crate::error::{Error, SqlState};
-use crate::sql::exec::{Program, Reservation, Run};
+use crate::sql::exec::{MemoryCharge, Program, Run};
 use crate::sql::plan::Plan;
 use crate::sql::types::Value;
 use parking_lot::Mutex;
@@ -23,7 +23,7 @@ pub(super) struct SqlCursor {
     /// Fetching has exclusive access and takes no lock. The mutex makes the session `Sync`, which expressions are not.
     execution: Mutex<Execution>,
     /// It outlives its transaction.
-    held: bool,
+    with_hold: bool,
     /// The transaction that made it.
     serial: u64,
 }
@@ -49,24 +49,25 @@ impl Session {
         let stream = self.keep_stream(Box::new(run), None);
         let mut execution = Execution::of_stream(columns.clone(), stream);
         if hold {
-            let (rows, held) = self.rows_to_hold(&mut execution).await?;
-            execution =
-                Execution::with_rows(CommandTag::counted("SELECT", rows.len() as u64), columns, rows).holding(held);
+            let (rows, memory) = self.rows_to_hold(&mut execution).await?;
+            execution = Execution::with_rows(CommandTag::counted("SELECT", rows.len() as u64), columns, rows)
+                .charged_to(memory);
         }
-        let cursor = SqlCursor { execution: Mutex::new(execution), held: hold, serial: self.serial };
+        let cursor = SqlCursor { execution: Mutex::new(execution), with_hold: hold, serial: self.serial };
         self.cursors.insert(name.to_owned(), cursor);
         Ok(())
     }
 
-    async fn rows_to_hold(&mut self, execution: &mut Execution) -> Result<(Vec<Row>, Reservation), Error> {
-        let (mut rows, mut held) = (Vec::new(), self.memory.reserve("the rows of a cursor"));
+    async fn rows_to_hold(&mut self, execution: &mut Execution) -> Result<(Vec<Row>, MemoryCharge), Error> {
+        let (mut rows, mut memory) = (Vec::new(), self.memory.reserve("the rows of a cursor"));
         loop {
             let fetch = self.fetch(execution, BATCH).await?;
-            held.hold_rows(&fetch.rows)
+            memory
+                .charge_rows(&fetch.rows)
                 .map_err(|error| error.with_hint("Declare it WITHOUT HOLD, in a transaction."))?;
             rows.extend(fetch.rows);
             if fetch.done {
-                return Ok((rows, held));
+                return Ok((rows, memory));
             }
         }
     }
@@ -82,12 +83,12 @@ impl Session {
         let execution = cursor.execution.get_mut();
         let wanted = count.map_or(usize::MAX, |count| usize::try_from(count).unwrap_or(usize::MAX));
         let (mut rows, mut passed) = (Vec::new(), 0);
-        let mut held = self.memory.reserve("the rows of a FETCH");
+        let mut memory = self.memory.reserve("the rows of a FETCH");
         while passed < wanted {
             let fetch = self.fetch(execution, BATCH.min(wanted - passed)).await?;
             passed += fetch.rows.len();
             if !skip {
-                held.hold_rows(&fetch.rows)?;
+                memory.charge_rows(&fetch.rows)?;
                 rows.extend(fetch.rows);
             }
             if fetch.done {
@@ -97,7 +98,7 @@ impl Session {
         let columns = execution.columns().cloned().filter(|_| !skip);
         self.cursors.insert(name.to_owned(), cursor);
         let tag = CommandTag::counted(if skip { "MOVE" } else { "FETCH" }, passed as u64);
-        Ok(Execution::with_rows(tag, columns, rows).holding(held))
+        Ok(Execution::with_rows(tag, columns, rows).charged_to(memory))
     }
 
     /// CLOSE; `None` is ALL.
@@ -121,7 +122,7 @@ impl Session {
     pub(super) fn end_cursors(&mut self, committed: bool) {
         if !self.cursors.is_empty() {
             let serial = self.serial;
-            self.cursors.retain(|_, cursor| cursor.held && (committed || cursor.serial != serial));
+            self.cursors.retain(|_, cursor| cursor.with_hold && (committed || cursor.serial != serial));
         }
     }
 }

@@ -13,7 +13,7 @@ use super::prepared::{Planned, Prepared, refuse_writes, writes};
 use super::{ColumnDesc, CommandTag, CopyFormat, CopyIn, Fetch, Row, Session};
 use crate::error::{Error, SqlState};
 use crate::interrupt::{Interrupt, canceled};
-use crate::sql::exec::{DdlContext, Outcome, Reservation, Run, run_ddl, wants_restart};
+use crate::sql::exec::{DdlContext, MemoryCharge, Outcome, Run, run_ddl, wants_restart};
 use crate::sql::parser::StatementKind;
 use crate::sql::plan::{Plan, PlanBody};
 use crate::sql::types::Value;
@@ -52,7 +52,7 @@ pub struct Execution {
     tag: CommandTag,
     ready: VecDeque<Row>,
     /// Memory for `ready`, where that holds more than one batch.
-    held: Option<Box<Reservation>>,
+    memory: Option<Box<MemoryCharge>>,
     /// More rows follow, from this stream of the session.
     stream: Option<u64>,
     mode: ExecuteMode,
@@ -67,7 +67,7 @@ impl Execution {
             columns: None,
             tag,
             ready: VecDeque::new(),
-            held: None,
+            memory: None,
             stream: None,
             mode: ExecuteMode::Autocommit,
             copy_in: None,
@@ -81,8 +81,8 @@ impl Execution {
     }
 
     /// The same, with the memory that its rows take.
-    pub(super) fn holding(self, held: Reservation) -> Execution {
-        Execution { held: Some(Box::new(held)), ..self }
+    pub(super) fn charged_to(self, memory: MemoryCharge) -> Execution {
+        Execution { memory: Some(Box::new(memory)), ..self }
     }
 
     /// A query under way in the open transaction.
@@ -486,7 +486,7 @@ impl Session {
             }
             Attempted::CopyIn(run) => {
                 let tag = CommandTag::counted("COPY", 0);
-                let copy_in = CopyIn::new(run, mode, left, (self.serial, self.mark())).map(Box::new);
+                let copy_in = CopyIn::new(run, mode, left, self.serial, self.mark()).map(Box::new);
                 Execution { copy_in, ..Execution::done(tag) }
             }
         };
@@ -501,7 +501,7 @@ impl Session {
     pub async fn fetch(&mut self, execution: &mut Execution, max_rows: usize) -> Result<Fetch, Error> {
         let wanted = if max_rows == 0 { 1 } else { max_rows };
         if execution.stream.is_some() {
-            execution.held = None;
+            execution.memory = None;
         }
         while execution.ready.len() < wanted && execution.stream.is_some() {
             self.fetch_more(execution).await?;
@@ -511,11 +511,8 @@ impl Session {
         Ok(Fetch { rows, done: execution.ready.is_empty() && execution.stream.is_none() })
     }
 
-    fn fetch_more<'s>(&'s mut self, execution: &'s mut Execution) -> BoxFuture<'s, Result<(), Error>> {
-        Box::pin(self.pull_more(execution))
-    }
-
-    async fn pull_more(&mut self, execution: &mut Execution) -> Result<(), Error> {
+    #[crate::boxed]
+    async fn fetch_more(&mut self, execution: &mut Execution) -> Result<(), Error> {
         let Some(number) = execution.stream else { return Ok(()) };
         let Some(mut stream) = self.take_stream(number) else {
             execution.stream = None;
@@ -524,9 +521,9 @@ impl Session {
         let next = self.next_rows(&mut stream).await.and_then(|next| {
             if let (Outcome::Rows(rows), false) = (&next, execution.ready.is_empty()) {
                 execution
-                    .held
+                    .memory
                     .get_or_insert_with(|| Box::new(self.memory.reserve("the rows of a portal")))
-                    .hold_rows(rows)?;
+                    .charge_rows(rows)?;
             }
             Ok(next)
         });
@@ -552,11 +549,8 @@ impl Session {
     }
 
     /// Gives up a portal before its end.
-    pub fn close(&mut self, execution: Execution) -> BoxFuture<'_, Result<(), Error>> {
-        Box::pin(self.give_up(execution))
-    }
-
-    async fn give_up(&mut self, execution: Execution) -> Result<(), Error> {
+    #[crate::boxed]
+    pub async fn close(&mut self, execution: Execution) -> Result<(), Error> {
         let left = execution.stream.and_then(|number| self.take_stream(number));
         if left.is_some() && execution.mode == ExecuteMode::Autocommit { self.commit_block().await } else { Ok(()) }
     }

@@ -10,6 +10,7 @@ use quorate_net::runtime::Runtime;
 use std::sync::Arc;
 
 /// The way from sessions to the rest of a node. One per node, shared by its sessions.
+#[derive(quorate_derive::SendSync)]
 pub struct Gateway {
     /// Begins transactions.
     pub client: quorate_txn::Client,
@@ -58,7 +59,10 @@ impl Gateway {
         if error.is(SqlState::RANGE_UNAVAILABLE) || error.is(SqlState::IO_ERROR) {
             return self.cluster.failure().unwrap_or_else(|| match self.cluster.outage() {
                 Some(outage) if error.is(SqlState::RANGE_UNAVAILABLE) && error.detail().is_none() => {
-                    error.with_detail(outage)
+                    error.with_detail(outage).with_hint(
+                        "Nothing was committed. Start the missing nodes and try again; \
+                         `quorate cluster status DIR` on a running node says more.",
+                    )
                 }
                 _ => error,
             });

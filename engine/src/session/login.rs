@@ -3,7 +3,6 @@
 use super::Session;
 use crate::error::{Error, SqlState};
 use crate::sql::exec::wall_to_pg;
-use futures::future::BoxFuture;
 use std::sync::Arc;
 
 /// What a session counts as where sessions are limited.
@@ -19,14 +18,13 @@ pub(crate) struct Standing {
 
 impl Session {
     /// The verifier of the role's password: none if there is no such role, or no password that is good now.
-    pub(crate) fn verifier(&self) -> BoxFuture<'_, Result<Option<String>, Error>> {
-        Box::pin(async {
-            let view = self.current_catalog().await?;
-            let now = wall_to_pg(self.gateway.runtime.wall());
-            let role = view.role_named(&self.user);
-            let valid = role.filter(|role| role.record.valid_until.is_none_or(|until| until >= now));
-            Ok(valid.and_then(|role| role.verifier.clone()))
-        })
+    #[crate::boxed]
+    pub(crate) async fn verifier(&self) -> Result<Option<String>, Error> {
+        let view = self.current_catalog().await?;
+        let now = wall_to_pg(self.gateway.runtime.wall());
+        let role = view.role_named(&self.user);
+        let valid = role.filter(|role| role.record.valid_until.is_none_or(|until| until >= now));
+        Ok(valid.and_then(|role| role.verifier.clone()))
     }
 
     /// What the session counts as, once it has started.

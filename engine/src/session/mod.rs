@@ -17,7 +17,7 @@
 //!                  backends.rs (process ids)   cancel.rs   result.rs (columns, tags, notices)
 //!   a statement    simple.rs (a text of several)   prepared.rs (plans and their cache)   named.rs (by name)
 //!                  execution.rs (attempts, rows)   stream.rs (unfetched rows)   closed.rs (waiting for DDL)
-//!   a transaction  block.rs (begin, savepoints, end)   two_phase.rs (PREPARE TRANSACTION)
+//!   a transaction  block.rs (begin, end)   savepoint.rs   two_phase.rs (PREPARE TRANSACTION)
 //!   without a plan command.rs (dispatch)   settings.rs   cursor.rs   table_lock.rs   standalone.rs (VACUUM and its like)
 //!                  cluster.rs (SHOW NODES, SHOW RANGES)   commit_trace.rs
 //!   COPY           copy.rs (in)   copy_out.rs
@@ -59,6 +59,7 @@ mod login;
 mod named;
 mod prepared;
 mod result;
+mod savepoint;
 mod settings;
 mod simple;
 mod standalone;

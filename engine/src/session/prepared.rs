@@ -37,6 +37,7 @@ const KEPT: NonZeroUsize = NonZeroUsize::MIN.saturating_add(1_023);
 const MAX_KEY: usize = 16 << 10;
 
 /// A parsed and analysed statement.
+#[derive(quorate_derive::SendSync)]
 pub struct Prepared {
     /// The text.
     pub sql: Arc<str>,
@@ -336,6 +337,7 @@ impl Session {
 
     /// Plans a statement again if the catalog has changed since, so that a result of another shape is refused before it is
     /// described.
+    #[crate::boxed]
     pub async fn revalidate(&mut self, prepared: &Prepared) -> Result<(), Error> {
         let version = prepared.planned.lock().as_ref().map(|planned| planned.version);
         if version.is_none() || version == self.newest_catalog() || !self.may_replan(prepared) {

@@ -14,7 +14,6 @@ use crate::sql::catalog::{CatalogView, DatabaseId, SearchPath, store};
 use crate::sql::exec::settings::Settings;
 use crate::sql::exec::{Env, Facts, SessionMemory, SessionSequences, wall_to_pg};
 use crate::sql::types::{ObjectKind, TextStyle, TypeContext, Value};
-use futures::future::BoxFuture;
 use quorate_txn::jobs::Job;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -52,6 +51,7 @@ pub enum TransactionStatus {
 }
 
 /// A client's session.
+#[derive(quorate_derive::SendSync)]
 pub struct Session {
     pub(super) gateway: Arc<Gateway>,
     /// The login role.
@@ -132,11 +132,8 @@ impl Session {
     }
 
     /// Checks that role and database exist and applies the settings of the connection.
-    pub fn start(&mut self) -> BoxFuture<'_, Result<(), Error>> {
-        Box::pin(self.check_in())
-    }
-
-    async fn check_in(&mut self) -> Result<(), Error> {
+    #[crate::boxed]
+    pub async fn start(&mut self) -> Result<(), Error> {
         if self.process_id == 0 {
             return Err(too_many());
         }
@@ -181,6 +178,7 @@ impl Session {
     }
 
     /// Rolls back what is open and lets go of everything. Dropping a session does the same a little later.
+    #[crate::boxed]
     pub async fn end(&mut self) {
         self.abandon().await;
         self.prepared.clear();

@@ -78,7 +78,7 @@ impl Session {
         for stream in streams.values_mut().map(Mutex::get_mut) {
             while stream.end.is_none() {
                 match self.pull_stream(stream).await {
-                    Ok(Outcome::Rows(rows)) => match stream.run.env_mut().held.hold_rows(&rows) {
+                    Ok(Outcome::Rows(rows)) => match stream.run.env_mut().memory.charge_rows(&rows) {
                         Ok(()) => stream.ahead.extend(rows),
                         Err(_) => stream.end = Some(Err(too_much_ahead())),
                     },

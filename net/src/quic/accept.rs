@@ -55,7 +55,7 @@ fn protocol_of(connection: &Connection) -> Vec<u8> {
 
 async fn admit_joiner(core: &Core, connection: Connection) {
     let Some(handler) = &core.join_handler else {
-        return connection.close((CloseCode::Identity as u32).into(), b"this node admits nobody");
+        return connection.close((CloseCode::Identity as u32).into(), b"this node admits no new nodes");
     };
     match core.join_slots.try_acquire() {
         Ok(_slot) => join::serve(connection, handler.as_ref(), &core.runtime).await,
@@ -110,7 +110,7 @@ async fn welcome(core: &Core, connection: &Connection) -> Result<(Arc<Link>, Lan
     // The epoch comes first: a node that missed a recovery has been removed too, and must learn that it has to stop.
     let (mut raft, incarnation) = accept_lane(connection, Class::Raft, versions).await?;
     if let Some(reason) = core.handler.refusal(peer) {
-        return Err(Refusal::Reason(CloseCode::Identity, reason));
+        return Err(Refusal::Reason(CloseCode::Removed, reason));
     }
     let (request, _) = accept_lane(connection, Class::Request, versions).await?;
     let hello = Hello::new(Class::Raft, core.incarnation);

@@ -59,7 +59,9 @@ pub(super) enum CloseCode {
 impl CloseCode {
     /// Whether dialling again is pointless until an operator intervenes.
     pub(super) fn is_refusal(code: u64) -> bool {
-        [CloseCode::Protocol, CloseCode::Identity, CloseCode::Superseded].iter().any(|refusal| code == *refusal as u64)
+        [CloseCode::Protocol, CloseCode::Identity, CloseCode::Removed, CloseCode::Superseded]
+            .iter()
+            .any(|refusal| code == *refusal as u64)
     }
 }
 

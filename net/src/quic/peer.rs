@@ -264,10 +264,12 @@ async fn dial(core: &Core, peer: PeerId, address: SocketAddr) -> Result<(Arc<Lin
         return Err(DialError { reason, refused: true });
     }
     let greeted = greet(core, peer, connection.clone()).await;
-    if let Some(ConnectionError::ApplicationClosed(close)) = connection.close_reason()
-        && u64::from(close.error_code) == CloseCode::Superseded as u64
-    {
-        core.handler.on_superseded();
+    if let Some(ConnectionError::ApplicationClosed(close)) = connection.close_reason() {
+        match u64::from(close.error_code) {
+            code if code == CloseCode::Superseded as u64 => core.handler.on_superseded(),
+            code if code == CloseCode::Removed as u64 => core.handler.on_removed(),
+            _ => {}
+        }
     }
     greeted
 }

@@ -72,7 +72,7 @@ pub fn run(context: &Context, args: DemoArgs) -> Result<(), Failure> {
         Options { format: args.format, keep_going: false, quiet: context.global.quiet, setup: Vec::new(), interactive };
     let shell = Shell::connect(runtime.handle().clone(), connector, options, context.terminal);
     let done = shell.map_err(Failure::from).and_then(|shell| {
-        let mut shell = shell.with_demo(Arc::new(Control { cluster: cluster.clone(), held: Mutex::default() }));
+        let mut shell = shell.with_demo(Arc::new(Control { cluster: cluster.clone(), paused: Mutex::default() }));
         let done = talk(&mut shell, &args, interactive);
         shell.close();
         done
@@ -118,12 +118,12 @@ fn greet(cluster: &Cluster, args: &DemoArgs) {
 /// What `\demo` does.
 struct Control {
     cluster: Arc<Cluster>,
-    /// The transfer that is held, if one is. Held for moments only.
-    held: Mutex<Option<Held>>,
+    /// The transfer that is paused, if one is. Held for moments only.
+    paused: Mutex<Option<Paused>>,
 }
 
 /// A transfer between two ranges that has all votes and no outcome.
-struct Held {
+struct Paused {
     /// The node that coordinates it.
     coordinator: usize,
     transaction: String,
@@ -180,13 +180,13 @@ impl Control {
         if !self.cluster.kill(number).await {
             return Err(not_running(number));
         }
-        Ok(format!("node {number} killed, as by a crash: nothing flushed, nobody told. {}", self.outlook()))
+        Ok(format!("node {number} killed, as by a crash: nothing flushed, no peer told. {}", self.outlook()))
     }
 
     /// A node that is not the session's transfers money between two ranges, and stops before PreCommit.
     async fn pause(&self) -> Result<String, SqlError> {
-        if self.held().is_some() {
-            return Err(SqlError::usage("a transfer is held already").with_hint("\\demo resume lets it go on."));
+        if self.paused().is_some() {
+            return Err(SqlError::usage("a transfer is paused already").with_hint("\\demo resume lets it go on."));
         }
         let other = |state: &NodeState| state.running && !self.cluster.is_current(state.number);
         let coordinator = self.cluster.states().into_iter().find(other);
@@ -206,7 +206,7 @@ impl Control {
                 Ok(Err(why)) => why,
                 _ => "it was over too soon".to_owned(),
             };
-            return Err(SqlError::usage(format!("no transfer could be held: {why}")));
+            return Err(SqlError::usage(format!("no transfer could be paused: {why}")));
         };
         // Nodes join side by side, so that their ids may be other than their numbers here.
         let id = node.id();
@@ -218,48 +218,48 @@ impl Control {
              \x20 SELECT * FROM quorate.in_doubt;   SELECT * FROM quorate.locks;\n\
              \x20 \\demo resume                      \\demo kill coordinator"
         );
-        *self.held() = Some(Held { coordinator, transaction, before, committing });
+        *self.paused() = Some(Paused { coordinator, transaction, before, committing });
         Ok(text)
     }
 
-    fn held(&self) -> MutexGuard<'_, Option<Held>> {
-        self.held.lock().unwrap_or_else(PoisonError::into_inner)
+    fn paused(&self) -> MutexGuard<'_, Option<Paused>> {
+        self.paused.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn take_held(&self) -> Result<Held, SqlError> {
-        self.held().take().ok_or_else(|| {
-            SqlError::usage("no transaction is held").with_hint("\\demo pause pre-commit begins one and holds it.")
+    fn take_paused(&self) -> Result<Paused, SqlError> {
+        self.paused().take().ok_or_else(|| {
+            SqlError::usage("no transaction is paused").with_hint("\\demo pause pre-commit begins one and pauses it.")
         })
     }
 
     async fn resume(&self) -> Result<String, SqlError> {
-        let held = self.take_held()?;
-        if let Some(node) = self.cluster.node(held.coordinator) {
+        let paused = self.take_paused()?;
+        if let Some(node) = self.cluster.node(paused.coordinator) {
             node.release_commits();
         }
-        Ok(match held.committing.await {
-            Ok(Ok(())) => format!("transaction {} is committed", held.transaction),
-            Ok(Err(why)) => format!("transaction {} is not committed: {why}", held.transaction),
-            Err(_) => format!("transaction {} has gone with its node", held.transaction),
+        Ok(match paused.committing.await {
+            Ok(Ok(())) => format!("transaction {} is committed", paused.transaction),
+            Ok(Err(why)) => format!("transaction {} is not committed: {why}", paused.transaction),
+            Err(_) => format!("transaction {} has gone with its node", paused.transaction),
         })
     }
 
     /// Kills the coordinator of the held transaction, and watches what the ranges do.
     async fn kill_coordinator(&self) -> Result<(usize, String), SqlError> {
-        let held = self.take_held()?;
+        let paused = self.take_paused()?;
         self.spare().await?;
-        if !self.cluster.kill(held.coordinator).await {
-            return Err(not_running(held.coordinator));
+        if !self.cluster.kill(paused.coordinator).await {
+            return Err(not_running(paused.coordinator));
         }
-        held.committing.abort();
+        paused.committing.abort();
         let began = Instant::now();
         let mut lines =
-            vec![format!("node {} killed; transaction {} is in doubt.", held.coordinator, held.transaction)];
+            vec![format!("node {} killed; transaction {} is in doubt.", paused.coordinator, paused.transaction)];
         let witness = self.cluster.nodes().into_iter().next().ok_or_else(|| not_running(1))?;
         let mut session = Session::open(&witness).await?;
         let mut seen = Vec::new();
         while began.elapsed() < WATCHING {
-            let now = session.in_doubt(&held.transaction).await.unwrap_or_default();
+            let now = session.in_doubt(&paused.transaction).await.unwrap_or_default();
             if now != seen {
                 let at = began.elapsed().as_secs_f64();
                 let what = if now.is_empty() { "nothing is locked any more".to_owned() } else { now.join("; ") };
@@ -272,11 +272,11 @@ impl Control {
             tokio::time::sleep(SETTLE_STEP).await;
         }
         let after = session.balances().await?;
-        let outcome = if after == held.before { "rolled it back" } else { "committed it" };
+        let outcome = if after == paused.before { "rolled it back" } else { "committed it" };
         let [from, to] = after[..] else { return Err(SqlError::usage("the accounts are gone")) };
         lines.push(format!("The ranges {outcome} without its coordinator: the accounts hold {from} and {to}."));
         lines.push(self.outlook());
-        Ok((held.coordinator, lines.join("\n")))
+        Ok((paused.coordinator, lines.join("\n")))
     }
 
     async fn stop(&self, number: usize) -> Result<String, SqlError> {

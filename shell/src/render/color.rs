@@ -19,11 +19,6 @@ impl Palette {
         Palette::new(false)
     }
 
-    /// Whether there are colours.
-    pub fn is_enabled(self) -> bool {
-        self.enabled
-    }
-
     /// Less important than the rest: NULL, lines, types, timings.
     pub fn dim(self, text: &str) -> String {
         self.paint(Style::new().dimmed(), text)

@@ -21,7 +21,9 @@ pub fn check_append(group: &GroupAppend, bounds: Option<(u64, u64)>) -> Result<(
     };
     let gapless = (first..).zip(&group.entries).all(|(index, entry)| entry.index == index);
     let joins = match bounds {
-        Some((held_first, held_last)) if !group.reset => (held_first..=held_last.saturating_add(1)).contains(&first),
+        Some((stored_first, stored_last)) if !group.reset => {
+            (stored_first..=stored_last.saturating_add(1)).contains(&first)
+        }
         _ => true,
     };
     if gapless && joins {
@@ -49,13 +51,13 @@ pub fn select(
         return Some(Vec::new());
     }
     let (first, last) = bounds?;
-    let held_first = entries.front()?.index;
+    let stored_first = entries.front()?.index;
     if low < first || high > last.saturating_add(1) {
         return None;
     }
     let mut bytes = 0;
     let mut selected = Vec::new();
-    for entry in entries.range((low - held_first) as usize..(high - held_first) as usize) {
+    for entry in entries.range((low - stored_first) as usize..(high - stored_first) as usize) {
         bytes += entry_bytes(entry);
         if bytes > max_bytes && !selected.is_empty() {
             break;

@@ -201,10 +201,11 @@ impl LogStore for DiskLog {
         let gap = || Error::LogGap { range, low, high };
         let bounds = {
             let recent = self.recent.lock();
-            let held = recent.tail.entries(range).filter(|held| held.front().is_some_and(|entry| entry.index <= low));
-            if let Some(held) = held {
-                let bounds = held.front().zip(held.back()).map(|(first, last)| (first.index, last.index));
-                return select(held, bounds, low, high, max_bytes).ok_or_else(gap);
+            let stored =
+                recent.tail.entries(range).filter(|stored| stored.front().is_some_and(|entry| entry.index <= low));
+            if let Some(stored) = stored {
+                let bounds = stored.front().zip(stored.back()).map(|(first, last)| (first.index, last.index));
+                return select(stored, bounds, low, high, max_bytes).ok_or_else(gap);
             }
             self.bounds_above(range, recent.hidden.get(&range).copied())
         };

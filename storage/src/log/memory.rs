@@ -103,8 +103,8 @@ impl LogStore for MemoryLog {
             let to = group.truncate_to.unwrap_or(0);
             if !hide_only {
                 groups.entry(group.range).or_default().append(group);
-            } else if let Some(held) = groups.get_mut(&group.range) {
-                held.hidden_below = held.hidden_below.max(to);
+            } else if let Some(stored) = groups.get_mut(&group.range) {
+                stored.hidden_below = stored.hidden_below.max(to);
             }
         }
         groups.retain(|_, group| !group.is_empty());

@@ -42,18 +42,18 @@ impl Tail {
             self.groups.remove(&range);
         }
         if let Some(first) = group.entries.first().map(|entry| entry.index) {
-            let held = self.groups.entry(range).or_default();
-            while held.back().is_some_and(|last| last.index >= first) {
-                held.pop_back();
+            let stored = self.groups.entry(range).or_default();
+            while stored.back().is_some_and(|last| last.index >= first) {
+                stored.pop_back();
             }
-            if held.back().is_some_and(|last| last.index + 1 != first) {
-                held.clear();
+            if stored.back().is_some_and(|last| last.index + 1 != first) {
+                stored.clear();
             }
             for entry in group.entries {
                 let bytes = entry_bytes(&entry);
                 self.order.push_back((range, entry.index, bytes));
                 self.bytes += bytes;
-                held.push_back(entry);
+                stored.push_back(entry);
             }
         }
         if let Some(to) = group.truncate_to {
@@ -64,13 +64,13 @@ impl Tail {
 
     /// Drops the entries of `range` with an index below `to`.
     pub fn truncate(&mut self, range: RangeId, to: u64) {
-        let Some(held) = self.groups.get_mut(&range) else {
+        let Some(stored) = self.groups.get_mut(&range) else {
             return;
         };
-        while held.front().is_some_and(|first| first.index < to) {
-            held.pop_front();
+        while stored.front().is_some_and(|first| first.index < to) {
+            stored.pop_front();
         }
-        if held.is_empty() {
+        if stored.is_empty() {
             self.groups.remove(&range);
         }
     }
@@ -95,7 +95,7 @@ mod tests {
         GroupAppend { entries: (first..first + count).map(entry).collect(), ..GroupAppend::new(RangeId(range)) }
     }
 
-    fn held(tail: &Tail, range: u64) -> Vec<u64> {
+    fn stored(tail: &Tail, range: u64) -> Vec<u64> {
         tail.entries(RangeId(range)).into_iter().flatten().map(|entry| entry.index).collect()
     }
 
@@ -105,11 +105,11 @@ mod tests {
         tail.append(append(1, 1, 2));
         tail.append(append(2, 9, 1));
         tail.append(append(1, 3, 1));
-        assert_eq!((held(&tail, 1), held(&tail, 2)), (vec![1, 2, 3], vec![9]));
+        assert_eq!((stored(&tail, 1), stored(&tail, 2)), (vec![1, 2, 3], vec![9]));
         tail.append(append(1, 4, 2));
-        assert_eq!((held(&tail, 1), held(&tail, 2)), (vec![3, 4, 5], vec![9]));
+        assert_eq!((stored(&tail, 1), stored(&tail, 2)), (vec![3, 4, 5], vec![9]));
         tail.append(append(1, 6, 1));
-        assert_eq!((held(&tail, 1), held(&tail, 2)), (vec![3, 4, 5, 6], vec![]));
+        assert_eq!((stored(&tail, 1), stored(&tail, 2)), (vec![3, 4, 5, 6], vec![]));
     }
 
     #[test]
@@ -117,12 +117,12 @@ mod tests {
         let mut tail = Tail::new(10_000);
         tail.append(append(1, 1, 5));
         tail.append(append(1, 4, 1));
-        assert_eq!(held(&tail, 1), [1, 2, 3, 4]);
+        assert_eq!(stored(&tail, 1), [1, 2, 3, 4]);
         tail.truncate(RangeId(1), 3);
-        assert_eq!(held(&tail, 1), [3, 4]);
+        assert_eq!(stored(&tail, 1), [3, 4]);
         tail.append(append(1, 9, 1));
-        assert_eq!(held(&tail, 1), [9]);
+        assert_eq!(stored(&tail, 1), [9]);
         tail.append(GroupAppend { reset: true, ..GroupAppend::new(RangeId(1)) });
-        assert_eq!(held(&tail, 1), [0; 0]);
+        assert_eq!(stored(&tail, 1), [0; 0]);
     }
 }

@@ -78,7 +78,8 @@ impl Store {
         engine: Arc<dyn Engine>,
         log: Arc<dyn LogStore>,
         settings: StoreSettings,
-        (views, results): (Arc<Views>, Arc<Results>),
+        views: Arc<Views>,
+        results: Arc<Results>,
     ) -> Store {
         Store {
             node,

@@ -58,7 +58,7 @@ impl Store {
         let version = settings.version.clone();
         let handle = StoreHandle { sender, wake, views: views.clone(), results: results.clone(), version };
         let applier = Applier::new(node, engine.clone(), log.clone(), views.clone());
-        let mut store = Store::new(node, engine, log, settings, (views, results));
+        let mut store = Store::new(node, engine, log, settings, views, results);
         store.granted = store.log.granted()?;
         store.restored = if planted("grant-unpersisted") { 0 } else { store.granted };
         for (range, state) in local::load_all(store.engine.as_ref())? {

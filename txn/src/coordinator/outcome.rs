@@ -52,7 +52,7 @@ pub(super) enum Heard {
 }
 
 /// Drives commits and recoveries from one node. Cheap to clone.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, quorate_derive::SendSync)]
 pub struct Coordinator {
     pub(super) router: Arc<Router>,
     pub(super) oracle: OracleClient,

@@ -46,7 +46,7 @@ pub struct CommitIds {
 }
 
 /// Asks the oracle. Cheap to clone; one per node.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, quorate_derive::SendSync)]
 pub struct OracleClient {
     shared: Arc<Shared>,
 }
@@ -201,6 +201,7 @@ impl OracleClient {
 
     /// The largest ID that had been handed out at a time in the past (microseconds since 1970); `None` if that is longer ago
     /// than the oracle remembers. Now for a time to come.
+    #[crate::boxed]
     pub async fn read_id_at(&self, time: u64) -> Result<Option<TxnId>> {
         let ask = Ask { as_of: Some(time), confirm: true, ..Ask::default() };
         let id = self.ask(ask).await?.read_id;

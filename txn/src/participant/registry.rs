@@ -18,7 +18,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 /// The participants of a node.
-#[derive(Debug)]
+#[derive(Debug, quorate_derive::SendSync)]
 pub struct Participants {
     parts: Parts,
     /// Held for one lookup or one assignment.
@@ -103,6 +103,7 @@ impl Participants {
 
     /// Prepares the range for another leader, which gets its volatile locks; call it right before the leadership is handed
     /// over. `false`: it cannot be now.
+    #[crate::boxed]
     pub async fn hand_over(&self, range: RangeId) -> bool {
         // Directory and oracle have none, and nothing is locked there.
         let Some(participant) = self.get(range) else { return true };

@@ -14,6 +14,7 @@ use crate::record::Plan;
 use crate::reduce::Reduce;
 use crate::{TxnId, Usage, mvcc};
 use async_trait::async_trait;
+use futures::future::{BoxFuture, TryFutureExt};
 use parking_lot::Mutex;
 use quorate_net::runtime::{Instant, Runtime, boxed};
 use quorate_storage::keys::MAX_KEY_BYTES;
@@ -90,7 +91,7 @@ pub(super) struct Parts {
 }
 
 /// The leaseholder's side of transactions, for one range and one term.
-#[derive(Debug)]
+#[derive(Debug, quorate_derive::SendSync)]
 pub struct Participant {
     pub(super) node: NodeId,
     pub(super) range: RangeId,
@@ -189,11 +190,8 @@ impl Participant {
     }
 
     /// Answers one request.
-    pub async fn handle(self: &Arc<Self>, request: RangeRequest) -> Reply {
-        match self.evaluate(request).await {
-            Ok(reply) => reply,
-            Err(halt) => *halt,
-        }
+    pub fn handle(self: &Arc<Self>, request: RangeRequest) -> BoxFuture<'_, Reply> {
+        quorate_net::runtime::boxed(|| self.evaluate(request).unwrap_or_else(|halt| *halt))
     }
 
     async fn evaluate(self: &Arc<Self>, request: RangeRequest) -> Result<Reply, Halt> {

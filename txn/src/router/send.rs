@@ -59,7 +59,7 @@ pub enum Answer {
 }
 
 /// Finds ranges and sends to them. One per node.
-#[derive(Debug)]
+#[derive(Debug, quorate_derive::SendSync)]
 pub struct Router {
     node: NodeId,
     peers: Peers,
@@ -191,6 +191,7 @@ impl Router {
     }
 
     /// Asks the directory.
+    #[crate::boxed]
     pub async fn ask_directory(&self, request: &DirectoryRequest) -> Result<DirectoryReply> {
         self.directory.ask(request).await
     }
@@ -383,6 +384,7 @@ impl Router {
     }
 
     /// The id of a range that does not exist yet.
+    #[crate::boxed]
     pub async fn new_range_id(&self) -> Result<RangeId> {
         match self.directory.ask(&DirectoryRequest::NewRange).await? {
             DirectoryReply::NewRange(id) => Ok(id),

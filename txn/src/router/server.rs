@@ -16,28 +16,19 @@ use std::sync::Arc;
 /// Answers calls of other nodes.
 #[derive(Clone, Debug)]
 pub struct Server {
-    node: NodeId,
-    store: StoreHandle,
-    participants: Arc<Participants>,
-    oracle: Arc<OracleService>,
-    directory: Arc<DirectoryService>,
-    detector: Arc<Detector>,
-    commits: Arc<Commits>,
-    open: Arc<Open>,
+    pub(crate) node: NodeId,
+    pub(crate) store: StoreHandle,
+    pub(crate) participants: Arc<Participants>,
+    pub(crate) oracle: Arc<OracleService>,
+    pub(crate) directory: Arc<DirectoryService>,
+    pub(crate) detector: Arc<Detector>,
+    pub(crate) commits: Arc<Commits>,
+    pub(crate) open: Arc<Open>,
 }
 
 impl Server {
-    /// Answers for these.
-    pub(crate) fn new(
-        (node, store): (NodeId, StoreHandle),
-        participants: Arc<Participants>,
-        (oracle, directory, detector): (Arc<OracleService>, Arc<DirectoryService>, Arc<Detector>),
-        (commits, open): (Arc<Commits>, Arc<Open>),
-    ) -> Server {
-        Server { node, store, participants, oracle, directory, detector, commits, open }
-    }
-
     /// The encoded answer to a call; `None` if its kind is not one of [`kind`], or its payload cannot be read.
+    #[crate::boxed]
     pub async fn serve(&self, kind: u16, payload: &[u8]) -> Option<Bytes> {
         match kind {
             kind::RANGE => {

@@ -50,7 +50,7 @@ pub struct Setup {
 }
 
 /// The way into the map; one per node, cheap to clone.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, quorate_derive::SendSync)]
 pub struct Client {
     pub(super) shared: Arc<Shared>,
 }
@@ -111,11 +111,18 @@ impl Client {
         let directory = DirectoryService::new(store.clone(), engine);
         let router = Arc::new(Router::new(node, peers.clone(), Arc::clone(&participants), directory));
         let detector = Arc::new(Detector::new(store.clone(), peers.runtime.clone()));
-        let services = (Arc::clone(oracle.service()), Arc::clone(router.directory_service()), Arc::clone(&detector));
         let commits = Arc::new(Commits::default());
         let open = Arc::new(Open::new(peers.runtime.clone()));
-        let shown = (Arc::clone(&commits), Arc::clone(&open));
-        let server = Server::new((node, store), Arc::clone(&participants), services, shown);
+        let server = Server {
+            node,
+            store,
+            participants: Arc::clone(&participants),
+            oracle: Arc::clone(oracle.service()),
+            directory: Arc::clone(router.directory_service()),
+            detector: Arc::clone(&detector),
+            commits: Arc::clone(&commits),
+            open: Arc::clone(&open),
+        };
         let ids = Arc::new(oracle.clone());
         let coordinator = Coordinator::new(router, oracle);
         let shared = Arc::new_cyclic(|client| Shared {
@@ -146,6 +153,7 @@ impl Client {
 
     /// Tells all nodes now and then that this gateway lives while its transactions hold locks there, which of its attempts
     /// are over, and what its oldest transaction may still read; for ever. The node runs it as a task.
+    #[crate::boxed]
     pub async fn run(&self) {
         // The oldest transaction at the announcement before: one that ends sooner than that need not be known of.
         let mut before = None;
@@ -169,6 +177,7 @@ impl Client {
 
     /// Reports the lock waits in this node's ranges to the deadlock detector and refuses the victims that it names. Never
     /// returns. The node runs it as a task.
+    #[crate::boxed]
     pub async fn watch_locks(&self) {
         let Shared { participants, detector, .. } = &*self.shared;
         watch(Arc::clone(participants), detector, self.router().runtime()).await;
@@ -214,6 +223,7 @@ impl Client {
     ///
     /// # Errors
     /// [`crate::Error::Unavailable`] when the oracle cannot be reached.
+    #[crate::boxed]
     pub async fn begin(&self, options: TxnOptions) -> Result<Transaction> {
         let watch = self.watch(options, false);
         let oracle = self.oracle();
@@ -232,6 +242,7 @@ impl Client {
     /// # Errors
     /// [`Error::NotYet`] if that ID has not been handed out; [`Error::Unavailable`] when the oracle cannot be reached. What
     /// is too old shows at the first read: [`Error::TooOld`].
+    #[crate::boxed]
     pub async fn begin_as_of(&self, read_id: TxnId) -> Result<Transaction> {
         let options = TxnOptions { isolation: Isolation::Snapshot, read_only: true, ..TxnOptions::default() };
         let watch = self.watch(options, true);
@@ -256,6 +267,7 @@ impl Client {
     /// # Errors
     /// [`Error::Ambiguous`] when those that decide cannot be reached; ask again later. [`Error::NotYet`] if it is no token of
     /// this cluster.
+    #[crate::boxed]
     pub async fn status(&self, token: &CommitToken) -> Result<TxnStatus> {
         let newest = self.oracle().read_id().await.map_err(|_| Error::Ambiguous)?.read_id;
         if token.first.birth > newest {
@@ -308,6 +320,7 @@ impl Client {
     }
 
     /// What each node that can be reached has to show, this one first.
+    #[crate::boxed]
     pub async fn inspect(&self) -> Vec<(NodeId, Inspection)> {
         let mut all = vec![(self.shared.node, self.shared.server.inspect())];
         all.extend(self.router().ask_others(kind::INSPECT).await);
@@ -315,6 +328,7 @@ impl Client {
     }
 
     /// The statements that run on this node and, once all nodes can be asked for theirs, on those that can be reached.
+    #[crate::boxed]
     pub async fn jobs(&self) -> Vec<(NodeId, JobStatus)> {
         let mut all = vec![(self.shared.node, self.shared.open.jobs())];
         if self.version().has(Feature::Jobs) {

@@ -55,6 +55,7 @@ impl Transaction {
     /// [`Error::Retry`]: nothing was committed, run the transaction again. [`Error::Unavailable`]: nothing was
     /// committed. [`Error::Ambiguous`]: the outcome is unknown. [`Error::ReadOnly`], [`Error::TooLarge`].
     /// [`Error::OutOfMemory`]: nothing was tried yet, the transaction is still open.
+    #[crate::boxed]
     pub async fn commit(&mut self) -> Result<Committed> {
         self.check_open()?;
         self.make_room().await?;

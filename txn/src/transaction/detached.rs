@@ -81,6 +81,7 @@ impl Transaction {
     ///
     /// # Errors
     /// As [`Transaction::commit`]; [`Error::Ambiguous`]: it may be prepared, its record tells.
+    #[crate::boxed]
     pub async fn detach(&mut self, name: &[u8], about: Vec<u8>) -> Result<Detach> {
         self.check_open()?;
         self.make_room().await?;
@@ -204,6 +205,7 @@ impl Client {
     ///
     /// # Errors
     /// [`Error::Unavailable`] when its range cannot be reached.
+    #[crate::boxed]
     pub async fn detached(&self, name: &[u8]) -> Result<Option<Detached>> {
         let mut txn = self.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
         let stored = txn.get(name, None).await?;
@@ -214,6 +216,7 @@ impl Client {
     ///
     /// # Errors
     /// [`Error::Unavailable`] when their range cannot be reached.
+    #[crate::boxed]
     pub async fn all_detached(&self, span: &Span) -> Result<Vec<(Vec<u8>, Detached)>> {
         let mut txn = self.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
         let (mut all, mut next) = (Vec::new(), Some(span.clone()));
@@ -232,6 +235,7 @@ impl Client {
     /// # Errors
     /// [`Error::Ambiguous`] when it is not known whether the decision was written: repeat the call. [`Error::Unavailable`]
     /// when it was not.
+    #[crate::boxed]
     pub async fn end_detached(&self, name: &[u8], attempt: Attempt, commit: bool) -> Result<Finish> {
         let go = |detached: Detached, change, value| (change, Ok((detached, value)));
         let said =
@@ -260,6 +264,7 @@ impl Client {
 
     /// Ends what was left behind among the records in `span`, while this node leads their range; for ever. The node runs
     /// it as a task. Only what has not moved from one look to the next is taken for left behind; the records then decide.
+    #[crate::boxed]
     pub async fn look_after_detached(&self, span: Span) {
         let mut before: BTreeMap<Vec<u8>, (Attempt, Stage)> = BTreeMap::new();
         loop {

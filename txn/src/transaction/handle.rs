@@ -42,7 +42,7 @@ pub(super) struct Locked {
 }
 
 /// One attempt of a transaction. Dropping it without commit rolls it back.
-#[derive(Debug)]
+#[derive(Debug, quorate_derive::SendSync)]
 pub struct Transaction {
     pub(super) client: Client,
     pub(super) options: TxnOptions,
@@ -303,6 +303,7 @@ impl Transaction {
     }
 
     /// Gives back what was locked since `mark`: after [`Transaction::rollback_to`], if no statement goes on that needs it.
+    #[crate::boxed]
     pub async fn unlock_since(&mut self, mark: Mark) {
         let (after, up_to) = (mark.locks, self.lock_requests);
         let Some(attempt) = self.locker.filter(|_| after < up_to && self.keeps_track()) else { return };
@@ -358,6 +359,7 @@ impl Transaction {
     /// # Errors
     /// [`Error::Retry`] if what the writes so far rely on in the catalog has changed;
     /// [`Error::Unavailable`] when the oracle cannot be reached.
+    #[crate::boxed]
     pub async fn restart_statement(&mut self) -> Result<()> {
         self.check_open()?;
         if self.options.isolation == Isolation::ReadCommitted {
@@ -374,6 +376,7 @@ impl Transaction {
     }
 
     /// Drops writes and volatile locks.
+    #[crate::boxed]
     pub async fn rollback(&mut self) {
         if !self.finished {
             self.finished = true;
@@ -420,6 +423,7 @@ impl Transaction {
     ///
     /// # Errors
     /// [`Error::Retry`] if something does not, or at REPEATABLE READ if anything was read.
+    #[crate::boxed]
     pub async fn advance(&mut self) -> Result<()> {
         match self.options.isolation {
             Isolation::ReadCommitted => Ok(()),

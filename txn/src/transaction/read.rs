@@ -45,6 +45,7 @@ impl Transaction {
     ///
     /// # Errors
     /// As [`Transaction::get`].
+    #[crate::boxed]
     pub async fn get_columns(&mut self, key: &[u8], lock: Lock, columns: &Columns) -> Result<Option<Bytes>> {
         self.check_open()?;
         check_key(key)?;
@@ -93,6 +94,7 @@ impl Transaction {
     ///
     /// # Errors
     /// As [`Transaction::get`].
+    #[crate::boxed]
     pub async fn get_many_columns(
         &mut self,
         keys: &[Vec<u8>],
@@ -106,6 +108,7 @@ impl Transaction {
     ///
     /// # Errors
     /// As [`Transaction::get`].
+    #[crate::boxed]
     pub async fn look_at_many(&mut self, keys: &[Vec<u8>], columns: &Columns) -> Result<Vec<Option<Bytes>>> {
         self.read_many(keys, None, columns, false).await
     }
@@ -115,6 +118,7 @@ impl Transaction {
     ///
     /// # Errors
     /// As [`Transaction::get`].
+    #[crate::boxed]
     pub async fn finds_gap(&mut self, keys: &[&[u8]]) -> Result<bool> {
         let (Some(first), Some(last)) = (keys.first(), keys.last()) else { return Ok(true) };
         self.check_open()?;
@@ -242,6 +246,7 @@ impl Transaction {
     ///
     /// # Errors
     /// As [`Transaction::get`].
+    #[crate::boxed]
     pub async fn scan_columns(&mut self, scan: Scan, columns: &Columns) -> Result<Page> {
         self.check_open()?;
         for bound in [&scan.span.start, &scan.span.end] {

@@ -87,6 +87,7 @@ impl Transaction {
     ///
     /// # Errors
     /// [`Error::Unavailable`] when the ranges of the span cannot be found.
+    #[crate::boxed]
     pub async fn reduce(&mut self, span: Span, program: Bytes) -> Result<ReducedScan> {
         let parts = self.client.router().cut(vec![span.clone().into()]).await?;
         let waiting: VecDeque<Span> = parts.into_iter().map(|(_, part)| part.span).collect();
@@ -99,6 +100,7 @@ impl Transaction {
     ///
     /// # Errors
     /// As [`Transaction::scan`].
+    #[crate::boxed]
     pub async fn next_reduced(&mut self, scan: &mut ReducedScan, columns: &Columns) -> Result<Reduced> {
         self.check_open()?;
         if scan.rest.start >= scan.rest.end {

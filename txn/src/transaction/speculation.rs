@@ -49,6 +49,7 @@ impl Transaction {
     ///
     /// # Errors
     /// [`Error::Retry`]: it never will be. [`Error::Unavailable`].
+    #[crate::boxed]
     pub async fn confirm(&mut self) -> Result<()> {
         while let Some(speculated) = &self.speculated {
             let route = self.client.router().locate(&speculated.key).await?;

@@ -106,13 +106,13 @@ impl Survey {
     }
 
     /// For each node, the sum of `weigh` over its replicas.
-    fn held(&self, weigh: impl Fn(&LedRange, NodeId) -> u64) -> Vec<u64> {
+    fn loads(&self, weigh: impl Fn(&LedRange, NodeId) -> u64) -> Vec<u64> {
         let on = |node| self.ranges.iter().filter(move |range| range.descriptor.replica_on(node).is_some());
         self.nodes.keys().map(|node| on(*node).map(|range| weigh(range, *node)).sum()).collect()
     }
 
     fn leaders(&self) -> Vec<u64> {
-        self.held(|range, node| u64::from(range.leader == node && range.descriptor.id.0 > 3))
+        self.loads(|range, node| u64::from(range.leader == node && range.descriptor.id.0 > 3))
     }
 }
 
@@ -142,11 +142,11 @@ fn a_dead_voter_stays_until_there_is_a_replacement() {
     let mut cluster = founded([0]);
     cluster.grow_to(3);
     cluster.set(3, NodeState::Dead);
-    assert_eq!(cluster.held(|_, _| 1), [4, 4, 4]);
+    assert_eq!(cluster.loads(|_, _| 1), [4, 4, 4]);
     cluster.set(3, NodeState::Suspect);
     assert_eq!(cluster.grow_to(4).copies, 0, "it may come back");
     assert_eq!(cluster.set(3, NodeState::Dead).voters, [3].into());
-    assert_eq!(cluster.held(|_, _| 1), [4, 4, 0, 4]);
+    assert_eq!(cluster.loads(|_, _| 1), [4, 4, 0, 4]);
 }
 
 #[test]
@@ -154,7 +154,7 @@ fn a_lone_voter_leaves() {
     let mut cluster = founded([0]);
     cluster.grow_to(2);
     cluster.set(1, NodeState::Leaving);
-    assert_eq!((cluster.held(|_, _| 1), cluster.shape()), (vec![0, 4], [1, 0]));
+    assert_eq!((cluster.loads(|_, _| 1), cluster.shape()), (vec![0, 4], [1, 0]));
 }
 
 #[test]
@@ -171,8 +171,8 @@ fn many_small_ranges_do_not_hide_a_few_large_ones() {
     let mut cluster = founded([0; 200].into_iter().chain([33, 40, 50, 36, 60, 45].map(|size| size * MIB)));
     cluster.grow_to(3);
     assert_eq!(cluster.grow_to(4).returns, 0);
-    assert_even(&cluster.held(|range, _| range.bytes), 15);
-    assert_even(&cluster.held(|_, _| 1), 6);
+    assert_even(&cluster.loads(|range, _| range.bytes), 15);
+    assert_even(&cluster.loads(|_, _| 1), 6);
     assert_even(&cluster.leaders(), 10);
 }
 
@@ -183,7 +183,7 @@ fn ranges_too_large_to_even_nodes_out_are_halved() {
         cluster.grow_to(3);
         assert_eq!(cluster.ranges.len(), 3 + sizes.len(), "every node holds everything");
         cluster.grow_to(4);
-        assert_even(&cluster.held(|range, _| range.bytes), 15);
+        assert_even(&cluster.loads(|range, _| range.bytes), 15);
         assert!(cluster.ranges.len() <= 3 + sizes.len() + 4, "{cluster:?}");
     }
 }
@@ -203,9 +203,9 @@ fn replicas_spread_over_zones_and_are_even_inside_each() {
         cluster.nodes.insert(NodeId(node), (NodeState::Live, format!("region=eu,zone={zone}").parse().unwrap()));
         cluster.settle();
     }
-    let held = cluster.held(|_, _| 1);
-    for zone in [&held[..3], &held[3..5], &held[5..]] {
-        assert_eq!(zone.iter().sum::<u64>(), 60, "{held:?}");
+    let loads = cluster.loads(|_, _| 1);
+    for zone in [&loads[..3], &loads[3..5], &loads[5..]] {
+        assert_eq!(zone.iter().sum::<u64>(), 60, "{loads:?}");
         assert_even(zone, 10);
     }
 }
@@ -246,5 +246,5 @@ fn fifty_nodes_settle() {
     // Moves are chosen one by one, so a node may give up slightly too much.
     assert!(effort.returns * 200 < effort.copies, "{effort:?}");
     assert_eq!(cluster.shape(), [3, 0]);
-    assert_even(&cluster.held(|_, _| 1), 10);
+    assert_even(&cluster.loads(|_, _| 1), 10);
 }

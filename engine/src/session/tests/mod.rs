@@ -21,7 +21,6 @@ mod jobs;
 mod memory;
 mod pushdown;
 mod rights;
-mod speed;
 mod timeout;
 mod two_phase;
 

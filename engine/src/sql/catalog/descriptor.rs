@@ -65,7 +65,7 @@ pub struct Schema {
 }
 
 /// A table.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, quorate_derive::SendSync)]
 pub struct Table {
     /// Its id.
     pub id: TableId,

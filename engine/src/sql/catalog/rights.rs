@@ -48,7 +48,7 @@ pub struct Actor {
     /// May do everything.
     pub superuser: bool,
     /// The roles whose rights it has, itself among them.
-    held: BTreeSet<RoleId>,
+    roles: BTreeSet<RoleId>,
 }
 
 impl Actor {
@@ -59,23 +59,23 @@ impl Actor {
             role,
             name: known.map_or_else(|| role.to_string(), |role| role.name.clone()).into(),
             superuser: known.is_some_and(|role| role.superuser),
-            held: view.roles_of(role, database, true),
+            roles: view.roles_of(role, database, true),
         }
     }
 
     /// An actor with the rights of PUBLIC only.
     pub fn public() -> Actor {
-        Actor { role: PUBLIC, name: "public".into(), superuser: false, held: BTreeSet::new() }
+        Actor { role: PUBLIC, name: "public".into(), superuser: false, roles: BTreeSet::new() }
     }
 
     /// Whether it has the rights of a role.
     pub fn holds(&self, role: RoleId) -> bool {
-        self.superuser || self.held.contains(&role)
+        self.superuser || self.roles.contains(&role)
     }
 
     /// The roles whose rights it has by being a member, itself among them.
     pub fn held(&self) -> impl Iterator<Item = RoleId> {
-        self.held.iter().copied()
+        self.roles.iter().copied()
     }
 
     /// The rights on an object as a whole.
@@ -83,8 +83,8 @@ impl Actor {
         if self.superuser {
             return Rights(u16::MAX);
         }
-        let mut rights = view.acl(class, id).rights_of(|role| self.held.contains(&role));
-        let (reads, writes) = (self.held.contains(&READ_ALL_DATA), self.held.contains(&WRITE_ALL_DATA));
+        let mut rights = view.acl(class, id).rights_of(|role| self.roles.contains(&role));
+        let (reads, writes) = (self.roles.contains(&READ_ALL_DATA), self.roles.contains(&WRITE_ALL_DATA));
         if matches!(class, ObjectClass::Table | ObjectClass::Sequence) {
             rights = rights.and(if reads { Rights::SELECT } else { Rights::NONE });
             let changes = Rights::INSERT.and(Rights::UPDATE).and(Rights::DELETE);
@@ -101,13 +101,13 @@ impl Actor {
             return Rights(u16::MAX);
         }
         let acl = view.ownership(ObjectClass::Table, table).and_then(|known| known.column_acl(column));
-        acl.map_or(Rights::NONE, |acl| acl.rights_of(|role| self.held.contains(&role)))
+        acl.map_or(Rights::NONE, |acl| acl.rights_of(|role| self.roles.contains(&role)))
     }
 
     /// The rights that it has on at least one column.
     pub fn rights_on_any_column(&self, view: &CatalogView, table: u32) -> Rights {
         let columns = view.ownership(ObjectClass::Table, table).map_or(&[][..], |known| &known.columns);
-        let rights = columns.iter().map(|(_, acl)| acl.rights_of(|role| self.held.contains(&role)));
+        let rights = columns.iter().map(|(_, acl)| acl.rights_of(|role| self.roles.contains(&role)));
         rights.fold(Rights::NONE, Rights::and)
     }
 
@@ -116,7 +116,7 @@ impl Actor {
         if self.superuser {
             return Rights(u16::MAX);
         }
-        view.acl(class, id).grantable_by(view.owner(class, id), |role| self.held.contains(&role))
+        view.acl(class, id).grantable_by(view.owner(class, id), |role| self.roles.contains(&role))
     }
 
     /// Whether it has the rights of the owner.

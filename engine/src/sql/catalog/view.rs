@@ -85,7 +85,7 @@ enum Named {
 }
 
 /// One version of the catalog.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, quorate_derive::SendSync)]
 pub struct CatalogView {
     version: u64,
     databases: BTreeMap<DatabaseId, Arc<Database>>,

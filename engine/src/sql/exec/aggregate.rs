@@ -10,7 +10,7 @@
 //! Invariant: NULL arguments are left out by all but `count(*)`, `array_agg` and `json_agg`.
 
 use super::function::json_write;
-use super::memory::{HASHED, Reservation};
+use super::memory::{HASHED, MemoryCharge};
 use super::operator::{SORTED, sorted};
 use crate::error::{Error, Result, SqlState};
 use crate::sql::plan::{AggregateCall, AggregateFunction};
@@ -62,7 +62,7 @@ impl Accumulator {
         value: &Value,
         call: &AggregateCall,
         types: &TypeContext,
-        held: &mut Reservation,
+        memory: &mut MemoryCharge,
     ) -> Result<()> {
         if value.is_null() && !keeps_nulls(call.function) {
             return Ok(());
@@ -71,10 +71,10 @@ impl Accumulator {
             if seen.contains(std::slice::from_ref(value)) {
                 return Ok(());
             }
-            held.hold([value], HASHED)?;
+            memory.charge([value], HASHED)?;
             seen.insert(vec![value.clone()]);
         }
-        self.state.charge(std::slice::from_ref(value), held)?;
+        self.state.charge(std::slice::from_ref(value), memory)?;
         self.state.add(value, call, types)
     }
 
@@ -85,7 +85,7 @@ impl Accumulator {
         order: Vec<Value>,
         call: &AggregateCall,
         types: &TypeContext,
-        held: &mut Reservation,
+        memory: &mut MemoryCharge,
     ) -> Result<()> {
         if args.first().is_some_and(Value::is_null) && !keeps_nulls(call.function) {
             return Ok(());
@@ -94,20 +94,20 @@ impl Accumulator {
             if !seen.insert(args.clone()) {
                 return Ok(());
             }
-            held.hold(&args, HASHED)?;
+            memory.charge(&args, HASHED)?;
         }
-        self.state.charge(&args, held)?;
+        self.state.charge(&args, memory)?;
         if call.order_by.is_empty() {
             return self.take(&args, call, types);
         }
-        held.hold(order.iter().chain(&args), SORTED)?;
+        memory.charge(order.iter().chain(&args), SORTED)?;
         self.ordered.push((order, args));
         Ok(())
     }
 
     /// Takes what a leaseholder made of `rows` values: their sum, or the best of them.
-    pub fn merge(&mut self, rows: i64, value: &Value, call: &AggregateCall, held: &mut Reservation) -> Result<()> {
-        self.state.charge(std::slice::from_ref(value), held)?;
+    pub fn merge(&mut self, rows: i64, value: &Value, call: &AggregateCall, memory: &mut MemoryCharge) -> Result<()> {
+        self.state.charge(std::slice::from_ref(value), memory)?;
         let misfit = || Error::internal("a partial aggregate does not fit its function");
         match (&mut self.state, value) {
             _ if rows == 0 => {}
@@ -201,14 +201,14 @@ impl State {
     }
 
     /// Takes the memory for the arguments of one more row. A collection counts twice: its result is a copy.
-    fn charge(&self, args: &[Value], held: &mut Reservation) -> Result<()> {
+    fn charge(&self, args: &[Value], memory: &mut MemoryCharge) -> Result<()> {
         let bytes = match self {
             State::Text(_) => 2 * args.iter().filter_map(Value::as_str).map(str::len).sum::<usize>(),
             State::Values(_) | State::Pairs(_) => 2 * args.iter().map(Value::size).sum::<usize>(),
             State::Best(None) => args.iter().map(Value::heap_size).sum(),
             _ => return Ok(()),
         };
-        held.grow(bytes)
+        memory.grow(bytes)
     }
 
     fn add(&mut self, value: &Value, call: &AggregateCall, types: &TypeContext) -> Result<()> {

@@ -2,7 +2,7 @@
 
 use super::cluster::{ClusterCall, ClusterInfo};
 use super::kept::Kept;
-use super::memory::{Reservation, SessionMemory};
+use super::memory::{MemoryCharge, SessionMemory};
 use super::regexes::Regexes;
 use super::sequence::Sequences;
 use super::settings::Settings;
@@ -87,7 +87,7 @@ pub struct Env {
     /// Sets and relations that have been asked more than once.
     pub kept: Kept,
     /// Memory for rows that stay until the statement ends.
-    pub held: Reservation,
+    pub memory: MemoryCharge,
     /// What evaluation did or wants besides its value.
     pub effects: RefCell<Effects>,
     /// The session's settings, as the statement found them.
@@ -157,7 +157,7 @@ impl Env {
             outer: Vec::new(),
             types,
             statement_time,
-            held: facts.memory.reserve("the rows of a statement"),
+            memory: facts.memory.reserve("the rows of a statement"),
             facts,
             regexes: Regexes::default(),
             shared: RefCell::default(),

@@ -9,7 +9,7 @@
 
 use super::eval::compare_rows;
 use super::operator::{Table, table};
-use super::{Reservation, Row};
+use super::{MemoryCharge, Row};
 use crate::sql::plan::CompareOp;
 use crate::sql::types::Value;
 use std::cell::RefCell;
@@ -130,13 +130,13 @@ fn holds_null(value: &Value) -> bool {
 pub struct ByKey {
     rows: Vec<Row>,
     places: Table<Vec<usize>>,
-    _held: Reservation,
+    _memory: MemoryCharge,
 }
 
 impl ByKey {
     /// Rows with their keys, and the memory for them.
-    pub fn new(keyed: Vec<(Vec<Value>, Row)>, held: Reservation) -> ByKey {
-        let mut made = ByKey { rows: Vec::with_capacity(keyed.len()), places: table(), _held: held };
+    pub fn new(keyed: Vec<(Vec<Value>, Row)>, memory: MemoryCharge) -> ByKey {
+        let mut made = ByKey { rows: Vec::with_capacity(keyed.len()), places: table(), _memory: memory };
         for (key, row) in keyed {
             if !key.iter().any(Value::is_null) {
                 made.places.entry(key).or_default().push(made.rows.len());

@@ -1,7 +1,7 @@
 //! Memory for the rows that statements hold: one account per node.
 //!
 //! ```text
-//!   Reservation     one sort, hash table or buffer    counts bytes, and returns them when it is dropped
+//!   MemoryCharge     one sort, hash table or buffer    counts bytes, and returns them when it is dropped
 //!   SessionMemory   all reservations of a session     charges the node for each full `STEP`
 //!   QueryMemory     all sessions of a node            refuses a step beyond its limit: 53200
 //! ```
@@ -61,8 +61,8 @@ pub struct SessionMemory {
 
 impl SessionMemory {
     /// An empty reservation; `purpose` completes "no memory for ...".
-    pub fn reserve(self: &Arc<Self>, purpose: &'static str) -> Reservation {
-        Reservation { session: self.clone(), purpose, bytes: 0, shared: Vec::new() }
+    pub fn reserve(self: &Arc<Self>, purpose: &'static str) -> MemoryCharge {
+        MemoryCharge { session: self.clone(), purpose, bytes: 0, shared: Vec::new() }
     }
 
     fn take(&self, bytes: usize, purpose: &str) -> Result<()> {
@@ -97,7 +97,7 @@ impl SessionMemory {
 
 /// Memory that one holder of rows has. Growing fails with 53200, and then changes nothing.
 #[derive(Debug)]
-pub struct Reservation {
+pub struct MemoryCharge {
     session: Arc<SessionMemory>,
     purpose: &'static str,
     bytes: usize,
@@ -105,7 +105,7 @@ pub struct Reservation {
     shared: Vec<usize>,
 }
 
-impl Reservation {
+impl MemoryCharge {
     /// Takes `bytes` more.
     pub fn grow(&mut self, bytes: usize) -> Result<()> {
         self.session.take(bytes, self.purpose)?;
@@ -114,13 +114,13 @@ impl Reservation {
     }
 
     /// Grows by the values of a row that is kept, and by `overhead` bytes.
-    pub fn hold<'v>(&mut self, values: impl IntoIterator<Item = &'v Value>, overhead: usize) -> Result<()> {
+    pub fn charge<'v>(&mut self, values: impl IntoIterator<Item = &'v Value>, overhead: usize) -> Result<()> {
         let bytes = self.size(values);
         self.grow(bytes + overhead)
     }
 
     /// Grows by rows that are kept in a list.
-    pub fn hold_rows(&mut self, rows: &[Row]) -> Result<()> {
+    pub fn charge_rows(&mut self, rows: &[Row]) -> Result<()> {
         let bytes = rows.iter().map(|row| self.size(row) + LISTED).sum();
         self.grow(bytes)
     }
@@ -147,7 +147,7 @@ impl Reservation {
     }
 }
 
-impl Drop for Reservation {
+impl Drop for MemoryCharge {
     fn drop(&mut self) {
         self.clear();
     }

@@ -46,7 +46,7 @@ pub use ddl::{CatalogChange, DdlContext, open_abandoned, run_ddl};
 pub use dml::Inserter;
 pub use env::{Effects, Env, Facts, SessionSequences, pg_to_wall, wall_to_pg};
 pub use keys::ScanLayout;
-pub use memory::{QueryMemory, Reservation, SessionMemory};
+pub use memory::{MemoryCharge, QueryMemory, SessionMemory};
 pub use notice::{Notice, Severity};
 pub use program::{Program, Step};
 pub use pushdown::RowReduce;

@@ -16,7 +16,7 @@ use quorate_txn::LockMode;
 use std::sync::Arc;
 
 /// A plan ready to run.
-#[derive(Debug)]
+#[derive(Debug, quorate_derive::SendSync)]
 pub struct Program {
     /// The plan that it was made from.
     pub plan: Arc<Plan>,
@@ -33,7 +33,7 @@ pub struct Program {
 }
 
 /// A node of a program.
-#[derive(Debug)]
+#[derive(Debug, quorate_derive::SendSync)]
 pub struct Tree {
     /// What it does.
     pub step: Step,

@@ -4,7 +4,7 @@ use super::Row;
 use super::dml;
 use super::env::Env;
 use super::kept::Kept;
-use super::memory::Reservation;
+use super::memory::MemoryCharge;
 use super::operator::Operator;
 use super::program::Program;
 use super::sequence;
@@ -99,7 +99,7 @@ impl Context<'_> {
     }
 
     /// An empty reservation of memory.
-    pub fn reserve(&self, purpose: &'static str) -> Reservation {
+    pub fn reserve(&self, purpose: &'static str) -> MemoryCharge {
         self.env.facts.memory.reserve(purpose)
     }
 
@@ -202,7 +202,7 @@ impl Run {
 pub async fn run_init(context: &mut Context<'_>) -> Result<()> {
     for (kind, tree) in &context.program.init {
         let value = subquery_value(context, kind, tree, &[]).await?;
-        context.env.held.grow(value.heap_size())?;
+        context.env.memory.grow(value.heap_size())?;
         context.env.init.push(value);
     }
     Ok(())

@@ -11,6 +11,7 @@ use crate::stack::Room;
 use sqlparser::ast;
 
 /// One statement and where it stands in the text it came with.
+#[derive(quorate_derive::SendSync)]
 pub struct Statement {
     /// What it asks for.
     pub kind: StatementKind,

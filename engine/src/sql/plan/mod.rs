@@ -26,6 +26,7 @@ pub mod function;
 pub mod needs;
 pub mod node;
 mod relied;
+mod set_function;
 mod show;
 
 pub use ddl::Ddl;
@@ -47,7 +48,7 @@ use crate::stack::Room;
 use std::sync::Arc;
 
 /// A statement, bound and planned.
-#[derive(Debug)]
+#[derive(Debug, quorate_derive::SendSync)]
 pub struct Plan {
     /// What to do.
     pub body: PlanBody,

@@ -63,7 +63,7 @@ const PAGES: &[(&str, &str, &str)] = &[
     ),
     (
         "40003",
-        "COMMIT was sent, and nobody could say whether it took effect.",
+        "COMMIT was sent, and no node could say whether it took effect.",
         "Find out how it ended: SELECT quorate.txn_status('TOKEN'), with the token of the hint.",
     ),
     ("40P01", "Transactions waited for each other.", "Run the whole transaction again."),

@@ -46,10 +46,10 @@ fn finish(field: Vec<u8>, was_quoted: bool, layout: &Layout) -> Result<Option<St
     decoded(field, layout).map(Some)
 }
 
-/// Writes a field, quoted where it must be or `force` says so; `alone` is the only field of a line.
-pub fn write(field: &str, layout: &Layout, (force, alone): (bool, bool), out: &mut Vec<u8>) {
+/// Writes a field, quoted where it must be or `force` says so.
+pub fn write(field: &str, layout: &Layout, force: bool, out: &mut Vec<u8>) {
     let special = |byte: &u8| [layout.delimiter, layout.quote, b'\n', b'\r'].contains(byte);
-    let quoted = force || field == layout.null || field.as_bytes().iter().any(special) || alone && field == "\\.";
+    let quoted = force || field == layout.null || field.as_bytes().iter().any(special);
     if !quoted && !field.starts_with(BYTE_ORDER_MARK) {
         out.extend_from_slice(field.as_bytes());
         return;

@@ -260,7 +260,8 @@ pub fn encode_line(
             None => out.extend_from_slice(layout.null.as_bytes()),
             Some(field) if layout.csv => {
                 let force = quoted.get(index).copied().unwrap_or(false);
-                csv::write(field, layout, (force, fields.len() == 1), out);
+                let looks_like_end = fields.len() == 1 && **field == *"\\.";
+                csv::write(field, layout, force || looks_like_end, out);
             }
             Some(field) => text::write(field, layout, out),
         }

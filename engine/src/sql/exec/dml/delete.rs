@@ -1,4 +1,4 @@
-//! DELETE.
+//! DELETE: removes rows with their index entries, then applies the foreign keys that refer to them.
 
 use super::super::run::Context;
 use super::changed_rows::ChangedRows;

@@ -15,16 +15,16 @@ pub async fn run(context: &mut Context<'_>, insert: &Insert) -> Result<(u64, Opt
     let source = context.program.source.clone().ok_or_else(|| Error::internal("INSERT without source"))?;
     let mut operator = Operator::new(&source);
     let mut inserter = Inserter::new(layout(context)?);
-    let mut held = Vec::new();
+    let mut batches = Vec::new();
     while let Some(rows) = operator.next(context).await? {
         if context.program.reads_own_writes {
-            context.env.held.hold_rows(&rows)?;
-            held.push(rows);
+            context.env.memory.charge_rows(&rows)?;
+            batches.push(rows);
         } else {
             inserter.insert(context, insert, rows).await?;
         }
     }
-    for rows in held {
+    for rows in batches {
         inserter.insert(context, insert, rows).await?;
     }
     inserter.finish(context, insert).await?;

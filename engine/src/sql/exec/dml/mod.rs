@@ -52,7 +52,7 @@ async fn returning(
 ) -> Result<()> {
     if let Some(exprs) = exprs {
         let row = context.evaluate(exprs, row).await?;
-        context.env.held.hold(&row, super::memory::LISTED)?;
+        context.env.memory.charge(&row, super::memory::LISTED)?;
         out.push(row);
     }
     Ok(())

@@ -1,4 +1,4 @@
-//! UPDATE.
+//! UPDATE: computes and checks the new rows, and replaces the old ones.
 
 use super::super::run::Context;
 use super::changed_rows::ChangedRows;
@@ -32,14 +32,14 @@ async fn change(context: &mut Context<'_>, update: &Update, rows: Vec<Row>, out:
     let width = layout.table.columns.len();
     let mut changes = Vec::with_capacity(rows.len());
     let mut extras = Vec::new();
-    let mut held = context.reserve("the rows of an UPDATE");
+    let mut memory = context.reserve("the rows of an UPDATE");
     for mut row in rows {
         let mut new = row[..width].to_vec();
         for (place, expr) in &update.set {
             new[*place] = context.evaluate(std::slice::from_ref(expr), &row).await?.pop().unwrap_or_default();
         }
         check_row(context, &layout.table, &update.checks, &new).await?;
-        held.hold(update.set.iter().map(|(place, _)| &new[*place]), size_of_val(&*new))?;
+        memory.charge(update.set.iter().map(|(place, _)| &new[*place]), size_of_val(&*new))?;
         extras.push(row.split_off(width));
         changes.push((row, new));
     }

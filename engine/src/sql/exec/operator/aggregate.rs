@@ -1,7 +1,7 @@
 //! GROUP BY and aggregates. Groups come out in the order in which they were met first.
 
 use super::super::aggregate::Accumulator;
-use super::super::memory::{HASHED, LISTED, Reservation};
+use super::super::memory::{HASHED, LISTED, MemoryCharge};
 use super::super::program::{Step, Tree};
 use super::super::{Context, Row};
 use super::hash_join::{Table, table};
@@ -21,26 +21,26 @@ pub struct Aggregate {
     tree: Arc<Tree>,
     done: bool,
     /// Kept until the next call, when the operator above is done with the groups.
-    held: Option<Reservation>,
+    memory: Option<MemoryCharge>,
 }
 
 impl Aggregate {
     /// An operator at its beginning.
     pub fn new(tree: Arc<Tree>) -> Aggregate {
-        Aggregate { tree, done: false, held: None }
+        Aggregate { tree, done: false, memory: None }
     }
 
     /// All groups.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let Step::Aggregate { groups, aggregates, sets } = &self.tree.step else { return Ok(None) };
         if std::mem::replace(&mut self.done, true) {
-            self.held = None;
+            self.memory = None;
             return Ok(None);
         }
         let mut input = Input::new(&self.tree.inputs[0], sets);
         let places = (0..sets.len().max(1)).map(|_| table()).collect();
-        let held = self.held.insert(context.reserve("an aggregation"));
-        let mut found = Groups { aggregates, held, states: Vec::new(), places };
+        let memory = self.memory.insert(context.reserve("an aggregation"));
+        let mut found = Groups { aggregates, memory, states: Vec::new(), places };
         let all: Vec<usize> = (0..groups.len()).collect();
         let sets = if sets.is_empty() { std::slice::from_ref(&all) } else { sets.as_slice() };
         // A set without keys has one group, also of no rows.
@@ -66,7 +66,7 @@ impl Aggregate {
                         None => found.place(&masked(&key, groups.len(), set), at)?,
                     };
                     for (state, call) in found.states[place].2.iter_mut().zip(aggregates) {
-                        feed(state, call, row, found.held, context)?;
+                        feed(state, call, row, found.memory, context)?;
                     }
                 }
             }
@@ -128,7 +128,7 @@ struct Groups<'a> {
     states: Vec<(Row, usize, Vec<Accumulator>)>,
     /// For each grouping set, the groups by their keys.
     places: Vec<Table<usize>>,
-    held: &'a mut Reservation,
+    memory: &'a mut MemoryCharge,
 }
 
 impl Groups<'_> {
@@ -140,7 +140,7 @@ impl Groups<'_> {
             let place = self.place(key, 0)?;
             let states = self.states[place].2.iter_mut().zip(self.aggregates);
             for ((state, call), [rows, value]) in states.zip(partials.as_chunks().0) {
-                state.merge(rows.as_i64().unwrap_or(0), value, call, self.held)?;
+                state.merge(rows.as_i64().unwrap_or(0), value, call, self.memory)?;
             }
         }
         Ok(())
@@ -155,7 +155,7 @@ impl Groups<'_> {
 
     fn add(&mut self, key: &[Value], set: usize) -> Result<usize> {
         let states = self.aggregates.len() * size_of::<Accumulator>();
-        self.held.hold(key, HASHED + 2 * LISTED + size_of_val(key) + states)?;
+        self.memory.charge(key, HASHED + 2 * LISTED + size_of_val(key) + states)?;
         let place = self.states.len();
         self.places[set].insert(key.to_vec(), place);
         self.states.push((key.to_vec(), set, start(self.aggregates)));
@@ -171,7 +171,7 @@ fn feed(
     state: &mut Accumulator,
     call: &AggregateCall,
     row: &[Value],
-    held: &mut Reservation,
+    memory: &mut MemoryCharge,
     context: &Context<'_>,
 ) -> Result<()> {
     if let Some(filter) = &call.filter
@@ -181,9 +181,9 @@ fn feed(
     }
     if let ([arg], true) = (call.args.as_slice(), call.order_by.is_empty()) {
         let value = context.env.look(arg, row)?;
-        return state.add_one(&value, call, &context.env.types, held);
+        return state.add_one(&value, call, &context.env.types, memory);
     }
     let args = context.env.eval_all(&call.args, row)?;
     let order = call.order_by.iter().map(|key| context.env.eval(&key.expr, row)).collect::<Result<_>>()?;
-    state.add(args, order, call, &context.env.types, held)
+    state.add(args, order, call, &context.env.types, memory)
 }

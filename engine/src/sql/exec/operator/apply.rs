@@ -2,7 +2,7 @@
 
 use super::super::eval::truth;
 use super::super::kept::Members;
-use super::super::memory::{HASHED, LISTED, Reservation};
+use super::super::memory::{HASHED, LISTED, MemoryCharge};
 use super::super::program::{Step, Tree};
 use super::super::run::{quantified, subquery_value};
 use super::super::{Context, Row};
@@ -17,7 +17,7 @@ pub struct Apply {
     tree: Arc<Tree>,
     input: Operator,
     once: Option<Once>,
-    held: Option<Reservation>,
+    memory: Option<MemoryCharge>,
 }
 
 /// What an uncorrelated subquery gave.
@@ -32,7 +32,7 @@ impl Apply {
     /// An operator at its beginning.
     pub fn new(tree: Arc<Tree>) -> Apply {
         let input = Operator::new(&tree.inputs[0]);
-        Apply { tree, input, once: None, held: None }
+        Apply { tree, input, once: None, memory: None }
     }
 
     /// The next rows.
@@ -40,7 +40,7 @@ impl Apply {
         let tree = self.tree.clone();
         let Step::Apply(kind, correlated) = &tree.step else { return Ok(None) };
         let Some(mut batch) = self.input.next(context).await? else { return Ok(None) };
-        let mut held = context.reserve("a subquery");
+        let mut memory = context.reserve("a subquery");
         for row in &mut batch {
             let value = if *correlated {
                 context.env.outer.push(row.clone());
@@ -50,7 +50,7 @@ impl Apply {
             } else {
                 self.shared_value(context, kind, row).await?
             };
-            held.hold([&value], 0)?;
+            memory.charge([&value], 0)?;
             row.push(value);
         }
         Ok(Some(batch))
@@ -63,9 +63,9 @@ impl Apply {
             none => {
                 let result = match kind {
                     ApplyKind::Quantified { op, all, .. } => {
-                        let held = self.held.insert(context.reserve("a subquery"));
-                        let rows = Operator::new(subquery).collect_into(held, context).await?;
-                        held.grow(rows.len() * (HASHED - LISTED))?;
+                        let memory = self.memory.insert(context.reserve("a subquery"));
+                        let rows = Operator::new(subquery).collect_into(memory, context).await?;
+                        memory.grow(rows.len() * (HASHED - LISTED))?;
                         let is_membership = matches!((op, all), (CompareOp::Eq, false) | (CompareOp::Ne, true));
                         if is_membership { Once::Members(Members::new(rows)) } else { Once::Rows(rows) }
                     }

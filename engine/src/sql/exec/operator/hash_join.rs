@@ -1,6 +1,6 @@
 //! Join by equality: the right input is hashed, the left one probes.
 
-use super::super::memory::{HASHED, Reservation};
+use super::super::memory::{HASHED, MemoryCharge};
 use super::super::program::{Step, Tree};
 use super::super::{Context, Row};
 use super::join::{Matched, Pairing};
@@ -37,7 +37,7 @@ struct Hashed {
     rows: Vec<Row>,
     matched: Vec<bool>,
     places: Table<Vec<usize>>,
-    _held: Reservation,
+    _memory: MemoryCharge,
 }
 
 impl HashJoin {
@@ -169,16 +169,16 @@ impl Hashed {
 }
 
 async fn hash(mut right: Operator, keys: &[Expr], context: &mut Context<'_>) -> Result<Hashed> {
-    let mut held = context.reserve("a hash join");
-    let rows = right.collect_into(&mut held, context).await?;
+    let mut memory = context.reserve("a hash join");
+    let rows = right.collect_into(&mut memory, context).await?;
     let mut places: Table<Vec<usize>> = table();
     for (place, row) in rows.iter().enumerate() {
         interrupt::turn(1).await?;
         let key = context.env.eval_all(keys, row)?;
         if !key.iter().any(Value::is_null) {
-            held.hold(&key, HASHED)?;
+            memory.charge(&key, HASHED)?;
             places.entry(key).or_default().push(place);
         }
     }
-    Ok(Hashed { matched: vec![false; rows.len()], rows, places, _held: held })
+    Ok(Hashed { matched: vec![false; rows.len()], rows, places, _memory: memory })
 }

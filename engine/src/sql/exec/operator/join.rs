@@ -1,6 +1,6 @@
 //! The common parts of joins, and the nested-loop join.
 
-use super::super::memory::Reservation;
+use super::super::memory::MemoryCharge;
 use super::super::program::{Step, Tree};
 use super::super::{Context, Row};
 use super::{BATCH, Operator};
@@ -98,7 +98,7 @@ pub struct NestedLoop {
     right: Option<Vec<Row>>,
     right_matched: Vec<bool>,
     left_done: bool,
-    held: Option<Reservation>,
+    memory: Option<MemoryCharge>,
 }
 
 impl NestedLoop {
@@ -106,7 +106,7 @@ impl NestedLoop {
     pub fn new(tree: Arc<Tree>) -> NestedLoop {
         let left = Operator::new(&tree.inputs[0]);
         let rows = Vec::new().into_iter();
-        NestedLoop { tree, left, rows, right: None, right_matched: Vec::new(), left_done: false, held: None }
+        NestedLoop { tree, left, rows, right: None, right_matched: Vec::new(), left_done: false, memory: None }
     }
 
     /// The next rows.
@@ -116,8 +116,8 @@ impl NestedLoop {
         let right_width = tree.inputs[1].types.len();
         let pairing = Pairing { kind: *kind, filter: filter.as_ref(), right_width };
         if !lateral && self.right.is_none() {
-            let held = self.held.insert(context.reserve("a join"));
-            let rows = Operator::new(&tree.inputs[1]).collect_into(held, context).await?;
+            let memory = self.memory.insert(context.reserve("a join"));
+            let rows = Operator::new(&tree.inputs[1]).collect_into(memory, context).await?;
             self.right_matched = vec![false; rows.len()];
             self.right = Some(rows);
         }

@@ -2,7 +2,7 @@
 //! otherwise.
 
 use super::super::keys::{IndexLayout, ScanLayout};
-use super::super::memory::{LISTED, Reservation};
+use super::super::memory::{LISTED, MemoryCharge};
 use super::super::program::{Step, Tree};
 use super::super::{Context, Row};
 use super::Operator;
@@ -39,11 +39,11 @@ impl Lookup {
                 keys.push(lookup_key(scan, &layout.index, row, context)?);
             }
             let whole = scan.spans.first().is_some_and(|span| span.equal.len() == layout.index.columns.len());
-            let mut held = context.reserve("a join");
+            let mut memory = context.reserve("a join");
             let found = if whole && layout.is_primary {
                 fetch_points(scan, layout, &keys, context).await?
             } else {
-                fetch_spans(scan, layout, &keys, &mut held, context).await?
+                fetch_spans(scan, layout, &keys, &mut memory, context).await?
             };
             let mut out = Vec::new();
             for (row, key) in left.into_iter().zip(&keys) {
@@ -57,7 +57,7 @@ impl Lookup {
                 }
                 pairing.finish(row, &matched, &mut out);
                 // The contents of long values are shared with the rows that were joined.
-                held.grow((out.len() - before) * (LISTED + tree.types.len() * size_of::<Value>()))?;
+                memory.grow((out.len() - before) * (LISTED + tree.types.len() * size_of::<Value>()))?;
             }
             if !out.is_empty() {
                 return Ok(Some(out));
@@ -108,7 +108,7 @@ async fn fetch_spans(
     scan: &Scan,
     layout: &ScanLayout,
     keys: &[Option<Vec<u8>>],
-    held: &mut Reservation,
+    memory: &mut MemoryCharge,
     context: &mut Context<'_>,
 ) -> Result<Found> {
     let mut found = Found::new();
@@ -120,13 +120,13 @@ async fn fetch_spans(
             let request = quorate_txn::Scan { reverse: scan.reverse, lock, ..quorate_txn::Scan::all(span) };
             let used = if layout.is_primary { &layout.used } else { &None };
             let page = context.txn.scan_columns(request, used).await?;
-            held.grow(page.pairs.iter().map(|(key, value)| key.len() + value.len() + LISTED).sum())?;
+            memory.grow(page.pairs.iter().map(|(key, value)| key.len() + value.len() + LISTED).sum())?;
             pairs.extend(page.pairs);
             next = page.resume;
         }
         if !pairs.is_empty() {
             let rows = read_entries(scan, layout, pairs, context).await?;
-            held.hold_rows(&rows)?;
+            memory.charge_rows(&rows)?;
             found.insert(key, rows);
         }
     }

@@ -26,7 +26,7 @@ mod set;
 mod sort;
 
 use super::program::{Step, Tree};
-use super::{Context, Reservation, Row};
+use super::{Context, MemoryCharge, Row};
 use crate::error::Result;
 use crate::sql::types::Value;
 use crate::stack;
@@ -41,6 +41,7 @@ pub use sort::{SORTED, compare_keys, sorted};
 const BATCH: usize = 1_024;
 
 /// An operator with its inputs.
+#[derive(quorate_derive::SendSync)]
 pub struct Operator(State);
 
 enum State {
@@ -112,10 +113,10 @@ impl Operator {
     }
 
     /// All rows that are left, charged to `held`.
-    pub async fn collect_into(&mut self, held: &mut Reservation, context: &mut Context<'_>) -> Result<Vec<Row>> {
+    pub async fn collect_into(&mut self, memory: &mut MemoryCharge, context: &mut Context<'_>) -> Result<Vec<Row>> {
         let mut rows = Vec::new();
         while let Some(batch) = self.next(context).await? {
-            held.hold_rows(&batch)?;
+            memory.charge_rows(&batch)?;
             rows.extend(batch);
         }
         Ok(rows)
@@ -125,7 +126,7 @@ impl Operator {
     pub async fn collect(&mut self, context: &mut Context<'_>) -> Result<Vec<Row>> {
         let mut rows = Vec::new();
         while let Some(batch) = self.next(context).await? {
-            context.env.held.hold_rows(&batch)?;
+            context.env.memory.charge_rows(&batch)?;
             rows.extend(batch);
         }
         Ok(rows)

@@ -77,12 +77,12 @@ impl Probe {
 /// All rows by their keys; `None` if there are too many, or the memory does not suffice.
 async fn by_key(mut input: Operator, keys: &[Expr], context: &mut Context<'_>) -> Result<Option<ByKey>> {
     let mut keyed = Vec::new();
-    let mut held = context.reserve("a subquery");
+    let mut memory = context.reserve("a subquery");
     while let Some(batch) = input.next(context).await? {
         for row in batch {
             interrupt::turn(1).await?;
             let key = context.env.eval_all(keys, &row)?;
-            if held.hold(key.iter().chain(&row), HASHED + LISTED).is_err() {
+            if memory.charge(key.iter().chain(&row), HASHED + LISTED).is_err() {
                 return Ok(None);
             }
             keyed.push((key, row));
@@ -91,7 +91,7 @@ async fn by_key(mut input: Operator, keys: &[Expr], context: &mut Context<'_>) -
             return Ok(None);
         }
     }
-    Ok(Some(ByKey::new(keyed, held)))
+    Ok(Some(ByKey::new(keyed, memory)))
 }
 
 /// The next rows that have these keys.

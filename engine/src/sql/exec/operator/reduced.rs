@@ -64,7 +64,8 @@ impl Evaluation {
     /// The next piece of the first of `spans`. `None`: the gateway goes on with what `spans` holds then.
     pub async fn next(
         &mut self,
-        (scan, layout): (&Scan, &ScanLayout),
+        scan: &Scan,
+        layout: &ScanLayout,
         grouping: Option<Grouping<'_>>,
         spans: &mut VecDeque<Span>,
         context: &mut Context<'_>,

@@ -50,13 +50,13 @@ impl Rowwise {
                 }
                 Step::Project(exprs) => {
                     // A batch has a bounded number of rows, but what is computed for each may be of any size.
-                    let mut held = (batch.len() > 1).then(|| context.reserve("computed values"));
+                    let mut memory = (batch.len() > 1).then(|| context.reserve("computed values"));
                     for row in &mut batch {
                         *row = context.evaluate(exprs, row).await?;
-                        if let Some(held) = &mut held {
+                        if let Some(memory) = &mut memory {
                             let computed =
                                 row.iter().zip(exprs).filter(|(_, expr)| !matches!(expr, Expr::Column { .. }));
-                            held.hold(computed.map(|(value, _)| value), 0)?;
+                            memory.charge(computed.map(|(value, _)| value), 0)?;
                         }
                     }
                 }

@@ -106,7 +106,7 @@ impl ScanOperator {
                 lock_rows(scan, layout, &keys, context).await?
             } else if self.evaluation.is_due(scan, grouping.is_some(), context)
                 && let Some(batch) =
-                    boxed(|| self.evaluation.next((scan, layout), grouping, &mut self.spans, context)).await?
+                    boxed(|| self.evaluation.next(scan, layout, grouping, &mut self.spans, context)).await?
             {
                 let Batch::Rows(rows) = batch else { return Ok(Some(batch)) };
                 rows
@@ -193,7 +193,7 @@ impl ScanOperator {
     /// Keys of all rows that pass the filter, in the wanted order.
     async fn sorted(&mut self, scan: &Scan, layout: &ScanLayout, context: &mut Context<'_>) -> Result<Vec<Vec<u8>>> {
         let mut found = Vec::new();
-        let mut held = context.reserve("a sort");
+        let mut memory = context.reserve("a sort");
         while let Some(span) = self.spans.pop_front() {
             super::give_way().await;
             let request = quorate_txn::Scan {
@@ -211,7 +211,7 @@ impl ScanOperator {
                 if passes(scan, &row, context).await? {
                     let by = scan.sort.iter().map(|key| context.env.eval(&key.expr, &row));
                     let by = by.collect::<Result<Vec<Value>>>()?;
-                    held.hold(&by, SORTED + key.len())?;
+                    memory.charge(&by, SORTED + key.len())?;
                     found.push((by, key.to_vec()));
                 }
             }

@@ -1,6 +1,6 @@
 //! DISTINCT, UNION ALL, UNION, EXCEPT and INTERSECT. Rows count as equal if none of their values is distinct.
 
-use super::super::memory::{HASHED, Reservation};
+use super::super::memory::{HASHED, MemoryCharge};
 use super::super::program::{Step, Tree};
 use super::super::{Context, Row};
 use super::hash_join::{Table, table};
@@ -19,14 +19,14 @@ pub struct Set {
     seen: Table<usize>,
     last: Option<Vec<Value>>,
     prepared: bool,
-    held: Option<Reservation>,
+    memory: Option<MemoryCharge>,
 }
 
 impl Set {
     /// An operator at its beginning.
     pub fn new(tree: Arc<Tree>) -> Set {
         let inputs = tree.inputs.iter().map(Operator::new).collect();
-        Set { tree, inputs, current: 0, seen: table(), last: None, prepared: false, held: None }
+        Set { tree, inputs, current: 0, seen: table(), last: None, prepared: false, memory: None }
     }
 
     /// The next rows.
@@ -41,7 +41,7 @@ impl Set {
                     if let Some(count) = self.seen.get_mut(&row) {
                         *count += 1;
                     } else {
-                        self.hold(&row, context)?;
+                        self.charge(&row, context)?;
                         self.seen.insert(row, 1);
                     }
                 }
@@ -62,7 +62,7 @@ impl Set {
             }
             // Where rows are remembered, they are those that come out.
             if self.seen.len() > seen {
-                batch.iter().try_for_each(|row| self.hold(row, context))?;
+                batch.iter().try_for_each(|row| self.charge(row, context))?;
             }
             if let Some(rows) = some_rows(batch) {
                 return Ok(Some(rows));
@@ -71,8 +71,8 @@ impl Set {
         Ok(None)
     }
 
-    fn hold(&mut self, row: &Row, context: &Context<'_>) -> Result<()> {
-        self.held.get_or_insert_with(|| context.reserve("distinct rows")).hold(row, HASHED)
+    fn charge(&mut self, row: &Row, context: &Context<'_>) -> Result<()> {
+        self.memory.get_or_insert_with(|| context.reserve("distinct rows")).charge(row, HASHED)
     }
 
     fn is_new(&mut self, row: &Row) -> bool {

@@ -1,6 +1,6 @@
 //! ORDER BY. With a limit, only the rows that can come out are kept.
 
-use super::super::memory::{LISTED, Reservation};
+use super::super::memory::{LISTED, MemoryCharge};
 use super::super::program::{Step, Tree};
 use super::super::{Context, Row};
 use super::{Operator, some_rows};
@@ -21,7 +21,7 @@ pub struct Sort {
     tree: Arc<Tree>,
     done: bool,
     /// Kept until the next call, when the operator above is done with the rows.
-    held: Option<Reservation>,
+    memory: Option<MemoryCharge>,
 }
 
 type Keyed = (Vec<Value>, Row);
@@ -29,14 +29,14 @@ type Keyed = (Vec<Value>, Row);
 impl Sort {
     /// An operator at its beginning.
     pub fn new(tree: Arc<Tree>) -> Sort {
-        Sort { tree, done: false, held: None }
+        Sort { tree, done: false, memory: None }
     }
 
     /// All rows, in order.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let Step::Sort(keys, limit) = &self.tree.step else { return Ok(None) };
         if std::mem::replace(&mut self.done, true) {
-            self.held = None;
+            self.memory = None;
             return Ok(None);
         }
         let limit = match limit {
@@ -44,13 +44,13 @@ impl Sort {
             None => None,
         };
         let mut input = Operator::new(&self.tree.inputs[0]);
-        let held = self.held.insert(context.reserve("a sort"));
+        let memory = self.memory.insert(context.reserve("a sort"));
         let mut rows: Vec<Keyed> = Vec::new();
         while let Some(batch) = input.next(context).await? {
             for row in batch {
                 interrupt::turn(1).await?;
                 let values: Row = keys.iter().map(|key| context.env.eval(&key.expr, &row)).collect::<Result<_>>()?;
-                held.hold(values.iter().chain(&row), SORTED)?;
+                memory.charge(values.iter().chain(&row), SORTED)?;
                 rows.push((values, row));
             }
             if let Some(limit) = limit
@@ -58,8 +58,8 @@ impl Sort {
             {
                 rows = sorted(rows, keys).await?;
                 rows.truncate(limit);
-                held.clear();
-                rows.iter().try_for_each(|(values, row)| held.hold(values.iter().chain(row), SORTED))?;
+                memory.clear();
+                rows.iter().try_for_each(|(values, row)| memory.charge(values.iter().chain(row), SORTED))?;
             }
         }
         rows = sorted(rows, keys).await?;
