@@ -7,7 +7,7 @@
 use quorate::{Database, Error, Result, Transaction};
 use quorate_storage::version::{NEWEST, OLDEST};
 use quorate_tests::simulation::fault::Kind;
-use quorate_tests::simulation::{MUTATIONS, Mutation, Plan, Report, World, run};
+use quorate_tests::simulation::{MUTATIONS, Mutation, Plan, Report, World, run, scale};
 use quorate_tests::workload;
 use std::time::Duration;
 
@@ -407,4 +407,10 @@ fn a_cluster_grows_splits_balances_and_drains() {
         assert_eq!(world.observed(), Vec::<String>::new());
         world.end().await;
     });
+}
+
+#[test]
+fn many_ranges_spread_over_new_nodes_and_stay() {
+    let time = scale::settle(1, 8, 200, drop).unwrap();
+    assert!(time < Duration::from_secs(60), "{time:?}");
 }

@@ -5,7 +5,7 @@
 use clap::Parser;
 use quorate_net::runtime::{Instant, Runtime};
 use quorate_tests::simulation::fault::{Fault, Kind};
-use quorate_tests::simulation::{MUTATIONS, Mutation, Plan, Report, run};
+use quorate_tests::simulation::{MUTATIONS, Mutation, Plan, Report, run, scale};
 use quorate_tests::workload;
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -20,9 +20,9 @@ const MOST_SHRINKS: usize = 60;
 /// Simulate whole clusters from seeds, break them, and check every transaction.
 #[derive(Parser, Debug)]
 struct Arguments {
-    /// Seeds: one number, or A..B without B.
-    #[arg(long, default_value = "1..21")]
-    seeds: String,
+    /// Seeds: one number, or A..B without B; 1..21 if left out.
+    #[arg(long)]
+    seeds: Option<String>,
     /// Workloads, separated by commas, or all.
     #[arg(long, default_value = "all")]
     workload: String,
@@ -50,10 +50,13 @@ struct Arguments {
     /// Leave out the faults with these numbers (from 0) of a seed's plan.
     #[arg(long, value_delimiter = ',')]
     without: Vec<usize>,
-    /// Plant this bug (its name, or a number that counts the bugs round); exit code 0 if the first seeds find it: as many
-    /// as are stated for it, beginning with the first of --seeds, or its own seed if that is the only one known to.
+    /// Plant this bug (its name, or a number that counts the bugs round); exit code 0 if it is found by the seeds A..B, or by as many
+    /// as are stated for it from a single seed on, or by its own seed if that is the only one known to.
     #[arg(long)]
     mutation: Option<String>,
+    /// Instead of workloads and faults: grow a cluster with so many ranges from three to --nodes nodes, with the first seed.
+    #[arg(long, value_name = "RANGES")]
+    scale: Option<usize>,
     /// Runs at the same time.
     #[arg(long, default_value_t = 2)]
     jobs: usize,
@@ -85,6 +88,9 @@ fn main() -> ExitCode {
             return ExitCode::from(2);
         }
     };
+    if let Some((ranges, plan)) = arguments.scale.zip(plans.first()) {
+        return grow(plan, ranges);
+    }
     let clock = Runtime::real();
     let began = clock.now();
     let work = Work { plans, next: AtomicUsize::new(0), failed: AtomicBool::new(false), totals: Mutex::default() };
@@ -108,14 +114,29 @@ fn main() -> ExitCode {
     }
 }
 
+fn grow(plan: &Plan, ranges: usize) -> ExitCode {
+    match scale::settle(plan.seed, plan.nodes, ranges, |line| println!("{line}")) {
+        Ok(time) => {
+            println!("verdict: at rest after {} virtual seconds", time.as_secs());
+            ExitCode::SUCCESS
+        }
+        Err(why) => {
+            println!("verdict: {why}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
 fn plans(arguments: &Arguments) -> Result<Vec<Plan>, String> {
-    let mut seeds = match arguments.seeds.split_once("..") {
+    let given = arguments.seeds.as_deref().unwrap_or("1..21");
+    let mut seeds = match given.split_once("..") {
         Some((first, end)) => number(first)?..number(end)?,
-        None => number(&arguments.seeds)?..number(&arguments.seeds)? + 1,
+        None => number(given)?..number(given)? + 1,
     };
     let mutation = arguments.mutation.as_deref().map(mutation_named).transpose()?;
     if let Some(mutation) = mutation {
         seeds = match (mutation.within, mutation.seed) {
+            _ if arguments.seeds.as_ref().is_some_and(|given| given.contains("..")) => seeds,
             (Some(within), _) => seeds.start..seeds.start + within,
             (None, Some(seed)) => seed..seed + 1,
             (None, None) => seeds,

@@ -12,6 +12,7 @@
 //!     trace      what happened, as a hash and as a story (story: messages in words)
 //!     witnessed  every transaction                                    behind txn::Observer
 //!     state      every version on the disks in the end
+//!   scale    a world of many nodes and ranges that has to come to rest
 //! ```
 //! The nodes are the code that ships, from the SQL session to log and engine. Only what stands below the seams is
 //! simulated: sockets, files, threads, clocks.
@@ -25,6 +26,7 @@ mod mutations;
 mod network;
 mod observer;
 mod run;
+pub mod scale;
 mod state;
 mod story;
 mod topology;

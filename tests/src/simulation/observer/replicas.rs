@@ -12,23 +12,64 @@ use super::MOST;
 use quorate_storage::engine::MemoryEngine;
 use quorate_storage::keys::{local_key, unescape_terminated};
 use quorate_storage::range::local::{self, LocalState};
-use quorate_storage::{Engine, Error, Keyspace, Op, RangeDescriptor, RangeId};
+use quorate_storage::{Engine, Error, Keyspace, Op, RangeDescriptor, RangeId, Span};
 use quorate_txn::api::RegisterState;
 use quorate_txn::participant::{ATTEMPT_FLOOR, FLOOR, HISTORY_FLOOR};
 use quorate_txn::record::Header;
 use quorate_txn::{TxnId, record};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound::{self, Excluded, Included, Unbounded};
 
 /// All replicas of all disks.
 #[derive(Debug, Default)]
 pub(super) struct Replicas {
-    nodes: BTreeMap<u64, BTreeMap<RangeId, Here>>,
+    nodes: BTreeMap<u64, OnDisk>,
     /// The newest descriptor of each range that any node has written.
     newest: BTreeMap<RangeId, RangeDescriptor>,
+    /// The same ranges by their first keys, which never change.
+    starts: BTreeMap<Vec<u8>, RangeId>,
     /// The greatest attempt floor of each range that any node has applied: every log that counts has it, whatever a crash
     /// takes from an engine.
     passed: BTreeMap<RangeId, TxnId>,
     findings: Vec<String>,
+}
+
+/// The ranges on one disk.
+#[derive(Debug, Default)]
+struct OnDisk {
+    ranges: BTreeMap<RangeId, Here>,
+    /// Those with a descriptor, by first key.
+    starts: BTreeMap<Vec<u8>, RangeId>,
+    /// Spans that are marked as unfinished.
+    marks: BTreeMap<RangeId, Span>,
+}
+
+impl OnDisk {
+    /// Changes a range, and the indexes with it.
+    fn change<T>(&mut self, range: RangeId, change: impl FnOnce(&mut Here) -> T) -> T {
+        let here = self.ranges.entry(range).or_default();
+        if let Some(descriptor) = &here.local.descriptor {
+            self.starts.remove(&descriptor.span.start);
+        }
+        self.marks.remove(&range);
+        let result = change(here);
+        self.starts.extend(here.local.descriptor.iter().map(|descriptor| (descriptor.span.start.clone(), range)));
+        self.marks.extend(here.local.unfinished.clone().map(|span| (range, span)));
+        result
+    }
+
+    fn owner(&self, key: &[u8]) -> Option<(RangeId, &Here)> {
+        let (range, here) = self.ranges.get_key_value(last_starting(&self.starts, Included(key))?)?;
+        here.local.descriptor.as_ref()?.span.contains(key).then_some((*range, here))
+    }
+
+    fn is_marked(&self, key: &[u8]) -> bool {
+        self.marks.values().any(|span| span.contains(key))
+    }
+}
+
+fn last_starting<'a>(starts: &'a BTreeMap<Vec<u8>, RangeId>, limit: Bound<&[u8]>) -> Option<&'a RangeId> {
+    starts.range::<[u8], _>((Unbounded, limit)).next_back().map(|(_, range)| range)
 }
 
 /// A range on one disk.
@@ -45,20 +86,20 @@ impl Replicas {
     /// there is not whole: an image is taken in, or a replica deleted.
     pub(super) fn floors(&self, node: u64, key: &[u8]) -> Option<(TxnId, TxnId)> {
         let here = self.nodes.get(&node)?;
-        let marked = |replica: &Here| replica.local.unfinished.as_ref().is_some_and(|span| span.contains(key));
-        let (_, owner) = owner(here, key).filter(|_| !here.values().any(marked))?;
+        let (_, owner) = here.owner(key).filter(|_| !here.is_marked(key))?;
         Some(owner.collected)
     }
 
     /// Whether the attempt floor has passed `birth` where `key` lies.
     pub(super) fn has_passed(&self, key: &[u8], birth: TxnId) -> bool {
-        let range = self.newest.values().find(|range| range.span.contains(key));
+        let range = last_starting(&self.starts, Included(key)).map(|range| &self.newest[range]);
+        let range = range.filter(|range| range.span.contains(key));
         range.and_then(|range| self.passed.get(&range.id)).is_some_and(|floor| *floor > birth)
     }
 
     /// What node `node` has of a range.
     pub(super) fn here(&self, node: u64, range: RangeId) -> Option<&Here> {
-        self.nodes.get(&node)?.get(&range)
+        self.nodes.get(&node)?.ranges.get(&range)
     }
 
     pub(super) fn take(&mut self) -> Vec<String> {
@@ -80,10 +121,10 @@ impl Replicas {
         for (key, value) in ops.iter().filter_map(local) {
             let Some((range, suffix)) = key.split_first_chunk::<8>() else { continue };
             let range = RangeId(u64::from_be_bytes(*range));
-            let replica = here.entry(range).or_default();
-            if let Err(error) = replica.local.set(suffix, value) {
+            if let Err(error) = here.change(range, |replica| replica.local.set(suffix, value)) {
                 found.push(format!("what is kept of {range} cannot be read: {error}"));
             }
+            let replica = here.ranges.entry(range).or_default();
             match suffix {
                 FLOOR => replica.floor = id(value),
                 HISTORY_FLOOR => replica.collected.0 = id(value),
@@ -107,7 +148,7 @@ impl Replicas {
 
     /// Takes in the descriptors that a batch of node `node` touched, then looks at them as a whole.
     fn learn(&mut self, node: u64, ranges: BTreeSet<RangeId>) -> Option<String> {
-        let mut news = false;
+        let mut news = Vec::new();
         for range in ranges {
             let Some(descriptor) = self.here(node, range).and_then(|here| here.local.descriptor.clone()) else {
                 continue;
@@ -118,29 +159,33 @@ impl Replicas {
                     return Some(format!("two descriptors of one age: {known:?} and, on n{node}, {descriptor:?}"));
                 }
                 _ => {
-                    news = true;
+                    news.push(range);
+                    self.starts.entry(descriptor.span.start.clone()).or_insert(range);
                     self.newest.insert(range, descriptor);
                 }
             }
         }
-        news.then(|| self.overlap()).flatten()
+        news.iter().find_map(|range| self.overlap(&self.newest[range]))
     }
 
-    fn overlap(&self) -> Option<String> {
-        let mut all: Vec<&RangeDescriptor> = self.newest.values().collect();
-        all.sort_unstable_by(|one, other| one.span.cmp(&other.span));
-        let pair = all.windows(2).find(|pair| pair[0].span.end > pair[1].span.start)?;
-        Some(format!("two ranges for one key: {:?} and {:?}", pair[0], pair[1]))
+    /// The others do not overlap, so it is enough to look at the last ones that begin before and inside `new`.
+    fn overlap(&self, new: &RangeDescriptor) -> Option<String> {
+        let Span { start, end } = &new.span;
+        let near = [start, end].into_iter().filter_map(|limit| last_starting(&self.starts, Excluded(limit)));
+        let other =
+            near.map(|range| &self.newest[range]).find(|other| other.id != new.id && other.span.overlaps(&new.span))?;
+        Some(format!("two ranges for one key: {other:?} and {new:?}"))
     }
 }
 
 /// The ranges in an engine.
-fn left(engine: &MemoryEngine) -> Result<BTreeMap<RangeId, Here>, Error> {
-    let mut ranges = BTreeMap::new();
+fn left(engine: &MemoryEngine) -> Result<OnDisk, Error> {
+    let mut ranges = OnDisk::default();
     for (range, local) in local::load_all(engine)? {
         let floor = |suffix| Ok::<_, Error>(id(engine.get(Keyspace::Local, &local_key(range, suffix))?.as_deref()));
         let collected = (floor(HISTORY_FLOOR)?, floor(ATTEMPT_FLOOR)?);
-        ranges.insert(range, Here { local, floor: floor(FLOOR)?, collected });
+        let found = Here { local, floor: floor(FLOOR)?, collected };
+        ranges.change(range, |here| *here = found);
     }
     Ok(ranges)
 }
@@ -171,13 +216,8 @@ fn user_key(keyspace: Keyspace, key: &[u8]) -> Option<Vec<u8>> {
     }
 }
 
-fn owner<'a>(here: &'a BTreeMap<RangeId, Here>, key: &[u8]) -> Option<(RangeId, &'a Here)> {
-    let owns = |replica: &Here| replica.local.descriptor.as_ref().is_some_and(|range| range.span.contains(key));
-    here.iter().find(|(_, replica)| owns(replica)).map(|(range, replica)| (*range, replica))
-}
-
 /// The first key of the batch whose range does not move its applied position along with it, and is not marked.
-fn beside_their_position(here: &BTreeMap<RangeId, Here>, ops: &[Op]) -> Option<String> {
+fn beside_their_position(here: &OnDisk, ops: &[Op]) -> Option<String> {
     let applied = |range: RangeId| {
         let key = local::put_applied(range, local::Position::default());
         let (_, applied, _) = parts(&key);
@@ -186,11 +226,10 @@ fn beside_their_position(here: &BTreeMap<RangeId, Here>, ops: &[Op]) -> Option<S
     let mut moves: BTreeMap<RangeId, bool> = BTreeMap::new();
     for (keyspace, engine_key, _) in ops.iter().map(parts) {
         let Some(key) = user_key(keyspace, engine_key) else { continue };
-        let marked = |replica: &Here| replica.local.unfinished.as_ref().is_some_and(|span| span.contains(&key));
-        if here.values().any(marked) {
+        if here.is_marked(&key) {
             continue;
         }
-        let fine = owner(here, &key).is_some_and(|(range, _)| *moves.entry(range).or_insert_with(|| applied(range)));
+        let fine = here.owner(&key).is_some_and(|(range, _)| *moves.entry(range).or_insert_with(|| applied(range)));
         if !fine {
             return Some(format!("{keyspace:?} {}", key.escape_ascii()));
         }
@@ -198,7 +237,7 @@ fn beside_their_position(here: &BTreeMap<RangeId, Here>, ops: &[Op]) -> Option<S
     None
 }
 
-fn commits_below_floor(here: &BTreeMap<RangeId, Here>, op: &Op) -> Option<String> {
+fn commits_below_floor(here: &OnDisk, op: &Op) -> Option<String> {
     let Op::Put { keyspace: Keyspace::Record, key, value } = op else { return None };
     record::attempt_of_key(key)?;
     let header = Header::decode(value).ok()?;
@@ -206,7 +245,7 @@ fn commits_below_floor(here: &BTreeMap<RangeId, Here>, op: &Op) -> Option<String
     if header.seq != 1 || !commits {
         return None;
     }
-    let (range, replica) = owner(here, &unescape_terminated(key)?.0)?;
+    let (range, replica) = here.owner(&unescape_terminated(key)?.0)?;
     let id = header.core.commit_id;
     (id <= replica.floor).then(|| format!("a commit at {id} in {range}, whose floor is {}", replica.floor))
 }
@@ -214,8 +253,8 @@ fn commits_below_floor(here: &BTreeMap<RangeId, Here>, op: &Op) -> Option<String
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_storage::ReplicaId;
     use quorate_storage::range::local::{Position, put_applied, put_descriptor, put_floor, put_unfinished};
-    use quorate_storage::{ReplicaId, Span};
     use quorate_txn::Attempt;
     use quorate_txn::api::RecordKey;
     use quorate_txn::commit::Core;
