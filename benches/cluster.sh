@@ -1,16 +1,17 @@
 #!/bin/bash
 # What splits, moves, a new node, a lost node and many ranges cost, on three or four processes. Needs pgbench.
 #
-#   [QUORATE=PATH] [WAREHOUSES=2] [CLIENTS=6] [ROWS=200000] [RANGES=3000] [RATE=200] [TIME=8] benches/cluster.sh [PART...]
+#   [QUORATE=PATH] [WAREHOUSES=2] [CLIENTS=6] [ROWS=200000] [RANGES=3000] [RATE=200] [TIME=8] [RUNS=3] benches/cluster.sh [PART...]
 #
 #   moves    failures and p99 of RATE writes a second on ROWS rows: calm, during splits, during moves
 #   growth   a fourth node joins beside TPC-C (two warehouses are a million rows); then a node is lost
-#   ranges   point reads and writes with 1, RANGES/30 and RANGES/3 ranges; splits; a restart with RANGES
+#   ranges   point reads and writes with 1, RANGES/30 and RANGES/3 ranges, medians of RUNS; splits; a restart with RANGES
 #   wide     one INSERT of ten rows into each of 900 ranges, and the p99 of the writes beside it
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . benches/nodes.sh
 warehouses=${WAREHOUSES:-2} clients=${CLIENTS:-6} rows=${ROWS:-200000} ranges=${RANGES:-3000} rate=${RATE:-200} time=${TIME:-8}
+runs=${RUNS:-3}
 
 three_nodes() {
   stop_all
@@ -33,6 +34,7 @@ table() { # ROWS
 split_at() { sed 's/.*/ALTER TABLE t SPLIT AT VALUES (&);/' | psql -q -v ON_ERROR_STOP=1 "$(url 1)"; }
 bench() { pgbench -n -M prepared -c "$clients" -T "$time" --max-tries 10 -f "$dir/$1.sql" "${@:2}" "$(url 1)"; }
 ratio() { awk -v a="$1" -v b="$2" 'BEGIN { printf "%.2f", a / b }'; }
+median() { sort -n | awk '{ v[NR] = $1 } END { print v[int((NR + 1) / 2)] }'; }
 
 steady() { # NAME COMMAND...: the steady write load, with the command beside it
   bench write -R "$rate" -l --log-prefix "$dir/$1.latency" >"$dir/$1.out" &
@@ -40,6 +42,7 @@ steady() { # NAME COMMAND...: the steady write load, with the command beside it
   "${@:2}"
   wait "$load"
   p99=$(cut -d' ' -f3 "$dir/$1".latency.* | sort -n | awk '{ v[NR] = $1 } END { print v[int(NR * 0.99)] / 1000 }')
+  rm "$dir/$1".latency.*
   calm=${calm:-$p99}
   echo "$1: p99 $p99 ms, $(ratio "$p99" "$calm") x calm; $(grep -o 'failed transactions: [0-9]*' "$dir/$1.out")"
 }
@@ -87,17 +90,20 @@ growth() {
 }
 
 ranges() {
-  local all=$((ranges * 10)) count kind tps began
-  local -A one
-  three_nodes
-  table "$all"
-  for count in 1 $((ranges / 30)) $((ranges / 3)); do
-    seq $((all / count)) $((all / count)) $((all - 1)) | split_at
-    bench read >/dev/null # the leaders come to their caller
-    for kind in read write; do
-      tps=$(bench "$kind" | awk '/^tps/ { printf "%.0f", $3 }')
-      one[$kind]=${one[$kind]:-$tps}
-      echo "$count ranges: $tps ${kind}s a second, $(ratio "$tps" "${one[$kind]}") x one range"
+  local all=$((ranges * 10)) counts="1 $((ranges / 30)) $((ranges / 3))" count kind began
+  for _ in $(seq "$runs"); do
+    three_nodes
+    table "$all"
+    for count in $counts; do
+      seq $((all / count)) $((all / count)) $((all - 1)) | split_at
+      bench read >/dev/null # the leaders come to their caller
+      for kind in read write; do bench "$kind" | awk '/^tps/ { printf "%.0f\n", $3 }' >>"$dir/$kind.$count"; done
+    done
+  done
+  for kind in read write; do
+    for count in $counts; do
+      echo "$count ranges: $(median <"$dir/$kind.$count") ${kind}s a second ($(paste -sd' ' "$dir/$kind.$count"))," \
+        "$(ratio "$(median <"$dir/$kind.$count")" "$(median <"$dir/$kind.1")") x one range"
     done
   done
   for key in 10 40 70 100 130; do

@@ -1,7 +1,13 @@
 #!/usr/bin/env bash
 # Runs README's example as a program outside of the checkout: once with the crate from a git address (the last commit), once
 # from the archives of `cargo package`. Both builds share one target folder, which later runs reuse.
+#
+#   tests/embed.sh [PROGRAM...]
+#
+# Each PROGRAM is the folder of a crate that was written against an earlier release. It is run against the archives, too.
 set -euo pipefail
+programs=()
+for program in "$@"; do programs+=("$(realpath "$program")"); done
 root=$(cd "$(dirname "$0")/.." && pwd)
 export CARGO_TARGET_DIR=$root/target/embed CARGO_PROFILE_DEV_DEBUG=0 CARGO_INCREMENTAL=0
 outside=$(mktemp -d)
@@ -37,3 +43,16 @@ done
 git clone --quiet "$root" "$outside/repository"
 example from-git "$outside/repository/README.md" "quorate = { git = \"file://$outside/repository\" }"
 example from-package "$outside/quorate/README.md" $'quorate = "*"\n[patch.crates-io]'"$patches"
+
+for program in "${programs[@]}"; do
+  cd "$(mktemp -d "$outside/program.XXXX")"
+  cp -r "$program/src" .
+  { sed 's/^quorate = .*/quorate = "*"/' "$program/Cargo.toml" && echo "[patch.crates-io]$patches"; } >Cargo.toml
+  cargo run --quiet
+done
+
+cd "$outside/quorate-cli"
+echo "[patch.crates-io]$patches" >>Cargo.toml
+rm Cargo.lock
+cargo run --quiet -- sql -e 'SELECT 6 * 7' | grep -w 42 >/dev/null
+echo 'command from the package: ok'

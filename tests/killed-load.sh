@@ -7,10 +7,11 @@ cd "$(dirname "$0")/.."
 . benches/nodes.sh
 rows=${ROWS:-10000000} nodes=${NODES:-1} kills=${KILLS:-10}
 
-state() { du -sm "$dir/n1/state" 2>/dev/null | cut -f1; }
+# MiB of the fullest node. Files go while they are counted.
+state() { { du -sm "$dir"/n?/state 2>/dev/null || true; } | cut -f1 | sort -n | tail -n 1; }
 has_written() { [ "$(awk '/^wchar/ { print $2 }' "/proc/${pids[1]}/io")" -ge "$1" ] || ! kill -0 "$load" 2>/dev/null; }
-# The deletions of the last memtable wait for the next flush.
-has_shrunk() { [ "$(state)" -le 150 ]; }
+# The engine does not merge for less than 32 MiB.
+has_shrunk() { [ "$(state)" -le 40 ]; }
 begin_load() {
   stop_all
   rm -rf "$dir"/n?
