@@ -34,8 +34,10 @@ impl LsmEngine {
         self.tables.remove_unused().map_err(|error| self.fail(error))?;
         let new = self.write_out(&memtable, &layers.tables).map_err(|error| self.fail(error))?;
         let (edit, tables) = adding(new, memtable.newest());
-        self.install(&[], edit, tables, |layers| layers.sealed = None)?;
-        self.pace.flushed();
+        self.install(&[], edit, tables, |layers| {
+            layers.sealed = None;
+            self.pace.flushed();
+        })?;
         Ok(true)
     }
 

@@ -29,8 +29,9 @@
 //! ends there. A reader takes the [`Layers`] of the moment: an exchange of memtables and tables never touches those that it
 //! has. So no reader waits for a flush, a compaction or an fsync.
 //!
-//! Locks, in the order in which they are taken: `writer`, `flushing` or `compacting`, `book`, `layers`.
+//! Locks, in the order in which they are taken: `writer`, `flushing` or `compacting`, `book`, `layers`, `pace`.
 //!
+//! Invariant: `pace` learns of a sealed or flushed memtable while `layers` is locked, so the two never disagree.
 //! Invariant: after a failure to write, nothing more is written, and no file is removed.
 //! Invariant: opening changes no file of an existing engine but its lock.
 
@@ -120,7 +121,7 @@ pub struct LsmEngine {
     recall: Recall,
     /// Held for one batch.
     writer: Mutex<Writer>,
-    /// Held for one flush.
+    /// Held for one flush, and from there to the edit of an ingest: the order of level 0 depends on it.
     flushing: Mutex<()>,
     /// Held for one compaction.
     compacting: Mutex<()>,

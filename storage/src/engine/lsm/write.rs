@@ -126,8 +126,11 @@ impl LsmEngine {
         writer.deleted.clear();
         let written = self.layers().active.written();
         let next = Arc::new(Memtable::new(self.sizes.memtable));
-        self.change(|layers| layers.sealed = Some(std::mem::replace(&mut layers.active, next)));
-        self.pace.sealed(written);
+        self.change(|layers| {
+            assert!(layers.sealed.is_none(), "a memtable is sealed only after the one before it was flushed");
+            layers.sealed = Some(std::mem::replace(&mut layers.active, next));
+            self.pace.sealed(written);
+        });
     }
 
     /// Brings everything that was written before the call into tables, while other threads go on writing. Returns the number of an
