@@ -7,7 +7,7 @@
 //!   4  remove all other members from the catalog
 //!   5  mark this directory with the next epoch
 //! ```
-//! Every handshake compares epochs, and a node of an earlier one stops. Otherwise the lost nodes could come back as a majority
+//! Every handshake compares epochs, and a node of an earlier one is refused. Otherwise the lost nodes could return as a majority
 //! of the old members and overwrite what was recovered. All counters jump, because the lost nodes may have used values that no
 //! survivor knows. The ids of an epoch's new nodes begin at a million times the epoch, which tells a joining node its epoch.
 

@@ -32,7 +32,16 @@ impl Inner {
             let descriptor = Arc::unwrap_or_clone(view.descriptor);
             let (led_for, usage) = usage.remove(&descriptor.id).unwrap_or_default();
             let (bytes, rate) = self.sizes.bytes_and_rate(descriptor.id);
-            LedRange { descriptor, leader: self.id, led_for, bytes, rate, caller: (usage.node, usage.votes) }
+            let is_indivisible = self.sizes.is_indivisible(descriptor.id);
+            LedRange {
+                descriptor,
+                leader: self.id,
+                led_for,
+                bytes,
+                is_indivisible,
+                rate,
+                caller: (usage.node, usage.votes),
+            }
         });
         let report = Report { draining: self.draining.is_cancelled(), ranges: ranges.collect() };
         self.running.store.failure().is_none().then_some(report)

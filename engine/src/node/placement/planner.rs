@@ -75,7 +75,7 @@ impl Inner {
         survey.stalled = learners.stalled(&survey, self.runtime.now());
         let ranges = survey.ranges.len();
         let orders = self.runtime.blocking(move || survey.plan()).await?;
-        // A range that no key divides is ordered to split for ever, which is no reason to hurry.
+        // A split may wait long for a large transaction, which is no reason to hurry.
         let pause = pause(ranges, orders.values().flatten().any(|order| !matches!(order, Order::Halve(..))));
         join_all(orders.into_iter().map(|(node, orders)| self.send_orders(node, orders))).await;
         Some(pause)

@@ -272,7 +272,7 @@ impl<'a> Planner<'a> {
         if ranges().any(|(_, range)| evens_out(range, most, least)) {
             return None;
         }
-        ranges().min_by_key(|(_, range)| range.rate)
+        ranges().filter(|(_, range)| !range.is_indivisible).min_by_key(|(_, range)| range.rate)
     }
 
     /// By how much a move lowers the overlap and the difference of the two loads; `None` if it is not worth making.

@@ -36,6 +36,7 @@ struct Measured {
     generation: u64,
     applied: u64,
     bytes: u64,
+    is_indivisible: bool,
     /// The leadership's count of requests at the last round.
     requests: u64,
     /// Requests per second, smoothed.
@@ -60,6 +61,10 @@ impl Sizes {
         self.ranges.lock().get(&range).map_or((0, 0), |known| (known.bytes, known.rate))
     }
 
+    pub(super) fn is_indivisible(&self, range: RangeId) -> bool {
+        self.ranges.lock().get(&range).is_some_and(|known| known.is_indivisible)
+    }
+
     fn measure(&self, view: &ReplicaView) -> Result<(), Error> {
         let mut bytes = 0;
         for keyspace in [Keyspace::Data, Keyspace::History] {
@@ -69,6 +74,7 @@ impl Sizes {
         let mut ranges = self.ranges.lock();
         let known = ranges.entry(view.descriptor.id).or_default();
         (known.generation, known.applied, known.bytes) = (view.descriptor.generation, view.applied, bytes);
+        known.is_indivisible = false;
         Ok(())
     }
 
@@ -180,6 +186,9 @@ impl Inner {
     async fn split_below(&self, view: ReplicaView, limit: u64) {
         let range = view.descriptor.id;
         let keys = self.read_sizes(move |sizes| sizes.split_keys(&view.descriptor.span, limit)).await;
+        if let Some(known) = self.sizes.ranges.lock().get_mut(&range) {
+            known.is_indivisible = keys.as_ref().is_some_and(Vec::is_empty);
+        }
         // From the right, so that every cut is made by this leader.
         for key in keys.into_iter().flatten().rev() {
             if self.running.participants.get(range).is_none_or(|leader| leader.has_large_transaction()) {

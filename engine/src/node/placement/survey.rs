@@ -52,6 +52,8 @@ pub(crate) struct LedRange {
     pub(crate) leader: NodeId,
     pub(crate) led_for: Duration,
     pub(crate) bytes: u64,
+    /// No key was found to split it at, since it was last written.
+    pub(crate) is_indivisible: bool,
     /// Requests per second.
     pub(crate) rate: u64,
     /// The node that most requests come from, and its votes: see [`quorate_txn::Usage`].

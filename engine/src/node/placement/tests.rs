@@ -28,7 +28,15 @@ fn founded(sizes: impl IntoIterator<Item = u64>) -> Survey {
         let replicas = vec![ReplicaDescriptor { node: NodeId(1), replica: ReplicaId(1), role: ReplicaRole::Voter }];
         let (span, next_replica) = (Span::new(key(id), key(id + 1)), ReplicaId(2));
         let descriptor = RangeDescriptor { id: RangeId(id), span, generation: 1, conf_ver: 1, replicas, next_replica };
-        LedRange { descriptor, leader: NodeId(1), led_for: Duration::MAX, bytes, rate: 0, caller: (NodeId(0), 0) }
+        LedRange {
+            descriptor,
+            leader: NodeId(1),
+            led_for: Duration::MAX,
+            bytes,
+            is_indivisible: false,
+            rate: 0,
+            caller: (NodeId(0), 0),
+        }
     };
     let mut ranges: Vec<LedRange> = (1..).zip([0; 3].into_iter().chain(sizes)).map(range).collect();
     ranges[0].descriptor.span.start = vec![0x01];
@@ -186,6 +194,14 @@ fn ranges_too_large_to_even_nodes_out_are_halved() {
         assert_even(&cluster.loads(|range, _| range.bytes), 15);
         assert!(cluster.ranges.len() <= 3 + sizes.len() + 4, "{cluster:?}");
     }
+}
+
+#[test]
+fn a_range_that_no_key_divides_is_passed_over() {
+    let mut cluster = founded([40 * MIB; 2]);
+    cluster.ranges[3].is_indivisible = true;
+    cluster.grow_to(4);
+    assert!(cluster.ranges.len() > 5 && cluster.ranges[3].bytes == 40 * MIB, "{cluster:?}");
 }
 
 #[test]

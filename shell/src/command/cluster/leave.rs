@@ -100,6 +100,7 @@ pub(super) async fn recommission(connection: &mut dyn Connection, node: u64, con
 
 pub(super) async fn remove(connection: &mut dyn Connection, node: u64, context: &Context) -> Result<(), Failure> {
     fetch(connection, &format!("SELECT quorate.remove_node({node})")).await?;
-    context.note(&format!("node {node} is no member any more; its process can be stopped and its directory deleted"));
+    context
+        .note(&format!("node {node} is no member any more; once its process has ended, its directory can be deleted"));
     Ok(())
 }
