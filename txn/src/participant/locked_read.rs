@@ -18,6 +18,7 @@ use crate::TxnId;
 use crate::api::{Blob, LockMode, LockWait, Read, ReadResult, Reply, TxnMeta};
 use crate::lock::Grant;
 use crate::mvcc::{self, Unresolved, Version};
+use quorate_storage::Span;
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
 use std::collections::BTreeSet;
@@ -30,6 +31,9 @@ const MAX_ROUNDS: usize = 16;
 /// How long NOWAIT and SKIP LOCKED wait for a row that is being committed: its client may have been told so, while this range
 /// is yet to hear of it.
 const MOMENT: Duration = Duration::from_millis(50);
+
+/// Intents in a span from which on SKIP LOCKED looks at those of one page only.
+const MANY_INTENTS: usize = 64;
 
 /// A read that locks, and what it has locked so far.
 struct Locker<'a> {
@@ -70,6 +74,8 @@ impl Participant {
         speculative: bool,
         held: Option<Grant>,
     ) -> Result<(Reply, Option<Grant>), Halt> {
+        let page = if wait == LockWait::SkipLocked { self.first_page(meta, reads)? } else { None };
+        let reads = page.as_ref().map_or(reads, |(page, _)| std::slice::from_ref(page));
         let (locked, skipped) = (BTreeSet::new(), BTreeSet::new());
         let mut locker = Locker { meta, reads, mode, wait, order, locked, skipped, waited: false, grant: held };
         for read in reads {
@@ -91,7 +97,13 @@ impl Participant {
                 let since = if wait == LockWait::SkipLocked { shown } else { at };
                 let newest = (since > meta.read_id).then_some(since);
                 let drawn = if locker.waited { self.drawn_ahead(at) } else { None };
-                let results = locker.without_skipped(results);
+                let mut results = locker.without_skipped(results);
+                if let (Some((_, rest)), [ReadResult::Pairs { resume, .. }]) = (&page, results.as_mut_slice()) {
+                    let Span { start, end } = resume.take().unwrap_or_else(|| rest.clone());
+                    *resume = Some(Span { start: start.min(rest.start.clone()), end: end.max(rest.end.clone()) });
+                    // A gateway on this node asks for page after page, and must be able to stop.
+                    tokio::task::coop::consume_budget().await;
+                }
                 return Ok((Reply::Rows { results, newest, drawn, speculated: None }, locker.grant));
             }
             for key in found {
@@ -101,6 +113,19 @@ impl Participant {
             }
         }
         Err(Box::new(Reply::NotReady))
+    }
+
+    /// Cuts a scan over many intents into its first page and the rest, since all intents of a span are skipped one by one. Any cut is
+    /// right, so the engine is asked without admission.
+    fn first_page(&self, meta: TxnMeta, reads: &[Read]) -> Result<Option<(Read, Span)>, Halt> {
+        let &[Read::Scan { ref span, limit, reverse }] = reads else { return Ok(None) };
+        if self.state.lock().intents.blocks_span(span, NEWEST, [meta.attempt; 2]).nth(MANY_INTENTS).is_none() {
+            return Ok(None);
+        }
+        let mut found = self.evaluate_reads(reads, NEWEST, None).map_err(|error| self.failed(error))?;
+        let Some(ReadResult::Pairs { resume: Some(rest), .. }) = found.results.pop() else { return Ok(None) };
+        let (start, end) = if reverse { (&rest.end, &span.end) } else { (&span.start, &rest.start) };
+        Ok(Some((Read::Scan { span: Span::new(start.clone(), end.clone()), limit, reverse }, rest)))
     }
 
     /// Answers a read of a key that is locked for it, if the newest version there is not applied yet.
@@ -159,6 +184,11 @@ impl Participant {
                 // What holds a key that was left out may yet commit at or below `at`, and put something there.
                 read.vacant.retain(|vacancy| !locker.skipped.iter().any(|key| vacancy.span.contains(key)));
                 self.note_vacant(read.vacant, at);
+                if read.shown > locker.meta.read_id && !locker.skipped.is_empty() {
+                    // A skipped row may bear the ID of a large commit that is not decided.
+                    let kept = self.evaluate_reads(&locker.kept(&read.results), NEWEST, unresolved.as_deref());
+                    read.shown = read.shown.min(kept.map_err(|error| self.failed(error))?.greatest);
+                }
                 return Ok(Newest { results: read.results, at, shown: read.shown });
             }
             at = read.greatest;
@@ -175,7 +205,7 @@ impl Participant {
         let patient = locker.wait == LockWait::Wait;
         let mut waited = false;
         loop {
-            let mut held = None;
+            let mut held = Vec::new();
             let reading = Reading {
                 attempt: locker.meta.attempt,
                 reads: locker.reads,
@@ -185,7 +215,15 @@ impl Participant {
             };
             let admission = self.admit(view, locker.meta.attempt, |state| match state.admit_read(&reading) {
                 Err(Block::Intent(key)) if !patient && (waited || state.intents.is_put_aside(&key)) => {
-                    held = Some(key);
+                    held.push(key);
+                    for read in locker.reads.iter().filter(|_| locker.wait == LockWait::SkipLocked) {
+                        let span = match read {
+                            Read::Get { key } => &Span::point(key),
+                            Read::Scan { span, .. } => span,
+                        };
+                        let keys = state.intents.blocks_span(span, NEWEST, [reading.attempt; 2]).map(|(key, _)| key);
+                        held.extend(keys.filter(|key| waited || state.intents.is_put_aside(key)).map(<[u8]>::to_vec));
+                    }
                     Ok(None)
                 }
                 other => other,
@@ -201,10 +239,12 @@ impl Participant {
                     }
                 }
             };
-            match held {
-                None => return Ok(unresolved),
-                Some(key) => locker.give_up(&key)?,
-            };
+            if held.is_empty() {
+                return Ok(unresolved);
+            }
+            for key in held {
+                locker.give_up(&key)?;
+            }
         }
     }
 }
@@ -238,6 +278,19 @@ impl Locker<'_> {
             found.extend(new.map(|(key, _)| key.to_vec()));
         }
         found
+    }
+
+    /// Reads of the rows in `results` that are not skipped.
+    fn kept(&self, results: &[ReadResult]) -> Vec<Read> {
+        let mut keys: Vec<&[u8]> = Vec::new();
+        for (read, result) in self.reads.iter().zip(results) {
+            match (read, result) {
+                (Read::Get { key }, ReadResult::Value(Some(_))) => keys.push(key),
+                (_, ReadResult::Pairs { pairs, .. }) => keys.extend(pairs.iter().map(|(key, _)| &**key)),
+                _ => {}
+            }
+        }
+        keys.into_iter().filter(|key| !self.skipped.contains(*key)).map(|key| Read::Get { key: key.to_vec() }).collect()
     }
 
     fn without_skipped(&self, mut results: Vec<ReadResult>) -> Vec<ReadResult> {
