@@ -76,8 +76,6 @@ pub struct Transaction {
     pub(super) has_read: bool,
     /// Ranges that may hold volatile locks of the transaction.
     pub(super) locked: BTreeMap<RangeId, Locked>,
-    /// Rows that it has locked, counted at each request.
-    pub(super) locked_rows: usize,
     /// Ascending; see [`Transaction::mark_private`].
     pub(super) private: Vec<Span>,
     /// Whether the cluster had [`Feature::LargeWrites`] when it began: all steps of a commit must agree on that.
@@ -127,7 +125,6 @@ impl Transaction {
             promised_before: Vec::new(),
             has_read: false,
             locked: BTreeMap::new(),
-            locked_rows: 0,
             private: Vec::new(),
             progress: OnceLock::new(),
             lock_requests: 0,
@@ -181,7 +178,7 @@ impl Transaction {
     /// transaction of its own relies on the validation at its commit. If that fails it is run again, and locks every row.
     pub fn locks_to_write(&self) -> bool {
         let is_validated = self.options.isolation == Isolation::Serializable && self.options.first == First::OnlyWrite;
-        self.locked_rows < MANY_LOCKS || !is_validated || self.is_again()
+        self.memory.locked_rows() < MANY_LOCKS || !is_validated || self.is_again()
     }
 
     /// Whether anything has been written.
@@ -308,6 +305,7 @@ impl Transaction {
         let (after, up_to) = (mark.locks, self.lock_requests);
         let Some(attempt) = self.locker.filter(|_| after < up_to && self.keeps_track()) else { return };
         self.known = Known::default();
+        self.memory.unlock_after(after);
         for (range, locked) in &self.locked {
             let (router, span) = (Arc::clone(self.client.router()), locked.span.clone());
             let since = async move { unlock(&router, span, || Request::UnlockSince { attempt, after, up_to }).await };

@@ -75,7 +75,7 @@ impl Transaction {
     /// Splits the ranges that the writes would make too large: they cannot be split while the commit is under way.
     pub(super) async fn split_ahead(&self) -> Result<()> {
         let (router, sizes, mut keys) = (self.client.router(), self.overlay.spilled.sizes(), Vec::new());
-        let mut rest = if self.locked_rows > MOST_MOVED_LOCKS { &[] } else { sizes.as_slice() };
+        let mut rest = if self.memory.locked_rows() > MOST_MOVED_LOCKS { &[] } else { sizes.as_slice() };
         while let Some((first, _)) = rest.first() {
             let route = router.locate(first).await?;
             let (inside, behind) = rest.split_at(rest.partition_point(|(key, _)| route.descriptor.span.contains(key)));

@@ -7,6 +7,7 @@
 use super::handle::Transaction;
 use crate::error::{Error, Result};
 use quorate_storage::scratch::Scratch;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -51,7 +52,10 @@ pub(super) struct Used {
     sorted: u64,
     /// For the keys of both at their ranges.
     intents: [u64; 2],
-    locks: u64,
+    /// Checksums of the locked keys, so that a row counts once however often it is locked.
+    locked: BTreeSet<u32>,
+    /// The same in the order of the requests that locked them first.
+    lock_order: Vec<(u32, u32)>,
     /// The limit that its last write broke.
     broke: Option<u64>,
 }
@@ -59,7 +63,15 @@ pub(super) struct Used {
 impl Used {
     /// Nothing yet.
     pub fn of(memory: Arc<WriteMemory>) -> Used {
-        Used { memory, buffered: 0, sorted: 0, intents: [0; 2], locks: 0, broke: None }
+        Used {
+            memory,
+            buffered: 0,
+            sorted: 0,
+            intents: [0; 2],
+            locked: BTreeSet::new(),
+            lock_order: Vec::new(),
+            broke: None,
+        }
     }
 
     /// Counts a single write of so many bytes of key and value.
@@ -75,8 +87,26 @@ impl Used {
         self.change(|used| used.intents[1] += bytes as u64 + count as u64 * INTENT);
     }
 
-    pub fn lock(&mut self, rows: usize) {
-        self.change(|used| used.locks += rows as u64 * LOCK);
+    /// Counts the keys that a request has locked.
+    pub fn lock<'k>(&mut self, request: u32, keys: impl Iterator<Item = &'k [u8]>) {
+        self.change(|used| {
+            let new = keys.map(crc32fast::hash).filter(|sum| used.locked.insert(*sum));
+            used.lock_order.extend(new.map(|sum| (request, sum)));
+        });
+    }
+
+    /// What later requests have locked is given back.
+    pub fn unlock_after(&mut self, request: u32) {
+        self.change(|used| {
+            while let Some((_, sum)) = used.lock_order.pop_if(|(locked_by, _)| *locked_by > request) {
+                used.locked.remove(&sum);
+            }
+        });
+        self.broke = None;
+    }
+
+    pub fn locked_rows(&self) -> usize {
+        self.locked.len()
     }
 
     /// All writes are in sorted blocks now, of which so many bytes are in memory.
@@ -98,7 +128,7 @@ impl Used {
     }
 
     fn total(&self) -> u64 {
-        self.buffered + self.sorted + self.intents[0] + self.intents[1] + self.locks
+        self.buffered + self.sorted + self.intents[0] + self.intents[1] + self.locked.len() as u64 * LOCK
     }
 
     fn change(&mut self, change: impl FnOnce(&mut Used)) {
@@ -151,6 +181,16 @@ impl Drop for Used {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_row_counts_once_while_it_is_locked() {
+        let mut used = Used::of(Arc::new(WriteMemory::new(SPARE)));
+        used.lock(1, ["a", "b"].map(str::as_bytes).into_iter());
+        used.lock(2, ["b", "c"].map(str::as_bytes).into_iter());
+        assert_eq!(used.total(), 3 * LOCK);
+        used.unlock_after(1);
+        assert_eq!(used.memory.used.load(Ordering::Relaxed), 2 * LOCK);
+    }
 
     #[test]
     fn whoever_breaks_the_limit_is_told_and_others_go_on_once_it_is_gone() {

@@ -185,7 +185,7 @@ impl Transaction {
             }
             missing = moved;
             for (asked, rows) in found {
-                self.count_locks(asked.len(), lock);
+                self.count_locks(asked.iter().map(|at| keys[*at].as_slice()), lock);
                 for (at, result) in asked.into_iter().zip(rows.results) {
                     let ReadResult::Value(value) = result else { return Err(misfit(Some(&result))) };
                     values[at] = value.map(Bytes::from);
@@ -317,7 +317,7 @@ impl Transaction {
         match rows.results.into_iter().next() {
             Some(ReadResult::Pairs { pairs, resume }) => {
                 let covered = resume.map_or_else(|| part.clone(), |resume| before(&part, &resume, scan.reverse));
-                self.count_locks(pairs.len(), scan.lock);
+                self.count_locks(pairs.iter().map(|(key, _)| &**key), scan.lock);
                 self.note_span(&covered, &pairs, scan, columns);
                 Ok(Some((covered, pairs)))
             }
@@ -381,10 +381,9 @@ impl Transaction {
         }
     }
 
-    fn count_locks(&mut self, rows: usize, lock: Lock) {
+    fn count_locks<'k>(&mut self, keys: impl Iterator<Item = &'k [u8]>, lock: Lock) {
         if lock.is_some() {
-            self.locked_rows += rows;
-            self.memory.lock(rows);
+            self.memory.lock(self.lock_requests, keys);
         }
     }
 
