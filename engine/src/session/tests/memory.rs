@@ -22,6 +22,9 @@ const GREEDY: &[(&str, &str)] = &[
     ("select repeat(a::text, 100000) from ENDLESS a", "computed values"),
     ("with w as materialized (select * from ENDLESS) select from w, w v", "the rows of a statement"),
     ("insert into t select * from ENDLESS returning repeat(n::text, 1000)", "the rows of a statement"),
+    ("insert into tree select a, a + 100000 from ENDLESS a", "the rows of a statement"),
+    ("insert into tree select * from ENDLESS on conflict (id) do update set up = 0", "the rows of a statement"),
+    ("delete from tree where id = 0", "the rows of a statement"),
     ("declare c cursor with hold for select * from ENDLESS", "the rows of a cursor"),
     ("begin; declare c cursor for select * from ENDLESS; fetch all from c", "the rows of a FETCH"),
 ];
@@ -40,6 +43,11 @@ async fn every_holder_of_rows_is_bounded() {
     let mut session = connect(node.gateway(), "postgres").await.unwrap();
     let endless = |sql: &str| sql.replace("ENDLESS", "generate_series(1, 1000000000000)");
     run_all(&mut session, &["create table t (n bigint)", "set statement_timeout = '1min'"]).await;
+    let tree = [
+        "create table tree (id bigint primary key, up bigint references tree on delete cascade, x char(1000) default '')",
+        "insert into tree select -a, 0 from generate_series(0, 2000) a",
+    ];
+    run_all(&mut session, &tree).await;
     for (sql, purpose) in GREEDY {
         let told = answer(&mut session, &endless(sql)).await;
         assert!(told.starts_with(&format!("ERROR 53200: out of memory for {purpose}\nDETAIL")), "{sql}: {told}");

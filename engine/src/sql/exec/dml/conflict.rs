@@ -1,6 +1,7 @@
 //! ON CONFLICT.
 
 use super::super::keys::UniqueKey;
+use super::super::memory::HASHED;
 use super::super::run::Context;
 use super::insert::check_unique;
 use super::write::{TableLayout, check_row, find_keys, read_keys, replace, waits};
@@ -85,7 +86,7 @@ pub async fn upsert(
         layout.put(context.txn, std::slice::from_ref(&row)).await?;
         let rows = std::slice::from_ref(&row);
         foreign_key::check_children(context, &layout.table, keys, rows, Some(orphans)).await?;
-        touched.insert(layout.primary.row_key(&row));
+        touch(context, touched, layout.primary.row_key(&row))?;
         return Ok(Some(row));
     };
     let row_key = layout.primary.row_key(&existing);
@@ -108,7 +109,7 @@ pub async fn upsert(
     {
         return Ok(None);
     }
-    touched.insert(row_key);
+    touch(context, touched, row_key)?;
     let mut new = existing.clone();
     for (place, expr) in &update.set {
         new[*place] = context.evaluate(std::slice::from_ref(expr), &both).await?.pop().unwrap_or_default();
@@ -120,8 +121,14 @@ pub async fn upsert(
     foreign_key::parents_changed(context, &layout.table, &insert.referenced_by, &changes).await?;
     let [(_, new)] = changes;
     // Its key may be another one now.
-    touched.insert(layout.primary.row_key(&new));
+    touch(context, touched, layout.primary.row_key(&new))?;
     Ok(Some(new))
+}
+
+/// Remembers until the end of the statement that it has affected a row.
+fn touch(context: &mut Context<'_>, touched: &mut BTreeSet<Vec<u8>>, key: Vec<u8>) -> Result<()> {
+    let bytes = HASHED + key.len();
+    if touched.insert(key) { context.env.memory.grow(bytes) } else { Ok(()) }
 }
 
 /// The row in the way of `row`, locked.

@@ -19,6 +19,7 @@
 //! converted to be looked for.
 
 use super::super::keys::IndexLayout;
+use super::super::memory::LISTED;
 use super::super::run::Context;
 use super::write::{TableLayout, check_row, depend_on, replace};
 use super::{Row, violation};
@@ -102,7 +103,12 @@ async fn check_parents<'r>(
     if let Some(orphans) = orphans {
         // Other tables do not change meanwhile: one row tells as much as all.
         let count = if parent.id == child.id { usize::MAX } else { 1 };
-        orphans.extend(missing.take(count).map(|(key, row)| (key, row.clone())));
+        for (key, row) in missing.take(count) {
+            let bytes = LISTED + key.len();
+            if orphans.insert(key, row.clone()).is_none() {
+                context.env.memory.charge(row, bytes)?;
+            }
+        }
         return Ok(());
     }
     match missing.next() {
@@ -218,7 +224,7 @@ async fn move_children<'a>(
     // All are found before any is changed: a row may take over the key that another one had.
     let (mut gone, mut replaced) = (Vec::new(), Vec::new());
     for (old, new) in batch.changes.of_key(&action.parent_columns) {
-        let children = find_children(context, &layout, action, old).await?;
+        let children = find_children(context, &layout, action, old, usize::MAX).await?;
         // What follows a parent is written like any other row.
         let keys = children.iter().map(|row| layout.primary.row_key(row)).collect();
         context.txn.get_many(keys, Some((LockMode::Update, LockWait::Wait))).await?;
@@ -311,7 +317,7 @@ async fn refuse_children(context: &mut Context<'_>, batch: &Batch<'_>, action: &
     let parent = batch.table;
     let layout = TableLayout::new(action.child.clone());
     for (old, _) in changed {
-        if find_children(context, &layout, action, old).await?.is_empty() {
+        if find_children(context, &layout, action, old, 1).await?.is_empty() {
             continue;
         }
         if batch.changes.rule(&action.key) == ForeignKeyRule::NoAction
@@ -343,12 +349,13 @@ async fn check_followers(context: &mut Context<'_>, cause: &ForeignKeyAction, ch
     check_children(context, &cause.child, &cause.foreign_keys, &rows, None).await
 }
 
-/// Whole rows of the child table that point to `parent_row`.
+/// Whole rows of the child table that point to `parent_row`, up to `most`.
 async fn find_children(
     context: &mut Context<'_>,
     layout: &TableLayout,
     action: &ForeignKeyAction,
     parent_row: &Row,
+    most: usize,
 ) -> Result<Vec<Row>> {
     let child = &action.child;
     let values: Vec<&Value> = action.parent_columns.iter().map(|place| &parent_row[*place]).collect();
@@ -370,7 +377,7 @@ async fn find_children(
     }
     let matches = |row: &Row| places.iter().zip(&values).all(|(place, value)| row[*place] == **value);
     let is_primary = index.id == child.primary.id;
-    read_children(context, layout, span, is_primary, &matches).await
+    read_children(context, layout, span, is_primary, &matches, most).await
 }
 
 async fn read_children(
@@ -379,10 +386,11 @@ async fn read_children(
     span: Span,
     is_primary: bool,
     matches: &(dyn Fn(&Row) -> bool + Sync),
+    most: usize,
 ) -> Result<Vec<Row>> {
     let (mut rows, lock) = (Vec::new(), lock_of_rows(context));
     let mut next = Some(span);
-    while let Some(span) = next {
+    while let Some(span) = next.filter(|_| rows.len() < most) {
         let page = context.txn.scan(Scan { limit: Some(1_024), lock, ..Scan::all(span) }).await?;
         next = page.resume;
         let values: Vec<bytes::Bytes> = if is_primary {
@@ -394,7 +402,8 @@ async fn read_children(
         };
         for value in values {
             let row = layout.decode(&value)?;
-            if matches(&row) {
+            if rows.len() < most && matches(&row) {
+                context.env.memory.charge(&row, LISTED)?;
                 rows.push(row);
             }
         }
