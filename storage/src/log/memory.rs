@@ -100,14 +100,16 @@ impl LogStore for MemoryLog {
         }
         let hide_only = !sync && only_truncates(&batch);
         for group in batch.groups {
-            let to = group.truncate_to.unwrap_or(0);
+            let (range, to) = (group.range, group.truncate_to.unwrap_or(0));
             if !hide_only {
                 groups.entry(group.range).or_default().append(group);
             } else if let Some(stored) = groups.get_mut(&group.range) {
                 stored.hidden_below = stored.hidden_below.max(to);
             }
+            if groups.get(&range).is_some_and(Group::is_empty) {
+                groups.remove(&range);
+            }
         }
-        groups.retain(|_, group| !group.is_empty());
         if let Some(granted) = batch.granted {
             self.granted.store(granted, Ordering::SeqCst);
         }
