@@ -24,7 +24,7 @@ use bytes::Bytes;
 use crossbeam_skiplist::SkipMap;
 use parking_lot::Mutex;
 use smallvec::SmallVec;
-use std::ops::Bound;
+use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -256,17 +256,17 @@ impl Memtable {
         batch: u64,
         most: usize,
     ) -> Vec<(Bytes, Written)> {
-        let range = self.maps[keyspace as usize].range::<[u8], _>(bounds);
+        // Not `SkipMap::range`: in 0.1.3 it keeps a reference to each entry that it passes, so that removed ones are never freed.
+        let map = &self.maps[keyspace as usize];
+        let first = if reverse { map.upper_bound(bounds.1) } else { map.lower_bound(bounds.0) };
+        let entries = std::iter::successors(first, |entry| if reverse { entry.prev() } else { entry.next() });
+        let inside = entries.take_while(|entry| RangeBounds::<[u8]>::contains(&bounds, &entry.key()[..]));
         let pick = |entry: crossbeam_skiplist::map::Entry<'_, Bytes, Mutex<Versions>>| {
             let versions = entry.value().lock();
             let version = versions.kept.iter().rev().find(|version| version.batch <= batch);
             version.map(|version| (entry.key().clone(), Written { batch: version.batch, value: version.value.clone() }))
         };
-        if reverse {
-            range.rev().filter_map(pick).take(most).collect()
-        } else {
-            range.filter_map(pick).take(most).collect()
-        }
+        inside.filter_map(pick).take(most).collect()
     }
 }
 
@@ -338,6 +338,29 @@ mod tests {
         let overwritten = Some(0);
         let expected = [None, overwritten, Some(4), overwritten, overwritten, Some(7), Some(8), Some(8)];
         assert_eq!((2..=9).map(seen).collect::<Vec<_>>(), expected);
+    }
+
+    #[test]
+    fn entries_that_were_scanned_and_then_forgotten_are_freed() {
+        let memtable = Arc::new(Memtable::default());
+        let come_and_go = |keys: &[Bytes]| {
+            keys.iter().for_each(|key| memtable.write(Keyspace::Lock, key.clone(), None, 1, &[]));
+            for reverse in [false, true] {
+                assert_eq!(
+                    memtable.sources(Keyspace::Lock, &Span::new([0], [9]), reverse, 1).flatten().count(),
+                    keys.len()
+                );
+            }
+            keys.iter().for_each(|key| memtable.forget(Keyspace::Lock, key, 1));
+        };
+        let keys = [1, 2, 3].map(|key| Bytes::from(vec![key]));
+        come_and_go(&keys);
+        // Epochs pass with further work, once no other test's thread is pinned.
+        let is_freed = (0..1_000_000).any(|_| {
+            come_and_go(&[Bytes::from_static(&[4])]);
+            keys.iter().all(Bytes::is_unique)
+        });
+        assert!(is_freed);
     }
 
     #[test]
