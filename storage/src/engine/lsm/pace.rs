@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   sealed memtable   written out:   0 %      40 %      80 %      done
-//!   active memtable   may hold:     50 %      70 %      90 %      100 %, then it is sealed
+//!   active memtable   may hold:     75 %      85 %      95 %      100 %, then it is sealed
 //!
 //!   tables of level 0         up to 7    8             9              10
 //!   merged before a written   nothing    as much       twice as much  three times as much
@@ -56,8 +56,8 @@ impl State {
 
     /// Whether the active memtable may grow beyond `written` bytes of `limit`.
     fn admits(&self, written: u64, limit: u64) -> bool {
-        let half = limit / 2;
-        self.sealed.is_none_or(|(all, out)| written.min(limit) < half + half * out.min(all) / all.max(1))
+        let paced = limit / 4;
+        self.sealed.is_none_or(|(all, out)| written.min(limit) < limit - paced + paced * out.min(all) / all.max(1))
     }
 }
 

@@ -323,8 +323,10 @@ impl Growing {
             writer.use_partitioned_filter().use_partitioned_index()
         };
         let writer = match keyspace {
-            // Old versions are only ever scanned.
-            Keyspace::History => writer.use_bloom_policy(BloomConstructionPolicy::BitsPerKey(0.0)),
+            // Old versions are only ever scanned, and most are never read: larger blocks cost less to write.
+            Keyspace::History => {
+                writer.use_bloom_policy(BloomConstructionPolicy::BitsPerKey(0.0)).use_data_block_size(16 << 10)
+            }
             _ => writer,
         };
         let (smallest, greatest) = (first.clone(), first.clone());
