@@ -37,11 +37,10 @@ timed() { # SYSTEM WORK COMMAND...
   awk -v a="$from" -v b="$EPOCHREALTIME" 'BEGIN { printf "%.4f\n", b - a }' >>"$file"
 }
 sql() { psql -qAt -v ON_ERROR_STOP=1 "$(url "$1")" -c "$2"; } # SYSTEM STATEMENT
-# Median and greatest time of a point read, in one session: psql measures it without its own start.
-first_read() { # SYSTEM
-  local id=$((rows / 2))
-  psql -qAt -v ON_ERROR_STOP=1 "$(url "$1")" -c 'select 1' -c '\timing on' -c "select n from big where id = $id" |
-    awk '/^Time/ { printf "%.4f\n", $2 / 1000 }' >>"$dir/$1.first-read"
+# For short statements: psql measures them without its own start.
+timed_by_psql() { # SYSTEM WORK STATEMENT
+  psql -qAt -v ON_ERROR_STOP=1 "$(url "$1")" -c 'select 1' -c '\timing on' -c "$3" |
+    awk '/^Time/ { printf "%.4f\n", $2 / 1000 }' >>"$dir/$1.$2"
 }
 points() { # SYSTEM: seconds of one read, 8 clients
   printf '\\set id random(1, %s)\nselect t from big where id = :id;\n' "$rows" >"$dir/point.sql"
@@ -65,9 +64,13 @@ killed_and_started() { # SYSTEM
 start_and_read() { start "$1" && sql "$1" "select n from big where id = $((rows / 3))"; }
 changes() { # SYSTEM
   timed "$1" create-index sql "$1" "create index on big (n)"
-  timed "$1" update-all sql "$1" "update big set n = n + 1"
   timed "$1" delete-half sql "$1" "delete from big where id % 2 = 0"
   timed "$1" count-after sql "$1" "select count(*) from big"
+  sql "$1" "create table again (id bigint primary key, t text, n int)"
+  sql "$1" "\\copy again from '$dir/rows'"
+  sql "$1" "create index on again (n)"
+  timed "$1" update-all sql "$1" "update again set n = n + 1"
+  timed "$1" delete-after-update sql "$1" "delete from again where id % 2 = 0"
 }
 
 report() { # WORK...: median of each system and their ratio
@@ -89,7 +92,7 @@ if wanted tables || [ "$only" = reads ]; then
       start "$system"
       sql "$system" "create table big (id bigint primary key, t text, n int)"
       timed "$system" copy sql "$system" "\\copy big from '$dir/rows'"
-      first_read "$system"
+      timed_by_psql "$system" first-read "select n from big where id = $((rows / 2))"
       if [ "$system" = quorate ]; then echo "quorate: at most $(peak "${pids[0]}") resident during the load"; fi
       timed "$system" count sql "$system" "select count(*) from big"
       timed "$system" group-by sql "$system" "select n % 10, sum(n) from big group by 1"
@@ -101,7 +104,7 @@ if wanted tables || [ "$only" = reads ]; then
     done
   done
   report copy first-read count group-by point-reads restart
-  if wanted tables; then report create-index update-all delete-half count-after; fi
+  if wanted tables; then report create-index delete-half count-after update-all delete-after-update; fi
   rm "$dir/rows"
 fi
 
@@ -143,7 +146,7 @@ if wanted steady; then
   pgbench -n -M prepared -f "$dir/update.sql" -c 64 -j 2 -R 5000 -T $((minutes * 60)) "$q_url" >"$dir/updates" 2>&1 &
   updates=$!
   while sleep 60 && kill -0 "$updates" 2>/dev/null; do
-    timed quorate scan sql quorate "select sum(n) from hot"
+    timed_by_psql quorate scan "select sum(n) from hot"
     echo "$(resident "${pids[0]}") resident, $(du -sm "$dir/q1" | cut -f1) MiB on disk, scan $(tail -n 1 "$dir/quorate.scan") s"
   done
   awk '/^tps|^latency average/' "$dir/updates"
