@@ -29,7 +29,7 @@ const INCOMING: u64 = 64 << 20;
 /// A move must gain this fraction (1/n) of the fuller node's load, since sizes are estimates and change all the time.
 const HYSTERESIS: u64 = 20;
 /// A range is split for balance only if two nodes differ by more than this fraction (1/n) of the fuller one, and these bytes.
-const UNEVEN: (u64, u64) = (8, 8 << 20);
+const UNEVEN: (u64, u64) = (6, 8 << 20);
 
 /// One step or none for each range of the survey.
 pub(super) fn plan(survey: &Survey) -> Vec<Option<Order>> {
