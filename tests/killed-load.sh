@@ -10,8 +10,8 @@ rows=${ROWS:-10000000} nodes=${NODES:-1} kills=${KILLS:-10}
 # MiB of the fullest node. Files go while they are counted.
 state() { { du -sm "$dir"/n?/state 2>/dev/null || true; } | cut -f1 | sort -n | tail -n 1; }
 has_written() { [ "$(awk '/^wchar/ { print $2 }' "/proc/${pids[1]}/io")" -ge "$1" ] || ! kill -0 "$load" 2>/dev/null; }
-# The engine does not merge for less than 32 MiB.
-has_shrunk() { [ "$(state)" -le 40 ]; }
+# The engine does not merge for less than 32 MiB, of rows or of reserved keys.
+has_shrunk() { [ "$(state)" -le 64 ]; }
 begin_load() {
   stop_all
   rm -rf "$dir"/n?

@@ -17,7 +17,7 @@ const FLUSHES: u64 = 4;
 /// How much larger a level is than the one above.
 const RATIO: u64 = 10;
 
-/// Bytes that a deletion is taken to free when it meets what it hides.
+/// Bytes that a deletion is taken to free at least when it meets what it hides.
 const FREED: u64 = 100;
 
 /// What to do with tables of a keyspace.
@@ -50,17 +50,21 @@ fn bytes<'a>(tables: impl IntoIterator<Item = &'a Placed>) -> u64 {
     tables.into_iter().map(|placed| placed.record.bytes).sum()
 }
 
-/// Bytes that merging these tables downwards is expected to free: deletions are small, and would wait long by their size.
-fn freed(tables: &[Placed]) -> u64 {
-    tables.iter().map(|placed| placed.table.deletions() * FREED).sum()
+/// Bytes that merging a level downwards is expected to free: deletions are small, and would wait long by their size.
+fn freed(levels: &Levels, level: usize) -> u64 {
+    let all = || levels.iter().flatten();
+    let mean = bytes(all()).checked_div(all().map(|placed| placed.table.values()).sum()).unwrap_or(0);
+    let deletions: u64 = levels[level].iter().map(|placed| placed.table.deletions()).sum();
+    // A reservation of a large commit is one value of hundreds of kilobytes.
+    deletions.saturating_mul(mean).min(bytes(all())).max(deletions * FREED)
 }
 
 /// The level that needs a merge most, with the percentage of its target.
 fn most_urgent(levels: &Levels, smallest: u64) -> (u64, usize) {
     let targets = targets(bytes(&levels[LEVELS - 1]), smallest);
     let sorted = (1..LEVELS - 1)
-        .map(|level| ((bytes(&levels[level]) + freed(&levels[level])) * 100 / targets[level].max(1), level));
-    let flushes = ((levels[0].len() as u64 * 100 / FLUSHES).max(freed(&levels[0]) * 100 / smallest), 0);
+        .map(|level| ((bytes(&levels[level]) + freed(levels, level)) * 100 / targets[level].max(1), level));
+    let flushes = ((levels[0].len() as u64 * 100 / FLUSHES).max(freed(levels, 0) * 100 / smallest), 0);
     sorted.chain([flushes]).max().unwrap_or_default()
 }
 
@@ -86,7 +90,7 @@ fn flushes(levels: &Levels, smallest: u64) -> (Vec<Placed>, usize) {
     let mut inputs = levels[0].clone();
     let met = levels[to].iter().filter(|below| levels[0].iter().any(|flush| meet(&flush.record, &below.record)));
     let met: Vec<Placed> = met.cloned().collect();
-    let (new, old) = (bytes(&inputs) + freed(&inputs), bytes(&met));
+    let (new, old) = (bytes(&inputs) + freed(levels, 0), bytes(&met));
     // Few and small: they would make others be rewritten that are many times larger.
     if new < smallest && new * RATIO < old {
         return (inputs, 0);

@@ -157,6 +157,11 @@ impl Table {
         self.inner.tombstone_count()
     }
 
+    /// How many of them are values.
+    pub(super) fn values(&self) -> u64 {
+        self.inner.metadata.item_count.saturating_sub(self.deletions())
+    }
+
     /// The entries of `span`.
     pub(super) fn range(&self, span: &Span) -> BoxedIterator<'static> {
         Box::new(self.inner.range(UserKey::from(span.start.as_slice())..UserKey::from(span.end.as_slice())))

@@ -171,3 +171,19 @@ fn spans_come_and_go_beside_a_writer_and_merges() {
         }
     });
 }
+
+#[test]
+fn a_few_deletions_of_large_values_bring_their_space_back() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut engine = open(&dir.path().join("state")).unwrap();
+    engine.sizes.level = 256 << 10;
+    let mut random = 1;
+    let mut noise = || (0..8192).flat_map(|_| super::dying::next(&mut random).to_le_bytes()).collect::<Vec<u8>>();
+    engine.write((0..10).map(|key| put(Keyspace::Lock, key, &noise())).collect()).unwrap();
+    engine.persist().unwrap();
+    engine.discard(Keyspace::Lock, &all()).unwrap();
+    engine.persist().unwrap();
+    assert!(engine.size() > 600 << 10);
+    while engine.compact().unwrap() {}
+    assert_eq!(engine.size(), 0);
+}
