@@ -43,7 +43,6 @@ launch() { # NUMBER [FLAG...]
 }
 start() { launch "$@" && await holds "$1" 'SELECT true'; }
 join() { start "$1" --join "$("$quorate" cluster token create "$dir/n$2")"; } # NUMBER THROUGH
-stop() { kill -TERM "${pids[$1]}" && wait "${pids[$1]}"; }
 crash() { kill -KILL "${pids[$1]}" && { wait "${pids[$1]}" || true; }; } 2>/dev/null
 
 replaced() { # ASKED LOST: every range has three voters without the lost node
