@@ -34,23 +34,26 @@ impl NodeRow {
 pub(super) async fn drain(connection: &mut dyn Connection, node: u64, context: &Context) -> Result<(), Failure> {
     fetch(connection, &format!("SELECT quorate.drain_node({node})")).await?;
     context.note(&format!("node {node} finishes its transactions, hands over what it leads, and stops"));
+    match stops(connection, node).await {
+        Ok(true) => context.note(&format!("node {node} has stopped; start it again before it counts as dead")),
+        Ok(false) => context.note(&format!("node {node} still runs, and takes no leaderships until it is restarted")),
+        // This session was on the drained node.
+        Err(error) if error.kind == ErrorKind::Connection || error.sqlstate.as_deref() == Some("57P01") => {}
+        Err(error) => return Err(error.into()),
+    }
+    Ok(())
+}
+
+/// Waits for a drained node; whether it has stopped in time.
+async fn stops(connection: &mut dyn Connection, node: u64) -> Result<bool, SqlError> {
     let deadline = Instant::now() + STOPPING;
     while Instant::now() < deadline {
-        match NodeRow::read(connection, node).await {
-            Ok(row) if row.text("status") == Some("live") => sleep(POLL).await,
-            Ok(_) => {
-                context.note(&format!("node {node} has stopped; start it again before it counts as dead"));
-                return Ok(());
-            }
-            // This session was on the drained node.
-            Err(error) if error.kind == ErrorKind::Connection || error.sqlstate.as_deref() == Some("57P01") => {
-                return Ok(());
-            }
-            Err(error) => return Err(error.into()),
+        if NodeRow::read(connection, node).await?.text("status") != Some("live") {
+            return Ok(true);
         }
+        sleep(POLL).await;
     }
-    context.note(&format!("node {node} still runs, and takes no leaderships until it is restarted"));
-    Ok(())
+    Ok(false)
 }
 
 pub(super) async fn decommission(
@@ -78,6 +81,12 @@ pub(super) async fn decommission(
             told = Instant::now();
             context.note("no replica has moved for a while: a large one is being copied, or the other nodes are down");
         }
+    }
+    // Once it is removed, its clients cannot finish their transactions. A node that is down cannot be drained, and has none.
+    if fetch(connection, &format!("SELECT quorate.drain_node({node})")).await.is_ok() {
+        context.note(&format!("node {node} finishes its transactions and stops"));
+        let hint = format!("Finish through another node: quorate cluster remove {node} TARGET");
+        stops(connection, node).await.map_err(|error| Failure::from(error).with_hint(hint))?;
     }
     remove(connection, node, context).await
 }
