@@ -15,11 +15,15 @@
 //!
 //! Invariant: `decode` accepts exactly the bytes that `encode` made: bytes left over are an error.
 
-use bincode::config::{Config, legacy};
+use bincode::config::legacy;
+use bincode::de::read::Reader;
+use bincode::de::{Decoder, DecoderImpl};
 use bincode::enc::write::Writer;
 use bincode::error::{DecodeError, EncodeError};
 use bincode::{Decode, Encode};
 use bytes::{BufMut, BytesMut};
+
+const MOST_RESERVED: usize = 1 << 30;
 
 /// Why bytes are not a value. The bytes are damaged, or their sender speaks another version; asking again does not help.
 #[derive(Debug, thiserror::Error)]
@@ -62,20 +66,34 @@ pub fn decode<T: Decode<()>>(bytes: &[u8], limit: usize) -> Result<T, CodecError
     if bytes.len() > limit {
         return Err(CodecError::TooLong { length: bytes.len(), limit });
     }
-    match bytes.len() {
-        0..=0x400 => decode_within(bytes, legacy().with_limit::<0x1_0000>()),
-        0x401..=0x4000 => decode_within(bytes, legacy().with_limit::<0x10_0000>()),
-        0x4001..=0x4_0000 => decode_within(bytes, legacy().with_limit::<0x100_0000>()),
-        0x4_0001..=0x40_0000 => decode_within(bytes, legacy().with_limit::<0x1000_0000>()),
-        _ => decode_within(bytes, legacy().with_limit::<0x4000_0000>()),
+    let allowed = match bytes.len() {
+        0..=0x400 => 64 << 10,
+        0x401..=0x4000 => 1 << 20,
+        0x4001..=0x4_0000 => 16 << 20,
+        0x4_0001..=0x40_0000 => 256 << 20,
+        _ => MOST_RESERVED,
+    };
+    // The limit is part of the decoder's type. One limit, partly used up in advance, compiles each message's decoder only once.
+    let mut decoder = DecoderImpl::new(Unread(bytes), legacy().with_limit::<MOST_RESERVED>(), ());
+    decoder.claim_bytes_read(MOST_RESERVED - allowed)?;
+    let value = T::decode(&mut decoder)?;
+    match decoder.reader().0.len() {
+        0 => Ok(value),
+        left => Err(CodecError::Trailing(left)),
     }
 }
 
-fn decode_within<T: Decode<()>>(bytes: &[u8], config: impl Config) -> Result<T, CodecError> {
-    let (value, used) = bincode::decode_from_slice(bytes, config)?;
-    match bytes.len() - used {
-        0 => Ok(value),
-        left => Err(CodecError::Trailing(left)),
+/// Unlike bincode's reader of slices, this one shows what is left.
+struct Unread<'a>(&'a [u8]);
+
+impl Reader for Unread<'_> {
+    #[inline]
+    fn read(&mut self, out: &mut [u8]) -> Result<(), DecodeError> {
+        let Some(read) = self.0.split_off(..out.len()) else {
+            return Err(DecodeError::UnexpectedEnd { additional: out.len() - self.0.len() });
+        };
+        out.copy_from_slice(read);
+        Ok(())
     }
 }
 
@@ -108,8 +126,11 @@ mod tests {
 
     #[test]
     fn a_claimed_length_reserves_no_memory() {
-        let claim = encode(&(1u64 << 40));
-        assert!(matches!(decode::<Vec<u64>>(&claim, 64), Err(CodecError::Malformed(DecodeError::LimitExceeded))));
+        let claim = |length: u64| decode::<Vec<u64>>(&encode(&length), 64);
+        assert!(matches!(claim(8_000), Err(CodecError::Malformed(DecodeError::UnexpectedEnd { .. }))));
+        for length in [9_000, 1 << 40, u64::MAX] {
+            assert!(matches!(claim(length), Err(CodecError::Malformed(DecodeError::LimitExceeded))));
+        }
     }
 
     #[test]

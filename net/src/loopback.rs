@@ -136,7 +136,7 @@ impl Loopback {
             if let Some(bytes) = closed.run_until_cancelled(work).await.flatten()
                 && reply.send(bytes).is_err()
             {
-                tracing::trace!("nobody waits for the answer any more");
+                tracing::trace!("the caller has stopped waiting");
             }
         });
         let answer = self.closed.run_until_cancelled(answer).await;

@@ -10,6 +10,7 @@
 //!
 //! Invariant: a killed process runs nothing any more, not even destructors' tasks.
 
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use std::future::Future;
 use std::pin::Pin;
@@ -125,12 +126,8 @@ impl Process {
         self.state.lock().clock.real(deadline)
     }
 
-    pub(crate) fn spawn<F>(&self, future: F) -> JoinHandle<F::Output>
-    where
-        F: Future + Send + 'static,
-        F::Output: Send + 'static,
-    {
-        let task = tokio::spawn(Scheduled { process: self.clone(), future: Box::pin(future) });
+    pub(crate) fn spawn<T: Send + 'static>(&self, future: BoxFuture<'static, T>) -> JoinHandle<T> {
+        let task = tokio::spawn(Scheduled { process: self.clone(), future });
         let mut state = self.state.lock();
         if state.killed {
             task.abort();
@@ -147,15 +144,15 @@ impl Process {
 }
 
 /// A task that is polled only while its process runs.
-struct Scheduled<F> {
+struct Scheduled<T> {
     process: Process,
-    future: Pin<Box<F>>,
+    future: BoxFuture<'static, T>,
 }
 
-impl<F: Future> Future for Scheduled<F> {
-    type Output = F::Output;
+impl<T> Future for Scheduled<T> {
+    type Output = T;
 
-    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<F::Output> {
+    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<T> {
         let is_stopped = {
             let mut state = self.process.state.lock();
             let is_stopped = state.paused || state.killed;
@@ -212,7 +209,7 @@ mod tests {
         process.kill();
         pass(100).await;
         assert_eq!((count.load(Ordering::Relaxed), Arc::strong_count(&count)), (1, 1));
-        let late = process.spawn(std::future::ready(7)).await;
+        let late = process.spawn(Box::pin(std::future::ready(7))).await;
         assert!(late.is_err_and(|error| error.is_cancelled()));
     }
 

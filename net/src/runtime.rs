@@ -18,6 +18,7 @@
 //! Invariant: a seeded runtime never asks the operating system for time or randomness.
 
 use futures::FutureExt;
+use futures::future::BoxFuture;
 use std::fmt;
 use std::future::Future;
 use std::pin::Pin;
@@ -153,6 +154,11 @@ impl Runtime {
         F: Future + Send + 'static,
         F::Output: Send + 'static,
     {
+        self.spawn_boxed(Box::pin(future))
+    }
+
+    /// Boxed, since tokio's tasks are compiled several times for each type of future.
+    fn spawn_boxed<T: Send + 'static>(&self, future: BoxFuture<'static, T>) -> JoinHandle<T> {
         match (&self.shared.process, &self.home) {
             (Some(process), _) => process.spawn(future),
             (None, Some(home)) => home.spawn(future),

@@ -254,10 +254,14 @@ impl Layout {
 
     /// A row from one value for each column, in any order.
     pub(super) fn row<const N: usize>(&self, mut values: [(&str, Value); N]) -> Row {
+        self.arrange(&mut values)
+    }
+
+    fn arrange(&self, values: &mut [(&str, Value)]) -> Row {
         values.sort_by_key(|(name, _)| self.columns.iter().position(|column| column == name));
-        let names = values.each_ref().map(|(name, _)| *name);
+        let names: Vec<&str> = values.iter().map(|(name, _)| *name).collect();
         assert_eq!(self.columns, names, "a row of quorate.{} names each column of the catalog once", self.table);
-        values.into_iter().map(|(_, value)| value).collect()
+        values.iter_mut().map(|(_, value)| std::mem::take(value)).collect()
     }
 }
 

@@ -90,7 +90,7 @@ impl Asked<'_> {
         if self.table.name == "pg_depend"
             && let Some(found) = self.dependent(env)
         {
-            return Relations::of(env, found.into_iter());
+            return Relations::of(env, &mut found.into_iter());
         }
         let of_class = if self.table.name == "pg_class" { oids(&"oid") } else { None };
         if let Some(oids) = of_class.or_else(|| BY_OID.iter().find_map(oids)) {
@@ -98,15 +98,15 @@ impl Asked<'_> {
                 Value::Oid(oid) => env.facts.catalog.relation(*oid),
                 _ => None,
             };
-            return Relations::of(env, oids.iter().filter_map(relation));
+            return Relations::of(env, &mut oids.iter().filter_map(relation));
         }
         if let Some(names) = BY_NAME.iter().find_map(names) {
             let own = env.facts.catalog.schemas(env.facts.database_id).map(|schema| schema.id);
             let schemas: Vec<SchemaId> = own.chain(system::schemas().iter().map(|(id, _)| *id)).collect();
             let names = names.iter().filter_map(Value::as_str);
-            let found = names
+            let mut found = names
                 .flat_map(|name| schemas.iter().filter_map(move |schema| env.facts.catalog.relation_in(*schema, name)));
-            return Relations::of(env, found);
+            return Relations::of(env, &mut found);
         }
         Relations {
             tables: env.facts.catalog.tables_of(env.facts.database_id).cloned().collect(),
@@ -145,7 +145,7 @@ impl Asked<'_> {
 
 impl Relations {
     /// These relations, as far as they are in the session's database, each once.
-    fn of(env: &Env, found: impl Iterator<Item = Relation>) -> Relations {
+    fn of(env: &Env, found: &mut dyn Iterator<Item = Relation>) -> Relations {
         let is_own = |schema: SchemaId| {
             env.facts.catalog.schema(schema).is_some_and(|schema| schema.database == env.facts.database_id)
         };
