@@ -33,6 +33,9 @@ const FIRST_STEP: usize = 4;
 /// Entries that one step of a scan takes at most.
 const MAX_STEP: usize = 256;
 
+/// Usual keys lie in their nodes: a search misses the processor's cache once for each comparison instead of twice.
+type Key = SmallVec<[u8; 36]>;
+
 /// What a batch made of a key: a value, or that it is absent.
 struct Version {
     batch: u64,
@@ -123,7 +126,7 @@ impl Filter {
 
 /// The newest writes, in order.
 pub(super) struct Memtable {
-    maps: [SkipMap<Bytes, Mutex<Versions>>; Keyspace::ALL.len()],
+    maps: [SkipMap<Key, Mutex<Versions>>; Keyspace::ALL.len()],
     blocks: [Blocks; Keyspace::ALL.len()],
     /// Of the keys in `maps`.
     filter: Filter,
@@ -172,14 +175,14 @@ impl Memtable {
     }
 
     /// Sets a key (`None`: deletes it). `views` are open, in ascending order.
-    pub(super) fn write(&self, keyspace: Keyspace, key: Bytes, value: Option<Bytes>, batch: u64, views: &[u64]) {
-        let hash = table::hash(&key);
+    pub(super) fn write(&self, keyspace: Keyspace, key: &[u8], value: Option<Bytes>, batch: u64, views: &[u64]) {
+        let hash = table::hash(key);
         if let Some(value) = &value {
-            self.samples.offer(keyspace, &key, hash, value);
+            self.samples.offer(keyspace, key, hash, value);
         }
         // Readers look for it only after the batch was published.
         self.filter.add(keyspace, hash);
-        let entry = self.maps[keyspace as usize].get_or_insert_with(key, Mutex::default);
+        let entry = self.maps[keyspace as usize].get_or_insert_with(Key::from_slice(key), Mutex::default);
         entry.value().lock().push(batch, value, views);
     }
 
@@ -189,7 +192,7 @@ impl Memtable {
             self.samples.offer_block(keyspace, block);
         } else {
             for (key, value) in (0..block.count()).map(|place| block.pair(place)) {
-                self.write(keyspace, key, Some(value), batch, views);
+                self.write(keyspace, &key, Some(value), batch, views);
             }
         }
     }
@@ -261,10 +264,12 @@ impl Memtable {
         let first = if reverse { map.upper_bound(bounds.1) } else { map.lower_bound(bounds.0) };
         let entries = std::iter::successors(first, |entry| if reverse { entry.prev() } else { entry.next() });
         let inside = entries.take_while(|entry| RangeBounds::<[u8]>::contains(&bounds, &entry.key()[..]));
-        let pick = |entry: crossbeam_skiplist::map::Entry<'_, Bytes, Mutex<Versions>>| {
+        let pick = |entry: crossbeam_skiplist::map::Entry<'_, Key, Mutex<Versions>>| {
             let versions = entry.value().lock();
             let version = versions.kept.iter().rev().find(|version| version.batch <= batch);
-            version.map(|version| (entry.key().clone(), Written { batch: version.batch, value: version.value.clone() }))
+            version.map(|version| {
+                (Bytes::copy_from_slice(entry.key()), Written { batch: version.batch, value: version.value.clone() })
+            })
         };
         inside.filter_map(pick).take(most).collect()
     }
@@ -328,7 +333,7 @@ mod tests {
         let key = Bytes::from_static(b"k");
         for batch in 3..=8 {
             let value = Some(Bytes::from(vec![batch as u8]));
-            memtable.write(Keyspace::Data, key.clone(), value, batch, &[4]);
+            memtable.write(Keyspace::Data, &key, value, batch, &[4]);
         }
         let seen = |batch| match memtable.get(Keyspace::Data, &key, table::hash(&key), batch) {
             Found::Value(value) => value.map(|value| value[0]),
@@ -344,14 +349,19 @@ mod tests {
     fn entries_that_were_scanned_and_then_forgotten_are_freed() {
         let memtable = Arc::new(Memtable::default());
         let come_and_go = |keys: &[Bytes]| {
-            keys.iter().for_each(|key| memtable.write(Keyspace::Lock, key.clone(), None, 1, &[]));
+            for key in keys {
+                // The entry keeps the replaced value, whose references show when it is freed.
+                memtable.write(Keyspace::Lock, key, Some(key.clone()), 1, &[]);
+                memtable.write(Keyspace::Lock, key, None, 2, &[]);
+                assert!(!key.is_unique());
+            }
             for reverse in [false, true] {
                 assert_eq!(
-                    memtable.sources(Keyspace::Lock, &Span::new([0], [9]), reverse, 1).flatten().count(),
+                    memtable.sources(Keyspace::Lock, &Span::new([0], [9]), reverse, 2).flatten().count(),
                     keys.len()
                 );
             }
-            keys.iter().for_each(|key| memtable.forget(Keyspace::Lock, key, 1));
+            keys.iter().for_each(|key| memtable.forget(Keyspace::Lock, key, 2));
         };
         let keys = [1, 2, 3].map(|key| Bytes::from(vec![key]));
         come_and_go(&keys);

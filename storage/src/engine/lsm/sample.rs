@@ -25,10 +25,10 @@ pub(super) struct WriteSamples([Mutex<BTreeMap<Bytes, u64>>; Keyspace::ALL.len()
 impl WriteSamples {
     /// Samples a write with a probability proportional to its size. The key's hash decides, so a key that is overwritten
     /// counts once.
-    pub(super) fn offer(&self, keyspace: Keyspace, key: &Bytes, hash: u64, value: &[u8]) {
+    pub(super) fn offer(&self, keyspace: Keyspace, key: &[u8], hash: u64, value: &[u8]) {
         let bytes = (key.len() + value.len()) as u64;
         if hash % MEMTABLE_STEP < bytes {
-            self.0[keyspace as usize].lock().insert(key.clone(), bytes.max(MEMTABLE_STEP));
+            self.0[keyspace as usize].lock().insert(Bytes::copy_from_slice(key), bytes.max(MEMTABLE_STEP));
         }
     }
 

@@ -66,13 +66,14 @@ impl LsmEngine {
         }
         for op in ops {
             let (keyspace, key, value) = match op {
-                Op::Put { keyspace, key, value } => (keyspace, Bytes::from(key), Some(Bytes::from(value))),
-                Op::Delete { keyspace, key } => (keyspace, Bytes::from(key), None),
+                Op::Put { keyspace, key, value } => (keyspace, key, Some(Bytes::from(value))),
+                Op::Delete { keyspace, key } => (keyspace, key, None),
             };
-            if value.is_none() {
-                writer.deleted.push((keyspace, key.clone()));
+            let is_deleted = value.is_none();
+            active.write(keyspace, &key, value, batch, &writer.views);
+            if is_deleted {
+                writer.deleted.push((keyspace, key.into()));
             }
-            active.write(keyspace, key, value, batch, &writer.views);
         }
         self.visible.store(batch, Ordering::Release);
     }
