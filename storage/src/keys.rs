@@ -101,6 +101,11 @@ impl Span {
         Span { start: key.to_vec(), end }
     }
 
+    /// The key of a span made by [`Span::point`].
+    pub fn single_key(&self) -> Option<&[u8]> {
+        self.end.strip_suffix(&[0]).filter(|key| *key == self.start)
+    }
+
     /// All keys that begin with `prefix`. A prefix of only `ff` bytes has no end inside the keyspace; callers never
     /// use one because [`END_PREFIX`] is outside of it.
     pub fn prefix(prefix: &[u8]) -> Span {

@@ -85,6 +85,9 @@ impl ReadCache {
 
     /// Promises every key of `span`, also absent ones, at `id` to `attempt`.
     pub fn promise_span(&mut self, span: &Span, id: TxnId, attempt: Attempt) {
+        if let Some(key) = span.single_key() {
+            return self.promise_key(key, id, attempt);
+        }
         let steps = self.young.spans.0.len();
         self.young.spans.raise(span, Promise { id, by: Some(attempt) });
         if self.young.spans.0.len() > steps {
@@ -93,11 +96,11 @@ impl ReadCache {
         self.raised(id);
     }
 
-    /// What has been promised about `key`.
-    pub fn promised(&self, key: &[u8]) -> Promise {
-        let hash = self.hasher.hash_one(key);
-        let low = Promise { id: self.low, by: None };
-        low.merge(self.young.promised(key, hash)).merge(self.old.promised(key, hash))
+    /// What has been promised about `key`. Promises below `from` may be left out: a fresh commit ID needs no search.
+    pub fn promised(&self, key: &[u8], from: TxnId) -> Promise {
+        let reaching = [&self.young, &self.old].into_iter().filter(|generation| generation.greatest >= from);
+        let promises = reaching.map(|generation| generation.promised(key, self.hasher.hash_one(key)));
+        promises.fold(Promise { id: self.low, by: None }, Promise::merge)
     }
 
     fn raised(&mut self, id: TxnId) {
@@ -212,12 +215,12 @@ mod tests {
     fn own_promise_is_ignored_only_at_its_own_id() {
         let mut cache = ReadCache::default();
         cache.promise_key(b"k", TxnId(10), attempt(1));
-        let promise = cache.promised(b"k");
+        let promise = cache.promised(b"k", TxnId(10));
         assert!(promise.allows(TxnId(10), attempt(1)));
         assert!(!promise.allows(TxnId(9), attempt(1)), "a late duplicate must not slip below");
         assert!(!promise.allows(TxnId(10), attempt(2)));
         cache.promise_span(&Span::new("a", "z"), TxnId(10), attempt(2));
-        assert!(!cache.promised(b"k").allows(TxnId(10), attempt(1)), "shared now");
+        assert!(!cache.promised(b"k", TxnId(10)).allows(TxnId(10), attempt(1)), "shared now");
     }
 
     #[test]
@@ -227,8 +230,8 @@ mod tests {
         for n in 0..2 * MAX_POINTS as u64 {
             cache.promise_key(&n.to_be_bytes(), TxnId(4), attempt(1));
         }
-        assert_eq!(cache.promised(b"k"), Promise { id: TxnId(5), by: None });
-        assert_eq!(cache.promised(b"other").id, TxnId(5));
+        assert_eq!(cache.promised(b"k", TxnId(5)), Promise { id: TxnId(5), by: None });
+        assert_eq!(cache.promised(b"other", TxnId(5)).id, TxnId(5));
     }
 
     proptest! {

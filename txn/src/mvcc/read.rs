@@ -132,7 +132,7 @@ impl<'a> Versions<'a> {
         same: &dyn Fn(&[u8], &[u8]) -> bool,
         room: &mut usize,
     ) -> Result<Looked, Error> {
-        if let Some(key) = single_key(span) {
+        if let Some(key) = span.single_key() {
             if *room == 0 {
                 return Ok(Looked::UpTo(key.to_vec()));
             }
@@ -312,10 +312,4 @@ fn rest(span: &Span, key: &[u8], reverse: bool) -> Option<Span> {
         Span { start: Span::point(key).end, end: span.end.clone() }
     };
     (rest.start < rest.end).then_some(rest)
-}
-
-/// The key of a span made by [`Span::point`].
-fn single_key(span: &Span) -> Option<&[u8]> {
-    let (last, key) = span.end.split_last()?;
-    (*last == 0 && key == span.start.as_slice()).then_some(key)
 }

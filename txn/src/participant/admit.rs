@@ -182,7 +182,7 @@ impl State {
     /// Checks that no promise or proposed version on the keys of `prepare` rules out its commit ID.
     fn nothing_promised(&self, prepare: &Prepare) -> Result<(), Block> {
         let (at, attempt) = (prepare.commit_id, prepare.meta.attempt);
-        let promised = prepare.writes.iter().map(|write| self.cache.promised(&write.key));
+        let promised = prepare.writes.iter().map(|write| self.cache.promised(&write.key, at));
         let above = promised.filter(|promise| !promise.allows(at, attempt)).map(|promise| promise.id).max();
         let proposed = prepare.writes.iter().filter_map(|write| self.latches.newest_proposed(&write.key));
         let above = above.max(proposed.map(|version| version.id).filter(|id| *id >= at).max());
