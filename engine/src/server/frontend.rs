@@ -212,7 +212,13 @@ impl<'a> Reader<'a> {
         match count {
             0 => Ok(Formats::All(Format::Text)),
             1 => Ok(Formats::All(self.format()?)),
-            _ => (0..count).map(|_| self.format()).collect::<Result<_>>().map(Formats::Each),
+            _ => {
+                let mut formats = Vec::with_capacity(count);
+                for _ in 0..count {
+                    formats.push(self.format()?);
+                }
+                Ok(Formats::Each(formats))
+            }
         }
     }
 

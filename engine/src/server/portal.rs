@@ -13,6 +13,7 @@ use super::frontend::Formats;
 use crate::error::{Error, Result, SqlState};
 use crate::session::{CommandTag, Execution, Prepared, Session};
 use crate::sql::types::{Type, Value};
+use ahash::AHashMap;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -71,7 +72,7 @@ pub(super) enum Progress {
 #[derive(Debug, Default)]
 pub(super) struct Names {
     /// By name; the empty name is the unnamed statement.
-    statements: BTreeMap<Box<str>, Arc<Statement>>,
+    statements: AHashMap<Box<str>, Arc<Statement>>,
     /// By name; the empty name is the unnamed portal.
     portals: BTreeMap<Box<str>, Portal>,
 }

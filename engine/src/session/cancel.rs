@@ -1,9 +1,12 @@
-//! Cancelling the statement that a session runs, from elsewhere.
+//! Cancelling the statement that a session runs, from elsewhere or after its time limit.
 
 use crate::error::{Error, SqlState};
-use crate::interrupt::{Signals, canceled};
+use crate::interrupt::{Interrupt, Signals, canceled};
+use quorate_net::Runtime;
+use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 use tokio::sync::Notify;
 
 /// Cancels what a session runs at the moment. Cheap to clone; outlives the session harmlessly.
@@ -68,4 +71,37 @@ impl CancelHandle {
 /// Why a session ends that did not want to.
 pub(crate) fn terminated() -> Error {
     Error::new(SqlState::ADMIN_SHUTDOWN, "terminating connection due to administrator command")
+}
+
+/// The result of `work`, unless it is cancelled or takes longer than what is `left`, which becomes less by what it took.
+pub(super) async fn unless_stopped<T>(
+    cancel: &CancelHandle,
+    runtime: &Runtime,
+    left: &mut Option<Duration>,
+    work: Pin<&mut impl Future<Output = Result<T, Error>>>,
+) -> Result<T, Error> {
+    // A timer gives work that is always ready no chance to be late: what has been used up is looked at first.
+    if left.is_some_and(|left| left.is_zero()) {
+        return Err(canceled("statement timeout"));
+    }
+    let began = left.map(|_| runtime.now());
+    let deadline = began.zip(*left).map(|(began, left)| began + left);
+    let work = Interrupt::new(runtime.clone(), cancel.signals(), deadline).watch(work);
+    let result = tokio::select! {
+        // The work comes last: it may use up what its task may do before it gives way, and a timer that is asked
+        // after that does not answer.
+        biased;
+        why = cancel.requested() => Err(why),
+        () = runtime.sleep(left.unwrap_or_default()), if left.is_some() => Err(canceled("statement timeout")),
+        result = work => result.map_err(|error| told_why(error, cancel)),
+    };
+    if let (Some(left), Some(began)) = (left, began) {
+        *left = left.saturating_sub(runtime.now() - began);
+    }
+    result
+}
+
+/// Work that found out by itself that it was cancelled does not know why.
+pub(super) fn told_why(error: Error, cancel: &CancelHandle) -> Error {
+    if error.is(SqlState::QUERY_CANCELED) && cancel.is_requested() { cancel.reason() } else { error }
 }

@@ -1,7 +1,8 @@
 //! COPY FROM STDIN: bytes to lines, lines to rows, rows in batches into the table.
 
 use super::block::Block;
-use super::execution::{ExecuteMode, unless_stopped};
+use super::cancel::unless_stopped;
+use super::execution::ExecuteMode;
 use super::{CommandTag, CopyFormat, ResultSink, Session};
 use crate::error::{Error, SqlState};
 use crate::sql::exec::copy::{Decoder, Line};

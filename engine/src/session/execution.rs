@@ -7,23 +7,20 @@
 //! ```
 //! Statements that change rows run to their end, and commit if they stand alone, before a row of theirs is shown.
 
-use super::cancel::CancelHandle;
+use super::cancel::unless_stopped;
 use super::copy_out::CopyOut;
 use super::prepared::{Planned, Prepared, refuse_writes, writes};
 use super::{ColumnDesc, CommandTag, CopyFormat, CopyIn, Fetch, Row, Session};
 use crate::error::{Error, SqlState};
-use crate::interrupt::{Interrupt, canceled};
 use crate::sql::exec::{DdlContext, MemoryCharge, Outcome, Run, run_ddl, wants_restart};
 use crate::sql::parser::StatementKind;
 use crate::sql::plan::{Plan, PlanBody};
 use crate::sql::types::Value;
 use futures::future::BoxFuture;
 use quorate_net::Backoff;
-use quorate_net::runtime::{Runtime, boxed};
+use quorate_net::runtime::boxed;
 use quorate_txn::{First, Mark};
 use std::collections::VecDeque;
-use std::future::Future;
-use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -549,10 +546,17 @@ impl Session {
     }
 
     /// Gives up a portal before its end.
-    #[crate::boxed]
     pub async fn close(&mut self, execution: Execution) -> Result<(), Error> {
-        let left = execution.stream.and_then(|number| self.take_stream(number));
-        if left.is_some() && execution.mode == ExecuteMode::Autocommit { self.commit_block().await } else { Ok(()) }
+        match execution.stream {
+            Some(number) => self.close_stream(number, execution.mode).await,
+            None => Ok(()),
+        }
+    }
+
+    #[crate::boxed]
+    async fn close_stream(&mut self, number: u64, mode: ExecuteMode) -> Result<(), Error> {
+        let left = self.take_stream(number);
+        if left.is_some() && mode == ExecuteMode::Autocommit { self.commit_block().await } else { Ok(()) }
     }
 }
 
@@ -566,39 +570,6 @@ pub(crate) fn failed_transaction() -> Error {
 struct Failed {
     error: Error,
     again: bool,
-}
-
-/// The result of `work`, unless it is cancelled or takes longer than what is `left`, which becomes less by what it took.
-pub(super) async fn unless_stopped<T>(
-    cancel: &CancelHandle,
-    runtime: &Runtime,
-    left: &mut Option<Duration>,
-    work: Pin<&mut impl Future<Output = Result<T, Error>>>,
-) -> Result<T, Error> {
-    // A timer gives work that is always ready no chance to be late: what has been used up is looked at first.
-    if left.is_some_and(|left| left.is_zero()) {
-        return Err(canceled("statement timeout"));
-    }
-    let began = left.map(|_| runtime.now());
-    let deadline = began.zip(*left).map(|(began, left)| began + left);
-    let work = Interrupt::new(runtime.clone(), cancel.signals(), deadline).watch(work);
-    let result = tokio::select! {
-        // The work comes last: it may use up what its task may do before it gives way, and a timer that is asked
-        // after that does not answer.
-        biased;
-        why = cancel.requested() => Err(why),
-        () = runtime.sleep(left.unwrap_or_default()), if left.is_some() => Err(canceled("statement timeout")),
-        result = work => result.map_err(|error| told_why(error, cancel)),
-    };
-    if let (Some(left), Some(began)) = (left, began) {
-        *left = left.saturating_sub(runtime.now() - began);
-    }
-    result
-}
-
-/// Work that found out by itself that it was cancelled does not know why.
-pub(super) fn told_why(error: Error, cancel: &CancelHandle) -> Error {
-    if error.is(SqlState::QUERY_CANCELED) && cancel.is_requested() { cancel.reason() } else { error }
 }
 
 /// The tag of a run as far as it has come.

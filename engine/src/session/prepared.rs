@@ -10,7 +10,7 @@
 //!
 //! Invariant: a plan runs only with the catalog version that it was made with; uncommitted DDL is planned with afresh.
 
-use super::execution::told_why;
+use super::cancel::told_why;
 use super::{ColumnDesc, Session, TransactionStatus};
 use crate::error::{Error, SqlState};
 use crate::interrupt::Interrupt;

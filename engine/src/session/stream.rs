@@ -11,7 +11,7 @@
 //!
 //! Invariant: a stream reads nothing that a later statement has written, or that was committed after it began.
 
-use super::execution::unless_stopped;
+use super::cancel::unless_stopped;
 use super::{Row, Session};
 use crate::error::{Error, SqlState};
 use crate::sql::exec::{Outcome, Run};

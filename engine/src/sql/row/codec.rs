@@ -142,9 +142,17 @@ fn put_bytes(bytes: &[u8], out: &mut Vec<u8>) {
 }
 
 fn put_sized(out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
-    let mut body = Vec::new();
-    write(&mut body);
-    put_bytes(&body, out);
+    // Most lengths take one byte.
+    out.push(0);
+    let start = out.len();
+    write(out);
+    if let Ok(length @ ..0x80) = u8::try_from(out.len() - start) {
+        out[start - 1] = length;
+    } else {
+        let body = out.split_off(start);
+        out.pop();
+        put_bytes(&body, out);
+    }
 }
 
 fn write_number(number: &Numeric, out: &mut Vec<u8>) {

@@ -70,9 +70,7 @@ pub(crate) enum View<'a> {
 }
 
 impl Numeric {
-    /// 0
     pub const ZERO: Numeric = Numeric::new(0, 0);
-    /// 1
     pub const ONE: Numeric = Numeric::new(1, 0);
     pub const NAN: Numeric = Numeric(Repr::NaN);
     pub const INFINITY: Numeric = Numeric(Repr::Infinity);

@@ -69,8 +69,20 @@ impl Numeric {
             return Err(invalid("incorrect binary data format"));
         }
         let digits = (0..usize::from(count)).map(|at| word(4 + at).unwrap_or(u16::MAX));
+        let shift = 4 * (i32::from(weight as i16) - i32::from(count) + 1) + i32::from(scale);
+        if let Some(magnitude) = small_magnitude(digits.clone(), shift) {
+            let magnitude = i128::from(magnitude);
+            return Ok(Numeric::new(if sign == MINUS { -magnitude } else { magnitude }, scale));
+        }
         decode_digits(digits, count, weight as i16, sign == MINUS, scale)
     }
+}
+
+/// Valid digits in base 10000, times 10 to the `shift`, if that fits 64 bits.
+fn small_magnitude(mut digits: impl Iterator<Item = u16>, shift: i32) -> Option<u64> {
+    let append = |sum: u64, digit: u16| sum.checked_mul(10_000)?.checked_add(digit.into()).filter(|_| digit <= 9999);
+    let (magnitude, factor) = (digits.try_fold(0, append)?, 10u64.checked_pow(shift.unsigned_abs())?);
+    if shift >= 0 { magnitude.checked_mul(factor) } else { Some(magnitude / factor) }
 }
 
 fn decode_digits(
