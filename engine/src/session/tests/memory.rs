@@ -60,3 +60,17 @@ async fn every_holder_of_rows_is_bounded() {
     run_all(&mut session, MODEST).await;
     node.shutdown().await.unwrap();
 }
+
+#[tokio::test]
+async fn an_update_writes_more_than_fits_in_parts() {
+    let node = Node::start(NodeOptions { query_memory: Some(1 << 20), ..NodeOptions::memory() }).await.unwrap();
+    let mut session = connect(node.gateway(), "postgres").await.unwrap();
+    let statements = [
+        "create table t (id int primary key, x text)",
+        "insert into t select a, '' from generate_series(1, 300) a",
+        "update t set x = x || repeat('x', 20000)",
+    ];
+    run_all(&mut session, &statements).await;
+    let changed = answer(&mut session, "select count(*) from t where length(x) = 20000").await;
+    assert!(changed.lines().any(|line| line.trim() == "300"), "{changed}");
+}

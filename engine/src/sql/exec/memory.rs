@@ -106,6 +106,10 @@ pub struct MemoryCharge {
 }
 
 impl MemoryCharge {
+    pub(super) fn bytes(&self) -> usize {
+        self.bytes
+    }
+
     /// Takes `bytes` more.
     pub fn grow(&mut self, bytes: usize) -> Result<()> {
         self.session.take(bytes, self.purpose)?;

@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 pub struct ChangedRows {
     /// `None` after the last rows.
     source: Option<Operator>,
-    in_pages: bool,
+    pub in_pages: bool,
 }
 
 impl ChangedRows {

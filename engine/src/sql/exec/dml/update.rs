@@ -7,13 +7,20 @@ use super::{Row, foreign_key, layout, returning};
 use crate::error::Result;
 use crate::sql::plan::{Scan, Update};
 
+/// Bytes of new rows after which a part of a page is written: they may be far larger than the rows that were read.
+const PART_BYTES: usize = 768 << 10;
+
 /// Runs an UPDATE.
 pub async fn run(context: &mut Context<'_>, update: &Update) -> Result<(u64, Option<Vec<Row>>)> {
     let mut source = ChangedRows::new(context, |scan| may_page(update, scan))?;
     let (mut count, mut out) = (0, Vec::new());
+    let most = if source.in_pages { PART_BYTES } else { usize::MAX };
     while let Some(rows) = source.next(context).await? {
         count += rows.len() as u64;
-        change(context, update, rows, &mut out).await?;
+        let mut rows = rows.into_iter();
+        while rows.len() > 0 {
+            change(context, update, &mut rows, most, &mut out).await?;
+        }
     }
     Ok((count, update.returning.is_some().then_some(out)))
 }
@@ -26,14 +33,22 @@ fn may_page(update: &Update, scan: &Scan) -> bool {
     update.referenced_by.is_empty() && !fixed.flat_map(|index| &index.columns).any(|key| is_set(key.column))
 }
 
-/// Changes rows, and appends those of RETURNING to `out`.
-async fn change(context: &mut Context<'_>, update: &Update, rows: Vec<Row>, out: &mut Vec<Row>) -> Result<()> {
+/// Changes rows until the new ones take `most` bytes, and appends those of RETURNING to `out`.
+async fn change(
+    context: &mut Context<'_>,
+    update: &Update,
+    rows: &mut std::vec::IntoIter<Row>,
+    most: usize,
+    out: &mut Vec<Row>,
+) -> Result<()> {
     let layout = layout(context)?;
     let width = layout.table.columns.len();
     let mut changes = Vec::with_capacity(rows.len());
     let mut extras = Vec::new();
     let mut memory = context.reserve("the rows of an UPDATE");
-    for mut row in rows {
+    while memory.bytes() < most
+        && let Some(mut row) = rows.next()
+    {
         let mut new = row[..width].to_vec();
         for (place, expr) in &update.set {
             new[*place] = context.evaluate(std::slice::from_ref(expr), &row).await?.pop().unwrap_or_default();
