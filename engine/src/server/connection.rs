@@ -19,6 +19,7 @@ use super::registry::Seat;
 use crate::error::{Error, SqlState};
 use crate::session::{Session, TransactionStatus, terminated};
 use crate::sql::types::TypeContext;
+use futures::future::join;
 use pgwire::messages::{copy, extendedquery, simplequery, terminate};
 use quorate_net::runtime::boxed;
 use std::sync::Arc;
@@ -60,13 +61,15 @@ impl Connection {
     /// Serves the client until it leaves or must leave.
     pub(super) async fn serve(mut self) {
         let ending = self.run().await;
-        self.session.end().await;
-        let told = match &ending {
-            Ok(()) => self.output.close().await,
-            Err(Ending::Gone) => Ok(()),
-            Err(Ending::Fatal(error)) => farewell(&mut self.output, error).await,
+        // The rollback may wait for nodes that cannot be reached, longer than the listener waits for this connection. So the
+        // reason is sent beside it, and only the closing after it.
+        let tell = async {
+            let Err(Ending::Fatal(error)) = ending else { return ending };
+            self.output.error(Loudness::Fatal, &error, None)?;
+            self.output.flush().await
         };
-        if told.is_err() {
+        let ((), told) = join(self.session.end(), tell).await;
+        if told.is_err() || self.output.close().await.is_err() {
             tracing::debug!("the client was gone before it was told that its connection ends");
         }
     }
