@@ -26,6 +26,10 @@ impl NodeRow {
         field(&self.0, self.0.rows.first()?, column)
     }
 
+    fn is_live(&self) -> bool {
+        self.text("status") == Some("live")
+    }
+
     fn number(&self, column: &str) -> u64 {
         self.text(column).and_then(|text| text.parse().ok()).unwrap_or(0)
     }
@@ -48,7 +52,7 @@ pub(super) async fn drain(connection: &mut dyn Connection, node: u64, context: &
 async fn stops(connection: &mut dyn Connection, node: u64) -> Result<bool, SqlError> {
     let deadline = Instant::now() + STOPPING;
     while Instant::now() < deadline {
-        if NodeRow::read(connection, node).await?.text("status") != Some("live") {
+        if !NodeRow::read(connection, node).await?.is_live() {
             return Ok(true);
         }
         sleep(POLL).await;
@@ -82,11 +86,18 @@ pub(super) async fn decommission(
             context.note("no replica has moved for a while: a large one is being copied, or the other nodes are down");
         }
     }
-    // Once it is removed, its clients cannot finish their transactions. A node that is down cannot be drained, and has none.
-    if fetch(connection, &format!("SELECT quorate.drain_node({node})")).await.is_ok() {
+    // Once it is removed, its clients cannot finish their transactions.
+    if let Err(error) = fetch(connection, &format!("SELECT quorate.drain_node({node})")).await {
+        // A node that is down cannot be drained, and has no clients.
+        if NodeRow::read(connection, node).await?.is_live() {
+            return Err(error.into());
+        }
+    } else {
         context.note(&format!("node {node} finishes its transactions and stops"));
         let hint = format!("Finish through another node: quorate cluster remove {node} TARGET");
-        stops(connection, node).await.map_err(|error| Failure::from(error).with_hint(hint))?;
+        if !stops(connection, node).await.map_err(|error| Failure::from(error).with_hint(hint))? {
+            context.note(&format!("node {node} still runs, probably inside a program; its sessions will fail"));
+        }
     }
     remove(connection, node, context).await
 }
