@@ -91,7 +91,6 @@ impl Interrupt {
     }
 }
 
-/// 57014
 pub(crate) fn canceled(why: &str) -> Error {
     Error::new(SqlState::QUERY_CANCELED, format!("canceling statement due to {why}"))
 }

@@ -219,7 +219,7 @@ impl Store {
             if peer.tick() {
                 self.dirty.insert(*range);
             }
-            if peer.hears_nobody() {
+            if peer.hears_no_peer() {
                 ask_membership(&mut self.outbox, peer, self.node);
             }
             if !peer.images.is_empty() {

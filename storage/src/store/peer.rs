@@ -262,7 +262,7 @@ impl Peer {
 
     /// Whether this is a replica without a vote that has missed its leader for two more election timeouts. One that
     /// votes would campaign, and learn from the answers if it was removed.
-    pub(super) fn hears_nobody(&self) -> bool {
+    pub(super) fn hears_no_peer(&self) -> bool {
         let elapsed = self.node.raft.election_elapsed as u64;
         !self.node.raft.promotable() && elapsed > 0 && elapsed.is_multiple_of(2 * self.election_ticks)
     }

@@ -59,13 +59,13 @@ impl Workload for Bank {
         if audit.wrong != 0 {
             found.push(format!("{} accounts are not what their transfers say", audit.wrong));
         }
-        let held: BTreeSet<i64> = audit.transfers.into_iter().collect();
-        let lost: Vec<_> = ledger.told.difference(&held).collect();
+        let stored: BTreeSet<i64> = audit.transfers.into_iter().collect();
+        let lost: Vec<_> = ledger.told.difference(&stored).collect();
         if !lost.is_empty() {
             found.push(format!("transfers told and lost: {lost:?}"));
         }
         let known: BTreeSet<i64> = ledger.told.union(&ledger.unknown).copied().collect();
-        let ghosts: Vec<_> = held.difference(&known).collect();
+        let ghosts: Vec<_> = stored.difference(&known).collect();
         if !ghosts.is_empty() {
             found.push(format!("transfers refused and there: {ghosts:?}"));
         }

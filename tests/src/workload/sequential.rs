@@ -73,10 +73,10 @@ impl Workload for Sequential {
 
     async fn check(&self, target: &dyn Target) -> Result<Vec<String>, TargetError> {
         let rows = target.connect(0).await?.query("SELECT id FROM comment").await?;
-        let held: BTreeSet<i64> = rows.iter().map(|row| row[0].int()).collect();
+        let stored: BTreeSet<i64> = rows.iter().map(|row| row[0].int()).collect();
         let state = self.state.lock();
         let mut found = state.found.clone();
-        let lost: Vec<_> = state.told.values().flatten().filter(|id| !held.contains(id)).collect();
+        let lost: Vec<_> = state.told.values().flatten().filter(|id| !stored.contains(id)).collect();
         if !lost.is_empty() {
             found.push(format!("comments told and lost: {lost:?}"));
         }

@@ -58,14 +58,15 @@ impl Workload for Set {
 
     async fn check(&self, target: &dyn Target) -> Result<Vec<String>, TargetError> {
         let rows = target.connect(0).await?.query("SELECT id FROM element").await?;
-        let held: BTreeSet<i64> = rows.iter().map(|row| row[0].int()).collect();
+        let stored: BTreeSet<i64> = rows.iter().map(|row| row[0].int()).collect();
         let state = self.state.lock();
         let mut found = state.found.clone();
-        let lost: Vec<_> = state.told.difference(&held).collect();
+        let lost: Vec<_> = state.told.difference(&stored).collect();
         if !lost.is_empty() {
             found.push(format!("elements told and lost: {lost:?}"));
         }
-        let ghosts: Vec<_> = held.iter().filter(|id| !state.told.contains(id) && !state.unknown.contains(id)).collect();
+        let ghosts: Vec<_> =
+            stored.iter().filter(|id| !state.told.contains(id) && !state.unknown.contains(id)).collect();
         if !ghosts.is_empty() {
             found.push(format!("elements refused and there: {ghosts:?}"));
         }

@@ -61,13 +61,13 @@ impl Workload for Unique {
         let twice = connection.query("SELECT name, count(*) FROM member GROUP BY name HAVING count(*) > 1").await?;
         found.extend(twice.iter().map(|row| format!("{} rows have name {}", row[1].int(), row[0].int())));
         let rows = connection.query("SELECT id, name FROM member").await?;
-        let held: BTreeMap<i64, i64> = rows.iter().map(|row| (row[1].int(), row[0].int())).collect();
+        let stored: BTreeMap<i64, i64> = rows.iter().map(|row| (row[1].int(), row[0].int())).collect();
         for (name, ids) in &self.state.lock().told {
             if ids.len() > 1 {
                 found.push(format!("name {name} was given to {ids:?}"));
             }
-            if ids.first() != held.get(name) {
-                found.push(format!("name {name} was given to {ids:?}; {:?} has it", held.get(name)));
+            if ids.first() != stored.get(name) {
+                found.push(format!("name {name} was given to {ids:?}; {:?} has it", stored.get(name)));
             }
         }
         Ok(found)

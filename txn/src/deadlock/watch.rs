@@ -10,7 +10,7 @@ use std::sync::Arc;
 /// Tells of waits, for ever.
 pub(crate) async fn watch(participants: Arc<Participants>, detector: &Caller<Detector>, runtime: &Runtime) {
     loop {
-        participants.somebody_waits().await;
+        participants.lock_wait_begins().await;
         let mut told = false;
         loop {
             runtime.sleep(WAITS_REPORT).await;

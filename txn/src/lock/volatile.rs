@@ -107,7 +107,7 @@ impl LockTable {
     }
 
     /// Locks `key`, or queues under `ticket`. Returns whether the lock is held now.
-    pub fn request(&mut self, key: &[u8], owner: Owner, (mode, order): (LockMode, u32), ticket: Ticket) -> bool {
+    pub fn request(&mut self, key: &[u8], owner: Owner, mode: LockMode, order: u32, ticket: Ticket) -> bool {
         if !self.keys.contains_key(key) {
             self.keys.insert(key.to_vec(), Entry::default());
         }
@@ -399,9 +399,9 @@ mod tests {
     #[test]
     fn a_queue_is_served_by_age() {
         let mut locks = LockTable::default();
-        assert!(locks.request(b"k", txn(1), (Update, 0), Ticket(1)));
-        assert!(!locks.request(b"k", txn(3), (Update, 0), Ticket(3)));
-        assert!(!locks.request(b"k", txn(2), (Update, 0), Ticket(2)));
+        assert!(locks.request(b"k", txn(1), Update, 0, Ticket(1)));
+        assert!(!locks.request(b"k", txn(3), Update, 0, Ticket(3)));
+        assert!(!locks.request(b"k", txn(2), Update, 0, Ticket(2)));
         assert_eq!(locks.release(txn(1).attempt), [Wake::Granted(Ticket(2))]);
         assert_eq!(locks.release(txn(2).attempt), [Wake::Granted(Ticket(3))]);
         assert_eq!(locks.release(txn(3).attempt), []);
@@ -412,8 +412,8 @@ mod tests {
     fn some_locks_are_released_before_the_others() {
         let mut locks = LockTable::default();
         for (ticket, key) in [b"a", b"b", b"c"].into_iter().enumerate() {
-            assert!(locks.request(key, txn(1), (Update, 0), Ticket(ticket as u64)));
-            assert!(!locks.request(key, txn(2), (Update, 0), Ticket(10 + ticket as u64)));
+            assert!(locks.request(key, txn(1), Update, 0, Ticket(ticket as u64)));
+            assert!(!locks.request(key, txn(2), Update, 0, Ticket(10 + ticket as u64)));
         }
         assert_eq!(locks.release_keys(txn(1).attempt, &[b"b".to_vec(), b"d".to_vec()]), [Wake::Granted(Ticket(11))]);
         assert_eq!(locks.release(txn(1).attempt), [Wake::Granted(Ticket(10)), Wake::Granted(Ticket(12))]);
@@ -424,11 +424,11 @@ mod tests {
     #[test]
     fn sharers_enter_together_and_do_not_overtake_an_older_updater() {
         let mut locks = LockTable::default();
-        assert!(locks.request(b"k", txn(2), (Share, 0), Ticket(2)));
-        assert!(locks.request(b"k", txn(4), (Share, 0), Ticket(4)));
-        assert!(!locks.request(b"k", txn(3), (Update, 0), Ticket(3)));
-        assert!(!locks.request(b"k", txn(5), (Share, 0), Ticket(5)), "behind the older updater");
-        assert!(locks.request(b"k", txn(1), (Share, 0), Ticket(1)), "older than the updater");
+        assert!(locks.request(b"k", txn(2), Share, 0, Ticket(2)));
+        assert!(locks.request(b"k", txn(4), Share, 0, Ticket(4)));
+        assert!(!locks.request(b"k", txn(3), Update, 0, Ticket(3)));
+        assert!(!locks.request(b"k", txn(5), Share, 0, Ticket(5)), "behind the older updater");
+        assert!(locks.request(b"k", txn(1), Share, 0, Ticket(1)), "older than the updater");
         for sharer in [1, 2] {
             assert_eq!(locks.release(txn(sharer).attempt), []);
         }
@@ -442,12 +442,12 @@ mod tests {
         let waits = |locks: &LockTable| -> Vec<(u64, u64)> {
             locks.waits().map(|(ticket, _, holder)| (ticket.0, holder.counter)).collect()
         };
-        assert!(locks.request(b"a", txn(1), (Share, 0), Ticket(1)));
-        assert!(locks.request(b"a", txn(2), (Share, 0), Ticket(2)));
-        assert!(locks.request(b"b", txn(9), (Update, 0), Ticket(9)));
+        assert!(locks.request(b"a", txn(1), Share, 0, Ticket(1)));
+        assert!(locks.request(b"a", txn(2), Share, 0, Ticket(2)));
+        assert!(locks.request(b"b", txn(9), Update, 0, Ticket(9)));
         assert_eq!(waits(&locks), []);
-        assert!(!locks.request(b"a", txn(1), (Update, 0), Ticket(3)));
-        assert!(!locks.request(b"a", txn(4), (Share, 0), Ticket(4)));
+        assert!(!locks.request(b"a", txn(1), Update, 0, Ticket(3)));
+        assert!(!locks.request(b"a", txn(4), Share, 0, Ticket(4)));
         assert_eq!(waits(&locks), [(3, 2), (4, 1)], "own locks are in nobody's way");
         assert_eq!(locks.release(txn(2).attempt), [Wake::Granted(Ticket(3))]);
         assert_eq!(waits(&locks), [(4, 1)]);
@@ -456,9 +456,9 @@ mod tests {
     #[test]
     fn a_cancelled_waiter_makes_way() {
         let mut locks = LockTable::default();
-        assert!(locks.request(b"k", txn(3), (Share, 0), Ticket(3)));
-        assert!(!locks.request(b"k", txn(1), (Update, 0), Ticket(1)));
-        assert!(!locks.request(b"k", txn(2), (Share, 0), Ticket(2)));
+        assert!(locks.request(b"k", txn(3), Share, 0, Ticket(3)));
+        assert!(!locks.request(b"k", txn(1), Update, 0, Ticket(1)));
+        assert!(!locks.request(b"k", txn(2), Share, 0, Ticket(2)));
         assert!(locks.would_wait(b"k", txn(4), Share));
         assert_eq!(locks.cancel(Ticket(1)), [Wake::Granted(Ticket(2))]);
         assert!(!locks.would_wait(b"k", txn(4), Share));
@@ -475,13 +475,13 @@ mod tests {
     #[test]
     fn what_was_locked_since_is_given_back_and_what_was_there_before_stays() {
         let mut locks = LockTable::default();
-        assert!(locks.request(b"a", txn(1), (Share, 1), Ticket(1)));
-        assert!(locks.request(b"a", txn(1), (Update, 2), Ticket(2)));
-        assert!(locks.request(b"b", txn(1), (Update, 3), Ticket(3)));
-        assert!(locks.request(b"c", txn(1), (Update, 4), Ticket(4)));
+        assert!(locks.request(b"a", txn(1), Share, 1, Ticket(1)));
+        assert!(locks.request(b"a", txn(1), Update, 2, Ticket(2)));
+        assert!(locks.request(b"b", txn(1), Update, 3, Ticket(3)));
+        assert!(locks.request(b"c", txn(1), Update, 4, Ticket(4)));
         let grant = locks.grant_of(txn(1).attempt);
         for (ticket, key) in [(5, b"a"), (6, b"b"), (7, b"c")] {
-            assert!(!locks.request(key, txn(2), (Share, 1), Ticket(ticket)));
+            assert!(!locks.request(key, txn(2), Share, 1, Ticket(ticket)));
         }
         let woken = [Wake::Granted(Ticket(5)), Wake::Granted(Ticket(6))];
         assert_eq!(locks.release_since(txn(1).attempt, 1, 3), woken, "the last was locked again");
@@ -493,10 +493,10 @@ mod tests {
     fn locks_travel_under_their_name_and_a_cut_leaves_each_side_its_own() {
         let mut left = LockTable::of(RangeId(4), 7);
         for key in [b"a", b"m"] {
-            assert!(left.request(key, txn(1), (Update, 1), Ticket(1)));
+            assert!(left.request(key, txn(1), Update, 1, Ticket(1)));
         }
-        assert!(left.request(b"b", txn(2), (Share, 1), Ticket(2)));
-        assert!(!left.request(b"a", txn(3), (Update, 1), Ticket(3)));
+        assert!(left.request(b"b", txn(2), Share, 1, Ticket(2)));
+        assert!(!left.request(b"a", txn(3), Update, 1, Ticket(3)));
         let mut right = LockTable::of(RangeId(9), 6);
         right.unpack(left.pack(b"m"));
         left.cut(b"m");
@@ -511,7 +511,7 @@ mod tests {
         assert!(right.would_wait(b"m", txn(9), Share) && !right.would_wait(b"a", txn(9), Share));
         assert!(left.waits().next().is_none(), "whoever waited comes again");
         right.release(txn(1).attempt);
-        assert!(right.request(b"m", txn(1), (Update, 1), Ticket(4)));
+        assert!(right.request(b"m", txn(1), Update, 1, Ticket(4)));
         assert!(!right.has(&holdings[0]), "a late request gets another name");
     }
 }

@@ -63,11 +63,10 @@ pub(super) struct Locking {
 impl Participant {
     /// Locks and reads for a transaction that keeps track of its locks.
     pub(super) async fn lock(self: &Arc<Self>, view: &ReplicaView, locking: Locking) -> Result<Reply, Halt> {
-        let Locking { meta, reads, lock, speculative, order, held } = locking;
-        if let Some(grant) = held {
-            self.still_has(Some(&Holding { owner: meta.attempt, grant }))?;
+        if let Some(grant) = locking.held {
+            self.still_has(Some(&Holding { owner: locking.meta.attempt, grant }))?;
         }
-        match self.read_locked(view, meta, &reads, (lock, order), speculative, held).await? {
+        match self.read_locked(view, locking).await? {
             (Reply::Rows { results, newest, drawn, speculated }, grant) => {
                 Ok(Reply::Locked { results, newest, drawn, speculated, grant })
             }

@@ -11,6 +11,7 @@
 //! gets what is proposed (see [`super::commit_one`]), without a promise, and its commit assumes exactly that version.
 
 use super::admit::{Block, Reading};
+use super::holding::Locking;
 use super::read::NEWEST;
 use super::service::{Halt, Participant};
 use super::wait::Waiting;
@@ -63,19 +64,15 @@ struct Newest {
 }
 
 impl Participant {
-    /// Locks what `reads` find, then reads the newest state; with what the locks are called that the attempt has then. `held`:
-    /// what they were called before.
+    /// Locks what the reads find, then reads the newest state. Also returns the grant of the attempt's locks.
     pub(super) async fn read_locked(
         self: &Arc<Self>,
         view: &ReplicaView,
-        meta: TxnMeta,
-        reads: &[Read],
-        ((mode, wait), order): ((LockMode, LockWait), u32),
-        speculative: bool,
-        held: Option<Grant>,
+        locking: Locking,
     ) -> Result<(Reply, Option<Grant>), Halt> {
+        let Locking { meta, ref reads, lock: (mode, wait), speculative, order, held } = locking;
         let page = if wait == LockWait::SkipLocked { self.first_page(meta, reads)? } else { None };
-        let reads = page.as_ref().map_or(reads, |(page, _)| std::slice::from_ref(page));
+        let reads = page.as_ref().map_or(reads.as_slice(), |(page, _)| std::slice::from_ref(page));
         let (locked, skipped) = (BTreeSet::new(), BTreeSet::new());
         let mut locker = Locker { meta, reads, mode, wait, order, locked, skipped, waited: false, grant: held };
         for read in reads {
@@ -155,7 +152,7 @@ impl Participant {
                 return locker.give_up(key);
             }
             let ticket = state.ticket();
-            if state.locks.request(key, owner, (locker.mode, locker.order), ticket) {
+            if state.locks.request(key, owner, locker.mode, locker.order, ticket) {
                 return locker.got(state.locks.grant_of(owner.attempt));
             }
             Waiting::new(self, (ticket, state.expect(ticket)))

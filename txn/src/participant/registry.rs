@@ -182,7 +182,7 @@ impl Participants {
     }
 
     /// Until a request has begun to wait for a volatile lock since the last call.
-    pub(crate) async fn somebody_waits(&self) {
+    pub(crate) async fn lock_wait_begins(&self) {
         self.parts.seams.waiting.notified().await;
     }
 

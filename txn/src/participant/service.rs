@@ -212,7 +212,8 @@ impl Participant {
             Request::Read { meta, reads, lock: None, .. } => self.read(&view, meta, &reads).await,
             Request::Read { meta, reads, lock: Some(lock), speculative } => {
                 self.gateways.heard(meta.attempt);
-                self.read_locked(&view, meta, &reads, (lock, 0), speculative, None).await.map(|(reply, _)| reply)
+                let locking = Locking { meta, reads, lock, speculative, order: 0, held: None };
+                self.read_locked(&view, locking).await.map(|(reply, _)| reply)
             }
             Request::Lock { meta, reads, lock, speculative, order, held } => {
                 self.gateways.heard(meta.attempt);

@@ -377,7 +377,7 @@ impl Client {
             let members = Members { participants: &detached.participants, acceptors: &detached.acceptors };
             client.bring(&name, detached.attempt, members, value).await;
             if over.send(()).is_err() {
-                tracing::trace!(attempt = %detached.attempt, "nobody waited for the end of what was detached");
+                tracing::trace!(attempt = %detached.attempt, "no caller waited for the detached transaction");
             }
         });
         seen

@@ -166,7 +166,7 @@ impl Binder<'_> {
         let column = &table.columns[place];
         self.need_column(table.id.0, Rights::UPDATE, column.id);
         if let Some((chain, value)) = super::subscript::take_target(value) {
-            return self.assignment_of_part(column, place, (&chain, &value), set);
+            return self.assignment_of_part(column, place, &chain, &value, set);
         }
         if set.iter().any(|(known, _)| *known == place) {
             let message = format!("multiple assignments to same column \"{}\"", column.name);
@@ -193,7 +193,8 @@ impl Binder<'_> {
         &mut self,
         column: &crate::sql::catalog::Column,
         place: usize,
-        part: (&[ast::AccessExpr], &ast::Expr),
+        chain: &[ast::AccessExpr],
+        value: &ast::Expr,
         set: &mut Vec<(usize, Expr)>,
     ) -> Result<()> {
         let known = set.iter().position(|(known, _)| *known == place);
@@ -207,7 +208,7 @@ impl Binder<'_> {
                 old?
             }
         };
-        let value = self.assigned_part(old, part, &column.name)?;
+        let value = self.assigned_part(old, chain, value, &column.name)?;
         set.push((place, value));
         Ok(())
     }

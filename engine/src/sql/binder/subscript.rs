@@ -145,7 +145,8 @@ impl Binder<'_> {
     pub(super) fn assigned_part(
         &mut self,
         old: Expr,
-        (chain, value): (&[AccessExpr], &ast::Expr),
+        chain: &[AccessExpr],
+        value: &ast::Expr,
         column: &str,
     ) -> Result<Expr> {
         let (span, ty) = (value.span(), old.ty().clone());

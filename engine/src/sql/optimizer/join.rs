@@ -10,7 +10,7 @@ use super::build::{Built, Planner, Want, has_subquery};
 use super::cost;
 use super::logical::{ColId, Rel, columns_of};
 use super::rewrite::{conjuncts_of, rejects_null};
-use super::scan::TableSource;
+use super::scan::{TableAccess, TableSource};
 use crate::error::{Error, Result};
 use crate::interrupt;
 use crate::sql::plan::{CompareOp, Expr, JoinKind, Node, NodeKind};
@@ -29,6 +29,14 @@ enum Method {
     Lookup(Path),
     Hash,
     Loop,
+}
+
+/// What a join has to yield, by whichever method.
+struct Joining<'a> {
+    kind: JoinKind,
+    on: Vec<Expr>,
+    needed: &'a BTreeSet<ColId>,
+    rows: f64,
 }
 
 struct Candidate {
@@ -187,7 +195,7 @@ impl Planner {
         let want = Want { columns: needed.clone(), order, limit: None };
         let (conjuncts, apart) = self.apart(&mut path, conjuncts);
         let columns = own_columns(&source, &Want::columns(needed.clone()).and_exprs(&apart).columns);
-        let built = self.scan(source, path, conjuncts, &columns, None, &want, &[])?;
+        let built = self.scan(TableAccess { source, path, conjuncts }, &columns, None, &want, &[])?;
         self.filter(built, apart)
     }
 
@@ -228,25 +236,16 @@ impl Planner {
         let is_usable = |conjunct: &Expr| joins(&columns_of(conjunct), &sets[at], &rest);
         let (usable, later): (Vec<Expr>, Vec<Expr>) = std::mem::take(pending).into_iter().partition(is_usable);
         *pending = later;
-        self.join_leaf(built, leaf, method, JoinKind::Inner, usable, needed, rows)
+        self.join_leaf(built, leaf, method, Joining { kind: JoinKind::Inner, on: usable, needed, rows })
     }
 
-    #[allow(clippy::too_many_arguments, reason = "the choice and everything that it was made from")]
-    fn join_leaf(
-        &mut self,
-        left: Built,
-        leaf: Leaf,
-        method: Method,
-        kind: JoinKind,
-        on: Vec<Expr>,
-        needed: &BTreeSet<ColId>,
-        rows: f64,
-    ) -> Result<Built> {
+    fn join_leaf(&mut self, left: Built, leaf: Leaf, method: Method, joining: Joining<'_>) -> Result<Built> {
         match (method, leaf) {
             (Method::Lookup(path), Leaf::Table { source, conjuncts, .. }) => {
-                self.lookup(left, source, path, kind, conjuncts, on, needed, rows)
+                self.lookup(left, TableAccess { source, path, conjuncts }, joining)
             }
             (method, leaf) => {
+                let Joining { kind, on, needed, rows } = joining;
                 let right = match leaf {
                     Leaf::Built(built) => built,
                     Leaf::Table { source, conjuncts, .. } => {
@@ -261,33 +260,23 @@ impl Planner {
         }
     }
 
-    /// Rows of a table found by keys from the left row. `path` was chosen for `own` followed by `on`.
-    #[allow(clippy::too_many_arguments, reason = "the choice and everything that it was made from")]
-    fn lookup(
-        &mut self,
-        left: Built,
-        source: TableSource,
-        path: Path,
-        kind: JoinKind,
-        own: Vec<Expr>,
-        on: Vec<Expr>,
-        needed: &BTreeSet<ColId>,
-        rows: f64,
-    ) -> Result<Built> {
-        let count = own.len();
+    /// Rows of a table found by keys from the left row. The path was chosen for the table's conjuncts followed by the join's.
+    fn lookup(&mut self, left: Built, access: TableAccess, joining: Joining<'_>) -> Result<Built> {
+        let Joining { kind, on, needed, rows } = joining;
+        let count = access.conjuncts.len();
         let mut filter = Vec::new();
         for (at, conjunct) in on.into_iter().enumerate() {
-            if !path.used.contains(&(count + at)) {
+            if !access.path.used.contains(&(count + at)) {
                 filter.push(conjunct);
             }
         }
-        let mut columns = own_columns(&source, needed);
-        let local: BTreeSet<ColId> = source.columns.iter().map(|col| col.id).collect();
+        let mut columns = own_columns(&access.source, needed);
+        let local: BTreeSet<ColId> = access.source.columns.iter().map(|col| col.id).collect();
         for conjunct in &filter {
             columns.extend(columns_of(conjunct).intersection(&local));
         }
         let known = left.layout.clone();
-        let right = self.scan(source, path, own, &columns, None, &Want::default(), &known)?;
+        let right = self.scan(access, &columns, None, &Want::default(), &known)?;
         let NodeKind::Scan(scan) = right.node.kind else {
             return Err(crate::error::Error::internal("a scan is expected"));
         };
@@ -434,7 +423,7 @@ impl Planner {
             JoinKind::Semi | JoinKind::Anti => (left.node.rows * 0.5).max(1.0),
             _ => candidate.rows.max(left.node.rows),
         };
-        let built = self.join_leaf(left, leaf, method, kind, plain, &right_needed, rows)?;
+        let built = self.join_leaf(left, leaf, method, Joining { kind, on: plain, needed: &right_needed, rows })?;
         self.filter(built, above)
     }
 

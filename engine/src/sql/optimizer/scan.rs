@@ -20,6 +20,13 @@ pub(super) struct TableSource {
     pub(super) lock: Option<Lock>,
 }
 
+/// A table, the conditions on it, and the path that was chosen for them.
+pub(super) struct TableAccess {
+    pub source: TableSource,
+    pub path: Path,
+    pub conjuncts: Vec<Expr>,
+}
+
 impl Planner {
     pub(super) fn table(&mut self, source: TableSource, conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
         let conjuncts = self.lift_constants(conjuncts)?;
@@ -53,24 +60,21 @@ impl Planner {
         apart.extend(later);
         let needed = Want::columns(want.columns.clone()).and_exprs(&apart).columns;
         let limit = if apart.is_empty() { want.limit.clone() } else { None };
-        let built = self.scan(source, path, own, &needed, limit, want, &[])?;
+        let built = self.scan(TableAccess { source, path, conjuncts: own }, &needed, limit, want, &[])?;
         let built = self.filter(built, apart)?;
         self.filter(built, once)
     }
 
-    /// A scan by `path` that yields the `needed` columns and those of its own filter; expressions of spans read the row `known` (of a lookup join), or nothing.
-    #[allow(clippy::too_many_arguments, reason = "one call site per kind of scan, each with all of these at hand")]
+    /// A scan that yields the `needed` columns and those of its own filter; expressions of spans read the row `known` (of a lookup join), or nothing.
     pub(super) fn scan(
         &mut self,
-        source: TableSource,
-        path: Path,
-        conjuncts: Vec<Expr>,
+        access: TableAccess,
         needed: &BTreeSet<ColId>,
         limit: Option<Expr>,
         want: &Want,
         known: &[ColId],
     ) -> Result<Built> {
-        let TableSource { table, columns, alias, lock } = source;
+        let TableAccess { source: TableSource { table, columns, alias, lock }, path, conjuncts } = access;
         let is_secondary = path.index != table.primary.id;
         // SKIP LOCKED depends on no index entry: the row that it locks may be newer than the entry that led there.
         let may_differ = is_secondary && lock.is_some_and(|lock| lock.wait == LockWait::SkipLocked);

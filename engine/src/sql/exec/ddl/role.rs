@@ -17,7 +17,6 @@ use crate::sql::plan::needs::denied_owner;
 use crate::sql::types::{Type, Value};
 use std::sync::Arc;
 
-/// 42501
 fn denied<T>(message: impl Into<std::borrow::Cow<'static, str>>) -> Result<T> {
     Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message))
 }

@@ -1,0 +1,80 @@
+//! The locks that requests ask for, and that commits rely on.
+
+use crate::Attempt;
+use crate::lock::Grant;
+use bincode::{Decode, Encode};
+use std::cmp::Ordering;
+
+/// Volatile lock wanted on what is read; the stronger is the greater.
+///
+/// ```text
+///                   KeyShare  Share  NoKeyUpdate  Update       x: one transaction waits for the other
+///   KeyShare                                        x
+///   Share                              x            x
+///   NoKeyUpdate                x       x            x
+///   Update             x       x       x            x
+/// ```
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum LockMode {
+    /// `FOR SHARE`.
+    Share,
+    /// `FOR UPDATE`, and rows about to be deleted or to change a key.
+    Update,
+    /// `FOR KEY SHARE`. Known since [`Feature::LockGrants`](quorate_storage::Feature::LockGrants).
+    KeyShare,
+    /// `FOR NO KEY UPDATE`, and rows about to change otherwise. Known since then too.
+    NoKeyUpdate,
+}
+
+impl LockMode {
+    fn strength(self) -> u8 {
+        match self {
+            LockMode::KeyShare => 0,
+            LockMode::Share => 1,
+            LockMode::NoKeyUpdate => 2,
+            LockMode::Update => 3,
+        }
+    }
+
+    /// Whether two transactions cannot hold these on one key at the same time.
+    pub fn conflicts(self, other: LockMode) -> bool {
+        self.strength() + other.strength() > 2
+    }
+
+    /// The weakest mode that covers this one and that every release knows.
+    pub(crate) fn known_to_all(self) -> LockMode {
+        if self > LockMode::Share { LockMode::Update } else { LockMode::Share }
+    }
+}
+
+impl PartialOrd for LockMode {
+    fn partial_cmp(&self, other: &LockMode) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Ord for LockMode {
+    fn cmp(&self, other: &LockMode) -> Ordering {
+        self.strength().cmp(&other.strength())
+    }
+}
+
+/// The volatile locks of an attempt in one range, as they were granted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Holding {
+    /// Whose they are: the attempt that asked for them, which need not be the one that commits.
+    pub owner: Attempt,
+    /// What the range called them.
+    pub grant: Grant,
+}
+
+/// What to do when a lock is held.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub enum LockWait {
+    #[default]
+    Wait,
+    /// Answer [`super::Reply::LockNotAvailable`].
+    NoWait,
+    /// Leave the row out.
+    SkipLocked,
+}
