@@ -173,9 +173,9 @@ pub fn set_history_key(out: &mut Vec<u8>, key: &[u8], id: u64) {
 }
 
 fn escape_into(out: &mut Vec<u8>, key: &[u8]) {
-    for &byte in key {
-        out.push(byte);
-        if byte == 0 {
+    for part in key.split_inclusive(|byte| *byte == 0) {
+        out.extend_from_slice(part);
+        if part.ends_with(&[0]) {
             out.push(0xff);
         }
     }

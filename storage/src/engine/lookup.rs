@@ -3,6 +3,7 @@
 use super::{EngineView, Pair, Pairs};
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
+use std::cmp::Ordering;
 
 /// Steps of a scan that cost about as much as one lookup.
 const LOOKUP_STEPS: usize = 8;
@@ -50,7 +51,12 @@ impl<'a> SortedLookup<'a> {
         if self.credit > MOST_CREDIT {
             (self.credit, self.penalty) = (MOST_CREDIT, 0);
         }
-        while next.as_ref().is_some_and(|(stored, _)| **stored < *key) {
+        while let Some((stored, value)) = next {
+            match (**stored).cmp(key) {
+                Ordering::Equal => return Ok(Some(std::mem::take(value))),
+                Ordering::Greater => break,
+                Ordering::Less => {}
+            }
             if self.credit == 0 {
                 (self.scan, self.singles, self.penalty) = (None, self.penalty, 2 * self.penalty + 4);
                 return self.get(key);
@@ -58,6 +64,6 @@ impl<'a> SortedLookup<'a> {
             self.credit -= 1;
             *next = pairs.next().transpose()?;
         }
-        Ok(next.as_mut().filter(|(stored, _)| **stored == *key).map(|(_, value)| std::mem::take(value)))
+        Ok(None)
     }
 }

@@ -20,6 +20,8 @@ use bincode::{Decode, Encode};
 const DELETED: &[u8] = &[0];
 /// Bytes that one entry moves to History, unless one version is larger. It decides what an entry does, so it is part of the format.
 const MOST_MOVED: usize = 16 << 20;
+/// Room that is made at once for a key with its version.
+const TYPICAL_BYTES: usize = 128;
 
 /// New versions of many keys.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -36,7 +38,8 @@ impl NewVersions {
     pub(crate) fn writes(&self, engine: &dyn Engine) -> Result<Result<Vec<(Keyspace, Block)>, usize>, Error> {
         let view = engine.view();
         let mut stored = SortedLookup::new(view.as_ref(), Keyspace::Data, self.rows.span());
-        let (mut data, mut history, mut history_key) = (BlockBuilder::default(), BlockBuilder::default(), Vec::new());
+        let builder = || BlockBuilder::with_capacity(self.rows.count(), self.rows.count() * TYPICAL_BYTES);
+        let (mut data, mut history, mut history_key) = (builder(), builder(), Vec::new());
         for (place, (key, row)) in self.rows.pairs().enumerate() {
             if history.size() > MOST_MOVED {
                 return Ok(Err(self.rows.count()));

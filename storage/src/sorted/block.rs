@@ -154,6 +154,11 @@ pub struct BlockBuilder {
 }
 
 impl BlockBuilder {
+    /// One with room for so many pairs, and bytes of their keys and values.
+    pub fn with_capacity(pairs: usize, bytes: usize) -> BlockBuilder {
+        BlockBuilder { fields: Vec::with_capacity(bytes), ends: Vec::with_capacity(2 * pairs) }
+    }
+
     /// Adds a pair with a greater key than the one before. The value comes in pieces.
     #[inline]
     pub fn push(&mut self, key: &[u8], value: &[&[u8]]) {

@@ -53,6 +53,7 @@ pub fn is_version(stored: &[u8]) -> bool {
 }
 
 /// Reads a Data value; the version's value shares its bytes.
+#[inline]
 pub fn decode_newest(stored: &Bytes) -> Result<Version, Error> {
     Ok(Version { id: newest_id(stored)?, value: decode_kind(stored, ID_LEN)? })
 }

@@ -10,8 +10,9 @@
 
 use super::super::keys::ScanLayout;
 use super::super::{Context, Row, pushdown};
-use super::scan::read_entries;
+use super::scan::{lock_rows, locks_rows};
 use crate::error::Result;
+use crate::interrupt;
 use crate::sql::plan::Scan;
 use crate::sql::plan::fragment::Grouping;
 use quorate_storage::Span;
@@ -91,8 +92,8 @@ impl Evaluation {
             Reduced::Piece { output, pairs } => {
                 context.env.facts.job.read(pairs as usize);
                 return Ok(Some(match grouping.filter(|_| *aggregates) {
-                    Some(grouping) => Batch::Groups(pushdown::groups(output, grouping)?),
-                    None => Batch::Rows(read_entries(scan, layout, pushdown::pairs(output)?, context).await?),
+                    Some(grouping) => Batch::Groups(pushdown::groups(&output, grouping)?),
+                    None => Batch::Rows(passed_rows(scan, layout, &output, context).await?),
                 }));
             }
             Reduced::Declined(rest) => {
@@ -103,4 +104,19 @@ impl Evaluation {
         }
         Ok(None)
     }
+}
+
+/// The rows that have passed the filter at a leaseholder. It is applied again only to those that are read anew under a lock.
+async fn passed_rows(scan: &Scan, layout: &ScanLayout, output: &[u8], context: &mut Context<'_>) -> Result<Vec<Row>> {
+    let pairs = pushdown::pairs(output)?;
+    if locks_rows(scan, context) {
+        let keys: Vec<_> = pairs.iter().map(|(key, _)| key.to_vec()).collect();
+        return lock_rows(scan, layout, &keys, context).await;
+    }
+    interrupt::turn(pairs.len()).await?;
+    let decode = |(key, value)| match &layout.covering {
+        Some(parts) => layout.decode_entry(parts, key, value),
+        None => layout.decode_row(value),
+    };
+    pairs.into_iter().map(decode).collect()
 }

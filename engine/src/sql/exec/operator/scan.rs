@@ -284,7 +284,7 @@ fn kept_columns(scan: &Scan, mode: LockMode) -> Columns {
 }
 
 /// Whether the next rows are locked: a lock that only prepares a write is up to the transaction.
-fn locks_rows(scan: &Scan, context: &Context<'_>) -> bool {
+pub(super) fn locks_rows(scan: &Scan, context: &Context<'_>) -> bool {
     scan.lock.is_some_and(|lock| lock.must_hold || context.txn.locks_to_write())
 }
 
@@ -368,7 +368,12 @@ async fn passing_keys(
 }
 
 /// Locks rows; returns those that still pass the filter.
-async fn lock_rows(scan: &Scan, layout: &ScanLayout, keys: &[Vec<u8>], context: &mut Context<'_>) -> Result<Vec<Row>> {
+pub(super) async fn lock_rows(
+    scan: &Scan,
+    layout: &ScanLayout,
+    keys: &[Vec<u8>],
+    context: &mut Context<'_>,
+) -> Result<Vec<Row>> {
     let values = context.txn.get_many_columns(keys, lock_request(scan.lock), &layout.used).await?;
     let mut rows = Vec::with_capacity(keys.len());
     for (key, value) in keys.iter().zip(values) {

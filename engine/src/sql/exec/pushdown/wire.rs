@@ -55,7 +55,7 @@ pub fn program(scan: &Scan, layout: &ScanLayout, grouping: Option<Grouping<'_>>,
 }
 
 /// The pairs in the output of a filter.
-pub fn pairs(mut output: Bytes) -> Result<Vec<(Bytes, Bytes)>> {
+pub fn pairs(mut output: &[u8]) -> Result<Vec<(&[u8], &[u8])>> {
     let mut pairs = Vec::new();
     while !output.is_empty() {
         pairs.push((take_item(&mut output)?, take_item(&mut output)?));
@@ -64,10 +64,10 @@ pub fn pairs(mut output: Bytes) -> Result<Vec<(Bytes, Bytes)>> {
 }
 
 /// The groups in the output of `grouping`.
-pub fn groups(mut output: Bytes, (keys, calls): Grouping<'_>) -> Result<Vec<Row>> {
+pub fn groups(mut output: &[u8], (keys, calls): Grouping<'_>) -> Result<Vec<Row>> {
     let mut groups = Vec::new();
     while !output.is_empty() {
-        let group = decode_values(&take_item(&mut output)?);
+        let group = decode_values(take_item(&mut output)?);
         groups.push(group.filter(|group| group.len() == keys.len() + 2 * calls.len()).ok_or_else(unreadable)?);
     }
     Ok(groups)
@@ -91,11 +91,8 @@ pub(super) fn put_item(item: &[u8], output: &mut Vec<u8>) {
     output.extend_from_slice(item);
 }
 
-fn take_item(output: &mut Bytes) -> Result<Bytes> {
-    match output.try_get_u32_le() {
-        Ok(length) if length as usize <= output.len() => Ok(output.split_to(length as usize)),
-        _ => Err(unreadable()),
-    }
+fn take_item<'a>(output: &mut &'a [u8]) -> Result<&'a [u8]> {
+    output.try_get_u32_le().ok().and_then(|length| output.split_off(..length as usize)).ok_or_else(unreadable)
 }
 
 fn unreadable() -> Error {
