@@ -46,7 +46,7 @@ example from-package "$outside/quorate/README.md" $'quorate = "*"\n[patch.crates
 
 for program in "${programs[@]}"; do
   cd "$(mktemp -d "$outside/program.XXXX")"
-  cp -r "$program/src" .
+  cp -r --no-preserve=mode "$program/src" .
   { sed 's/^quorate = .*/quorate = "*"/' "$program/Cargo.toml" && echo "[patch.crates-io]$patches"; } >Cargo.toml
   cargo run --quiet
 done
