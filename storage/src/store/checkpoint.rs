@@ -26,6 +26,9 @@ const QUIET: (u64, u64) = (16 << 10, 30);
 const WORTH_TIDYING: u64 = 4 << 20;
 /// Checkpoints that tidy a store: they note the memtable, flush it, truncate the log, and remove its files.
 const TIDYING: u8 = 4;
+/// Ticks after a start or a tidying at which the store is tidied once more. The recovery of a large commit comes seconds later, and
+/// frees much with a few small entries.
+const AFTERMATH: u64 = 600;
 
 /// When checkpoints are due.
 #[derive(Default)]
@@ -37,11 +40,18 @@ pub(super) struct Schedule {
     at_check: u64,
     at_tidying: u64,
     tidying_left: u8,
+    /// The tick from which on another tidying is due, however little was logged.
+    again_at: Option<u64>,
     is_wanted: bool,
     is_running: bool,
 }
 
 impl Schedule {
+    /// For a store that is opened with so many bytes of state.
+    pub(super) fn new(state: u64) -> Schedule {
+        Schedule { again_at: (state >= WORTH_TIDYING).then_some(AFTERMATH), ..Schedule::default() }
+    }
+
     pub(super) fn tick(&mut self, ticks: u64) {
         if !ticks.is_multiple_of(QUIET.1) || self.logged - std::mem::replace(&mut self.at_check, self.logged) >= QUIET.0
         {
@@ -49,6 +59,9 @@ impl Schedule {
         }
         if self.logged - self.at_tidying >= WORTH_TIDYING {
             (self.at_tidying, self.tidying_left) = (self.logged, TIDYING);
+            self.again_at = Some(ticks + AFTERMATH);
+        } else if self.again_at.take_if(|at| ticks >= *at).is_some() {
+            self.tidying_left = TIDYING;
         }
         if self.tidying_left > 0 && !self.is_running {
             self.tidying_left -= 1;
@@ -123,18 +136,27 @@ fn truncate_at(peer: &Peer, durable: u64, keep: u64, budget: u64) -> Option<Posi
 mod tests {
     use super::*;
 
-    #[test]
-    fn only_a_store_that_falls_quiet_after_large_writes_is_tidied() {
-        let mut schedule = Schedule::default();
-        let mut checkpoints = |bytes_per_tick| {
+    /// The checkpoints in each period, given the bytes that it logs for each tick.
+    fn checkpoints<const N: usize>(mut schedule: Schedule, periods: [u64; N]) -> [u8; N] {
+        let mut ticks = 1..;
+        periods.map(|bytes_per_tick| {
             let begins = |tick: &u64| {
                 schedule.logged += bytes_per_tick;
                 schedule.is_running = false;
                 schedule.tick(*tick);
                 schedule.begin(64 << 20)
             };
-            (1..=600).filter(begins).count()
-        };
-        assert_eq!([100, 0, 200 << 10, 100, 0].map(&mut checkpoints), [0, 0, 1, TIDYING.into(), 0]);
+            ticks.by_ref().take(500).filter(begins).count() as u8
+        })
+    }
+
+    #[test]
+    fn a_store_that_falls_quiet_after_large_writes_is_tidied_twice() {
+        assert_eq!(checkpoints(Schedule::new(0), [100, 0, 200 << 10, 100, 0, 0]), [0, 0, 1, TIDYING, TIDYING, 0]);
+    }
+
+    #[test]
+    fn a_large_store_is_tidied_once_after_its_start() {
+        assert_eq!(checkpoints(Schedule::new(80 << 20), [100, 0, 0]), [0, TIDYING, 0]);
     }
 }

@@ -81,6 +81,7 @@ impl Store {
         views: Arc<Views>,
         results: Arc<Results>,
     ) -> Store {
+        let checkpoints = Schedule::new(engine.size());
         Store {
             node,
             engine,
@@ -104,7 +105,7 @@ impl Store {
             stopped: false,
             serial: 0,
             ticks: 0,
-            checkpoints: Schedule::default(),
+            checkpoints,
             granted: 0,
             restored: 0,
         }
