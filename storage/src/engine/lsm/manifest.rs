@@ -12,6 +12,7 @@
 
 use super::files::Files;
 use super::inventory::{Edit, Inventory};
+use crate::directory::sync_dir;
 use crate::{Error, codec};
 use std::fs::{File, OpenOptions};
 use std::path::{Path, PathBuf};
@@ -65,7 +66,11 @@ impl Manifest {
             inventory.apply(&codec::decode(edit)?)?;
             rest = next;
         }
-        let file = if rest.is_empty() { Some(open_end(path)?) } else { None };
+        // A killed process may have left its last edit unsynced. Tables and log entries are removed on the strength of it.
+        let file = open_end(path)?;
+        file.sync_data().map_err(|error| Error::io(format!("syncing {}", path.display()), error))?;
+        sync_dir(path.parent().unwrap_or(path))?;
+        let file = rest.is_empty().then_some(file);
         let used = (bytes.len() - rest.len()) as u64;
         let path = path.to_path_buf();
         Ok((Manifest { path, files, file, bytes: used, limit: LONG.max(2 * used) }, inventory))
