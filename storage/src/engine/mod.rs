@@ -161,6 +161,11 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
         sample::by_scan(self.scan(keyspace, span))
     }
 
+    /// Whether much disk space waits for the next flush, which two calls of [`Engine::settled`] bring about.
+    fn has_garbage(&self) -> bool {
+        false
+    }
+
     /// Approximate bytes held on disk or in memory, for status displays.
     fn size(&self) -> u64;
 }

@@ -6,8 +6,8 @@
 //! ```
 //! The entry at the new beginning stays in the log: it tells its term after a restart.
 //!
-//! Checkpoints follow the bytes that are logged. A store that falls quiet after large writes makes a few more: otherwise their log
-//! files would stay, and so would the rows that deletions in the memtable hide.
+//! Checkpoints follow the bytes that are logged. A quiet store makes a few more after large writes, whose log files would stay otherwise,
+//! and while the engine has garbage: the end of a large commit frees much with a few small entries.
 //!
 //! Invariant: the log is never truncated beyond what the engine holds durably.
 
@@ -26,9 +26,6 @@ const QUIET: (u64, u64) = (16 << 10, 30);
 const WORTH_TIDYING: u64 = 4 << 20;
 /// Checkpoints that tidy a store: they note the memtable, flush it, truncate the log, and remove its files.
 const TIDYING: u8 = 4;
-/// Ticks after a start or a tidying at which the store is tidied once more. The recovery of a large commit comes seconds later, and
-/// frees much with a few small entries.
-const AFTERMATH: u64 = 600;
 
 /// When checkpoints are due.
 #[derive(Default)]
@@ -40,8 +37,6 @@ pub(super) struct Schedule {
     at_check: u64,
     at_tidying: u64,
     tidying_left: u8,
-    /// The tick from which on another tidying is due, however little was logged.
-    again_at: Option<u64>,
     is_wanted: bool,
     is_running: bool,
 }
@@ -49,19 +44,16 @@ pub(super) struct Schedule {
 impl Schedule {
     /// For a store that is opened with so many bytes of state.
     pub(super) fn new(state: u64) -> Schedule {
-        Schedule { again_at: (state >= WORTH_TIDYING).then_some(AFTERMATH), ..Schedule::default() }
+        Schedule { tidying_left: if state >= WORTH_TIDYING { TIDYING } else { 0 }, ..Schedule::default() }
     }
 
-    pub(super) fn tick(&mut self, ticks: u64) {
+    pub(super) fn tick(&mut self, ticks: u64, has_garbage: impl FnOnce() -> bool) {
         if !ticks.is_multiple_of(QUIET.1) || self.logged - std::mem::replace(&mut self.at_check, self.logged) >= QUIET.0
         {
             return;
         }
-        if self.logged - self.at_tidying >= WORTH_TIDYING {
+        if self.logged - self.at_tidying >= WORTH_TIDYING || self.tidying_left == 0 && has_garbage() {
             (self.at_tidying, self.tidying_left) = (self.logged, TIDYING);
-            self.again_at = Some(ticks + AFTERMATH);
-        } else if self.again_at.take_if(|at| ticks >= *at).is_some() {
-            self.tidying_left = TIDYING;
         }
         if self.tidying_left > 0 && !self.is_running {
             self.tidying_left -= 1;
@@ -136,6 +128,9 @@ fn truncate_at(peer: &Peer, durable: u64, keep: u64, budget: u64) -> Option<Posi
 mod tests {
     use super::*;
 
+    /// A tick of the sixth period.
+    const GARBAGE_AT: u64 = 2700;
+
     /// The checkpoints in each period, given the bytes that it logs for each tick.
     fn checkpoints<const N: usize>(mut schedule: Schedule, periods: [u64; N]) -> [u8; N] {
         let mut ticks = 1..;
@@ -143,7 +138,7 @@ mod tests {
             let begins = |tick: &u64| {
                 schedule.logged += bytes_per_tick;
                 schedule.is_running = false;
-                schedule.tick(*tick);
+                schedule.tick(*tick, || *tick == GARBAGE_AT);
                 schedule.begin(64 << 20)
             };
             ticks.by_ref().take(500).filter(begins).count() as u8
@@ -151,12 +146,12 @@ mod tests {
     }
 
     #[test]
-    fn a_store_that_falls_quiet_after_large_writes_is_tidied_twice() {
-        assert_eq!(checkpoints(Schedule::new(0), [100, 0, 200 << 10, 100, 0, 0]), [0, 0, 1, TIDYING, TIDYING, 0]);
+    fn a_quiet_store_is_tidied_after_large_writes_and_for_garbage() {
+        assert_eq!(checkpoints(Schedule::new(0), [100, 0, 200 << 10, 100, 0, 0]), [0, 0, 1, TIDYING, 0, TIDYING]);
     }
 
     #[test]
     fn a_large_store_is_tidied_once_after_its_start() {
-        assert_eq!(checkpoints(Schedule::new(80 << 20), [100, 0, 0]), [0, TIDYING, 0]);
+        assert_eq!(checkpoints(Schedule::new(80 << 20), [100, 0, 0]), [TIDYING, 0, 0]);
     }
 }

@@ -213,7 +213,7 @@ impl Store {
 
     fn on_tick(&mut self) {
         self.ticks += 1;
-        self.checkpoints.tick(self.ticks);
+        self.checkpoints.tick(self.ticks, || self.engine.has_garbage());
         self.catch_up();
         let (ticks, budget) = (self.ticks, self.settings.follower_budget);
         for (range, peer) in &mut self.peers {

@@ -52,11 +52,16 @@ fn bytes<'a>(tables: impl IntoIterator<Item = &'a Placed>) -> u64 {
 
 /// Bytes that merging a level downwards is expected to free: deletions are small, and would wait long by their size.
 fn freed(levels: &Levels, level: usize) -> u64 {
+    let deletions: u64 = levels[level].iter().map(|placed| placed.table.deletions()).sum();
+    hidden(levels, deletions).max(deletions * FREED)
+}
+
+/// Bytes of a keyspace's tables that so many deletions are expected to hide. A reservation of a large commit is one value of hundreds
+/// of kilobytes.
+pub(super) fn hidden(levels: &Levels, deletions: u64) -> u64 {
     let all = || levels.iter().flatten();
     let mean = bytes(all()).checked_div(all().map(|placed| placed.table.values()).sum()).unwrap_or(0);
-    let deletions: u64 = levels[level].iter().map(|placed| placed.table.deletions()).sum();
-    // A reservation of a large commit is one value of hundreds of kilobytes.
-    deletions.saturating_mul(mean).min(bytes(all())).max(deletions * FREED)
+    deletions.saturating_mul(mean).min(bytes(all()))
 }
 
 /// The level that needs a merge most, with the percentage of its target.

@@ -133,6 +133,8 @@ pub(super) struct Memtable {
     pub(super) samples: WriteSamples,
     /// Bytes of all writes that came, also of those that were overwritten: the Raft log replays them after a crash.
     written: AtomicU64,
+    /// Deletions that came and were not forgotten.
+    deletions: [AtomicU64; Keyspace::ALL.len()],
     /// The oldest and the newest batch.
     oldest: AtomicU64,
     newest: AtomicU64,
@@ -147,12 +149,16 @@ impl Default for Memtable {
 impl Memtable {
     /// An empty one, which is to take about so many bytes of writes.
     pub(super) fn new(bytes: u64) -> Memtable {
-        let (maps, blocks, samples, written, oldest, newest) = Default::default();
-        Memtable { maps, blocks, filter: Filter::new(bytes), samples, written, oldest, newest }
+        let (maps, blocks, samples, written, deletions, oldest, newest) = Default::default();
+        Memtable { maps, blocks, filter: Filter::new(bytes), samples, written, deletions, oldest, newest }
     }
 
     pub(super) fn written(&self) -> u64 {
         self.written.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn deletions(&self, keyspace: Keyspace) -> u64 {
+        self.deletions[keyspace as usize].load(Ordering::Relaxed)
     }
 
     /// The newest batch in it; 0 if there is none.
@@ -179,6 +185,8 @@ impl Memtable {
         let hash = table::hash(key);
         if let Some(value) = &value {
             self.samples.offer(keyspace, key, hash, value);
+        } else {
+            self.deletions[keyspace as usize].fetch_add(1, Ordering::Relaxed);
         }
         // Readers look for it only after the batch was published.
         self.filter.add(keyspace, hash);
@@ -208,6 +216,7 @@ impl Memtable {
             let newest = entry.value().lock().kept.last().map(|newest| (newest.batch, newest.value.is_none()));
             if newest == Some((batch, true)) && self.blocks[keyspace as usize].get(key, batch).is_none() {
                 entry.remove();
+                self.deletions[keyspace as usize].fetch_sub(1, Ordering::Relaxed);
             }
         }
     }

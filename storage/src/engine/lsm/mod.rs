@@ -282,7 +282,7 @@ impl Layers {
 impl Book {
     fn open(path: &Path, tables: &Arc<Tables>, files: Arc<dyn Files>) -> Result<Book, Error> {
         if !path.exists() {
-            if tables.are_there() {
+            if tables.has_unused() {
                 return Err(Error::Damaged(format!("{} is missing", path.display())));
             }
             let manifest = Manifest::create(path, files)?;
@@ -373,6 +373,12 @@ impl Engine for LsmEngine {
 
     fn sample(&self, keyspace: Keyspace, span: &Span) -> Result<Vec<Sample>, Error> {
         self.sample_span(keyspace, span)
+    }
+
+    fn has_garbage(&self) -> bool {
+        let layers = self.layers();
+        let hidden = |keyspace| choose::hidden(layers.tables.levels(keyspace), layers.active.deletions(keyspace));
+        self.tables.has_unused() || Keyspace::ALL.into_iter().map(hidden).sum::<u64>() >= self.sizes.small
     }
 
     fn size(&self) -> u64 {

@@ -5,7 +5,7 @@
 //! filter in one piece would be read as a whole for each lookup once the cache has no place for it.
 //!
 //! A table that no edit names, or no longer names, goes when its last reader has let go of it. Its file is removed by the
-//! next flush or compaction, never by a reader.
+//! next flush, compaction or idle checkpoint, never by a reader.
 
 use super::files::Files;
 use super::inventory::TableRecord;
@@ -77,8 +77,8 @@ impl Tables {
         })
     }
 
-    /// Whether there is any table file.
-    pub(super) fn are_there(&self) -> bool {
+    /// Whether there are files of tables that are not open.
+    pub(super) fn has_unused(&self) -> bool {
         !self.unused.lock().is_empty()
     }
 

@@ -171,6 +171,9 @@ impl LsmEngine {
             if !self.pace.has(Duty::Flush) {
                 self.flush()?;
             }
+        } else if layers.sealed.is_none() && layers.active.oldest() == 0 {
+            // No flush is coming that would remove them.
+            self.tables.remove_unused().map_err(|error| self.fail(error))?;
         }
         Ok(())
     }

@@ -176,14 +176,22 @@ fn spans_come_and_go_beside_a_writer_and_merges() {
 fn a_few_deletions_of_large_values_bring_their_space_back() {
     let dir = tempfile::tempdir().unwrap();
     let mut engine = open(&dir.path().join("state")).unwrap();
-    engine.sizes.level = 256 << 10;
+    (engine.sizes.level, engine.sizes.small) = (256 << 10, 256 << 10);
     let mut random = 1;
     let mut noise = || (0..8192).flat_map(|_| super::dying::next(&mut random).to_le_bytes()).collect::<Vec<u8>>();
     engine.write((0..10).map(|key| put(Keyspace::Lock, key, &noise())).collect()).unwrap();
     engine.persist().unwrap();
+    let reader = engine.view();
+    assert!(!engine.has_garbage());
     engine.discard(Keyspace::Lock, &all()).unwrap();
-    engine.persist().unwrap();
+    assert!(engine.has_garbage());
+    (0..2).for_each(|_| drop(engine.settled().unwrap()));
     assert!(engine.size() > 600 << 10);
     while engine.compact().unwrap() {}
+    assert!(!engine.has_garbage());
+    drop(reader);
+    assert!(engine.has_garbage(), "the file that the reader has kept");
+    engine.settled().unwrap();
+    assert_eq!(std::fs::read_dir(dir.path().join("state")).unwrap().count(), 2, "the lock and the manifest");
     assert_eq!(engine.size(), 0);
 }
