@@ -3,6 +3,7 @@
 //! Where a file has grown or was only reserved, an fsync has to write the file system's journal too, to hide the former
 //! contents of these blocks; and all syncs on that file system queue for its journal. So zeros go ahead of the entries, as
 //! in PostgreSQL (`wal_init_zero`), two mebibytes at a time. A recycled file was written before and needs none.
+//! Nor do large batches: writing their bytes twice costs more than the journal.
 
 use raft_engine::env::{DefaultFileSystem, FileSystem, Permission, WriteExt};
 use std::io::{Result, Seek, SeekFrom, Write};
@@ -11,40 +12,52 @@ use std::sync::Arc;
 
 type Plain = DefaultFileSystem;
 
+/// Mean size of recent batches from which on their space is only reserved, and how many count as recent.
+const LARGE_BYTES: usize = 128 << 10;
+const RECENT: usize = 4;
+
 /// The file system as raft-engine finds it, but for reserving.
 #[derive(Debug)]
 pub(super) struct Zeroed;
 
 /// Writes one log file.
-pub(super) struct Writer(<Plain as FileSystem>::Writer);
+pub(super) struct Writer {
+    file: <Plain as FileSystem>::Writer,
+    /// Moving average of the bytes of a write.
+    mean: usize,
+}
 
 impl Write for Writer {
     fn write(&mut self, bytes: &[u8]) -> Result<usize> {
-        self.0.write(bytes)
+        self.mean = (self.mean * (RECENT - 1) + bytes.len()) / RECENT;
+        self.file.write(bytes)
     }
 
     fn flush(&mut self) -> Result<()> {
-        self.0.flush()
+        self.file.flush()
     }
 }
 
 impl Seek for Writer {
     fn seek(&mut self, to: SeekFrom) -> Result<u64> {
-        self.0.seek(to)
+        self.file.seek(to)
     }
 }
 
 impl WriteExt for Writer {
     fn truncate(&mut self, offset: usize) -> Result<()> {
-        self.0.truncate(offset)
+        self.file.truncate(offset)
     }
 
     /// Where this fails, raft-engine goes on and lets the file grow.
     fn allocate(&mut self, offset: usize, size: usize) -> Result<()> {
-        let position = self.0.stream_position()?;
-        self.0.seek(SeekFrom::Start(offset as u64))?;
-        let written = self.0.write_all(&vec![0; size]);
-        self.0.seek(SeekFrom::Start(position))?;
+        if self.mean >= LARGE_BYTES {
+            return self.file.allocate(offset, size);
+        }
+        let position = self.file.stream_position()?;
+        self.file.seek(SeekFrom::Start(offset as u64))?;
+        let written = self.file.write_all(&vec![0; size]);
+        self.file.seek(SeekFrom::Start(position))?;
         written
     }
 }
@@ -75,6 +88,6 @@ impl FileSystem for Zeroed {
     }
 
     fn new_writer(&self, handle: Arc<Self::Handle>) -> Result<Self::Writer> {
-        DefaultFileSystem.new_writer(handle).map(Writer)
+        DefaultFileSystem.new_writer(handle).map(|file| Writer { file, mean: 0 })
     }
 }
