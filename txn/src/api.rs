@@ -457,7 +457,7 @@ pub enum ReadResult {
     Pairs {
         /// Keys and values, in scan order.
         pairs: Vec<(Blob, Blob)>,
-        /// Where to go on if the scan was cut short (limit of the reply's size, or end of the range): the next span.
+        /// Where to go on if the scan was cut short by a limit of size or work, perhaps before its first pair: the next span.
         resume: Option<Span>,
     },
 }

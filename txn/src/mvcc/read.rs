@@ -4,13 +4,19 @@ use super::unresolved::Unresolved;
 use super::version::{self, Version};
 use crate::TxnId;
 use bytes::Bytes;
+use either::Either;
 use quorate_storage::engine::{EngineView, Pair, Pairs};
 use quorate_storage::{Engine, Error, Keyspace, Span, keys};
+use std::cell::Cell;
 use std::cmp::Ordering;
 use std::iter::Peekable;
 
 /// What a look at a key costs besides its own bytes, counted in bytes.
 const LOOK_BYTES: usize = 256;
+/// What a search in History costs, likewise.
+const SEARCH_BYTES: usize = 1024;
+/// Stands for an aborted insert in a walk, which must be able to stop there.
+const ABSENT: Version = Version { id: TxnId(0), value: None };
 
 /// The versions of an engine, those included that intents stand for.
 #[derive(Clone, Copy, Debug)]
@@ -32,7 +38,8 @@ struct Top {
 pub struct Limits {
     /// After so many pairs.
     pub pairs: usize,
-    /// After the pair that reaches so many bytes of keys and values.
+    /// After the key that reaches so many bytes of keys and values. Versions that are too new or aborted count too, so a scan may stop
+    /// before it has found a pair.
     pub bytes: usize,
 }
 
@@ -58,7 +65,7 @@ pub struct Tombstones {
     pub keys: usize,
     /// The greatest ID of them.
     pub greatest: TxnId,
-    /// The first other key, or none up to the end of the scan.
+    /// The first other key, or the one at which the scan stopped; none up to the end of the span.
     pub next: Option<Bytes>,
 }
 
@@ -93,23 +100,30 @@ impl<'a> Versions<'a> {
     /// The pairs of `span` as of `at`, ascending or descending.
     pub fn scan_at(&self, span: &Span, at: TxnId, reverse: bool, limits: Limits) -> Result<Scanned, Error> {
         let mut scanned = Scanned::default();
-        let mut bytes = 0;
-        for top in self.tops(span, reverse) {
+        let (mut bytes, aborted) = (0, Cell::new(0));
+        for top in self.tops(span, reverse, &aborted) {
             let (key, top) = top?;
             let newest = top.newest.id;
             scanned.greatest = scanned.greatest.max(newest);
+            bytes += aborted.take() + if newest > at { passing_cost(&top.newest) } else { 0 };
             let visible = self.as_of(&key, top, at)?.and_then(|version| version.value);
             let tombstones = &mut scanned.tombstones;
             if tombstones.next.is_none() {
                 if visible.is_none() && newest <= at {
-                    tombstones.keys += 1;
+                    tombstones.keys += usize::from(newest != ABSENT.id);
                     tombstones.greatest = tombstones.greatest.max(newest);
                 } else {
                     tombstones.next = Some(key.clone());
                 }
             }
             let Some(value) = visible else {
-                continue;
+                if bytes < limits.bytes {
+                    continue;
+                }
+                scanned.resume = rest(span, &key, reverse);
+                // The keys behind it are not known to be deleted.
+                tombstones.next.get_or_insert(key);
+                break;
             };
             bytes += key.len() + value.len();
             let full = scanned.pairs.len() + 1 >= limits.pairs || bytes >= limits.bytes;
@@ -142,12 +156,14 @@ impl<'a> Versions<'a> {
                 _ => Ok(Looked::Unchanged),
             };
         }
-        for top in self.tops(span, false) {
+        let aborted = Cell::new(0);
+        for top in self.tops(span, false, &aborted) {
             let (key, top) = top?;
             if *room == 0 {
                 return Ok(Looked::UpTo(key.to_vec()));
             }
-            *room = room.saturating_sub(LOOK_BYTES + key.len() + top.newest.value.as_ref().map_or(0, Bytes::len));
+            let bytes = key.len() + top.newest.value.as_ref().map_or(0, Bytes::len);
+            *room = room.saturating_sub(LOOK_BYTES + bytes + aborted.take());
             if self.changed(&key, &top, interval, same)? {
                 return Ok(Looked::Changed(key.to_vec()));
             }
@@ -183,22 +199,28 @@ impl<'a> Versions<'a> {
             None => None,
         };
         let stored = self.engine.get(Keyspace::Data, key)?;
-        let stored = stored.map(|stored| self.unless_aborted(key, &stored)).transpose()?;
+        let stored = stored.map(|stored| self.unless_aborted(key, stored, &Cell::default())).transpose()?;
         Ok(Top::of(intent, stored.flatten()))
     }
 
-    /// The version in a Data value, or the one before it if its attempt has aborted.
+    /// The version in a Data value, or the one before it if its attempt has aborted; the cost of that is added to `aborted`.
     #[inline]
-    fn unless_aborted(&self, key: &[u8], stored: &Bytes) -> Result<Option<Version>, Error> {
-        let version = version::decode_newest(stored)?;
+    fn unless_aborted(&self, key: &[u8], stored: Bytes, aborted: &Cell<usize>) -> Result<Option<Version>, Error> {
+        let version = version::into_newest(stored)?;
         if self.unresolved.is_some_and(|unresolved| unresolved.is_aborted(version.id)) {
+            aborted.set(aborted.get() + passing_cost(&version));
             return older(self.engine, key, TxnId(version.id.0 - 1));
         }
         Ok(Some(version))
     }
 
     /// The newest versions of a span, in the order asked for.
-    fn tops(&self, span: &Span, reverse: bool) -> Box<dyn Iterator<Item = Result<(Bytes, Top), Error>> + 'a> {
+    fn tops(
+        &self,
+        span: &Span,
+        reverse: bool,
+        aborted: &'a Cell<usize>,
+    ) -> impl Iterator<Item = Result<(Bytes, Top), Error>> + use<'a> {
         let unresolved = self.unresolved.and_then(|known| Some((known, known.span().intersect(span)?)));
         // Begun first, so that it shows no newer state than the other.
         let intents = unresolved.map(|(unresolved, span)| {
@@ -209,13 +231,14 @@ impl<'a> Versions<'a> {
             versions.filter_map(Result::transpose)
         });
         let versions = *self;
-        let stored = self.pairs(Keyspace::Data, span, reverse).filter_map(move |pair| {
-            pair.and_then(|(key, stored)| Ok(versions.unless_aborted(&key, &stored)?.map(|version| (key, version))))
-                .transpose()
+        let stored = self.pairs(Keyspace::Data, span, reverse).map(move |pair| {
+            let (key, stored) = pair?;
+            let version = versions.unless_aborted(&key, stored, aborted)?.unwrap_or(ABSENT);
+            Ok((key, version))
         });
         match intents {
-            None => Box::new(stored.map(|pair| pair.map(|(key, newest)| (key, Top { newest, below: None })))),
-            Some(intents) => Box::new(Merged { intents: intents.peekable(), stored: stored.peekable(), reverse }),
+            None => Either::Left(stored.map(|pair| pair.map(|(key, newest)| (key, Top { newest, below: None })))),
+            Some(intents) => Either::Right(Merged { intents: intents.peekable(), stored: stored.peekable(), reverse }),
         }
     }
 
@@ -277,6 +300,11 @@ where
             }
         }
     }
+}
+
+/// What it costs to look for the version before this one, counted in bytes.
+fn passing_cost(version: &Version) -> usize {
+    SEARCH_BYTES + version.value.as_ref().map_or(0, Bytes::len)
 }
 
 /// What Data holds of `key`.

@@ -48,12 +48,12 @@ fn state_at(writes: &Writes, at: TxnId) -> BTreeMap<u8, u8> {
     state
 }
 
-/// All pages of a scan of everything, two pairs each.
+/// All pages of a scan of everything: each has two pairs, or has passed two newer versions.
 fn pages(engine: &MemoryEngine, at: TxnId, reverse: bool) -> Vec<(u8, u8)> {
     let mut found = Vec::new();
     let mut rest = Some(Span::new([0], [0xff]));
     while let Some(span) = rest {
-        let scanned = versions(engine).scan_at(&span, at, reverse, Limits { pairs: 2, bytes: usize::MAX }).unwrap();
+        let scanned = versions(engine).scan_at(&span, at, reverse, Limits { pairs: 2, bytes: 2048 }).unwrap();
         found.extend(scanned.pairs.iter().map(|(key, value)| (key[0], value[0])));
         rest = scanned.resume;
     }
@@ -242,4 +242,22 @@ fn a_commit_moves_the_old_version_and_guards_it() {
     assert_eq!(newest(&engine, &[7]).unwrap(), Some(Version { id: TxnId(20), value: None }));
     assert_eq!(versions(&engine).read_at(&[7], TxnId(19)).unwrap().as_deref(), Some(&[1][..]));
     assert!(Batch::default().version(vec![7], TxnId(9), None, stored.as_ref()).is_err(), "IDs only grow");
+}
+
+#[test]
+fn a_walk_stops_among_rows_that_are_too_new_or_aborted() {
+    let (engine, mut batch) = (MemoryEngine::new(), Batch::default());
+    (0..100).for_each(|key| batch.version(vec![key], TxnId(50), Some(b""), None).unwrap());
+    apply(&engine, batch);
+    let (all, limits) = (Span::new([0], [100]), Limits { pairs: 1, bytes: 10 << 10 });
+    let aborted = Unresolved::with_aborted(None, vec![TxnId(50)]);
+    let aborted = Versions::new(&engine, aborted.as_ref());
+    for (versions, at) in [(versions(&engine), TxnId(40)), (aborted, TxnId(60))] {
+        for (reverse, rest) in [(false, Span::new([9, 0], [100])), (true, Span::new([0], [90]))] {
+            let Scanned { pairs, resume, tombstones, .. } = versions.scan_at(&all, at, reverse, limits).unwrap();
+            assert_eq!((pairs, resume), (Vec::new(), Some(rest)));
+            assert!(tombstones.next.is_some(), "the rest must not pass for vacant");
+        }
+    }
+    assert_eq!(aborted.changed_in(&all, (TxnId(40), TxnId(60)), &|_, _| false, &mut 1).unwrap(), Looked::UpTo(vec![1]));
 }

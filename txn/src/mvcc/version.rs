@@ -9,7 +9,7 @@
 //! replaces it ([`quorate_storage::Expect::Moves`]).
 
 use crate::TxnId;
-use bytes::Bytes;
+use bytes::{Buf, Bytes};
 use quorate_storage::sorted::BlockBuilder;
 use quorate_storage::{Error, keys};
 
@@ -55,7 +55,13 @@ pub fn is_version(stored: &[u8]) -> bool {
 /// Reads a Data value; the version's value shares its bytes.
 #[inline]
 pub fn decode_newest(stored: &Bytes) -> Result<Version, Error> {
-    Ok(Version { id: newest_id(stored)?, value: decode_kind(stored, ID_LEN)? })
+    into_newest(stored.clone())
+}
+
+/// The same without a second reference to the bytes.
+#[inline]
+pub(super) fn into_newest(stored: Bytes) -> Result<Version, Error> {
+    Ok(Version { id: newest_id(&stored)?, value: decode_kind(stored, ID_LEN)? })
 }
 
 /// The ID of a Data value.
@@ -66,7 +72,7 @@ pub fn newest_id(stored: &[u8]) -> Result<TxnId, Error> {
 
 /// The value of a History entry; `None`: a tombstone.
 pub fn decode_history(stored: &Bytes) -> Result<Option<Bytes>, Error> {
-    decode_kind(stored, 0)
+    decode_kind(stored.clone(), 0)
 }
 
 /// The key of an older version in [`quorate_storage::Keyspace::History`].
@@ -82,10 +88,14 @@ pub fn history_id(engine_key: &[u8]) -> Result<TxnId, Error> {
     Ok(TxnId(!u64::from_be_bytes(*id)))
 }
 
-fn decode_kind(stored: &Bytes, at: usize) -> Result<Option<Bytes>, Error> {
+#[inline]
+fn decode_kind(mut stored: Bytes, at: usize) -> Result<Option<Bytes>, Error> {
     match stored.get(at) {
         Some(&TOMBSTONE) if stored.len() == at + 1 => Ok(None),
-        Some(&VALUE) => Ok(Some(stored.slice(at + 1..))),
+        Some(&VALUE) => {
+            stored.advance(at + 1);
+            Ok(Some(stored))
+        }
         _ => Err(damaged("version")),
     }
 }

@@ -98,8 +98,6 @@ impl Participant {
                 if let (Some((_, rest)), [ReadResult::Pairs { resume, .. }]) = (&page, results.as_mut_slice()) {
                     let Span { start, end } = resume.take().unwrap_or_else(|| rest.clone());
                     *resume = Some(Span { start: start.min(rest.start.clone()), end: end.max(rest.end.clone()) });
-                    // A gateway on this node asks for page after page, and must be able to stop.
-                    tokio::task::coop::consume_budget().await;
                 }
                 return Ok((Reply::Rows { results, newest, drawn, speculated: None }, locker.grant));
             }

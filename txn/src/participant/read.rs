@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-/// Bytes of keys and values after which a scan stops, so that a reply stays a small message.
+/// Bytes after which a scan stops, so that a reply stays a small message and its thread, which may be the network's, is soon free.
 const SCAN_BYTES: usize = 1 << 20;
 /// Bytes that a refresh looks at before it answers how far it came: what took longer than its caller waits would begin anew
 /// for ever, and other requests of the caller's node wait meanwhile.

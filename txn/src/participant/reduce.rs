@@ -36,10 +36,11 @@ impl Participant {
             let Reply::Rows { mut results, .. } = self.read(view, meta, &page).await? else { return Err(declined()) };
             let Some(ReadResult::Pairs { pairs, resume: rest }) = results.pop() else { return Err(declined()) };
             resume = rest.map(|rest| rest.start);
-            for step in pairs.chunks(STEP_PAIRS) {
+            // A page of hidden rows takes its time, too.
+            for step in pairs.chunks(STEP_PAIRS).chain(pairs.is_empty().then_some(&[][..])) {
                 let now = self.runtime.now();
                 if reduction.is_full() || now >= *deadline.get_or_insert(now + PIECE_TIME) {
-                    resume = step.first().map(|(key, _)| key.to_vec());
+                    resume = step.first().map(|(key, _)| key.to_vec()).or(resume);
                     break 'piece;
                 }
                 if now >= turn + SLICE {

@@ -316,6 +316,10 @@ impl Transaction {
         }
         match rows.results.into_iter().next() {
             Some(ReadResult::Pairs { pairs, resume }) => {
+                // A leaseholder on this node answers at once, and the caller asks again until it has enough.
+                if resume.is_some() && (pairs.len() as u64) < limit.max(1) {
+                    tokio::task::yield_now().await;
+                }
                 let covered = resume.map_or_else(|| part.clone(), |resume| before(&part, &resume, scan.reverse));
                 self.count_locks(pairs.iter().map(|(key, _)| &**key), scan.lock);
                 self.note_span(&covered, &pairs, scan, columns);

@@ -72,3 +72,15 @@ async fn own_writes_are_seen_and_the_columns_read_must_stay() {
     }
     node.shutdown().await.unwrap();
 }
+
+#[tokio::test]
+async fn pages_of_rows_that_are_too_new_do_not_end_a_scan() {
+    let node = node().await;
+    let mut one = connect(node.gateway(), "postgres").await.unwrap();
+    let mut other = connect(node.gateway(), "postgres").await.unwrap();
+    run_all(&mut one, &["create table t (id int primary key)", "insert into t values (5001)", "begin", "table t"])
+        .await;
+    run_all(&mut other, &["insert into t select 2 * i from generate_series(1, 5000) i"]).await;
+    assert_eq!(answer(&mut one, "select sum(id) from t; commit").await, "sum\n5001\nSELECT 1\nCOMMIT\n");
+    node.shutdown().await.unwrap();
+}

@@ -142,3 +142,17 @@ async fn a_block_that_replaces_much_goes_in_halves() {
     assert_eq!(txn.progress().committed(), Some((5, 5)));
     assert_eq!(names(&mut world.begin().await, Scan::all(Span::new([0x10], [0xff]))).await, ["last"]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_scan_finds_its_rows_among_pages_of_newer_ones() {
+    let (world, mut load) = (World::new(7, 1).await, WriteBatch::default());
+    world.write(&[(&key(0, "2500 old"), "")]).await;
+    let (mut reader, mut writer) = (world.begin().await, world.begin().await);
+    (0..5000).for_each(|number| load.push(&key(0, &format!("{number:04}")), Some(b"")));
+    writer.write_all(&mut load).await.unwrap();
+    writer.commit().await.unwrap();
+    for (limit, reverse) in [(None, false), (Some(1), false), (Some(9), true)] {
+        let scan = Scan { limit, reverse, ..Scan::all(Span::new([0x10], [0xff])) };
+        assert_eq!(names(&mut reader, scan).await, ["2500 old"]);
+    }
+}
