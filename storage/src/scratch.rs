@@ -129,7 +129,7 @@ fn next_chunk(file: &mut BufReader<&mut File>) -> std::io::Result<Option<Vec<u8>
 pub struct BlockFile(Arc<Mutex<File>>);
 
 /// A block in a file, which lives as long as this does.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct StoredBlock {
     file: BlockFile,
     offset: u64,

@@ -45,15 +45,17 @@ impl<'a, V> Merge<'a, V> {
                 self.enqueue(entry?, source);
             }
         }
-        if let Some(mut source) = self.current.take()
+        if let Some(source) = &mut self.current
             && let Some(entry) = source.next().transpose()?
         {
             if self.waiting.last().is_none_or(|((due, _), _)| self.precedes(&entry.0, due)) {
-                self.current = Some(source);
                 return Ok(Some(entry));
             }
-            self.enqueue(entry, source);
+            if let Some(source) = self.current.take() {
+                self.enqueue(entry, source);
+            }
         }
+        self.current = None;
         let Some(((key, mut value), source)) = self.waiting.pop() else { return Ok(None) };
         self.current = Some(source);
         while let Some(((_, other), source)) = self.waiting.pop_if(|((other, _), _)| *other == key) {

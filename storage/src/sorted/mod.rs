@@ -3,13 +3,16 @@
 //! | file | what it is |
 //! |---|---|
 //! | `block.rs` | thousands of ascending pairs in one allocation |
+//! | `cursor.rs` | several runs of blocks as one |
 //! | `disjoint.rs` | blocks that do not overlap, in order |
 //! | `merge.rs` | several sorted sources as one |
 
 mod block;
+mod cursor;
 mod disjoint;
 mod merge;
 
 pub use block::{Block, BlockBuilder};
+pub use cursor::{Blocks, Cursor};
 pub use disjoint::{Disjoint, KeyBounds};
 pub use merge::{Merge, Source, directed};

@@ -9,7 +9,7 @@
 
 use super::handle::Transaction;
 use super::options::Isolation;
-use super::overlay::Buffered;
+use super::overlay::WriteRef;
 use super::path::PROPOSAL_BYTES;
 use super::read::check_key;
 use crate::api::{Base, Holding, Prepare, TxnMeta, Write};
@@ -128,28 +128,28 @@ impl Transaction {
     async fn cut_writes(&self) -> Result<Vec<Part>> {
         let (mut parts, mut room, mut reserved) = (Vec::new(), MOST_VOTED_BYTES, BlockBuilder::default());
         let mut writes = self.overlay.iter(&Span::all(), false);
-        let mut next = writes.next().transpose()?;
-        while let Some((first, _)) = &next {
+        let mut next = writes.advance()?;
+        while let Some(WriteRef { key: first, .. }) = next {
             check_key(first)?;
             // The first part is that of the anchor.
             let token = Some(self.first).filter(|first| parts.is_empty() && *first != self.attempt);
             let mut part = Part::new(self.client.router().locate(first).await?, first.to_vec(), token);
-            while let Some((key, write)) = next.take_if(|(key, _)| **key < *part.route.descriptor.span.end) {
-                part.bytes += checked_size(&key, &write)? + WRITE_OVERHEAD + part.part_key.len();
+            while let Some(write) = next.filter(|write| *write.key < *part.route.descriptor.span.end) {
+                part.bytes += checked_size(write)? + WRITE_OVERHEAD + part.part_key.len();
                 part.keys += 1;
                 part.is_large = part.bytes > PROPOSAL_BYTES.min(room);
                 if part.is_large {
                     let earlier = std::mem::take(&mut part.writes);
-                    let keys = earlier.iter().map(|write| write.key.as_slice()).chain([key.as_ref()]);
+                    let keys = earlier.iter().map(|write| write.key.as_slice()).chain([write.key]);
                     keys.filter(|key| self.goes_in_place(key)).for_each(|key| reserved.push(key, &[]));
                 } else {
-                    part.writes.push(self.to_write(&key, write));
+                    part.writes.push(self.to_write(write));
                 }
                 if reserved.size() >= RESERVATION_BYTES {
                     part.reserved.extend(reserved.finish());
                     tokio::task::yield_now().await;
                 }
-                next = writes.next().transpose()?;
+                next = writes.advance()?;
             }
             part.reserved.extend(reserved.finish());
             room -= if part.is_large { 0 } else { part.bytes };
@@ -159,25 +159,25 @@ impl Transaction {
     }
 
     /// A write as its range gets it. The read set must be settled.
-    pub(super) fn to_write(&self, key: &[u8], write: Buffered) -> Write {
-        Write { key: key.to_vec(), base: self.base_of(key, &write), value: write.value.map(|value| value.to_vec()) }
+    pub(super) fn to_write(&self, write: WriteRef<'_>) -> Write {
+        Write { key: write.key.to_vec(), base: self.base_of(write), value: write.value.map(<[u8]>::to_vec) }
     }
 
-    pub(super) fn base_of(&self, key: &[u8], write: &Buffered) -> Base {
+    pub(super) fn base_of(&self, WriteRef { key, base, .. }: WriteRef<'_>) -> Base {
         match &self.speculated {
             Some(speculated) if speculated.key == key => Base::Is(speculated.id),
             _ if self.options.isolation == Isolation::Serializable && self.reads.was_read(key) => {
                 Base::NotAfter(self.read_id)
             }
-            _ => write.base,
+            _ => base,
         }
     }
 }
 
 /// The bytes of a key with its value, if a range can store them.
-fn checked_size(key: &[u8], write: &Buffered) -> Result<usize> {
+fn checked_size(WriteRef { key, value, .. }: WriteRef<'_>) -> Result<usize> {
     check_key(key)?;
-    let (size, limit) = (key.len() + write.value.as_ref().map_or(0, |value| value.len()), MOST_WRITE_BYTES);
+    let (size, limit) = (key.len() + value.map_or(0, <[u8]>::len), MOST_WRITE_BYTES);
     if size > limit { Err(Error::TooLarge { what: "a key with its value", size, limit }) } else { Ok(size) }
 }
 

@@ -11,6 +11,7 @@
 
 use super::cut::{Part, WRITE_OVERHEAD};
 use super::handle::Transaction;
+use super::overlay::WriteRef;
 use crate::api::{Prepare, RecordKey, RegisterState, Reply, Request, Write};
 use crate::commit::is_wide;
 use crate::coordinator::{Abort, Filler, Plan, Shape, unexpected};
@@ -155,9 +156,10 @@ impl Transaction {
 
     /// Lays intents in chunks; returns the last chunk, which goes with the vote.
     async fn spill(&self, route: &Arc<Route>, prepare: &Prepare, recorder: &Recorder) -> Result<Vec<Write>, Refusal> {
-        let writes = self.overlay.iter(&route.descriptor.span, false);
-        let writes = writes.filter(|write| !write.as_ref().is_ok_and(|(key, _)| self.goes_in_place(key)));
-        let writes = writes.map(|write| write.map(|(key, write)| self.to_write(&key, write)));
+        let mut written = self.overlay.iter(&route.descriptor.span, false);
+        let intent = |write: WriteRef<'_>| (!self.goes_in_place(write.key)).then(|| self.to_write(write));
+        let writes =
+            std::iter::from_fn(move || Some(written.advance().transpose()?.map(intent))).filter_map(Result::transpose);
         let mut chunks = chunks(writes, prepare.part_key.len());
         let mut next = move || chunks.next().transpose().map_err(Err);
         let (mut writes, mut following) = (next()?.unwrap_or_default(), next()?);
@@ -222,13 +224,13 @@ impl Transaction {
         let (mut writes, mut block) = (self.overlay.iter(span, false), BlockBuilder::default());
         std::iter::from_fn(move || {
             while block.size() < CHUNK_BYTES && block.count() < BLOCK_ROWS {
-                match writes.next() {
-                    Some(Ok((key, write))) if self.goes_in_place(&key) => {
-                        mvcc::push_row(&mut block, &key, self.base_of(&key, &write).limit(), write.value.as_deref());
+                match writes.advance() {
+                    Ok(Some(write)) if self.goes_in_place(write.key) => {
+                        mvcc::push_row(&mut block, write.key, self.base_of(write).limit(), write.value);
                     }
-                    Some(Ok(_)) => {}
-                    Some(Err(error)) => return Some(Err(error)),
-                    None => break,
+                    Ok(Some(_)) => {}
+                    Ok(None) => break,
+                    Err(error) => return Some(Err(error)),
                 }
             }
             block.finish().map(Ok)

@@ -157,6 +157,10 @@ impl Transaction {
         if scratch.is_some() || self.memory.buffered > MOST_BUFFERED || self.overlay.spilled.crowded().is_some() {
             Box::pin(self.spill_writes(scratch)).await?;
         }
+        if let Some(write) = self.overlay.spilled.write_ahead() {
+            let runtime = self.client.router().runtime().clone();
+            self.client.router().tasks().spawn(async move { runtime.blocking(write).await.unwrap_or_default() });
+        }
         self.memory.broke.map_or(Ok(()), |limit| Err(Error::OutOfMemory { limit }))
     }
 

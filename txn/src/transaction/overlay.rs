@@ -11,14 +11,13 @@
 //! Invariant: undoing to a mark restores exactly the writes that were there when the mark was taken.
 
 use super::batch::WriteBatch;
-use super::spilled::Spilled;
+use super::spilled::{Spilled, SpilledCursor};
 use crate::api::{Base, Blob};
 use crate::error::Result;
 use bytes::Bytes;
 use quorate_storage::Span;
-use quorate_storage::sorted::Source;
+use std::cmp::Ordering;
 use std::collections::{BTreeMap, btree_map};
-use std::iter::Peekable;
 use std::ops::Bound;
 
 /// Own writes that one page of a scan shows at most, in bytes: what is stored may be little beside them.
@@ -30,6 +29,14 @@ pub struct Buffered {
     /// The new value, `None` to delete.
     pub value: Option<Bytes>,
     /// What must still be newest at commit.
+    pub base: Base,
+}
+
+/// The same, borrowed and with its key.
+#[derive(Clone, Copy, Debug)]
+pub struct WriteRef<'a> {
+    pub key: &'a [u8],
+    pub value: Option<&'a [u8]>,
     pub base: Base,
 }
 
@@ -49,10 +56,8 @@ impl Overlay {
 
     /// The writes in `span`, ascending by key or descending.
     pub fn iter(&self, span: &Span, reverse: bool) -> Written<'_> {
-        let older = (!self.spilled.is_empty()).then(|| self.spilled.iter(span, reverse).peekable());
-        let mut written = Written { newer: range(&self.writes, span), next_newer: None, older, reverse };
-        written.step();
-        written
+        let older = (!self.spilled.is_empty()).then(|| Box::new(self.spilled.cursor(span, reverse)));
+        Written { rest: range(&self.writes, span), newer: None, older, order: Ordering::Equal, reverse }
     }
 
     /// What was written last under `key`: a value, or that it is deleted.
@@ -63,7 +68,7 @@ impl Overlay {
         match self.writes.get(key) {
             Some(write) => Ok(Some(write.value.clone())),
             None if self.spilled.is_empty() => Ok(None),
-            None => Ok(self.spilled.get(key)?.map(|write| write.value)),
+            None => Ok(self.spilled.get(key)?),
         }
     }
 
@@ -172,19 +177,41 @@ fn range<'a, T>(map: &'a BTreeMap<Bytes, T>, span: &Span) -> btree_map::Range<'a
     map.range::<[u8], _>((Bound::Included(start), Bound::Excluded(span.end.as_slice().max(start))))
 }
 
-/// See [`Overlay::iter`].
+/// See [`Overlay::iter`]. As a cursor it lends the writes that the iterator has to copy out of their blocks.
 pub struct Written<'a> {
-    newer: btree_map::Range<'a, Bytes, Buffered>,
-    next_newer: Option<(&'a Bytes, &'a Buffered)>,
-    /// Those in blocks, if there are any.
-    older: Option<Peekable<Source<'a, Buffered>>>,
+    newer: Option<(&'a Bytes, &'a Buffered)>,
+    rest: btree_map::Range<'a, Bytes, Buffered>,
+    /// Those in blocks, while there are any.
+    older: Option<Box<SpilledCursor<'a>>>,
+    /// Which has the current key: `older` if less, `newer` if greater, or both.
+    order: Ordering,
     reverse: bool,
 }
 
-impl<'a> Written<'a> {
-    fn step(&mut self) -> Option<(&'a Bytes, &'a Buffered)> {
-        let next = if self.reverse { self.newer.next_back() } else { self.newer.next() };
-        std::mem::replace(&mut self.next_newer, next)
+impl Written<'_> {
+    /// Goes to the first or the next write.
+    ///
+    /// # Errors
+    /// As [`Overlay::get`].
+    #[inline]
+    pub fn advance(&mut self) -> Result<Option<WriteRef<'_>>> {
+        if self.order.is_ge() {
+            self.newer = if self.reverse { self.rest.next_back() } else { self.rest.next() };
+        }
+        if self.order.is_le()
+            && let Some(mut older) = self.older.take()
+        {
+            self.older = older.advance()?.then_some(older);
+        }
+        self.order = match (&self.older, self.newer) {
+            (Some(older), Some((newer, _))) if self.reverse => newer.as_ref().cmp(older.key()),
+            (Some(older), Some((newer, _))) => older.key().cmp(newer),
+            (Some(_), None) => Ordering::Less,
+            (None, _) => Ordering::Greater,
+        };
+        let older = self.older.as_ref().filter(|_| self.order.is_le()).and_then(|older| older.current());
+        let Some((key, newer)) = self.newer.filter(|_| self.order.is_ge()) else { return Ok(older) };
+        Ok(Some(WriteRef { key, value: newer.value.as_deref(), base: older.map_or(newer.base, |older| older.base) }))
     }
 }
 
@@ -192,24 +219,15 @@ impl Iterator for Written<'_> {
     type Item = Result<(Bytes, Buffered)>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        let newer = self.next_newer;
-        if newer.is_none() {
-            return Some(self.older.as_mut()?.next()?.map_err(Into::into));
+        let base = match self.advance() {
+            Ok(write) => write?.base,
+            Err(error) => return Some(Err(error)),
+        };
+        if let Some((key, newer)) = self.newer.filter(|_| self.order.is_ge()) {
+            return Some(Ok((key.clone(), Buffered { value: newer.value.clone(), base })));
         }
-        let older = self.older.as_mut().and_then(|older| {
-            older.next_if(|pair| match (pair, newer) {
-                (Ok((key, _)), Some((newer, _))) => key == newer || (key < newer) != self.reverse,
-                _ => true,
-            })
-        });
-        match (older, newer) {
-            (Some(Ok((key, older))), Some((newer, write))) if key == *newer => {
-                self.step();
-                Some(Ok((key, Buffered { value: write.value.clone(), base: older.base })))
-            }
-            (Some(older), _) => Some(older.map_err(Into::into)),
-            (None, _) => self.step().map(|(key, write)| Ok((key.clone(), write.clone()))),
-        }
+        let WriteRef { key, value, .. } = self.older.as_ref()?.current()?;
+        Some(Ok((Bytes::copy_from_slice(key), Buffered { value: value.map(Bytes::copy_from_slice), base })))
     }
 }
 
@@ -342,6 +360,27 @@ mod tests {
             prop_assert_eq!(overlay.iter(&span, reverse).collect::<Result<Vec<_>>>().unwrap(), written);
             prop_assert_eq!(overlay.merge(span.clone(), reverse, pairs).unwrap(), (seen, span));
         }
+    }
+
+    #[test]
+    fn blocks_are_written_ahead_once_there_is_a_file() {
+        let mut overlay = Overlay::default();
+        let add = |overlay: &mut Overlay, round: u8| {
+            let mut batch = WriteBatch::default();
+            (0..200).for_each(|key| batch.push(&[round, key], Some(&[round ^ key; 90 << 10])));
+            overlay.write_all(&batch, Base::Any);
+            overlay.spilled.write_ahead()
+        };
+        assert!(add(&mut overlay, 0).is_none());
+        overlay.spilled = overlay.spilled.tidied(Some(&SCRATCH.1)).unwrap();
+        let [early, _never, late] = [1, 2, 3].map(|round| add(&mut overlay, round).unwrap());
+        early();
+        overlay.spilled = overlay.spilled.tidied(Some(&SCRATCH.1)).unwrap();
+        late();
+        assert_eq!(overlay.spilled.resident(), 0);
+        let writes = overlay.iter(&Span::new([0], [4]), false).map(Result::unwrap);
+        let expected = (0..4).flat_map(|round| (0..200).map(move |key| round ^ key));
+        assert!(writes.map(|(_, write)| write.value.unwrap()[0]).eq(expected));
     }
 
     #[test]

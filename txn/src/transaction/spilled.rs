@@ -12,19 +12,24 @@
 //! Invariant: merging and writing to disk work on a copy, so a statement that is cancelled meanwhile loses nothing.
 
 use super::batch::WriteBatch;
-use super::overlay::Buffered;
+use super::overlay::WriteRef;
 use crate::api::Base;
 use bytes::Bytes;
+use parking_lot::Mutex;
 use quorate_storage::scratch::{BlockFile, Scratch, StoredBlock};
-use quorate_storage::sorted::{Block, BlockBuilder, Disjoint, KeyBounds, Merge, Source, directed};
+use quorate_storage::sorted::{Block, BlockBuilder, Blocks, Cursor, Disjoint, KeyBounds, directed};
 use quorate_storage::{Error, Span};
 use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 /// Size at which a block is full: a lookup on disk reads a whole one.
 const BLOCK_BYTES: usize = 32 << 10;
 /// Runs of one tier that are merged, and the factor between the sizes of two tiers.
 const FAN_OUT: usize = 16;
+/// Blocks that are written ahead together.
+const WRITTEN_AHEAD: usize = 128;
+/// Runs of lower tiers are merged in memory, so their blocks would be written ahead in vain.
+const LASTING_TIER: u32 = 2;
 /// In the place of a value's length.
 const DELETED: u32 = u32::MAX;
 
@@ -41,7 +46,8 @@ struct Piece {
 
 #[derive(Debug)]
 enum Place {
-    Memory(Block),
+    /// With its copy on disk, if that was written ahead.
+    Memory(Block, Mutex<Option<StoredBlock>>),
     Disk(StoredBlock),
 }
 
@@ -60,6 +66,8 @@ pub(super) struct Spilled {
     end: u64,
     resident: usize,
     file: Option<BlockFile>,
+    /// Blocks for the next [`Spilled::write_ahead`].
+    fresh: Vec<Weak<Piece>>,
 }
 
 impl Spilled {
@@ -105,13 +113,17 @@ impl Spilled {
             if (builder.size() >= BLOCK_BYTES || keys.peek().is_none())
                 && let Some(block) = builder.finish()
             {
-                self.place(Piece::new(&block, self.end, Place::Memory(block.clone())));
+                let piece = Piece::new(&block, self.end, None);
+                if self.place(Arc::clone(&piece)).tier() >= LASTING_TIER && self.file.is_some() {
+                    self.fresh.push(Arc::downgrade(&piece));
+                }
             }
         }
         self.end += batch.count() as u64;
     }
 
-    fn place(&mut self, piece: Arc<Piece>) {
+    /// Returns the run that it has joined.
+    fn place(&mut self, piece: Arc<Piece>) -> &Run {
         self.resident += piece.resident();
         let at = self.runs.iter().position(|run| run.pieces.has_room_for(&piece)).unwrap_or_else(|| {
             self.runs.push(Run::default());
@@ -119,6 +131,7 @@ impl Spilled {
         });
         self.runs[at].bytes += piece.bytes;
         Arc::make_mut(&mut self.runs[at].pieces).insert(piece);
+        &self.runs[at]
     }
 
     /// Takes the runs out that `wanted` picks.
@@ -134,6 +147,21 @@ impl Spilled {
         tiers.clone().find(|tier| tiers.clone().filter(|other| other == tier).count() >= FAN_OUT)
     }
 
+    /// Work for another thread, if a transaction that has outgrown memory has added enough: it copies the new blocks to disk, so that
+    /// [`Spilled::tidied`] finds them there. That repeats a write that fails here, and reports it.
+    pub fn write_ahead(&mut self) -> Option<impl FnOnce() + use<>> {
+        let file = self.file.as_ref().filter(|_| self.fresh.len() >= WRITTEN_AHEAD)?.clone();
+        let fresh = std::mem::take(&mut self.fresh);
+        Some(move || {
+            for piece in fresh.iter().filter_map(Weak::upgrade) {
+                if let Place::Memory(block, copy) = &piece.place {
+                    let mut copy = copy.lock();
+                    *copy = copy.take().or_else(|| file.write(block).ok());
+                }
+            }
+        })
+    }
+
     /// The same writes without a crowded tier; all on disk, if there is a `scratch`. Blocks the thread.
     pub fn tidied(mut self, scratch: Option<&Scratch>) -> Result<Spilled, Error> {
         while let Some(tier) = self.crowded() {
@@ -143,7 +171,11 @@ impl Spilled {
         let file = self.file.take().map_or_else(|| scratch.block_file(), Ok)?;
         for piece in pieces(&self.take(|_| true)) {
             self.place(match &piece.place {
-                Place::Memory(block) => Piece::new(block, piece.oldest, Place::Disk(file.write(block)?)),
+                Place::Memory(block, copy) => {
+                    let mut copy = copy.lock();
+                    *copy = Some(copy.take().map_or_else(|| file.write(block), Ok)?);
+                    Piece::new(block, piece.oldest, copy.clone())
+                }
                 Place::Disk(_) => Arc::clone(piece),
             });
         }
@@ -154,18 +186,19 @@ impl Spilled {
         let runs = self.take(|run| run.tier() == tier);
         let oldest = pieces(&runs).map(|piece| piece.oldest).min().unwrap_or(0);
         let file = self.file.clone().filter(|_| pieces(&runs).any(|piece| piece.resident() == 0));
-        let (mut builder, mut pairs) = (BlockBuilder::default(), merged(&runs, &Span::all(), false).peekable());
-        while let Some((key, versions)) = pairs.next().transpose()? {
-            builder.push(&key, &[&versions]);
-            if (builder.size() >= BLOCK_BYTES || pairs.peek().is_none())
+        let (mut builder, mut pairs, mut versions) =
+            (BlockBuilder::default(), merged(&runs, &Span::all(), false), Vec::new());
+        let mut goes_on = pairs.advance()?;
+        while goes_on {
+            versions.clear();
+            pairs.values().for_each(|more| versions.extend_from_slice(more));
+            builder.push(pairs.key(), &[&versions]);
+            goes_on = pairs.advance()?;
+            if (builder.size() >= BLOCK_BYTES || !goes_on)
                 && let Some(block) = builder.finish()
             {
                 let stored = file.as_ref().map(|file| file.write(&block)).transpose()?;
-                self.place(Piece::new(
-                    &block,
-                    oldest,
-                    stored.map_or_else(|| Place::Memory(block.clone()), Place::Disk),
-                ));
+                self.place(Piece::new(&block, oldest, stored));
             }
         }
         Ok(())
@@ -183,43 +216,76 @@ impl Spilled {
         }
     }
 
-    /// What was written last under `key`.
-    pub fn get(&self, key: &[u8]) -> Result<Option<Buffered>, Error> {
-        let mut versions = Bytes::new();
+    /// What was written last under `key`: a value, or that it is deleted.
+    pub fn get(&self, key: &[u8]) -> Result<Option<Option<Bytes>>, Error> {
+        let mut lists = Vec::new();
         for piece in self.runs.iter().filter_map(|run| run.pieces.around(key)) {
             if !matches!(&piece.place, Place::Disk(stored) if !stored.may_have(key)) {
                 let block = piece.read()?;
-                block.find(key).into_iter().for_each(|place| append(&mut versions, block.pair(place).1));
+                lists.extend(block.find(key).map(|place| block.pair(place).1));
             }
         }
-        Ok(self.current(&versions))
+        Ok(self.newest(key, lists.iter().map(Bytes::as_ref)).map(|write| write.value.map(Bytes::copy_from_slice)))
     }
 
-    /// The newest write of each key in `span`, with the base of its oldest.
-    pub fn iter(&self, span: &Span, reverse: bool) -> Source<'_, Buffered> {
-        Box::new(merged(&self.runs, span, reverse).filter_map(|pair| match pair {
-            Ok((key, versions)) => Some(Ok((key, self.current(&versions)?))),
-            Err(error) => Some(Err(error)),
-        }))
+    /// The writes in `span`.
+    pub fn cursor(&self, span: &Span, reverse: bool) -> SpilledCursor<'_> {
+        SpilledCursor { spilled: self, keys: merged(&self.runs, span, reverse) }
     }
 
-    /// The value of the newest version that is not undone, with the base of the oldest.
-    fn current(&self, versions: &Bytes) -> Option<Buffered> {
-        let mut rest = versions.as_ref();
-        let mut live =
-            std::iter::from_fn(|| Version::decode(&mut rest)).filter(|version| !self.is_undone(version.position));
-        let mut oldest = live.next()?;
-        let mut newest = oldest;
-        for version in live {
-            oldest = std::cmp::min_by_key(oldest, version, |version| version.position);
-            newest = std::cmp::max_by_key(newest, version, |version| version.position);
+    /// The value of the newest version in `lists` that is not undone, with the base of the oldest.
+    #[inline]
+    fn newest<'a>(&self, key: &'a [u8], lists: impl Iterator<Item = &'a [u8]>) -> Option<WriteRef<'a>> {
+        let (mut write, mut positions) =
+            (WriteRef { key, value: None, base: Base::Any }, Range { start: u64::MAX, end: 0 });
+        for mut list in lists {
+            while let Some(Version { position, base, value }) = Version::decode(&mut list) {
+                if self.is_undone(position) {
+                    continue;
+                }
+                if position < positions.start {
+                    (positions.start, write.base) = (position, base);
+                }
+                if position >= positions.end {
+                    (positions.end, write.value) = (position + 1, value);
+                }
+            }
         }
-        Some(Buffered { value: newest.value.map(|value| versions.slice_ref(value)), base: oldest.base })
+        (!positions.is_empty()).then_some(write)
     }
 
+    #[inline]
     fn is_undone(&self, position: u64) -> bool {
         let later = self.undone.partition_point(|range| range.start <= position);
         later.checked_sub(1).is_some_and(|at| self.undone[at].contains(&position))
+    }
+}
+
+/// Stands at one key at a time that has a write which is not undone.
+pub(super) struct SpilledCursor<'a> {
+    spilled: &'a Spilled,
+    keys: Cursor<'a>,
+}
+
+impl SpilledCursor<'_> {
+    /// See [`Cursor::advance`].
+    #[inline]
+    pub fn advance(&mut self) -> Result<bool, Error> {
+        while self.keys.advance()? {
+            if self.spilled.undone.is_empty() || self.current().is_some() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    pub fn key(&self) -> &[u8] {
+        self.keys.key()
+    }
+
+    #[inline]
+    pub fn current(&self) -> Option<WriteRef<'_>> {
+        self.spilled.newest(self.keys.key(), self.keys.values())
     }
 }
 
@@ -228,22 +294,12 @@ fn pieces(runs: &[Run]) -> impl Iterator<Item = &Arc<Piece>> {
 }
 
 /// The keys of `span`, each with its versions of all runs.
-fn merged<'a>(runs: &'a [Run], span: &Span, reverse: bool) -> Merge<'a, Bytes> {
-    let source = |pieces: &'a [Arc<Piece>]| -> Source<'a, Bytes> {
-        let span = span.clone();
-        Box::new(directed(pieces.iter(), reverse).flat_map(move |piece| {
-            let block = piece.read();
-            let places = block.as_ref().map_or(0..1, |block| block.within(&span));
-            directed(places, reverse)
-                .map(move |place| block.as_ref().map(|block| block.pair(place)).map_err(Error::clone))
-        }))
+fn merged<'a>(runs: &'a [Run], span: &Span, reverse: bool) -> Cursor<'a> {
+    let blocks = |pieces: &'a [Arc<Piece>]| -> Blocks<'a> {
+        Box::new(directed(pieces.iter(), reverse).map(|piece| piece.read()))
     };
     let overlapping = runs.iter().map(|run| run.pieces.overlapping(span)).filter(|pieces| !pieces.is_empty());
-    Merge::new(overlapping.map(source).collect(), reverse, append)
-}
-
-fn append(versions: &mut Bytes, more: Bytes) {
-    *versions = if versions.is_empty() { more } else { [versions.as_ref(), &more].concat().into() };
+    Cursor::new(overlapping.map(blocks), span.clone(), reverse)
 }
 
 impl Run {
@@ -253,20 +309,21 @@ impl Run {
 }
 
 impl Piece {
-    fn new(block: &Block, oldest: u64, place: Place) -> Arc<Piece> {
+    fn new(block: &Block, oldest: u64, stored: Option<StoredBlock>) -> Arc<Piece> {
+        let place = stored.map_or_else(|| Place::Memory(block.clone(), Mutex::default()), Place::Disk);
         let (first, last) = (block.first_key().to_vec(), block.last_key().to_vec());
         Arc::new(Piece { first, last, bytes: block.bytes().len(), oldest, place })
     }
 
     fn read(&self) -> Result<Block, Error> {
         match &self.place {
-            Place::Memory(block) => Ok(block.clone()),
+            Place::Memory(block, _) => Ok(block.clone()),
             Place::Disk(stored) => stored.read(),
         }
     }
 
     fn resident(&self) -> usize {
-        if matches!(self.place, Place::Memory(_)) { self.bytes } else { 0 }
+        if matches!(self.place, Place::Memory(..)) { self.bytes } else { 0 }
     }
 }
 
@@ -297,6 +354,7 @@ impl<'a> Version<'a> {
     }
 
     /// Takes the first version off `bytes`.
+    #[inline]
     fn decode(bytes: &mut &'a [u8]) -> Option<Version<'a>> {
         let (position, rest) = bytes.split_first_chunk()?;
         let (limit, rest) = rest.split_first_chunk()?;

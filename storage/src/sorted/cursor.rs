@@ -1,0 +1,137 @@
+//! Several runs of blocks as one, without a copy or a reference count for each pair.
+
+use super::Block;
+use crate::{Error, Span};
+use std::ops::Range;
+
+/// Disjoint blocks in the order of a scan, each read when its turn comes.
+pub type Blocks<'a> = Box<dyn Iterator<Item = Result<Block, Error>> + Send + Sync + 'a>;
+
+/// Stands at one key of a span at a time. It begins before the first.
+pub struct Cursor<'a> {
+    runs: Vec<Run<'a>>,
+    /// The runs that have the current key.
+    current: Vec<usize>,
+    /// The others that are not at their end; the one that is due comes last.
+    waiting: Vec<usize>,
+    span: Span,
+    reverse: bool,
+}
+
+struct Run<'a> {
+    blocks: Blocks<'a>,
+    block: Option<Block>,
+    /// The current place in the block, and those to come.
+    place: usize,
+    rest: Range<usize>,
+}
+
+impl<'a> Cursor<'a> {
+    pub fn new(runs: impl Iterator<Item = Blocks<'a>>, span: Span, reverse: bool) -> Self {
+        let runs: Vec<_> = runs.map(|blocks| Run { blocks, block: None, place: 0, rest: 0..0 }).collect();
+        Cursor { current: (0..runs.len()).collect(), waiting: Vec::new(), runs, span, reverse }
+    }
+
+    /// Goes to the next key; `false` if there is none.
+    ///
+    /// # Errors
+    /// A block cannot be read. The cursor must not be used further.
+    #[inline]
+    pub fn advance(&mut self) -> Result<bool, Error> {
+        while let Some(run) = self.current.pop() {
+            if !self.runs[run].advance(&self.span, self.reverse)? {
+                continue;
+            }
+            // The run that had the last key is likely to have the next one.
+            if self.current.is_empty() && self.waiting.last().is_none_or(|due| self.precedes(run, *due)) {
+                self.current.push(run);
+                return Ok(true);
+            }
+            self.waiting.insert(self.waiting.partition_point(|other| !self.precedes(*other, run)), run);
+        }
+        let Some(due) = self.waiting.pop() else { return Ok(false) };
+        self.current.push(due);
+        while let Some(tied) = self.waiting.pop_if(|other| self.runs[*other].key() == self.runs[due].key()) {
+            self.current.push(tied);
+        }
+        Ok(true)
+    }
+
+    #[inline]
+    pub fn key(&self) -> &[u8] {
+        self.current.first().map_or(&[], |run| self.runs[*run].key())
+    }
+
+    /// What the runs have under the key, in any order.
+    #[inline]
+    pub fn values(&self) -> impl Iterator<Item = &[u8]> {
+        self.current.iter().map(|run| self.runs[*run].value())
+    }
+
+    #[inline]
+    fn precedes(&self, run: usize, other: usize) -> bool {
+        let (key, other) = (self.runs[run].key(), self.runs[other].key());
+        if self.reverse { key > other } else { key < other }
+    }
+}
+
+impl Run<'_> {
+    #[inline]
+    fn advance(&mut self, span: &Span, reverse: bool) -> Result<bool, Error> {
+        loop {
+            if let Some(place) = if reverse { self.rest.next_back() } else { self.rest.next() } {
+                self.place = place;
+                return Ok(true);
+            }
+            self.block = self.blocks.next().transpose()?;
+            let Some(block) = &self.block else { return Ok(false) };
+            self.rest = block.within(span);
+        }
+    }
+
+    #[inline]
+    fn key(&self) -> &[u8] {
+        self.block.as_ref().map_or(&[], |block| block.key(self.place))
+    }
+
+    #[inline]
+    fn value(&self) -> &[u8] {
+        self.block.as_ref().map_or(&[], |block| block.value(self.place))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sorted::{BlockBuilder, directed};
+    use proptest::collection::{btree_set, vec};
+    use proptest::prelude::*;
+
+    fn block(keys: &[u8], value: u8) -> Block {
+        let mut builder = BlockBuilder::default();
+        keys.iter().for_each(|key| builder.push(&[*key], &[&[value]]));
+        builder.finish().unwrap()
+    }
+
+    proptest! {
+        #[test]
+        fn gives_each_key_once_with_the_values_of_all_runs(
+            runs in vec(btree_set(0u8..16, 0..10).prop_map(Vec::from_iter), 0..5),
+            (start, end) in (0u8..17, 0u8..17),
+            reverse: bool,
+        ) {
+            let blocks = runs.iter().zip(0..).map(|(keys, run)| -> Blocks<'_> {
+                Box::new(directed(keys.chunks(3), reverse).map(move |keys| Ok(block(keys, run))))
+            });
+            let mut cursor = Cursor::new(blocks, Span::new([start], [end]), reverse);
+            for key in directed(start..end, reverse).filter(|key| runs.concat().contains(key)) {
+                prop_assert!(cursor.advance().unwrap());
+                prop_assert_eq!(cursor.key(), [key]);
+                let mut found: Vec<usize> = cursor.values().map(|value| value[0].into()).collect();
+                found.sort_unstable();
+                prop_assert_eq!(found, Vec::from_iter((0..runs.len()).filter(|run| runs[*run].contains(&key))));
+            }
+            prop_assert!(!cursor.advance().unwrap());
+        }
+    }
+}
