@@ -11,7 +11,7 @@ pids=()
 export PGSSLMODE=disable
 
 stop_all() {
-  for pid in $(jobs -p); do kill -KILL "$pid" || true; done
+  for pid in $(jobs -p); do { kill -KILL "$pid" && wait "$pid"; } || true; done
   wait
 } 2>/dev/null
 finish() {
