@@ -1,4 +1,8 @@
 //! Several runs of blocks as one, without a copy or a reference count for each pair.
+//!
+//! [`super::Merge`] hands out owned pairs, from sources of any kind. A commit walks millions of writes and only needs to borrow them.
+//!
+//! Invariant: at most one block of each run is held between two steps, so runs on disk may be larger than memory.
 
 use super::Block;
 use crate::{Error, Span};
