@@ -14,7 +14,7 @@ use super::recent::{Change, Recent};
 use crate::TxnId;
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, btree_map};
 use std::ops::Bound;
 
 /// Spans that are remembered, and bytes of their keys. When there are more, all are forgotten: the next scans find them again.
@@ -51,12 +51,28 @@ impl Vacant {
         if self.found.len() >= MAX_SPANS || self.bytes >= MAX_BYTES {
             *self = Vacant::default();
         }
-        let Vacancy { span, since } = vacancy;
+        let Vacancy { span, since } = self.with_neighbours(vacancy, seen);
         let known = self.found.get(&span.start);
         if known.is_none_or(|known| known.seen <= seen) {
             self.bytes += if known.is_none() { span.start.len() + span.end.len() } else { 0 };
             self.found.insert(span.start, Found { end: span.end, since, seen });
         }
+    }
+
+    /// A scan meets many tombstones in several pages; the next one passes them all at once.
+    fn with_neighbours(&mut self, Vacancy { mut span, mut since }: Vacancy, seen: TxnId) -> Vacancy {
+        if let btree_map::Entry::Occupied(behind) = self.found.entry(span.end.clone())
+            && behind.get().seen == seen
+        {
+            let behind = behind.remove();
+            (span.end, since) = (behind.end, since.max(behind.since));
+        }
+        let before =
+            self.found.range::<[u8], _>((Bound::Unbounded, Bound::Excluded(span.start.as_slice()))).next_back();
+        if let Some((start, before)) = before.filter(|(_, before)| before.seen == seen && before.end == span.start) {
+            (span.start, since) = (start.clone(), since.max(before.since));
+        }
+        Vacancy { span, since }
     }
 
     /// The part of `span` in which a scan of it meets nothing as of `at`, from its start or from its end. The rest of the
@@ -103,6 +119,16 @@ mod tests {
         recent.wrote(b"d".to_vec(), TxnId(55));
         assert_eq!(ends(Span::new("b", "z"), false, 60, &recent), None);
         assert_eq!(ends(Span::new("b", "z"), false, 50, &recent), whole, "written later than that");
+    }
+
+    #[test]
+    fn the_pages_of_one_scan_become_one_vacancy() {
+        let mut vacant = vacant();
+        for (start, end, since, seen) in [("f", "h", 45, 50), ("a", "b", 20, 50), ("h", "k", 20, 49)] {
+            vacant.note(Vacancy { span: Span::new(start, end), since: TxnId(since) }, TxnId(seen));
+        }
+        let found = vacant.at_border(&Span::new("a", "z"), false, TxnId(50), &Recent::new(TxnId(0)));
+        assert_eq!(found, Some(Vacancy { span: Span::new("a", "h"), since: TxnId(45) }));
     }
 
     #[test]

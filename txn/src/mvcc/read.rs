@@ -15,6 +15,8 @@ use std::iter::Peekable;
 const LOOK_BYTES: usize = 256;
 /// What a search in History costs, likewise.
 const SEARCH_BYTES: usize = 1024;
+/// What a tombstone costs besides its key, likewise.
+const TOMBSTONE_BYTES: usize = 64;
 /// Stands for an aborted insert in a walk, which must be able to stop there.
 const ABSENT: Version = Version { id: TxnId(0), value: None };
 
@@ -38,8 +40,8 @@ struct Top {
 pub struct Limits {
     /// After so many pairs.
     pub pairs: usize,
-    /// After the key that reaches so many bytes of keys and values. Versions that are too new or aborted count too, so a scan may stop
-    /// before it has found a pair.
+    /// After the key that reaches so many bytes of keys and values. Versions that are deleted, too new or aborted count too, so a scan
+    /// may stop before it has found a pair.
     pub bytes: usize,
 }
 
@@ -65,7 +67,7 @@ pub struct Tombstones {
     pub keys: usize,
     /// The greatest ID of them.
     pub greatest: TxnId,
-    /// The first other key, or the one at which the scan stopped; none up to the end of the span.
+    /// The first other key, or the one before which the scan stopped; none up to the end of the span.
     pub next: Option<Bytes>,
 }
 
@@ -103,6 +105,11 @@ impl<'a> Versions<'a> {
         let (mut bytes, aborted) = (0, Cell::new(0));
         for top in self.tops(span, reverse, &aborted) {
             let (key, top) = top?;
+            if bytes >= limits.bytes {
+                scanned.resume = Some(from(span, &key, reverse));
+                scanned.tombstones.next.get_or_insert(key);
+                break;
+            }
             let newest = top.newest.id;
             scanned.greatest = scanned.greatest.max(newest);
             bytes += aborted.take() + if newest > at { passing_cost(&top.newest) } else { 0 };
@@ -117,13 +124,8 @@ impl<'a> Versions<'a> {
                 }
             }
             let Some(value) = visible else {
-                if bytes < limits.bytes {
-                    continue;
-                }
-                scanned.resume = rest(span, &key, reverse);
-                // The keys behind it are not known to be deleted.
-                tombstones.next.get_or_insert(key);
-                break;
+                bytes += key.len() + TOMBSTONE_BYTES;
+                continue;
             };
             bytes += key.len() + value.len();
             let full = scanned.pairs.len() + 1 >= limits.pairs || bytes >= limits.bytes;
@@ -330,6 +332,11 @@ pub(super) fn in_history(view: &dyn EngineView, key: &[u8], at: TxnId) -> Result
     };
     let (engine_key, stored) = pair?;
     Ok(Some(Version { id: version::history_id(&engine_key)?, value: version::decode_history(&stored)? }))
+}
+
+/// What a scan of `span` that stops before `key` has still to visit.
+fn from(span: &Span, key: &[u8], reverse: bool) -> Span {
+    if reverse { Span::new(span.start.as_slice(), Span::point(key).end) } else { Span::new(key, span.end.as_slice()) }
 }
 
 /// What a scan of `span` that has come to `key` has still to visit.

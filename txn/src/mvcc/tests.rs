@@ -253,11 +253,25 @@ fn a_walk_stops_among_rows_that_are_too_new_or_aborted() {
     let aborted = Unresolved::with_aborted(None, vec![TxnId(50)]);
     let aborted = Versions::new(&engine, aborted.as_ref());
     for (versions, at) in [(versions(&engine), TxnId(40)), (aborted, TxnId(60))] {
-        for (reverse, rest) in [(false, Span::new([9, 0], [100])), (true, Span::new([0], [90]))] {
+        for (reverse, rest) in [(false, Span::new([10], [100])), (true, Span::new([0], [89, 0]))] {
             let Scanned { pairs, resume, tombstones, .. } = versions.scan_at(&all, at, reverse, limits).unwrap();
             assert_eq!((pairs, resume), (Vec::new(), Some(rest)));
             assert!(tombstones.next.is_some(), "the rest must not pass for vacant");
         }
     }
     assert_eq!(aborted.changed_in(&all, (TxnId(40), TxnId(60)), &|_, _| false, &mut 1).unwrap(), Looked::UpTo(vec![1]));
+}
+
+#[test]
+fn a_walk_stops_among_tombstones_where_the_next_begins() {
+    let (engine, mut batch) = (MemoryEngine::new(), Batch::default());
+    (0..100).for_each(|key| batch.put(Keyspace::Data, vec![key], encode_newest(TxnId(50), None)));
+    apply(&engine, batch);
+    let (all, limits) = (Span::new([0], [100]), Limits { pairs: 1, bytes: 650 });
+    for (reverse, next, rest) in [(false, 10, Span::new([10], [100])), (true, 89, Span::new([0], [89, 0]))] {
+        let Scanned { pairs, resume, tombstones, .. } =
+            versions(&engine).scan_at(&all, TxnId(60), reverse, limits).unwrap();
+        assert_eq!((pairs, resume), (Vec::new(), Some(rest)));
+        assert_eq!(tombstones, Tombstones { keys: 10, greatest: TxnId(50), next: Some(vec![next].into()) });
+    }
 }
