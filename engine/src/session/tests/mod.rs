@@ -21,6 +21,7 @@ mod jobs;
 mod memory;
 mod pushdown;
 mod rights;
+mod sequences;
 mod timeout;
 mod two_phase;
 

@@ -99,6 +99,8 @@ pub struct Env {
 pub struct Effects {
     /// `nextval` found no value at hand: fetch some and evaluate again.
     pub wanted_sequence: Option<SequenceId>,
+    /// How often the statement has done so.
+    pub refills: u32,
     /// What `nextval` gave to the row under evaluation, in order; how much of it this attempt took.
     pub taken: (Vec<(SequenceId, i64)>, usize),
     /// A function wants this of the cluster: do it and evaluate again.

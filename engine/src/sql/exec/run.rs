@@ -69,7 +69,11 @@ impl Context<'_> {
             (effects.wanted_sequence.take(), effects.wanted_call.take())
         };
         match (sequence, call) {
-            (Some(id), _) => Box::pin(sequence::refill(self.client, &self.env.facts, id)).await,
+            (Some(id), _) => {
+                let earlier = self.env.effects.get_mut().refills;
+                self.env.effects.get_mut().refills = earlier.saturating_add(1);
+                Box::pin(sequence::refill(self.client, &self.env.facts, id, earlier)).await
+            }
             (None, Some(call)) => {
                 let answer = Box::pin(call.perform(self.env.facts.cluster.as_ref(), self.client)).await?;
                 self.env.effects.borrow_mut().answers.0.push(answer);

@@ -20,6 +20,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 /// Values that a node takes at a time, unless the sequence's CACHE is larger.
 const BLOCK: i64 = 64;
+/// Each block costs a commit, so a statement doubles their size after so many, so often. What a stop of the node loses stays small
+/// beside what the statement took.
+const DOUBLING_AFTER: u32 = 16;
+const MOST_DOUBLINGS: u32 = 7;
 /// Attempts at a block before giving up.
 const ATTEMPTS: u32 = 64;
 
@@ -36,6 +40,14 @@ struct Block {
     next: i64,
     increment: i64,
     left: i64,
+}
+
+impl Block {
+    /// Whether `other` begins right behind it.
+    fn goes_on_in(self, other: Block) -> bool {
+        let end = i128::from(self.next) + i128::from(self.left) * i128::from(self.increment);
+        self.increment == other.increment && end == i128::from(other.next)
+    }
 }
 
 /// The stored state of a sequence: the last value handed to a node, and whether it counts as taken.
@@ -109,15 +121,21 @@ impl Sequences {
     }
 }
 
-/// Takes a block for this node.
-pub async fn refill(client: &Client, facts: &Facts, id: SequenceId) -> Result<()> {
+/// Takes a block for this node, for a statement that has taken `earlier` ones.
+pub async fn refill(client: &Client, facts: &Facts, id: SequenceId, earlier: u32) -> Result<()> {
     let sequence = facts.catalog.sequence(id).cloned().ok_or_else(|| gone(id))?;
+    let size = BLOCK << (earlier / DOUBLING_AFTER).min(MOST_DOUBLINGS);
     let block = retry(client, |txn| {
         let sequence = sequence.clone();
-        Box::pin(async move { take_block(txn, &sequence).await })
+        Box::pin(async move { take_block(txn, &sequence, size).await })
     })
     .await?;
-    facts.sequences.blocks.lock().insert(id, block);
+    let mut blocks = facts.sequences.blocks.lock();
+    match blocks.get_mut(&id) {
+        // Another session has run out at the same time.
+        Some(rest) if rest.goes_on_in(block) => rest.left = rest.left.saturating_add(block.left),
+        _ => drop(blocks.insert(id, block)),
+    }
     Ok(())
 }
 
@@ -176,12 +194,12 @@ pub async fn state(txn: &mut Transaction, sequence: &Sequence) -> Result<Sequenc
     }
 }
 
-async fn take_block(txn: &mut Transaction, sequence: &Sequence) -> Result<Block> {
+async fn take_block(txn: &mut Transaction, sequence: &Sequence, size: i64) -> Result<Block> {
     let options = &sequence.options;
     let next = state(txn, sequence).await?.next(sequence)?;
     let end = if options.increment > 0 { options.max } else { options.min };
     let room = (i128::from(end) - i128::from(next)) / i128::from(options.increment);
-    let left = i128::from(options.cache.max(BLOCK)).min(room + 1).max(1) as i64;
+    let left = i128::from(options.cache.max(size)).min(room + 1).max(1) as i64;
     let last = next + (left - 1) * options.increment;
     txn.put(store::sequence_key(sequence.id), SequenceState { last, called: true }.to_bytes());
     Ok(Block { next, increment: options.increment, left })
