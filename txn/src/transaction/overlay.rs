@@ -363,27 +363,6 @@ mod tests {
     }
 
     #[test]
-    fn blocks_are_written_ahead_once_there_is_a_file() {
-        let mut overlay = Overlay::default();
-        let add = |overlay: &mut Overlay, round: u8| {
-            let mut batch = WriteBatch::default();
-            (0..200).for_each(|key| batch.push(&[round, key], Some(&[round ^ key; 90 << 10])));
-            overlay.write_all(&batch, Base::Any);
-            overlay.spilled.write_ahead()
-        };
-        assert!(add(&mut overlay, 0).is_none());
-        overlay.spilled = overlay.spilled.tidied(Some(&SCRATCH.1)).unwrap();
-        let [early, _never, late] = [1, 2, 3].map(|round| add(&mut overlay, round).unwrap());
-        early();
-        overlay.spilled = overlay.spilled.tidied(Some(&SCRATCH.1)).unwrap();
-        late();
-        assert_eq!(overlay.spilled.resident(), 0);
-        let writes = overlay.iter(&Span::new([0], [4]), false).map(Result::unwrap);
-        let expected = (0..4).flat_map(|round| (0..200).map(move |key| round ^ key));
-        assert!(writes.map(|(_, write)| write.value.unwrap()[0]).eq(expected));
-    }
-
-    #[test]
     fn own_writes_come_in_pages() {
         let mut overlay = Overlay::default();
         let key = |number: u8| vec![number];

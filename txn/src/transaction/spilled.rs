@@ -367,3 +367,32 @@ impl<'a> Version<'a> {
         Some(Version { position: u64::from_le_bytes(*position), base: Base::up_to(u64::from_le_bytes(*limit)), value })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn blocks_are_written_ahead_once_there_is_a_file() {
+        let place = tempfile::tempdir().unwrap();
+        let (scratch, mut spilled) = (Scratch::open(place.path().join("scratch")).unwrap(), Spilled::default());
+        let add = |spilled: &mut Spilled, round: u8| {
+            let mut batch = WriteBatch::default();
+            (0..200).for_each(|key| batch.push(&[round, key], Some(&[round ^ key; 90 << 10])));
+            spilled.add(&batch, |_| Base::Any);
+            spilled.write_ahead()
+        };
+        assert!(add(&mut spilled, 0).is_none());
+        spilled = spilled.tidied(Some(&scratch)).unwrap();
+        let [early, _never, late] = [1, 2, 3].map(|round| add(&mut spilled, round).unwrap());
+        early();
+        let is_copied = |piece: &&Arc<Piece>| matches!(&piece.place, Place::Memory(_, copy) if copy.lock().is_some());
+        assert!(pieces(&spilled.runs).filter(is_copied).map(|piece| piece.first[0]).eq([1; 200]));
+        spilled = spilled.tidied(Some(&scratch)).unwrap();
+        late();
+        assert_eq!(spilled.resident(), 0);
+        for (round, key) in (0..4).flat_map(|round| (0..200).map(move |key| (round, key))) {
+            assert_eq!(spilled.get(&[round, key]).unwrap().flatten().unwrap()[0], round ^ key);
+        }
+    }
+}
