@@ -207,6 +207,38 @@ fn a_change_of_a_table_keeps_the_one_that_it_waited_for() {
     assert_eq!(["descriptor-unrelied", ""].map(column_returns), [true, false]);
 }
 
+/// No workload writes more keys than a read set holds. Keys that ascend are found free by the batch, others one by one.
+#[test]
+fn a_load_conflicts_with_writers_of_its_keys_only() {
+    let commits = |bug, [load, then, other]: [&str; 3]| {
+        quorate_storage::mutation::plant(bug);
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
+        runtime.block_on(async {
+            let world = World::form(&Plan::of(1, "large", 3, 0, &[])).await.unwrap();
+            let db = |at: usize| world.running(at).unwrap().0.db();
+            db(0).batch("CREATE TABLE t (id INT PRIMARY KEY); INSERT INTO t VALUES (-1), (20001)").await.unwrap();
+            let first = db(0).begin().await.unwrap();
+            for sql in ["SAVEPOINT early", load, then, "INSERT INTO t VALUES (-2)"] {
+                first.execute(sql, ()).await.unwrap();
+            }
+            db(1).execute(&format!("INSERT INTO t VALUES ({other})"), ()).await.unwrap();
+            let committed = first.commit().await;
+            world.end().await;
+            committed.map_err(|error| assert!(error.is_retryable(), "{error}")).is_ok()
+        })
+    };
+    let load = |id| format!("INSERT INTO t SELECT {id} FROM generate_series(1, 20000) i");
+    let (ascending, scattered) = (load("2 * i"), load("2 * (i * 7919 % 20011)"));
+    // Keys of the last batch, and one of the first that the read set has no room for in the end.
+    for (load, taken) in [(&ascending, "39000"), (&scattered, "25892"), (&scattered, "15838")] {
+        let scene = [load, "SAVEPOINT late", taken];
+        assert_eq!(["overwritten-unguarded", ""].map(|bug| commits(bug, scene)), [true, false], "{taken}");
+    }
+    assert!([&ascending, &scattered].iter().all(|load| commits("", [load, "SAVEPOINT late", "39001"])));
+    let scene = [&ascending, "ROLLBACK TO early", "39000"];
+    assert_eq!(["overwritten-undone", ""].map(|bug| commits(bug, scene)), [true, false]);
+}
+
 /// The version rises once the last node knows it, while a client goes on; a node that missed it learns of it; and an older release
 /// that comes back is refused.
 #[test]

@@ -98,6 +98,21 @@ pub const MUTATIONS: &[Mutation] = &[
         seed: None,
         within: None,
     },
+    // This and the next are found by `a_load_conflicts_with_writers_of_its_keys_only`.
+    Mutation {
+        name: "overwritten-unguarded",
+        what: "a large transaction writes over a key that it had found free",
+        workload: "large",
+        seed: None,
+        within: None,
+    },
+    Mutation {
+        name: "overwritten-undone",
+        what: "a large transaction forgets what it has read of the keys whose writes it has undone",
+        workload: "large",
+        seed: None,
+        within: None,
+    },
     Mutation {
         name: "catalog-unchecked",
         what: "what was planned before a change of the catalog is committed after it",

@@ -1,6 +1,7 @@
 //! Many writes that a statement hands over at once: they are sorted together and never become single entries of a map.
 
 use super::handle::Transaction;
+use super::reads::MOST_SPANS;
 use crate::error::Result;
 use std::ops::Range;
 
@@ -83,6 +84,9 @@ impl Transaction {
             self.overlay.write_all(batch, self.base());
             self.memory.keys(batch.count(), batch.keys().map(<[u8]>::len).sum());
             self.memory.sorted(self.overlay.spilled.resident());
+            if self.overlay.mark() > MOST_SPANS as u64 {
+                self.reads.written(batch, self.overlay.mark());
+            }
         }
         batch.bytes.clear();
         batch.writes.clear();

@@ -99,6 +99,7 @@ impl Part {
 impl Transaction {
     /// Writes and reads by range; reads in ranges without writes apart.
     pub(super) async fn cut(&mut self) -> Result<(Vec<Part>, Vec<ReadSpan>)> {
+        self.bound_reads();
         self.reads.settle();
         if !self.overlay.spilled.is_empty() {
             Box::pin(self.split_ahead()).await?;

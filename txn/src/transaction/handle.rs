@@ -239,12 +239,20 @@ impl Transaction {
         }
     }
 
-    /// What was read in `span` at S must still hold at the commit ID, below SERIALIZABLE too: foreign keys, unique checks,
-    /// rows locked `FOR UPDATE` or `FOR SHARE`, whose locks may be lost.
+    /// What was read in `span` at S must still hold at the commit ID, below SERIALIZABLE too: foreign keys, rows locked
+    /// `FOR UPDATE` or `FOR SHARE`, whose locks may be lost. A key that the same statement writes needs no such promise.
     pub fn must_stay_valid(&mut self, span: Span, columns: &Columns) {
         if self.options.isolation != Isolation::Serializable {
             self.promised.add_span(span, columns);
+            self.promised.bound(|_| false, 0);
         }
+    }
+
+    /// Brings the read set within its limits. That is done before a read, not after it: by then the keys of the previous one are
+    /// written, if they ever will be.
+    pub(super) fn bound_reads(&mut self) {
+        // Without an answer of the disk a read stays in the set, which is safe.
+        self.reads.bound(|key| matches!(self.overlay.get(key), Ok(Some(_))), self.overlay.mark());
     }
 
     /// As [`Transaction::must_stay_valid`], of a row that is locked so that others stay away from it (`FOR UPDATE` and its kin).
@@ -278,6 +286,7 @@ impl Transaction {
             }
             let mut all = ReadSet::default();
             spans.into_iter().for_each(|read| all.add_span(read.span, &read.columns));
+            all.bound(|_| false, 0);
             self.promised_before = vec![(at, all)];
         }
         Ok(())
@@ -343,6 +352,7 @@ impl Transaction {
     pub fn rollback_to(&mut self, mark: Mark) {
         let before = self.overlay.writes();
         self.overlay.undo(mark.writes);
+        self.reads.undo(mark.writes);
         self.memory.undo(before, self.overlay.writes(), self.overlay.spilled.resident());
         // Otherwise the statement of the mark still runs.
         if self.promised_before.len() >= mark.promises {
@@ -435,7 +445,9 @@ impl Transaction {
     async fn go_on_at_fresh_id(&mut self) -> Result<()> {
         let reading = self.client.oracle().read_id_to_write().await?;
         self.move_catalog(reading).await?;
-        let spans = self.reads.spans(|_| false);
+        self.bound_reads();
+        let mut spans = self.reads.spans(|_| false);
+        spans.extend(self.reads.overwritten().cloned());
         let coordinator = self.client.coordinator();
         if !coordinator.refresh(self.meta(), spans, self.read_id, reading.read_id, false).await? {
             return Err(Error::Retry(RetryReason::ReadConflict));

@@ -50,6 +50,7 @@ impl Transaction {
         self.check_open()?;
         check_key(key)?;
         self.make_room().await?;
+        self.bound_reads();
         if let Some(value) = self.overlay.get(key)? {
             return Ok(value);
         }
@@ -113,8 +114,8 @@ impl Transaction {
         self.read_many(keys, None, columns, false).await
     }
 
-    /// Whether one look at their range finds nothing under `keys`, which ascend, nor between them. If so, the commit relies on their
-    /// absence, at every level; if not, they have to be read one by one.
+    /// Whether one look at their range finds nothing under `keys`, which ascend, nor between them. If so, the caller writes all of
+    /// them or undoes its statement, and the commit relies on their absence; if not, they have to be read one by one.
     ///
     /// # Errors
     /// As [`Transaction::get`].
@@ -123,6 +124,7 @@ impl Transaction {
         let (Some(first), Some(last)) = (keys.first(), keys.last()) else { return Ok(true) };
         self.check_open()?;
         check_key(first).and(check_key(last))?;
+        self.bound_reads();
         let span = Span::new(first.to_vec(), Span::point(last).end);
         let look = Scan { looks_only: true, ..Scan::all(span.clone()) };
         let stored = self.scan_range(&span, Some(1), &look, &None).await?;
@@ -136,16 +138,15 @@ impl Transaction {
                 }
             }
         }
-        // The read set would join so many keys over their gaps anyway.
-        if self.overlay.mark() + keys.len() as u64 > MOST_SPANS as u64 {
-            self.note_span(&span, &[], &Scan { looks_only: false, ..look }, &None);
-            self.must_stay_valid(span, &None);
+        let (is_there, mark) = (Some([].into()), self.overlay.mark());
+        if mark + keys.len() as u64 <= MOST_SPANS as u64 {
+            keys.iter().for_each(|key| self.note_point(key, None, None, &is_there));
             return Ok(true);
         }
-        let is_there = Some([].into());
-        for key in keys {
-            self.note_point(key, None, None, &is_there);
-            self.must_stay_valid(Span::point(key), &is_there);
+        // The read set would set so many keys aside anyway.
+        keys.iter().for_each(|key| self.observe_point(key, None, None, &is_there));
+        if self.notes_reads() {
+            self.reads.add_overwritten([span], mark + 1);
         }
         Ok(true)
     }
@@ -159,6 +160,7 @@ impl Transaction {
     ) -> Result<Vec<Option<Bytes>>> {
         self.check_open()?;
         self.make_room().await?;
+        self.bound_reads();
         let mut values: Vec<Option<Bytes>> = vec![None; keys.len()];
         let mut missing = Vec::with_capacity(keys.len());
         for (at, key) in keys.iter().enumerate() {
@@ -254,6 +256,7 @@ impl Transaction {
             check_key(bound.strip_suffix(&[0]).unwrap_or(bound))?;
         }
         self.make_room().await?;
+        self.bound_reads();
         let mut rest = scan.span.clone();
         let mut pairs: Vec<(Bytes, Bytes)> = Vec::new();
         let limit = scan.limit.map(|limit| usize::try_from(limit).unwrap_or(usize::MAX));
@@ -418,14 +421,18 @@ impl Transaction {
         if value.is_none() && !shows_all(lock) {
             return;
         }
+        self.observe_point(key, value, lock, columns);
+        if self.notes_reads() {
+            self.reads.add_point(key.to_vec(), columns);
+        }
+    }
+
+    fn observe_point(&mut self, key: &[u8], value: Option<&Bytes>, lock: Lock, columns: &Columns) {
         self.has_read = true;
         let seen = shows_all(lock) && self.speculated.as_ref().is_none_or(|speculated| speculated.key != key);
         if let Some(watch) = self.watch.as_mut().filter(|_| seen) {
             let pairs = value.map(|value| (key.to_vec(), value.clone()));
             watch.read(self.read_id, Span::point(key), pairs.into_iter().collect(), columns.clone());
-        }
-        if self.notes_reads() {
-            self.reads.add_point(key.to_vec(), columns);
         }
     }
 

@@ -1,18 +1,30 @@
 //! What a transaction has read: spans that must be unchanged up to its commit ID, and which columns of them it used.
 //!
 //! Point reads are collected apart, because most are: `k` stands for `[k, k 00)`. Spans of the same columns are merged when
-//! they are asked for. The set is bounded: when it grows past [`MOST_SPANS`] or [`MOST_BYTES`], columns are forgotten and
-//! neighbours are joined over the gap between them, which can only make the transaction meet more conflicts, never fewer.
+//! they are asked for. A set that has grown past [`MOST_SPANS`] or [`MOST_BYTES`] is made smaller in two steps:
 //!
-//! Invariant: every key and span that was added is covered by the spans given out, with at least the columns it came with.
+//! ```text
+//!   read        a1  a3  a7       m2  m4  m9       w5
+//!   written     a1  a3  a7
+//!   set aside   [a1 .. a7]                             each write there must replace what was read: a2 may be inserted meanwhile
+//!   joined                       [m2 .. m9]       w5   the narrowest gaps first: m3 is a conflict now, other tables are not
+//! ```
+//! Invariant: every key and span that was added is covered by the spans given out, with at least the columns it came with, or it is
+//! written and [`ReadSet::was_read`] holds for it.
 
+use super::batch::WriteBatch;
 use crate::columns::{Columns, ReadSpan};
+use ahash::AHashSet;
 use quorate_storage::Span;
+use quorate_storage::mutation::planted;
+use std::cmp::Reverse;
 
 /// Spans kept before neighbours are joined.
 pub const MOST_SPANS: usize = 16_384;
 /// Bytes of encoded spans before neighbours are joined: a vote has room for them beside the largest write.
 pub const MOST_BYTES: usize = (1 << 20) - (64 << 10);
+/// Spans of overwritten keys that are kept apart; the commit searches them for each write.
+const MOST_OVERWRITTEN: usize = 256;
 /// What is encoded of a span besides its keys and columns: their lengths, and where it was read.
 const SPAN_OVERHEAD: usize = 34;
 /// Different sets of columns that are kept apart.
@@ -29,18 +41,25 @@ pub struct ReadSet {
     columns: Vec<Columns>,
     /// The encoded size of all spans; a span that was read twice counts twice.
     bytes: usize,
-    /// What of `spans` was read in part, joined, since [`ReadSet::settle`].
-    partial: Vec<Span>,
+    /// The points from this place on are those of the latest read.
+    latest: usize,
+    /// Spans around keys that were read and are written, too.
+    overwritten: Vec<ReadSpan>,
+    /// A mark of the overlay from which on an undo leaves all of these writes.
+    overwritten_by: u64,
+    /// What of `spans` was read in part, and `overwritten`: joined, since [`ReadSet::settle`].
+    guarded: Vec<Span>,
 }
 
 impl Default for ReadSet {
     fn default() -> ReadSet {
-        ReadSet { points: Vec::new(), spans: Vec::new(), columns: vec![None], bytes: 0, partial: Vec::new() }
+        let (points, spans, overwritten, guarded) = Default::default();
+        ReadSet { points, spans, columns: vec![None], bytes: 0, latest: 0, overwritten, overwritten_by: 0, guarded }
     }
 }
 
 impl ReadSet {
-    /// Whether nothing was read.
+    /// Whether [`ReadSet::spans`] has nothing to give.
     pub fn is_empty(&self) -> bool {
         self.points.is_empty() && self.spans.is_empty()
     }
@@ -60,7 +79,6 @@ impl ReadSet {
         let place = self.place(columns);
         self.bytes += size(&key, &key, &self.columns[place]);
         self.points.push((key, place));
-        self.bound();
     }
 
     /// Notes a read of a span.
@@ -69,8 +87,61 @@ impl ReadSet {
             let place = self.place(columns);
             self.bytes += size(&span.start, &span.end, &self.columns[place]);
             self.spans.push((span, place));
-            self.bound();
         }
+    }
+
+    /// Notes reads of keys in `spans` that are all written before the mark `by`.
+    pub fn add_overwritten(&mut self, spans: impl IntoIterator<Item = Span>, by: u64) {
+        self.overwritten.extend(spans.into_iter().map(ReadSpan::from));
+        self.overwritten_by = self.overwritten_by.max(by);
+        if !fits(&self.overwritten, MOST_OVERWRITTEN, MOST_BYTES / 2) {
+            let spans = without_columns(std::mem::take(&mut self.overwritten));
+            self.overwritten = coarsen(spans, MOST_OVERWRITTEN / 2, MOST_BYTES / 4);
+        }
+    }
+
+    /// The writes from `mark` on are undone, so they no longer stand for reads.
+    pub fn undo(&mut self, mark: u64) {
+        if mark < self.overwritten_by && !planted("overwritten-undone") {
+            self.overwritten_by = 0;
+            std::mem::take(&mut self.overwritten).into_iter().for_each(|read| self.add_span(read.span, &None));
+        }
+    }
+
+    /// Sets those points of the latest read aside that `batch` has written before `mark`. That spares [`ReadSet::bound`] a search for each
+    /// in all writes.
+    pub fn written(&mut self, batch: &WriteBatch, mark: u64) {
+        if self.latest < self.points.len() {
+            let keys: AHashSet<&[u8]> = batch.keys().collect();
+            self.set_aside(self.latest, |key| keys.contains(key), mark);
+        }
+    }
+
+    fn set_aside(&mut self, from: usize, is_written: impl Fn(&[u8]) -> bool, mark: u64) {
+        let written: Vec<_> = self.points.extract_if(from.., |(key, _)| is_written(key)).collect();
+        if !written.is_empty() {
+            self.bytes -= written.iter().map(|(key, place)| size(key, key, &self.columns[*place])).sum::<usize>();
+            self.add_overwritten(written.iter().map(|(key, _)| Span::point(key)), mark);
+        }
+    }
+
+    /// Brings the set within its limits, before another read. The keys for which `is_written` holds are written before `mark`.
+    pub fn bound(&mut self, is_written: impl Fn(&[u8]) -> bool, mark: u64) {
+        if self.len() > MOST_SPANS || self.bytes > MOST_BYTES {
+            self.set_aside(0, is_written, mark);
+            self.join_neighbours();
+        }
+        self.latest = self.points.len();
+    }
+
+    fn join_neighbours(&mut self) {
+        let reads = coarsen(self.spans(|_| false), MOST_SPANS / 2, MOST_BYTES / 2);
+        let points = reads.iter().filter_map(|read| Some((read.span.single_key()?, &read.columns)));
+        (self.points, self.spans, self.bytes) = Default::default();
+        // They stay points, since they may yet be written.
+        points.for_each(|(key, columns)| self.add_point(key.to_vec(), columns));
+        let spans = reads.into_iter().filter(|read| read.span.single_key().is_none());
+        spans.for_each(|read| self.add_span(read.span, &read.columns));
     }
 
     fn place(&mut self, columns: &Columns) -> usize {
@@ -89,19 +160,19 @@ impl ReadSet {
         self.points.sort_unstable();
         self.points.dedup();
         let partial = self.spans.iter().filter(|(_, columns)| *columns != ALL).map(|(span, _)| span.clone());
-        self.partial = join(partial.collect());
+        self.guarded = join(partial.chain(self.overwritten().map(|read| read.span.clone())).collect());
     }
 
-    /// Whether `key` was noted as a point, or in a span of which only some columns were used: then nothing else makes sure
-    /// that a write of it replaces what was read. Call [`ReadSet::settle`] before.
+    /// Whether `key` was noted as a point, as overwritten, or in a span of which only some columns were used: then nothing else
+    /// makes sure that a write of it replaces what was read. Call [`ReadSet::settle`] before.
     pub fn was_read(&self, key: &[u8]) -> bool {
         // A load has noted its first keys only.
         let is_behind = self.points.last().is_none_or(|(last, _)| last.as_slice() < key);
         let point =
             if is_behind { usize::MAX } else { self.points.partition_point(|(point, _)| point.as_slice() < key) };
-        let last = self.partial.partition_point(|span| span.start.as_slice() <= key);
+        let last = self.guarded.partition_point(|span| span.start.as_slice() <= key);
         self.points.get(point).is_some_and(|(point, _)| point == key)
-            || last.checked_sub(1).is_some_and(|at| self.partial[at].contains(key))
+            || last.checked_sub(1).is_some_and(|at| self.guarded[at].contains(key))
     }
 
     /// The spans that cover all reads, ascending and disjoint for the same columns; touching ones are joined. Point reads of
@@ -118,19 +189,9 @@ impl ReadSet {
         all
     }
 
-    fn bound(&mut self) {
-        if self.len() <= MOST_SPANS && self.bytes <= MOST_BYTES {
-            return;
-        }
-        let bytes = |spans: &[Span]| spans.iter().map(|span| size(&span.start, &span.end, &None)).sum();
-        let mut spans = join(self.spans(|_| false).into_iter().map(|read| read.span).collect());
-        self.bytes = bytes(&spans);
-        while spans.len() > 1 && (spans.len() > MOST_SPANS / 2 || self.bytes > MOST_BYTES / 2) {
-            spans = spans.chunks(2).map(over_gap).collect();
-            self.bytes = bytes(&spans);
-        }
-        self.points.clear();
-        self.spans = spans.into_iter().map(|span| (span, ALL)).collect();
+    /// What [`ReadSet::spans`] leaves to the checks of the writes.
+    pub fn overwritten(&self) -> impl Iterator<Item = &ReadSpan> {
+        self.overwritten.iter().filter(|_| !planted("overwritten-unguarded"))
     }
 }
 
@@ -139,9 +200,36 @@ fn size(start: &[u8], end: &[u8], columns: &Columns) -> usize {
     start.len() + end.len() + columns.as_ref().map_or(0, |columns| size_of_val(&**columns)) + SPAN_OVERHEAD
 }
 
-/// The span from the first one's start to the last one's end.
-fn over_gap(neighbours: &[Span]) -> Span {
-    Span::new(neighbours[0].start.clone(), neighbours[neighbours.len() - 1].end.clone())
+fn fits(reads: &[ReadSpan], most: usize, most_bytes: usize) -> bool {
+    let bytes = |read: &ReadSpan| size(&read.span.start, &read.span.end, &read.columns);
+    reads.len() <= most && reads.iter().map(bytes).sum::<usize>() <= most_bytes
+}
+
+/// Joins `reads`, ordered as [`ReadSet::spans`] gives them, until they fit. A gap is the narrower, the more leading bytes its borders
+/// share, so those between indexes go last.
+fn coarsen(mut reads: Vec<ReadSpan>, most: usize, most_bytes: usize) -> Vec<ReadSpan> {
+    while reads.len() > 1 && !fits(&reads, most, most_bytes) {
+        let mut gaps: Vec<usize> = (1..reads.len()).filter(|at| reads[at - 1].columns == reads[*at].columns).collect();
+        if gaps.is_empty() {
+            reads = without_columns(reads);
+            continue;
+        }
+        let shared = |one: &[u8], other: &[u8]| one.iter().zip(other).take_while(|(one, other)| one == other).count();
+        gaps.sort_by_cached_key(|at| Reverse(shared(&reads[at - 1].span.end, &reads[*at].span.start)));
+        let mut closes = vec![false; reads.len()];
+        gaps[..gaps.len().div_ceil(2)].iter().for_each(|at| closes[*at] = true);
+        for (read, closes) in std::mem::take(&mut reads).into_iter().zip(closes) {
+            match reads.last_mut() {
+                Some(last) if closes => last.span.end = read.span.end,
+                _ => reads.push(read),
+            }
+        }
+    }
+    reads
+}
+
+fn without_columns(reads: Vec<ReadSpan>) -> Vec<ReadSpan> {
+    join(reads.into_iter().map(|read| read.span).collect()).into_iter().map(ReadSpan::from).collect()
 }
 
 /// Sorts spans and joins those that overlap or touch.
@@ -210,6 +298,7 @@ mod tests {
         let mut reads = ReadSet::default();
         for number in 0..40_000u32 {
             reads.add_point((number * 2).to_be_bytes().to_vec(), &Some([number % 90].into()));
+            reads.bound(|_| false, 0);
         }
         let spans = reads.spans(|_| false);
         assert!(spans.len() <= MOST_SPANS);
@@ -227,12 +316,63 @@ mod tests {
         let mut reads = ReadSet::default();
         let key = |number: u32| [vec![b'k'; 30_000], number.to_be_bytes().to_vec()].concat();
         for number in 0..1_000 {
-            reads.add_point(key(number * 2), &Some([1].into()));
+            reads.add_point(key(number * 2), &Some([number % 40].into()));
+            reads.bound(|_| false, 0);
         }
         let spans = reads.spans(|_| false);
         let encoded = quorate_storage::codec::encode(&spans).len();
         assert!(encoded <= reads.bytes() && reads.bytes() <= MOST_BYTES, "{encoded} bytes, {} counted", reads.bytes());
         assert!((0..1_000).all(|number| spans.iter().any(|read| read.span.contains(&key(number * 2)))));
         assert!(spans.len() > 1, "more was joined than has to be");
+    }
+
+    /// Keys in no order, each with a gap behind it.
+    fn scattered(table: u8) -> impl Iterator<Item = Vec<u8>> {
+        (0..30_000u32)
+            .map(move |number| [&[table][..], &(number.wrapping_mul(0x9e37_79b1) << 1).to_be_bytes()].concat())
+    }
+
+    #[test]
+    fn joining_keeps_the_columns_and_spares_other_tables() {
+        let (mut reads, some): (_, Columns) = (ReadSet::default(), Some([4].into()));
+        for key in scattered(1).zip(scattered(3)).flat_map(<[_; 2]>::from) {
+            reads.add_point(key, &some);
+            reads.bound(|_| false, 0);
+        }
+        let spans = reads.spans(|_| false);
+        assert!(spans.len() <= MOST_SPANS && spans.iter().all(|read| read.columns == some));
+        assert!(!spans.iter().any(|read| read.span.contains(&[2])));
+        reads.settle();
+        assert!(scattered(1).chain(scattered(3)).all(|key| reads.was_read(&key)));
+    }
+
+    #[test]
+    fn a_batch_takes_the_place_of_the_points_that_it_writes() {
+        let (mut reads, mut batch) = (ReadSet::default(), WriteBatch::default());
+        [b"a", b"b"].iter().for_each(|key| reads.add_point(key.to_vec(), &None));
+        [b"b", b"c"].iter().for_each(|key| batch.push(*key, None));
+        reads.written(&batch, 2);
+        assert_eq!((reads.spans(|_| false), reads.bytes()), (plain(&[Span::point(b"a")]), size(b"a", b"a", &None)));
+        reads.settle();
+        assert_eq!([b"a", b"b", b"c"].map(|key| reads.was_read(key)), [true, true, false]);
+    }
+
+    #[test]
+    fn written_keys_are_left_to_their_writes_until_these_are_undone() {
+        let mut reads = ReadSet::default();
+        reads.add_point(vec![2], &None);
+        for key in scattered(1) {
+            reads.add_point(key, &None);
+            reads.bound(|key| key[0] == 1, 7);
+        }
+        reads.undo(7);
+        assert_eq!(reads.spans(|key| key[0] == 1), plain(&[Span::point(&[2])]));
+        assert!(reads.overwritten().count() <= MOST_OVERWRITTEN);
+        reads.settle();
+        assert!(scattered(1).all(|key| reads.was_read(&key)));
+        reads.undo(6);
+        let spans = reads.spans(|_| false);
+        let before = |key: &[u8]| spans.partition_point(|read| read.span.start.as_slice() <= key) - 1;
+        assert!(scattered(1).all(|key| spans[before(&key)].span.contains(&key)));
     }
 }

@@ -4,7 +4,7 @@ use super::super::keys::UniqueKey;
 use super::super::memory::HASHED;
 use super::super::run::Context;
 use super::insert::check_unique;
-use super::write::{TableLayout, check_row, find_keys, read_keys, replace, waits};
+use super::write::{TableLayout, check_row, depend_on, find_keys, read_keys, replace, waits};
 use super::{Row, foreign_key};
 use crate::error::{Error, Result, SqlState};
 use crate::sql::plan::{Insert, OnConflict};
@@ -107,6 +107,8 @@ pub async fn upsert(
     if let Some(filter) = &update.filter
         && !context.holds(filter, &both).await?
     {
+        // No write makes sure that the row stays as it is.
+        depend_on(context.txn, &row_key);
         return Ok(None);
     }
     touch(context, touched, row_key)?;
@@ -153,7 +155,6 @@ async fn existing_row(
             }
         };
         let found = context.txn.get(&row_key, Some((LockMode::Update, LockWait::Wait))).await?;
-        super::write::depend_on(context.txn, &row_key);
         if let Some(value) = found {
             return layout.decode(&value).map(Some);
         }

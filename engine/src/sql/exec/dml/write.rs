@@ -180,13 +180,14 @@ pub fn waits(txn: &Transaction) -> bool {
     txn.isolation() == Isolation::ReadCommitted || txn.is_again()
 }
 
-/// Reads keys that are to be absent; the value of each.
+/// Reads keys that are to be absent; the value of each. That a free one stays so is checked by its write.
 pub async fn read_keys(txn: &mut Transaction, keys: &[UniqueKey]) -> Result<Vec<Option<bytes::Bytes>>> {
-    for unique in keys.iter().filter(|unique| !unique.is_prefix) {
+    let lock = waits(txn).then_some((LockMode::Update, LockWait::Wait));
+    let found = find_keys(txn, keys, lock).await?;
+    for (unique, _) in keys.iter().zip(&found).filter(|(unique, found)| !unique.is_prefix && found.is_some()) {
         depend_on(txn, &unique.key);
     }
-    let lock = waits(txn).then_some((LockMode::Update, LockWait::Wait));
-    find_keys(txn, keys, lock).await
+    Ok(found)
 }
 
 /// Whether one look shows that the keys of these rows in a unique index differ and are free, as when a table is empty or loaded in
