@@ -1,4 +1,4 @@
-//! Schema changes under continuous writes: they finish, and hold for every row.
+//! Schema changes and large statements beside other writers: they finish, and hold for every row.
 
 use super::{Lines, connect, node};
 use crate::error::{Error, SqlState};
@@ -101,6 +101,95 @@ async fn a_change_that_fails_or_is_given_up_leaves_the_table_open() {
         done(&mut session, "UPDATE thing SET colour = 5 WHERE id = 2").await;
     }
     done(&mut session, "SET lock_timeout = '10s'; INSERT INTO thing VALUES (0, 0)").await;
+    node.shutdown().await.unwrap();
+}
+
+/// Each reads more keys than a read set holds, and the other session writes between them.
+#[tokio::test]
+async fn a_large_statement_commits_beside_writers_of_other_rows() {
+    let node = node().await;
+    let mut session = connect(node.gateway(), "postgres").await.unwrap();
+    let mut other = connect(node.gateway(), "postgres").await.unwrap();
+    let tables = "CREATE TABLE parent (id INT PRIMARY KEY, n INT); CREATE TABLE apart (n INT); \
+                  CREATE TABLE child (id INT PRIMARY KEY, name TEXT UNIQUE, parent INT REFERENCES parent)";
+    done(&mut session, tables).await;
+    done(&mut session, "INSERT INTO parent SELECT 2 * i, 0 FROM generate_series(1, 18000) i").await;
+    for (at, level) in ["SERIALIZABLE", "REPEATABLE READ", "READ COMMITTED"].iter().enumerate() {
+        let rows = format!("SELECT 8 * i + {at}, md5(i || '{level}'), 2 * i FROM generate_series(1, 18000) i");
+        done(&mut session, &format!("BEGIN ISOLATION LEVEL {level}; INSERT INTO child {rows}")).await;
+        let beside = format!(
+            "INSERT INTO apart VALUES (0); UPDATE parent SET n = n + 1 WHERE id = 500; \
+             INSERT INTO child VALUES ({at} * 8 + 4003, md5('{level}'), 2)"
+        );
+        done(&mut other, &beside).await;
+        done(&mut session, "COMMIT").await;
+    }
+    assert_eq!(done(&mut other, "SELECT count(*) FROM child").await, "count\n54003\nSELECT 1\n");
+    node.shutdown().await.unwrap();
+}
+
+/// Below SERIALIZABLE nothing but the write stands for the look at its key.
+#[tokio::test]
+async fn a_key_that_was_found_free_is_not_written_over() {
+    let node = node().await;
+    let mut session = connect(node.gateway(), "postgres").await.unwrap();
+    let mut other = connect(node.gateway(), "postgres").await.unwrap();
+    done(&mut session, "CREATE TABLE t (id INT PRIMARY KEY, name INT UNIQUE)").await;
+    for rows in [1, 100, 18_000] {
+        for (clause, taken) in [("", "(-1, 1)"), ("", "(1, -1)"), ("ON CONFLICT DO NOTHING", "(-1, 1)")] {
+            let load = format!("INSERT INTO t SELECT i, i FROM generate_series({rows}, 1, -1) i {clause}");
+            done(&mut session, &format!("BEGIN ISOLATION LEVEL REPEATABLE READ; {load}")).await;
+            done(&mut other, &format!("INSERT INTO t VALUES {taken}")).await;
+            assert!(run(&mut session, "COMMIT").await.unwrap_err().is_retryable());
+            done(&mut other, "TRUNCATE t").await;
+        }
+    }
+    node.shutdown().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_foreign_key_of_many_rows_is_checked_while_its_parent_grows() {
+    let node = node().await;
+    let mut session = connect(node.gateway(), "postgres").await.unwrap();
+    done(&mut session, "CREATE TABLE parent (id INT PRIMARY KEY); CREATE TABLE child (parent INT)").await;
+    done(&mut session, "INSERT INTO parent SELECT 2 * i FROM generate_series(1, 18000) i").await;
+    done(&mut session, "INSERT INTO child SELECT id FROM parent").await;
+    let mut other = connect(node.gateway(), "postgres").await.unwrap();
+    let stop = Arc::new(AtomicBool::new(false));
+    let stopped = stop.clone();
+    let writer = tokio::spawn(async move {
+        for id in (1..).step_by(2).take_while(|_| !stopped.load(Ordering::Relaxed)) {
+            done(&mut other, &format!("INSERT INTO parent VALUES ({id})")).await;
+        }
+    });
+    for action in [
+        "ADD FOREIGN KEY (parent) REFERENCES parent",
+        "ADD CONSTRAINT later FOREIGN KEY (parent) REFERENCES parent NOT VALID",
+        "VALIDATE CONSTRAINT later",
+    ] {
+        done(&mut session, &format!("ALTER TABLE child {action}")).await;
+        // Less than a writer waits before it opens a table itself.
+        done(&mut session, "SET lock_timeout = 400; DELETE FROM parent WHERE id = 0; RESET lock_timeout").await;
+    }
+    stop.store(true, Ordering::Relaxed);
+    writer.await.unwrap();
+    node.shutdown().await.unwrap();
+}
+
+#[tokio::test]
+async fn foreign_keys_to_one_parent_are_added_side_by_side() {
+    let node = node().await;
+    let mut session = connect(node.gateway(), "postgres").await.unwrap();
+    done(&mut session, "CREATE TABLE parent (id INT PRIMARY KEY); INSERT INTO parent VALUES (1)").await;
+    let mut changes = Vec::new();
+    for child in ["a", "b", "c"] {
+        done(&mut session, &format!("CREATE TABLE {child} AS SELECT 1 AS id FROM generate_series(1, 2500)")).await;
+        let mut own = connect(node.gateway(), "postgres").await.unwrap();
+        done(&mut own, "SET default_transaction_isolation = 'read committed'; SET statement_timeout = '60s'").await;
+        let sql = format!("ALTER TABLE {child} ADD FOREIGN KEY (id) REFERENCES parent");
+        changes.push(async move { done(&mut own, &sql).await });
+    }
+    assert_eq!(futures::future::join_all(changes).await, ["ALTER TABLE\n"; 3]);
     node.shutdown().await.unwrap();
 }
 

@@ -8,27 +8,43 @@
 //!                        writes of the table opens it
 //! ```
 //! So a change ends, however many others write. Readers go on all the time. A block does without: what it has read is fixed.
+//! The parent of a foreign key that is checked is closed with its child: among many keys that were read, a new one is a conflict.
 //!
 //! A change that fails opens the table again. If its node is gone, a waiting statement does so ([`open_abandoned`]).
 
 use super::super::run::Context;
+use super::super::wants_restart;
 use super::apart::change_table;
-use crate::error::{Result, SqlState};
+use crate::error::{Error, Result, SqlState};
 use crate::sql::catalog::store::descriptor_key;
-use crate::sql::catalog::{Descriptor, Table, TableId};
+use crate::sql::catalog::{CatalogView, Descriptor, Table, TableId};
 use crate::sql::plan::Ddl;
 use crate::sql::plan::ddl::AlterAction;
 use quorate_storage::Span;
 use quorate_txn::{Client, Error as TxnError, LockMode, LockWait, RetryReason, Scan};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Rows that are changed without closing the table, if no writer interferes.
 const FEW: u64 = 2_000;
 
-/// The table whose rows a statement looks at, all of them.
-pub fn looks_through(ddl: &Ddl) -> Option<&Arc<Table>> {
-    match ddl {
-        Ddl::AlterTable { table, actions } if actions.iter().any(|action| needs_rows(action, table)) => Some(table),
+/// The table whose rows a statement looks at, all of them, and behind it the parents in which it looks them up.
+pub fn looks_through(ddl: &Ddl, catalog: &CatalogView) -> Vec<Arc<Table>> {
+    let Ddl::AlterTable { table, actions } = ddl else { return Vec::new() };
+    if !actions.iter().any(|action| needs_rows(action, table)) {
+        return Vec::new();
+    }
+    let parents: BTreeSet<TableId> = actions.iter().filter_map(|action| checked_parent(action, table)).collect();
+    let parents = parents.into_iter().filter(|id| *id != table.id).filter_map(|id| catalog.table(id));
+    [table].into_iter().chain(parents).cloned().collect()
+}
+
+fn checked_parent(action: &AlterAction, table: &Table) -> Option<TableId> {
+    match action {
+        AlterAction::AddForeignKey { key, not_valid: false } => key.parent.as_ref().map(|parent| parent.id),
+        AlterAction::Validate { name, condition: None } => {
+            table.foreign_keys.iter().find(|key| key.name == *name).map(|key| key.parent)
+        }
         _ => None,
     }
 }
@@ -47,25 +63,36 @@ fn needs_rows(action: &AlterAction, table: &Table) -> bool {
     }
 }
 
-/// Closes the table to writers if it is large, or if an earlier attempt met a conflict.
+/// Closes the tables to writers if the first is large, or if an earlier attempt met a conflict.
 ///
 /// # Errors
-/// 40001 once it is closed: the statement has to begin anew, to see the last rows.
-pub async fn keep_out(context: &mut Context<'_>, table: &Table) -> Result<()> {
-    if !table.closed {
-        if is_quick(context, table).await? {
-            return Ok(());
+/// 40001 once they are closed: the statement has to begin anew, to see the last rows.
+pub async fn keep_out(context: &mut Context<'_>, tables: &[Arc<Table>]) -> Result<()> {
+    let Some(first) = tables.first() else { return Ok(()) };
+    if !first.closed && is_quick(context, first).await? {
+        return Ok(());
+    }
+    if tables.iter().any(|table| !table.closed) {
+        for table in tables.iter().filter(|table| !table.closed) {
+            close(context.client, table.id, LockWait::Wait, true).await?;
         }
-        close(context.client, table.id, LockWait::Wait, true).await?;
         return Err(TxnError::Retry(RetryReason::Aborted).into());
     }
-    let lock = Some((LockMode::Update, LockWait::Wait));
-    let now = context.txn.get(&descriptor_key(table.id.0), lock).await?;
-    match now.map(|bytes| Descriptor::from_bytes(&bytes)).transpose()? {
-        Some(Descriptor::Table(now)) if now == *table => Ok(()),
-        // Another change closed it and has finished.
-        _ => Err(TxnError::Retry(RetryReason::Aborted).into()),
+    for table in tables {
+        let now = context.txn.get(&descriptor_key(table.id.0), Some((LockMode::Update, LockWait::Wait))).await?;
+        match now.map(|bytes| Descriptor::from_bytes(&bytes)).transpose()? {
+            Some(Descriptor::Table(now)) if now == **table => {}
+            // Another change closed it and has finished.
+            _ => return Err(TxnError::Retry(RetryReason::Aborted).into()),
+        }
     }
+    Ok(())
+}
+
+/// Turns the restart of a statement at READ COMMITTED into a new transaction. The old one would keep its locks, and closing a table
+/// would wait for them for ever.
+pub fn without_locks(error: Error) -> Error {
+    if wants_restart(&error) { TxnError::Retry(RetryReason::Aborted).into() } else { error }
 }
 
 /// Whether the table is small and idle enough to stay open.

@@ -102,6 +102,11 @@ pub async fn validate(writer: &mut Writer<'_, '_>, id: TableId, name: &str, cond
             let table = writer.table(id)?;
             for key in table.foreign_keys.iter().filter(|key| key.name == name) {
                 validate_foreign_key(writer, id, key).await?;
+                let parent = writer.table(key.parent)?;
+                if parent.closed {
+                    // Writing it opens it.
+                    writer.put_table(parent.as_ref().clone()).await?;
+                }
             }
         }
     }

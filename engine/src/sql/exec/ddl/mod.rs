@@ -66,13 +66,16 @@ pub async fn run_ddl(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<Cata
         online::create_index(&mut ddl_context.context, table, index).await?;
         return Ok(CatalogChange { view: None, rows: None, splits: Vec::new() });
     }
-    let Some(table) = closing::looks_through(ddl).filter(|_| !ddl_context.in_block) else {
+    let tables = closing::looks_through(ddl, &ddl_context.context.env.facts.catalog);
+    if ddl_context.in_block || tables.is_empty() {
         return change(ddl_context, ddl).await;
-    };
-    closing::keep_out(&mut ddl_context.context, table).await?;
-    let changed = change(ddl_context, ddl).await;
-    if table.closed && changed.as_ref().is_err_and(|error| !error.is_retryable()) {
-        closing::open_again(&ddl_context.context, table.id);
+    }
+    closing::keep_out(&mut ddl_context.context, &tables).await.map_err(closing::without_locks)?;
+    let changed = change(ddl_context, ddl).await.map_err(closing::without_locks);
+    if changed.as_ref().is_err_and(|error| !error.is_retryable()) {
+        for table in tables.iter().filter(|table| table.closed) {
+            closing::open_again(&ddl_context.context, table.id);
+        }
     }
     changed
 }
