@@ -239,6 +239,36 @@ fn a_load_conflicts_with_writers_of_its_keys_only() {
     assert_eq!(["overwritten-undone", ""].map(|bug| commits(bug, scene)), [true, false]);
 }
 
+#[test]
+fn a_leader_follows_its_caller_only_after_a_transaction_with_many_locks() {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
+    runtime.block_on(async {
+        let world = World::form(&Plan::of(1, "counter", 3, 0, &[])).await.unwrap();
+        let db = |at: usize| world.running(at).unwrap().0.db();
+        db(0).execute("CREATE TABLE t (id TEXT PRIMARY KEY, n INT)", ()).await.unwrap();
+        let rows = "INSERT INTO t SELECT repeat('k', 10000 * least(i, 1)) || i, 0 FROM generate_series(0, 150) i";
+        db(0).execute(rows, ()).await.unwrap();
+        let leader = async || -> i64 {
+            db(0).query_one("SELECT lease_holder FROM quorate.ranges ORDER BY range_id DESC LIMIT 1", ()).await.unwrap()
+        };
+        let first = leader().await;
+        let caller = db(usize::try_from(first).unwrap() % 3);
+        let calls = async || {
+            for _ in 0..1_500 {
+                caller.execute("UPDATE t SET n = n + 1 WHERE id = '0'", ()).await.unwrap();
+                tokio::time::sleep(Duration::from_millis(10)).await;
+            }
+        };
+        let large = db(0).begin().await.unwrap();
+        assert_eq!(large.execute("UPDATE t SET n = 1 WHERE id > '0'", ()).await.unwrap(), 150);
+        calls().await;
+        large.commit().await.unwrap();
+        calls().await;
+        assert_eq!(leader().await, first % 3 + 1);
+        world.end().await;
+    });
+}
+
 /// The version rises once the last node knows it, while a client goes on; a node that missed it learns of it; and an older release
 /// that comes back is refused.
 #[test]

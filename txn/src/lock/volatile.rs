@@ -20,6 +20,9 @@ use quorate_storage::{RangeId, Span};
 use smallvec::SmallVec;
 use std::collections::{BTreeMap, BTreeSet};
 
+/// Bytes of a packed lock besides its key.
+const PACKED_OVERHEAD: usize = 16;
+
 /// Names what an attempt has locked in a range, for ever.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Grant {
@@ -225,6 +228,11 @@ impl LockTable {
             Travelling { owner: known.owner, grant: known.grant, holds }
         };
         self.attempts.values().map(pack).collect()
+    }
+
+    /// Whether all locks would take more than about `bytes` when they are packed. Looks no further than that.
+    pub fn exceeds(&self, bytes: usize) -> bool {
+        self.keys.keys().try_fold(bytes, |room, key| room.checked_sub(key.len() + PACKED_OVERHEAD)).is_none()
     }
 
     /// Takes over what an earlier leadership had granted; nothing has been asked for here yet.

@@ -113,6 +113,11 @@ impl Participant {
         Ok(Reply::Ok)
     }
 
+    /// Whether a split or a hand-over would soon lose the locks, since they are too many to travel.
+    pub fn has_many_locks(&self) -> bool {
+        self.state.lock().locks.exceeds(MOST_BYTES / 2)
+    }
+
     /// The write that leaves the locks from the key `from` on to the next leader of `range`, if there are any and it can
     /// take them. The lock table must not change until it is applied.
     pub(super) fn pack_locks(&self, range: RangeId, from: &[u8], bug: &str) -> Option<Batch> {

@@ -27,9 +27,12 @@ const STANDSTILL: Duration = Duration::from_millis(500);
 const LARGE: usize = 1000;
 
 impl Participant {
-    /// Whether a large transaction has rows here that are undecided or unresolved. A split would have to wait for it, or make it
-    /// lay them again.
+    /// Whether a large transaction has rows here that are locked, undecided or unresolved. A split would have to wait for it, or make
+    /// it begin anew.
     pub fn has_large_transaction(&self) -> bool {
+        if self.has_many_locks() {
+            return true;
+        }
         self.state.lock().intents.holders().any(|holder| {
             let keys = holder.keys.len();
             let has_reservations = holder.keys.single().take(LARGE).count() < keys;

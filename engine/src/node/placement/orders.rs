@@ -77,6 +77,11 @@ impl Inner {
     }
 
     async fn transfer(&self, range: RangeId, choices: &[NodeId]) {
+        // Only a node that stops has reason to end a large transaction.
+        let has_many_locks = self.running.participants.get(range).is_some_and(|leader| leader.has_many_locks());
+        if has_many_locks && !self.draining.is_cancelled() {
+            return;
+        }
         // The range stands still during a hand-over, so none begins that the store would refuse.
         let ready = self.running.store.successors(range).await;
         let Some(to) = choices.iter().copied().find(|node| ready.contains(node)) else { return };

@@ -100,3 +100,20 @@ async fn both_halves_of_a_split_keep_their_locks() {
     assert_eq!(holds(&world, right, 0x60, holding).await, Reply::LocksLost);
     assert_eq!(holds(&world, LEFT, 0x20, holding).await, Reply::Ok);
 }
+
+#[tokio::test(start_paused = true)]
+async fn more_locks_than_can_travel_are_told_before_they_are_lost() {
+    let world = World::new(1).await;
+    let (meta, leader) = (world.begin(1), world.leader(LEFT).await);
+    let held = Some(locked(&world, LEFT, meta, &[0x20]).await.grant);
+    for expected in [false, true] {
+        let key = |number: u8| [vec![0x60, number, expected.into()], vec![0; 3_000]].concat();
+        let reads = (0..100).map(|number| Read::Get { key: key(number) }).collect();
+        let lock = (LockMode::Update, LockWait::Wait);
+        let reply = world.ask(LEFT, Request::Lock { meta, reads, lock, speculative: false, order: 2, held }).await;
+        assert!(matches!(reply, Reply::Locked { grant, .. } if grant == held));
+        assert_eq!([leader.has_many_locks(), leader.has_large_transaction()], [expected; 2]);
+    }
+    assert_eq!(world.ask(LEFT, Request::Unlock { attempt: meta.attempt }).await, Reply::Ok);
+    assert!(!leader.has_large_transaction());
+}
