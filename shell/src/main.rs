@@ -3,18 +3,25 @@
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
+// Options of mimalloc that the bindings do not name.
+const PURGE_DELAY: libmimalloc_sys::mi_option_t = 15;
+const ALLOW_THP: libmimalloc_sys::mi_option_t = 43;
+
 fn main() -> std::process::ExitCode {
-    keep_huge_pages_whole();
+    tune_allocator();
     quorate_cli::run()
 }
 
-/// Memory goes back to the system in whole huge pages. Smaller pieces split them, and lookups in the caches then miss the TLB.
-/// `MIMALLOC_ALLOW_THP` in the environment takes precedence.
+/// Memory goes back to the system in whole huge pages: smaller pieces split them, and lookups in the caches then miss the TLB. It stays
+/// for ten seconds first: the system clears each page that it hands out again, and large statements need much of it by turns.
+/// `MIMALLOC_ALLOW_THP` and `MIMALLOC_PURGE_DELAY` in the environment take precedence.
 #[expect(unsafe_code, reason = "mimalloc's options have no safe wrapper")]
-fn keep_huge_pages_whole() {
-    // `mi_option_allow_thp`, which the bindings do not name.
-    const ALLOW_THP: libmimalloc_sys::mi_option_t = 43;
+fn tune_allocator() {
     const PURGE_WHOLE_PAGES: std::ffi::c_long = 2;
+    const DELAY_MILLISECONDS: std::ffi::c_long = 10_000;
     // SAFETY: options must not be set concurrently, and no other thread runs yet.
-    unsafe { libmimalloc_sys::mi_option_set_default(ALLOW_THP, PURGE_WHOLE_PAGES) };
+    unsafe {
+        libmimalloc_sys::mi_option_set_default(ALLOW_THP, PURGE_WHOLE_PAGES);
+        libmimalloc_sys::mi_option_set_default(PURGE_DELAY, DELAY_MILLISECONDS);
+    }
 }
