@@ -31,8 +31,8 @@ use std::sync::Arc;
 const CHUNK_BYTES: usize = 512 << 10;
 /// Rows of a block: entries of other ranges wait while it is applied.
 const BLOCK_ROWS: usize = 8192;
-/// Blocks on their way at once: one is logged, one applied, and one made.
-const IN_FLIGHT: usize = 3;
+/// Blocks on their way at once: enough to be applied while an fsync of the log waits behind a flush.
+const IN_FLIGHT: usize = 6;
 /// A range that would get more than this is split first, into parts that leave room to grow.
 const MOST_RANGE_BYTES: usize = 64 << 20;
 const PART_BYTES: usize = 48 << 20;

@@ -24,6 +24,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 const RANGES_AT_ONCE: usize = 4;
 /// Outputs of one range that wait to be taken, in bytes; this bounds its channel.
 const AHEAD_BYTES: usize = 1 << 20;
+/// The second range may run ahead by as much more as was taken from the first, up to this: a long scan keeps two processors busy.
+const MOST_EARNED_BYTES: usize = 16 << 20;
 /// What a piece counts for at least.
 const PIECE_BYTES: usize = 1 << 10;
 
@@ -34,9 +36,17 @@ pub struct ReducedScan {
     program: Blob,
     /// What no piece that was taken covers.
     rest: Span,
-    running: VecDeque<UnboundedReceiver<Result<Piece>>>,
+    running: VecDeque<RunningRange>,
     waiting: VecDeque<Span>,
     ranges: usize,
+}
+
+#[derive(Debug)]
+struct RunningRange {
+    pieces: UnboundedReceiver<Result<Piece>>,
+    /// Bytes that its outputs may still take, and how many of them were added to [`AHEAD_BYTES`].
+    ahead: Arc<Semaphore>,
+    earned: usize,
 }
 
 /// The next step of a [`ReducedScan`].
@@ -76,8 +86,17 @@ impl ReducedScan {
         {
             let (pieces, receiver) = unbounded_channel();
             let task = RangeTask { router: Arc::clone(router), meta: self.meta, program: self.program.clone(), pieces };
-            router.tasks().spawn(task.run(span));
-            self.running.push_back(receiver);
+            let ahead = Arc::new(Semaphore::new(AHEAD_BYTES));
+            router.tasks().spawn(task.run(span, Arc::clone(&ahead)));
+            self.running.push_back(RunningRange { pieces: receiver, ahead, earned: 0 });
+        }
+    }
+
+    fn took(&mut self, bytes: usize) {
+        if let Some(second) = self.running.get_mut(1) {
+            let more = bytes.min(MOST_EARNED_BYTES - second.earned);
+            second.earned += more;
+            second.ahead.add_permits(more);
         }
     }
 }
@@ -109,10 +128,12 @@ impl Transaction {
         let Some(Piece { span, output, pairs, ends_range, .. }) = self.next_piece(scan).await.transpose()? else {
             return Ok(Reduced::Declined(scan.rest.clone()));
         };
+        scan.took(output.len());
         if ends_range {
             scan.running.pop_front();
         }
         scan.rest.start.clone_from(&span.end);
+        self.bound_reads();
         self.has_read = true;
         if let Some(watch) = &mut self.watch {
             watch.reduced(self.read_id, span.clone(), (scan.program.0.clone(), output.clone()), columns.clone());
@@ -132,7 +153,7 @@ impl Transaction {
         }
         let router = self.client.router();
         scan.start_ranges(router);
-        let piece = scan.running.front_mut()?.recv();
+        let piece = scan.running.front_mut()?.pieces.recv();
         match self.lock_timeout {
             // The piece may be slow without waiting for a lock: the plain scan finds out.
             Some(limit) => router.runtime().timeout(limit, piece).await?,
@@ -150,8 +171,7 @@ struct RangeTask {
 }
 
 impl RangeTask {
-    async fn run(self, mut rest: Span) {
-        let ahead = Arc::new(Semaphore::new(AHEAD_BYTES));
+    async fn run(self, mut rest: Span, ahead: Arc<Semaphore>) {
         while rest.start < rest.end {
             let piece = tokio::select! {
                 biased;

@@ -84,3 +84,14 @@ async fn pages_of_rows_that_are_too_new_do_not_end_a_scan() {
     assert_eq!(answer(&mut one, "select sum(id) from t; commit").await, "sum\n5001\nSELECT 1\nCOMMIT\n");
     node.shutdown().await.unwrap();
 }
+
+#[tokio::test]
+async fn a_delete_decodes_the_columns_of_its_filter_and_of_all_indexes() {
+    let node = node().await;
+    let mut session = connect(node.gateway(), "postgres").await.unwrap();
+    run_all(&mut session, TABLE).await;
+    assert_eq!(answer(&mut session, "delete from t where f > 100").await, "DELETE 2100\n");
+    let by_index = answer(&mut session, "select count(*) from t where n = 5").await;
+    assert_eq!(by_index, "count\n18\nSELECT 1\n");
+    node.shutdown().await.unwrap();
+}

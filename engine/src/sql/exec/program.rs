@@ -8,8 +8,8 @@ use super::keys::ScanLayout;
 use crate::error::Result;
 use crate::sql::catalog::VirtualTable;
 use crate::sql::plan::{
-    AggregateCall, ApplyKind, CteId, Expr, Insert, JoinKind, Node, NodeKind, Plan, PlanBody, Scan, SetOperation,
-    SortKey, TableFunction,
+    AggregateCall, ApplyKind, CteId, Delete, Expr, Insert, JoinKind, Node, NodeKind, Plan, PlanBody, Scan,
+    SetOperation, SortKey, TableFunction,
 };
 use crate::sql::types::Type;
 use quorate_txn::LockMode;
@@ -147,7 +147,10 @@ impl Program {
             },
             _ => None,
         };
-        let source = source.map(Tree::new).transpose()?;
+        let mut source = source.map(Tree::new).transpose()?;
+        if let (PlanBody::Delete(delete), Some(tree)) = (&plan.body, source.as_mut().and_then(Arc::get_mut)) {
+            tree.narrow_for(delete);
+        }
         let init = plan.init.iter().map(|init| Ok((init.kind.clone(), Tree::new(&init.node)?)));
         let init = init.collect::<Result<_>>()?;
         let ctes = plan.ctes.iter().map(Tree::new).collect::<Result<Vec<_>>>()?;
@@ -188,6 +191,20 @@ impl Tree {
             inputs.push(Tree::new(input)?);
         }
         Ok(Arc::new(Tree { step: step(&node.kind)?, inputs, types: node.types.clone() }))
+    }
+
+    /// Leaves those columns of a plain scan NULL that a DELETE has no use for: they are most of a wide row.
+    fn narrow_for(&mut self, delete: &Delete) {
+        let Step::Scan(scan, layout) = &mut self.step else { return };
+        let Scan { table, filter, sort, .. } = scan.as_ref();
+        if delete.returning.is_some() || !delete.referenced_by.is_empty() || !sort.is_empty() {
+            return;
+        }
+        let keys = || table.indexes.iter().chain([&table.primary]).flat_map(|index| &index.columns);
+        layout.row_columns.retain(|(id, place, _)| {
+            let is_it = &mut |part: &Expr| matches!(part, Expr::Column { slot, .. } if slot == place);
+            keys().any(|key| key.column.0 == *id) || filter.as_ref().is_some_and(|filter| filter.any(is_it))
+        });
     }
 
     fn lock(&self) -> Option<LockMode> {
