@@ -3,7 +3,7 @@
 //! ```text
 //!   ranges     r1        r2        r3        r4        r5 ...
 //!              running   running   running   running   waiting     each a task, which asks for piece after piece
-//!              ▲ pieces are taken from the first; the others run ahead until their outputs fill `AHEAD_BYTES`
+//!              ▲ pieces are taken from the first; the others run ahead by `AHEAD_BYTES`, the second by more
 //! ```
 //! A piece enters the read set when it is taken, so pieces that ran ahead and are dropped leave nothing but a promise.
 
