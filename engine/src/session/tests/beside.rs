@@ -193,6 +193,29 @@ async fn foreign_keys_to_one_parent_are_added_side_by_side() {
     node.shutdown().await.unwrap();
 }
 
+/// The change finds the table small, waits for its descriptor, and then finds it large.
+#[tokio::test]
+async fn a_change_that_begins_anew_does_not_wait_for_its_own_lock() {
+    let node = node().await;
+    let mut first = connect(node.gateway(), "postgres").await.unwrap();
+    let mut second = connect(node.gateway(), "postgres").await.unwrap();
+    let mut watcher = connect(node.gateway(), "postgres").await.unwrap();
+    done(&mut second, "SET default_transaction_isolation = 'read committed'; SET statement_timeout = '60s'").await;
+    for change in ["CREATE INDEX ON t (n)", "ALTER TABLE t ADD UNIQUE (n)", "ALTER TABLE t ADD CHECK (n > 0)"] {
+        done(&mut first, "DROP TABLE IF EXISTS t; CREATE TABLE t (n INT)").await;
+        done(&mut first, "BEGIN; ALTER TABLE t ADD m INT; INSERT INTO t SELECT * FROM generate_series(1, 2500)").await;
+        let commit = async {
+            while done(&mut watcher, "SELECT FROM quorate.locks WHERE NOT granted").await.ends_with("SELECT 0\n") {
+                tokio::time::sleep(Duration::from_millis(1)).await;
+            }
+            done(&mut first, "COMMIT").await
+        };
+        tokio::join!(done(&mut second, change), commit);
+        assert_eq!(done(&mut second, "SELECT count(*) FROM t WHERE n = 7").await, "count\n1\nSELECT 1\n");
+    }
+    node.shutdown().await.unwrap();
+}
+
 /// Inserts and deletes few keys over and over; what failed, by its code.
 async fn contend(gateway: Arc<Gateway>, level: &'static str, number: usize) -> Vec<String> {
     let mut session = connect(gateway, "postgres").await.unwrap();

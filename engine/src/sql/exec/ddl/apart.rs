@@ -1,5 +1,6 @@
 //! Changes of one table's descriptor in transactions of their own: steps of a statement that others have to see before it goes on.
 
+use super::super::wants_restart;
 use super::writer::name_taken;
 use crate::error::{Error, Result};
 use crate::sql::catalog::store::{NameKind, descriptor_key, name_key, names_of};
@@ -36,6 +37,12 @@ pub async fn change_table(
         }
     }
     Err(TxnError::Retry(RetryReason::Aborted).into())
+}
+
+/// Turns the restart of a statement at READ COMMITTED into a new transaction. The old one would keep its locks, and a step of the
+/// same statement would wait for them for ever.
+pub fn without_locks(error: Error) -> Error {
+    if wants_restart(&error) { TxnError::Retry(RetryReason::Aborted).into() } else { error }
 }
 
 async fn write(

@@ -13,9 +13,8 @@
 //! A change that fails opens the table again. If its node is gone, a waiting statement does so ([`open_abandoned`]).
 
 use super::super::run::Context;
-use super::super::wants_restart;
 use super::apart::change_table;
-use crate::error::{Error, Result, SqlState};
+use crate::error::{Result, SqlState};
 use crate::sql::catalog::store::descriptor_key;
 use crate::sql::catalog::{CatalogView, Descriptor, Table, TableId};
 use crate::sql::plan::Ddl;
@@ -87,12 +86,6 @@ pub async fn keep_out(context: &mut Context<'_>, tables: &[Arc<Table>]) -> Resul
         }
     }
     Ok(())
-}
-
-/// Turns the restart of a statement at READ COMMITTED into a new transaction. The old one would keep its locks, and closing a table
-/// would wait for them for ever.
-pub fn without_locks(error: Error) -> Error {
-    if wants_restart(&error) { TxnError::Retry(RetryReason::Aborted).into() } else { error }
 }
 
 /// Whether the table is small and idle enough to stay open.

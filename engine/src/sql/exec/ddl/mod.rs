@@ -59,19 +59,23 @@ pub struct CatalogChange {
 
 /// Runs a DDL statement.
 pub async fn run_ddl(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogChange> {
+    if ddl_context.in_block {
+        return change(ddl_context, ddl).await;
+    }
+    change_alone(ddl_context, ddl).await.map_err(apart::without_locks)
+}
+
+/// Outside a block, a statement may take steps in transactions of their own.
+async fn change_alone(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogChange> {
     if let Ddl::CreateIndex { table, index } = ddl
-        && !ddl_context.in_block
         && !closing::is_quick(&mut ddl_context.context, table).await?
     {
         online::create_index(&mut ddl_context.context, table, index).await?;
         return Ok(CatalogChange { view: None, rows: None, splits: Vec::new() });
     }
     let tables = closing::looks_through(ddl, &ddl_context.context.env.facts.catalog);
-    if ddl_context.in_block || tables.is_empty() {
-        return change(ddl_context, ddl).await;
-    }
-    closing::keep_out(&mut ddl_context.context, &tables).await.map_err(closing::without_locks)?;
-    let changed = change(ddl_context, ddl).await.map_err(closing::without_locks);
+    closing::keep_out(&mut ddl_context.context, &tables).await?;
+    let changed = change(ddl_context, ddl).await;
     if changed.as_ref().is_err_and(|error| !error.is_retryable()) {
         for table in tables.iter().filter(|table| table.closed) {
             closing::open_again(&ddl_context.context, table.id);
