@@ -216,6 +216,20 @@ async fn a_change_that_begins_anew_does_not_wait_for_its_own_lock() {
     node.shutdown().await.unwrap();
 }
 
+/// Moving S up must not hide what was written to the keys of a load since they were found free.
+#[tokio::test]
+async fn a_load_that_goes_on_at_a_later_moment_sees_who_took_its_keys() {
+    let node = node().await;
+    let mut session = connect(node.gateway(), "postgres").await.unwrap();
+    let mut other = connect(node.gateway(), "postgres").await.unwrap();
+    done(&mut session, "CREATE TABLE t (id INT PRIMARY KEY); CREATE TABLE hot AS SELECT 0 AS n").await;
+    done(&mut session, "BEGIN; INSERT INTO t SELECT * FROM generate_series(1, 20000)").await;
+    done(&mut other, "INSERT INTO t VALUES (19500); UPDATE hot SET n = 1").await;
+    assert!(run(&mut session, "UPDATE hot SET n = 2; COMMIT").await.unwrap_err().is_retryable());
+    assert_eq!(done(&mut other, "SELECT count(*) FROM t").await, "count\n1\nSELECT 1\n");
+    node.shutdown().await.unwrap();
+}
+
 /// Inserts and deletes few keys over and over; what failed, by its code.
 async fn contend(gateway: Arc<Gateway>, level: &'static str, number: usize) -> Vec<String> {
     let mut session = connect(gateway, "postgres").await.unwrap();
