@@ -21,7 +21,7 @@ pub trait Reduction: Send {
     /// Takes the next pair in key order; `None` declines the piece.
     fn add(&mut self, key: &[u8], value: &[u8]) -> Option<()>;
 
-    /// Whether the output is large enough to be sent. It is asked only every few pairs.
+    /// Whether the output is large enough to be sent. It is asked after each page of a scan, about a MiB of pairs.
     fn is_full(&self) -> bool;
 
     /// The output; `None` declines the piece.

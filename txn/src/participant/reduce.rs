@@ -31,7 +31,8 @@ impl Participant {
         let mut reduction = self.seams.reduce.get().and_then(|reduce| reduce.begin(program)).ok_or_else(declined)?;
         let (mut turn, mut deadline) = (self.runtime.now(), None);
         let (mut resume, mut count) = (Some(span.start.clone()), 0_u64);
-        'piece: while let Some(start) = resume.take_if(|_| count < PIECE_PAIRS) {
+        // A full output ends the piece behind a page: the rest of one would be read twice.
+        'piece: while let Some(start) = resume.take_if(|_| count < PIECE_PAIRS && !reduction.is_full()) {
             let page = [Read::Scan { span: Span { start, end: span.end.clone() }, limit: PAGE_PAIRS, reverse: false }];
             let Reply::Rows { mut results, .. } = self.read(view, meta, &page).await? else { return Err(declined()) };
             let Some(ReadResult::Pairs { pairs, resume: rest }) = results.pop() else { return Err(declined()) };
@@ -39,7 +40,7 @@ impl Participant {
             // A page of hidden rows takes its time, too.
             for step in pairs.chunks(STEP_PAIRS).chain(pairs.is_empty().then_some(&[][..])) {
                 let now = self.runtime.now();
-                if reduction.is_full() || now >= *deadline.get_or_insert(now + PIECE_TIME) {
+                if now >= *deadline.get_or_insert(now + PIECE_TIME) {
                     resume = step.first().map(|(key, _)| key.to_vec()).or(resume);
                     break 'piece;
                 }

@@ -14,8 +14,8 @@ use quorate_net::codec;
 use quorate_txn::reduce::{Reduce, Reduction};
 use std::collections::BTreeSet;
 
-/// Output at which a piece ends.
-const FULL_BYTES: usize = 512 << 10;
+/// Output at which a piece takes no further page.
+const FULL_BYTES: usize = 256 << 10;
 /// Output at which a piece is declined; far below the limit of a message.
 const MOST_BYTES: usize = 4 << 20;
 /// Keys and aggregates of all groups of a piece. With more groups, sending them costs about as much as sending the rows.
