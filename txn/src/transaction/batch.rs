@@ -2,7 +2,10 @@
 
 use super::handle::Transaction;
 use super::reads::MOST_SPANS;
+use crate::TxnId;
+use crate::api::Base;
 use crate::error::Result;
+use ahash::AHashSet;
 use std::ops::Range;
 
 /// Fewer writes than these are buffered one by one, where later reads find them faster.
@@ -81,9 +84,7 @@ impl Transaction {
                 }
             }
         } else {
-            self.overlay.write_all(batch, self.base());
-            self.memory.keys(batch.count(), batch.keys().map(<[u8]>::len).sum());
-            self.memory.sorted(self.overlay.spilled.resident());
+            self.write_sorted(batch, self.base());
             if self.overlay.mark() > MOST_SPANS as u64 {
                 self.reads.written(batch, self.overlay.mark());
             }
@@ -91,5 +92,27 @@ impl Transaction {
         batch.bytes.clear();
         batch.writes.clear();
         self.make_room().await
+    }
+
+    /// Buffers writes of keys that the caller knows to have been free at `free_at`, without reading them: the commit meets a conflict if
+    /// one has been written since. False, and nothing is buffered, if a key comes twice in the batch or in the transaction.
+    ///
+    /// # Errors
+    /// As [`Transaction::write_all`].
+    pub async fn write_new(&mut self, batch: &WriteBatch, free_at: TxnId) -> Result<bool> {
+        let mut seen = AHashSet::with_capacity(batch.count());
+        for key in batch.keys() {
+            if !seen.insert(key) || self.overlay.get(key)?.is_some() {
+                return Ok(false);
+            }
+        }
+        self.write_sorted(batch, Base::NotAfter(free_at));
+        self.make_room().await.map(|()| true)
+    }
+
+    fn write_sorted(&mut self, batch: &WriteBatch, base: Base) {
+        self.overlay.write_all(batch, base);
+        self.memory.keys(batch.count(), batch.keys().map(<[u8]>::len).sum());
+        self.memory.sorted(self.overlay.spilled.resident());
     }
 }

@@ -104,6 +104,36 @@ async fn a_change_that_fails_or_is_given_up_leaves_the_table_open() {
     node.shutdown().await.unwrap();
 }
 
+/// The keys are so long that the entries take several chunks and several transactions.
+#[tokio::test]
+async fn a_unique_index_finds_a_duplicate_however_far_it_is() {
+    let node = node().await;
+    let mut session = connect(node.gateway(), "postgres").await.unwrap();
+    done(&mut session, "CREATE TABLE t (id INT PRIMARY KEY, name TEXT)").await;
+    done(&mut session, "INSERT INTO t SELECT i, md5(i::text) || repeat('x', 16000) FROM generate_series(1, 2400) i")
+        .await;
+    let changes = ["CREATE UNIQUE INDEX ON t (name)", "ALTER TABLE t ADD UNIQUE (name)"];
+    for twin in [2, 400, 2400] {
+        done(&mut session, &format!("UPDATE t SET name = (SELECT name FROM t WHERE id = 1) WHERE id = {twin}")).await;
+        for change in changes {
+            let failed = run(&mut session, change).await.unwrap_err();
+            assert!(failed.is(SqlState::UNIQUE_VIOLATION), "{change}, {twin}: {}", failed.message());
+            assert!(failed.detail().unwrap().starts_with("Key (name)=(c4ca4238"));
+        }
+        done(&mut session, &format!("UPDATE t SET name = NULL WHERE id = {twin}")).await;
+    }
+    for change in
+        ["CREATE UNIQUE INDEX ON t (name) NULLS NOT DISTINCT", "ALTER TABLE t ADD UNIQUE NULLS NOT DISTINCT (name)"]
+    {
+        assert!(run(&mut session, change).await.unwrap_err().is(SqlState::UNIQUE_VIOLATION), "{change}");
+    }
+    for change in changes {
+        done(&mut session, change).await;
+    }
+    assert_eq!(done(&mut session, "SELECT count(*) FROM t WHERE name > ''").await, "count\n2397\nSELECT 1\n");
+    node.shutdown().await.unwrap();
+}
+
 /// Each reads more keys than a read set holds, and the other session writes between them.
 #[tokio::test]
 async fn a_large_statement_commits_beside_writers_of_other_rows() {

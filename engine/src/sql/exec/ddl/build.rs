@@ -1,4 +1,7 @@
 //! Building indexes, and tables anew, from the rows that exist.
+//!
+//! The keys of a unique index are not looked up at first: the index is new, so a key that is taken makes the commit of its chunk fail.
+//! The next attempt looks them up, and finds the duplicate.
 
 use super::super::dml::{TableLayout, are_new, find_keys};
 use super::super::keys::{IndexLayout, UniqueKey};
@@ -10,7 +13,7 @@ use crate::interrupt;
 use crate::sql::catalog::{Index, IndexId, Table};
 use crate::sql::exec::dml::key_detail;
 use quorate_storage::Span;
-use quorate_txn::{Isolation, Scan, Transaction, WriteBatch};
+use quorate_txn::{Isolation, Scan, Transaction, TxnId, WriteBatch};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -120,13 +123,31 @@ async fn write_entries(
     let duplicate = if writer.in_block {
         write_chunk(writer.context.txn, &layout, rows, batch).await?
     } else {
+        let began = writer.began;
         retry(writer.context.client, |txn| {
             let (layout, rows, batch) = (layout.clone(), Arc::clone(rows), batch.clone());
-            Box::pin(async move { write_chunk(txn, &layout, &rows, batch).await })
+            Box::pin(async move {
+                if !txn.is_again() && write_unread(txn, &layout, &batch, began).await? {
+                    return Ok(None);
+                }
+                write_chunk(txn, &layout, &rows, batch).await
+            })
         })
         .await?
     };
     duplicate.map_or(Ok(()), |place| Err(not_unique(writer.context.env, table, index, &layout, &rows[place])))
+}
+
+/// Buffers entries of a unique index that was empty at `empty_at`, unless their keys have to be looked up; whether it has.
+pub async fn write_unread(
+    txn: &mut Transaction,
+    index: &IndexLayout,
+    batch: &WriteBatch,
+    empty_at: TxnId,
+) -> Result<bool> {
+    interrupt::turn(batch.count()).await?;
+    // Entries with a NULL have different keys, also where they count as equal.
+    Ok(index.unique && !index.nulls_equal && txn.write_new(batch, empty_at).await?)
 }
 
 /// Buffers the entries of `rows`, or returns the place of one whose key is taken. That is a duplicate, never an entry of an attempt

@@ -9,6 +9,8 @@
 //! A write planned without the index cannot commit after step 1. So every row has its entry after step 2: a batch wrote it
 //! for an old row, the writer for a changed one.
 //!
+//! The keys of a unique index are looked up only after a batch has failed, as in `build`.
+//!
 //! If the statement fails or its client goes, the index goes with it. If the node is lost, it stays as one that is not ready:
 //! `\d` shows it as invalid, and it can be dropped.
 
@@ -17,7 +19,7 @@ use super::super::dml::{TableLayout, are_new};
 use super::super::keys::IndexLayout;
 use super::super::run::Context;
 use super::apart::change_table;
-use super::build::{LOOKUPS, not_unique};
+use super::build::{LOOKUPS, not_unique, write_unread};
 use crate::error::{Error, Result, SqlState};
 use crate::interrupt;
 use crate::sql::catalog::{Index, IndexId, Table, TableId, store};
@@ -26,7 +28,7 @@ use quorate_net::runtime::Runtime;
 use quorate_storage::Span;
 use quorate_txn::jobs::Job;
 use quorate_txn::{
-    Client, Columns, Error as TxnError, Isolation, LockMode, LockWait, Page, RetryReason, Scan, Transaction,
+    Client, Columns, Error as TxnError, Isolation, LockMode, LockWait, Page, RetryReason, Scan, Transaction, TxnId,
     TxnOptions, WriteBatch,
 };
 use std::collections::BTreeSet;
@@ -66,7 +68,7 @@ pub async fn create_index(context: &mut Context<'_>, table: &Arc<Table>, index: 
     })
     .await?;
     let job = context.env.facts.job.clone();
-    if let Err(failed) = fill(client, &unfinished.runtime, table, &index, &job).await {
+    if let Err(failed) = fill(client, &unfinished.runtime, table, (&index, context.txn.read_id()), &job).await {
         let Failed { error, row } = failed;
         unfinished.remove().await?;
         return Err(match row {
@@ -145,13 +147,19 @@ impl<E: Into<Error>> From<E> for Failed {
     }
 }
 
-/// Writes the entries of all rows.
-async fn fill(client: &Client, runtime: &Runtime, table: &Arc<Table>, index: &Index, job: &Job) -> Result<(), Failed> {
+/// Writes the entries of all rows into an index that was empty at `empty_at`.
+async fn fill(
+    client: &Client,
+    runtime: &Runtime,
+    table: &Arc<Table>,
+    (index, empty_at): (&Index, TxnId),
+    job: &Job,
+) -> Result<(), Failed> {
     let mut layout = TableLayout::new(table.clone());
     let is_needed = |id| index.columns.iter().chain(&table.primary.columns).any(|key| key.column.0 == id);
     layout.all_columns.retain(|(id, ..)| is_needed(*id));
     let columns = Some(index.columns.iter().map(|key| key.column.0).collect());
-    let filler = Filler { layout, index: IndexLayout::new(table, index), columns, job };
+    let mut filler = Filler { layout, index: IndexLayout::new(table, index), columns, job, empty_at: Some(empty_at) };
     // Of two batches, one is read while a task commits the other, on another processor if there is one.
     let mut todo = vec![(Span::prefix(&filler.layout.primary.prefix), LARGE_BATCH)];
     // Follows the traffic on the table, so that few large batches are read in vain.
@@ -171,7 +179,8 @@ async fn fill(client: &Client, runtime: &Runtime, table: &Arc<Table>, index: &In
                     job.wrote(batch.rows);
                     most += batch.size / 4;
                 }
-                Err(TxnError::Retry(_)) => {
+                Err(TxnError::Retry(_) | TxnError::TooOld { .. }) => {
+                    filler.empty_at = None;
                     most = (most / 16).max(SMALL_BATCH);
                     todo.push(disturbed((batch.span, batch.size)));
                 }
@@ -208,6 +217,8 @@ struct Filler<'j> {
     index: IndexLayout,
     /// What of a row its entry depends on.
     columns: Columns,
+    /// When the index was empty; `None` once keys are looked up.
+    empty_at: Option<TxnId>,
 }
 
 impl Filler<'_> {
@@ -261,13 +272,18 @@ impl Filler<'_> {
             self.index.set_entry(&mut pair, &self.layout.primary, row);
             entries.push(&pair.0, Some(&pair.1));
         }
+        let bytes = entries.size();
+        if let Some(empty_at) = self.empty_at
+            && write_unread(txn, &self.index, &entries, empty_at).await?
+        {
+            return Ok(bytes);
+        }
         if self.index.unique
             && !are_new(txn, &self.index, &rows).await?
             && let Some(place) = self.first_taken(txn, &rows, &entries).await?
         {
             return Err(Failed { error: Error::internal("a key is taken"), row: rows.into_iter().nth(place) });
         }
-        let bytes = entries.size();
         txn.write_all(&mut entries).await?;
         Ok(bytes)
     }

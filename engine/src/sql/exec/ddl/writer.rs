@@ -16,7 +16,7 @@ use crate::sql::row::TableKey;
 use crate::sql::types::ObjectKind;
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
-use quorate_txn::{LockMode, LockWait};
+use quorate_txn::{LockMode, LockWait, TxnId};
 use std::sync::Arc;
 
 /// Changes the catalog.
@@ -31,6 +31,8 @@ pub struct Writer<'w, 'a> {
     pub cascaded: Vec<String>,
     /// The owner of new objects, if that is not the current role.
     pub owner: Option<RoleId>,
+    /// A moment at which nothing was stored under the ids that it gives out.
+    pub began: TxnId,
     changed: bool,
     ids: std::ops::Range<u32>,
 }
@@ -41,7 +43,8 @@ const ID_BLOCK: u32 = 8;
 impl<'w, 'a> Writer<'w, 'a> {
     /// A writer that has changed nothing.
     pub fn new(context: &'w mut Context<'a>, view: Arc<CatalogView>, in_block: bool) -> Writer<'w, 'a> {
-        Writer { context, view, in_block, cascaded: Vec::new(), owner: None, changed: false, ids: 0..0 }
+        let began = context.txn.read_id();
+        Writer { context, view, in_block, cascaded: Vec::new(), owner: None, began, changed: false, ids: 0..0 }
     }
 
     /// The view, if it changed. Tells the client what went with CASCADE.
