@@ -63,6 +63,8 @@ struct Place {
     release: u16,
     lives: u64,
     life: Option<Life>,
+    /// Held while a node starts or dies: two faults at one moment must not put two nodes on the disk.
+    turn: Arc<futures::lock::Mutex<()>>,
 }
 
 struct Life {
@@ -154,7 +156,7 @@ impl World {
             let node = at as u64 + 1;
             let disk = Disk::new(node, self.seed ^ node << 32, self.observer.clone());
             self.message_observer.joins(disk.clone());
-            places.push(Place { disk, files: Arc::default(), release, lives: 0, life: None });
+            places.push(Place { disk, files: Arc::default(), release, lives: 0, life: None, turn: Arc::default() });
             at
         };
         self.start(at).await?;
@@ -167,6 +169,7 @@ impl World {
     /// It does not start; an injected failure may be the reason.
     pub async fn start(&self, at: usize) -> Result<(), String> {
         let id = at as u64 + 1;
+        let _turn = self.turn(at).await;
         let (disk, files, release, lives) = {
             let mut places = self.places.lock();
             let place = &mut places[at];
@@ -217,6 +220,7 @@ impl World {
 
     /// Kills the node at `at` as a power failure does.
     pub async fn crash(&self, at: usize) {
+        let _turn = self.turn(at).await;
         let Some(life) = self.places.lock()[at].life.take() else { return };
         self.trace.event("crash", [at as u64 + 1, 0], &[], || format!("n{}        crashes", at + 1));
         life.process.kill();
@@ -224,6 +228,10 @@ impl World {
         // Nothing of it runs any more; this only takes apart what its parts hold of each other.
         life.node.kill().await;
         self.places.lock()[at].disk.crash();
+    }
+
+    fn turn(&self, at: usize) -> futures::lock::OwnedMutexLockFuture<()> {
+        self.places.lock()[at].turn.clone().lock_owned()
     }
 
     /// Stops the node at `at` and starts it with a release that knows this version of clusters.
@@ -351,5 +359,20 @@ impl World {
                 life.node.kill().await;
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn faults_that_meet_take_turns_at_a_node() {
+        let world = World::form(&Plan::of(1, "counter", 3, 0, &[])).await.unwrap();
+        let ((), one, other) = tokio::join!(biased; world.crash(1), world.start(1), world.start(1));
+        assert_eq!((one, other), (Ok(()), Ok(())));
+        assert_eq!(world.places.lock()[1].lives, 2);
+        assert!(world.running(1).is_some());
+        world.end().await;
     }
 }
