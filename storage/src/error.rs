@@ -47,7 +47,7 @@ pub enum Error {
     #[error("data on disk is damaged: {0}")]
     Damaged(String),
     /// The disk has no room: free some, then restart; nothing acknowledged is lost.
-    #[error("disk full while writing {0}")]
+    #[error("disk full on {0}")]
     DiskFull(String),
     /// The disk refused: the node stops.
     #[error("input/output error on {what}: {source}")]
