@@ -62,9 +62,10 @@ async fn workloads_hold_while_a_disk_is_full() {
             let filler = disk.at.join("filler");
             fill(&filler);
             // It may go on while its log has room in files of its own, but it must serve then; else it ends itself.
-            let ended = server.may_end().await;
+            server.may_end(20).await;
             std::fs::remove_file(filler).unwrap();
-            if let Some(ended) = ended {
+            // A write may have failed at the last moment.
+            if let Some(ended) = server.may_end(3).await {
                 assert!(!ended.success(), "{}", server.log());
                 server.start(None);
             }

@@ -115,13 +115,13 @@ impl Server {
 
     /// Waits until it ends itself.
     pub async fn ends(&mut self) -> ExitStatus {
-        let Some(ended) = self.may_end().await else { panic!("it must end itself:\n{}", self.log()) };
+        let Some(ended) = self.may_end(20).await else { panic!("it must end itself:\n{}", self.log()) };
         ended
     }
 
-    /// Waits for a while whether it ends itself.
-    pub async fn may_end(&mut self) -> Option<ExitStatus> {
-        for _ in 0..200 {
+    /// Waits so many seconds whether it ends itself.
+    pub async fn may_end(&mut self, seconds: u32) -> Option<ExitStatus> {
+        for _ in 0..10 * seconds {
             if let Some(ended) = self.ended() {
                 return Some(ended);
             }
