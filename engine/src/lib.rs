@@ -28,20 +28,17 @@
 //!
 //! Invariant: no global state; any number of nodes and databases live in one process.
 //! Invariant: the library installs no logger, signal handler, panic hook or allocator, and never ends the process.
-//! Invariant: SQL never sees nodes, ranges or the network; the node knows no SQL but the catalog's first rows.
+//! Invariant: SQL sees the cluster only through one interface, which the node implements; the node
+//! knows no SQL but the catalog's first rows.
 //! Invariant: every error carries a SQLSTATE that PostgreSQL (or, for distributed conditions, CockroachDB) gave it.
 
 #![warn(missing_docs)]
 
 pub mod database;
-pub mod error;
-mod interrupt;
 pub mod node;
 pub mod server;
 pub mod session;
-#[allow(missing_docs, reason = "syntax trees and plans: most variants are named after the SQL that they stand for")]
 pub mod sql;
-mod stack;
 
 /// For large async functions that other crates await: an unboxed future is compiled again in each of them, with all that it awaits.
 use async_recursion::async_recursion as boxed;
@@ -55,6 +52,8 @@ pub use database::{
 pub use error::{Error, ErrorKind, Result, SqlState};
 pub use node::Node;
 pub use quorate_derive::{FromRow, FromValue, IntoValue};
+#[doc(inline)]
+pub use quorate_types::error;
 pub use sql::types::Value;
 
 // The derive macro names this crate from outside, and the crate's own tests use it too.

@@ -7,8 +7,9 @@
 //! ```text
 //!   version   known to              adds
 //!   1         0.1.0 and later       -
-//!   2         later than 0.1.0      LockGrants, Definitions
-//!   3         later than 0.1.0      Planner, Reductions, Jobs, LargeWrites
+//!   2         0.2.0 and later       LockGrants, Definitions
+//!   3         0.2.0 and later       Planner, Reductions, Jobs, LargeWrites
+//!   4         0.3.0 and later       the features whose `since` is 4
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it (`engine/src/node/version.rs`). Here is
 //! the switch that all layers ask: one atomic number, shared by every [`crate::StoreHandle`].
@@ -25,7 +26,7 @@ use std::sync::atomic::{AtomicU16, Ordering};
 /// The version of clusters that have never recorded one.
 pub const OLDEST: u16 = 1;
 /// The newest version that this release knows.
-pub const NEWEST: u16 = 3;
+pub const NEWEST: u16 = 4;
 
 /// Something that older releases do not understand.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -24,19 +24,23 @@ impl fmt::Display for Finding {
     }
 }
 
-/// The crates, by folder, with the crates of this workspace that each may name.
-const CRATES: [(&str, &[&str]); 7] = [
+/// The crates, by folder, with the crates of this workspace that each may name, without the prefix `quorate_`.
+const CRATES: &[(&str, &[&str])] = &[
     ("net", &[]),
     ("storage", &[]),
-    ("txn", &["quorate_net", "quorate_storage", "quorate_derive"]),
-    ("engine", &["quorate", "quorate_net", "quorate_storage", "quorate_txn", "quorate_derive"]),
-    ("benches", &["quorate", "quorate_net", "quorate_storage", "quorate_txn"]),
-    ("shell", &["quorate", "quorate_bench", "quorate_cli"]),
-    ("tests", &["quorate", "quorate_net", "quorate_storage", "quorate_txn", "quorate_bench", "quorate_tests"]),
+    ("txn", &["net", "storage", "derive"]),
+    ("engine/types", &["net", "storage", "txn"]),
+    ("engine/function", &["types"]),
+    ("engine/planner", &["function", "types", "txn", "derive"]),
+    ("engine/exec", &["planner", "function", "types", "net", "storage", "txn", "derive"]),
+    ("engine", &["quorate", "exec", "planner", "function", "types", "net", "storage", "txn", "derive"]),
+    ("benches", &["quorate", "net", "storage", "txn"]),
+    ("shell", &["quorate", "bench", "cli"]),
+    ("tests", &["quorate", "net", "storage", "txn", "bench", "tests"]),
 ];
 
 /// Modules of a crate that must not name certain other modules: (folder, module, forbidden, remedy).
-const FORBIDDEN: [(&str, &str, &[&str], &str); 14] = [
+const FORBIDDEN: &[(&str, &str, &[&str], &str)] = &[
     ("storage", "engine", &["log", "range", "store"], "the engine knows bytes only"),
     ("storage", "log", &["engine", "range", "store"], "the log knows Raft entries only"),
     ("storage", "range", &["store"], "ranges are data; the store drives them"),
@@ -47,7 +51,11 @@ const FORBIDDEN: [(&str, &str, &[&str], &str); 14] = [
     ("txn", "participant", &["router", "transaction", "coordinator"], "participants are below the router"),
     ("txn", "router", &["transaction", "coordinator"], "the router is below the coordinator"),
     ("txn", "coordinator", &["transaction"], "the coordinator is below the transaction"),
-    ("engine", "sql", &["node", "server", "database", "session"], "SQL never sees nodes or sessions"),
+    ("engine/planner", "parser", &["catalog", "plan", "binder", "optimizer", "compile"], "the parser knows text only"),
+    ("engine/planner", "catalog", &["plan", "binder", "optimizer", "compile"], "the catalog is below plans"),
+    ("engine/planner", "plan", &["binder", "optimizer", "compile"], "plans are data"),
+    ("engine/planner", "binder", &["optimizer", "compile"], "the binder ends at the logical tree"),
+    ("engine/planner", "optimizer", &["binder", "compile"], "the optimizer begins at the logical tree"),
     ("engine", "session", &["server", "database", "node"], "sessions are below server and database"),
     ("engine", "node", &["server", "database"], "the node is below server and database"),
     ("net", "transport", &["quic", "loopback"], "the seam does not know its implementations"),
@@ -56,13 +64,18 @@ const FORBIDDEN: [(&str, &str, &[&str], &str); 14] = [
 /// Crates that the pure modules must not name.
 const PURE: [(&str, &str); 4] = [("txn", "commit"), ("txn", "lock"), ("txn", "mvcc"), ("txn", "record")];
 
+/// The folders of the crates that are checked.
+pub fn crate_folders() -> impl Iterator<Item = &'static str> {
+    CRATES.iter().map(|(folder, _)| *folder)
+}
+
 /// Everything that breaks a rule below `root`, in order.
 ///
 /// # Errors
 /// A file cannot be read.
 pub fn findings(root: &Path) -> std::io::Result<Vec<Finding>> {
     let mut found = Vec::new();
-    for (folder, allowed) in CRATES {
+    for &(folder, allowed) in CRATES {
         for file in sources(&root.join(folder).join("src"))? {
             let text = fs::read_to_string(&file)?;
             let name = file.strip_prefix(root).unwrap_or(&file).to_path_buf();
@@ -122,7 +135,7 @@ fn check_crates(file: &Path, text: &str, allowed: &[&str], found: &mut Vec<Findi
     for (line, code) in code(text) {
         for name in words(code).filter(|word| *word == "quorate" || word.starts_with("quorate_")) {
             let path = code.contains(&format!("{name}::")) || code.trim_start().starts_with(&format!("use {name}"));
-            if path && !allowed.contains(&name) {
+            if path && !allowed.contains(&name.trim_start_matches("quorate_")) {
                 let message = format!("names {name}: this arrow does not exist; move the code, or pass data");
                 found.push(Finding { file: file.to_path_buf(), line, message });
             }
@@ -154,7 +167,7 @@ fn check_modules(folder: &str, file: &Path, text: &str, found: &mut Vec<Finding>
 
 /// The binder decides about every field of a statement.
 fn check_patterns(file: &Path, text: &str, found: &mut Vec<Finding>) {
-    if !file.starts_with("engine/src/sql/binder") {
+    if !file.starts_with("engine/planner/src/binder") {
         return;
     }
     for line in patterns::open_patterns(text) {

@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
 
-use quorate_tests::tidy::findings;
+use quorate_tests::tidy::{crate_folders, findings};
 use std::path::{Path, PathBuf};
 
 #[test]
@@ -15,7 +15,7 @@ fn the_house_is_tidy() {
 
 fn tidy_workspace() -> tempfile::TempDir {
     let root = tempfile::tempdir().unwrap();
-    for folder in ["net", "storage", "txn", "engine", "benches", "shell", "tests"] {
+    for folder in crate_folders() {
         let src = root.path().join(folder).join("src");
         std::fs::create_dir_all(&src).unwrap();
         let head = "//! Head.\n//! Invariant: a.\n//! Invariant: b.\n//! Invariant: c.\n";
@@ -30,14 +30,14 @@ fn a_broken_rule_is_found() {
     let root = tidy_workspace();
     std::fs::write(root.path().join("txn/src/mvcc.rs"), "//! Head.\nuse crate::router::Router;\n").unwrap();
     std::fs::write(root.path().join("storage/src/keys.rs"), "use quorate_txn::TxnId;\n").unwrap();
-    let binder = root.path().join("engine/src/sql/binder");
+    let binder = root.path().join("engine/planner/src/binder");
     std::fs::create_dir_all(&binder).unwrap();
     let pattern = "//! Head.\nuse sqlparser::ast;\nfn f(ast::Insert { table, .. }: &ast::Insert) {}\n";
     std::fs::write(binder.join("insert.rs"), pattern).unwrap();
     let found = findings(root.path()).unwrap();
     let places: Vec<(PathBuf, usize)> = found.iter().map(|finding| (finding.file.clone(), finding.line)).collect();
     let keys = PathBuf::from("storage/src/keys.rs");
-    let insert = PathBuf::from("engine/src/sql/binder/insert.rs");
+    let insert = PathBuf::from("engine/planner/src/binder/insert.rs");
     assert_eq!(places, [(insert, 3), (keys.clone(), 1), (keys, 1), (PathBuf::from("txn/src/mvcc.rs"), 2)]);
 }
 

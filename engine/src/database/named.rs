@@ -8,8 +8,8 @@
 use super::into_value::IntoValue;
 use super::params::Params;
 use crate::error::{Error, ErrorKind, Result};
-use crate::sql::parser::{Places, parse};
 use crate::sql::types::Value;
+use quorate_planner::parser::{Places, parse};
 use sqlparser::dialect::PostgreSqlDialect;
 use sqlparser::tokenizer::{Token, Tokenizer};
 use std::borrow::Cow;

@@ -9,9 +9,9 @@ use super::storage::storage_error;
 use super::{membership, settings, version};
 use crate::error::{Error, Result, SqlState};
 use crate::session::{ClusterInfo, NodeStatus, RangeStatus, gives_out};
-use crate::sql::catalog::detached::{PreparedTransaction, detached_span, prepared};
-use crate::sql::exec::cluster::{SettingStatus, no_authority};
 use async_trait::async_trait;
+use quorate_exec::catalog::detached::{PreparedTransaction, detached_span, prepared};
+use quorate_exec::cluster::{SettingStatus, no_authority};
 use quorate_net::identity::ServerCertificate;
 
 use quorate_storage::keys::MAX_KEY_BYTES;

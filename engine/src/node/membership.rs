@@ -15,9 +15,9 @@ use super::records::{self, ClusterRecord, NodeRecord, ReleaseRecord, Standing, T
 use super::settings::Values;
 use super::version;
 use crate::error::{Error, Result, SqlState};
-use crate::sql::exec::cluster::no_authority;
 use async_trait::async_trait;
 use bytes::Bytes;
+use quorate_exec::cluster::no_authority;
 use quorate_net::identity::{ClusterAuthority, ClusterId, Identity, ServerCertificate};
 use quorate_net::join::{JoinHandler, JoinReply, JoinRequest};
 use quorate_net::runtime::Runtime;

@@ -7,8 +7,8 @@
 use super::Inner;
 use super::options::RETENTION;
 use crate::error::{Error, Result, SqlState};
-use crate::sql::exec::cluster::SettingStatus;
-use crate::sql::exec::settings::Unit;
+use quorate_exec::cluster::SettingStatus;
+use quorate_exec::settings::Unit;
 use std::collections::BTreeMap;
 use std::time::Duration;
 

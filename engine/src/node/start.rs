@@ -15,9 +15,9 @@ use super::version::{self, Noted};
 use super::{ClusterSettings, Inner, Locality, Node, identity, images, threads, upkeep};
 use crate::error::{Error, Result, SqlState};
 use crate::session::Gateway;
-use crate::sql::catalog::detached::detached_span;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
+use quorate_exec::catalog::detached::detached_span;
 use quorate_net::runtime::Runtime;
 use quorate_net::{Handler, Identity, NetError, QuicTransport, Transport};
 use quorate_storage::engine::Duty;
@@ -186,8 +186,8 @@ pub(super) async fn build(ground: Ground, net: Option<Net>) -> Result<Node> {
     let handle = store.handle.clone();
     let late = Arc::new(LateTransport::default());
     let participants = Arc::new(Participants::new(id, engine.clone(), handle.clone(), runtime.clone()));
-    participants.compare_with(Arc::new(crate::sql::catalog::ValueCompare));
-    participants.reduce_with(Arc::new(crate::sql::exec::RowReduce));
+    participants.compare_with(Arc::new(quorate_exec::catalog::ValueCompare));
+    participants.reduce_with(Arc::new(quorate_exec::RowReduce));
     let (sink, notices) = Sink::new(late.clone());
     let tasks = Tasks::new(runtime.clone(), handle.clone());
     let threads = match runs {
@@ -322,7 +322,7 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
     inner.adopt_settings(&place.settings()?);
     inner.dial_members(late, &cluster);
     if founds {
-        crate::sql::catalog::store::bootstrap(client).await?;
+        quorate_exec::catalog::store::bootstrap(client).await?;
         // Last: a start that did not come so far is done again.
         place.set_node(id)?;
     }

@@ -9,7 +9,7 @@
 //! Invariant: output is written before the connection waits for input that the client sends only after reading it.
 
 use super::backend::{Bare, Loudness};
-use super::encoding::Encoding;
+use super::encoding::{Encoding, translate};
 use super::ending::{Ending, Flow};
 use super::frontend::violation;
 use super::input::{Frame, Input};
@@ -89,7 +89,7 @@ impl Connection {
         loop {
             if let Some(frame) = self.input.frame()? {
                 let goodbye = frame.kind == terminate::MESSAGE_TYPE_BYTE_TERMINATE;
-                return Ok((!goodbye).then(|| self.output.encoding.translate(frame)));
+                return Ok((!goodbye).then(|| translate(self.output.encoding, frame)));
             }
             self.output.flush_wanted().await?;
             let outside = self.session.transaction_status() == TransactionStatus::Idle;

@@ -12,66 +12,64 @@ pub(super) use crate::sql::types::Encoding;
 use bytes::Bytes;
 use pgwire::messages::{copy, extendedquery, simplequery};
 
-impl Encoding {
-    /// The message with its texts in UTF-8. One that is broken stays so, for its reader to refuse.
-    pub(super) fn translate(self, frame: Frame) -> Frame {
-        let texts = match frame.kind {
-            _ if self == Encoding::Utf8 => return frame,
-            extendedquery::MESSAGE_TYPE_BYTE_BIND => {
-                return match self.translate_bind(&frame.body) {
-                    Some(body) => Frame { body: body.into(), ..frame },
-                    None => frame,
-                };
-            }
-            extendedquery::MESSAGE_TYPE_BYTE_PARSE => 2,
-            extendedquery::MESSAGE_TYPE_BYTE_EXECUTE => 1,
-            simplequery::MESSAGE_TYPE_BYTE_QUERY
-            | extendedquery::MESSAGE_TYPE_BYTE_DESCRIBE
-            | extendedquery::MESSAGE_TYPE_BYTE_CLOSE
-            | copy::MESSAGE_TYPE_BYTE_COPY_DATA
-            | copy::MESSAGE_TYPE_BYTE_COPY_FAIL => usize::MAX,
-            _ => return frame,
-        };
-        let end = frame.body.iter().enumerate().filter(|(_, byte)| **byte == 0).nth(texts.wrapping_sub(1));
-        let (head, rest) = frame.body.split_at(end.map_or(frame.body.len(), |(at, _)| at + 1));
-        let mut body = Vec::with_capacity(frame.body.len() * 2);
-        self.decode(head, &mut body);
-        body.extend_from_slice(rest);
-        Frame { kind: frame.kind, body: Bytes::from(body) }
-    }
-
-    fn translate_bind(self, body: &[u8]) -> Option<Vec<u8>> {
-        let mut out = Vec::with_capacity(body.len() * 2);
-        let names = body.iter().enumerate().filter(|(_, byte)| **byte == 0).nth(1)?.0 + 1;
-        self.decode(&body[..names], &mut out);
-        let (count, _) = body.get(names..)?.split_first_chunk()?;
-        let formats = usize::from(u16::from_be_bytes(*count));
-        let mut at = names + 2 + 2 * formats;
-        let is_text = |place: usize| {
-            let place = if formats == 1 { 0 } else { place };
-            place >= formats || body[names + 2 + 2 * place..][..2] == [0, 0]
-        };
-        let (count, mut rest) = body.get(at..)?.split_first_chunk()?;
-        at += 2;
-        out.extend_from_slice(&body[names..at]);
-        for place in 0..usize::from(u16::from_be_bytes(*count)) {
-            let (length, after) = rest.split_first_chunk()?;
-            let size = usize::try_from(i32::from_be_bytes(*length)).unwrap_or(0);
-            let (value, after) = after.split_at_checked(size)?;
-            let start = out.len();
-            out.extend_from_slice(length);
-            if is_text(place) && size > 0 {
-                self.decode(value, &mut out);
-                let decoded = u32::try_from(out.len() - start - 4).ok()?;
-                out[start..start + 4].copy_from_slice(&decoded.to_be_bytes());
-            } else {
-                out.extend_from_slice(value);
-            }
-            rest = after;
+/// The message with its texts in UTF-8. One that is broken stays so, for its reader to refuse.
+pub(super) fn translate(encoding: Encoding, frame: Frame) -> Frame {
+    let texts = match frame.kind {
+        _ if encoding == Encoding::Utf8 => return frame,
+        extendedquery::MESSAGE_TYPE_BYTE_BIND => {
+            return match translate_bind(encoding, &frame.body) {
+                Some(body) => Frame { body: body.into(), ..frame },
+                None => frame,
+            };
         }
-        out.extend_from_slice(rest);
-        Some(out)
+        extendedquery::MESSAGE_TYPE_BYTE_PARSE => 2,
+        extendedquery::MESSAGE_TYPE_BYTE_EXECUTE => 1,
+        simplequery::MESSAGE_TYPE_BYTE_QUERY
+        | extendedquery::MESSAGE_TYPE_BYTE_DESCRIBE
+        | extendedquery::MESSAGE_TYPE_BYTE_CLOSE
+        | copy::MESSAGE_TYPE_BYTE_COPY_DATA
+        | copy::MESSAGE_TYPE_BYTE_COPY_FAIL => usize::MAX,
+        _ => return frame,
+    };
+    let end = frame.body.iter().enumerate().filter(|(_, byte)| **byte == 0).nth(texts.wrapping_sub(1));
+    let (head, rest) = frame.body.split_at(end.map_or(frame.body.len(), |(at, _)| at + 1));
+    let mut body = Vec::with_capacity(frame.body.len() * 2);
+    encoding.decode(head, &mut body);
+    body.extend_from_slice(rest);
+    Frame { kind: frame.kind, body: Bytes::from(body) }
+}
+
+fn translate_bind(encoding: Encoding, body: &[u8]) -> Option<Vec<u8>> {
+    let mut out = Vec::with_capacity(body.len() * 2);
+    let names = body.iter().enumerate().filter(|(_, byte)| **byte == 0).nth(1)?.0 + 1;
+    encoding.decode(&body[..names], &mut out);
+    let (count, _) = body.get(names..)?.split_first_chunk()?;
+    let formats = usize::from(u16::from_be_bytes(*count));
+    let mut at = names + 2 + 2 * formats;
+    let is_text = |place: usize| {
+        let place = if formats == 1 { 0 } else { place };
+        place >= formats || body[names + 2 + 2 * place..][..2] == [0, 0]
+    };
+    let (count, mut rest) = body.get(at..)?.split_first_chunk()?;
+    at += 2;
+    out.extend_from_slice(&body[names..at]);
+    for place in 0..usize::from(u16::from_be_bytes(*count)) {
+        let (length, after) = rest.split_first_chunk()?;
+        let size = usize::try_from(i32::from_be_bytes(*length)).unwrap_or(0);
+        let (value, after) = after.split_at_checked(size)?;
+        let start = out.len();
+        out.extend_from_slice(length);
+        if is_text(place) && size > 0 {
+            encoding.decode(value, &mut out);
+            let decoded = u32::try_from(out.len() - start - 4).ok()?;
+            out[start..start + 4].copy_from_slice(&decoded.to_be_bytes());
+        } else {
+            out.extend_from_slice(value);
+        }
+        rest = after;
     }
+    out.extend_from_slice(rest);
+    Some(out)
 }
 
 #[cfg(test)]
@@ -83,6 +81,6 @@ mod tests {
         let body = b"p\0s\0\0\x02\0\0\0\x01\0\x03\0\0\0\x01\xe9\0\0\0\x01\xe9\xff\xff\xff\xff\0\0";
         let frame = Frame { kind: b'B', body: Bytes::from_static(body) };
         let expected = b"p\0s\0\0\x02\0\0\0\x01\0\x03\0\0\0\x02\xc3\xa9\0\0\0\x01\xe9\xff\xff\xff\xff\0\0";
-        assert_eq!(&Encoding::Latin1.translate(frame).body[..], expected);
+        assert_eq!(&translate(Encoding::Latin1, frame).body[..], expected);
     }
 }

@@ -3,8 +3,8 @@
 use super::Listener;
 use crate::error::{Error, Result};
 use crate::session::{ExecuteMode, Row, Session, StartupParams};
-use crate::sql::exec::password;
 use crate::sql::types::Value;
+use quorate_exec::password;
 use quorate_net::runtime::Runtime;
 
 /// Letters and digits that are not mistaken for each other; 32 of them.

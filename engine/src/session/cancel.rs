@@ -1,8 +1,8 @@
 //! Cancelling the statement that a session runs, from elsewhere or after its time limit.
 
 use crate::error::{Error, SqlState};
-use crate::interrupt::{Interrupt, Signals, canceled};
 use quorate_net::Runtime;
+use quorate_types::interrupt::{Interrupt, Signals, canceled};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

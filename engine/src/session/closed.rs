@@ -5,9 +5,9 @@
 
 use super::Session;
 use crate::error::{Error, SqlState};
-use crate::sql::catalog::TableId;
-use crate::sql::exec::open_abandoned;
+use quorate_exec::open_abandoned;
 use quorate_net::Backoff;
+use quorate_planner::catalog::TableId;
 use quorate_txn::Error as TxnError;
 use std::time::Duration;
 

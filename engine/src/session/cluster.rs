@@ -4,11 +4,11 @@ use super::execution::Attempted;
 use super::prepared::refuse_writes;
 use super::{CommandTag, Row, Session};
 use crate::error::Error;
-use crate::sql::catalog::Table;
-use crate::sql::exec::{Outcome, Program, Run, cluster};
-use crate::sql::parser::ExplainOptions;
-use crate::sql::plan::{Plan, explain};
 use crate::sql::types::Value;
+use quorate_exec::{Outcome, Program, Run, cluster};
+use quorate_planner::catalog::Table;
+use quorate_planner::parser::ExplainOptions;
+use quorate_planner::plan::{Plan, explain};
 use std::sync::Arc;
 
 impl Session {
@@ -44,7 +44,7 @@ impl Session {
                     Outcome::Rows(rows) => returned += rows.len(),
                     Outcome::Done => break,
                 }
-                if !matches!(plan.body, crate::sql::plan::PlanBody::Query(_)) {
+                if !matches!(plan.body, quorate_planner::plan::PlanBody::Query(_)) {
                     break;
                 }
             }

@@ -6,12 +6,12 @@ use super::prepared::describe;
 use super::settings::show_columns;
 use super::{ColumnDesc, CommandTag, Prepared, Session};
 use crate::error::{Error, SqlState};
-use crate::sql::binder::BindContext;
-use crate::sql::exec::{Outcome, Program, Run};
-use crate::sql::optimizer;
-use crate::sql::parser::{Discard, ExplainOptions, Statement, StatementKind};
-use crate::sql::plan::OutputColumn;
 use crate::sql::types::{Type, Value};
+use quorate_exec::{Outcome, Program, Run};
+use quorate_planner::binder::BindContext;
+use quorate_planner::compile;
+use quorate_planner::parser::{Discard, ExplainOptions, Statement, StatementKind};
+use quorate_planner::plan::OutputColumn;
 use std::sync::Arc;
 
 /// An `EXECUTE name (arguments)`.
@@ -163,7 +163,7 @@ impl Session {
         let actor = &self.identity.actor;
         let context =
             BindContext { catalog: &view, path: &self.path, sql, parameters: &[], literals: false, actor: Some(actor) };
-        let plan = optimizer::plan_arguments(execute, &prepared.param_types, context)?;
+        let plan = compile::plan_arguments(execute, &prepared.param_types, context)?;
         plan.needs.check(&view, actor)?;
         let mut run = Run::new(Arc::new(Program::new(Arc::new(plan))?), self.env(Vec::new())?);
         match self.pull(&mut run).await? {

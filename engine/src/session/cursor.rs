@@ -9,10 +9,10 @@ use super::execution::Execution;
 use super::prepared::describe;
 use super::{ColumnDesc, CommandTag, Row, Session};
 use crate::error::{Error, SqlState};
-use crate::sql::exec::{MemoryCharge, Program, Run};
-use crate::sql::plan::Plan;
 use crate::sql::types::Value;
 use parking_lot::Mutex;
+use quorate_exec::{MemoryCharge, Program, Run};
+use quorate_planner::plan::Plan;
 use std::sync::Arc;
 
 /// Rows that one call takes from a cursor at a time.

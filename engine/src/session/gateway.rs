@@ -3,9 +3,9 @@
 use super::backends::{Backends, gives_out};
 use super::prepared::PlanCache;
 use crate::error::{Error, SqlState};
-use crate::sql::catalog::store::CatalogCache;
-pub use crate::sql::exec::cluster::{ClusterInfo, NodeStatus, RangeStatus};
-use crate::sql::exec::{QueryMemory, Sequences};
+use quorate_exec::catalog::store::CatalogCache;
+pub use quorate_exec::cluster::{ClusterInfo, NodeStatus, RangeStatus};
+use quorate_exec::{QueryMemory, Sequences};
 use quorate_net::runtime::Runtime;
 use std::sync::Arc;
 

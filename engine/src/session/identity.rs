@@ -12,9 +12,9 @@
 use super::Session;
 use super::prepared::Planned;
 use crate::error::{Error, SqlState};
-use crate::sql::catalog::acl::{ObjectClass, Rights};
-use crate::sql::catalog::{Actor, CatalogView, DatabaseId, Ownership, Role, RoleId, SearchPath};
-use crate::sql::exec::Notice;
+use quorate_exec::Notice;
+use quorate_planner::catalog::acl::{ObjectClass, Rights};
+use quorate_planner::catalog::{Actor, CatalogView, DatabaseId, Ownership, Role, RoleId, SearchPath};
 use std::sync::{Arc, Weak};
 
 /// Settings that name a role.

@@ -2,7 +2,7 @@
 
 use super::Session;
 use crate::error::{Error, SqlState};
-use crate::sql::exec::wall_to_pg;
+use quorate_exec::wall_to_pg;
 use std::sync::Arc;
 
 /// What a session counts as where sessions are limited.

@@ -13,20 +13,21 @@
 use super::cancel::told_why;
 use super::{ColumnDesc, Session, TransactionStatus};
 use crate::error::{Error, SqlState};
-use crate::interrupt::Interrupt;
-use crate::sql::binder::BindContext;
-use crate::sql::catalog::{CatalogView, SearchPath, TableId};
-use crate::sql::exec::Program;
-use crate::sql::optimizer;
-use crate::sql::parser::{self, Fingerprint, Statement, StatementKind};
-use crate::sql::plan::{OutputColumn, Plan, PlanBody};
 use crate::sql::types::{Type, Value};
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use lru::LruCache;
 use parking_lot::Mutex;
+use quorate_exec::Program;
+use quorate_exec::catalog::{closed_table, relied_spans};
+use quorate_planner::binder::BindContext;
+use quorate_planner::catalog::{CatalogView, SearchPath, TableId};
+use quorate_planner::parser::{self, Fingerprint, Statement, StatementKind};
+use quorate_planner::plan::{OutputColumn, Plan, PlanBody};
+use quorate_planner::{compile, optimizer};
 use quorate_storage::Span;
 use quorate_txn::{Isolation, LockMode};
+use quorate_types::interrupt::Interrupt;
 use std::num::NonZeroUsize;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -286,12 +287,13 @@ impl Session {
         let deadline = (timeout > 0).then(|| runtime.now() + Duration::from_millis(timeout));
         let interrupt = Interrupt::new(runtime.clone(), self.cancel.signals(), deadline);
         interrupt
-            .watch_sync(|| optimizer::plan(statement, context, self.planning()))
+            .watch_sync(|| compile::plan(statement, context, self.planning()))
             .map_err(|error| told_why(error, &self.cancel))
     }
 
     fn planned(&self, plan: Plan, view: &CatalogView) -> Result<Planned, Error> {
-        let (columns, relied, closed) = (plan.columns.as_deref().map(describe), plan.relied(), plan.body.closed());
+        let (columns, relied, closed) =
+            (plan.columns.as_deref().map(describe), relied_spans(&plan), closed_table(&plan.body));
         let program = Arc::new(Program::new(Arc::new(plan))?);
         let (version, path, options) = (view.version(), self.path.clone(), self.planning());
         Ok(Planned { version, path, options, program, columns, relied, closed })

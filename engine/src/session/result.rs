@@ -2,9 +2,9 @@
 
 use super::CopyRows;
 use crate::error::Error;
-pub use crate::sql::exec::{Notice, Row, Severity};
 use crate::sql::types::{Type, TypeContext};
 use async_trait::async_trait;
+pub use quorate_exec::{Notice, Row, Severity};
 use std::borrow::Cow;
 use std::fmt;
 use std::sync::Arc;

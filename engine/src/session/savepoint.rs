@@ -2,8 +2,8 @@
 
 use super::{CommandTag, Session};
 use crate::error::{Error, SqlState};
-use crate::sql::catalog::CatalogView;
-use crate::sql::exec::settings::Settings;
+use quorate_exec::settings::Settings;
+use quorate_planner::catalog::CatalogView;
 use quorate_txn::Mark;
 use std::sync::Arc;
 

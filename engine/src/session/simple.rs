@@ -4,8 +4,8 @@ use super::execution::{ExecuteMode, Execution};
 use super::prepared::is_planned;
 use super::{CopyIn, Prepared, ResultSink, Session};
 use crate::error::{Error, SqlState};
-use crate::sql::parser::{self, Statement};
 use futures::future::BoxFuture;
+use quorate_planner::parser::{self, Statement};
 use std::sync::Arc;
 
 impl Session {

@@ -9,7 +9,7 @@
 use super::Session;
 use super::execution::ExecuteMode;
 use crate::error::{Error, SqlState};
-use crate::sql::parser::{Discard, StatementKind};
+use quorate_planner::parser::{Discard, StatementKind};
 use sqlparser::ast::{ObjectType, Statement as Tree};
 
 impl Session {

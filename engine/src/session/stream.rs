@@ -14,8 +14,8 @@
 use super::cancel::unless_stopped;
 use super::{Row, Session};
 use crate::error::{Error, SqlState};
-use crate::sql::exec::{Outcome, Run};
 use parking_lot::Mutex;
+use quorate_exec::{Outcome, Run};
 use std::time::Duration;
 
 /// A statement under way. Its transaction owns it, and ends it.

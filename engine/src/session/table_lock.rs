@@ -6,8 +6,8 @@
 
 use super::Session;
 use crate::error::{Error, SqlState};
-use crate::sql::catalog::TableId;
-use crate::sql::catalog::store::descriptor_key;
+use quorate_exec::catalog::store::descriptor_key;
+use quorate_planner::catalog::TableId;
 use quorate_storage::Span;
 use quorate_txn::{LockMode, LockWait};
 

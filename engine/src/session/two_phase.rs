@@ -14,8 +14,8 @@
 
 use super::{CommandTag, Session};
 use crate::error::{Error, SqlState};
-use crate::sql::catalog::detached::{About, check_gid, detached_key};
-use crate::sql::exec::wall_to_pg;
+use quorate_exec::catalog::detached::{About, check_gid, detached_key};
+use quorate_exec::wall_to_pg;
 use quorate_txn::detached::Stage;
 use quorate_txn::{Detach, Error as TxnError, Finish};
 

@@ -8,8 +8,8 @@ use super::{Discard, Inner};
 use crate::database::call::Call;
 use crate::error::{Error, ErrorKind, Result, SqlState};
 use crate::session::{CopyIn, ExecuteMode, Execution};
-use crate::sql::parser::{self, StatementKind};
 use futures::FutureExt as _;
+use quorate_planner::parser::{self, StatementKind};
 use std::pin::pin;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 

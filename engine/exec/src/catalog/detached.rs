@@ -1,0 +1,100 @@
+//! Prepared transactions as SQL names them: by their gid, with their owner and database.
+//!
+//! ```text
+//!   03 'b' gid     quorate_txn::detached::Detached; its `about` is an `About`
+//! ```
+//! They come before the descriptors, as all that changes without a change of the catalog does (see `store`).
+
+use bincode::{Decode, Encode};
+use quorate_net::codec;
+use quorate_storage::Span;
+use quorate_storage::keys::CATALOG_PREFIX;
+use quorate_txn::detached::{Detached, Stage};
+use quorate_txn::{Attempt, TxnId};
+use quorate_types::error::{Error, Result, SqlState};
+
+const DETACHED: u8 = b'b';
+/// Most bytes of a gid, as in PostgreSQL.
+const MOST_GID: usize = 199;
+/// Bound on one `About`.
+const MOST_ABOUT: usize = 4 << 10;
+
+/// What SQL wants to know of a prepared transaction.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct About {
+    /// When it was prepared, in microseconds since 2000.
+    pub prepared: i64,
+    /// The role that prepared it.
+    pub owner: String,
+    /// The database where.
+    pub database: String,
+}
+
+/// A row of `pg_prepared_xacts`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PreparedTransaction {
+    /// Its name.
+    pub gid: String,
+    /// Its attempt.
+    pub attempt: Attempt,
+    /// Where it will be committed, if it is.
+    pub commit_id: TxnId,
+    /// Its owner, time and database.
+    pub about: About,
+}
+
+impl About {
+    /// Its bytes.
+    pub fn encode(&self) -> Vec<u8> {
+        codec::encode(self)
+    }
+
+    /// What the record says.
+    ///
+    /// # Errors
+    /// XX001 when it is damaged.
+    pub fn of(detached: &Detached) -> Result<About> {
+        codec::decode(&detached.about, MOST_ABOUT).map_err(|error| {
+            Error::new(
+                SqlState::DATA_CORRUPTED,
+                format!("the record of a prepared transaction cannot be read: {error}"),
+            )
+        })
+    }
+}
+
+/// The key of a prepared transaction.
+pub fn detached_key(gid: &str) -> Vec<u8> {
+    [&[CATALOG_PREFIX, DETACHED], gid.as_bytes()].concat()
+}
+
+/// All of them.
+pub fn detached_span() -> Span {
+    Span::prefix(&[CATALOG_PREFIX, DETACHED])
+}
+
+/// Whether a gid may be used.
+///
+/// # Errors
+/// 22023 when it is too long.
+pub fn check_gid(gid: &str) -> Result<()> {
+    if gid.len() <= MOST_GID {
+        return Ok(());
+    }
+    let message = format!("transaction identifier \"{gid}\" is too long");
+    Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message).with_hint(format!("Use {MOST_GID} bytes at most.")))
+}
+
+/// Those among these records that are prepared and wait for their client.
+///
+/// # Errors
+/// XX001 when a record is damaged.
+pub fn prepared(all: &[(Vec<u8>, Detached)]) -> Result<Vec<PreparedTransaction>> {
+    let mut prepared = Vec::new();
+    for (key, detached) in all {
+        let (Stage::Prepared(commit_id), Some(gid)) = (detached.stage, key.get(2..)) else { continue };
+        let (gid, about) = (String::from_utf8_lossy(gid).into_owned(), About::of(detached)?);
+        prepared.push(PreparedTransaction { gid, attempt: detached.attempt, commit_id, about });
+    }
+    Ok(prepared)
+}

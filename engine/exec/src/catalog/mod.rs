@@ -1,0 +1,9 @@
+//! The catalog in the transactional map. Descriptors themselves are defined in [`quorate_planner::catalog`].
+
+mod compare;
+pub mod detached;
+mod relied;
+pub mod store;
+
+pub use compare::ValueCompare;
+pub use relied::{closed_table, relied_spans};

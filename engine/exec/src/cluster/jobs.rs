@@ -1,0 +1,42 @@
+//! The rows of `quorate.jobs` (SHOW JOBS): the statements that other sessions are running, on all nodes that answer.
+//!
+//! Invariant: a role without `pg_read_all_stats` sees only the sessions of users whose rights it has.
+
+use super::{Layout, number};
+use crate::{Facts, Row};
+use quorate_storage::NodeId;
+use quorate_txn::Client;
+use quorate_txn::jobs::{JobStatus, Unit};
+use quorate_types::{Interval, Value};
+use std::cmp::Reverse;
+
+/// The rows, the oldest job first.
+pub async fn rows(client: &Client, facts: &Facts) -> Vec<Row> {
+    let is_own = |user: &str| facts.catalog.role_named(user).is_some_and(|role| facts.actor.holds(role.id));
+    let mut jobs = client.jobs().await;
+    jobs.retain(|(_, job)| job.session != facts.process_id && (facts.actor.sees_others() || is_own(&job.user)));
+    jobs.sort_by_key(|(_, job)| Reverse(job.elapsed));
+    let layout = Layout::of("jobs");
+    jobs.into_iter().map(|(node, job)| row(&layout, node, job)).collect()
+}
+
+fn row(layout: &Layout, node: NodeId, job: JobStatus) -> Row {
+    let micros = i64::try_from(job.elapsed.as_millis() * 1_000).unwrap_or(i64::MAX);
+    let unit = job.stage.map(|stage| match stage.unit {
+        Unit::Ranges => "ranges",
+        Unit::Writes => "writes",
+    });
+    layout.row([
+        ("node_id", number(node.0)),
+        ("session", job.session.into()),
+        ("user_name", job.user.into()),
+        ("state", Value::text(if job.committing { "committing" } else { "running" })),
+        ("elapsed", Interval::new(0, 0, micros).into()),
+        ("rows_read", number(job.rows_read)),
+        ("rows_written", number(job.rows_written)),
+        ("done", job.stage.map(|stage| number(stage.done)).into()),
+        ("total", job.stage.map(|stage| number(stage.total)).into()),
+        ("unit", unit.into()),
+        ("statement", job.statement.into()),
+    ])
+}

@@ -1,0 +1,514 @@
+//! The cluster as SQL sees it: what may be asked of it, and the rows of `quorate.*`, SHOW NODES and SHOW RANGES.
+//!
+//! ```text
+//!   quorate.nodes         one row per member                          SHOW NODES
+//!   quorate.ranges        one row per range, keys in readable form    SHOW RANGES [FROM TABLE t]
+//!   quorate.join_tokens   one row per token ever made
+//!   quorate.cluster_settings   one row per setting of the cluster
+//!   quorate.locks         one row per lock held or waited for
+//!   quorate.in_doubt      one row per undecided transaction and range
+//!   quorate.commits       one row per node, way of committing and reason for it
+//! ```
+//! Keys are shown as `/table/index/value/...`, where names are known.
+//!
+//! Invariant: rows have the columns that the catalog defines for the table, in its order.
+
+pub(crate) mod jobs;
+
+use crate::catalog::detached::PreparedTransaction;
+use crate::{Row, wall_to_pg};
+use async_trait::async_trait;
+use quorate_net::identity::ServerCertificate;
+use quorate_planner::catalog::{CatalogView, Index, IndexId, Table, TableId, system};
+use quorate_storage::Span;
+use quorate_storage::keys::{ARBITER_PREFIX, DIRECTORY_PREFIX, END_PREFIX};
+use quorate_txn::api::RegisterState;
+use quorate_txn::inspect::{InDoubt, Inspection, Locked, Work};
+use quorate_txn::{Attempt, Client, CommitToken, LockMode, TxnStatus};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::row::{TableKey, decode_key};
+use quorate_types::{Array, Interval, Text, Type, Value};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// A node as `SHOW NODES` shows it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NodeStatus {
+    /// Its id.
+    pub id: u64,
+    /// Where other nodes reach it.
+    pub address: String,
+    /// Where SQL clients reach it, if it listens.
+    pub sql_address: Option<String>,
+    /// Whether it answered lately.
+    pub live: bool,
+    /// Replicas that it holds.
+    pub replicas: u64,
+    /// Ranges that it leads.
+    pub leases: u64,
+    /// Its release.
+    pub version: String,
+    /// The newest cluster version that its release knows.
+    pub max_cluster_version: u16,
+    /// `member`; `draining` before it stops; `leaving` or `dead` if its replicas go to other nodes.
+    pub standing: &'static str,
+    /// Estimated bytes of its replicas, before compression.
+    pub bytes: u64,
+    /// Its failure domains; empty if it has none.
+    pub locality: String,
+}
+
+/// A row of `quorate.cluster_settings`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SettingStatus {
+    /// Its name.
+    pub name: &'static str,
+    /// The value in effect, with its unit.
+    pub value: String,
+    /// The value if none is set.
+    pub default: String,
+    /// What it means, and its bounds.
+    pub description: &'static str,
+}
+
+/// A range as `SHOW RANGES` shows it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RangeStatus {
+    /// Its id.
+    pub id: u64,
+    /// Its keys.
+    pub span: Span,
+    /// The node that leads it, if one is known.
+    pub leaseholder: Option<u64>,
+    /// The nodes whose replicas vote, in order.
+    pub voters: Vec<u64>,
+    /// The nodes whose replicas do not vote, in order.
+    pub learners: Vec<u64>,
+    /// Its estimated bytes before compression, if its leader has answered.
+    pub bytes: Option<u64>,
+}
+
+/// The cluster as sessions see it; implemented by the node, which SQL never sees.
+#[async_trait]
+pub trait ClusterInfo: Send + Sync {
+    /// The id of this node.
+    fn node_id(&self) -> u64;
+    /// All nodes, by id.
+    async fn nodes(&self) -> Result<Vec<NodeStatus>>;
+    /// The ranges that share a key with `span`, by key.
+    async fn ranges(&self, span: &Span) -> Result<Vec<RangeStatus>>;
+    /// Why this node stopped itself, if it did.
+    fn failure(&self) -> Option<Error>;
+    /// Makes `key` the first key of a range. Nothing happens if it is already.
+    async fn split_at(&self, key: Vec<u8>) -> Result<()>;
+    /// Makes a one-time token with which a node can join.
+    async fn create_join_token(&self) -> Result<String>;
+    /// Id (hexadecimal), state and expiry (Unix time, microseconds) of every token.
+    async fn join_tokens(&self) -> Result<Vec<(String, String, u64)>>;
+    /// The transactions that are prepared under a gid, by gid.
+    async fn prepared(&self) -> Result<Vec<PreparedTransaction>>;
+    /// What each node that can be reached has to show.
+    async fn inspect(&self) -> Result<Vec<(u64, Inspection)>>;
+    /// Lets the replicas of a node go to others, or stay after all.
+    async fn decommission(&self, _node: u64, _leaves: bool) -> Result<()> {
+        Err(no_authority())
+    }
+    /// Makes a node a member no more that runs no longer, or has no replicas.
+    async fn remove_node(&self, _node: u64) -> Result<()> {
+        Err(no_authority())
+    }
+    /// Asks a node to hand over what it leads and to stop.
+    async fn drain(&self, node: u64) -> Result<()>;
+    /// The settings of the cluster.
+    async fn cluster_settings(&self) -> Result<Vec<SettingStatus>>;
+    /// Changes one of them.
+    async fn set_cluster_setting(&self, name: &str, value: &str) -> Result<()>;
+    /// The members that this node cannot reach and the ranges that this stops, in words, if there are any.
+    fn outage(&self) -> Option<String>;
+    /// Makes a token useless; `false` if there is none with this id.
+    async fn revoke_join_token(&self, id: &str) -> Result<bool>;
+    /// Passes a cancel request on to the node that has given out the process id.
+    async fn cancel(&self, process_id: i32, _secret: i32) {
+        tracing::debug!(process_id, "cancel request for no session");
+    }
+    /// Whether the cluster has an authority that certifies its nodes.
+    fn has_authority(&self) -> bool {
+        false
+    }
+    /// The authority's certificate, as PEM.
+    async fn authority(&self) -> Result<String> {
+        Err(no_authority())
+    }
+    /// A new certificate of the authority for clients that know this node by `names`.
+    async fn server_certificate(&self, _names: &[String]) -> Result<ServerCertificate> {
+        Err(no_authority())
+    }
+    /// A secret that all nodes have and clients never see.
+    async fn shared_secret(&self) -> Result<[u8; 32]> {
+        Err(no_authority())
+    }
+}
+
+/// The error of a database that is not run as a cluster's node.
+pub fn no_authority() -> Error {
+    Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, "this database is not a cluster node")
+        .with_hint("Start it with: quorate start DIR")
+}
+
+/// What a function asks of the cluster while it is evaluated.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ClusterCall {
+    /// `quorate.create_join_token()`
+    CreateJoinToken,
+    /// `quorate.revoke_join_token(id)`
+    RevokeJoinToken(String),
+    /// `quorate.decommission_node(id)`, or `quorate.recommission_node(id)`: whether it leaves
+    Decommission(u64, bool),
+    /// `quorate.remove_node(id)`
+    RemoveNode(u64),
+    /// `quorate.drain_node(id)`
+    DrainNode(u64),
+    /// `quorate.set_cluster_setting(name, value)`
+    SetSetting(String, String),
+    /// `quorate.ca_certificate()`
+    CaCertificate,
+    /// `quorate.txn_status(token)`
+    TxnStatus(CommitToken),
+}
+
+impl ClusterCall {
+    /// Does it.
+    ///
+    /// # Errors
+    /// Those of the cluster.
+    pub async fn perform(&self, cluster: &dyn ClusterInfo, client: &Client) -> Result<Value> {
+        match self {
+            ClusterCall::CreateJoinToken => cluster.create_join_token().await.map(text),
+            ClusterCall::RevokeJoinToken(id) => cluster.revoke_join_token(id).await.map(Value::Bool),
+            ClusterCall::Decommission(node, leaves) => cluster.decommission(*node, *leaves).await.map(|()| text("")),
+            ClusterCall::RemoveNode(node) => cluster.remove_node(*node).await.map(|()| text("")),
+            ClusterCall::DrainNode(node) => cluster.drain(*node).await.map(|()| text("")),
+            ClusterCall::SetSetting(name, value) => cluster.set_cluster_setting(name, value).await.map(|()| text("")),
+            ClusterCall::CaCertificate => cluster.authority().await.map(text),
+            ClusterCall::TxnStatus(token) => txn_status(client, token).await.map(|status| text(status.to_string())),
+        }
+    }
+}
+
+/// How the transaction of `token` ended.
+///
+/// # Errors
+/// 40003 while those that decide cannot be reached.
+pub async fn txn_status(client: &Client, token: &CommitToken) -> Result<TxnStatus> {
+    client.status(token).await.map_err(|error| match error {
+        quorate_txn::Error::Ambiguous => {
+            Error::new(SqlState::STATEMENT_COMPLETION_UNKNOWN, "how the transaction ended cannot be found out now")
+                .with_detail("The ranges that decide about it do not answer.")
+                .with_txn_token(token.to_string())
+                .with_hint("Ask again when a majority of their replicas can be reached; SHOW RANGES lists them.")
+        }
+        other => other.into(),
+    })
+}
+
+/// All keys, those of the system's own ranges among them.
+fn every_key() -> Span {
+    Span::new([DIRECTORY_PREFIX], [END_PREFIX])
+}
+
+/// The rows of a table of the schema `quorate`.
+///
+/// # Errors
+/// Those of the cluster; 0A000 for a table without rows of its own.
+pub async fn rows(name: &str, cluster: &dyn ClusterInfo, view: &CatalogView) -> Result<Vec<Row>> {
+    match name {
+        "nodes" => node_rows(cluster).await,
+        "ranges" => range_rows(cluster, view, None).await,
+        "cluster_settings" => setting_rows(cluster).await,
+        "join_tokens" => token_rows(cluster).await,
+        "locks" => {
+            let all = cluster.inspect().await?;
+            let sessions = all.iter().flat_map(|(_, shown)| &shown.sessions);
+            let sessions: BTreeMap<Attempt, &Work> = sessions.map(|work| (work.attempt, work)).collect();
+            Ok(all.iter().flat_map(|(_, shown)| lock_rows(shown, view, &sessions)).collect())
+        }
+        "in_doubt" => {
+            let named = cluster.prepared().await?.into_iter().map(|txn| (txn.attempt, txn.gid)).collect();
+            let shown = cluster.inspect().await?;
+            Ok(shown.iter().flat_map(|(_, shown)| in_doubt_rows(shown, view, &named)).collect())
+        }
+        "commits" => Ok(cluster.inspect().await?.into_iter().flat_map(commit_rows).collect()),
+        _ => Err(Error::internal(format!("the system table \"quorate.{name}\" has no rows"))),
+    }
+}
+
+/// The columns of a table of the schema `quorate`, in the order of the catalog.
+pub(super) struct Layout {
+    table: &'static str,
+    columns: Vec<&'static str>,
+}
+
+impl Layout {
+    pub(super) fn of(table: &'static str) -> Layout {
+        let defined = system::by_name(system::QUORATE_ID, table);
+        Layout { table, columns: defined.iter().flat_map(|table| &table.columns).map(|(name, _)| *name).collect() }
+    }
+
+    /// A row from one value for each column, in any order.
+    pub(super) fn row<const N: usize>(&self, mut values: [(&str, Value); N]) -> Row {
+        self.arrange(&mut values)
+    }
+
+    fn arrange(&self, values: &mut [(&str, Value)]) -> Row {
+        values.sort_by_key(|(name, _)| self.columns.iter().position(|column| column == name));
+        let names: Vec<&str> = values.iter().map(|(name, _)| *name).collect();
+        assert_eq!(self.columns, names, "a row of quorate.{} names each column of the catalog once", self.table);
+        values.iter_mut().map(|(_, value)| std::mem::take(value)).collect()
+    }
+}
+
+/// Rows of `quorate.nodes`.
+///
+/// # Errors
+/// Those of the cluster.
+pub async fn node_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
+    let layout = Layout::of("nodes");
+    let row = |node: NodeStatus| {
+        layout.row([
+            ("node_id", number(node.id)),
+            ("address", text(node.address)),
+            ("sql_address", node.sql_address.map_or(Value::Null, text)),
+            ("status", text(if node.live { "live" } else { "down" })),
+            ("ranges", number(node.replicas)),
+            ("leases", number(node.leases)),
+            ("version", text(node.version)),
+            ("max_cluster_version", Value::Int4(node.max_cluster_version.into())),
+            ("standing", text(node.standing)),
+            ("size_mb", number(node.bytes >> 20)),
+            ("locality", text(node.locality)),
+        ])
+    };
+    Ok(cluster.nodes().await?.into_iter().map(row).collect())
+}
+
+/// Rows of `quorate.ranges`, of one table or of all.
+///
+/// # Errors
+/// Those of the cluster.
+pub async fn range_rows(cluster: &dyn ClusterInfo, view: &CatalogView, table: Option<&Table>) -> Result<Vec<Row>> {
+    let span = table.map_or_else(every_key, |table| TableKey::table_span(table.id.0));
+    let layout = Layout::of("ranges");
+    let row = |range: RangeStatus| {
+        layout.row([
+            ("range_id", number(range.id)),
+            ("start_key", text(key_text(view, &range.span.start))),
+            ("end_key", text(key_text(view, &range.span.end))),
+            ("table_name", tables_of(view, &range.span).map_or(Value::Null, text)),
+            ("lease_holder", range.leaseholder.map_or(Value::Null, number)),
+            ("replicas", numbers(range.voters)),
+            ("learners", numbers(range.learners)),
+            ("size_mb", range.bytes.map_or(Value::Null, |bytes| number(bytes >> 20))),
+        ])
+    };
+    Ok(cluster.ranges(&span).await?.into_iter().map(row).collect())
+}
+
+/// Rows of `quorate.locks` of one node, by range and key; `sessions` of all nodes.
+fn lock_rows(shown: &Inspection, view: &CatalogView, sessions: &BTreeMap<Attempt, &Work>) -> Vec<Row> {
+    let mut holders: BTreeMap<&[u8], Vec<Attempt>> = BTreeMap::new();
+    for lock in shown.locks.iter().filter(|lock| lock.granted) {
+        holders.entry(&lock.key).or_default().push(lock.attempt);
+    }
+    let mut locks: Vec<&Locked> = shown.locks.iter().collect();
+    locks.sort_by_key(|lock| (lock.range, &lock.key, !lock.granted));
+    let layout = Layout::of("locks");
+    let row = |lock: &Locked| {
+        let mode = match (lock.mode, lock.granted) {
+            (Some(LockMode::KeyShare), _) => "key share",
+            (Some(LockMode::Share), _) => "share",
+            (Some(LockMode::NoKeyUpdate), _) => "no key update",
+            (Some(LockMode::Update), _) => "update",
+            (None, true) => "intent",
+            (None, false) => "any",
+        };
+        let session = sessions.get(&lock.attempt);
+        let held_by = holders.get(lock.key.as_slice()).filter(|_| !lock.granted);
+        let others = held_by.map(|held_by| held_by.iter().filter(|holder| **holder != lock.attempt));
+        layout.row([
+            ("range_id", number(lock.range.0)),
+            ("table_name", tables_of(view, &Span::point(&lock.key)).map_or(Value::Null, text)),
+            ("key", text(key_text(view, &lock.key))),
+            ("mode", text(mode)),
+            ("transaction", text(lock.attempt.to_string())),
+            ("granted", Value::Bool(lock.granted)),
+            ("waits_for", others.map_or(Value::Null, |others| texts(others.map(Attempt::to_string)))),
+            ("session", session.map_or(Value::Null, |work| Value::Int4(work.session))),
+            ("statement", session.map_or(Value::Null, |work| text(work.statement.clone()))),
+        ])
+    };
+    locks.into_iter().map(row).collect()
+}
+
+/// Rows of `quorate.in_doubt` of one node; `named` are the prepared transactions.
+fn in_doubt_rows(shown: &Inspection, view: &CatalogView, named: &BTreeMap<Attempt, String>) -> Vec<Row> {
+    let layout = Layout::of("in_doubt");
+    let row = |txn: &InDoubt| {
+        let state = match (txn.state, txn.commit_id) {
+            (RegisterState::Pending, _) => "laying intents",
+            (RegisterState::Prepared, None) => "prepared",
+            (RegisterState::Prepared, Some(_)) => "prepared for one round",
+            (RegisterState::PreCommit, _) => "pre-commit",
+            (RegisterState::PreAbort, _) => "pre-abort",
+            (RegisterState::Committed, _) => "committed",
+            (RegisterState::Aborted, _) => "aborted",
+            (RegisterState::None, _) => "unknown",
+        };
+        let silent = i64::try_from(txn.silence.as_millis()).unwrap_or(i64::MAX / 1000) * 1000;
+        layout.row([
+            ("range_id", number(txn.range.0)),
+            ("transaction", text(txn.record.attempt.to_string())),
+            ("coordinator", number(txn.record.attempt.gateway)),
+            ("state", text(state)),
+            ("commit_id", txn.commit_id.map_or(Value::Null, |id| number(id.0))),
+            ("keys", number(txn.keys)),
+            ("key", text(key_text(view, &txn.record.part_key))),
+            ("silent", Value::Interval(Interval { months: 0, days: 0, micros: silent })),
+            ("recovering", Value::Bool(txn.recovering)),
+            ("gid", named.get(&txn.record.attempt).map_or(Value::Null, |gid| text(gid.as_str()))),
+        ])
+    };
+    shown.in_doubt.iter().map(row).collect()
+}
+
+/// Rows of `pg_prepared_xacts`. An `xid` is the lower half of an ID, as in PostgreSQL.
+///
+/// # Errors
+/// Those of the cluster.
+pub async fn prepared_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
+    let row = |txn: PreparedTransaction| {
+        vec![
+            Value::Oid(txn.commit_id.0 as u32),
+            text(txn.gid),
+            Value::Timestamptz(txn.about.prepared),
+            text(txn.about.owner),
+            text(txn.about.database),
+        ]
+    };
+    Ok(cluster.prepared().await?.into_iter().map(row).collect())
+}
+
+/// Rows of `quorate.commits` of one node.
+fn commit_rows((node, shown): (u64, Inspection)) -> Vec<Row> {
+    let layout = Layout::of("commits");
+    let row = move |(path, reason, count): (String, Option<String>, u64)| {
+        layout.row([
+            ("node_id", number(node)),
+            ("path", text(path)),
+            ("reason", reason.map_or(Value::Null, text)),
+            ("transactions", number(count)),
+        ])
+    };
+    shown.commits.into_iter().map(row).collect()
+}
+
+/// Rows of `quorate.cluster_settings`.
+async fn setting_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
+    let layout = Layout::of("cluster_settings");
+    let row = |setting: SettingStatus| {
+        layout.row([
+            ("name", text(setting.name)),
+            ("value", text(setting.value)),
+            ("default_value", text(setting.default)),
+            ("description", text(setting.description)),
+        ])
+    };
+    Ok(cluster.cluster_settings().await?.into_iter().map(row).collect())
+}
+
+/// Rows of `quorate.join_tokens`.
+async fn token_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
+    let layout = Layout::of("join_tokens");
+    let row = |(id, state, expires_at)| {
+        layout.row([
+            ("id", text(id)),
+            ("state", text(state)),
+            ("expires_at", Value::Timestamptz(wall_to_pg(expires_at))),
+        ])
+    };
+    Ok(cluster.join_tokens().await?.into_iter().map(row).collect())
+}
+
+/// What evaluation answers when a call of the cluster cannot be made where it stands.
+pub fn call_is_misplaced(function: &str) -> Error {
+    Error::new(SqlState::FEATURE_NOT_SUPPORTED, format!("quorate.{function} is not supported here"))
+        .with_hint(format!("Use it alone: SELECT quorate.{function}."))
+}
+
+fn text(text: impl Into<Text>) -> Value {
+    Value::Text(text.into())
+}
+
+pub(super) fn number(number: u64) -> Value {
+    Value::Int8(i64::try_from(number).unwrap_or(i64::MAX))
+}
+
+fn numbers(all: Vec<u64>) -> Value {
+    Value::Array(Arc::new(Array::new(Type::Int8, all.into_iter().map(number).collect())))
+}
+
+fn texts(all: impl Iterator<Item = String>) -> Value {
+    Value::Array(Arc::new(Array::new(Type::Text, all.map(text).collect())))
+}
+
+/// `/table/index/values` of a key.
+pub fn key_text(view: &CatalogView, key: &[u8]) -> String {
+    let Some((table, index, rest)) = TableKey::parse(key) else {
+        if let [ARBITER_PREFIX, slot] = key {
+            return format!("/arbiter/{slot}");
+        }
+        return key.iter().map(|byte| format!("{byte:02x}")).collect();
+    };
+    let found = view.table(TableId(table));
+    let name = found.map_or_else(|| table.to_string(), |table| table.name.clone());
+    let found = found.and_then(|table| Some((table, table.index(IndexId(index))?)));
+    let index_name = found.map_or_else(|| index.to_string(), |(_, index)| index.name.clone());
+    let values = found.map_or_else(|| hex(rest), |(table, index)| show_columns(table, index, rest));
+    format!("/{name}/{index_name}{values}")
+}
+
+fn hex(bytes: &[u8]) -> String {
+    if bytes.is_empty() {
+        return String::new();
+    }
+    let digits: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+    format!("/0x{digits}")
+}
+
+fn show_columns(table: &Table, index: &Index, mut rest: &[u8]) -> String {
+    let mut out = String::new();
+    for key in &index.columns {
+        let Some(column) = table.column(key.column).filter(|_| !rest.is_empty()) else { break };
+        match decode_key(&mut rest, &column.ty, key.descending) {
+            Ok(value) if value.is_null() => out.push_str("/NULL"),
+            Ok(value) => {
+                out.push('/');
+                out.push_str(&value.to_text(&Default::default()));
+            }
+            Err(_) => {
+                out.push_str(&hex(rest));
+                break;
+            }
+        }
+    }
+    out
+}
+
+/// Names of the tables with keys in the span.
+fn tables_of(view: &CatalogView, span: &Span) -> Option<String> {
+    let names: Vec<String> = view
+        .tables()
+        .filter(|table| table.all_indexes().any(|index| TableKey::span(table.id.0, index.id.0).overlaps(span)))
+        .map(|table| table.name.clone())
+        .collect();
+    (!names.is_empty()).then(|| names.join(", "))
+}

@@ -1,0 +1,113 @@
+//! Where lines of COPY end: at a newline that no quote and no backslash takes in.
+//!
+//! The first line decides what ends all of them: a newline, a carriage return, or both. Another of these in the data is an
+//! error, because it would be lost in silence.
+
+use super::{Layout, bad};
+use quorate_types::error::Error;
+
+/// What ends the lines of a text.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Ending {
+    Newline,
+    Return,
+    Both,
+}
+
+/// A scan for the end of a line, which goes on where it stopped when more data come.
+#[derive(Debug, Default)]
+pub struct LineScanner {
+    ending: Option<Ending>,
+    in_quotes: bool,
+    after_escape: bool,
+    /// The byte before was a backslash of the text layout.
+    after_backslash: bool,
+    /// Newlines inside of quotes in the present line.
+    pub inner_lines: u64,
+}
+
+impl LineScanner {
+    /// Whether the present line ends inside of a quoted field.
+    pub fn is_in_quotes(&self) -> bool {
+        self.in_quotes
+    }
+
+    /// Looks on from `at`. `Ok(Some((end, next)))`: the line ends before `end`, the next begins at `next`. Otherwise more data
+    /// are wanted, and `at` says from where to look on.
+    pub fn end(
+        &mut self,
+        data: &[u8],
+        at: &mut usize,
+        layout: &Layout,
+        is_all: bool,
+    ) -> Result<Option<(usize, usize)>, Error> {
+        while let Some(&byte) = data.get(*at) {
+            if byte == b'\r' && !self.is_inside() && *at + 1 == data.len() && !is_all {
+                // Whether a newline belongs to it shows with the next data.
+                return Ok(None);
+            }
+            let here = *at;
+            *at += 1;
+            if layout.csv {
+                self.note_quotes(byte, layout);
+            } else if std::mem::take(&mut self.after_backslash) {
+                continue;
+            } else if byte == b'\\' {
+                self.after_backslash = true;
+                continue;
+            }
+            if !matches!(byte, b'\r' | b'\n') {
+                continue;
+            }
+            if self.in_quotes {
+                let counted = if self.ending == Some(Ending::Newline) { b'\n' } else { b'\r' };
+                self.inner_lines += u64::from(byte == counted);
+                continue;
+            }
+            let found = match (byte, data.get(*at)) {
+                (b'\r', Some(b'\n')) if self.ending != Some(Ending::Return) => {
+                    *at += 1;
+                    Ending::Both
+                }
+                (b'\r', _) => Ending::Return,
+                _ => Ending::Newline,
+            };
+            if *self.ending.get_or_insert(found) != found {
+                return Err(stray(found, layout.csv));
+            }
+            return Ok(Some((here, *at)));
+        }
+        Ok(None)
+    }
+
+    fn is_inside(&self) -> bool {
+        self.in_quotes || self.after_backslash
+    }
+
+    fn note_quotes(&mut self, byte: u8, layout: &Layout) {
+        // A doubled quote closes and opens again, which needs no escape.
+        let is_escape = byte == layout.escape && layout.escape != layout.quote;
+        if is_escape && self.in_quotes {
+            self.after_escape = !self.after_escape;
+        }
+        if byte == layout.quote && !self.after_escape {
+            self.in_quotes = !self.in_quotes;
+        }
+        if !is_escape {
+            self.after_escape = false;
+        }
+    }
+}
+
+/// An ending of another kind than that of the lines before.
+fn stray(found: Ending, csv: bool) -> Error {
+    let (what, hint) = match (found == Ending::Newline, csv) {
+        (true, true) => ("unquoted newline found in data", "Use quoted CSV field to represent newline."),
+        (true, false) => ("literal newline found in data", "Use \"\\n\" to represent newline."),
+        (false, true) => {
+            ("unquoted carriage return found in data", "Use quoted CSV field to represent carriage return.")
+        }
+        (false, false) => ("literal carriage return found in data", "Use \"\\r\" to represent carriage return."),
+    };
+    bad(what).with_detail("This line ends differently from the first: the data mix LF, CRLF or CR.").with_hint(hint)
+}

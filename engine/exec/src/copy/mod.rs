@@ -1,0 +1,409 @@
+//! COPY's two layouts: bytes that come in any pieces to fields of text, and back.
+//!
+//! ```text
+//!   text   fields between delimiters (tab), rows between newlines; \N is NULL; \t \n \\ \x41 \101 are escapes;
+//!          a line of only \. ends the data
+//!   csv    RFC 4180: quoted fields may hold delimiters and newlines; "" is a quote; an unquoted NULL string is NULL
+//! ```
+//! Invariant: what is buffered is at most the unfinished line, and that is bounded by `MAX_LINE`.
+
+mod csv;
+mod diagnose;
+mod lines;
+mod text;
+
+use crate::Notice;
+pub use csv::split as split_csv;
+use lines::LineScanner;
+pub use quorate_planner::parser::CopyFormat as Layout;
+use quorate_types::Encoding;
+use quorate_types::error::{Error, SqlState};
+
+/// Longest line that COPY takes.
+const MAX_LINE: usize = 64 << 20;
+/// Characters of the data that a message shows.
+const MAX_SHOWN: usize = 100;
+
+/// One line's fields; `None` is NULL.
+pub type Fields = Vec<Option<String>>;
+
+/// A line that was read.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Line {
+    /// Its number in the data, from 1.
+    pub number: u64,
+    /// A field per column.
+    pub fields: Fields,
+}
+
+/// Cuts incoming bytes into lines and lines into fields.
+#[derive(Debug)]
+pub struct Decoder {
+    layout: Layout,
+    /// The table and its columns, for messages and HEADER MATCH.
+    table: String,
+    names: Vec<String>,
+    /// Columns of FORCE_NOT_NULL and FORCE_NULL.
+    never_null: Vec<bool>,
+    always_null: Vec<bool>,
+    buffer: Vec<u8>,
+    scanned: usize,
+    lines: LineScanner,
+    header_due: bool,
+    ended: bool,
+    /// More than white space came after the end marker.
+    ignored: bool,
+    number: u64,
+}
+
+impl Decoder {
+    /// A decoder at the beginning of the data for these columns of a table.
+    pub fn new(layout: Layout, table: &str, names: &[String]) -> Decoder {
+        let among = |list: &[String]| names.iter().map(|name| list.contains(name)).collect();
+        Decoder {
+            table: table.to_owned(),
+            names: names.to_vec(),
+            never_null: among(&layout.force_not_null),
+            always_null: among(&layout.force_null),
+            header_due: layout.header,
+            layout,
+            buffer: Vec::new(),
+            scanned: 0,
+            lines: LineScanner::default(),
+            ended: false,
+            ignored: false,
+            number: 0,
+        }
+    }
+
+    /// Takes a piece of the data and appends the lines that it completes to `out`.
+    pub fn feed(&mut self, data: &[u8], out: &mut Vec<Line>) -> Result<(), Error> {
+        self.take(data, false, out)?;
+        if self.buffer.len() > MAX_LINE {
+            return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, "line of COPY data is too long"));
+        }
+        Ok(())
+    }
+
+    /// The data are complete: a last line may lack its newline.
+    pub fn finish(&mut self, out: &mut Vec<Line>) -> Result<(), Error> {
+        self.take(&[], true, out)?;
+        let line = std::mem::take(&mut self.buffer);
+        if line.is_empty() || self.ended {
+            return Ok(());
+        }
+        if self.lines.is_in_quotes() {
+            let error = bad("unterminated CSV quoted field");
+            return Err(self.located(error, self.number + 1 + self.lines.inner_lines, Some(&line)));
+        }
+        self.take_line(&line, out)
+    }
+
+    /// A warning if lines were left out because they follow the end marker.
+    pub fn warning(&self) -> Option<Notice> {
+        self.ignored.then(|| {
+            let message = format!("the data after the end marker \\. on line {} were not copied", self.number);
+            Notice::warning(SqlState::BAD_COPY_FILE_FORMAT, message)
+        })
+    }
+
+    fn take(&mut self, data: &[u8], is_all: bool, out: &mut Vec<Line>) -> Result<(), Error> {
+        if self.ended {
+            self.ignored |= !data.trim_ascii().is_empty();
+            return Ok(());
+        }
+        self.buffer.extend_from_slice(data);
+        let buffer = std::mem::take(&mut self.buffer);
+        let mut start = 0;
+        loop {
+            let end = self.lines.end(&buffer, &mut self.scanned, &self.layout, is_all);
+            let Some((end, next)) = end.map_err(|error| self.located(error, self.number + 1, None))? else { break };
+            self.take_line(&buffer[start..end], out)?;
+            start = next;
+            if self.ended {
+                self.ignored = !buffer[start..].trim_ascii().is_empty();
+                return Ok(());
+            }
+        }
+        self.scanned -= start;
+        self.buffer = buffer;
+        self.buffer.drain(..start);
+        Ok(())
+    }
+
+    fn take_line(&mut self, line: &[u8], out: &mut Vec<Line>) -> Result<(), Error> {
+        let line = match self.number {
+            0 => diagnose::first_line(line, &self.layout).map_err(|error| self.located(error, 1, None))?,
+            _ => line,
+        };
+        self.number += 1 + std::mem::take(&mut self.lines.inner_lines);
+        let number = self.number;
+        if line == b"\\." {
+            self.ended = true;
+            return Ok(());
+        }
+        let is_header = std::mem::take(&mut self.header_due);
+        if is_header && !self.layout.header_must_match {
+            return Ok(());
+        }
+        let fields = if self.layout.csv { csv::split(line, &self.layout) } else { text::split(line, &self.layout) };
+        let fields = fields.and_then(|fields| match is_header {
+            true => self.check_header(fields).map(|()| None),
+            false if self.names.is_empty() && line.is_empty() => Ok(Some(Vec::new())),
+            false => self.complete(fields).map(Some),
+        });
+        match fields {
+            Ok(Some(fields)) => out.push(Line { number, fields }),
+            Ok(None) => {}
+            Err(error) => {
+                // The bytes of another encoding cannot be shown.
+                let is_readable = !error.is(SqlState::CHARACTER_NOT_IN_REPERTOIRE);
+                let error = diagnose::with_cause(error, line, &self.layout, self.names.len());
+                return Err(self.located(error, number, is_readable.then_some(line)));
+            }
+        }
+        Ok(())
+    }
+
+    /// As many fields as columns, NULL where the options say so.
+    fn complete(&self, mut fields: Fields) -> Result<Fields, Error> {
+        if let Some(missing) = self.names.get(fields.len()) {
+            let message = format!("missing data for column \"{missing}\"");
+            return Err(Error::new(SqlState::BAD_COPY_FILE_FORMAT, message));
+        }
+        if fields.len() > self.names.len() {
+            return Err(bad("extra data after last expected column"));
+        }
+        for (at, field) in fields.iter_mut().enumerate() {
+            if field.is_none() && self.never_null[at] {
+                *field = Some(self.layout.null.clone());
+            } else if self.always_null[at] && field.as_ref() == Some(&self.layout.null) {
+                *field = None;
+            }
+        }
+        Ok(fields)
+    }
+
+    fn check_header(&self, fields: Fields) -> Result<(), Error> {
+        let wrong = |message: String| Err(Error::new(SqlState::BAD_COPY_FILE_FORMAT, message));
+        if fields.len() != self.names.len() {
+            let (got, expected) = (fields.len(), self.names.len());
+            return wrong(format!("wrong number of fields in header line: got {got}, expected {expected}"));
+        }
+        for (at, (field, name)) in fields.iter().zip(&self.names).enumerate() {
+            let got = match field {
+                Some(field) if field == name => continue,
+                Some(field) => format!("\"{field}\""),
+                None => format!("null value (\"{}\")", self.layout.null),
+            };
+            let at = at + 1;
+            return wrong(format!("column name mismatch in header line field {at}: got {got}, expected \"{name}\""));
+        }
+        Ok(())
+    }
+
+    fn located(&self, error: Error, number: u64, line: Option<&[u8]>) -> Error {
+        let place = format!("COPY {}, line {number}", self.table);
+        error.with_context(match line {
+            Some(line) => format!("{place}: \"{}\"", shortened(&String::from_utf8_lossy(line))),
+            None => place,
+        })
+    }
+
+    /// Says that an error came before the next line.
+    pub fn at_next_line(&self, error: Error) -> Error {
+        self.located(error, self.number + 1, None)
+    }
+
+    /// Says which line an error comes from, and what it holds if that explains it.
+    pub fn at_line(&self, error: Error, number: u64, fields: Option<&Fields>) -> Error {
+        let mut text = Vec::new();
+        let is_shown = fields.is_some_and(|fields| encode_line(&self.layout, fields, &[], &mut text).is_ok());
+        let text = text.strip_suffix(b"\n").unwrap_or(&text);
+        self.located(error, number, is_shown.then_some(text))
+    }
+
+    /// Says which field of which line an error of a value comes from.
+    pub fn at_field(&self, error: Error, number: u64, column: usize, value: Option<&str>) -> Error {
+        let name = self.names.get(column).map_or("", String::as_str);
+        let value = value.map_or("null input".to_owned(), |value| format!("\"{}\"", shortened(value)));
+        error.with_context(format!("COPY {}, line {number}, column {name}: {value}", self.table))
+    }
+}
+
+/// The beginning of long data.
+fn shortened(text: &str) -> String {
+    match text.char_indices().nth(MAX_SHOWN) {
+        Some((end, _)) => format!("{}...", &text[..end]),
+        None => text.to_owned(),
+    }
+}
+
+/// Which columns of COPY TO are quoted whatever their values are.
+pub fn forced_quotes(layout: &Layout, names: &[String]) -> Vec<bool> {
+    names.iter().map(|name| layout.force_quote_all || layout.force_quote.contains(name)).collect()
+}
+
+/// Appends one line; `quoted` are the columns that are always quoted.
+pub fn encode_line(
+    layout: &Layout,
+    fields: &[Option<String>],
+    quoted: &[bool],
+    out: &mut Vec<u8>,
+) -> Result<(), Error> {
+    let start = out.len();
+    for (index, field) in fields.iter().enumerate() {
+        if index > 0 {
+            out.push(layout.delimiter);
+        }
+        match field {
+            None => out.extend_from_slice(layout.null.as_bytes()),
+            Some(field) if layout.csv => {
+                let force = quoted.get(index).copied().unwrap_or(false);
+                let looks_like_end = fields.len() == 1 && **field == *"\\.";
+                csv::write(field, layout, force || looks_like_end, out);
+            }
+            Some(field) => text::write(field, layout, out),
+        }
+    }
+    out.push(b'\n');
+    if layout.encoding != Encoding::Utf8 {
+        layout.encoding.encode(&String::from_utf8_lossy(&out.split_off(start)), out)?;
+    }
+    Ok(())
+}
+
+fn bad(message: &'static str) -> Error {
+    Error::new(SqlState::BAD_COPY_FILE_FORMAT, message)
+}
+
+/// The text of a field's bytes.
+fn decoded(bytes: Vec<u8>, layout: &Layout) -> Result<String, Error> {
+    layout.encoding.text(bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    fn decode(layout: Layout, pieces: &[&str]) -> Vec<Fields> {
+        let mut lines = Vec::new();
+        let mut decoder = of_columns(layout, pieces.concat().lines().next().map_or(1, fields_in));
+        for piece in pieces {
+            decoder.feed(piece.as_bytes(), &mut lines).unwrap();
+        }
+        decoder.finish(&mut lines).unwrap();
+        lines.into_iter().map(|line| line.fields).collect()
+    }
+
+    fn fields_in(line: &str) -> usize {
+        1 + line.matches(['\t', ',']).count()
+    }
+
+    fn of_columns(layout: Layout, count: usize) -> Decoder {
+        let names: Vec<String> = (0..count).map(|at| char::from(b'a' + at as u8).to_string()).collect();
+        Decoder::new(layout, "t", &names)
+    }
+
+    proptest! {
+        /// Where the pieces end makes no difference, and no bytes are too strange.
+        #[test]
+        fn any_bytes_are_fields_or_an_error(data in data(), cut: prop::sample::Index, csv: bool) {
+            let read = |pieces: &[&[u8]]| {
+                let mut decoder = of_columns(if csv { Layout::csv() } else { Layout::text() }, 2);
+                let mut rows = Vec::new();
+                for piece in pieces {
+                    decoder.feed(piece, &mut rows)?;
+                }
+                decoder.finish(&mut rows)?;
+                Ok::<_, Error>(rows)
+            };
+            let (head, tail) = data.split_at(cut.index(data.len() + 1));
+            match (read(&[&data]), read(&[head, tail])) {
+                (Ok(whole), Ok(pieces)) => prop_assert_eq!(whole, pieces),
+                (whole, pieces) => prop_assert!(whole.is_err() && pieces.is_err()),
+            }
+        }
+    }
+
+    fn data() -> impl Strategy<Value = Vec<u8>> {
+        let byte = prop_oneof![prop::sample::select(b"\t\n\r\\\"',.Nx1a".to_vec()), any::<u8>()];
+        prop::collection::vec(byte, 0..40)
+    }
+
+    fn some(text: &str) -> Option<String> {
+        Some(text.to_owned())
+    }
+
+    #[test]
+    fn text_lines_may_be_cut_anywhere() {
+        let rows = decode(Layout::text(), &["1\ta\\", "tb\t\\N\n2\t", "\\x41\\101\\\\\t", "x"]);
+        assert_eq!(rows, [vec![some("1"), some("a\tb"), None], vec![some("2"), some("AA\\"), some("x")]]);
+        assert_eq!(decode(Layout::text(), &["1\n\\.\n2\n"]), [vec![some("1")]]);
+    }
+
+    #[test]
+    fn csv_quotes_hold_newlines_and_delimiters() {
+        let mut layout = Layout::csv();
+        layout.header = true;
+        let rows = decode(layout, &["a,b\n1,\"x,\n\"", "\"y\"\n2,\n3,\"\"\n"]);
+        assert_eq!(rows, [vec![some("1"), some("x,\n\"y")], vec![some("2"), None], vec![some("3"), some("")]]);
+    }
+
+    #[test]
+    fn what_is_written_is_read_back() {
+        for layout in [Layout::text(), Layout::csv()] {
+            let fields = vec![some("a\tb\n\\,\"c\""), None, some(""), some("\\N"), some("plain")];
+            let mut out = Vec::new();
+            encode_line(&layout, &fields, &[], &mut out).unwrap();
+            let mut lines = Vec::new();
+            of_columns(layout.clone(), 5).feed(&out, &mut lines).unwrap();
+            assert_eq!(lines, [Line { number: 1, fields }]);
+        }
+    }
+
+    #[test]
+    fn bad_bytes_are_refused() {
+        let mut decoder = of_columns(Layout::text(), 1);
+        let error = decoder.feed(b"\xff\n", &mut Vec::new()).unwrap_err();
+        assert_eq!(error.message(), "invalid byte sequence for encoding \"UTF8\": 0xff");
+        let mut decoder = of_columns(Layout::csv(), 1);
+        decoder.feed(b"\"a\n", &mut Vec::new()).unwrap();
+        assert_eq!(decoder.finish(&mut Vec::new()).unwrap_err().message(), "unterminated CSV quoted field");
+    }
+
+    #[test]
+    fn lines_end_in_one_way() {
+        let read = |data: &str, csv: bool| {
+            let mut lines = Vec::new();
+            let mut decoder = of_columns(if csv { Layout::csv() } else { Layout::text() }, 1);
+            let fed = data.as_bytes().iter().try_for_each(|byte| decoder.feed(&[*byte], &mut lines));
+            match fed.and_then(|()| decoder.finish(&mut lines)) {
+                Ok(()) => {
+                    lines.iter().map(|line| line.fields[0].clone().unwrap_or_default()).collect::<Vec<_>>().join("|")
+                }
+                Err(error) => format!("{}; {}", error.message(), error.context().unwrap_or_default()),
+            }
+        };
+        assert_eq!(read("a\r\nb\r\n", true), "a|b");
+        assert_eq!(read("a\rb\r", false), "a|b");
+        assert_eq!(read("a\\\nb\nc", false), "a\nb|c");
+        assert_eq!(read("\"a\r\nb\"\nc\n", true), "a\r\nb|c");
+        assert_eq!(read("a\r\nb\n", true), "unquoted newline found in data; COPY t, line 2");
+        assert_eq!(read("a\nb\r\n", false), "literal carriage return found in data; COPY t, line 2");
+        assert_eq!(read("a\nb,c\n", true), "extra data after last expected column; COPY t, line 2: \"b,c\"");
+        assert_eq!(read("\"\\.\n\\.\n\"\n\\.\nx\n", true), "\\.\n\\.\n");
+    }
+
+    #[test]
+    fn options_change_what_null_is() {
+        let layout = Layout { force_null: vec!["a".into()], force_not_null: vec!["b".into()], ..Layout::csv() };
+        assert_eq!(decode(layout, &["\"\",\n"]), [vec![None, some("")]]);
+        let layout = Layout { quote: b'\'', escape: b'\\', ..Layout::csv() };
+        assert_eq!(decode(layout, &["'it\\'s','one'\n'x\\'','two'\n"])[1], [some("x'"), some("two")]);
+        let layout = Layout { header: true, header_must_match: true, ..Layout::csv() };
+        let error = of_columns(layout, 2).feed(b"b,a\n", &mut Vec::new()).unwrap_err();
+        assert_eq!(error.message(), "column name mismatch in header line field 1: got \"b\", expected \"a\"");
+    }
+}

@@ -1,0 +1,408 @@
+//! ALTER TABLE and ALTER INDEX.
+
+use super::super::Row;
+use super::super::dml::{TableLayout, check_children, parents_changed};
+use super::super::sequence::SequenceState;
+use super::build::{self, Rows};
+use super::writer::Writer;
+use super::{constraint, create, definition, drop, object, owner};
+use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::{Column, ColumnId, Relation, SchemaId, Sequence, SequenceOptions, Table, TableId};
+use quorate_planner::plan::Expr;
+use quorate_planner::plan::ddl::{AlterAction, Conversion, NewIndex};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{CastKind, Type, Value, cast};
+use std::sync::Arc;
+
+/// ALTER TABLE: the actions, in order.
+pub async fn alter_table(writer: &mut Writer<'_, '_>, table: &Arc<Table>, actions: &[AlterAction]) -> Result<()> {
+    let id = table.id;
+    // Later actions read the rows that earlier ones wrote.
+    writer.in_block |= actions.len() > 1;
+    for action in actions {
+        match action {
+            AlterAction::AddColumn { column, serial, fill } => {
+                add_column(writer, id, column, serial.as_ref(), fill.as_ref()).await?;
+            }
+            AlterAction::DropColumn { column, checks, cascade } => {
+                drop_column(writer, id, *column, checks, *cascade).await?;
+            }
+            AlterAction::AddPrimaryKey(index) => add_primary_key(writer, id, index).await?,
+            AlterAction::AddUnique(index) => create::create_index(writer, id, index).await?,
+            AlterAction::AddCheck { check, not_valid } => {
+                constraint::add_check(writer, id, check, *not_valid).await?;
+            }
+            AlterAction::AddForeignKey { key, not_valid } => {
+                constraint::add_foreign_key(writer, id, key, !not_valid).await?;
+            }
+            AlterAction::DropConstraint { name, cascade } => drop_constraint(writer, id, name, *cascade).await?,
+            AlterAction::SetNullable { column, nullable: false } => set_not_null(writer, id, *column).await?,
+            AlterAction::SetTypes { types, convert: Some(convert) } => convert_rows(writer, id, types, convert).await?,
+            AlterAction::AddIdentity { column, identity, sequence: (schema, name, options) } => {
+                let (_, default) = create::create_serial(writer, *schema, name, options, (id, *column)).await?;
+                let mut table = writer.table(id)?.as_ref().clone();
+                let changed = column_mut(&mut table, *column)?;
+                (changed.default, changed.identity) = (Some(default), Some(*identity));
+                writer.put_table(table).await?;
+            }
+            AlterAction::SetIdentity { column, identity, sequence } => {
+                let mut table = writer.table(id)?.as_ref().clone();
+                column_mut(&mut table, *column)?.identity = Some(*identity);
+                writer.put_table(table).await?;
+                if let Some(sequence) = sequence {
+                    object::alter_sequence(writer, sequence).await?;
+                }
+            }
+            AlterAction::DropIdentity { column, sequence } => {
+                let mut table = writer.table(id)?.as_ref().clone();
+                let changed = column_mut(&mut table, *column)?;
+                (changed.default, changed.identity) = (None, None);
+                writer.put_table(table).await?;
+                if let Some(sequence) = sequence {
+                    object::remove_sequence(writer, *sequence).await?;
+                }
+            }
+            AlterAction::SetDefault { column, default: Some(default) } => {
+                let default = definition::settled(writer, default).await?;
+                let mut table = writer.table(id)?.as_ref().clone();
+                column_mut(&mut table, *column)?.default = Some(default);
+                writer.put_table(table).await?;
+            }
+            AlterAction::SetOwner(spec) => owner::set(writer, (ObjectClass::Table, id.0), spec).await?,
+            AlterAction::Validate { name, condition } => {
+                constraint::validate(writer, id, name, condition.as_ref()).await?;
+            }
+            simple => change(writer, id, simple).await?,
+        }
+    }
+    Ok(())
+}
+
+/// Actions that only change the descriptor.
+async fn change(writer: &mut Writer<'_, '_>, id: TableId, action: &AlterAction) -> Result<()> {
+    let mut table = writer.table(id)?.as_ref().clone();
+    match action {
+        AlterAction::SetDefault { column, default } => column_mut(&mut table, *column)?.default = default.clone(),
+        AlterAction::SetNullable { column, nullable } => column_mut(&mut table, *column)?.nullable = *nullable,
+        AlterAction::SetTypes { types, .. } => {
+            for (column, ty) in types {
+                column_mut(&mut table, *column)?.ty = ty.clone();
+            }
+        }
+        AlterAction::RenameColumn { column, name, checks } => {
+            column_mut(&mut table, *column)?.name = name.clone();
+            rewrite_checks(&mut table, checks);
+        }
+        AlterAction::RenameConstraint { from, to } => rename_constraint(&mut table, from, to)?,
+        other => return Err(Error::internal(format!("{other:?} is more than a change of the descriptor"))),
+    }
+    writer.put_table(table).await
+}
+
+fn column_mut(table: &mut Table, id: ColumnId) -> Result<&mut Column> {
+    let place = table.place(id).ok_or_else(|| Error::internal("a plan names a column that is gone"))?;
+    Ok(&mut table.columns[place])
+}
+
+fn rewrite_checks(table: &mut Table, conditions: &[(String, String)]) {
+    for check in &mut table.checks {
+        if let Some((_, condition)) = conditions.iter().find(|(name, _)| *name == check.name) {
+            check.expression.clone_from(condition);
+        }
+    }
+}
+
+fn rename_constraint(table: &mut Table, from: &str, to: &str) -> Result<()> {
+    let indexes = std::iter::once(&mut table.primary).chain(&mut table.indexes).filter(|index| index.constraint);
+    let names = indexes
+        .map(|index| &mut index.name)
+        .chain(table.checks.iter_mut().map(|check| &mut check.name))
+        .chain(table.foreign_keys.iter_mut().map(|key| &mut key.name));
+    for name in names {
+        if name == from {
+            to.clone_into(name);
+            return Ok(());
+        }
+    }
+    Err(no_constraint(table, from))
+}
+
+fn no_constraint(table: &Table, name: &str) -> Error {
+    Error::new(
+        SqlState::UNDEFINED_OBJECT,
+        format!("constraint \"{name}\" of relation \"{}\" does not exist", table.name),
+    )
+}
+
+/// RENAME TO of a table, index or sequence.
+pub async fn rename_relation(
+    writer: &mut Writer<'_, '_>,
+    relation: &Relation,
+    name: &str,
+    checks: &[(String, String)],
+) -> Result<()> {
+    match relation {
+        Relation::Table(table) => {
+            let mut table = writer.table(table.id)?.as_ref().clone();
+            name.clone_into(&mut table.name);
+            rewrite_checks(&mut table, checks);
+            writer.put_table(table).await
+        }
+        Relation::Index(table, index) => {
+            let mut table = writer.table(table.id)?.as_ref().clone();
+            let indexes = std::iter::once(&mut table.primary).chain(&mut table.indexes);
+            indexes.filter(|candidate| candidate.id == *index).for_each(|index| name.clone_into(&mut index.name));
+            writer.put_table(table).await
+        }
+        Relation::Sequence(sequence) => {
+            writer.put_sequence(Sequence { name: name.to_owned(), ..sequence.as_ref().clone() }).await
+        }
+        Relation::Virtual(_) => Err(Error::internal("a system table was to be renamed")),
+    }
+}
+
+/// SET SCHEMA of a table, with the sequences of its columns, or of a sequence.
+pub async fn move_relation(writer: &mut Writer<'_, '_>, relation: &Relation, schema: SchemaId) -> Result<()> {
+    let sequences: Vec<Arc<Sequence>> = match relation {
+        Relation::Table(table) => {
+            let id = table.id;
+            writer.put_table(Table { schema, ..writer.table(id)?.as_ref().clone() }).await?;
+            let owned = |it: &&Arc<Sequence>| it.owned_by.is_some_and(|(owner, _)| owner == id);
+            writer.view.sequences().filter(owned).cloned().collect()
+        }
+        Relation::Sequence(sequence) => vec![sequence.clone()],
+        Relation::Index(..) | Relation::Virtual(_) => Vec::new(),
+    };
+    for sequence in sequences {
+        writer.put_sequence(Sequence { schema, ..sequence.as_ref().clone() }).await?;
+    }
+    Ok(())
+}
+
+async fn add_column(
+    writer: &mut Writer<'_, '_>,
+    id: TableId,
+    column: &Column,
+    serial: Option<&(String, SequenceOptions)>,
+    fill: Option<&Expr>,
+) -> Result<()> {
+    let mut table = writer.table(id)?.as_ref().clone();
+    let before = TableLayout::new(Arc::new(table.clone()));
+    let place = table.add_column(definition::settled_column(writer, column).await?);
+    let mut numbers = None;
+    if let Some((name, options)) = serial {
+        let owner = (id, table.columns[place].id);
+        let (sequence, default) = create::create_serial(writer, table.schema, name, options, owner).await?;
+        table.columns[place].default = Some(default);
+        numbers = Some((SequenceState::start(options), sequence));
+    }
+    writer.put_table(table.clone()).await?;
+    let after = TableLayout::new(Arc::new(table.clone()));
+    let mut rows = Rows::new(writer, &before);
+    while let Some(page) = rows.next(writer).await? {
+        for mut row in page {
+            let value = match (&mut numbers, fill) {
+                (Some((state, sequence)), _) => Some(number(writer, state, sequence, &column.ty)?),
+                (None, Some(fill)) => writer.context.evaluate(std::slice::from_ref(fill), &[]).await?.pop(),
+                (None, None) => None,
+            };
+            let value = value.unwrap_or(Value::Null);
+            if value.is_null() {
+                if !column.nullable {
+                    return Err(contains_null(&table, &column.name));
+                }
+                // Rows carry column ids: a missing column is NULL.
+                if fill.is_none() {
+                    return Ok(());
+                }
+                continue;
+            }
+            row.insert(place, value);
+            let (key, value) = after.row_pair(&row);
+            writer.context.txn.put(key, value);
+        }
+    }
+    if let Some((state, sequence)) = numbers {
+        writer.start_sequence(sequence.id, state).await?;
+    }
+    Ok(())
+}
+
+/// The next value of a sequence that no other transaction sees yet.
+fn number(writer: &Writer<'_, '_>, state: &mut SequenceState, sequence: &Sequence, ty: &Type) -> Result<Value> {
+    let next = state.next(sequence)?;
+    *state = SequenceState { last: next, called: true };
+    cast(&Value::Int8(next), &Type::Int8, ty, CastKind::Assignment, &writer.context.env.types)
+}
+
+fn contains_null(table: &Table, column: &str) -> Error {
+    Error::new(
+        SqlState::NOT_NULL_VIOLATION,
+        format!("column \"{column}\" of relation \"{}\" contains null values", table.name),
+    )
+    .with_table(table.name.clone())
+    .with_column(column)
+}
+
+async fn drop_column(
+    writer: &mut Writer<'_, '_>,
+    id: TableId,
+    column: ColumnId,
+    checks: &[String],
+    cascade: bool,
+) -> Result<()> {
+    let before = writer.table(id)?;
+    let name = before.column(column).map_or("", |column| &column.name);
+    let what = format!("column {name} of {}", writer.describe(id.0));
+    if before.primary.columns.iter().any(|key| key.column == column) {
+        drop_primary_key(writer, id, &what, &what, cascade).await?;
+    }
+    let table = writer.table(id)?;
+    let uses = |index: &&quorate_planner::catalog::Index| index.columns.iter().any(|key| key.column == column);
+    for index in table.indexes.iter().filter(uses) {
+        drop::free_index(writer, &table, index.id, &what, &what, cascade).await?;
+    }
+    for key in table.foreign_keys.iter().filter(|key| key.columns.contains(&column)) {
+        constraint::drop_foreign_key(writer, id, key.id).await?;
+    }
+    let mut table = writer.table(id)?.as_ref().clone();
+    table.indexes.retain(|index| !uses(&index));
+    table.checks.retain(|check| !checks.contains(&check.name));
+    table.columns.retain(|candidate| candidate.id != column);
+    writer.put_table(table).await?;
+    let owned = writer.view.sequences().filter(|sequence| sequence.owned_by == Some((id, column)));
+    let sequences = owned.map(|sequence| sequence.id).collect();
+    drop::remove(writer, &drop::Removal { what, sequences, ..Default::default() }, cascade).await
+}
+
+async fn add_primary_key(writer: &mut Writer<'_, '_>, id: TableId, index: &NewIndex) -> Result<()> {
+    let before = writer.table(id)?;
+    if before.has_primary_key() {
+        return Err(Error::new(
+            SqlState::INVALID_TABLE_DEFINITION,
+            format!("multiple primary keys for table \"{}\" are not allowed", before.name),
+        ));
+    }
+    let mut table = before.as_ref().clone();
+    table.primary = create::new_index(writer, index).await?;
+    build::renew_index_ids(writer, &mut table).await?;
+    let hidden = table.columns.iter().position(|column| column.hidden);
+    if let Some(hidden) = hidden {
+        table.columns.remove(hidden);
+    }
+    let keys: Vec<ColumnId> = index.columns.iter().map(|key| key.column).collect();
+    for column in table.columns.iter_mut().filter(|column| keys.contains(&column.id)) {
+        column.nullable = false;
+    }
+    let new = table.clone();
+    build::rebuild(writer, &before, &table, |_, mut row| {
+        if let Some(hidden) = hidden {
+            row.remove(hidden);
+        }
+        match new.columns.iter().zip(&row).find(|(column, value)| keys.contains(&column.id) && value.is_null()) {
+            Some((column, _)) => Err(contains_null(&new, &column.name)),
+            None => Ok(row),
+        }
+    })
+    .await?;
+    writer.put_table(table).await
+}
+
+async fn drop_primary_key(
+    writer: &mut Writer<'_, '_>,
+    id: TableId,
+    what: &str,
+    needed: &str,
+    cascade: bool,
+) -> Result<()> {
+    let before = writer.table(id)?;
+    drop::free_index(writer, &before, before.primary.id, what, needed, cascade).await?;
+    let before = writer.table(id)?;
+    let mut table = before.as_ref().clone();
+    table.primary = create::add_rowid(writer, &mut table).await?;
+    build::renew_index_ids(writer, &mut table).await?;
+    build::rebuild(writer, &before, &table, |env, mut row| {
+        row.push(Value::Int8(env.facts.sequences.rowid(&env.facts.runtime)));
+        Ok(row)
+    })
+    .await?;
+    writer.put_table(table).await
+}
+
+async fn drop_constraint(writer: &mut Writer<'_, '_>, id: TableId, name: &str, cascade: bool) -> Result<()> {
+    let table = writer.table(id)?;
+    let (what, needed) = (format!("constraint {name} on {}", writer.describe(id.0)), format!("index {name}"));
+    if table.has_primary_key() && table.primary.name == name {
+        return drop_primary_key(writer, id, &what, &needed, cascade).await;
+    }
+    if let Some(key) = table.foreign_keys.iter().find(|key| key.name == name) {
+        return constraint::drop_foreign_key(writer, id, key.id).await;
+    }
+    if let Some(index) = table.indexes.iter().find(|index| index.constraint && index.name == name) {
+        drop::free_index(writer, &table, index.id, &what, &needed, cascade).await?;
+        let mut changed = writer.table(id)?.as_ref().clone();
+        changed.indexes.retain(|candidate| candidate.id != index.id);
+        return writer.put_table(changed).await;
+    }
+    if !table.checks.iter().any(|check| check.name == name) {
+        return Err(no_constraint(&table, name));
+    }
+    let mut table = table.as_ref().clone();
+    table.checks.retain(|check| check.name != name);
+    writer.put_table(table).await
+}
+
+async fn set_not_null(writer: &mut Writer<'_, '_>, id: TableId, column: ColumnId) -> Result<()> {
+    let before = writer.table(id)?;
+    let place = before.place(column).ok_or_else(|| Error::internal("a plan names a column that is gone"))?;
+    let layout = TableLayout::new(before.clone());
+    let mut rows = Rows::new(writer, &layout);
+    while let Some(page) = rows.next(writer).await? {
+        if page.iter().any(|row| row[place].is_null()) {
+            return Err(contains_null(&before, &before.columns[place].name));
+        }
+    }
+    let mut table = before.as_ref().clone();
+    table.columns[place].nullable = false;
+    writer.put_table(table).await
+}
+
+/// ALTER COLUMN ... TYPE where stored values change.
+async fn convert_rows(
+    writer: &mut Writer<'_, '_>,
+    id: TableId,
+    types: &[(ColumnId, Type)],
+    convert: &Conversion,
+) -> Result<()> {
+    let before = writer.table(id)?;
+    let mut table = before.as_ref().clone();
+    for (column, ty) in types {
+        column_mut(&mut table, *column)?.ty = ty.clone();
+    }
+    let place = |(column, value)| before.place(column).map(|place| (place, value));
+    let values: Vec<(usize, &Expr)> = convert.values.iter().filter_map(|(id, value)| place((*id, value))).collect();
+    build::renew_index_ids(writer, &mut table).await?;
+    let (old, new) = (TableLayout::new(before.clone()), TableLayout::new(Arc::new(table.clone())));
+    let mut rows = Rows::new(writer, &old);
+    while let Some(page) = rows.next(writer).await? {
+        let mut changes = Vec::with_capacity(page.len());
+        for row in page {
+            let mut converted = row.clone();
+            for (place, value) in &values {
+                converted[*place] = writer.context.env.eval(value, &row)?;
+                if converted[*place].is_null() && !table.columns[*place].nullable {
+                    return Err(contains_null(&table, &table.columns[*place].name));
+                }
+            }
+            for check in &convert.checks {
+                constraint::must_hold(writer.context.env, &table, &check.name, &check.condition, &converted)?;
+            }
+            changes.push((row, converted));
+        }
+        parents_changed(writer.context, &before, &convert.referenced_by, &changes).await?;
+        let converted: Vec<Row> = changes.into_iter().map(|(_, new)| new).collect();
+        check_children(writer.context, &table, &convert.foreign_keys, &converted, None).await?;
+        build::write_rows(writer, &new, converted).await?;
+    }
+    writer.put_table(table).await
+}

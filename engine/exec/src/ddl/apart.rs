@@ -1,0 +1,77 @@
+//! Changes of one table's descriptor in transactions of their own: steps of a statement that others have to see before it goes on.
+
+use super::writer::name_taken;
+use crate::catalog::store::{NameKind, descriptor_key, name_key, names_of};
+use quorate_planner::catalog::{Descriptor, Table, TableId};
+use quorate_txn::{Client, Error as TxnError, LockMode, LockWait, RetryReason, Transaction, TxnOptions};
+use quorate_types::error::wants_restart;
+use quorate_types::error::{Error, Result};
+
+/// Tries before a conflict is told.
+const ATTEMPTS: u32 = 100;
+
+/// Changes a table; does nothing if it is gone.
+///
+/// # Errors
+/// Those of `change`; 42P07 if a new name is taken; [`SqlState::LOCK_NOT_AVAILABLE`](quorate_types::error::SqlState) if another
+/// transaction changes the table, and `wait` says not to wait.
+pub async fn change_table(
+    client: &Client,
+    id: TableId,
+    wait: LockWait,
+    mut change: impl FnMut(&mut Table) -> Result<()> + Send,
+) -> Result<()> {
+    let mut options = TxnOptions::default();
+    for _ in 0..ATTEMPTS {
+        let mut txn = client.begin(options).await?;
+        let done = match write(&mut txn, id, wait, &mut change).await {
+            Ok(()) => txn.commit().await.map(drop).map_err(Error::from),
+            Err(error) => {
+                txn.rollback().await;
+                Err(error)
+            }
+        };
+        match done {
+            Err(error) if error.is_retryable() => options.start = Some(txn.start_id()),
+            other => return other,
+        }
+    }
+    Err(TxnError::Retry(RetryReason::Aborted).into())
+}
+
+/// Turns the restart of a statement at READ COMMITTED into a new transaction. The old one would keep its locks, and a step of the
+/// same statement would wait for them for ever.
+pub fn without_locks(error: Error) -> Error {
+    if wants_restart(&error) { TxnError::Retry(RetryReason::Aborted).into() } else { error }
+}
+
+async fn write(
+    txn: &mut Transaction,
+    id: TableId,
+    wait: LockWait,
+    change: &mut (impl FnMut(&mut Table) -> Result<()> + Send),
+) -> Result<()> {
+    let key = descriptor_key(id.0);
+    let Some(stored) = txn.get(&key, Some((LockMode::Update, wait))).await? else { return Ok(()) };
+    let before = Descriptor::from_bytes(&stored)?;
+    let Descriptor::Table(mut table) = before.clone() else { return Ok(()) };
+    change(&mut table)?;
+    let after = Descriptor::Table(table);
+    if after == before {
+        return Ok(());
+    }
+    let (had, has) = (names_of(&before), names_of(&after));
+    for (kind, parent, name) in had.iter().filter(|name| !has.contains(name)) {
+        txn.delete(name_key(*kind, *parent, name));
+    }
+    for (kind, parent, name) in has.iter().filter(|name| !had.contains(name)) {
+        let key = name_key(*kind, *parent, name);
+        if txn.get(&key, None).await?.is_some() {
+            return Err(name_taken(NameKind::Relation, name));
+        }
+        txn.put(key, id.0.to_be_bytes().to_vec());
+    }
+    txn.put(key, after.to_bytes()?);
+    txn.changes_catalog();
+    Ok(())
+}

@@ -1,0 +1,186 @@
+//! Building indexes, and tables anew, from the rows that exist.
+//!
+//! The keys of a unique index are not looked up at first: the index is new, so a key that is taken makes the commit of its chunk fail.
+//! The next attempt looks them up, and finds the duplicate.
+
+use super::super::dml::{TableLayout, are_new, find_keys};
+use super::super::keys::{IndexLayout, UniqueKey};
+use super::super::sequence::retry;
+use super::super::{Env, Row};
+use super::writer::Writer;
+use crate::dml::key_detail;
+use quorate_planner::catalog::{Index, IndexId, Table};
+use quorate_storage::Span;
+use quorate_txn::{Isolation, Scan, Transaction, TxnId, WriteBatch};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::interrupt;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// Rows that are converted and written at a time, and the bytes after which they are fewer.
+const CHUNK_ROWS: usize = 64 << 10;
+const CHUNK_BYTES: usize = 8 << 20;
+/// Keys that one request looks up.
+pub const LOOKUPS: usize = 2048;
+
+/// Visits all rows of a table, page by page, so that the transaction's commit fails if one is changed meanwhile.
+pub struct Rows<'t> {
+    layout: &'t TableLayout,
+    next: Option<Span>,
+}
+
+impl<'t> Rows<'t> {
+    /// All rows of the table of `layout`.
+    pub fn new(writer: &mut Writer<'_, '_>, layout: &'t TableLayout) -> Rows<'t> {
+        let span = Span::prefix(&layout.primary.prefix);
+        if writer.context.txn.isolation() != Isolation::Serializable {
+            writer.context.txn.must_stay_valid(span.clone(), &None);
+        }
+        Rows { layout, next: Some(span) }
+    }
+
+    /// The next rows; `None` at the end.
+    pub async fn next(&mut self, writer: &mut Writer<'_, '_>) -> Result<Option<Vec<Row>>> {
+        let (mut rows, mut bytes) = (Vec::new(), 0);
+        while let Some(span) = self.next.take_if(|_| rows.len() < CHUNK_ROWS && bytes < CHUNK_BYTES) {
+            let page = writer.context.txn.scan(Scan::all(span)).await?;
+            self.next = page.resume;
+            writer.context.env.facts.job.read(page.pairs.len());
+            for (_, value) in &page.pairs {
+                interrupt::turn(8).await?;
+                bytes += value.len();
+                rows.push(self.layout.decode(value)?);
+            }
+        }
+        Ok((!rows.is_empty()).then_some(rows))
+    }
+}
+
+/// Writes the entries of a new index of `table`.
+pub async fn build_index(writer: &mut Writer<'_, '_>, table: &Table, index: &Index) -> Result<()> {
+    let layout = TableLayout::new(Arc::new(table.clone()));
+    let index_layout = IndexLayout::new(table, index);
+    let mut rows = Rows::new(writer, &layout);
+    while let Some(page) = rows.next(writer).await? {
+        writer.context.env.facts.job.wrote(page.len());
+        let encode = |pair: &mut _, row: &Row| index_layout.set_entry(pair, &layout.primary, row);
+        write_entries(writer, table, index, &Arc::new(page), encode).await?;
+    }
+    Ok(())
+}
+
+/// Writes all rows of `old` as rows of `new`, whose indexes have ids of their own; `convert` makes the new row.
+pub async fn rebuild(
+    writer: &mut Writer<'_, '_>,
+    old: &Table,
+    new: &Table,
+    mut convert: impl FnMut(&Env, Row) -> Result<Row>,
+) -> Result<()> {
+    let old_layout = TableLayout::new(Arc::new(old.clone()));
+    let layout = TableLayout::new(Arc::new(new.clone()));
+    let mut rows = Rows::new(writer, &old_layout);
+    while let Some(page) = rows.next(writer).await? {
+        let converted = page.into_iter().map(|row| convert(writer.context.env, row)).collect::<Result<Vec<Row>>>()?;
+        write_rows(writer, &layout, converted).await?;
+    }
+    Ok(())
+}
+
+/// Writes rows into all indexes of a table that is built anew.
+pub async fn write_rows(writer: &mut Writer<'_, '_>, layout: &TableLayout, rows: Vec<Row>) -> Result<()> {
+    writer.context.env.facts.job.wrote(rows.len());
+    let (table, rows) = (&layout.table, Arc::new(rows));
+    for place in layout.indexes() {
+        let index = place.map_or(&table.primary, |place| &table.indexes[place]);
+        write_entries(writer, table, index, &rows, |pair, row| layout.set_pair(pair, place, row)).await?;
+    }
+    Ok(())
+}
+
+/// Gives every index of the table a new id, so that its data can be written beside the old.
+pub async fn renew_index_ids(writer: &mut Writer<'_, '_>, table: &mut Table) -> Result<()> {
+    table.primary.id = IndexId(writer.id().await?);
+    for place in 0..table.indexes.len() {
+        table.indexes[place].id = IndexId(writer.id().await?);
+    }
+    Ok(())
+}
+
+/// Writes what `encode` makes of each row into an index: in a transaction of its own, unless the statement is part of a block.
+async fn write_entries(
+    writer: &mut Writer<'_, '_>,
+    table: &Table,
+    index: &Index,
+    rows: &Arc<Vec<Row>>,
+    encode: impl Fn(&mut (Vec<u8>, Vec<u8>), &Row),
+) -> Result<()> {
+    let (layout, mut batch, mut pair) = (IndexLayout::new(table, index), WriteBatch::default(), Default::default());
+    for row in rows.iter() {
+        interrupt::turn(8).await?;
+        encode(&mut pair, row);
+        batch.push(&pair.0, Some(&pair.1));
+    }
+    let duplicate = if writer.in_block {
+        write_chunk(writer.context.txn, &layout, rows, batch).await?
+    } else {
+        let began = writer.began;
+        retry(writer.context.client, |txn| {
+            let (layout, rows, batch) = (layout.clone(), Arc::clone(rows), batch.clone());
+            Box::pin(async move {
+                if !txn.is_again() && write_unread(txn, &layout, &batch, began).await? {
+                    return Ok(None);
+                }
+                write_chunk(txn, &layout, &rows, batch).await
+            })
+        })
+        .await?
+    };
+    duplicate.map_or(Ok(()), |place| Err(not_unique(writer.context.env, table, index, &layout, &rows[place])))
+}
+
+/// Buffers entries of a unique index that was empty at `empty_at`, unless their keys have to be looked up; whether it has.
+pub async fn write_unread(
+    txn: &mut Transaction,
+    index: &IndexLayout,
+    batch: &WriteBatch,
+    empty_at: TxnId,
+) -> Result<bool> {
+    interrupt::turn(batch.count()).await?;
+    // Entries with a NULL have different keys, also where they count as equal.
+    Ok(index.unique && !index.nulls_equal && txn.write_new(batch, empty_at).await?)
+}
+
+/// Buffers the entries of `rows`, or returns the place of one whose key is taken. That is a duplicate, never an entry of an attempt
+/// before: what `retry` runs again has not committed.
+async fn write_chunk(
+    txn: &mut Transaction,
+    index: &IndexLayout,
+    rows: &[Row],
+    mut batch: WriteBatch,
+) -> Result<Option<usize>> {
+    if index.unique && !are_new(txn, index, rows).await? {
+        let unique = rows.iter().enumerate().filter_map(|(place, row)| Some((place, index.unique_key(row)?)));
+        let (places, keys): (Vec<usize>, Vec<UniqueKey>) = unique.unzip();
+        let mut seen = BTreeSet::new();
+        for (places, keys) in places.chunks(LOOKUPS).zip(keys.chunks(LOOKUPS)) {
+            interrupt::turn(keys.len()).await?;
+            let present = find_keys(txn, keys, None).await?;
+            if let Some(at) = keys.iter().zip(present).position(|(key, present)| present.is_some() || !seen.insert(key))
+            {
+                return Ok(Some(places[at]));
+            }
+        }
+    }
+    txn.write_all(&mut batch).await?;
+    Ok(None)
+}
+
+/// The error of an index that cannot be unique, because of this row.
+pub fn not_unique(env: &Env, table: &Table, index: &Index, layout: &IndexLayout, row: &Row) -> Error {
+    let columns = layout.columns.iter().map(|column| (table.columns[column.place].name.as_str(), &row[column.place]));
+    let key = key_detail(env, columns);
+    Error::new(SqlState::UNIQUE_VIOLATION, format!("could not create unique index \"{}\"", index.name))
+        .with_detail(format!("{key} is duplicated."))
+        .with_table(table.name.clone())
+        .with_constraint(index.name.clone())
+}

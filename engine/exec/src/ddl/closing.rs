@@ -1,0 +1,127 @@
+//! Schema changes that scan all rows of a table under concurrent writes.
+//!
+//! ```text
+//!   1  a small table     as it is; what others write meanwhile makes the commit fail, and the statement begins anew
+//!   2  otherwise         the table is closed, by a transaction of its own. Writes planned before that cannot commit
+//!                        any more; later ones wait (`session::closed`)
+//!   3                    the statement begins anew, takes the lock of the descriptor, and has the rows for itself. What it
+//!                        writes of the table opens it
+//! ```
+//! So a change ends, however many others write. Readers go on all the time. A block does without: what it has read is fixed.
+//! The parent of a foreign key that is checked is closed with its child: among many keys that were read, a new one is a conflict.
+//!
+//! A change that fails opens the table again. If its node is gone, a waiting statement does so ([`open_abandoned`]).
+
+use super::super::run::Context;
+use super::apart::change_table;
+use crate::catalog::store::descriptor_key;
+use quorate_planner::catalog::{CatalogView, Descriptor, Table, TableId};
+use quorate_planner::plan::Ddl;
+use quorate_planner::plan::ddl::AlterAction;
+use quorate_storage::Span;
+use quorate_txn::{Client, Error as TxnError, LockMode, LockWait, RetryReason, Scan};
+use quorate_types::error::{Result, SqlState};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// Rows that are changed without closing the table, if no writer interferes.
+const FEW: u64 = 2_000;
+
+/// The table whose rows a statement looks at, all of them, and behind it the parents in which it looks them up.
+pub fn looks_through(ddl: &Ddl, catalog: &CatalogView) -> Vec<Arc<Table>> {
+    let Ddl::AlterTable { table, actions } = ddl else { return Vec::new() };
+    if !actions.iter().any(|action| needs_rows(action, table)) {
+        return Vec::new();
+    }
+    let parents: BTreeSet<TableId> = actions.iter().filter_map(|action| checked_parent(action, table)).collect();
+    let parents = parents.into_iter().filter(|id| *id != table.id).filter_map(|id| catalog.table(id));
+    [table].into_iter().chain(parents).cloned().collect()
+}
+
+fn checked_parent(action: &AlterAction, table: &Table) -> Option<TableId> {
+    match action {
+        AlterAction::AddForeignKey { key, not_valid: false } => key.parent.as_ref().map(|parent| parent.id),
+        AlterAction::Validate { name, condition: None } => {
+            table.foreign_keys.iter().find(|key| key.name == *name).map(|key| key.parent)
+        }
+        _ => None,
+    }
+}
+
+fn needs_rows(action: &AlterAction, table: &Table) -> bool {
+    match action {
+        // Without its primary key a table is written anew.
+        AlterAction::DropColumn { column, .. } => table.primary.columns.iter().any(|key| key.column == *column),
+        AlterAction::DropConstraint { name, .. } => table.has_primary_key() && table.primary.name == *name,
+        AlterAction::AddColumn { column, serial, fill } => serial.is_some() || fill.is_some() || !column.nullable,
+        AlterAction::AddCheck { not_valid, .. } | AlterAction::AddForeignKey { not_valid, .. } => !not_valid,
+        AlterAction::SetTypes { convert, .. } => convert.is_some(),
+        AlterAction::SetNullable { nullable, .. } => !nullable,
+        AlterAction::AddPrimaryKey(_) | AlterAction::AddUnique(_) | AlterAction::Validate { .. } => true,
+        _ => false,
+    }
+}
+
+/// Closes the tables to writers if the first is large, or if an earlier attempt met a conflict.
+///
+/// # Errors
+/// 40001 once they are closed: the statement has to begin anew, to see the last rows.
+pub async fn keep_out(context: &mut Context<'_>, tables: &[Arc<Table>]) -> Result<()> {
+    let Some(first) = tables.first() else { return Ok(()) };
+    if !first.closed && is_quick(context, first).await? {
+        return Ok(());
+    }
+    if tables.iter().any(|table| !table.closed) {
+        for table in tables.iter().filter(|table| !table.closed) {
+            close(context.client, table.id, LockWait::Wait, true).await?;
+        }
+        return Err(TxnError::Retry(RetryReason::Aborted).into());
+    }
+    for table in tables {
+        let now = context.txn.get(&descriptor_key(table.id.0), Some((LockMode::Update, LockWait::Wait))).await?;
+        match now.map(|bytes| Descriptor::from_bytes(&bytes)).transpose()? {
+            Some(Descriptor::Table(now)) if now == **table => {}
+            // Another change closed it and has finished.
+            _ => return Err(TxnError::Retry(RetryReason::Aborted).into()),
+        }
+    }
+    Ok(())
+}
+
+/// Whether the table is small and idle enough to stay open.
+pub async fn is_quick(context: &mut Context<'_>, table: &Table) -> Result<bool> {
+    Ok(!context.txn.is_again() && has_few_rows(context, table).await?)
+}
+
+async fn has_few_rows(context: &mut Context<'_>, table: &Table) -> Result<bool> {
+    let span = Span::prefix(&super::super::keys::IndexLayout::new(table, &table.primary).prefix);
+    let page = context.txn.scan(Scan { limit: Some(FEW + 1), looks_only: true, ..Scan::all(span) }).await?;
+    Ok(page.pairs.len() as u64 <= FEW && page.resume.is_none())
+}
+
+/// Opens a table behind the back of the statement that has closed it and failed.
+pub fn open_again(context: &Context<'_>, table: TableId) {
+    let client = context.client.clone();
+    let opening = async move {
+        if let Err(error) = close(&client, table, LockWait::Wait, false).await {
+            tracing::debug!(%table, %error, "a closed table is left to those who want to write to it");
+        }
+    };
+    drop(context.env.facts.runtime.spawn(opening));
+}
+
+/// Opens a closed table that no transaction is changing.
+pub async fn open_abandoned(client: &Client, table: TableId) -> Result<()> {
+    match close(client, table, LockWait::NoWait, false).await {
+        Err(error) if error.is(SqlState::LOCK_NOT_AVAILABLE) => Ok(()),
+        other => other,
+    }
+}
+
+async fn close(client: &Client, id: TableId, wait: LockWait, closed: bool) -> Result<()> {
+    change_table(client, id, wait, |table| {
+        table.closed = closed;
+        Ok(())
+    })
+    .await
+}

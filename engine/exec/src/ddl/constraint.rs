@@ -1,0 +1,141 @@
+//! Foreign keys and checks of tables that exist.
+
+use super::super::dml::{TableLayout, check_children};
+use super::super::{Env, Row};
+use super::build::Rows;
+use super::definition;
+use super::writer::Writer;
+use quorate_planner::catalog::{ForeignKey, Reference, Table, TableId};
+use quorate_planner::plan::ddl::{NewCheck, NewForeignKey};
+use quorate_planner::plan::{Expr, ForeignKeyCheck};
+use quorate_types::error::{Error, Result, SqlState};
+use std::sync::Arc;
+
+/// Adds a foreign key; rows that exist are checked unless there can be none (`validate` false leaves them unchecked).
+pub async fn add_foreign_key(
+    writer: &mut Writer<'_, '_>,
+    child: TableId,
+    key: &NewForeignKey,
+    validate: bool,
+) -> Result<()> {
+    let id = writer.id().await?;
+    let parent = key.parent.as_ref().map_or(child, |parent| parent.id);
+    let foreign_key = ForeignKey {
+        id,
+        name: key.name.clone(),
+        columns: key.columns.clone(),
+        parent,
+        parent_columns: key.parent_columns.clone(),
+        on_delete: key.on_delete,
+        on_update: key.on_update,
+        validated: validate,
+        delete_sets: key.delete_sets.clone(),
+    };
+    if validate {
+        validate_foreign_key(writer, child, &foreign_key).await?;
+    }
+    let mut table = writer.table(child)?.as_ref().clone();
+    table.foreign_keys.push(foreign_key);
+    writer.put_table(table).await?;
+    let mut parent = writer.table(parent)?.as_ref().clone();
+    parent.referenced_by.push(Reference { child, foreign_key: id });
+    writer.put_table(parent).await
+}
+
+/// The check of a foreign key in the form of plans.
+fn check_of(writer: &Writer<'_, '_>, child: &Table, key: &ForeignKey) -> Result<ForeignKeyCheck> {
+    let parent = writer.table(key.parent)?;
+    let index = parent.unique_over(&key.parent_columns).ok_or_else(|| {
+        Error::new(
+            SqlState::INVALID_FOREIGN_KEY,
+            format!("there is no unique constraint matching given keys for referenced table \"{}\"", parent.name),
+        )
+    })?;
+    let place = |column: &quorate_planner::catalog::IndexColumn| {
+        let position = key.parent_columns.iter().position(|id| *id == column.column)?;
+        child.place(*key.columns.get(position)?)
+    };
+    let child_columns = index.columns.iter().filter_map(place).collect();
+    let parent_index = index.id;
+    Ok(ForeignKeyCheck { key: key.clone(), parent, parent_index, child_columns })
+}
+
+async fn validate_foreign_key(writer: &mut Writer<'_, '_>, child: TableId, key: &ForeignKey) -> Result<()> {
+    let child = writer.table(child)?;
+    let check = [check_of(writer, &child, key)?];
+    let layout = TableLayout::new(child.clone());
+    let mut rows = Rows::new(writer, &layout);
+    while let Some(page) = rows.next(writer).await? {
+        check_children(writer.context, &child, &check, &page, None).await?;
+    }
+    Ok(())
+}
+
+/// Adds a CHECK constraint.
+pub async fn add_check(writer: &mut Writer<'_, '_>, table: TableId, check: &NewCheck, not_valid: bool) -> Result<()> {
+    if !not_valid {
+        validate_check(writer, table, &check.name, &check.condition).await?;
+    }
+    let check = definition::settled_check(writer, check, !not_valid).await?;
+    let mut table = writer.table(table)?.as_ref().clone();
+    table.checks.push(check);
+    writer.put_table(table).await
+}
+
+async fn validate_check(writer: &mut Writer<'_, '_>, table: TableId, name: &str, condition: &Expr) -> Result<()> {
+    let table = writer.table(table)?;
+    let layout = TableLayout::new(table.clone());
+    let mut rows = Rows::new(writer, &layout);
+    while let Some(page) = rows.next(writer).await? {
+        for row in &page {
+            must_hold(writer.context.env, &table, name, condition, row)?;
+        }
+    }
+    Ok(())
+}
+
+/// VALIDATE CONSTRAINT: of a check with its condition, or of a foreign key.
+pub async fn validate(writer: &mut Writer<'_, '_>, id: TableId, name: &str, condition: Option<&Expr>) -> Result<()> {
+    match condition {
+        Some(condition) => validate_check(writer, id, name, condition).await?,
+        None => {
+            let table = writer.table(id)?;
+            for key in table.foreign_keys.iter().filter(|key| key.name == name) {
+                validate_foreign_key(writer, id, key).await?;
+                let parent = writer.table(key.parent)?;
+                if parent.closed {
+                    // Writing it opens it.
+                    writer.put_table(parent.as_ref().clone()).await?;
+                }
+            }
+        }
+    }
+    let mut table = writer.table(id)?.as_ref().clone();
+    let checks = table.checks.iter_mut().filter(|check| check.name == name).map(|check| &mut check.validated);
+    let keys = table.foreign_keys.iter_mut().filter(|key| key.name == name).map(|key| &mut key.validated);
+    checks.chain(keys).for_each(|validated| *validated = true);
+    writer.put_table(table).await
+}
+
+/// Fails if a row that exists does not satisfy the condition of a CHECK constraint.
+pub fn must_hold(env: &Env, table: &Table, name: &str, condition: &Expr, row: &Row) -> Result<()> {
+    if env.eval(condition, row)?.as_bool() != Some(false) {
+        return Ok(());
+    }
+    let message = format!("check constraint \"{name}\" of relation \"{}\" is violated by some row", table.name);
+    Err(Error::new(SqlState::CHECK_VIOLATION, message).with_table(table.name.clone()).with_constraint(name))
+}
+
+/// Takes a foreign key from its table and from its parent.
+pub async fn drop_foreign_key(writer: &mut Writer<'_, '_>, child: TableId, id: u32) -> Result<()> {
+    let mut table = writer.table(child)?.as_ref().clone();
+    let Some(place) = table.foreign_keys.iter().position(|key| key.id == id) else { return Ok(()) };
+    let key = table.foreign_keys.remove(place);
+    writer.put_table(table).await?;
+    if let Some(parent) = writer.view.table(key.parent) {
+        let mut parent: Table = Arc::as_ref(parent).clone();
+        parent.referenced_by.retain(|reference| reference.foreign_key != id);
+        writer.put_table(parent).await?;
+    }
+    Ok(())
+}

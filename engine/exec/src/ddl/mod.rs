@@ -1,0 +1,176 @@
+//! DDL: ordinary transactions on the catalog.
+//!
+//! ```text
+//!   statement ─► Writer: descriptors changed in the transaction and in a copy of the view (the session's overlay)
+//!                  └► data: built under new index ids, which no query reads before the commit
+//! ```
+//! Others may write to the table meanwhile: see `closing` and `online`.
+//!
+//! Data of a statement outside a block are written in chunks, each in a transaction of its own; the statement's transaction
+//! has read the whole table, so that its commit fails if another transaction wrote to it meanwhile. Inside a block the data
+//! go into the transaction itself, because later statements of it must see them.
+//!
+//! Invariant: a dropped or truncated table's data are left in place under ids that are never used again.
+
+mod alter;
+mod apart;
+mod build;
+mod closing;
+mod constraint;
+mod create;
+mod definition;
+mod drop;
+mod grant;
+mod object;
+mod online;
+mod owner;
+pub mod password;
+mod role;
+mod writer;
+
+use super::Row;
+use super::run::{Context, run_init};
+pub use closing::open_abandoned;
+use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::{CatalogView, Database, Descriptor, Schema};
+use quorate_planner::parser::Access;
+use quorate_planner::plan::Ddl;
+use quorate_types::error::{Error, Result};
+use std::sync::Arc;
+use writer::Writer;
+
+/// What a DDL statement works with.
+pub struct DdlContext<'a> {
+    /// The transaction, and what expressions see.
+    pub context: Context<'a>,
+    /// Whether later statements of the same transaction may follow.
+    pub in_block: bool,
+}
+
+/// What a DDL statement did.
+#[derive(Debug)]
+pub struct CatalogChange {
+    /// The catalog as the transaction sees it from now on; `None` if nothing changed.
+    pub view: Option<Arc<CatalogView>>,
+    /// Rows that CREATE TABLE AS filled in.
+    pub rows: Option<u64>,
+    /// Keys at which ranges are to be split.
+    pub splits: Vec<Vec<u8>>,
+}
+
+/// Runs a DDL statement.
+pub async fn run_ddl(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogChange> {
+    if ddl_context.in_block {
+        return change(ddl_context, ddl).await;
+    }
+    change_alone(ddl_context, ddl).await.map_err(apart::without_locks)
+}
+
+/// Outside a block, a statement may take steps in transactions of their own.
+async fn change_alone(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogChange> {
+    if let Ddl::CreateIndex { table, index } = ddl
+        && !closing::is_quick(&mut ddl_context.context, table).await?
+    {
+        online::create_index(&mut ddl_context.context, table, index).await?;
+        return Ok(CatalogChange { view: None, rows: None, splits: Vec::new() });
+    }
+    let tables = closing::looks_through(ddl, &ddl_context.context.env.facts.catalog);
+    closing::keep_out(&mut ddl_context.context, &tables).await?;
+    let changed = change(ddl_context, ddl).await;
+    if changed.as_ref().is_err_and(|error| !error.is_retryable()) {
+        for table in tables.iter().filter(|table| table.closed) {
+            closing::open_again(&ddl_context.context, table.id);
+        }
+    }
+    changed
+}
+
+async fn change(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogChange> {
+    // Subqueries of CREATE TABLE AS.
+    run_init(&mut ddl_context.context).await?;
+    let view = ddl_context.context.env.facts.catalog.clone();
+    let database = ddl_context.context.env.facts.database_id;
+    let mut writer = Writer::new(&mut ddl_context.context, view.clone(), ddl_context.in_block);
+    let mut rows = None;
+    let mut splits = Vec::new();
+    match ddl {
+        Ddl::Nothing => {}
+        Ddl::CreateDatabase { name, owner } => object::create_database(&mut writer, name, owner.as_ref()).await?,
+        Ddl::DropDatabase { database } => object::drop_database(&mut writer, database).await?,
+        Ddl::CreateSchema { database, name, owner } => {
+            object::create_schema(&mut writer, *database, name.as_deref(), owner.as_ref()).await?;
+        }
+        Ddl::DropSchemas { schemas, cascade } => object::drop_schemas(&mut writer, schemas, *cascade).await?,
+        Ddl::CreateTable(table) => rows = create::create_table(&mut writer, table).await?,
+        Ddl::DropTables { tables, cascade } => drop::drop_tables(&mut writer, tables, *cascade).await?,
+        Ddl::AlterTable { table, actions } => alter::alter_table(&mut writer, table, actions).await?,
+        Ddl::CreateIndex { table, index } => create::create_index(&mut writer, table.id, index).await?,
+        Ddl::DropIndexes { indexes, cascade } => drop::drop_indexes(&mut writer, indexes, *cascade).await?,
+        Ddl::RenameRelation { relation, name, checks } => {
+            alter::rename_relation(&mut writer, relation, name, checks).await?;
+            definition::rename(&mut writer, &view, database).await?;
+        }
+        Ddl::MoveRelation { relation, schema } => {
+            alter::move_relation(&mut writer, relation, *schema).await?;
+            definition::rename(&mut writer, &view, database).await?;
+        }
+        Ddl::RenameSchema { schema, name } => {
+            writer.put(Descriptor::Schema(Schema { name: name.clone(), ..schema.as_ref().clone() })).await?;
+            definition::rename(&mut writer, &view, database).await?;
+        }
+        Ddl::RenameDatabase { database, name } => {
+            writer.put(Descriptor::Database(Database { name: name.clone(), ..database.as_ref().clone() })).await?;
+        }
+        Ddl::AlterSequence(change) => object::alter_sequence(&mut writer, change).await?,
+        Ddl::Comment { object, column, text } => writer.set_comment(*object, *column, text.as_deref()),
+        Ddl::CreateSequence { schema, name, options, owned_by } => {
+            object::create_sequence(&mut writer, *schema, name, options, *owned_by).await?;
+        }
+        Ddl::DropSequences { sequences, cascade } => {
+            drop::drop_sequences(&mut writer, sequences, *cascade).await?;
+        }
+        Ddl::Truncate { tables, restart_identity, cascade } => {
+            drop::truncate(&mut writer, tables, *restart_identity, *cascade).await?;
+        }
+        Ddl::SplitAt { table, index, rows } => splits = split_keys(writer.context, table, *index, rows)?,
+        Ddl::Access { statement, objects } => Box::pin(access(&mut writer, statement, objects)).await?,
+        Ddl::SetOwner { class, id, owner } => owner::set(&mut writer, (*class, *id), owner).await?,
+    }
+    Ok(CatalogChange { view: writer.finish(), rows, splits })
+}
+
+/// Statements about roles and rights.
+async fn access(writer: &mut Writer<'_, '_>, statement: &Access, objects: &[(ObjectClass, u32)]) -> Result<()> {
+    match statement {
+        Access::CreateRole { name, if_not_exists, options } => {
+            role::create(writer, name, *if_not_exists, options).await
+        }
+        Access::AlterRole { role, options } => role::alter(writer, role, options).await,
+        Access::RenameRole { role, name } => role::rename(writer, role, name).await,
+        Access::DropRoles { roles, if_exists } => role::drop(writer, roles, *if_exists).await,
+        Access::Settings { role, database, change } => {
+            role::set(writer, role.as_ref(), database.as_deref(), change).await
+        }
+        Access::Membership(grant) => role::membership(writer, grant).await,
+        Access::Rights(grant, on) => grant::rights(writer, grant, on, objects).await,
+        Access::Defaults { roles, schemas, grant, kind } => grant::defaults(writer, roles, schemas, grant, kind).await,
+        Access::ReassignOwned { from, to } => owner::reassign(writer, from, to).await,
+        Access::DropOwned { roles, cascade } => owner::drop_owned(writer, roles, *cascade).await,
+    }
+}
+
+/// The keys of ALTER TABLE ... SPLIT AT VALUES.
+fn split_keys(
+    context: &Context<'_>,
+    table: &quorate_planner::catalog::Table,
+    index: quorate_planner::catalog::IndexId,
+    rows: &[Vec<quorate_planner::plan::Expr>],
+) -> Result<Vec<Vec<u8>>> {
+    let index = table.index(index).ok_or_else(|| Error::internal("a plan names an index that is gone"))?;
+    let layout = super::keys::IndexLayout::new(table, index);
+    let key = |row: &Vec<quorate_planner::plan::Expr>| {
+        let values: Row = context.env.eval_all(row, &[])?;
+        Ok(layout.prefix_key(&values))
+    };
+    rows.iter().map(key).collect()
+}

@@ -1,0 +1,316 @@
+//! CREATE INDEX under concurrent writes.
+//!
+//! ```text
+//!   1  the index is there, not ready: writers maintain it, queries do not use it
+//!   2  batches of rows, each in a transaction of its own that fails if their indexed columns change meanwhile; then it is made
+//!      smaller, down to one row that is locked
+//!   3  the index is ready
+//! ```
+//! A write planned without the index cannot commit after step 1. So every row has its entry after step 2: a batch wrote it
+//! for an old row, the writer for a changed one.
+//!
+//! The keys of a unique index are looked up only after a batch has failed, as in `build`.
+//!
+//! If the statement fails or its client goes, the index goes with it. If the node is lost, it stays as one that is not ready:
+//! `\d` shows it as invalid, and it can be dropped.
+
+use super::super::Row;
+use super::super::dml::{TableLayout, are_new};
+use super::super::keys::IndexLayout;
+use super::super::run::Context;
+use super::apart::change_table;
+use super::build::{LOOKUPS, not_unique, write_unread};
+use crate::catalog::store;
+use quorate_net::runtime::Runtime;
+use quorate_planner::catalog::{Index, IndexId, Table, TableId};
+use quorate_planner::plan::ddl::NewIndex;
+use quorate_storage::Span;
+use quorate_txn::jobs::Job;
+use quorate_txn::{
+    Client, Columns, Error as TxnError, Isolation, LockMode, LockWait, Page, RetryReason, Scan, Transaction, TxnId,
+    TxnOptions, WriteBatch,
+};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::interrupt;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use tokio_util::task::AbortOnDropHandle;
+
+/// Rows of a batch on a quiet table, and the bytes of entries after which it ends earlier. Writers of its rows wait while it commits.
+const LARGE_BATCH: u64 = 160 << 10;
+const BATCH_BYTES: usize = 32 << 20;
+/// Up to so many rows, a batch relies on its rows alone, not on the gaps between them: inserts do not disturb it.
+const SMALL_BATCH: u64 = 4_000;
+/// Bytes of rows whose entries are checked and sorted at a time.
+const SORTED_BYTES: usize = 3 << 20;
+
+/// Builds an index; the table is as the statement was planned for it.
+///
+/// # Errors
+/// 40001 if the table has changed since, 23505 if the index cannot be unique, 42P07 if its name is taken.
+pub async fn create_index(context: &mut Context<'_>, table: &Arc<Table>, index: &NewIndex) -> Result<()> {
+    let (client, runtime) = (context.client, context.env.facts.runtime.clone());
+    let index = Index {
+        id: IndexId(store::allocate_ids(client, 1).await?),
+        name: index.name.clone(),
+        columns: index.columns.clone(),
+        unique: index.unique,
+        constraint: index.constraint,
+        ready: false,
+        nulls_equal: index.nulls_equal,
+    };
+    let unfinished = Unfinished { client: client.clone(), runtime, table: table.id, index: index.id, ready: false };
+    change_table(client, table.id, LockWait::Wait, |now| {
+        if *now != **table {
+            return Err(TxnError::Retry(RetryReason::CatalogChanged).into());
+        }
+        now.indexes.push(index.clone());
+        Ok(())
+    })
+    .await?;
+    let job = context.env.facts.job.clone();
+    if let Err(failed) = fill(client, &unfinished.runtime, table, (&index, context.txn.read_id()), &job).await {
+        let Failed { error, row } = failed;
+        unfinished.remove().await?;
+        return Err(match row {
+            Some(row) => not_unique(context.env, table, &index, &IndexLayout::new(table, &index), &row),
+            None => error,
+        });
+    }
+    unfinished.finish(&index.name).await
+}
+
+/// An index that is being built; when it is dropped on the way, so is the index.
+struct Unfinished {
+    client: Client,
+    runtime: Runtime,
+    table: TableId,
+    index: IndexId,
+    ready: bool,
+}
+
+impl Unfinished {
+    async fn finish(mut self, name: &str) -> Result<()> {
+        let (index, mut found) = (self.index, false);
+        change_table(&self.client, self.table, LockWait::Wait, |table| {
+            let built = table.indexes.iter_mut().find(|candidate| candidate.id == index);
+            found = built.is_some();
+            built.into_iter().for_each(|index| index.ready = true);
+            Ok(())
+        })
+        .await?;
+        self.ready = true;
+        if found {
+            return Ok(());
+        }
+        let message = format!("index \"{name}\" was dropped while it was being built");
+        Err(Error::new(SqlState::UNDEFINED_OBJECT, message))
+    }
+
+    async fn remove(mut self) -> Result<()> {
+        self.ready = true;
+        remove(&self.client, self.table, self.index).await
+    }
+}
+
+impl Drop for Unfinished {
+    fn drop(&mut self) {
+        if self.ready {
+            return;
+        }
+        let (client, table, index) = (self.client.clone(), self.table, self.index);
+        self.runtime.try_spawn(async move {
+            if let Err(error) = remove(&client, table, index).await {
+                tracing::warn!(%table, %index, %error, "an index that was not finished is left to be dropped");
+            }
+        });
+    }
+}
+
+async fn remove(client: &Client, table: TableId, index: IndexId) -> Result<()> {
+    change_table(client, table, LockWait::Wait, |table| {
+        table.indexes.retain(|candidate| candidate.id != index);
+        Ok(())
+    })
+    .await
+}
+
+/// Why an index was not filled.
+struct Failed {
+    error: Error,
+    /// A row whose key another one has.
+    row: Option<Row>,
+}
+
+impl<E: Into<Error>> From<E> for Failed {
+    fn from(error: E) -> Failed {
+        Failed { error: error.into(), row: None }
+    }
+}
+
+/// Writes the entries of all rows into an index that was empty at `empty_at`.
+async fn fill(
+    client: &Client,
+    runtime: &Runtime,
+    table: &Arc<Table>,
+    (index, empty_at): (&Index, TxnId),
+    job: &Job,
+) -> Result<(), Failed> {
+    let mut layout = TableLayout::new(table.clone());
+    let is_needed = |id| index.columns.iter().chain(&table.primary.columns).any(|key| key.column.0 == id);
+    layout.all_columns.retain(|(id, ..)| is_needed(*id));
+    let columns = Some(index.columns.iter().map(|key| key.column.0).collect());
+    let mut filler = Filler { layout, index: IndexLayout::new(table, index), columns, job, empty_at: Some(empty_at) };
+    // Of two batches, one is read while a task commits the other, on another processor if there is one.
+    let mut todo = vec![(Span::prefix(&filler.layout.primary.prefix), LARGE_BATCH)];
+    // Follows the traffic on the table, so that few large batches are read in vain.
+    let mut most = LARGE_BATCH;
+    let mut committing: Option<(Batch, AbortOnDropHandle<Result<(), TxnError>>)> = None;
+    while !todo.is_empty() || committing.is_some() {
+        interrupt::turn(1).await?;
+        let next = todo.pop().map(|(span, size)| (span, size.min(most)));
+        let read = match &next {
+            Some((span, size)) => filler.batch(client, span.clone(), *size).await.map(Some),
+            None => Ok(None),
+        };
+        let disturbed = |(span, size): (Span, u64)| (span, (size / 8).max(1));
+        if let Some((batch, commit)) = committing.take() {
+            match commit.await.map_err(|error| Error::internal(format!("a commit of index entries ended: {error}")))? {
+                Ok(()) => {
+                    job.wrote(batch.rows);
+                    most += batch.size / 4;
+                }
+                Err(TxnError::Retry(_) | TxnError::TooOld { .. }) => {
+                    filler.empty_at = None;
+                    most = (most / 16).max(SMALL_BATCH);
+                    todo.push(disturbed((batch.span, batch.size)));
+                }
+                Err(error) => return Err(error.into()),
+            }
+        }
+        match (read, next) {
+            (Ok(Some((mut txn, batch, rest))), _) => {
+                todo.extend(rest.map(|rest| (rest, (batch.size * 2).min(LARGE_BATCH))));
+                let commit = runtime.spawn(async move { txn.commit().await.map(drop) });
+                committing = Some((batch, AbortOnDropHandle::new(commit)));
+                // A new task stays on this thread until the current one gives way.
+                tokio::task::yield_now().await;
+            }
+            (Err(Failed { error, row: None }), Some(next)) if error.is_retryable() => todo.push(disturbed(next)),
+            (Err(failed), _) => return Err(failed),
+            (Ok(None), _) => {}
+        }
+    }
+    Ok(())
+}
+
+/// Rows of `span` whose entries are written by one transaction.
+struct Batch {
+    span: Span,
+    size: u64,
+    rows: usize,
+}
+
+struct Filler<'j> {
+    job: &'j Job,
+    /// Decodes only the columns that an entry is made of.
+    layout: TableLayout,
+    index: IndexLayout,
+    /// What of a row its entry depends on.
+    columns: Columns,
+    /// When the index was empty; `None` once keys are looked up.
+    empty_at: Option<TxnId>,
+}
+
+impl Filler<'_> {
+    /// Prepares a batch of the first rows of `span`; also what is left of it.
+    async fn batch(
+        &self,
+        client: &Client,
+        span: Span,
+        size: u64,
+    ) -> Result<(Transaction, Batch, Option<Span>), Failed> {
+        let options = TxnOptions { isolation: Isolation::Snapshot, ..TxnOptions::default() };
+        let mut txn = client.begin(options).await?;
+        let (mut rest, mut count, mut bytes) = (Some(span.clone()), 0, 0);
+        let (mut keys, mut rows) = (Vec::new(), Vec::new());
+        let mut unwritten = 0;
+        while let Some(next) = rest.take_if(|_| count < size && bytes < BATCH_BYTES) {
+            let limit = (size <= SMALL_BATCH).then_some(size - count);
+            let Page { mut pairs, resume } = txn.scan(Scan { limit, looks_only: true, ..Scan::all(next) }).await?;
+            self.job.read(pairs.len());
+            (rest, count) = (resume, count + pairs.len() as u64);
+            if let ([(key, value)], 1) = (pairs.as_mut_slice(), size) {
+                // The lock keeps the row as it is; and it is the first that the transaction reads, so this is its newest state.
+                match txn.get(key, Some((LockMode::Update, LockWait::Wait))).await? {
+                    Some(newest) => *value = newest,
+                    None => pairs.clear(),
+                }
+            }
+            for (key, value) in pairs {
+                interrupt::turn(8).await?;
+                rows.push(self.layout.decode(&value)?);
+                unwritten += value.len();
+                keys.extend((count <= SMALL_BATCH).then(|| Span::point(&key)));
+            }
+            if unwritten >= SORTED_BYTES {
+                bytes += self.write(&mut txn, std::mem::take(&mut rows)).await?;
+                unwritten = 0;
+            }
+        }
+        self.write(&mut txn, rows).await?;
+        let span = Span::new(span.start, rest.as_ref().map_or(span.end, |rest| rest.start.clone()));
+        for relied in if count <= SMALL_BATCH { keys } else { vec![span.clone()] } {
+            txn.must_stay_valid(relied, &self.columns);
+        }
+        Ok((txn, Batch { rows: count as usize, span, size: size.min(count.max(SMALL_BATCH)) }, rest))
+    }
+
+    /// Buffers the entries of rows; returns their bytes.
+    async fn write(&self, txn: &mut Transaction, rows: Vec<Row>) -> Result<usize, Failed> {
+        let (mut entries, mut pair) = (WriteBatch::default(), Default::default());
+        for row in &rows {
+            self.index.set_entry(&mut pair, &self.layout.primary, row);
+            entries.push(&pair.0, Some(&pair.1));
+        }
+        let bytes = entries.size();
+        if let Some(empty_at) = self.empty_at
+            && write_unread(txn, &self.index, &entries, empty_at).await?
+        {
+            return Ok(bytes);
+        }
+        if self.index.unique
+            && !are_new(txn, &self.index, &rows).await?
+            && let Some(place) = self.first_taken(txn, &rows, &entries).await?
+        {
+            return Err(Failed { error: Error::internal("a key is taken"), row: rows.into_iter().nth(place) });
+        }
+        txn.write_all(&mut entries).await?;
+        Ok(bytes)
+    }
+
+    /// The first row whose key another row has; its own writer may have put its entry there.
+    async fn first_taken(&self, txn: &mut Transaction, rows: &[Row], entries: &WriteBatch) -> Result<Option<usize>> {
+        let (mut seen, mut stored) = (BTreeSet::new(), Vec::new());
+        for (place, row) in rows.iter().enumerate() {
+            interrupt::turn(16).await?;
+            if place % LOOKUPS == 0 {
+                // What is read here is written, too, so the commit validates it.
+                let keys = entries.keys().skip(place).take(LOOKUPS).map(<[u8]>::to_vec).collect();
+                stored = txn.get_many(keys, None).await?;
+            }
+            let Some(unique) = self.index.unique_key(row) else { continue };
+            let mut owners = Vec::from_iter(stored[place % LOOKUPS].take());
+            if unique.is_prefix {
+                let span = Span::prefix(&unique.key);
+                txn.must_stay_valid(span.clone(), &None);
+                let found = txn.scan(Scan { limit: Some(2), ..Scan::all(span) }).await?;
+                owners.extend(found.pairs.into_iter().map(|(_, owner)| owner));
+            }
+            if !seen.insert(unique) || owners.iter().any(|owner| Some(&**owner) != entries.get(place).1) {
+                return Ok(Some(place));
+            }
+        }
+        Ok(None)
+    }
+}

@@ -1,0 +1,259 @@
+//! Owners: OWNER TO, REASSIGN OWNED, DROP OWNED, and what keeps a role from being dropped.
+
+use super::drop::{self, Removal};
+use super::role::{self, role_of, roles_of};
+use super::writer::Writer;
+use crate::Notice;
+use quorate_planner::catalog::acl::{Acl, ObjectClass, Rights};
+use quorate_planner::catalog::{
+    Actor, Descriptor, Ownership, POSTGRES_ROLE, Relation, Role, RoleId, Sequence, TableId,
+};
+use quorate_planner::parser::RoleSpec;
+use quorate_planner::plan::needs::{denied_object, must_be_member};
+use quorate_types::error::{Error, Result, SqlState};
+use std::sync::Arc;
+
+/// An object that can have an owner.
+type Object = (ObjectClass, u32);
+
+/// OWNER TO.
+pub async fn set(writer: &mut Writer<'_, '_>, (class, id): Object, owner: &RoleSpec) -> Result<()> {
+    let new = role_of(writer, owner)?;
+    let relation = if class == ObjectClass::Table { writer.view.relation(id) } else { None };
+    if let Some(relation @ Relation::Index(..)) = relation {
+        let text = format!("cannot change owner of index \"{}\"", relation.name());
+        let hint = "Change the ownership of the index's table, instead.".to_owned();
+        let notice = Notice::warning(SqlState::WRONG_OBJECT_TYPE, text);
+        writer.context.env.notice(Notice { hint: Some(hint), ..notice });
+        return Ok(());
+    }
+    if writer.view.owner(class, id) == new.id {
+        return Ok(());
+    }
+    refuse_owned(writer, class, id)?;
+    let (view, actor) = (writer.view.clone(), writer.actor());
+    must_be_member(&view, &actor, new.id, writer.database())?;
+    let schema = match class {
+        ObjectClass::Table | ObjectClass::Sequence => view.relation(id).map(|relation| relation.schema()),
+        _ => None,
+    };
+    if let Some(schema) = schema.filter(|_| !actor.superuser) {
+        let owner = Actor::new(&view, writer.database(), new.id);
+        if !owner.rights_on(&view, ObjectClass::Schema, schema.0).has(Rights::CREATE) {
+            return denied_object(&view, ObjectClass::Schema, schema.0);
+        }
+    }
+    give(writer, (class, id), new.id).await
+}
+
+/// The sequence of a column belongs to the owner of the table.
+fn refuse_owned(writer: &Writer<'_, '_>, class: ObjectClass, id: u32) -> Result<()> {
+    let Some(Relation::Sequence(sequence)) = writer.view.relation(id).filter(|_| class == ObjectClass::Sequence) else {
+        return Ok(());
+    };
+    let Some(table) = sequence.owned_by.and_then(|(table, _)| writer.view.table(table)) else { return Ok(()) };
+    let message = format!("cannot change owner of sequence \"{}\"", sequence.name);
+    let detail = format!("Sequence \"{}\" is linked to table \"{}\".", sequence.name, table.name);
+    Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, message).with_detail(detail))
+}
+
+/// Gives an object to another owner, with the sequences of its columns; rights that the old one had granted count as
+/// granted by the new one.
+async fn give(writer: &mut Writer<'_, '_>, (class, id): Object, new: RoleId) -> Result<()> {
+    let mut objects = vec![(class, id)];
+    if class == ObjectClass::Table {
+        objects.extend(sequences_of(writer, TableId(id)).iter().map(|it| (ObjectClass::Sequence, it.id.0)));
+    }
+    for (class, id) in objects {
+        let mut ownership = writer.ownership(class, id);
+        let old = std::mem::replace(&mut ownership.owner, new);
+        let columns = ownership.columns.iter_mut().map(|(_, acl)| acl);
+        ownership.acl.iter_mut().chain(columns).for_each(|acl| acl.change_owner(old, new));
+        writer.put_ownership(class, id, ownership).await?;
+    }
+    Ok(())
+}
+
+fn sequences_of(writer: &Writer<'_, '_>, table: TableId) -> Vec<Arc<Sequence>> {
+    let is_owned = |it: &&Arc<Sequence>| it.owned_by.is_some_and(|(owner, _)| owner == table);
+    writer.view.sequences().filter(is_owned).cloned().collect()
+}
+
+/// All databases, and everything in the current one, by id.
+fn objects(writer: &Writer<'_, '_>) -> Vec<Object> {
+    let (view, database) = (&writer.view, writer.database());
+    let databases = view.databases().map(|it| (ObjectClass::Database, it.id.0));
+    let schemas = view.schemas(database).map(|it| (ObjectClass::Schema, it.id.0));
+    let tables = view.tables_of(database).map(|it| (ObjectClass::Table, it.id.0));
+    let sequences = view.sequences_of(database).map(|it| (ObjectClass::Sequence, it.id.0));
+    let mut objects: Vec<Object> = databases.chain(schemas).chain(tables).chain(sequences).collect();
+    objects.sort_by_key(|(_, id)| *id);
+    objects
+}
+
+/// The roles whose objects are changed; the current role must have their rights.
+fn affected(writer: &Writer<'_, '_>, specs: &[RoleSpec], verb: &str, what: &str) -> Result<Vec<Arc<Role>>> {
+    let roles = roles_of(writer, specs)?;
+    let actor = writer.actor();
+    if roles.iter().any(|role| !actor.holds(role.id)) {
+        let message = format!("permission denied to {verb} objects");
+        return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message));
+    }
+    if let Some(role) = roles.iter().find(|role| role.id == POSTGRES_ROLE) {
+        let message = format!("cannot {what} role {} because they are required by the database system", role.name);
+        return Err(Error::new(SqlState::DEPENDENT_OBJECTS_STILL_EXIST, message));
+    }
+    Ok(roles)
+}
+
+/// REASSIGN OWNED.
+pub async fn reassign(writer: &mut Writer<'_, '_>, from: &[RoleSpec], to: &RoleSpec) -> Result<()> {
+    let roles = affected(writer, from, "reassign", "reassign ownership of objects owned by")?;
+    let new = role_of(writer, to)?;
+    if !writer.actor().holds(new.id) {
+        return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, "permission denied to reassign objects"));
+    }
+    for (class, id) in objects(writer) {
+        if roles.iter().any(|role| role.id == writer.view.owner(class, id)) {
+            give(writer, (class, id), new.id).await?;
+        }
+    }
+    Ok(())
+}
+
+/// DROP OWNED: what belongs to the roles in this database, and their rights on what belongs to others.
+pub async fn drop_owned(writer: &mut Writer<'_, '_>, specs: &[RoleSpec], cascade: bool) -> Result<()> {
+    let roles = affected(writer, specs, "drop", "drop objects owned by")?;
+    let ids: Vec<RoleId> = roles.iter().map(|role| role.id).collect();
+    let mut removal = Removal::default();
+    for (class, id) in objects(writer) {
+        if ids.contains(&writer.view.owner(class, id)) && class != ObjectClass::Database {
+            match writer.view.relation(id) {
+                Some(Relation::Table(table)) if class == ObjectClass::Table => removal.tables.push(table.id),
+                Some(Relation::Sequence(sequence)) if sequence.owned_by.is_none() => {
+                    removal.sequences.push(sequence.id)
+                }
+                _ => removal.schemas.extend(writer.view.schemas(writer.database()).find(|it| it.id.0 == id).cloned()),
+            }
+            continue;
+        }
+        let mut ownership = writer.ownership(class, id);
+        if names_any(&ownership, &ids) {
+            ownership.acl.iter_mut().chain(ownership.columns.iter_mut().map(|(_, acl)| acl)).for_each(|acl| {
+                acl.forget(&ids);
+            });
+            ownership.columns.retain(|(_, acl)| !acl.0.is_empty());
+            writer.put_ownership(class, id, ownership).await?;
+        }
+    }
+    let is_in = |schema| removal.schemas.iter().any(|it| it.id == schema);
+    let inside = writer.view.tables().filter(|it| is_in(it.schema)).map(|it| it.id);
+    let inside: Vec<TableId> = inside.filter(|id| !removal.tables.contains(id)).collect();
+    let loose = writer.view.sequences().filter(|it| is_in(it.schema) && it.owned_by.is_none()).map(|it| it.id);
+    let loose: Vec<_> = loose.filter(|id| !removal.sequences.contains(id)).collect();
+    removal.tables.extend(inside);
+    removal.sequences.extend(loose);
+    drop::remove(writer, &removal, cascade).await?;
+    for schema in &removal.schemas {
+        writer.remove(schema.id.0).await?;
+    }
+    role::forget_places(writer).await?;
+    forget_defaults(writer, &ids).await
+}
+
+fn names_any(ownership: &Ownership, roles: &[RoleId]) -> bool {
+    let names = |acl: &Acl| roles.iter().any(|role| acl.names(*role));
+    ownership.acl.as_ref().is_some_and(names) || ownership.columns.iter().any(|(_, acl)| names(acl))
+}
+
+/// Default rights of these roles go, and what those of others give them.
+async fn forget_defaults(writer: &mut Writer<'_, '_>, ids: &[RoleId]) -> Result<()> {
+    let with_defaults: Vec<Arc<Role>> =
+        writer.view.roles().filter(|role| !role.record.defaults.is_empty()).cloned().collect();
+    for role in with_defaults {
+        let mut changed = role.as_ref().clone();
+        if ids.contains(&role.id) {
+            changed.record.defaults.clear();
+        }
+        changed.record.defaults.iter_mut().for_each(|default| default.acl.forget(ids));
+        changed.record.defaults.retain(|default| !default.acl.0.is_empty());
+        if changed != *role {
+            writer.put(Descriptor::Role(changed)).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Fails if a role owns something, or has rights on something.
+pub fn refuse_needed(writer: &Writer<'_, '_>, role: &Role) -> Result<()> {
+    let mut lines = default_lines(writer, role);
+    for (class, id) in objects(writer) {
+        let Some(ownership) = writer.view.ownership(class, id) else { continue };
+        let what = match class {
+            ObjectClass::Table | ObjectClass::Sequence => writer.describe(id),
+            _ => format!("{} {}", class.name(), quorate_planner::plan::needs::object_name(&writer.view, class, id)),
+        };
+        if ownership.owner == role.id {
+            lines.push((id, format!("owner of {what}")));
+        } else if ownership.acl.as_ref().is_some_and(|acl| acl.names(role.id)) {
+            lines.push((id, format!("privileges for {what}")));
+        }
+        let table = writer.view.table(TableId(id));
+        for (column, _) in ownership.columns.iter().filter(|(_, acl)| acl.names(role.id)) {
+            let column = table.and_then(|table| table.column(*column)).map_or("", |column| &column.name);
+            lines.push((id, format!("privileges for column {column} of {what}")));
+        }
+    }
+    lines.sort_by_key(|(id, _)| *id);
+    let mut lines: Vec<String> = lines.into_iter().map(|(_, line)| line).collect();
+    lines.extend(elsewhere(writer, role));
+    if lines.is_empty() {
+        return Ok(());
+    }
+    let message = format!("role \"{}\" cannot be dropped because some objects depend on it", role.name);
+    Err(Error::new(SqlState::DEPENDENT_OBJECTS_STILL_EXIST, message).with_detail(lines.join("\n")))
+}
+
+fn default_lines(writer: &Writer<'_, '_>, role: &Role) -> Vec<(u32, String)> {
+    let mut lines = Vec::new();
+    for owner in writer.view.roles() {
+        for default in &owner.record.defaults {
+            let relation = if owner.id == role.id { "owner of" } else { "privileges for" };
+            if owner.id != role.id && !default.acl.names(role.id) {
+                continue;
+            }
+            let kind = match default.kind {
+                'r' => "relations",
+                'S' => "sequences",
+                'f' => "functions",
+                'T' => "types",
+                _ => "schemas",
+            };
+            let schema = default.schema.and_then(|schema| writer.view.schema_name(schema));
+            let place = schema.map(|schema| format!(" in schema {schema}")).unwrap_or_default();
+            let what = format!("default privileges on new {kind} belonging to role {}{place}", owner.name);
+            lines.push((default.id, format!("{relation} {what}")));
+        }
+    }
+    lines
+}
+
+/// What depends on a role in other databases, by number.
+fn elsewhere(writer: &Writer<'_, '_>, role: &Role) -> Vec<String> {
+    let view = &writer.view;
+    let needs = |class, id| {
+        view.ownership(class, id).is_some_and(|known| known.owner == role.id || names_any(known, &[role.id]))
+    };
+    let mut lines = Vec::new();
+    for database in view.databases().filter(|database| database.id != writer.database()) {
+        let schemas = view.schemas(database.id).filter(|it| needs(ObjectClass::Schema, it.id.0)).count();
+        let tables = view.tables_of(database.id).filter(|it| needs(ObjectClass::Table, it.id.0)).count();
+        let sequences = view.sequences_of(database.id).filter(|it| needs(ObjectClass::Sequence, it.id.0)).count();
+        match schemas + tables + sequences {
+            0 => {}
+            1 => lines.push(format!("1 object in database {}", database.name)),
+            count => lines.push(format!("{count} objects in database {}", database.name)),
+        }
+    }
+    lines
+}

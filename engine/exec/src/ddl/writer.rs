@@ -1,0 +1,357 @@
+//! Changes of descriptors: in the transaction, and in the view that its later statements work with.
+
+use super::super::run::Context;
+use super::super::sequence::{self, SequenceState};
+use super::grant::default_letter;
+use crate::Notice;
+use crate::catalog::store::{self, NameKind};
+use quorate_planner::catalog::acl::{Acl, ObjectClass};
+use quorate_planner::catalog::rights::record_id;
+use quorate_planner::catalog::{
+    Actor, CatalogView, DatabaseId, Descriptor, Ownership, POSTGRES_ROLE, Record, Relation, RoleId, SchemaId, Sequence,
+    SequenceId, Table, TableId,
+};
+use quorate_storage::Span;
+use quorate_storage::mutation::planted;
+use quorate_txn::{LockMode, LockWait, TxnId};
+use quorate_types::ObjectKind;
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::row::TableKey;
+use std::sync::Arc;
+
+/// Changes the catalog.
+pub struct Writer<'w, 'a> {
+    /// The transaction, and what expressions see.
+    pub context: &'w mut Context<'a>,
+    /// The catalog with the changes so far.
+    pub view: Arc<CatalogView>,
+    /// Whether later statements of the same transaction may follow.
+    pub in_block: bool,
+    /// What went because something else did (CASCADE).
+    pub cascaded: Vec<String>,
+    /// The owner of new objects, if that is not the current role.
+    pub owner: Option<RoleId>,
+    /// A moment at which nothing was stored under the ids that it gives out.
+    pub began: TxnId,
+    changed: bool,
+    ids: std::ops::Range<u32>,
+}
+
+/// Ids taken at a time.
+const ID_BLOCK: u32 = 8;
+
+impl<'w, 'a> Writer<'w, 'a> {
+    /// A writer that has changed nothing.
+    pub fn new(context: &'w mut Context<'a>, view: Arc<CatalogView>, in_block: bool) -> Writer<'w, 'a> {
+        let began = context.txn.read_id();
+        Writer { context, view, in_block, cascaded: Vec::new(), owner: None, began, changed: false, ids: 0..0 }
+    }
+
+    /// The view, if it changed. Tells the client what went with CASCADE.
+    pub fn finish(self) -> Option<Arc<CatalogView>> {
+        let lines: Vec<String> = self.cascaded.iter().map(|what| format!("drop cascades to {what}")).collect();
+        match lines.as_slice() {
+            [] => {}
+            [only] => self.context.env.notice(Notice::new(only.clone())),
+            _ => {
+                let message = format!("drop cascades to {} other objects", lines.len());
+                self.context.env.notice(Notice { detail: Some(lines.join("\n")), ..Notice::new(message) });
+            }
+        }
+        self.changed.then_some(self.view)
+    }
+
+    /// The current role.
+    pub fn actor(&self) -> Arc<Actor> {
+        self.context.env.facts.actor.clone()
+    }
+
+    /// The database of the session.
+    pub fn database(&self) -> DatabaseId {
+        self.context.env.facts.database_id
+    }
+
+    /// The record of an object, as it is or as it would be written.
+    pub fn ownership(&self, class: ObjectClass, id: u32) -> Ownership {
+        if let Some(known) = self.view.ownership(class, id) {
+            return known.as_ref().clone();
+        }
+        let acl = self.view.written_acl(class, id).map(std::borrow::Cow::into_owned);
+        Ownership { acl, ..Ownership::of(self.view.owner(class, id)) }
+    }
+
+    /// Changes the record of an object.
+    pub async fn put_ownership(&mut self, class: ObjectClass, id: u32, ownership: Ownership) -> Result<()> {
+        let place = record_id(class, id);
+        self.lock_key(store::record_key(place)).await?;
+        self.put_record(place, Record::Object(ownership))
+    }
+
+    fn put_record(&mut self, place: u32, record: Record) -> Result<()> {
+        self.context.txn.put(store::record_key(place), record.to_bytes()?);
+        let mut view = self.view.as_ref().clone();
+        view.set_record(place, record);
+        self.view = Arc::new(view);
+        self.mark_changed();
+        Ok(())
+    }
+
+    /// A new object belongs to its creator, with that role's default privileges; the sequence of a column to the owner of
+    /// the table. What PostgreSQL's first role owns without any needs no record.
+    fn own(&mut self, descriptor: &Descriptor) -> Result<()> {
+        let (class, schema) = match descriptor {
+            Descriptor::Role(_) => return Ok(()),
+            Descriptor::Database(_) => (ObjectClass::Database, None),
+            Descriptor::Schema(_) => (ObjectClass::Schema, None),
+            Descriptor::Table(table) => (ObjectClass::Table, Some(table.schema)),
+            Descriptor::Sequence(sequence) => (ObjectClass::Sequence, Some(sequence.schema)),
+        };
+        let of_table = match descriptor {
+            Descriptor::Sequence(Sequence { owned_by: Some((table, _)), .. }) => self.view.table(*table),
+            _ => None,
+        };
+        let of_table = of_table.map(|table| self.view.owner(ObjectClass::Table, table.id.0));
+        let owner = of_table.or(self.owner).unwrap_or(self.context.env.facts.actor.role);
+        let acl = self.acl_for_new(class, owner, schema);
+        let is_public = matches!(descriptor, Descriptor::Schema(schema) if schema.name == "public");
+        if owner == POSTGRES_ROLE && acl.is_none() && !is_public {
+            return Ok(());
+        }
+        self.put_record(descriptor.id(), Record::Object(Ownership { acl, ..Ownership::of(owner) }))
+    }
+
+    /// The rights that ALTER DEFAULT PRIVILEGES asks for.
+    fn acl_for_new(&self, class: ObjectClass, owner: RoleId, schema: Option<SchemaId>) -> Option<Acl> {
+        let defaults = &self.view.role(owner)?.record.defaults;
+        let letter = default_letter(class);
+        let database = self.database();
+        let find = |schema| defaults.iter().find(|known| known.is_for(database, schema, letter));
+        let (everywhere, here) = (find(None), schema.and_then(|schema| find(Some(schema))));
+        if class == ObjectClass::Database || everywhere.is_none() && here.is_none() {
+            return None;
+        }
+        let usual = Acl::default_of(class, owner);
+        let mut acl = everywhere.map_or_else(|| usual.clone(), |default| default.acl.clone());
+        if let Some(default) = here {
+            acl.merge(&default.acl);
+        }
+        (!acl.is_same(&usual)).then_some(acl)
+    }
+
+    /// An id that was never used.
+    pub async fn id(&mut self) -> Result<u32> {
+        if self.ids.is_empty() {
+            let first = store::allocate_ids(self.context.client, ID_BLOCK).await?;
+            self.ids = first..first + ID_BLOCK;
+        }
+        self.ids.next().ok_or_else(|| Error::internal("no id was allocated"))
+    }
+
+    /// A table as it is now.
+    pub fn table(&self, id: TableId) -> Result<Arc<Table>> {
+        self.view
+            .table(id)
+            .cloned()
+            .ok_or_else(|| Error::new(SqlState::UNDEFINED_TABLE, format!("relation with OID {id} does not exist")))
+    }
+
+    /// What messages call a relation, such as `table app.t`.
+    pub fn describe(&self, relation: u32) -> String {
+        let kind = self.view.relation(relation).map_or("relation", |relation| relation.kind());
+        let names = self.context.env.types.names.as_ref();
+        let name = names.and_then(|names| names.name_of(ObjectKind::Relation, relation));
+        format!("{kind} {}", name.unwrap_or_else(|| relation.to_string()))
+    }
+
+    /// Keeps a relation that a definition names from being dropped or renamed by a concurrent transaction.
+    pub async fn rely_on(&mut self, relation: u32) -> Result<()> {
+        match self.view.relation(relation) {
+            Some(Relation::Table(table) | Relation::Index(table, _)) => self.put_table(table.as_ref().clone()).await,
+            Some(Relation::Sequence(sequence)) => self.put_sequence(sequence.as_ref().clone()).await,
+            Some(Relation::Virtual(_)) | None => Ok(()),
+        }
+    }
+
+    /// Nothing may come into a database or schema that is looked through.
+    pub fn rely_on_names(&mut self, kind: NameKind, parent: u32) {
+        let names = Span::prefix(&store::name_key(kind, parent, ""));
+        self.context.txn.rely_on(&Arc::from([names]));
+    }
+
+    /// The descriptor of this id as it is now.
+    fn current(&self, id: u32) -> Option<Descriptor> {
+        let view = &self.view;
+        view.table(TableId(id))
+            .map(|it| Descriptor::Table(it.as_ref().clone()))
+            .or_else(|| view.sequence(SequenceId(id)).map(|it| Descriptor::Sequence(it.as_ref().clone())))
+            .or_else(|| view.schema(SchemaId(id)).map(|it| Descriptor::Schema(it.as_ref().clone())))
+            .or_else(|| view.database(DatabaseId(id)).map(|it| Descriptor::Database(it.as_ref().clone())))
+            .or_else(|| view.roles().find(|role| role.id == RoleId(id)).map(|it| Descriptor::Role(it.as_ref().clone())))
+    }
+
+    /// Adds or replaces an object.
+    pub async fn put(&mut self, descriptor: Descriptor) -> Result<()> {
+        let id = descriptor.id();
+        let known = self.current(id);
+        let before = known.as_ref().map(store::names_of).unwrap_or_default();
+        let after = store::names_of(&descriptor);
+        self.lock(id).await?;
+        for (kind, parent, name) in before.iter().filter(|name| !after.contains(name)) {
+            self.context.txn.delete(store::name_key(*kind, *parent, name));
+        }
+        for (kind, parent, name) in after.iter().filter(|name| !before.contains(name)) {
+            self.take_name(*kind, *parent, name, id).await?;
+        }
+        self.context.txn.put(store::descriptor_key(id), descriptor.to_bytes()?);
+        if let Descriptor::Role(role) = &descriptor {
+            self.context.txn.put(store::record_key(id), Record::Role(role.record.clone()).to_bytes()?);
+        }
+        if let (Some(Descriptor::Table(before)), Descriptor::Table(after)) = (&known, &descriptor) {
+            self.keep_comments(before, after);
+        }
+        if let Descriptor::Table(table) = &descriptor {
+            let before = self.view.table(table.id);
+            for index in table.indexes.iter().chain([&table.primary]) {
+                if before.is_none_or(|before| before.index(index.id).is_none()) {
+                    self.context.txn.mark_private(Span::prefix(&TableKey::prefix(id, index.id.0)));
+                }
+            }
+        }
+        let made = known.is_none().then(|| descriptor.clone());
+        self.view = Arc::new(self.view.with(descriptor));
+        self.mark_changed();
+        made.map_or(Ok(()), |made| self.own(&made))
+    }
+
+    /// Comments follow indexes that go on under another id, and go with the parts of a table that go.
+    fn keep_comments(&mut self, before: &Table, after: &Table) {
+        for index in before.all_indexes().filter(|index| after.index(index.id).is_none()) {
+            let next = after.all_indexes().find(|next| next.name == index.name);
+            self.move_comments(index.id.0, next.map(|next| next.id.0));
+        }
+        let checks = before.checks.iter().map(|check| check.id).filter(|id| after.checks.iter().all(|it| it.id != *id));
+        let keys = before.foreign_keys.iter().map(|key| key.id);
+        let keys = keys.filter(|id| after.foreign_keys.iter().all(|it| it.id != *id));
+        for id in checks.chain(keys) {
+            self.move_comments(id, None);
+        }
+        for column in before.columns.iter().filter(|column| after.column(column.id).is_none()) {
+            if self.view.comment(before.id.0, column.id.0).is_some() {
+                self.set_comment(before.id.0, column.id.0, None);
+            }
+        }
+    }
+
+    /// Gives the comments on an object to the one that takes its place, if there is one.
+    pub fn move_comments(&mut self, from: u32, to: Option<u32>) {
+        let comments: Vec<(u32, String)> =
+            self.view.comments_on(from).map(|(column, comment)| (column, comment.to_owned())).collect();
+        for (column, comment) in comments {
+            self.set_comment(from, column, None);
+            if let Some(to) = to {
+                self.set_comment(to, column, Some(&comment));
+            }
+        }
+    }
+
+    /// Changes the comment on an object (`column` 0) or a column.
+    pub fn set_comment(&mut self, object: u32, column: u32, comment: Option<&str>) {
+        let key = store::comment_key(object, column);
+        match comment {
+            Some(comment) => self.context.txn.put(key, comment.as_bytes().to_vec()),
+            None => self.context.txn.delete(key),
+        }
+        let mut view = self.view.as_ref().clone();
+        view.set_comment(object, column, comment);
+        self.view = Arc::new(view);
+        self.mark_changed();
+    }
+
+    /// Adds or replaces a table, which is open to all from then on.
+    pub async fn put_table(&mut self, table: Table) -> Result<()> {
+        self.put(Descriptor::Table(Table { closed: false, ..table })).await
+    }
+
+    /// Sets the last value of a new sequence, for its users in this transaction too: they take values in transactions of
+    /// their own, and this one's commit must not undo that.
+    pub async fn start_sequence(&mut self, id: SequenceId, state: SequenceState) -> Result<()> {
+        let (client, facts) = (self.context.client, self.context.env.facts.clone());
+        sequence::set(client, &facts, id, state.last, state.called).await
+    }
+
+    /// Adds or replaces a sequence.
+    pub async fn put_sequence(&mut self, sequence: Sequence) -> Result<()> {
+        self.put(Descriptor::Sequence(sequence)).await
+    }
+
+    /// Removes an object.
+    pub async fn remove(&mut self, id: u32) -> Result<()> {
+        let Some(before) = self.current(id) else { return Ok(()) };
+        self.lock(id).await?;
+        for (kind, parent, name) in store::names_of(&before) {
+            self.context.txn.delete(store::name_key(kind, parent, &name));
+        }
+        self.context.txn.delete(store::descriptor_key(id));
+        if self.view.ownership_at(id).is_some() || matches!(before, Descriptor::Role(_)) {
+            self.context.txn.delete(store::record_key(id));
+        }
+        self.move_comments(id, None);
+        if let Descriptor::Table(table) = &before {
+            let parts = table.all_indexes().map(|index| index.id.0).chain(table.checks.iter().map(|check| check.id));
+            let parts: Vec<u32> = parts.chain(table.foreign_keys.iter().map(|key| key.id)).collect();
+            parts.into_iter().for_each(|part| self.move_comments(part, None));
+        }
+        self.view = Arc::new(self.view.without(id));
+        self.mark_changed();
+        Ok(())
+    }
+
+    async fn take_name(&mut self, kind: NameKind, parent: u32, name: &str, id: u32) -> Result<()> {
+        let key = store::name_key(kind, parent, name);
+        if self.read(key.clone()).await? {
+            return Err(name_taken(kind, name));
+        }
+        self.context.txn.put(key, id.to_be_bytes().to_vec());
+        Ok(())
+    }
+
+    /// Waits for transactions that have locked the object (LOCK TABLE), or change it. The new descriptor derives from the
+    /// catalog that the statement read, so the old one must be unchanged since.
+    async fn lock(&mut self, id: u32) -> Result<()> {
+        let key = store::descriptor_key(id);
+        if !planted("descriptor-unrelied") {
+            self.context.txn.rely_on(&Arc::from([Span::point(&key)]));
+        }
+        self.lock_key(key).await
+    }
+
+    async fn lock_key(&mut self, key: Vec<u8>) -> Result<()> {
+        self.context.txn.must_stay_valid(Span::point(&key), &None);
+        self.context.txn.get(&key, Some((LockMode::Update, LockWait::Wait))).await?;
+        Ok(())
+    }
+
+    /// Reads a key of the catalog in a way that a concurrent change of it is noticed at commit; whether it exists.
+    async fn read(&mut self, key: Vec<u8>) -> Result<bool> {
+        self.context.txn.must_stay_valid(Span::point(&key), &None);
+        Ok(self.context.txn.get(&key, None).await?.is_some())
+    }
+
+    fn mark_changed(&mut self) {
+        if !self.changed {
+            self.changed = true;
+            self.context.txn.changes_catalog();
+        }
+    }
+}
+
+/// The error of a name that is in use.
+pub fn name_taken(kind: NameKind, name: &str) -> Error {
+    let (code, what) = match kind {
+        NameKind::Database => (SqlState::DUPLICATE_DATABASE, "database"),
+        NameKind::Schema => (SqlState::DUPLICATE_SCHEMA, "schema"),
+        NameKind::Relation => (SqlState::DUPLICATE_TABLE, "relation"),
+        NameKind::Role => (SqlState::DUPLICATE_OBJECT, "role"),
+    };
+    Error::new(code, format!("{what} \"{name}\" already exists"))
+}

@@ -1,0 +1,71 @@
+//! UPDATE: computes and checks the new rows, and replaces the old ones.
+
+use super::super::run::Context;
+use super::changed_rows::ChangedRows;
+use super::write::{check_row, replace};
+use super::{Row, foreign_key, layout, returning};
+use quorate_planner::plan::{Scan, Update};
+use quorate_types::error::Result;
+
+/// Bytes of new rows after which a part of a page is written: they may be far larger than the rows that were read.
+const PART_BYTES: usize = 768 << 10;
+
+/// Runs an UPDATE.
+pub async fn run(context: &mut Context<'_>, update: &Update) -> Result<(u64, Option<Vec<Row>>)> {
+    let mut source = ChangedRows::new(context, |scan| may_page(update, scan))?;
+    let (mut count, mut out) = (0, Vec::new());
+    let most = if source.in_pages { PART_BYTES } else { usize::MAX };
+    while let Some(rows) = source.next(context).await? {
+        count += rows.len() as u64;
+        let mut rows = rows.into_iter();
+        while rows.len() > 0 {
+            change(context, update, &mut rows, most, &mut out).await?;
+        }
+    }
+    Ok((count, update.returning.is_some().then_some(out)))
+}
+
+/// Whether no row moves in the index that is scanned, and no unique key changes: that is checked when all old ones are gone.
+fn may_page(update: &Update, scan: &Scan) -> bool {
+    let table = &update.table;
+    let fixed = table.indexes.iter().filter(|index| index.unique || index.id == scan.index).chain([&table.primary]);
+    let is_set = |column| update.set.iter().any(|(place, _)| table.columns[*place].id == column);
+    update.referenced_by.is_empty() && !fixed.flat_map(|index| &index.columns).any(|key| is_set(key.column))
+}
+
+/// Changes rows until the new ones take `most` bytes, and appends those of RETURNING to `out`.
+async fn change(
+    context: &mut Context<'_>,
+    update: &Update,
+    rows: &mut std::vec::IntoIter<Row>,
+    most: usize,
+    out: &mut Vec<Row>,
+) -> Result<()> {
+    let layout = layout(context)?;
+    let width = layout.table.columns.len();
+    let mut changes = Vec::with_capacity(rows.len());
+    let mut extras = Vec::new();
+    let mut memory = context.reserve("the rows of an UPDATE");
+    while memory.bytes() < most
+        && let Some(mut row) = rows.next()
+    {
+        let mut new = row[..width].to_vec();
+        for (place, expr) in &update.set {
+            new[*place] = context.evaluate(std::slice::from_ref(expr), &row).await?.pop().unwrap_or_default();
+        }
+        check_row(context, &layout.table, &update.checks, &new).await?;
+        memory.charge(update.set.iter().map(|(place, _)| &new[*place]), size_of_val(&*new))?;
+        extras.push(row.split_off(width));
+        changes.push((row, new));
+    }
+    replace(context, &layout, &changes).await?;
+    context.env.facts.job.wrote(changes.len());
+    foreign_key::check_changed_children(context, &layout.table, &update.foreign_keys, &changes, None).await?;
+    foreign_key::parents_changed(context, &layout.table, &update.referenced_by, &changes).await?;
+    let Some(exprs) = update.returning.as_deref() else { return Ok(()) };
+    for ((_, mut new), extra) in changes.into_iter().zip(extras) {
+        new.extend(extra);
+        returning(context, Some(exprs), &new, out).await?;
+    }
+    Ok(())
+}

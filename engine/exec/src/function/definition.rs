@@ -1,0 +1,286 @@
+//! Definitions of indexes, constraints, defaults and functions as SQL, in the form in which `pg_get_indexdef` and its
+//! relatives give them: tools print and parse these texts.
+
+use super::super::Env;
+use quorate_planner::binder::ShownExpression;
+use quorate_planner::catalog::quote_ident;
+use quorate_planner::catalog::{
+    CatalogView, Check, Column, ColumnId, ForeignKey, ForeignKeyRule, Index, OF_CONSTRAINT, SchemaId, Table, system,
+};
+use quorate_types::{ObjectKind, Type, Value};
+
+/// `CREATE UNIQUE INDEX name ON schema.table USING btree (a, b DESC)`
+pub fn index_definition(catalog: &CatalogView, table: &Table, index: &Index) -> String {
+    let schema = quote_ident(catalog.schema_name(table.schema).unwrap_or_default());
+    index_on(&format!("{schema}.{}", quote_ident(&table.name)), table, index)
+}
+
+/// The same with the table named as the session would.
+pub fn short_index_definition(env: &Env, table: &Table, index: &Index) -> String {
+    index_on(&relation_name(env, table.id.0), table, index)
+}
+
+fn index_on(shown: &str, table: &Table, index: &Index) -> String {
+    let unique = if index.unique { "UNIQUE " } else { "" };
+    let columns: Vec<String> = index
+        .columns
+        .iter()
+        .map(|key| {
+            let name = column_name(table, key.column);
+            if key.descending { format!("{name} DESC") } else { name }
+        })
+        .collect();
+    let nulls = if index.nulls_equal { " NULLS NOT DISTINCT" } else { "" };
+    format!("CREATE {unique}INDEX {} ON {shown} USING btree ({}){nulls}", quote_ident(&index.name), columns.join(", "))
+}
+
+/// The name of a relation as the session would write it.
+fn relation_name(env: &Env, oid: u32) -> String {
+    let name = env.types.names.as_ref().and_then(|names| names.name_of(ObjectKind::Relation, oid));
+    name.unwrap_or_else(|| oid.to_string())
+}
+
+/// The name of a column, quoted where needed.
+pub fn column_name(table: &Table, id: ColumnId) -> String {
+    table.column(id).map(|column| quote_ident(&column.name)).unwrap_or_default()
+}
+
+fn column_list(table: &Table, columns: impl Iterator<Item = ColumnId>) -> String {
+    columns.map(|id| column_name(table, id)).collect::<Vec<_>>().join(", ")
+}
+
+/// An expression of the catalog as the session would write it.
+pub fn shown_expression(env: &Env, expression: ShownExpression<'_>) -> String {
+    expression.write(&env.facts.catalog, &env.facts.search_path, &env.types)
+}
+
+/// The default of a column, unless it goes without saying.
+pub fn shown_default(env: &Env, column: &Column) -> Option<String> {
+    let text = column.shown_default()?;
+    Some(shown_expression(env, ShownExpression { text, table: None, target: Some(&column.ty), pretty: false }))
+}
+
+/// The default of a column as `pg_attrdef.adbin` has it: what `pg_get_expr` needs to show it. Only a literal depends on the
+/// column's type.
+pub fn kept_default(env: &Env, column: &Column) -> Option<String> {
+    let text = column.shown_default()?;
+    let quoted = text.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\''));
+    if quoted.is_some_and(|inner| !inner.replace("''", "").contains('\'')) {
+        return Some(format!("{text}::{}", column.ty.without_modifiers()));
+    }
+    if text.contains('\'') && !text.ends_with("::regclass)") { shown_default(env, column) } else { Some(text.clone()) }
+}
+
+/// The condition of a check.
+pub fn shown_check(env: &Env, table: &Table, check: &Check, pretty: bool) -> String {
+    let text = &check.expression;
+    shown_expression(env, ShownExpression { text, table: Some(table), target: Some(&Type::Bool), pretty })
+}
+
+/// The columns that a check looks at, in the order in which it names them.
+pub fn check_columns(env: &Env, table: &Table, check: &Check) -> Vec<ColumnId> {
+    let text = &check.expression;
+    let expression = ShownExpression { text, table: Some(table), target: None, pretty: false };
+    expression.columns(&env.facts.catalog, &env.facts.search_path)
+}
+
+/// The sequences whose values a default takes.
+pub fn named_sequences(env: &Env, text: &str) -> Vec<u32> {
+    let expression = ShownExpression { text, table: None, target: None, pretty: false };
+    expression.relations(&env.facts.catalog, &env.facts.search_path, &env.types)
+}
+
+/// The definition of the constraint with this OID: of an index, a check or a foreign key.
+pub fn constraint_definition(env: &Env, oid: u32, pretty: bool) -> Option<String> {
+    let table = env.facts.catalog.table_of_constraint(oid)?;
+    if let Some(index) = table.all_indexes().find(|index| index.id.0 == oid && index.constraint) {
+        let kind = if index.id == table.primary.id { "PRIMARY KEY" } else { "UNIQUE" };
+        let nulls = if index.nulls_equal { " NULLS NOT DISTINCT" } else { "" };
+        return Some(format!("{kind}{nulls} ({})", column_list(table, index.columns.iter().map(|key| key.column))));
+    }
+    if let Some(check) = table.checks.iter().find(|check| check.id == oid) {
+        let valid = if check.validated { "" } else { " NOT VALID" };
+        return Some(format!("CHECK ({}){valid}", shown_check(env, table, check, pretty)));
+    }
+    let key = table.foreign_keys.iter().find(|key| key.id == oid)?;
+    Some(foreign_key_definition(env, table, key))
+}
+
+fn foreign_key_definition(env: &Env, table: &Table, key: &ForeignKey) -> String {
+    let Some(parent) = env.facts.catalog.table(key.parent) else { return String::new() };
+    let mut text = format!(
+        "FOREIGN KEY ({}) REFERENCES {}({})",
+        column_list(table, key.columns.iter().copied()),
+        relation_name(env, parent.id.0),
+        column_list(parent, key.parent_columns.iter().copied())
+    );
+    for (event, rule) in [("UPDATE", key.on_update), ("DELETE", key.on_delete)] {
+        let action = match rule {
+            ForeignKeyRule::NoAction => continue,
+            ForeignKeyRule::Restrict => "RESTRICT",
+            ForeignKeyRule::Cascade => "CASCADE",
+            ForeignKeyRule::SetNull => "SET NULL",
+            ForeignKeyRule::SetDefault => "SET DEFAULT",
+        };
+        text.push_str(&format!(" ON {event} {action}"));
+        if event == "DELETE" && !key.delete_sets.is_empty() {
+            text.push_str(&format!(" ({})", column_list(table, key.delete_sets.iter().copied())));
+        }
+    }
+    if !key.validated {
+        text.push_str(" NOT VALID");
+    }
+    text
+}
+
+/// OID of `pg_constraint`.
+const CONSTRAINT_CLASS: u32 = 2_606;
+
+/// A type by its OID, as `format_type(oid, NULL)` has it.
+pub fn type_name(env: &Env, oid: u32) -> String {
+    if let Some(ty) = Type::from_oid(oid, -1) {
+        return ty.sql_name();
+    }
+    let name = env.types.names.as_ref().and_then(|names| names.name_of(ObjectKind::Type, oid));
+    name.unwrap_or_else(|| if oid == 0 { "-".to_owned() } else { "???".to_owned() })
+}
+
+/// A built-in function, by its facts.
+struct BuiltIn<'a> {
+    env: &'a Env,
+    oid: u32,
+}
+
+impl BuiltIn<'_> {
+    fn fact(&self, name: &str) -> Option<&'static Value> {
+        system::fixed_value("pg_proc", self.oid, name)
+    }
+
+    fn text(&self, name: &str) -> &'static str {
+        self.fact(name).and_then(Value::as_str).unwrap_or_default()
+    }
+
+    fn is(&self, name: &str) -> bool {
+        self.fact(name).is_some_and(Value::is_true)
+    }
+
+    fn list(&self, name: &str) -> Option<&'static [Value]> {
+        match self.fact(name) {
+            Some(Value::Array(array)) => Some(array.values()),
+            _ => None,
+        }
+    }
+
+    /// Arguments with their modes, names and types; those of the result only if `table`.
+    fn arguments(&self, table: bool, defaults: bool) -> String {
+        let types = self.list("proallargtypes").or_else(|| self.list("proargtypes")).unwrap_or_default();
+        let (modes, names) = (self.list("proargmodes"), self.list("proargnames"));
+        let at = |list: Option<&'static [Value]>, place: usize| list?.get(place)?.as_str();
+        let inputs = (0..types.len()).filter(|place| matches!(at(modes, *place), None | Some("i" | "b" | "v"))).count();
+        // The defaults belong to the last of the inputs.
+        let given: Vec<&str> = self.text("proargdefaults").split(", ").filter(|text| !text.is_empty()).collect();
+        let mut shown = Vec::with_capacity(types.len());
+        let mut input = 0;
+        for (place, ty) in types.iter().enumerate() {
+            let mode = at(modes, place).unwrap_or("i");
+            if (mode == "t") != table {
+                continue;
+            }
+            let word = match mode {
+                "o" => "OUT ",
+                "b" => "INOUT ",
+                "v" => "VARIADIC ",
+                _ => "",
+            };
+            let name = at(names, place).filter(|name| !name.is_empty());
+            let name = name.map_or(String::new(), |name| format!("{} ", quote_ident(name)));
+            let oid = ty.as_i64().and_then(|oid| u32::try_from(oid).ok()).unwrap_or_default();
+            let mut text = format!("{word}{name}{}", type_name(self.env, oid));
+            if matches!(mode, "i" | "b" | "v") {
+                let default = (input + given.len()).checked_sub(inputs).and_then(|place| given.get(place));
+                if let Some(default) = default.filter(|_| defaults) {
+                    text.push_str(&format!(" DEFAULT {default}"));
+                }
+                input += 1;
+            }
+            shown.push(text);
+        }
+        shown.join(", ")
+    }
+
+    fn result(&self) -> String {
+        if self.list("proargmodes").is_some_and(|modes| modes.iter().any(|mode| mode.as_str() == Some("t"))) {
+            return format!("TABLE({})", self.arguments(true, false));
+        }
+        let ty = self.fact("prorettype").and_then(Value::as_i64).and_then(|oid| u32::try_from(oid).ok());
+        let set = if self.is("proretset") { "SETOF " } else { "" };
+        format!("{set}{}", type_name(self.env, ty.unwrap_or_default()))
+    }
+
+    fn definition(&self) -> String {
+        let language = self.fact("prolang").and_then(Value::as_i64).and_then(|oid| u32::try_from(oid).ok());
+        let language = language.and_then(|oid| system::fixed_value("pg_language", oid, "lanname")?.as_str());
+        let mut traits = Vec::new();
+        traits.extend(match self.text("provolatile") {
+            "i" => Some("IMMUTABLE"),
+            "s" => Some("STABLE"),
+            _ => None,
+        });
+        traits.extend(match self.text("proparallel") {
+            "s" => Some("PARALLEL SAFE"),
+            "r" => Some("PARALLEL RESTRICTED"),
+            _ => None,
+        });
+        traits.extend(self.is("proisstrict").then_some("STRICT"));
+        traits.extend(self.is("proleakproof").then_some("LEAKPROOF"));
+        let traits = if traits.is_empty() { String::new() } else { format!(" {}\n", traits.join(" ")) };
+        format!(
+            "CREATE OR REPLACE FUNCTION pg_catalog.{}({})\n RETURNS {}\n LANGUAGE {}\n{traits}AS $function${}$function$\n",
+            quote_ident(self.text("proname")),
+            self.arguments(false, true),
+            self.result(),
+            language.unwrap_or("internal"),
+            self.text("prosrc"),
+        )
+    }
+}
+
+/// What `pg_get_functiondef`, `pg_get_function_arguments` and their relatives tell of a built-in function.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FunctionPart {
+    /// CREATE FUNCTION.
+    Definition,
+    /// The arguments with their defaults.
+    Arguments,
+    /// The arguments as ALTER FUNCTION names them.
+    Identity,
+    /// The type of the result.
+    Result,
+}
+
+/// A part of the definition of a built-in function; `None` if there is none with this OID.
+pub fn function_definition(env: &Env, oid: u32, part: FunctionPart) -> Option<String> {
+    let function = BuiltIn { env, oid };
+    function.fact("oid")?;
+    Some(match part {
+        FunctionPart::Definition => function.definition(),
+        FunctionPart::Arguments => function.arguments(false, true),
+        FunctionPart::Identity => function.arguments(false, false),
+        FunctionPart::Result => function.result(),
+    })
+}
+
+/// The description of an object by its OID and, if that is known, the catalog that it is in.
+pub fn description(env: &Env, oid: u32, class: Option<u32>) -> Option<&str> {
+    // The index of a PRIMARY KEY or UNIQUE has the constraint's OID.
+    let of_constraint = class == Some(CONSTRAINT_CLASS) && env.facts.catalog.relation(oid).is_some();
+    let column = if of_constraint { OF_CONSTRAINT } else { 0 };
+    if let Some(comment) = env.facts.catalog.comment(oid, column) {
+        return Some(comment);
+    }
+    let is_public = || env.facts.catalog.schema(SchemaId(oid)).is_some_and(|schema| schema.name == "public");
+    if class.is_none_or(|class| class == system::NAMESPACE_CLASS) && is_public() {
+        return Some("standard public schema");
+    }
+    system::description(oid, class)
+}

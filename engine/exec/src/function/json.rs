@@ -1,0 +1,514 @@
+//! Functions and operators of json and jsonb.
+//!
+//! `json` is text: what is taken out of it is a part of that text, with its blanks, its order and its double keys. `jsonb` is a
+//! tree. Writing values as JSON is in `json_write`, changing jsonb in `json_edit`, paths in `json_path`.
+
+use super::json_edit::{self, Edit};
+use super::json_path::{self, Fault};
+use super::json_write;
+use super::{Call, text_value};
+use crate::eval::as_array;
+use quorate_planner::plan::{JsonBuildFn, JsonFn};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::json::write_string;
+use quorate_types::json_text::{self, Parts, parts, shown};
+use quorate_types::{Array, Json, Text, Type, TypeContext, Value, jsonpath};
+use std::sync::Arc;
+
+pub fn build(function: JsonBuildFn, call: &Call<'_>) -> Result<Value> {
+    use JsonBuildFn as F;
+    match function {
+        F::ToJson | F::RowToJson | F::ArrayToJson => {
+            let mut out = String::new();
+            let pretty = call.given(1).is_some_and(Value::is_true);
+            json_write::write(call.arg(0), ty(call, 0), &call.env.types, pretty, &mut out);
+            Ok(as_json(out))
+        }
+        F::ToJsonb => Ok(as_jsonb(json_write::tree(call.arg(0), ty(call, 0), &call.env.types))),
+        F::JsonBuildObject => build_object(call),
+        F::JsonbBuildObject => tree_pairs(call).map(|pairs| as_jsonb(Json::object(pairs))),
+        F::JsonBuildArray => Ok(build_array(call)),
+        F::JsonbBuildArray => {
+            let elements = call.args.iter().enumerate();
+            let elements = elements.map(|(at, value)| json_write::tree(value, ty(call, at), &call.env.types));
+            Ok(as_jsonb(Json::Array(elements.collect())))
+        }
+        F::JsonObject | F::JsonbObject => object_of_arrays(function, call),
+        F::JsonTypeof => Ok(text_value(match call.arg(0) {
+            Value::Jsonb(json) => json.type_name(),
+            _ => json_text::type_name(call.text(0)),
+        })),
+        F::JsonArrayLength => array_length(call.arg(0)),
+    }
+}
+
+pub fn call(function: JsonFn, call: &Call<'_>) -> Result<Value> {
+    use JsonFn as F;
+    let edited = |edit: Edit| {
+        let path = call.given(1).and_then(as_array).map(|path| path.values().to_vec()).unwrap_or_default();
+        let with = call.given(2).map_or_else(|| Ok(Arc::new(Json::Null)), tree)?;
+        json_edit::edit(tree(&call.args[0])?.as_ref(), &path, &with, edit).map(as_jsonb)
+    };
+    let last_is = |index: usize, otherwise: bool| call.given(index).map_or(otherwise, Value::is_true);
+    match function {
+        F::JsonStripNulls => strip_nulls(call.arg(0)),
+        F::JsonExtractPath => get(call.arg(0), &call.args[1..], false),
+        F::JsonExtractPathText => get(call.arg(0), &call.args[1..], true),
+        F::JsonbPretty => tree(call.arg(0)).map(|json| {
+            let mut out = String::new();
+            json_edit::write_pretty(&json, 0, &mut out);
+            text_value(out)
+        }),
+        F::JsonbSet => edited(if last_is(3, true) { Edit::Set } else { Edit::Replace }),
+        F::JsonbSetLax => set_lax(call, &edited),
+        F::JsonbInsert => edited(if last_is(3, false) { Edit::InsertAfter } else { Edit::InsertBefore }),
+        F::JsonbDelete => tree(call.arg(0))
+            .and_then(|json| json_edit::delete(&json, call.given(1).unwrap_or(&Value::Null)))
+            .map(as_jsonb),
+        F::JsonbDeletePath => edited(Edit::Delete),
+        F::JsonbAssign => assign(call),
+        F::JsonExists => exists_all(call, false),
+        F::JsonExistsAll => exists_all(call, true),
+        F::JsonPathExists | F::JsonPathMatch | F::JsonPathArray | F::JsonPathFirst => path_function(function, call),
+    }
+}
+
+fn as_json(text: impl Into<Text>) -> Value {
+    Value::Json(text.into())
+}
+
+fn as_jsonb(json: Json) -> Value {
+    Value::Jsonb(Arc::new(json))
+}
+
+/// The type of argument `index`, which names the fields of rows.
+fn ty<'a>(call: &Call<'a>, index: usize) -> &'a Type {
+    call.exprs.get(index).map_or(&Type::Unknown, |expr| expr.ty())
+}
+
+/// The tree of a json or jsonb value.
+pub fn tree(value: &Value) -> Result<Arc<Json>> {
+    match value {
+        Value::Jsonb(json) => Ok(json.clone()),
+        Value::Json(text) => Json::parse(text).map(Arc::new),
+        Value::Null => Ok(Arc::new(Json::Null)),
+        _ => Err(Error::internal("a value is no JSON")),
+    }
+}
+
+fn invalid(message: impl Into<std::borrow::Cow<'static, str>>) -> Error {
+    Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
+}
+
+/// Keys and the places of their values. `name` is the result type, for the hint.
+fn keys(call: &Call<'_>, name: &str) -> Result<Vec<(String, usize)>> {
+    if !call.args.len().is_multiple_of(2) {
+        let hint = format!("The arguments of {name}_build_object() must consist of alternating keys and values.");
+        return Err(invalid("argument list must have even number of elements").with_hint(hint));
+    }
+    let mut keys = Vec::with_capacity(call.args.len() / 2);
+    for place in (0..call.args.len()).step_by(2) {
+        if call.args[place].is_null() {
+            let message = format!("argument {} cannot be null", place + 1);
+            return Err(invalid(message));
+        }
+        keys.push((call.shown(place), place + 1));
+    }
+    Ok(keys)
+}
+
+fn build_object(call: &Call<'_>) -> Result<Value> {
+    let mut out = String::from("{");
+    for (at, (key, place)) in keys(call, "json")?.into_iter().enumerate() {
+        out.push_str(if at > 0 { ", " } else { "" });
+        write_string(&key, &mut out);
+        out.push_str(" : ");
+        json_write::write(&call.args[place], ty(call, place), &call.env.types, false, &mut out);
+    }
+    out.push('}');
+    Ok(as_json(out))
+}
+
+fn tree_pairs(call: &Call<'_>) -> Result<Vec<(Text, Json)>> {
+    let value = |place: usize| json_write::tree(&call.args[place], ty(call, place), &call.env.types);
+    Ok(keys(call, "jsonb")?.into_iter().map(|(key, place)| (Text::from(key), value(place))).collect())
+}
+
+fn build_array(call: &Call<'_>) -> Value {
+    let mut out = String::from("[");
+    for (at, value) in call.args.iter().enumerate() {
+        out.push_str(if at > 0 { ", " } else { "" });
+        json_write::write(value, ty(call, at), &call.env.types, false, &mut out);
+    }
+    out.push(']');
+    as_json(out)
+}
+
+/// `json_object('{a,1,b,2}')`, `json_object('{a,b}', '{1,2}')`: all values are strings.
+fn object_of_arrays(function: JsonBuildFn, call: &Call<'_>) -> Result<Value> {
+    let array = |index: usize| call.given(index).and_then(as_array);
+    let text = |value: &Value| value.as_str().map(str::to_owned);
+    let wrong = |message: &'static str| Err(Error::new(SqlState::ARRAY_SUBSCRIPT_ERROR, message));
+    let Some(first) = array(0) else { return Ok(Value::Null) };
+    let pairs: Vec<(&Value, &Value)> = match array(1) {
+        Some(second) if first.dimensions().len() > 1 || second.dimensions().len() > 1 => {
+            return wrong("wrong number of array subscripts");
+        }
+        Some(second) if first.values().len() != second.values().len() => return wrong("mismatched array dimensions"),
+        Some(second) => first.values().iter().zip(second.values()).collect(),
+        None => match first.dimensions() {
+            [] => Vec::new(),
+            [one] if one.length % 2 == 1 => return wrong("array must have even number of elements"),
+            [_, two] if two.length != 2 => return wrong("array must have two columns"),
+            [_] | [_, _] => first.values().chunks_exact(2).map(|pair| (&pair[0], &pair[1])).collect(),
+            _ => return wrong("wrong number of array subscripts"),
+        },
+    };
+    let mut out = String::from("{");
+    let mut tree = Vec::with_capacity(pairs.len());
+    for (at, (key, value)) in pairs.into_iter().enumerate() {
+        let Some(key) = text(key) else {
+            return Err(Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, "null value not allowed for object key"));
+        };
+        out.push_str(if at > 0 { ", " } else { "" });
+        write_string(&key, &mut out);
+        out.push_str(" : ");
+        match text(value) {
+            Some(text) => write_string(&text, &mut out),
+            None => out.push_str("null"),
+        }
+        tree.push((Text::from(key), text(value).map_or(Json::Null, |text| Json::String(text.into()))));
+    }
+    out.push('}');
+    Ok(if function == JsonBuildFn::JsonObject { as_json(out) } else { as_jsonb(Json::object(tree)) })
+}
+
+fn array_length(value: &Value) -> Result<Value> {
+    let length = match value {
+        Value::Jsonb(json) => match json.as_ref() {
+            Json::Array(elements) => Some(elements.len()),
+            Json::Object(_) => None,
+            _ => return Err(invalid("cannot get array length of a scalar")),
+        },
+        value => match parts(value.as_str().unwrap_or_default())? {
+            Parts::Array(elements) => Some(elements.len()),
+            Parts::Object(_) => None,
+            Parts::Scalar(_) => return Err(invalid("cannot get array length of a scalar")),
+        },
+    };
+    length.map(|length| Value::Int4(length as i32)).ok_or_else(|| invalid("cannot get array length of a non-array"))
+}
+
+fn strip_nulls(value: &Value) -> Result<Value> {
+    match value {
+        Value::Jsonb(json) => Ok(as_jsonb(json_edit::without_nulls(json))),
+        value => {
+            let mut out = String::new();
+            strip_text(value.as_str().unwrap_or_default(), &mut out)?;
+            Ok(as_json(out))
+        }
+    }
+}
+
+/// Keeps the order and the double keys, but no blanks.
+fn strip_text(text: &str, out: &mut String) -> Result<()> {
+    match parts(text)? {
+        Parts::Scalar(text) => out.push_str(text),
+        Parts::Array(elements) => {
+            out.push('[');
+            for (at, element) in elements.into_iter().enumerate() {
+                out.push_str(if at > 0 { "," } else { "" });
+                strip_text(element, out)?;
+            }
+            out.push(']');
+        }
+        Parts::Object(members) => {
+            out.push('{');
+            let kept = members.into_iter().filter(|(_, value)| json_text::type_name(value) != "null");
+            for (at, (key, value)) in kept.enumerate() {
+                out.push_str(if at > 0 { "," } else { "" });
+                write_string(&key, out);
+                out.push(':');
+                strip_text(value, out)?;
+            }
+            out.push('}');
+        }
+    }
+    Ok(())
+}
+
+/// `jsonb_set_lax(target, path, value, create, treatment of NULL)`
+fn set_lax(call: &Call<'_>, edited: &dyn Fn(Edit) -> Result<Value>) -> Result<Value> {
+    if [0, 1, 3].iter().any(|index| call.given(*index).is_some_and(Value::is_null)) {
+        return Ok(Value::Null);
+    }
+    let set = if call.given(3).is_none_or(Value::is_true) { Edit::Set } else { Edit::Replace };
+    if call.given(2).is_some_and(|value| !value.is_null()) {
+        return edited(set);
+    }
+    match call.given(4).map_or(Some("use_json_null"), Value::as_str) {
+        Some("use_json_null") => edited(set),
+        Some("delete_key") => edited(Edit::Delete),
+        Some("return_target") => Ok(call.args[0].clone()),
+        Some("raise_exception") => Err(Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, "JSON value must not be null")
+            .with_detail("Exception was raised because null_value_treatment is \"raise_exception\".")
+            .with_hint(
+                "To avoid, either change the null_value_treatment argument or ensure that an SQL NULL is not passed.",
+            )),
+        _ => {
+            let message = "null_value_treatment must be \"delete_key\", \"return_target\", \"use_json_null\", or \"raise_exception\"";
+            Err(invalid(message))
+        }
+    }
+}
+
+/// The new value of a column of which one subscript is set: (old value, path, new part).
+fn assign(call: &Call<'_>) -> Result<Value> {
+    let path = call.given(1).and_then(as_array).map(|path| path.values().to_vec()).unwrap_or_default();
+    let old = if call.args[0].is_null() { None } else { Some(tree(&call.args[0])?) };
+    let with = call.given(2).map_or_else(|| Ok(Arc::new(Json::Null)), tree)?;
+    json_edit::assign(old.as_deref(), &path, &with).map(as_jsonb)
+}
+
+/// `->`, `->>` (one step), `#>`, `#>>` (a path).
+pub fn get(value: &Value, path: &[Value], as_text: bool) -> Result<Value> {
+    match value {
+        Value::Json(text) => get_text(text, path, as_text),
+        value => get_tree(tree(value)?.as_ref(), path, as_text),
+    }
+}
+
+/// `->` and `->>`: text is a key, a number a place, and neither is taken for the other.
+pub fn get_one(value: &Value, step: &Value, as_text: bool) -> Result<Value> {
+    let ty = match value {
+        Value::Jsonb(json) => json.type_name(),
+        value => json_text::type_name(value.as_str().unwrap_or_default()),
+    };
+    if let (Value::Jsonb(_), Some(0 | -1), false) = (value, step.as_i64(), matches!(ty, "object" | "array")) {
+        // A scalar of jsonb is stored as an array of one.
+        return get(value, &[], as_text);
+    }
+    let fits = if matches!(step, Value::Text(_)) { ty == "object" } else { ty == "array" };
+    if fits { get(value, std::slice::from_ref(step), as_text) } else { Ok(Value::Null) }
+}
+
+/// A step into an object takes text, one into an array a number; each may be written as the other only in a path.
+fn place_in(step: &Value, length: usize) -> Option<usize> {
+    let place = match step {
+        Value::Text(text) => text.trim().parse().ok()?,
+        step => step.as_i64()?,
+    };
+    usize::try_from(if place < 0 { place + length as i64 } else { place }).ok()
+}
+
+fn get_text(text: &str, path: &[Value], as_text: bool) -> Result<Value> {
+    let mut part = text;
+    for step in path {
+        let below = match (parts(part)?, step) {
+            // Of double keys, the last counts.
+            (Parts::Object(members), Value::Text(key)) => {
+                members.into_iter().rev().find(|(name, _)| name == key.as_str()).map(|(_, value)| value)
+            }
+            (Parts::Array(elements), step) => place_in(step, elements.len()).and_then(|at| elements.get(at).copied()),
+            _ => None,
+        };
+        match below {
+            Some(below) => part = below,
+            None => return Ok(Value::Null),
+        }
+    }
+    if !as_text {
+        return Ok(as_json(part));
+    }
+    Ok(shown(part.trim())?.map_or(Value::Null, text_value))
+}
+
+fn get_tree(root: &Json, path: &[Value], as_text: bool) -> Result<Value> {
+    let mut json = root;
+    for step in path {
+        let below = match (json, step) {
+            (Json::Object(_), Value::Text(key)) => json.get(key),
+            (Json::Array(elements), step) => place_in(step, elements.len()).and_then(|at| elements.get(at)),
+            _ => None,
+        };
+        match below {
+            Some(below) => json = below,
+            None => return Ok(Value::Null),
+        }
+    }
+    Ok(if as_text { text_of(json) } else { as_jsonb(json.clone()) })
+}
+
+fn text_of(json: &Json) -> Value {
+    match json {
+        Json::Null => Value::Null,
+        Json::String(text) => Value::Text(text.clone()),
+        json => text_value(json.to_text()),
+    }
+}
+
+/// `?`
+pub fn exists(value: &Value, key: &Value) -> Result<Value> {
+    Ok(Value::Bool(has_key(tree(value)?.as_ref(), key.as_str().unwrap_or_default())))
+}
+
+fn has_key(json: &Json, key: &str) -> bool {
+    match json {
+        Json::Array(elements) => {
+            elements.iter().any(|element| matches!(element, Json::String(text) if text.as_str() == key))
+        }
+        Json::String(text) => text.as_str() == key,
+        json => json.get(key).is_some(),
+    }
+}
+
+/// `?|` and `?&`
+fn exists_all(call: &Call<'_>, all: bool) -> Result<Value> {
+    let json = tree(&call.args[0])?;
+    let keys = call.given(1).and_then(as_array).map_or(&[][..], |keys| keys.values());
+    let mut found = keys.iter().filter_map(Value::as_str).map(|key| has_key(&json, key));
+    Ok(Value::Bool(if all { found.all(|found| found) } else { found.any(|found| found) }))
+}
+
+/// `@>`. An array contains a scalar of its own only at the top.
+pub fn contains(whole: &Json, part: &Json) -> bool {
+    match (whole, part) {
+        (Json::Array(whole), part) if !matches!(part, Json::Array(_) | Json::Object(_)) => whole.contains(part),
+        _ => contains_below(whole, part),
+    }
+}
+
+fn contains_below(whole: &Json, part: &Json) -> bool {
+    match (whole, part) {
+        (Json::Object(_), Json::Object(pairs)) => {
+            pairs.iter().all(|(key, part)| whole.get(key).is_some_and(|whole| contains_below(whole, part)))
+        }
+        (Json::Array(whole), Json::Array(parts)) => {
+            parts.iter().all(|part| whole.iter().any(|whole| contains_below(whole, part)))
+        }
+        (whole, part) => whole == part,
+    }
+}
+
+/// `jsonb || jsonb`
+pub fn concat(left: &Json, right: &Json) -> Value {
+    let joined = match (left, right) {
+        (Json::Object(left), Json::Object(right)) => Json::object(left.iter().chain(right).cloned().collect()),
+        (left, right) => {
+            let elements = |json: &Json| match json {
+                Json::Array(elements) => elements.clone(),
+                other => vec![other.clone()],
+            };
+            let mut all = elements(left);
+            all.extend(elements(right));
+            Json::Array(all)
+        }
+    };
+    as_jsonb(joined)
+}
+
+/// Rows of `json_array_elements` and `json_array_elements_text`.
+pub fn elements(value: &Value, as_text: bool) -> Result<Vec<Value>> {
+    if let Value::Jsonb(json) = value {
+        return match json.as_ref() {
+            Json::Array(elements) if as_text => Ok(elements.iter().map(text_of).collect()),
+            Json::Array(elements) => Ok(elements.iter().map(|json| as_jsonb(json.clone())).collect()),
+            Json::Object(_) => Err(invalid("cannot extract elements from an object")),
+            _ => Err(invalid("cannot extract elements from a scalar")),
+        };
+    }
+    let name = if as_text { "json_array_elements_text" } else { "json_array_elements" };
+    match parts(value.as_str().unwrap_or_default())? {
+        Parts::Array(elements) => elements.into_iter().map(|element| part_value(element, as_text)).collect(),
+        Parts::Object(_) => Err(invalid(format!("cannot call {name} on a non-array"))),
+        Parts::Scalar(_) => Err(invalid(format!("cannot call {name} on a scalar"))),
+    }
+}
+
+fn part_value(part: &str, as_text: bool) -> Result<Value> {
+    if as_text { Ok(shown(part)?.map_or(Value::Null, text_value)) } else { Ok(as_json(part)) }
+}
+
+/// Members of an object in their order, for `json_each` and `json_object_keys`; `function` is named in errors.
+pub fn members(value: &Value, as_text: bool, function: &str) -> Result<Vec<(String, Value)>> {
+    if let Value::Jsonb(json) = value {
+        return match json.as_ref() {
+            Json::Object(pairs) => {
+                let member = |json: &Json| if as_text { text_of(json) } else { as_jsonb(json.clone()) };
+                Ok(pairs.iter().map(|(key, json)| (key.as_str().to_owned(), member(json))).collect())
+            }
+            Json::Array(_) if function.ends_with("keys") => Err(invalid(format!("cannot call {function} on an array"))),
+            _ if function.ends_with("keys") => Err(invalid(format!("cannot call {function} on a scalar"))),
+            _ => Err(invalid(format!("cannot call {function} on a non-object"))),
+        };
+    }
+    match parts(value.as_str().unwrap_or_default())? {
+        Parts::Object(members) => {
+            members.into_iter().map(|(key, part)| Ok((key, part_value(part, as_text)?))).collect()
+        }
+        Parts::Array(_) if function.ends_with("keys") => Err(invalid(format!("cannot call {function} on an array"))),
+        Parts::Scalar(_) if function.ends_with("keys") => Err(invalid(format!("cannot call {function} on a scalar"))),
+        Parts::Array(_) => Err(invalid("cannot deconstruct an array as an object")),
+        Parts::Scalar(_) => Err(invalid("cannot deconstruct a scalar")),
+    }
+}
+
+/// A part of a JSON document as a value of a column, for `json_to_record`.
+pub fn to_column(part: &Value, ty: &Type, types: &TypeContext) -> Result<Value> {
+    match (ty, part) {
+        (_, Value::Null) => Ok(Value::Null),
+        (Type::Json, Value::Jsonb(json)) => Ok(as_json(json.to_text())),
+        (Type::Json, part) => Ok(part.clone()),
+        (Type::Jsonb, part) => tree(part).map(Value::Jsonb),
+        (Type::Array(element), part) if tree(part)?.type_name() == "array" => {
+            let values: Vec<Value> =
+                elements(part, false)?.iter().map(|part| to_column(part, ty, types)).collect::<Result<_>>()?;
+            // Arrays within are further dimensions.
+            let nested = values.iter().any(|value| matches!(value, Value::Array(_)));
+            let array = if nested {
+                Array::from_rows(element.as_ref().clone(), &values)?
+            } else {
+                Array::new(element.as_ref().clone(), values)
+            };
+            Ok(Value::Array(Arc::new(array)))
+        }
+        (Type::Array(element), part) => to_column(part, element, types),
+        (ty, part) => match get(part, &[], true)? {
+            Value::Null => Ok(Value::Null),
+            text => Value::parse(text.as_str().unwrap_or_default(), ty, types),
+        },
+    }
+}
+
+/// The items of a path: arguments are the document, the path, its variables, and whether errors of the data are NULL.
+pub fn path_items(call: &Call<'_>, only_first: bool) -> Result<Option<Vec<Json>>> {
+    let path = jsonpath::parse(call.text(1))?;
+    let variables = call.given(2).map_or_else(|| Ok(Arc::new(Json::Object(Vec::new()))), tree)?;
+    let silent = call.given(3).is_some_and(Value::is_true);
+    match json_path::query(&path, tree(&call.args[0])?.as_ref(), &variables, &call.env.regexes, only_first) {
+        Ok(items) => Ok(Some(items)),
+        Err(Fault::Data(_)) if silent => Ok(None),
+        Err(Fault::Data(error) | Fault::Hard(error)) => Err(error),
+    }
+}
+
+fn path_function(function: JsonFn, call: &Call<'_>) -> Result<Value> {
+    let is_exists = function == JsonFn::JsonPathExists;
+    let Some(items) = path_items(call, is_exists || function == JsonFn::JsonPathFirst)? else {
+        return Ok(if function == JsonFn::JsonPathArray { as_jsonb(Json::Array(Vec::new())) } else { Value::Null });
+    };
+    match function {
+        JsonFn::JsonPathExists => Ok(Value::Bool(!items.is_empty())),
+        JsonFn::JsonPathArray => Ok(as_jsonb(Json::Array(items))),
+        JsonFn::JsonPathFirst => Ok(items.into_iter().next().map_or(Value::Null, as_jsonb)),
+        _ => match items.as_slice() {
+            [Json::Bool(value)] => Ok(Value::Bool(*value)),
+            [Json::Null] => Ok(Value::Null),
+            _ if call.given(3).is_some_and(Value::is_true) => Ok(Value::Null),
+            _ => {
+                let message = "single boolean result is expected";
+                Err(Error::new(SqlState::SINGLETON_SQL_JSON_ITEM_REQUIRED, message))
+            }
+        },
+    }
+}

@@ -1,0 +1,295 @@
+//! Functions that ask for rights: `has_table_privilege` and its relatives, `pg_has_role`, `aclexplode`, `acldefault`.
+//!
+//! Roles and objects are given by name or by OID; an OID that is nothing gives NULL.
+
+use super::{Call, text_value};
+use crate::{Env, Row};
+use quorate_planner::catalog::acl::{Acl, AclItem, ObjectClass, Rights};
+use quorate_planner::catalog::names::parse_qualified;
+use quorate_planner::catalog::{Actor, CatalogView, ColumnId, Relation, RoleId, SequenceId, system};
+use quorate_planner::plan::PrivilegeFn;
+use quorate_planner::plan::needs::class_of;
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Array, Type, Value};
+use std::borrow::Cow;
+use std::sync::Arc;
+
+pub fn call(function: PrivilegeFn, call: &Call<'_>) -> Result<Value> {
+    use PrivilegeFn as F;
+    match function {
+        F::HasPrivilege(class) => has_privilege(call, class),
+        F::HasAnyColumnPrivilege => has_any_column_privilege(call),
+        F::HasRole => has_role(call),
+        F::AclDefault => Ok(default_access(call)),
+        F::MakeAclItem => make_item(call),
+    }
+}
+
+fn view<'a>(call: &'a Call<'_>) -> &'a Arc<CatalogView> {
+    &call.env.facts.catalog
+}
+
+/// Whose rights are meant: those of the first argument, or of the current role. `None`: an OID that is no role's.
+fn asked<'a>(call: &'a Call<'_>, given: bool) -> Result<Option<Cow<'a, Actor>>> {
+    let facts = &call.env.facts;
+    if !given {
+        return Ok(Some(Cow::Borrowed(&facts.actor)));
+    }
+    let role = match call.args.first() {
+        Some(Value::Text(name)) if name.as_str() == "public" => return Ok(Some(Cow::Owned(Actor::public()))),
+        Some(Value::Text(name)) => role_named(call, name.as_str())?,
+        other => RoleId(other.and_then(Value::as_i64).and_then(|oid| u32::try_from(oid).ok()).unwrap_or_default()),
+    };
+    let known = view(call).role(role).is_some();
+    Ok(known.then(|| Cow::Owned(Actor::new(view(call), facts.database_id, role))))
+}
+
+fn role_named(call: &Call<'_>, name: &str) -> Result<RoleId> {
+    let found = view(call).role_named(name).map(|role| role.id);
+    found.ok_or_else(|| Error::new(SqlState::UNDEFINED_OBJECT, format!("role \"{name}\" does not exist")))
+}
+
+/// Rights as `SELECT, UPDATE WITH GRANT OPTION`: any of them is enough.
+fn wanted(text: &str, allowed: Rights) -> Result<Vec<(Rights, bool)>> {
+    let one = |word: &str| {
+        let word = word.trim();
+        let upper = word.to_uppercase();
+        let (name, option) = match upper.strip_suffix(" WITH GRANT OPTION") {
+            Some(name) => (name, true),
+            None => (upper.as_str(), false),
+        };
+        let right = Rights::named(name).filter(|right| allowed.has(*right));
+        right.map(|right| (right, option)).ok_or_else(|| {
+            Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("unrecognized privilege type: \"{word}\""))
+        })
+    };
+    text.split(',').map(one).collect()
+}
+
+fn is_any(wanted: &[(Rights, bool)], has: Rights, grantable: Rights) -> Value {
+    Value::Bool(wanted.iter().any(|(right, option)| if *option { grantable.has(*right) } else { has.has(*right) }))
+}
+
+fn has_privilege(call: &Call<'_>, class: ObjectClass) -> Result<Value> {
+    let usual = if class == ObjectClass::Column { 3 } else { 2 };
+    let first = usize::from(call.args.len() > usual);
+    let wanted = wanted(call.text(call.args.len() - 1), class.all())?;
+    let Some(actor) = asked(call, first == 1)? else { return Ok(Value::Null) };
+    let Some(id) = object(call, class, first)? else { return Ok(Value::Null) };
+    let view = view(call);
+    let class = if class == ObjectClass::Column { ObjectClass::Table } else { class };
+    let class = if class == ObjectClass::Table { class_of(view, id) } else { class };
+    let (mut has, mut grantable) = (actor.rights_on(view, class, id), actor.grantable_on(view, class, id));
+    if usual == 3 {
+        let Some(column) = column(call, id, first + 1)? else { return Ok(Value::Null) };
+        has = has.and(actor.rights_on_column(view, id, column));
+        let acl = view.ownership(ObjectClass::Table, id).and_then(|known| known.column_acl(column).cloned());
+        let own = acl.unwrap_or_default().grantable_by(view.owner(class, id), |role| actor.holds(role));
+        grantable = grantable.and(own);
+    }
+    Ok(is_any(&wanted, has, grantable))
+}
+
+fn has_any_column_privilege(call: &Call<'_>) -> Result<Value> {
+    let first = usize::from(call.args.len() > 2);
+    let wanted = wanted(call.text(call.args.len() - 1), ObjectClass::Column.all())?;
+    let Some(actor) = asked(call, first == 1)? else { return Ok(Value::Null) };
+    let Some(id) = object(call, ObjectClass::Table, first)? else { return Ok(Value::Null) };
+    let view = view(call);
+    let has = actor.rights_on(view, class_of(view, id), id).and(actor.rights_on_any_column(view, id));
+    Ok(is_any(&wanted, has, actor.grantable_on(view, class_of(view, id), id)))
+}
+
+/// The object of the argument in this place; `None` for an OID that is nothing.
+fn object(call: &Call<'_>, class: ObjectClass, place: usize) -> Result<Option<u32>> {
+    let (view, facts) = (view(call), &call.env.facts);
+    let Some(Value::Text(name)) = call.args.get(place) else {
+        let id = u32::try_from(call.int(place)).unwrap_or_default();
+        let exists = match class {
+            ObjectClass::Database => view.databases().any(|database| database.id.0 == id),
+            ObjectClass::Schema => view.schema_name(quorate_planner::catalog::SchemaId(id)).is_some(),
+            ObjectClass::Function => system::function_name(id).is_some(),
+            ObjectClass::Table | ObjectClass::Column | ObjectClass::Sequence => view.relation(id).is_some(),
+            _ => true,
+        };
+        return Ok(exists.then_some(id));
+    };
+    let name = name.as_str();
+    let of_relation = matches!(class, ObjectClass::Table | ObjectClass::Column | ObjectClass::Sequence);
+    let kind = if of_relation { "relation" } else { class.name() };
+    let missing = |state: SqlState| Error::new(state, format!("{kind} \"{name}\" does not exist"));
+    let found = match class {
+        ObjectClass::Database => view
+            .database_named(name)
+            .map(|database| database.id.0)
+            .ok_or_else(|| missing(SqlState::INVALID_CATALOG_NAME))?,
+        ObjectClass::Schema => {
+            let found = view.schema_named(facts.database_id, name);
+            found.ok_or_else(|| missing(SqlState::INVALID_SCHEMA_NAME))?.0
+        }
+        ObjectClass::Function => {
+            let bare = name.split('(').next().unwrap_or_default().trim();
+            let found = system::functions_named(bare.strip_prefix("pg_catalog.").unwrap_or(bare)).first();
+            *found.ok_or_else(|| missing(SqlState::UNDEFINED_FUNCTION))?
+        }
+        ObjectClass::Type => Type::by_name(name).ok_or_else(|| missing(SqlState::UNDEFINED_OBJECT))?.oid(),
+        ObjectClass::Language if name == "internal" || name == "sql" || name == "c" => 0,
+        ObjectClass::Tablespace if name.starts_with("pg_") => 0,
+        ObjectClass::Language | ObjectClass::Tablespace | ObjectClass::Parameter => {
+            return Err(missing(SqlState::UNDEFINED_OBJECT));
+        }
+        _ => {
+            let parts = parse_qualified(name).unwrap_or_default();
+            let relation = match parts.as_slice() {
+                [name] => view.resolve(&facts.search_path, None, name),
+                [schema, name] => view.resolve(&facts.search_path, Some(schema), name),
+                _ => None,
+            };
+            let relation = relation.ok_or_else(|| missing(SqlState::UNDEFINED_TABLE))?;
+            if class == ObjectClass::Sequence && !matches!(relation, Relation::Sequence(_)) {
+                let message = format!("\"{name}\" is not a sequence");
+                return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, message));
+            }
+            relation.oid()
+        }
+    };
+    Ok(Some(found))
+}
+
+/// The column that the argument names, or numbers.
+fn column(call: &Call<'_>, relation: u32, place: usize) -> Result<Option<ColumnId>> {
+    let found = view(call).relation(relation);
+    let Some(Value::Text(name)) = call.args.get(place) else {
+        let number = ColumnId(u32::try_from(call.int(place)).unwrap_or_default());
+        let exists = match &found {
+            Some(Relation::Table(table)) => table.column(number).is_some(),
+            Some(Relation::Virtual(table)) => (1..=table.columns.len()).contains(&(number.0 as usize)),
+            _ => false,
+        };
+        return Ok(exists.then_some(number));
+    };
+    let name = name.as_str();
+    let place = match &found {
+        Some(Relation::Table(table)) => table.place_of_name(name).map(|place| table.columns[place].id),
+        Some(Relation::Virtual(table)) => {
+            let place = table.columns.iter().position(|(column, _)| *column == name);
+            place.and_then(|place| u32::try_from(place + 1).ok()).map(ColumnId)
+        }
+        _ => None,
+    };
+    let relation = found.as_ref().map_or("", |relation| relation.name());
+    place.map(Some).ok_or_else(|| {
+        let message = format!("column \"{name}\" of relation \"{relation}\" does not exist");
+        Error::new(SqlState::UNDEFINED_COLUMN, message)
+    })
+}
+
+/// `pg_has_role([user,] role, privilege)`
+fn has_role(call: &Call<'_>) -> Result<Value> {
+    let first = usize::from(call.args.len() > 2);
+    let database = call.env.facts.database_id;
+    let Some(actor) = asked(call, first == 1)? else { return Ok(Value::Null) };
+    let role = match call.args.get(first) {
+        Some(Value::Text(name)) => role_named(call, name.as_str())?,
+        _ => RoleId(u32::try_from(call.int(first)).unwrap_or_default()),
+    };
+    let word = call.text(call.args.len() - 1).trim();
+    let upper = word.to_uppercase();
+    let asks_admin = ["ADMIN", "GRANT"].iter().any(|option| upper.ends_with(&format!(" WITH {option} OPTION")));
+    let kind = upper.split_whitespace().next().unwrap_or_default();
+    match kind {
+        "MEMBER" | "USAGE" if asks_admin => Ok(Value::Bool(view(call).is_admin(actor.role, role, database))),
+        "MEMBER" if upper == kind => Ok(Value::Bool(view(call).is_member(actor.role, role, database))),
+        "USAGE" if upper == kind => Ok(Value::Bool(actor.holds(role))),
+        _ => {
+            let message = format!("unrecognized privilege type: \"{word}\"");
+            Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message))
+        }
+    }
+}
+
+/// An access list as the catalogs show it.
+pub fn acl_value(view: &CatalogView, acl: &Acl) -> Value {
+    let items = acl.0.iter().map(|item| text_value(item.to_text(|role| role_text(view, role)))).collect();
+    Value::Array(Arc::new(Array::new(Type::Text, items)))
+}
+
+/// A role's name in an access list: quoted unless it is made of letters, digits and `_`.
+fn role_text(view: &CatalogView, role: RoleId) -> String {
+    match view.role(role) {
+        None => role.to_string(),
+        Some(role) if role.name.chars().all(|c| c.is_alphanumeric() || c == '_') => role.name.clone(),
+        Some(role) => format!("\"{}\"", role.name.replace('"', "\"\"")),
+    }
+}
+
+/// `acldefault(kind, owner)`: the default privileges of an object's owner and of PUBLIC.
+fn default_access(call: &Call<'_>) -> Value {
+    let owner = RoleId(u32::try_from(call.int(1)).unwrap_or_default());
+    let class = match call.text(0) {
+        "c" => ObjectClass::Column,
+        "r" => ObjectClass::Table,
+        "s" => ObjectClass::Sequence,
+        "d" => ObjectClass::Database,
+        "f" => ObjectClass::Function,
+        "l" => ObjectClass::Language,
+        "T" => ObjectClass::Type,
+        "n" => ObjectClass::Schema,
+        "t" => ObjectClass::Tablespace,
+        "p" => ObjectClass::Parameter,
+        // Foreign servers and their wrappers, of which there are none.
+        _ => return acl_value(view(call), &Acl::default()),
+    };
+    acl_value(view(call), &Acl::default_of(class, owner))
+}
+
+/// `makeaclitem(grantee, grantor, privilege, is_grantable)`
+fn make_item(call: &Call<'_>) -> Result<Value> {
+    let role = |place| RoleId(u32::try_from(call.int(place)).unwrap_or_default());
+    let name = call.text(2);
+    let rights = Rights::named(name).ok_or_else(|| {
+        Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("unrecognized privilege type: \"{name}\""))
+    })?;
+    let grantable = if call.given(3).is_some_and(Value::is_true) { rights } else { Rights::NONE };
+    let item = AclItem { grantee: role(0), grantor: role(1), rights, grantable };
+    Ok(text_value(item.to_text(|role| role_text(view(call), role))))
+}
+
+/// `aclexplode(acl)`: grantor, grantee, privilege, grantable, of each right in the list.
+pub fn explode(env: &Env, acl: &Array) -> Result<Vec<Row>> {
+    let view = &env.facts.catalog;
+    let role = |name: &str| {
+        let by_number = || name.parse().ok().map(RoleId);
+        view.role_named(name).map(|role| role.id).or_else(by_number)
+    };
+    let mut rows = Vec::new();
+    for text in acl.values().iter().filter_map(Value::as_str) {
+        let item = AclItem::parse(text, role).ok_or_else(|| {
+            Error::new(SqlState::INVALID_TEXT_REPRESENTATION, format!("invalid access list item: \"{text}\""))
+        })?;
+        for (right, name) in item.rights.each() {
+            let grantable = Value::Bool(item.grantable.has(right));
+            rows.push(vec![Value::Oid(item.grantor.0), Value::Oid(item.grantee.0), text_value(name), grantable]);
+        }
+    }
+    Ok(rows)
+}
+
+/// Fails unless the current role may use a sequence in one of these ways. The sequence of an identity column is covered by
+/// the right to write to its table.
+pub fn check_sequence(env: &Env, id: SequenceId, rights: Rights) -> Result<()> {
+    let (actor, view) = (&env.facts.actor, &env.facts.catalog);
+    if actor.superuser || !actor.rights_on(view, ObjectClass::Sequence, id.0).common(rights).is_none() {
+        return Ok(());
+    }
+    let table = view.sequence(id).and_then(|sequence| sequence.owned_by).and_then(|(table, column)| {
+        let table = view.table(table)?;
+        table.column(column)?.identity.map(|_| table.id.0)
+    });
+    let writes = |table| actor.rights_on(view, ObjectClass::Table, table).and(actor.rights_on_any_column(view, table));
+    let changes = Rights::INSERT.and(Rights::UPDATE);
+    if rights.has(Rights::USAGE) && table.is_some_and(|table| !writes(table).common(changes).is_none()) {
+        return Ok(());
+    }
+    quorate_planner::plan::needs::denied_object(view, ObjectClass::Sequence, id.0)
+}

@@ -1,0 +1,246 @@
+//! Functions of regular expressions.
+
+use super::string::{self, check_size};
+use super::{Call, text_value};
+use crate::eval::as_array;
+use quorate_function::regexes::{Flags, Found, Pattern, similar_to};
+use quorate_planner::plan::{ArrayMatch, RegexpFn};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Value, like};
+use std::sync::Arc;
+
+pub fn call(function: RegexpFn, call: &Call<'_>) -> Result<Value> {
+    use RegexpFn as F;
+    match function {
+        F::SubstringRegex => substring(call, call.text(1)),
+        F::SubstringSimilar => escape(call, 2).and_then(|escape| substring(call, &similar_to(call.text(1), escape)?)),
+        F::SimilarEscape => escape(call, 1).and_then(|escape| similar_to(call.text(0), escape)).map(text_value),
+        F::RegexpReplace => replace(call),
+        F::RegexpMatch => first_match(call),
+        F::RegexpSplitToArray => {
+            split(call, "regexp_split_to_array").map(|parts| super::text::texts(parts.into_iter().map(Some)))
+        }
+        F::RegexpLike => flags(call, 2, "regexp_like", true)
+            .and_then(|flags| call.env.regexes.is_match(call.text(1), flags, call.text(0)))
+            .map(Value::Bool),
+        F::RegexpCount => count(call),
+        F::RegexpInstr => position(call),
+        F::RegexpSubstr => substr(call),
+        F::MatchArray(matching) => match_array(call, matching),
+    }
+}
+
+/// The options in argument `index`; `g` is refused by functions that return one thing.
+fn flags(call: &Call<'_>, index: usize, function: &str, refuse_global: bool) -> Result<Flags> {
+    let flags = Flags::parse(call.text(index))?;
+    if flags.global && refuse_global {
+        let message = format!("{function}() does not support the \"global\" option");
+        let error = Error::new(SqlState::INVALID_PARAMETER_VALUE, message);
+        let is_match = function == "regexp_match";
+        return Err(if is_match { error.with_hint("Use the regexp_matches function instead.") } else { error });
+    }
+    Ok(Flags { global: false, ..flags })
+}
+
+/// The pattern in argument 1, with the options in argument `index`.
+fn pattern(call: &Call<'_>, index: usize, function: &str) -> Result<Arc<Pattern>> {
+    let flags = flags(call, index, function, true)?;
+    call.env.regexes.get(call.text(1), flags)
+}
+
+/// The escape character in argument `index`, a backslash if it is absent.
+fn escape(call: &Call<'_>, index: usize) -> Result<Option<char>> {
+    match call.given(index).and_then(Value::as_str) {
+        Some(escape) => like::escape_char(escape),
+        None => Ok(Some('\\')),
+    }
+}
+
+/// The text of a group; `None` if there is no match, no such group, or it took no part.
+fn part<'t>(text: &'t str, found: Option<&Found>, group: usize) -> Option<&'t str> {
+    let (start, end) = found?.get(group).copied().flatten()?;
+    text.get(start..end)
+}
+
+/// The first group of the first match, or the whole of it.
+fn substring(call: &Call<'_>, pattern: &str) -> Result<Value> {
+    let found = call.env.regexes.get(pattern, Flags::default())?.find_at(call.text(0), 0)?;
+    let group = found.as_ref().map_or(0, |found| usize::from(found.len() > 1));
+    Ok(string::text_or_null(part(call.text(0), found.as_ref(), group)))
+}
+
+/// The groups of a match, or the whole match if there are none.
+fn groups(text: &str, found: &Found) -> Value {
+    let groups = found.iter().skip(usize::from(found.len() > 1));
+    super::text::texts(groups.map(|group| group.map(|(start, end)| text[start..end].to_owned())))
+}
+
+fn first_match(call: &Call<'_>) -> Result<Value> {
+    let found = pattern(call, 2, "regexp_match")?.find_at(call.text(0), 0)?;
+    Ok(found.map_or(Value::Null, |found| groups(call.text(0), &found)))
+}
+
+/// The rows of `regexp_matches`.
+pub fn all_matches(call: &Call<'_>) -> Result<Vec<Value>> {
+    let flags = Flags::parse(call.text(2))?;
+    let pattern = call.env.regexes.get(call.text(1), Flags { global: false, ..flags })?;
+    let limit = if flags.global { usize::MAX } else { 1 };
+    let found = pattern.matches(call.text(0), 0).take(limit);
+    found.map(|found| Ok(groups(call.text(0), &found?))).collect()
+}
+
+/// The parts between matches.
+pub fn split(call: &Call<'_>, function: &str) -> Result<Vec<String>> {
+    let pattern = pattern(call, 2, function)?;
+    let (text, mut from, mut parts) = (call.text(0), 0, Vec::new());
+    for found in pattern.matches(text, 0) {
+        // An empty match cuts between two characters, not before the first nor behind the last.
+        if let Some((start, end)) =
+            found?.first().copied().flatten().filter(|(start, end)| *start < text.len() && *end > from)
+        {
+            parts.push(text[from..start].to_owned());
+            from = end;
+        }
+    }
+    parts.push(text[from..].to_owned());
+    Ok(parts)
+}
+
+/// An integer argument that counts from `least`; `otherwise` if it is absent.
+fn counting(call: &Call<'_>, index: usize, name: &str, least: i64, otherwise: i64) -> Result<usize> {
+    let number = call.given(index).and_then(Value::as_i64).unwrap_or(otherwise);
+    let fits = usize::try_from(number).ok().filter(|_| number >= least);
+    fits.ok_or_else(|| {
+        let message = format!("invalid value for parameter \"{name}\": {number}");
+        Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
+    })
+}
+
+/// The byte at which character `start` begins, counted from 1; `None` beyond the end.
+fn byte_of(text: &str, start: usize) -> Option<usize> {
+    let skipped = start - 1;
+    text.char_indices().map(|(at, _)| at).chain([text.len()]).nth(skipped)
+}
+
+/// `regexp_replace(text, pattern, with [, start [, n]] [, flags])`
+fn replace(call: &Call<'_>) -> Result<Value> {
+    let text = call.text(0);
+    let last = call.args.len() - 1;
+    let letters = if last >= 3 { call.given(last).and_then(Value::as_str).unwrap_or_default() } else { "" };
+    let flags = Flags::parse(letters)?;
+    let has_number = |index: usize| call.given(index).is_some_and(|value| value.as_i64().is_some());
+    let start = if has_number(3) { counting(call, 3, "start", 1, 1)? } else { 1 };
+    let wanted = match has_number(4) {
+        true => counting(call, 4, "n", 0, 1)?,
+        false => usize::from(!flags.global),
+    };
+    let pattern = call.env.regexes.get(call.text(1), Flags { global: false, ..flags })?;
+    let Some(start) = byte_of(text, start) else { return Ok(text_value(text)) };
+    let (mut out, mut from) = (String::new(), 0);
+    for (place, found) in pattern.matches(text, start).enumerate() {
+        let found = found?;
+        if wanted > 0 && place + 1 != wanted {
+            continue;
+        }
+        let Some((begin, end)) = found.first().copied().flatten() else { continue };
+        out.push_str(&text[from..begin]);
+        push_replacement(call.text(2), text, &found, &mut out);
+        check_size(out.len())?;
+        from = end;
+        if wanted > 0 {
+            break;
+        }
+    }
+    out.push_str(&text[from..]);
+    Ok(text_value(out))
+}
+
+/// `\1` is a group, `\&` the whole match, `\\` a backslash.
+fn push_replacement(with: &str, text: &str, found: &Found, out: &mut String) {
+    let mut rest = with;
+    while let Some((plain, after)) = rest.split_once('\\') {
+        out.push_str(plain);
+        let next = after.chars().next();
+        let group = match next {
+            Some(digit @ '1'..='9') => Some(digit as usize - '0' as usize),
+            Some('&') => Some(0),
+            _ => None,
+        };
+        rest = after;
+        match (group, next) {
+            (Some(group), _) => out.push_str(part(text, Some(found), group).unwrap_or_default()),
+            (None, Some('\\')) => out.push('\\'),
+            (None, _) => {
+                out.push('\\');
+                continue;
+            }
+        }
+        rest = &after[1..];
+    }
+    out.push_str(rest);
+}
+
+fn count(call: &Call<'_>) -> Result<Value> {
+    let start = counting(call, 2, "start", 1, 1)?;
+    let pattern = pattern(call, 3, "regexp_count")?;
+    let Some(start) = byte_of(call.text(0), start) else { return Ok(Value::Int4(0)) };
+    let mut count = 0;
+    for found in pattern.matches(call.text(0), start) {
+        found?;
+        count += 1;
+    }
+    Ok(Value::Int4(count))
+}
+
+/// Match `n` from character `start`.
+fn nth_match(call: &Call<'_>, pattern: &Pattern, start: usize, n: usize) -> Result<Option<Found>> {
+    match byte_of(call.text(0), start) {
+        Some(start) => pattern.matches(call.text(0), start).nth(n - 1).transpose(),
+        None => Ok(None),
+    }
+}
+
+/// `regexp_instr(text, pattern [, start [, n [, endoption [, flags [, group]]]]])`: a place from 1, or 0.
+fn position(call: &Call<'_>) -> Result<Value> {
+    let start = counting(call, 2, "start", 1, 1)?;
+    let n = counting(call, 3, "n", 1, 1)?;
+    let end = counting(call, 4, "endoption", 0, 0)?;
+    if end > 1 {
+        let message = format!("invalid value for parameter \"endoption\": {end}");
+        return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
+    }
+    let pattern = pattern(call, 5, "regexp_instr")?;
+    let group = counting(call, 6, "subexpr", 0, 0)?;
+    let found = nth_match(call, &pattern, start, n)?;
+    let place = found.and_then(|found| found.get(group).copied().flatten());
+    let place =
+        place.map_or(0, |(start, stop)| call.text(0)[..if end == 1 { stop } else { start }].chars().count() + 1);
+    Ok(Value::Int4(place as i32))
+}
+
+/// `regexp_substr(text, pattern [, start [, n [, flags [, group]]]])`
+fn substr(call: &Call<'_>) -> Result<Value> {
+    let start = counting(call, 2, "start", 1, 1)?;
+    let n = counting(call, 3, "n", 1, 1)?;
+    let pattern = pattern(call, 4, "regexp_substr")?;
+    let group = counting(call, 5, "subexpr", 0, 0)?;
+    let found = nth_match(call, &pattern, start, n)?;
+    Ok(string::text_or_null(part(call.text(0), found.as_ref(), group)))
+}
+
+/// `text LIKE ANY (array)` and its relatives.
+fn match_array(call: &Call<'_>, matching: ArrayMatch) -> Result<Value> {
+    let (Some(text), Some(array)) = (call.args[0].as_str(), as_array(&call.args[1])) else { return Ok(Value::Null) };
+    let mut truths = Vec::with_capacity(array.values().len());
+    for pattern in array.values() {
+        let found = match pattern.as_str() {
+            None => None,
+            Some(pattern) if matching.regex => {
+                Some(call.env.regexes.is_match(pattern, Flags::folding(matching.fold), text)?)
+            }
+            Some(pattern) => Some(like::like(text, pattern, Some('\\'), matching.fold)?),
+        };
+        truths.push(found.map(|found| found != matching.negated));
+    }
+    Ok(crate::eval::quantify(truths.into_iter(), matching.all))
+}

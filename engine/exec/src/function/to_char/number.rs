@@ -1,0 +1,522 @@
+//! Numbers by a format.
+//!
+//! The digits are rounded to the places of the format first; then the format is walked place by place, which decides for each
+//! whether it shows a digit, a zero, a blank or nothing, and where the sign goes.
+
+use super::picture::{Case, ordinal_ending};
+use quorate_types::Numeric;
+use quorate_types::error::{Error, Result, SqlState};
+
+/// A pattern of a number format.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Part {
+    Nine,
+    Zero,
+    /// `.`, and `D`, which is the same in our locale.
+    Point,
+    Comma,
+    Group,
+    Currency,
+    Minus,
+    Plus,
+    SignHere,
+    Roman(Case),
+    Ordinal(Case),
+    Text(char),
+}
+
+/// Where `S` stands.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum SignPlace {
+    Before,
+    Behind,
+}
+
+/// A number format.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Format {
+    pub(super) parts: Vec<Part>,
+    /// Places before the point.
+    pub(super) before: usize,
+    /// Places behind it.
+    pub(super) behind: usize,
+    /// Places by which `V` moves the point.
+    pub(super) shift: usize,
+    pub(super) fill: bool,
+    pub(super) has_point: bool,
+    /// The place of the first `0` before the point.
+    first_zero: Option<usize>,
+    /// Places up to the last `0`.
+    last_zero: usize,
+    pub(super) sign: Option<SignPlace>,
+    /// Places before `S`.
+    before_sign: usize,
+    pub(super) minus: bool,
+    pub(super) plus: bool,
+    /// `PR`: negative numbers in `<>`.
+    pub(super) angles: bool,
+    blank: bool,
+    pub(super) roman: bool,
+    shifts: bool,
+    pub(super) scientific: bool,
+}
+
+/// Spellings, in both cases; the longer before the shorter that they begin with.
+const NAMES: [&str; 19] =
+    ["EEEE", "FM", "MI", "PL", "PR", "RN", "SG", "SP", "TH", ",", ".", "0", "9", "B", "C", "D", "G", "L", "S"];
+
+fn wrong(message: &'static str) -> Error {
+    Error::new(SqlState::SYNTAX_ERROR, message)
+}
+
+impl Format {
+    pub(super) fn parse(text: &str) -> Result<Format> {
+        let mut format = Format::default();
+        let mut rest = text;
+        while let Some(first) = rest.chars().next() {
+            let named = |name: &&&str| {
+                rest.starts_with(**name) || rest.get(..name.len()).is_some_and(|head| *head == name.to_lowercase())
+            };
+            if let Some(name) = NAMES.iter().find(|name| named(name)).or(Some(&"V").filter(|name| named(name))) {
+                let case = if first.is_ascii_lowercase() { Case::Lower } else { Case::Upper };
+                rest = &rest[name.len()..];
+                format.take(name, case)?;
+            } else if first == '"' {
+                let mut chars = rest[1..].chars();
+                while let Some(c) = chars.next() {
+                    match c {
+                        '"' => break,
+                        '\\' => format.parts.extend(chars.next().or(Some('\\')).map(Part::Text)),
+                        c => format.parts.push(Part::Text(c)),
+                    }
+                }
+                rest = chars.as_str();
+            } else {
+                let from = usize::from(rest.starts_with("\\\""));
+                if let Some(c) = rest[from..].chars().next() {
+                    format.parts.push(Part::Text(c));
+                    rest = &rest[from + c.len_utf8()..];
+                }
+            }
+        }
+        Ok(format)
+    }
+
+    fn take(&mut self, name: &str, case: Case) -> Result<()> {
+        if self.scientific && name != "EEEE" {
+            return Err(wrong("\"EEEE\" must be the last pattern used"));
+        }
+        match name {
+            "9" | "0" => return self.digit(name == "0"),
+            "." | "D" => {
+                if self.has_point {
+                    return Err(wrong("multiple decimal points"));
+                }
+                if self.shifts {
+                    return Err(wrong("cannot use \"V\" and decimal point together"));
+                }
+                self.has_point = true;
+                self.parts.push(Part::Point);
+            }
+            "," => self.parts.push(Part::Comma),
+            "G" => self.parts.push(Part::Group),
+            "L" => self.parts.push(Part::Currency),
+            "B" => self.blank = true,
+            "FM" => self.fill = true,
+            "RN" => {
+                self.roman = true;
+                self.parts.push(Part::Roman(case));
+            }
+            "TH" => self.parts.push(Part::Ordinal(case)),
+            "V" => {
+                if self.has_point {
+                    return Err(wrong("cannot use \"V\" and decimal point together"));
+                }
+                self.shifts = true;
+            }
+            "EEEE" => return self.exponent(),
+            _ => return self.sign_pattern(name),
+        }
+        Ok(())
+    }
+
+    fn digit(&mut self, is_zero: bool) -> Result<()> {
+        if self.angles {
+            return Err(wrong(if is_zero { "\"0\" must be ahead of \"PR\"" } else { "\"9\" must be ahead of \"PR\"" }));
+        }
+        if self.shifts && !is_zero {
+            self.shift += 1;
+        } else if self.has_point {
+            self.behind += 1;
+        } else {
+            if is_zero {
+                self.first_zero.get_or_insert(self.before);
+            }
+            self.before += 1;
+        }
+        if is_zero {
+            self.last_zero = self.before + self.behind;
+        }
+        self.parts.push(if is_zero { Part::Zero } else { Part::Nine });
+        Ok(())
+    }
+
+    fn sign_pattern(&mut self, name: &str) -> Result<()> {
+        let others = self.plus || self.minus || self.angles;
+        match name {
+            "S" => {
+                if self.sign.is_some() {
+                    return Err(wrong("cannot use \"S\" twice"));
+                }
+                if others {
+                    return Err(wrong("cannot use \"S\" and \"PL\"/\"MI\"/\"SG\"/\"PR\" together"));
+                }
+                self.before_sign = self.before;
+                self.sign = Some(if self.has_point { SignPlace::Behind } else { SignPlace::Before });
+            }
+            "PR" if self.sign.is_some() || others => {
+                return Err(wrong("cannot use \"PR\" and \"S\"/\"PL\"/\"MI\"/\"SG\" together"));
+            }
+            "PR" => self.angles = true,
+            "MI" | "PL" | "SG" if self.sign.is_some() => {
+                return Err(wrong(match name {
+                    "MI" => "cannot use \"S\" and \"MI\" together",
+                    "PL" => "cannot use \"S\" and \"PL\" together",
+                    _ => "cannot use \"S\" and \"SG\" together",
+                }));
+            }
+            "MI" => {
+                self.minus = true;
+                self.parts.push(Part::Minus);
+            }
+            "PL" => {
+                self.plus = true;
+                self.parts.push(Part::Plus);
+            }
+            "SG" => {
+                (self.minus, self.plus) = (true, true);
+                self.parts.push(Part::SignHere);
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn exponent(&mut self) -> Result<()> {
+        if self.scientific {
+            return Err(wrong("cannot use \"EEEE\" twice"));
+        }
+        let others = self.fill || self.sign.is_some() || self.angles || self.minus || self.plus;
+        if others || self.blank || self.roman || self.shifts {
+            return Err(wrong("\"EEEE\" is incompatible with other formats")
+                .with_detail("\"EEEE\" may only be used together with digit and decimal point patterns."));
+        }
+        self.scientific = true;
+        Ok(())
+    }
+}
+
+/// A number to be shown, by the type that it has: they round and overflow in their own ways.
+#[derive(Clone, Debug)]
+pub enum Digits {
+    /// integers and numeric
+    Exact(Numeric),
+    /// real and double precision, with the decimal digits that the type keeps for sure
+    Float(f64, usize),
+}
+
+/// `to_char(number, format)`
+pub fn number_to_char(number: &Digits, format: &str) -> Result<String> {
+    let mut format = Format::parse(format)?;
+    if format.roman {
+        return roman(number, &format);
+    }
+    if format.scientific {
+        return scientific(number, &format);
+    }
+    format.before += format.shift;
+    let text = match number {
+        Digits::Exact(number) => {
+            let moved = if format.shift == 0 {
+                number.clone()
+            } else {
+                number.mul(&Numeric::from(10i64).power(&Numeric::from(format.shift as i64))?)?
+            };
+            moved.round(format.behind as i32)?.to_string()
+        }
+        Digits::Float(number, kept) => {
+            let moved = number * 10f64.powi(format.shift as i32);
+            let whole = if moved.is_finite() { format!("{:.0}", moved.abs()).len() } else { 8 };
+            // No more digits than the type has.
+            format.behind = format.behind.min(kept.saturating_sub(whole));
+            match moved {
+                moved if moved.is_nan() => "NaN".to_string(),
+                moved if moved.is_infinite() => if moved > 0.0 { "Infinity" } else { "-Infinity" }.to_string(),
+                moved => format!("{moved:.*}", format.behind),
+            }
+        }
+    };
+    let (negative, digits) = text.strip_prefix('-').map_or((false, text.as_str()), |digits| (true, digits));
+    let length = digits.find('.').unwrap_or(digits.len());
+    let digits = if length > format.before {
+        format!("{}.{}", "#".repeat(format.before), "#".repeat(format.behind))
+    } else {
+        digits.to_string()
+    };
+    Ok(Writer::new(&format, digits.as_bytes(), format.before.saturating_sub(length), negative).run())
+}
+
+fn as_f64(number: &Digits) -> f64 {
+    match number {
+        Digits::Exact(number) => number.to_f64(),
+        Digits::Float(number, _) => *number,
+    }
+}
+
+/// `1.23e+04`
+fn scientific(number: &Digits, format: &Format) -> Result<String> {
+    let float = as_f64(number);
+    if !float.is_finite() {
+        return Ok(format!(" {}.{}", "#".repeat(format.before), "#".repeat(format.behind + 4)));
+    }
+    let text = match number {
+        Digits::Exact(number) => exact_scientific(number, format.behind)?,
+        Digits::Float(number, _) => {
+            let text = format!("{number:.*e}", format.behind);
+            let (mantissa, exponent) = text.split_once('e').unwrap_or((&text, "0"));
+            with_exponent(mantissa, exponent.parse().unwrap_or(0))
+        }
+    };
+    Ok(if text.starts_with('-') { text } else { format!(" {text}") })
+}
+
+fn with_exponent(mantissa: &str, exponent: i32) -> String {
+    format!("{mantissa}e{}{:02}", if exponent < 0 { '-' } else { '+' }, exponent.abs())
+}
+
+/// The digits of a numeric are exact, however many there are. A first digit that rounds up to 10 stays so: `10.0e+00`.
+fn exact_scientific(number: &Numeric, behind: usize) -> Result<String> {
+    let text = number.abs().to_string();
+    let (whole, fraction) = text.split_once('.').unwrap_or((&text, ""));
+    let digits = format!("{whole}{fraction}");
+    let first = digits.find(|digit| digit != '0');
+    let exponent = first.map_or(0, |first| whole.len() as i32 - 1 - first as i32);
+    let digits = digits.get(first.unwrap_or(0)..).unwrap_or("0");
+    let mantissa: Numeric = format!("{}.{}0", &digits[..1], &digits[1..]).parse()?;
+    let sign = if number.signum() < 0 { "-" } else { "" };
+    Ok(with_exponent(&format!("{sign}{}", mantissa.round(behind as i32)?), exponent))
+}
+
+fn roman(number: &Digits, format: &Format) -> Result<String> {
+    const NUMERALS: [(u32, &str); 13] = [
+        (1000, "M"),
+        (900, "CM"),
+        (500, "D"),
+        (400, "CD"),
+        (100, "C"),
+        (90, "XC"),
+        (50, "L"),
+        (40, "XL"),
+        (10, "X"),
+        (9, "IX"),
+        (5, "V"),
+        (4, "IV"),
+        (1, "I"),
+    ];
+    let rounded = match number {
+        Digits::Exact(number) => number.round(0)?.to_f64(),
+        Digits::Float(number, _) => number.round_ties_even(),
+    };
+    let mut text = String::new();
+    if (1.0..4000.0).contains(&rounded) {
+        let mut rest = rounded as u32;
+        for (value, numeral) in NUMERALS {
+            while rest >= value {
+                text.push_str(numeral);
+                rest -= value;
+            }
+        }
+    } else {
+        text = "#".repeat(15);
+    }
+    let mut out = String::new();
+    for part in &format.parts {
+        match part {
+            Part::Roman(case) => {
+                let text = if *case == Case::Lower { text.to_lowercase() } else { text.clone() };
+                out.push_str(&if format.fill { text } else { format!("{text:>15}") });
+            }
+            Part::Text(c) => out.push(*c),
+            _ => {}
+        }
+    }
+    Ok(out)
+}
+
+/// The walk over the places of a format.
+struct Writer<'a> {
+    format: &'a Format,
+    digits: &'a [u8],
+    /// The next digit.
+    next: usize,
+    /// Places before the first digit.
+    blanks: usize,
+    negative: bool,
+    sign: Option<SignPlace>,
+    sign_written: bool,
+    angles: bool,
+    /// The last character that counts with `FM`: zeros behind it are left out.
+    last: Option<usize>,
+    /// The place of the format, and how many there are.
+    place: usize,
+    places: usize,
+    /// A digit was written, so that separators show.
+    inside: bool,
+    out: String,
+}
+
+impl<'a> Writer<'a> {
+    fn new(format: &'a Format, digits: &'a [u8], blanks: usize, negative: bool) -> Writer<'a> {
+        let has_own_place = format.plus || format.minus;
+        let angles = format.angles && (negative || !format.fill);
+        let sign_written = if has_own_place { format.minus } else { !negative && format.fill && format.sign.is_none() };
+        let sign = match format.sign {
+            Some(SignPlace::Before) if format.before == format.before_sign && !has_own_place => Some(SignPlace::Behind),
+            other => other,
+        };
+        let last = if format.fill && format.has_point { last_relevant(digits, format, blanks) } else { None };
+        let places = (format.before + format.behind + usize::from(!sign_written && blanks == 0)).saturating_sub(1);
+        Writer {
+            format,
+            digits,
+            next: 0,
+            blanks,
+            negative,
+            sign,
+            sign_written,
+            angles,
+            last,
+            place: 0,
+            places,
+            inside: false,
+            out: String::new(),
+        }
+    }
+
+    fn run(mut self) -> String {
+        for part in &self.format.parts {
+            let fill = self.format.fill;
+            match part {
+                Part::Nine | Part::Zero | Part::Point => self.position(*part),
+                Part::Comma | Part::Group if self.inside => self.out.push(','),
+                Part::Comma | Part::Group if fill => {}
+                Part::Comma | Part::Group | Part::Currency => self.out.push(' '),
+                Part::Minus if self.negative => self.out.push('-'),
+                Part::Plus if !self.negative => self.out.push('+'),
+                Part::Minus | Part::Plus if fill => {}
+                Part::Minus | Part::Plus => self.out.push(' '),
+                Part::SignHere => self.out.push(if self.negative { '-' } else { '+' }),
+                Part::Ordinal(case) => {
+                    if self.digits.first() != Some(&b'#') && !self.negative && !self.format.has_point {
+                        let digits = std::str::from_utf8(self.digits).unwrap_or("");
+                        self.out.push_str(ordinal_ending(digits, *case));
+                    }
+                }
+                Part::Text(c) => self.out.push(*c),
+                Part::Roman(_) => {}
+            }
+        }
+        self.out
+    }
+
+    /// Whether the zero before a point is left out, as in ` .1`.
+    fn is_lone_zero(&self) -> bool {
+        self.format.first_zero.is_none()
+            && self.next == 0
+            && self.digits.first() == Some(&b'0')
+            && self.format.behind != 0
+    }
+
+    fn ends_with_point(&self) -> bool {
+        self.last.is_some_and(|last| self.digits.get(last) == Some(&b'.'))
+    }
+
+    fn position(&mut self, part: Part) {
+        self.inside = false;
+        let zero_due = self.format.first_zero.is_some_and(|first| first <= self.place);
+        if !self.sign_written
+            && (self.place >= self.blanks || self.format.first_zero == Some(self.place))
+            && (!self.is_lone_zero() || self.ends_with_point())
+        {
+            self.write_sign();
+        }
+        if self.place < self.blanks {
+            if zero_due {
+                self.out.push('0');
+                self.inside = true;
+            } else if !self.format.fill {
+                self.out.push(' ');
+            }
+        } else {
+            self.digit(part);
+        }
+        let mut end = self.places + usize::from(self.blanks > 0) + usize::from(self.format.has_point);
+        if self.last == Some(self.next) {
+            end = self.place;
+        }
+        if self.place + 1 == end {
+            if self.sign_written && self.angles {
+                self.out.push(if self.negative { '>' } else { ' ' });
+            } else if self.sign == Some(SignPlace::Behind) {
+                self.out.push(if self.negative { '-' } else { '+' });
+            }
+        }
+        self.place += 1;
+    }
+
+    fn write_sign(&mut self) {
+        match self.sign {
+            Some(SignPlace::Before) => self.out.push(if self.negative { '-' } else { '+' }),
+            Some(SignPlace::Behind) => return,
+            None if self.angles => self.out.push(if self.negative { '<' } else { ' ' }),
+            None if self.negative => self.out.push('-'),
+            None if !self.format.fill => self.out.push(' '),
+            None => {}
+        }
+        self.sign_written = true;
+    }
+
+    fn digit(&mut self, part: Part) {
+        let digit = self.digits.get(self.next).copied();
+        if digit == Some(b'.') {
+            if self.format.fill || !self.ends_with_point() {
+                self.out.push('.');
+            }
+        } else if self.last.is_some_and(|last| self.next > last) && part != Part::Zero {
+            // A zero that `FM` leaves out.
+        } else if self.is_lone_zero() {
+            if !self.format.fill {
+                self.out.push(' ');
+            } else if self.ends_with_point() {
+                self.out.push('0');
+            }
+        } else if let Some(digit) = digit {
+            self.out.push(char::from(digit));
+            self.inside = true;
+        }
+        if digit.is_some() {
+            self.next += 1;
+        }
+    }
+}
+
+/// The last digit behind the point that is no zero, or the point; a `0` of the format keeps more.
+fn last_relevant(digits: &[u8], format: &Format, blanks: usize) -> Option<usize> {
+    let point = digits.iter().position(|digit| *digit == b'.')?;
+    let last = digits.iter().rposition(|digit| *digit != b'0').map_or(point, |last| last.max(point));
+    if format.last_zero > blanks {
+        let kept = (digits.len() - 1).min(format.last_zero - blanks);
+        return Some(last.max(kept));
+    }
+    Some(last)
+}

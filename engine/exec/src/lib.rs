@@ -1,0 +1,55 @@
+//! Execution: plans to rows and effects.
+//!
+//! ```text
+//!   Plan ──compile──► Program (steps, shared by executions)          Env: parameters, outer rows, session facts
+//!                        │                                             ▲ sync: eval, function, aggregate
+//!                        ▼                                             │
+//!                     Operator tree ──next() once per batch──► Context { txn, env } ──► txn::Transaction
+//!                        │
+//!                        ├─► dml    rows to keys and values, constraints, foreign keys
+//!                        ├─► ddl    descriptors, index builds, verifiers of passwords (password.rs)
+//!                        └─► copy   bytes to rows and back
+//! ```
+//! Operators are pulled: `next` gives a batch of rows or the end. A batch is what one page of a scan gives, so that the
+//! cost of an asynchronous call is paid once for many rows. Long scans leave filters and aggregates to the leaseholders
+//! (`pushdown`). Rows that an operator keeps are charged to the node (`memory`).
+//!
+//! Invariant: nothing in here knows a client or its protocol.
+//! Invariant: evaluating an expression never waits and never reads the map.
+//! Invariant: an execution owns everything that it needs besides the transaction, so that a portal can be suspended.
+
+mod aggregate;
+pub mod catalog;
+pub mod cluster;
+pub mod copy;
+mod ddl;
+mod dml;
+mod env;
+mod eval;
+mod function;
+mod kept;
+mod keys;
+mod memory;
+mod notice;
+mod operator;
+mod operator_kernel;
+mod program;
+mod pushdown;
+mod run;
+mod sequence;
+pub mod settings;
+mod system;
+
+pub use ddl::{CatalogChange, DdlContext, open_abandoned, password, run_ddl};
+pub use dml::Inserter;
+pub use env::{Effects, Env, Facts, SessionSequences, pg_to_wall, wall_to_pg};
+pub use keys::ScanLayout;
+pub use memory::{MemoryCharge, QueryMemory, SessionMemory};
+pub use notice::{Notice, Severity};
+pub use program::{Program, Step};
+pub use pushdown::RowReduce;
+pub use run::{Context, Outcome, Run};
+pub use sequence::{Sequences, retry};
+
+/// One row: as many values as there are columns.
+pub type Row = Vec<quorate_types::Value>;

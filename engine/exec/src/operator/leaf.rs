@@ -1,0 +1,114 @@
+//! Rows that do not come from tables: VALUES, functions in FROM, WITH queries, system tables.
+
+use super::super::function::sets::{Returned, set_returning};
+use super::super::program::{Step, Tree};
+use super::super::system::{self, Asked, Key};
+use super::super::{Context, Row};
+use super::{BATCH, Operator, some_rows};
+use quorate_planner::plan::{CteId, Expr, TableFunction};
+use quorate_types::Value;
+use quorate_types::error::Result;
+use std::sync::Arc;
+
+/// State of a leaf.
+pub struct Leaf {
+    tree: Arc<Tree>,
+    place: usize,
+    returned: Option<Returned>,
+    /// Of a system table: keys that the operators above have added.
+    keys: Vec<Key>,
+}
+
+impl Leaf {
+    /// An operator at its beginning.
+    pub fn new(tree: Arc<Tree>) -> Leaf {
+        Leaf { tree, place: 0, returned: None, keys: Vec::new() }
+    }
+
+    /// See `Operator::ask_for`.
+    pub fn ask_for(&mut self, slot: usize, values: &[Value]) {
+        if let Step::VirtualScan { columns, .. } = &self.tree.step
+            && let Some(column) = columns.get(slot)
+        {
+            self.keys.push(Key { column: *column, values: values.to_vec() });
+        }
+    }
+
+    /// The next rows.
+    pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
+        let tree = self.tree.clone();
+        match &tree.step {
+            Step::Values(rows) => self.values(rows, context).await,
+            Step::FunctionScan { function, args, ordinality } => {
+                self.function(*function, args, *ordinality, context).await
+            }
+            Step::CteScan(cte) => {
+                let rows = cte_rows(*cte, context).await?;
+                let batch = rows.iter().skip(self.place).take(BATCH).cloned().collect::<Vec<_>>();
+                self.place += batch.len();
+                Ok(some_rows(batch))
+            }
+            Step::VirtualScan { table, columns, keys } if self.place == 0 => {
+                self.place = 1;
+                let mut found = std::mem::take(&mut self.keys);
+                for (column, values) in keys {
+                    found.push(Key { column: *column, values: context.evaluate(values, &[]).await? });
+                }
+                let asked = Asked { table, columns, keys: found };
+                Ok(some_rows(system::rows(&asked, context).await?))
+            }
+            _ => Ok(None),
+        }
+    }
+
+    async fn values(&mut self, rows: &[Vec<Expr>], context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
+        let mut out = Vec::with_capacity(BATCH.min(rows.len() - self.place.min(rows.len())));
+        while let Some(exprs) = rows.get(self.place)
+            && out.len() < BATCH
+        {
+            out.push(context.evaluate(exprs, &[]).await?);
+            self.place += 1;
+        }
+        Ok(some_rows(out))
+    }
+
+    async fn function(
+        &mut self,
+        function: TableFunction,
+        args: &[Expr],
+        ordinality: bool,
+        context: &mut Context<'_>,
+    ) -> Result<Option<Vec<Row>>> {
+        let returned = match &mut self.returned {
+            Some(returned) => returned,
+            none => {
+                let values = context.evaluate(args, &[]).await?;
+                none.insert(set_returning(context.env, function, values, args)?)
+            }
+        };
+        let mut out = Vec::new();
+        while out.len() < BATCH
+            && let Some(mut row) = returned.next(&context.env.types)?
+        {
+            self.place += 1;
+            if ordinality {
+                row.push(Value::Int8(self.place as i64));
+            }
+            out.push(row);
+        }
+        Ok(some_rows(out))
+    }
+}
+
+/// Rows of a WITH query, which runs at its first use.
+async fn cte_rows(cte: CteId, context: &mut Context<'_>) -> Result<Arc<Vec<Row>>> {
+    if let Some(Some(rows)) = context.ctes.get(cte.0) {
+        return Ok(rows.clone());
+    }
+    let tree = context.program.ctes.get(cte.0).cloned();
+    let tree =
+        tree.ok_or_else(|| quorate_types::error::Error::internal("a plan names a WITH query that it has not"))?;
+    let rows = Arc::new(Operator::new(&tree).collect(context).await?);
+    context.ctes[cte.0] = Some(rows.clone());
+    Ok(rows)
+}

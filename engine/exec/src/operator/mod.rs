@@ -1,0 +1,169 @@
+//! Operators: each owns its part of the program and its state, and is pulled for batches of rows.
+//!
+//! ```text
+//!   leaf       scan.rs (tables), reduced.rs (the same at the leaseholders), leaf.rs (values, functions, WITH, system tables)
+//!   row-wise   rowwise.rs (filter, project, limit), project_set.rs (set-returning functions)
+//!   joins      join.rs (nested loop), hash_join.rs, lookup.rs, probe.rs (for subqueries)
+//!   whole      sort.rs, aggregate.rs, set.rs (distinct, append, set operations), apply.rs
+//! ```
+//! The call between them is in pull.rs.
+//!
+//! Invariant: a batch is never empty; the end is `None`, and stays so.
+
+mod aggregate;
+mod apply;
+mod hash_join;
+mod join;
+mod leaf;
+mod lookup;
+mod probe;
+mod project_set;
+mod pull;
+mod reduced;
+mod rowwise;
+mod scan;
+mod set;
+mod sort;
+
+use super::program::{Step, Tree};
+use super::{Context, MemoryCharge, Row};
+use pull::Pull;
+use quorate_net::runtime::boxed;
+use quorate_types::Value;
+use quorate_types::error::Result;
+use quorate_types::stack;
+use std::sync::Arc;
+
+pub use hash_join::{Table, table};
+pub use sort::{SORTED, compare_keys, sorted};
+
+/// Rows that are made at a time, where an operator has the choice.
+const BATCH: usize = 1_024;
+
+/// An operator with its inputs.
+#[derive(quorate_derive::SendSync)]
+pub struct Operator(State);
+
+enum State {
+    Scan(Box<scan::ScanOperator>),
+    Leaf(Box<leaf::Leaf>),
+    Rowwise(Box<rowwise::Rowwise>),
+    ProjectSet(Box<project_set::ProjectSet>),
+    Gate(Box<rowwise::Gate>),
+    Limit(Box<rowwise::Limit>),
+    NestedLoop(Box<join::NestedLoop>),
+    HashJoin(Box<hash_join::HashJoin>),
+    Lookup(Box<lookup::Lookup>),
+    Probe(Box<probe::Probe>),
+    Aggregate(Box<aggregate::Aggregate>),
+    Sort(Box<sort::Sort>),
+    Set(Box<set::Set>),
+    Apply(Box<apply::Apply>),
+    /// It is being dropped.
+    Gone,
+}
+
+/// Operators own those below them.
+impl Drop for Operator {
+    fn drop(&mut self) {
+        let state = std::mem::replace(&mut self.0, State::Gone);
+        stack::deeper(|| drop(state));
+    }
+}
+
+impl Operator {
+    /// The operator of a tree, at its beginning.
+    pub fn new(tree: &Arc<Tree>) -> Operator {
+        stack::deeper(|| Operator(State::new(tree)))
+    }
+
+    /// The next rows; `None` at the end.
+    pub fn next<'s>(&'s mut self, context: &'s mut Context<'_>) -> Pull<'s> {
+        Pull::new(match &mut self.0 {
+            State::Scan(operator) => boxed(|| operator.next(context)),
+            State::Leaf(operator) => boxed(|| async move {
+                give_way().await;
+                operator.next(context).await
+            }),
+            State::Rowwise(operator) => boxed(|| operator.next(context)),
+            State::ProjectSet(operator) => boxed(|| operator.next(context)),
+            State::Gate(operator) => boxed(|| operator.next(context)),
+            State::Limit(operator) => boxed(|| operator.next(context)),
+            State::NestedLoop(operator) => boxed(|| operator.next(context)),
+            State::HashJoin(operator) => boxed(|| operator.next(context)),
+            State::Lookup(operator) => boxed(|| operator.next(context)),
+            State::Probe(operator) => boxed(|| operator.next(context)),
+            State::Aggregate(operator) => boxed(|| operator.next(context)),
+            State::Sort(operator) => boxed(|| operator.next(context)),
+            State::Set(operator) => boxed(|| operator.next(context)),
+            State::Apply(operator) => boxed(|| operator.next(context)),
+            State::Gone => Box::pin(std::future::ready(Ok(None))),
+        })
+    }
+
+    /// Tells an operator that has not begun which values in a place of its rows matter: others may be missing. Only
+    /// scans of system tables listen.
+    pub fn ask_for(&mut self, slot: usize, values: &[Value]) {
+        match &mut self.0 {
+            State::Leaf(leaf) => leaf.ask_for(slot, values),
+            State::Rowwise(filter) => filter.ask_for(slot, values),
+            State::HashJoin(join) => join.ask_for(slot, values),
+            _ => {}
+        }
+    }
+
+    /// All rows that are left, charged to `held`.
+    pub async fn collect_into(&mut self, memory: &mut MemoryCharge, context: &mut Context<'_>) -> Result<Vec<Row>> {
+        let mut rows = Vec::new();
+        while let Some(batch) = self.next(context).await? {
+            memory.charge_rows(&batch)?;
+            rows.extend(batch);
+        }
+        Ok(rows)
+    }
+
+    /// All rows that are left, charged until the statement ends.
+    pub async fn collect(&mut self, context: &mut Context<'_>) -> Result<Vec<Row>> {
+        let mut rows = Vec::new();
+        while let Some(batch) = self.next(context).await? {
+            context.env.memory.charge_rows(&batch)?;
+            rows.extend(batch);
+        }
+        Ok(rows)
+    }
+}
+
+impl State {
+    fn new(tree: &Arc<Tree>) -> State {
+        let own = tree.clone();
+        match &tree.step {
+            Step::Scan(..) => State::Scan(Box::new(scan::ScanOperator::new(own))),
+            Step::VirtualScan { .. } | Step::CteScan(_) | Step::FunctionScan { .. } | Step::Values(_) => {
+                State::Leaf(Box::new(leaf::Leaf::new(own)))
+            }
+            Step::Filter(_) | Step::Project(_) => State::Rowwise(Box::new(rowwise::Rowwise::new(own))),
+            Step::Gate(_) => State::Gate(Box::new(rowwise::Gate::new(own))),
+            Step::ProjectSet(_) => State::ProjectSet(Box::new(project_set::ProjectSet::new(own))),
+            Step::Limit(..) => State::Limit(Box::new(rowwise::Limit::new(own))),
+            Step::NestedLoop { .. } => State::NestedLoop(Box::new(join::NestedLoop::new(own))),
+            Step::HashJoin { .. } => State::HashJoin(Box::new(hash_join::HashJoin::new(own))),
+            Step::LookupJoin { .. } => State::Lookup(Box::new(lookup::Lookup::new(own))),
+            Step::Probe(..) => State::Probe(Box::new(probe::Probe::new(own))),
+            Step::Aggregate { .. } => State::Aggregate(Box::new(aggregate::Aggregate::new(own))),
+            Step::Sort(..) => State::Sort(Box::new(sort::Sort::new(own))),
+            Step::Distinct(_) | Step::Append | Step::SetOp(..) => State::Set(Box::new(set::Set::new(own))),
+            Step::Apply(..) => State::Apply(Box::new(apply::Apply::new(own))),
+        }
+    }
+}
+
+/// Lets others run now and then where time stands still while a statement computes, as in a simulation: elsewhere, the clock
+/// decides in `Pull`.
+async fn give_way() {
+    tokio::task::coop::consume_budget().await;
+}
+
+/// The end, instead of an empty batch.
+fn some_rows(rows: Vec<Row>) -> Option<Vec<Row>> {
+    (!rows.is_empty()).then_some(rows)
+}

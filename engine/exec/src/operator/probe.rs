@@ -1,0 +1,117 @@
+//! Rows of a relation whose keys equal values from outside: what a subquery reads of a table, for each row of the query around
+//! it. From its second run on, the relation is read no more, but asked by key.
+
+use super::super::kept::{ByKey, Next};
+use super::super::memory::{HASHED, LISTED};
+use super::super::program::{Step, Tree};
+use super::super::{Context, Row};
+use super::{BATCH, Operator, some_rows};
+use quorate_planner::plan::Expr;
+use quorate_types::Value;
+use quorate_types::error::Result;
+use quorate_types::interrupt;
+use std::sync::Arc;
+
+/// Larger relations are not kept.
+const MOST_ROWS: usize = 2_000_000;
+
+/// State of a probe.
+pub struct Probe {
+    tree: Arc<Tree>,
+    source: Source,
+}
+
+enum Source {
+    New,
+    /// The relation itself, and the values wanted.
+    Input(Operator, Vec<Value>),
+    /// What was kept of it, the values wanted, and how many rows have been returned.
+    Kept(Arc<ByKey>, Vec<Value>, usize),
+    Done,
+}
+
+impl Probe {
+    /// An operator at its beginning.
+    pub fn new(tree: Arc<Tree>) -> Probe {
+        Probe { tree, source: Source::New }
+    }
+
+    /// The next rows.
+    pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
+        let tree = self.tree.clone();
+        let Step::Probe(keys, values) = &tree.step else { return Ok(None) };
+        if let Source::New = self.source {
+            let wanted = context.env.eval_all(values, &[])?;
+            let is_null = wanted.iter().any(Value::is_null);
+            self.source = if is_null { Source::Done } else { self.begin(keys, wanted, context).await? };
+        }
+        match &mut self.source {
+            Source::Input(input, wanted) => matching(input, keys, wanted, context).await,
+            Source::Kept(kept, wanted, returned) => {
+                let rows: Vec<Row> = kept.rows(wanted, *returned).take(BATCH).cloned().collect();
+                *returned += rows.len();
+                Ok(some_rows(rows))
+            }
+            Source::New | Source::Done => Ok(None),
+        }
+    }
+
+    async fn begin(&self, keys: &[Expr], wanted: Vec<Value>, context: &mut Context<'_>) -> Result<Source> {
+        let part = Arc::as_ptr(&self.tree).addr();
+        let input = || Operator::new(&self.tree.inputs[0]);
+        let kept = match context.env.kept.relation(part) {
+            Next::Pass => None,
+            Next::Ask(kept) => Some(kept),
+            Next::Make => {
+                let made = by_key(input(), keys, context).await?;
+                context.env.kept.keep_relation(part, made)
+            }
+        };
+        Ok(match kept {
+            Some(kept) => Source::Kept(kept, wanted, 0),
+            None => Source::Input(input(), wanted),
+        })
+    }
+}
+
+/// All rows by their keys; `None` if there are too many, or the memory does not suffice.
+async fn by_key(mut input: Operator, keys: &[Expr], context: &mut Context<'_>) -> Result<Option<ByKey>> {
+    let mut keyed = Vec::new();
+    let mut memory = context.reserve("a subquery");
+    while let Some(batch) = input.next(context).await? {
+        for row in batch {
+            interrupt::turn(1).await?;
+            let key = context.env.eval_all(keys, &row)?;
+            if memory.charge(key.iter().chain(&row), HASHED + LISTED).is_err() {
+                return Ok(None);
+            }
+            keyed.push((key, row));
+        }
+        if keyed.len() > MOST_ROWS {
+            return Ok(None);
+        }
+    }
+    Ok(Some(ByKey::new(keyed, memory)))
+}
+
+/// The next rows that have these keys.
+async fn matching(
+    input: &mut Operator,
+    keys: &[Expr],
+    wanted: &[Value],
+    context: &mut Context<'_>,
+) -> Result<Option<Vec<Row>>> {
+    while let Some(batch) = input.next(context).await? {
+        let mut rows = Vec::new();
+        for row in batch {
+            interrupt::turn(1).await?;
+            if context.env.eval_all(keys, &row)?.as_slice() == wanted {
+                rows.push(row);
+            }
+        }
+        if !rows.is_empty() {
+            return Ok(Some(rows));
+        }
+    }
+    Ok(None)
+}

@@ -1,0 +1,74 @@
+//! Set-returning functions in the select list: each row is repeated for every row that they return, side by side.
+
+use super::super::function::sets::{Returned, set_returning};
+use super::super::program::{Step, Tree};
+use super::super::{Context, Row};
+use super::{BATCH, Operator, some_rows};
+use quorate_types::Value;
+use quorate_types::error::Result;
+use quorate_types::interrupt;
+use std::sync::Arc;
+
+/// State of a projection of sets.
+pub struct ProjectSet {
+    tree: Arc<Tree>,
+    input: Operator,
+    rows: std::vec::IntoIter<Row>,
+    /// The row at hand, and what its functions have not returned yet.
+    current: Option<(Row, Vec<Returned>)>,
+}
+
+impl ProjectSet {
+    /// An operator at its beginning.
+    pub fn new(tree: Arc<Tree>) -> ProjectSet {
+        let input = Operator::new(&tree.inputs[0]);
+        ProjectSet { tree, input, rows: Vec::new().into_iter(), current: None }
+    }
+
+    /// The next rows.
+    pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
+        let tree = self.tree.clone();
+        let Step::ProjectSet(functions) = &tree.step else { return Ok(None) };
+        let mut out = Vec::new();
+        while out.len() < BATCH {
+            interrupt::turn(1).await?;
+            if let Some((row, returned)) = &mut self.current {
+                match side_by_side(row, returned, context)? {
+                    Some(row) => out.push(row),
+                    None => self.current = None,
+                }
+            } else if let Some(row) = self.rows.next() {
+                let mut returned = Vec::with_capacity(functions.len());
+                for (function, args) in functions {
+                    let values = context.evaluate(args, &row).await?;
+                    returned.push(set_returning(context.env, *function, values, args)?);
+                }
+                self.current = Some((row, returned));
+            } else if !out.is_empty() {
+                break;
+            } else {
+                let Some(batch) = self.input.next(context).await? else { return Ok(None) };
+                self.rows = batch.into_iter();
+            }
+        }
+        Ok(some_rows(out))
+    }
+}
+
+/// The row with the next value of each function; NULL for those that are over, `None` when all are.
+fn side_by_side(row: &Row, returned: &mut [Returned], context: &Context<'_>) -> Result<Option<Row>> {
+    let mut values = Vec::with_capacity(row.len() + returned.len());
+    values.extend_from_slice(row);
+    let mut any = false;
+    for rows in returned {
+        let next = rows.next(&context.env.types)?;
+        any |= next.is_some();
+        values.push(match next {
+            // Several columns are one value here: a row.
+            Some(row) if row.len() > 1 => Value::Record(row.into()),
+            Some(row) => row.into_iter().next().unwrap_or(Value::Null),
+            None => Value::Null,
+        });
+    }
+    Ok(any.then_some(values))
+}

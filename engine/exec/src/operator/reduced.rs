@@ -1,0 +1,122 @@
+//! When a scan leaves its filter, and the aggregates above it, to the leaseholders (`pushdown`).
+//!
+//! There are no statistics, so a span has to show that it is long, and a short one costs nothing more:
+//!
+//! ```text
+//!   aggregate of a whole index   at once, unless it is in a subquery that runs for each row
+//!   other aggregates             after the first page
+//!   a filter alone               after `LONG` entries, since the operators above may want only the first rows
+//! ```
+
+use super::super::keys::ScanLayout;
+use super::super::{Context, Row, pushdown};
+use super::scan::{lock_rows, locks_rows};
+use quorate_planner::plan::Scan;
+use quorate_planner::plan::fragment::Grouping;
+use quorate_storage::Span;
+use quorate_txn::transaction::{Reduced, ReducedScan};
+use quorate_types::error::Result;
+use quorate_types::interrupt;
+use std::collections::VecDeque;
+
+/// Entries of a span after which its filter goes to the leaseholders.
+const LONG: usize = 1_024;
+
+/// What a scan gives to an aggregation.
+pub enum Batch {
+    Rows(Vec<Row>),
+    /// Groups of rows: the key, then count and value of each aggregate.
+    Groups(Vec<Row>),
+}
+
+/// Where the first span of a scan is evaluated.
+pub enum Evaluation {
+    /// The gateway, which has read so many of its entries.
+    Gateway(usize),
+    /// The leaseholders.
+    Leaseholders {
+        /// The rest of the span.
+        pieces: Box<ReducedScan>,
+        /// Whether they aggregate, too.
+        aggregates: bool,
+    },
+    /// The gateway, for all spans that are left.
+    Declined,
+}
+
+impl Evaluation {
+    /// Counts a page that the gateway has read.
+    pub fn count(&mut self, entries: usize, span_goes_on: bool) {
+        if let Evaluation::Gateway(read) = self {
+            *read = if span_goes_on { *read + entries } else { 0 };
+        }
+    }
+
+    /// Whether the leaseholders are at work, or should be asked now.
+    pub fn is_due(&self, scan: &Scan, is_grouped: bool, context: &Context<'_>) -> bool {
+        match self {
+            Evaluation::Gateway(read) if is_grouped => *read > 0 || (scan.is_whole() && context.env.outer.is_empty()),
+            Evaluation::Gateway(read) => *read >= LONG,
+            Evaluation::Leaseholders { .. } => true,
+            Evaluation::Declined => false,
+        }
+    }
+
+    /// The next piece of the first of `spans`. `None`: the gateway goes on with what `spans` holds then.
+    pub async fn next(
+        &mut self,
+        scan: &Scan,
+        layout: &ScanLayout,
+        grouping: Option<Grouping<'_>>,
+        spans: &mut VecDeque<Span>,
+        context: &mut Context<'_>,
+    ) -> Result<Option<Batch>> {
+        if let (Evaluation::Gateway(read), Some(span)) = (&*self, spans.front()) {
+            let program = context.program.plan.room.provide(|| {
+                let of = |grouping| Some((pushdown::program(scan, layout, grouping, context.env)?, grouping.is_some()));
+                of(grouping).or_else(|| if grouping.is_some() && *read >= LONG { of(None) } else { None })
+            });
+            if let Some((program, aggregates)) = program {
+                let pieces = Box::new(context.txn.reduce(span.clone(), program).await?);
+                spans.pop_front();
+                *self = Evaluation::Leaseholders { pieces, aggregates };
+            } else if *read >= LONG {
+                *self = Evaluation::Declined;
+            }
+        }
+        let Evaluation::Leaseholders { pieces, aggregates } = self else { return Ok(None) };
+        let used = if layout.is_primary { &layout.used } else { &None };
+        let next = context.txn.next_reduced(pieces, used).await?;
+        context.env.facts.job.scans(matches!(next, Reduced::Piece { .. }).then(|| pieces.ranges()));
+        match next {
+            Reduced::Piece { output, pairs } => {
+                context.env.facts.job.read(pairs as usize);
+                return Ok(Some(match grouping.filter(|_| *aggregates) {
+                    Some(grouping) => Batch::Groups(pushdown::groups(&output, grouping)?),
+                    None => Batch::Rows(passed_rows(scan, layout, &output, context).await?),
+                }));
+            }
+            Reduced::Declined(rest) => {
+                spans.push_front(rest);
+                *self = Evaluation::Declined;
+            }
+            Reduced::Done => *self = Evaluation::Gateway(0),
+        }
+        Ok(None)
+    }
+}
+
+/// The rows that have passed the filter at a leaseholder. It is applied again only to those that are read anew under a lock.
+async fn passed_rows(scan: &Scan, layout: &ScanLayout, output: &[u8], context: &mut Context<'_>) -> Result<Vec<Row>> {
+    let pairs = pushdown::pairs(output)?;
+    if locks_rows(scan, context) {
+        let keys: Vec<_> = pairs.iter().map(|(key, _)| key.to_vec()).collect();
+        return lock_rows(scan, layout, &keys, context).await;
+    }
+    interrupt::turn(pairs.len()).await?;
+    let decode = |(key, value)| match &layout.covering {
+        Some(parts) => layout.decode_entry(parts, key, value),
+        None => layout.decode_row(value),
+    };
+    pairs.into_iter().map(decode).collect()
+}

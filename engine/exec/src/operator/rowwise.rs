@@ -1,0 +1,187 @@
+//! Operators that look at one row at a time: filter, projection, limit.
+
+use super::super::program::{Step, Tree};
+use super::super::{Context, Row};
+use super::{Operator, compare_keys, some_rows};
+use quorate_planner::plan::{Expr, SortKey};
+use quorate_types::Value;
+use quorate_types::error::{Error, Result, SqlState};
+use std::sync::Arc;
+
+/// State of a filter or projection.
+pub struct Rowwise {
+    tree: Arc<Tree>,
+    input: Operator,
+}
+
+impl Rowwise {
+    /// An operator at its beginning.
+    pub fn new(tree: Arc<Tree>) -> Rowwise {
+        let input = Operator::new(&tree.inputs[0]);
+        Rowwise { tree, input }
+    }
+
+    /// Passes on which values matter; see `Operator::ask_for`.
+    pub fn ask_for(&mut self, slot: usize, values: &[Value]) {
+        match &self.tree.step {
+            Step::Filter(_) => self.input.ask_for(slot, values),
+            Step::Project(exprs) => {
+                if let Some(Expr::Column { slot, .. }) = exprs.get(slot) {
+                    self.input.ask_for(*slot, values);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// The next rows.
+    pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
+        let tree = self.tree.clone();
+        while let Some(mut batch) = self.input.next(context).await? {
+            match &tree.step {
+                Step::Filter(predicate) => {
+                    let mut kept = Vec::with_capacity(batch.len());
+                    for row in batch {
+                        if context.holds(predicate, &row).await? {
+                            kept.push(row);
+                        }
+                    }
+                    batch = kept;
+                }
+                Step::Project(exprs) => {
+                    // A batch has a bounded number of rows, but what is computed for each may be of any size.
+                    let mut memory = (batch.len() > 1).then(|| context.reserve("computed values"));
+                    for row in &mut batch {
+                        *row = context.evaluate(exprs, row).await?;
+                        if let Some(memory) = &mut memory {
+                            let computed =
+                                row.iter().zip(exprs).filter(|(_, expr)| !matches!(expr, Expr::Column { .. }));
+                            memory.charge(computed.map(|(value, _)| value), 0)?;
+                        }
+                    }
+                }
+                _ => return Ok(None),
+            }
+            if !batch.is_empty() {
+                return Ok(Some(batch));
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// State of a condition that reads no row.
+pub struct Gate {
+    tree: Arc<Tree>,
+    input: Operator,
+    is_open: bool,
+}
+
+impl Gate {
+    /// An operator at its beginning.
+    pub fn new(tree: Arc<Tree>) -> Gate {
+        let input = Operator::new(&tree.inputs[0]);
+        Gate { tree, input, is_open: false }
+    }
+
+    /// The next rows.
+    pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
+        let Step::Gate(condition) = &self.tree.step else { return Ok(None) };
+        if !self.is_open && !context.holds(condition, &[]).await? {
+            return Ok(None);
+        }
+        self.is_open = true;
+        self.input.next(context).await
+    }
+}
+
+/// State of LIMIT and OFFSET.
+pub struct Limit {
+    tree: Arc<Tree>,
+    input: Operator,
+    window: Option<(u64, u64)>,
+    /// WITH TIES: the keys of the last row within the limit.
+    last: Option<Vec<Value>>,
+}
+
+impl Limit {
+    /// An operator at its beginning.
+    pub fn new(tree: Arc<Tree>) -> Limit {
+        let input = Operator::new(&tree.inputs[0]);
+        Limit { tree, input, window: None, last: None }
+    }
+
+    /// The next rows.
+    pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
+        let Step::Limit(limit, offset, ties) = &self.tree.step else { return Ok(None) };
+        let (skip, left) = match &mut self.window {
+            Some((skip, left)) => (skip, left),
+            none => {
+                let skip = count(offset.as_ref(), "OFFSET", context)?.unwrap_or(0);
+                let (skip, left) = none.insert((skip, count(limit.as_ref(), "LIMIT", context)?.unwrap_or(u64::MAX)));
+                (skip, left)
+            }
+        };
+        while *left > 0 {
+            let Some(mut batch) = self.input.next(context).await? else { return Ok(None) };
+            let skipped = (*skip).min(batch.len() as u64);
+            batch.drain(..skipped as usize);
+            *skip -= skipped;
+            let rest = batch.split_off(batch.len().min(usize::try_from(*left).unwrap_or(usize::MAX)));
+            *left -= batch.len() as u64;
+            if let (0, Some(row), false) = (*left, batch.last(), ties.is_empty()) {
+                self.last = Some(keys(ties, row, context)?);
+                take_ties(ties, &mut self.last, rest, &mut batch, context)?;
+            }
+            if let Some(rows) = some_rows(batch) {
+                return Ok(Some(rows));
+            }
+        }
+        let mut more = Vec::new();
+        if self.last.is_some()
+            && let Some(batch) = self.input.next(context).await?
+        {
+            take_ties(ties, &mut self.last, batch, &mut more, context)?;
+        }
+        Ok(some_rows(more))
+    }
+}
+
+fn keys(ties: &[SortKey], row: &Row, context: &Context<'_>) -> Result<Vec<Value>> {
+    ties.iter().map(|key| context.env.eval(&key.expr, row)).collect()
+}
+
+/// Takes the first of `rows` as far as they equal the last row within the limit; after the first other one, there are none.
+fn take_ties(
+    ties: &[SortKey],
+    last: &mut Option<Vec<Value>>,
+    rows: Vec<Row>,
+    out: &mut Vec<Row>,
+    context: &Context<'_>,
+) -> Result<()> {
+    for row in rows {
+        let is_tie = match last {
+            Some(last) => compare_keys(ties, last, &keys(ties, &row, context)?).is_eq(),
+            None => false,
+        };
+        if !is_tie {
+            *last = None;
+            break;
+        }
+        out.push(row);
+    }
+    Ok(())
+}
+
+/// The number of LIMIT or OFFSET; NULL is none.
+fn count(expr: Option<&Expr>, clause: &str, context: &Context<'_>) -> Result<Option<u64>> {
+    let Some(expr) = expr else { return Ok(None) };
+    let Some(number) = context.env.look(expr, &[])?.as_i64() else { return Ok(None) };
+    u64::try_from(number).map(Some).map_err(|_| {
+        let code = match clause {
+            "LIMIT" => SqlState::INVALID_ROW_COUNT_IN_LIMIT_CLAUSE,
+            _ => SqlState::INVALID_ROW_COUNT_IN_RESULT_OFFSET_CLAUSE,
+        };
+        Error::new(code, format!("{clause} must not be negative"))
+    })
+}

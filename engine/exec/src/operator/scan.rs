@@ -1,0 +1,384 @@
+//! Rows of a table through one of its indexes.
+//!
+//! ```text
+//!   point, primary      get                       one request
+//!   points              get_many                  one request per range
+//!   spans, primary      scan                      page by page; long ones at the leaseholders (reduced.rs)
+//!   secondary           scan, then get_many       unless the entry holds all that is needed
+//! ```
+//! Locks: a primary scan without residual filter locks in the read itself. Otherwise rows are read first and those that
+//! pass the filter are locked and read again, since their newest versions may differ. With SKIP LOCKED, the transaction
+//! depends on the rows that it locked, not on those that it looked at.
+//!
+//! If only the first rows are wanted, no others are locked. In an order that the index does not have, all are read and
+//! sorted before any is locked. Where joins or subqueries above may drop rows, as many are locked at once as are wanted,
+//! and more only in proportion to those that were dropped. This goes for the table that a join begins with; of the others,
+//! all rows are locked that the join reads, whether they come out or not.
+
+use super::super::keys::{ScanLayout, elementwise, point_key, scan_spans};
+use super::super::program::{Step, Tree};
+use super::super::{Context, Row};
+use super::reduced::{Batch, Evaluation};
+use super::some_rows;
+use super::sort::{SORTED, sorted};
+use bytes::Bytes;
+use quorate_net::runtime::boxed;
+use quorate_planner::plan::fragment::Grouping;
+use quorate_planner::plan::{Lock, Scan};
+use quorate_storage::Span;
+use quorate_txn::{Columns, LockMode, LockWait};
+use quorate_types::Value;
+use quorate_types::error::{Error, Result, SqlState};
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+/// Entries of the first page of a scan without limit; doubled from page to page.
+const FIRST_PAGE: u64 = 256;
+/// The least entries of a first page if there is a limit and a row has to be fetched for each.
+const FIRST_FETCHES: u64 = 16;
+/// Entries of later pages at most.
+const MAX_PAGE: u64 = 8_192;
+/// Bytes of later pages, if their entries are as large as those before.
+const MAX_PAGE_BYTES: u64 = 16 << 20;
+/// One more row may be locked at once for so many that those above have dropped.
+const DROPPED_PER_SPARE: u64 = 8;
+
+/// State of a scan.
+pub struct ScanOperator {
+    tree: Arc<Tree>,
+    spans: VecDeque<Span>,
+    started: bool,
+    left: Option<u64>,
+    page: u64,
+    /// Keys of rows that passed the filter and are to be locked.
+    found: std::vec::IntoIter<Vec<u8>>,
+    /// Rows that are wanted at first.
+    first: Option<u64>,
+    returned: u64,
+    evaluation: Evaluation,
+}
+
+/// A lock in the words of the transactional map.
+pub fn lock_request(lock: Option<Lock>) -> Option<(LockMode, LockWait)> {
+    lock.map(|lock| (lock.mode, lock.wait))
+}
+
+impl ScanOperator {
+    /// A scan at its beginning.
+    pub fn new(tree: Arc<Tree>) -> ScanOperator {
+        ScanOperator {
+            tree,
+            spans: VecDeque::new(),
+            started: false,
+            left: None,
+            page: FIRST_PAGE,
+            found: Vec::new().into_iter(),
+            first: None,
+            returned: 0,
+            evaluation: Evaluation::Gateway(0),
+        }
+    }
+
+    /// The next rows.
+    pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
+        Ok(self.next_batch(None, context).await?.map(|(Batch::Rows(rows) | Batch::Groups(rows))| rows))
+    }
+
+    /// The next rows, or the groups that leaseholders have made of them by `grouping`.
+    pub async fn next_batch(
+        &mut self,
+        grouping: Option<Grouping<'_>>,
+        context: &mut Context<'_>,
+    ) -> Result<Option<Batch>> {
+        let tree = self.tree.clone();
+        let Step::Scan(scan, layout) = &tree.step else { return Ok(None) };
+        if !self.started {
+            self.started = true;
+            if let Some(rows) = self.begin(scan, layout, context).await? {
+                return Ok(some_rows(rows).map(Batch::Rows));
+            }
+        }
+        while self.left != Some(0) {
+            super::give_way().await;
+            let mut rows = if self.found.len() > 0 {
+                let most = self.at_once().map_or(usize::MAX, |most| most as usize);
+                let keys: Vec<_> = self.found.by_ref().take(most).collect();
+                lock_rows(scan, layout, &keys, context).await?
+            } else if self.evaluation.is_due(scan, grouping.is_some(), context)
+                && let Some(batch) =
+                    boxed(|| self.evaluation.next(scan, layout, grouping, &mut self.spans, context)).await?
+            {
+                let Batch::Rows(rows) = batch else { return Ok(Some(batch)) };
+                rows
+            } else {
+                let Some(span) = self.spans.pop_front() else { return Ok(None) };
+                self.read_page(scan, layout, span, context).await?
+            };
+            if let Some(left) = &mut self.left {
+                rows.truncate(*left as usize);
+                *left -= rows.len() as u64;
+            }
+            self.returned += rows.len() as u64;
+            if !rows.is_empty() {
+                return Ok(Some(Batch::Rows(rows)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// The most rows that may be locked at once, if not all are wanted.
+    fn at_once(&self) -> Option<u64> {
+        let first = self.first.map(|first| first.max(self.returned / DROPPED_PER_SPARE));
+        [self.left, first].into_iter().flatten().min()
+    }
+
+    /// Works out what to read; answers at once what needs no scan.
+    async fn begin(&mut self, scan: &Scan, layout: &ScanLayout, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
+        if let Some(limit) = &scan.limit {
+            self.left = context.env.look(limit, &[])?.as_i64().map(|limit| limit.max(0) as u64);
+            if self.left == Some(0) {
+                return Ok(None);
+            }
+        }
+        if let Some(first) = &scan.first {
+            self.first = context.env.look(first, &[])?.as_i64().map(|first| first.max(1) as u64);
+        }
+        if let Some(left) = self.left
+            && !layout.is_primary
+            && layout.covering.is_none()
+        {
+            self.page = left.clamp(FIRST_FETCHES, FIRST_PAGE);
+        }
+        let full =
+            !scan.spans.is_empty() && scan.spans.iter().all(|span| span.equal.len() == layout.index.columns.len());
+        let locks_first = scan.lock.is_some() && self.at_once().is_some() && !scan.is_point;
+        if full && layout.is_primary && scan.sort.is_empty() && !locks_first {
+            return self.get_points(scan, layout, context).await.map(Some);
+        }
+        let spans = elementwise(&scan.spans, context.env)?;
+        self.spans = scan_spans(&layout.index, &spans, scan.reverse, context.env)?.into();
+        if !scan.sort.is_empty() {
+            self.found = self.sorted(scan, layout, context).await?.into_iter();
+        }
+        Ok(None)
+    }
+
+    async fn get_points(&mut self, scan: &Scan, layout: &ScanLayout, context: &mut Context<'_>) -> Result<Vec<Row>> {
+        let lock = lock_request(scan.lock);
+        let spans = elementwise(&scan.spans, context.env)?;
+        if let [span] = &*spans {
+            let Some(key) = point_key(&layout.index, span, context.env)? else { return Ok(Vec::new()) };
+            let Some(value) = context.txn.get_columns(&key, lock, &layout.used).await? else { return Ok(Vec::new()) };
+            return Ok(take_row(scan, layout, (&key, &value), context).await?.into_iter().collect());
+        }
+        let mut keys = Vec::with_capacity(spans.len());
+        for span in spans.iter() {
+            keys.extend(point_key(&layout.index, span, context.env)?);
+        }
+        keys.sort();
+        keys.dedup();
+        if scan.reverse {
+            keys.reverse();
+        }
+        let values = context.txn.get_many_columns(&keys, lock, &layout.used).await?;
+        let mut rows = Vec::with_capacity(values.len());
+        for (key, value) in keys.iter().zip(values) {
+            let Some(value) = value else { continue };
+            rows.extend(take_row(scan, layout, (key, &value), context).await?);
+        }
+        rows.truncate(self.left.map_or(usize::MAX, |left| left as usize));
+        Ok(rows)
+    }
+
+    /// Keys of all rows that pass the filter, in the wanted order.
+    async fn sorted(&mut self, scan: &Scan, layout: &ScanLayout, context: &mut Context<'_>) -> Result<Vec<Vec<u8>>> {
+        let mut found = Vec::new();
+        let mut memory = context.reserve("a sort");
+        while let Some(span) = self.spans.pop_front() {
+            super::give_way().await;
+            let request = quorate_txn::Scan {
+                limit: Some(MAX_PAGE),
+                looks_only: skips_locked(scan),
+                ..quorate_txn::Scan::all(span)
+            };
+            let used = if layout.is_primary { &layout.used } else { &None };
+            let page = context.txn.scan_columns(request, used).await?;
+            if let Some(resume) = page.resume {
+                self.spans.push_front(resume);
+            }
+            for (key, value) in stored_rows(scan, layout, page.pairs, false, context).await? {
+                let row = layout.decode_row(&value)?;
+                if passes(scan, &row, context).await? {
+                    let by = scan.sort.iter().map(|key| context.env.eval(&key.expr, &row));
+                    let by = by.collect::<Result<Vec<Value>>>()?;
+                    memory.charge(&by, SORTED + key.len())?;
+                    found.push((by, key.to_vec()));
+                }
+            }
+        }
+        Ok(sorted(found, &scan.sort).await?.into_iter().map(|(_, key)| key).collect())
+    }
+
+    async fn read_page(
+        &mut self,
+        scan: &Scan,
+        layout: &ScanLayout,
+        span: Span,
+        context: &mut Context<'_>,
+    ) -> Result<Vec<Row>> {
+        let in_scan = layout.is_primary && scan.filter.is_none();
+        let limit = match self.at_once() {
+            Some(most) if scan.filter.is_none() => most.min(MAX_PAGE),
+            _ => self.page,
+        };
+        let locks = locks_rows(scan, context);
+        let lock = lock_request(scan.lock).filter(|_| in_scan && locks);
+        let looks_only = lock.is_none() && skips_locked(scan);
+        let request = quorate_txn::Scan { span, limit: Some(limit), reverse: scan.reverse, lock, looks_only };
+        let used = if layout.is_primary { &layout.used } else { &None };
+        let page = context.txn.scan_columns(request, used).await?;
+        let bytes: usize = page.pairs.iter().map(|(_, value)| value.len()).sum();
+        let fitting = (MAX_PAGE_BYTES * page.pairs.len() as u64).checked_div(bytes as u64).unwrap_or(MAX_PAGE);
+        self.page = (self.page * 2).min(fitting).clamp(1, MAX_PAGE);
+        context.env.facts.job.read(page.pairs.len());
+        self.evaluation.count(page.pairs.len(), page.resume.is_some());
+        if let Some(resume) = page.resume {
+            self.spans.push_front(resume);
+        }
+        if !locks || scan.filter.is_none() {
+            return read_entries(scan, layout, page.pairs, context).await;
+        }
+        let rows = stored_rows(scan, layout, page.pairs, false, context).await?;
+        self.found = passing_keys(scan, layout, rows, context).await?.into_iter();
+        Ok(Vec::new())
+    }
+}
+
+async fn passes(scan: &Scan, row: &[Value], context: &mut Context<'_>) -> Result<bool> {
+    match &scan.filter {
+        Some(filter) => context.holds(filter, row).await,
+        None => Ok(true),
+    }
+}
+
+/// The row in `value`, which was read with the lock of the scan, if it passes the filter.
+pub async fn take_row(
+    scan: &Scan,
+    layout: &ScanLayout,
+    (key, value): (&[u8], &[u8]),
+    context: &mut Context<'_>,
+) -> Result<Option<Row>> {
+    let row = layout.decode_row(value)?;
+    if !passes(scan, &row, context).await? {
+        return Ok(None);
+    }
+    if let Some(lock) = scan.lock.filter(|lock| lock.must_hold) {
+        context.txn.must_be_held(key, &kept_columns(scan, lock.mode));
+    }
+    Ok(Some(row))
+}
+
+/// What others may not change while the row is locked in this mode.
+fn kept_columns(scan: &Scan, mode: LockMode) -> Columns {
+    (mode == LockMode::KeyShare).then(|| scan.table.key_columns().into())
+}
+
+/// Whether the next rows are locked: a lock that only prepares a write is up to the transaction.
+pub(super) fn locks_rows(scan: &Scan, context: &Context<'_>) -> bool {
+    scan.lock.is_some_and(|lock| lock.must_hold || context.txn.locks_to_write())
+}
+
+fn skips_locked(scan: &Scan) -> bool {
+    scan.lock.is_some_and(|lock| lock.wait == LockWait::SkipLocked)
+}
+
+/// Rows of index entries: decoded or fetched, filtered, locked.
+pub async fn read_entries(
+    scan: &Scan,
+    layout: &ScanLayout,
+    pairs: Vec<(Bytes, Bytes)>,
+    context: &mut Context<'_>,
+) -> Result<Vec<Row>> {
+    if let Some(parts) = &layout.covering {
+        let mut rows = Vec::with_capacity(pairs.len());
+        for (key, suffix) in pairs {
+            let row = layout.decode_entry(parts, &key, &suffix)?;
+            if passes(scan, &row, context).await? {
+                rows.push(row);
+            }
+        }
+        return Ok(rows);
+    }
+    let locks = locks_rows(scan, context);
+    let pairs = stored_rows(scan, layout, pairs, locks && scan.filter.is_none(), context).await?;
+    if locks && scan.filter.is_some() {
+        let keys = passing_keys(scan, layout, pairs, context).await?;
+        return lock_rows(scan, layout, &keys, context).await;
+    }
+    let mut rows = Vec::with_capacity(pairs.len());
+    for (key, value) in pairs {
+        rows.extend(take_row(scan, layout, (&key, &value), context).await?);
+    }
+    Ok(rows)
+}
+
+/// The keys and values of the rows that index entries belong to; locked, if they are not in the entries and `locks` says so.
+async fn stored_rows(
+    scan: &Scan,
+    layout: &ScanLayout,
+    pairs: Vec<(Bytes, Bytes)>,
+    locks: bool,
+    context: &mut Context<'_>,
+) -> Result<Vec<(Bytes, Bytes)>> {
+    if layout.is_primary {
+        return Ok(pairs);
+    }
+    let keys: Vec<Vec<u8>> = pairs.iter().map(|(_, suffix)| layout.row_key(suffix)).collect();
+    let values = if !locks && skips_locked(scan) {
+        context.txn.look_at_many(&keys, &layout.used).await?
+    } else {
+        let lock = if locks { lock_request(scan.lock) } else { None };
+        context.txn.get_many_columns(&keys, lock, &layout.used).await?
+    };
+    let mut found = Vec::with_capacity(values.len());
+    for (key, value) in keys.into_iter().zip(values) {
+        match value {
+            Some(value) => found.push((Bytes::from(key), value)),
+            None if skips_locked(scan) => {}
+            None => return Err(Error::new(SqlState::DATA_CORRUPTED, "an index entry has no row")),
+        }
+    }
+    Ok(found)
+}
+
+/// Keys of the rows that pass the filter.
+async fn passing_keys(
+    scan: &Scan,
+    layout: &ScanLayout,
+    pairs: Vec<(Bytes, Bytes)>,
+    context: &mut Context<'_>,
+) -> Result<Vec<Vec<u8>>> {
+    let mut keys = Vec::new();
+    for (key, value) in pairs {
+        if passes(scan, &layout.decode_row(&value)?, context).await? {
+            keys.push(key.to_vec());
+        }
+    }
+    Ok(keys)
+}
+
+/// Locks rows; returns those that still pass the filter.
+pub(super) async fn lock_rows(
+    scan: &Scan,
+    layout: &ScanLayout,
+    keys: &[Vec<u8>],
+    context: &mut Context<'_>,
+) -> Result<Vec<Row>> {
+    let values = context.txn.get_many_columns(keys, lock_request(scan.lock), &layout.used).await?;
+    let mut rows = Vec::with_capacity(keys.len());
+    for (key, value) in keys.iter().zip(values) {
+        let Some(value) = value else { continue };
+        rows.extend(take_row(scan, layout, (key, &value), context).await?);
+    }
+    Ok(rows)
+}

@@ -1,0 +1,301 @@
+//! `Program`: a plan in the form in which it is run, made once and shared by executions.
+//!
+//! A [`Tree`] is a plan node whose inputs are shared (`Arc`), so that an operator can own its part of the plan, and
+//! with the layout of keys and rows worked out.
+
+use super::dml::TableLayout;
+use super::keys::ScanLayout;
+use quorate_planner::catalog::VirtualTable;
+use quorate_planner::plan::{
+    AggregateCall, ApplyKind, CteId, Delete, Expr, Insert, JoinKind, Node, NodeKind, Plan, PlanBody, Scan,
+    SetOperation, SortKey, TableFunction,
+};
+use quorate_txn::LockMode;
+use quorate_types::Type;
+use quorate_types::error::Result;
+use std::sync::Arc;
+
+/// A plan ready to run.
+#[derive(Debug, quorate_derive::SendSync)]
+pub struct Program {
+    /// The plan that it was made from.
+    pub plan: Arc<Plan>,
+    /// The rows: of the query, or what INSERT, UPDATE, DELETE or COPY TO read.
+    pub source: Option<Arc<Tree>>,
+    /// Subqueries that run before the body.
+    pub init: Vec<(ApplyKind, Arc<Tree>)>,
+    /// Materialised WITH queries.
+    pub ctes: Vec<Arc<Tree>>,
+    /// The table that is changed.
+    pub target: Option<Arc<TableLayout>>,
+    /// The rows of an INSERT come from what it writes itself.
+    pub reads_own_writes: bool,
+}
+
+/// A node of a program.
+#[derive(Debug, quorate_derive::SendSync)]
+pub struct Tree {
+    /// What it does.
+    pub step: Step,
+    /// Where rows come from.
+    pub inputs: Vec<Arc<Tree>>,
+    /// Types of the values of its rows.
+    pub types: Vec<Type>,
+}
+
+/// What a node does; see [`NodeKind`], whose cases these are.
+#[derive(Debug)]
+pub enum Step {
+    /// Rows of a table.
+    Scan(Box<Scan>, ScanLayout),
+    /// Rows of a system table.
+    VirtualScan {
+        table: Arc<VirtualTable>,
+        /// Places of the wanted columns.
+        columns: Vec<usize>,
+        /// Columns that must have one of some values.
+        keys: Vec<(usize, Vec<Expr>)>,
+    },
+    /// Rows of a WITH query.
+    CteScan(CteId),
+    /// Rows of a function.
+    FunctionScan {
+        function: TableFunction,
+        args: Vec<Expr>,
+        /// A last column that counts.
+        ordinality: bool,
+    },
+    /// Rows given.
+    Values(Vec<Vec<Expr>>),
+    /// A condition.
+    Filter(Expr),
+    /// A condition that reads no row: all rows pass, or none is made.
+    Gate(Expr),
+    /// New values.
+    Project(Vec<Expr>),
+    /// Set-returning functions of the select list.
+    ProjectSet(Vec<(TableFunction, Vec<Expr>)>),
+    /// Join by hashing the right input.
+    HashJoin {
+        /// Which rows come out.
+        kind: JoinKind,
+        /// Over the left row.
+        left_keys: Vec<Expr>,
+        /// Over the right row.
+        right_keys: Vec<Expr>,
+        /// Over both.
+        filter: Option<Expr>,
+    },
+    /// Join by trying pairs.
+    NestedLoop {
+        /// Which rows come out.
+        kind: JoinKind,
+        /// Over both rows.
+        filter: Option<Expr>,
+        /// The right input sees the left row.
+        lateral: bool,
+    },
+    /// Join by looking rows up.
+    LookupJoin {
+        /// The table.
+        scan: Box<Scan>,
+        /// Its encoding.
+        layout: ScanLayout,
+        /// Which rows come out.
+        kind: JoinKind,
+        /// Over both rows.
+        filter: Option<Expr>,
+    },
+    /// Rows whose keys equal values from outside: keys over the row, and values.
+    Probe(Vec<Expr>, Vec<Expr>),
+    Aggregate {
+        groups: Vec<Expr>,
+        aggregates: Vec<AggregateCall>,
+        /// GROUPING SETS.
+        sets: Vec<Vec<usize>>,
+    },
+    Sort(Vec<SortKey>, Option<Expr>),
+    /// LIMIT and OFFSET, and the order of WITH TIES.
+    Limit(Option<Expr>, Option<Expr>, Vec<SortKey>),
+    /// `DISTINCT` or `DISTINCT ON`.
+    Distinct(Option<Vec<Expr>>),
+    /// UNION ALL.
+    Append,
+    /// UNION, EXCEPT, INTERSECT.
+    SetOp(SetOperation, bool),
+    /// A subquery per row; inputs are the rows and the subquery.
+    Apply(ApplyKind, bool),
+}
+
+impl Program {
+    /// Makes a program of a plan.
+    pub fn new(plan: Arc<Plan>) -> Result<Program> {
+        plan.room.provide(|| Program::of(plan.clone()))
+    }
+
+    fn of(plan: Arc<Plan>) -> Result<Program> {
+        let source = match &plan.body {
+            PlanBody::Query(node) => Some(node),
+            PlanBody::Insert(insert) => Some(&insert.source),
+            PlanBody::Update(update) => Some(&update.source),
+            PlanBody::Delete(delete) => Some(&delete.source),
+            PlanBody::CopyFrom(copy) => Some(&copy.insert.source),
+            PlanBody::CopyTo(copy) => Some(&copy.source),
+            PlanBody::Ddl(ddl) => match ddl.as_ref() {
+                quorate_planner::plan::Ddl::CreateTable(create) => create.source.as_ref(),
+                _ => None,
+            },
+            _ => None,
+        };
+        let mut source = source.map(Tree::new).transpose()?;
+        if let (PlanBody::Delete(delete), Some(tree)) = (&plan.body, source.as_mut().and_then(Arc::get_mut)) {
+            tree.narrow_for(delete);
+        }
+        let init = plan.init.iter().map(|init| Ok((init.kind.clone(), Tree::new(&init.node)?)));
+        let init = init.collect::<Result<_>>()?;
+        let ctes = plan.ctes.iter().map(Tree::new).collect::<Result<Vec<_>>>()?;
+        let reads_own_writes = match &plan.body {
+            PlanBody::Insert(insert) => source.iter().chain(&ctes).any(|tree| tree.reads_writes_of(insert)),
+            _ => false,
+        };
+        let target = match &plan.body {
+            PlanBody::Insert(insert) => Some(&insert.table),
+            PlanBody::Update(update) => Some(&update.table),
+            PlanBody::Delete(delete) => Some(&delete.table),
+            PlanBody::CopyFrom(copy) => Some(&copy.insert.table),
+            _ => None,
+        };
+        let target = target.map(|table| Arc::new(TableLayout::new(table.clone())));
+        Ok(Program { source, init, ctes, target, reads_own_writes, plan })
+    }
+
+    /// The strongest lock that its reads take.
+    pub fn lock(&self) -> Option<LockMode> {
+        let init = self.init.iter().map(|(_, tree)| tree);
+        self.source.iter().chain(&self.ctes).chain(init).filter_map(|tree| tree.lock()).max()
+    }
+}
+
+impl Drop for Program {
+    fn drop(&mut self) {
+        let trees = (self.source.take(), std::mem::take(&mut self.init), std::mem::take(&mut self.ctes));
+        self.plan.room.provide(|| drop(trees));
+    }
+}
+
+impl Tree {
+    /// Makes a tree of a node and all below it.
+    pub fn new(node: &Node) -> Result<Arc<Tree>> {
+        let mut inputs = Vec::new();
+        for input in children(&node.kind) {
+            inputs.push(Tree::new(input)?);
+        }
+        Ok(Arc::new(Tree { step: step(&node.kind)?, inputs, types: node.types.clone() }))
+    }
+
+    /// Leaves those columns of a plain scan NULL that a DELETE has no use for: they are most of a wide row.
+    fn narrow_for(&mut self, delete: &Delete) {
+        let Step::Scan(scan, layout) = &mut self.step else { return };
+        let Scan { table, filter, sort, .. } = scan.as_ref();
+        if delete.returning.is_some() || !delete.referenced_by.is_empty() || !sort.is_empty() {
+            return;
+        }
+        let keys = || table.indexes.iter().chain([&table.primary]).flat_map(|index| &index.columns);
+        layout.row_columns.retain(|(id, place, _)| {
+            let is_it = &mut |part: &Expr| matches!(part, Expr::Column { slot, .. } if slot == place);
+            keys().any(|key| key.column.0 == *id) || filter.as_ref().is_some_and(|filter| filter.any(is_it))
+        });
+    }
+
+    fn lock(&self) -> Option<LockMode> {
+        let own = match &self.step {
+            Step::Scan(scan, _) | Step::LookupJoin { scan, .. } => scan.lock.map(|lock| lock.mode),
+            _ => None,
+        };
+        self.inputs.iter().filter_map(|input| input.lock()).chain(own).max()
+    }
+
+    /// Whether it reads a table that `insert` writes: its own, or any to which it may have to follow a changed key.
+    fn reads_writes_of(&self, insert: &Insert) -> bool {
+        let read = match &self.step {
+            Step::Scan(scan, _) | Step::LookupJoin { scan, .. } => {
+                scan.table.id == insert.table.id || !insert.referenced_by.is_empty()
+            }
+            _ => false,
+        };
+        read || self.inputs.iter().any(|input| input.reads_writes_of(insert))
+    }
+}
+
+fn children(kind: &NodeKind) -> Vec<&Node> {
+    match kind {
+        NodeKind::Scan(_)
+        | NodeKind::VirtualScan { .. }
+        | NodeKind::CteScan { .. }
+        | NodeKind::FunctionScan { .. }
+        | NodeKind::Values { .. } => Vec::new(),
+        NodeKind::Filter { input, .. }
+        | NodeKind::Project { input, .. }
+        | NodeKind::ProjectSet { input, .. }
+        | NodeKind::Aggregate { input, .. }
+        | NodeKind::Sort { input, .. }
+        | NodeKind::Limit { input, .. }
+        | NodeKind::Distinct { input, .. }
+        | NodeKind::Probe { input, .. } => vec![input],
+        NodeKind::LookupJoin { left, .. } => vec![left],
+        NodeKind::HashJoin { left, right, .. }
+        | NodeKind::NestedLoop { left, right, .. }
+        | NodeKind::SetOp { left, right, .. } => vec![left, right],
+        NodeKind::Append { inputs } => inputs.iter().collect(),
+        NodeKind::Apply { input, subquery, .. } => vec![input, subquery],
+    }
+}
+
+/// Whether a condition may hold for some rows and not for others.
+fn reads_row(condition: &Expr) -> bool {
+    condition.is_volatile() || condition.any(&mut |part| matches!(part, Expr::Column { .. }))
+}
+
+/// The node without its inputs.
+fn step(kind: &NodeKind) -> Result<Step> {
+    Ok(match kind {
+        NodeKind::Scan(scan) => Step::Scan(scan.clone(), ScanLayout::new(scan)?),
+        NodeKind::VirtualScan { table, columns, keys } => {
+            Step::VirtualScan { table: table.clone(), columns: columns.clone(), keys: keys.clone() }
+        }
+        NodeKind::CteScan { cte, .. } => Step::CteScan(*cte),
+        NodeKind::FunctionScan { function, args, ordinality } => {
+            Step::FunctionScan { function: *function, args: args.clone(), ordinality: *ordinality }
+        }
+        NodeKind::Values { rows } => Step::Values(rows.clone()),
+        NodeKind::Filter { predicate, .. } => match reads_row(predicate) {
+            true => Step::Filter(predicate.clone()),
+            false => Step::Gate(predicate.clone()),
+        },
+        NodeKind::Project { exprs, .. } => Step::Project(exprs.clone()),
+        NodeKind::ProjectSet { functions, .. } => Step::ProjectSet(functions.clone()),
+        NodeKind::HashJoin { kind, left_keys, right_keys, filter, .. } => Step::HashJoin {
+            kind: *kind,
+            left_keys: left_keys.clone(),
+            right_keys: right_keys.clone(),
+            filter: filter.clone(),
+        },
+        NodeKind::NestedLoop { kind, filter, lateral, .. } => {
+            Step::NestedLoop { kind: *kind, filter: filter.clone(), lateral: *lateral }
+        }
+        NodeKind::LookupJoin { scan, kind, filter, .. } => {
+            let layout = ScanLayout::new(scan)?;
+            Step::LookupJoin { scan: scan.clone(), layout, kind: *kind, filter: filter.clone() }
+        }
+        NodeKind::Probe { keys, values, .. } => Step::Probe(keys.clone(), values.clone()),
+        NodeKind::Aggregate { groups, aggregates, sets, .. } => {
+            Step::Aggregate { groups: groups.clone(), aggregates: aggregates.clone(), sets: sets.clone() }
+        }
+        NodeKind::Sort { keys, limit, .. } => Step::Sort(keys.clone(), limit.clone()),
+        NodeKind::Limit { limit, offset, ties, .. } => Step::Limit(limit.clone(), offset.clone(), ties.clone()),
+        NodeKind::Distinct { on, .. } => Step::Distinct(on.clone()),
+        NodeKind::Append { .. } => Step::Append,
+        NodeKind::SetOp { operation, all, .. } => Step::SetOp(*operation, *all),
+        NodeKind::Apply { kind, correlated, .. } => Step::Apply(kind.clone(), *correlated),
+    })
+}

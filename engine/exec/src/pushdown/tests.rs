@@ -1,0 +1,65 @@
+//! Programs as bytes: their layout is fixed, and damaged ones are declined. Results are tested in `session/tests/pushdown.rs`.
+
+use super::RowReduce;
+use super::wire::{Program, Source, encode_values};
+use quorate_net::codec;
+use quorate_planner::plan::fragment::{Fold, Fragment, MOST_DEPTH, Op, PartialCall, type_code};
+use quorate_txn::reduce::Reduce;
+use quorate_types::row::encode_row;
+use quorate_types::{Type, Value};
+
+const PARITY: [Op; 3] = [Op::Remainder, Op::Column(0), Op::Constant(0)];
+
+/// `SELECT key, sum(n) GROUP BY 1`, with the constant 2.
+fn sums_by(key: &[Op]) -> Vec<u8> {
+    let sum = PartialCall { fold: Fold::Sum, argument: Some(vec![Op::Column(0)]), filter: None };
+    codec::encode(&Program {
+        source: Source::Row(vec![(1, 0, type_code(&Type::Int4))]),
+        constants: encode_values(vec![Value::Int4(2)]),
+        fragment: Fragment { filter: None, grouping: Some((vec![key.to_vec()], vec![sum])) },
+    })
+}
+
+/// The output for the rows `1..=rows`.
+fn run(program: &[u8], rows: i32) -> Option<Vec<u8>> {
+    let mut reduction = RowReduce.begin(program)?;
+    for n in 1..=rows {
+        let mut row = Vec::new();
+        encode_row([(1, &Value::Int4(n))], &mut row);
+        reduction.add(b"key", &row)?;
+    }
+    reduction.finish()
+}
+
+#[test]
+fn programs_and_outputs_keep_their_layout() {
+    let hex = |bytes: &[u8]| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
+    let program = [
+        "00000000 0100000000000000 01000000 0000000000000000 17000000 ffffffff",
+        "0600000000000000 010503 170104",
+        "00 01 0100000000000000 0300000000000000 0d000000 00000000 0000 01000000 0000",
+        "0100000000000000 01000000 01 0100000000000000 00000000 0000 00",
+    ];
+    assert_eq!(hex(&sums_by(&PARITY)), program.concat().replace(' ', ""));
+    let groups = ["0e000000 01050b 170102 140104 a40d060008", "0e000000 01050b 170100 140102 a40d060004"];
+    assert_eq!(hex(&run(&sums_by(&PARITY), 3).unwrap()), groups.concat().replace(' ', ""));
+}
+
+#[test]
+fn malformed_programs_and_too_many_groups_are_declined() {
+    let nested = |depth| sums_by(&[vec![Op::Negate; depth], vec![Op::Column(0)]].concat());
+    assert!(run(&nested(MOST_DEPTH), 3).is_some());
+    assert_eq!(run(&nested(MOST_DEPTH + 1), 3), None);
+    assert_eq!(run(&nested(0), 20_000), None);
+    for key in [&PARITY[..2], &PARITY[1..], &[Op::Constant(1)], &[Op::And(u16::MAX)]] {
+        assert_eq!(run(&sums_by(key), 3), None, "{key:?}");
+    }
+    let good = sums_by(&PARITY);
+    for at in 0..good.len() {
+        assert_eq!(run(&good[..at], 3), None);
+        for byte in (0..24).chain([0x7f, 0xff]) {
+            let damaged = [&good[..at], &[byte], &good[at + 1..]].concat();
+            assert!(run(&damaged, 3).is_none_or(|output| output.len() < 100));
+        }
+    }
+}

@@ -1,0 +1,100 @@
+//! Programs and outputs as bytes. Nodes of different releases exchange them, so the layout is fixed.
+//!
+//! ```text
+//!   program   `Program`, by the codec of all messages
+//!   output    item*                                  item: length (4, little-endian), bytes
+//!   pairs     two items each: key, value
+//!   groups    one item each: the values of the key, then count and value of each aggregate
+//!   values    a stored row whose only column is a record, so that each value names its type
+//! ```
+
+use super::super::keys::ScanLayout;
+use super::super::{Env, Row};
+use bincode::{Decode, Encode};
+use bytes::{Buf, Bytes};
+use quorate_net::codec;
+use quorate_planner::plan::Scan;
+use quorate_planner::plan::fragment::{Fragment, Grouping, TypeCode, type_code};
+use quorate_types::error::{Error, Result};
+use quorate_types::row::{decode_row, encode_row};
+use quorate_types::{Type, Value};
+
+/// Bytes of a program, which is sent for each piece.
+pub(super) const MOST_PROGRAM_BYTES: usize = 16 << 10;
+
+/// All that a leaseholder needs; it does not read the catalog.
+#[derive(Debug, Encode, Decode)]
+pub(super) struct Program {
+    pub source: Source,
+    pub constants: Vec<u8>,
+    pub fragment: Fragment,
+}
+
+/// Where the slots of a row come from.
+#[derive(Debug, Encode, Decode)]
+pub(super) enum Source {
+    /// The value of a row: column id (ascending), slot, type.
+    Row(Vec<(u32, usize, TypeCode)>),
+    /// An index entry: how many parts are in its key, the others being in its value; of each, type, descending, slot.
+    Entry(usize, Vec<(TypeCode, bool, Option<usize>)>),
+}
+
+/// The program for a scan; `None` if the gateway has to do the work.
+pub fn program(scan: &Scan, layout: &ScanLayout, grouping: Option<Grouping<'_>>, env: &Env) -> Option<Bytes> {
+    let (fragment, constants) = Fragment::of(scan, grouping)?;
+    // The error of a constant counts only if a row needs its value.
+    let constants = constants.iter().map(|constant| env.eval(constant, &[]).ok()).collect::<Option<_>>()?;
+    let source = if layout.is_primary {
+        Source::Row(layout.row_columns.iter().map(|(id, slot, ty)| (*id, *slot, type_code(ty))).collect())
+    } else {
+        let parts = layout.covering.as_ref()?.iter().map(|part| (type_code(&part.ty), part.descending, part.slot));
+        Source::Entry(layout.index.columns.len(), parts.collect())
+    };
+    let bytes = codec::encode(&Program { source, constants: encode_values(constants), fragment });
+    (bytes.len() <= MOST_PROGRAM_BYTES).then(|| bytes.into())
+}
+
+/// The pairs in the output of a filter.
+pub fn pairs(mut output: &[u8]) -> Result<Vec<(&[u8], &[u8])>> {
+    let mut pairs = Vec::new();
+    while !output.is_empty() {
+        pairs.push((take_item(&mut output)?, take_item(&mut output)?));
+    }
+    Ok(pairs)
+}
+
+/// The groups in the output of `grouping`.
+pub fn groups(mut output: &[u8], (keys, calls): Grouping<'_>) -> Result<Vec<Row>> {
+    let mut groups = Vec::new();
+    while !output.is_empty() {
+        let group = decode_values(take_item(&mut output)?);
+        groups.push(group.filter(|group| group.len() == keys.len() + 2 * calls.len()).ok_or_else(unreadable)?);
+    }
+    Ok(groups)
+}
+
+pub(super) fn encode_values(values: Row) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    encode_row([(0, &Value::Record(values.into()))], &mut bytes);
+    bytes
+}
+
+pub(super) fn decode_values(bytes: &[u8]) -> Option<Row> {
+    let mut row = [Value::Null];
+    decode_row(bytes, &[(0, 0, Type::Record)], &mut row).ok()?;
+    let [Value::Record(values)] = row else { return None };
+    Some(values.to_vec())
+}
+
+pub(super) fn put_item(item: &[u8], output: &mut Vec<u8>) {
+    output.extend_from_slice(&(item.len() as u32).to_le_bytes());
+    output.extend_from_slice(item);
+}
+
+fn take_item<'a>(output: &mut &'a [u8]) -> Result<&'a [u8]> {
+    output.try_get_u32_le().ok().and_then(|length| output.split_off(..length as usize)).ok_or_else(unreadable)
+}
+
+fn unreadable() -> Error {
+    Error::internal("the answer of a leaseholder to a reduced scan cannot be read")
+}

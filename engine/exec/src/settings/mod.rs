@@ -1,0 +1,579 @@
+//! Settings of a session: what SET, SHOW, RESET and `set_config` reach, and what startup parameters may give.
+//!
+//! ```text
+//!   definition (static)   table.rs: name, default, kind (value.rs: how a value is checked and printed)
+//!   startup value         what RESET goes back to
+//!   session value         SET; undone if the transaction that set it rolls back
+//!   local value           SET LOCAL; gone at the end of the transaction
+//! ```
+//! A name with a period (`app.tenant`) belongs to the application: any text, and no definition. Once it was set, it stays,
+//! empty, when its value has gone, as in PostgreSQL.
+//!
+//! Settings that the code asks for on every statement are kept decoded in [`Derived`].
+//!
+//! Invariant: a stored value has passed its kind's check; what SHOW prints is what a later SET accepts.
+
+pub mod table;
+mod value;
+
+use crate::Severity;
+use quorate_planner::catalog::closest;
+use quorate_planner::optimizer;
+use quorate_txn::CommitProtocol;
+use quorate_types::error::{Error, SqlState};
+use quorate_types::{DateOrder, DateStyle, IntervalStyle, TextStyle, Zone};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use table::{DEFINITIONS, Definition, ISOLATION_LEVELS, Kind};
+pub use value::{Unit, boolean, joined, plain};
+use value::{choose, invalid};
+
+/// Decoded settings that are needed often.
+#[derive(Clone, Debug)]
+pub struct Derived {
+    /// `TimeZone`
+    pub zone: Zone,
+    /// `DateStyle`, `IntervalStyle` and `extra_float_digits`
+    pub style: TextStyle,
+    /// `statement_timeout` in milliseconds; 0 is none.
+    pub statement_timeout: u64,
+    /// `lock_timeout` in milliseconds; 0 is none.
+    pub lock_timeout: u64,
+    /// `idle_in_transaction_session_timeout` in milliseconds; 0 is none.
+    pub idle_in_transaction_timeout: u64,
+    /// `idle_session_timeout` in milliseconds; 0 is none.
+    pub idle_timeout: u64,
+    /// `client_min_messages`: the least severity that the client is told of.
+    pub least_severity: Option<Severity>,
+    /// `commit_protocol`
+    pub commit_protocol: CommitProtocol,
+    /// `txn_token`
+    pub txn_token: bool,
+    /// `search_path`, as written: `$user` is not replaced yet.
+    pub search_path: Vec<String>,
+    /// `default_transaction_read_only`
+    pub read_only: bool,
+    /// `optimizer`, `enable_hashjoin`
+    pub planning: optimizer::Options,
+}
+
+/// Which setting.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Key {
+    /// One of [`DEFINITIONS`], by its place.
+    Defined(usize),
+    /// One of the application's.
+    Own(Arc<str>),
+}
+
+/// The settings of one session.
+#[derive(Clone, Debug)]
+pub struct Settings {
+    values: BTreeMap<Key, String>,
+    local: BTreeMap<Key, String>,
+    before_transaction: Option<BTreeMap<Key, String>>,
+    defaults: BTreeMap<Key, String>,
+    /// Names of the application that were ever set.
+    own: BTreeSet<Arc<str>>,
+    derived: Derived,
+}
+
+impl Default for Settings {
+    fn default() -> Settings {
+        Settings::new()
+    }
+}
+
+impl Settings {
+    /// Whether any differs from what the session began with.
+    pub fn are_set(&self) -> bool {
+        !self.values.is_empty() || !self.own.is_empty()
+    }
+
+    /// All defaults.
+    pub fn new() -> Settings {
+        Settings {
+            values: BTreeMap::new(),
+            local: BTreeMap::new(),
+            before_transaction: None,
+            defaults: BTreeMap::new(),
+            own: BTreeSet::new(),
+            derived: Derived {
+                zone: Zone::utc(),
+                style: TextStyle::default(),
+                statement_timeout: 0,
+                lock_timeout: 0,
+                idle_in_transaction_timeout: 0,
+                idle_timeout: 0,
+                least_severity: Some(Severity::Notice),
+                commit_protocol: CommitProtocol::Auto,
+                txn_token: false,
+                search_path: vec!["$user".into(), "public".into()],
+                read_only: false,
+                planning: optimizer::Options::default(),
+            },
+        }
+    }
+
+    /// The decoded settings.
+    pub fn derived(&self) -> &Derived {
+        &self.derived
+    }
+
+    /// The value of `name` as SHOW prints it.
+    pub fn get(&self, name: &str) -> Option<&str> {
+        match find(name).ok()? {
+            Key::Own(name) if !self.own.contains(&name) => None,
+            key => Some(self.value(&key)),
+        }
+    }
+
+    /// Every setting with a definition, and its value.
+    pub fn all(&self) -> impl Iterator<Item = (&'static Definition, &str)> {
+        DEFINITIONS.iter().enumerate().map(|(index, definition)| (definition, self.value(&Key::Defined(index))))
+    }
+
+    /// Settings that clients are told of.
+    pub fn reported(&self) -> impl Iterator<Item = (&'static str, &str)> {
+        self.all().filter(|(definition, _)| definition.reported).map(|(definition, value)| (definition.name, value))
+    }
+
+    /// The value that RESET goes back to, and where the present one comes from, as `pg_settings` says it.
+    pub fn origin(&self, definition: &Definition) -> (&str, &'static str) {
+        let Ok(key) = find(definition.name) else { return (definition.default, "default") };
+        let default = self.defaults.get(&key);
+        let source = match () {
+            () if self.local.contains_key(&key) || self.values.contains_key(&key) => "session",
+            () if default.is_some() && definition.context() == "postmaster" => "command line",
+            () if default.is_some() && definition.context() != "internal" => "client",
+            () => "default",
+        };
+        (default.map_or(definition.default, String::as_str), source)
+    }
+
+    /// The value that RESET goes back to.
+    pub fn default_of(&self, name: &str) -> Result<&str, Error> {
+        match find(name)? {
+            Key::Defined(index) => Ok(self.origin(&DEFINITIONS[index]).0),
+            key => Ok(self.defaults.get(&key).map_or("", String::as_str)),
+        }
+    }
+
+    /// Startup parameters become the value that RESET goes back to.
+    pub fn set_default(&mut self, name: &str, value: &str) -> Result<(), Error> {
+        let (key, value) = self.check(name, value)?;
+        self.know(&key);
+        self.defaults.insert(key.clone(), value);
+        self.derive(&key)
+    }
+
+    /// Sets what the session itself decides (`is_superuser`, ...).
+    pub fn set_fixed(&mut self, name: &str, value: impl Into<String>) {
+        if let Ok(key) = find(name) {
+            self.defaults.insert(key, value.into());
+        }
+    }
+
+    /// SET: `value` as text. `in_transaction` says whether the end of one may have to undo it; without one, a local value
+    /// is checked and gone at once.
+    pub fn set(&mut self, name: &str, value: &str, local: bool, in_transaction: bool) -> Result<(), Error> {
+        let (key, value) = self.check(name, value)?;
+        self.know(&key);
+        self.remember(in_transaction);
+        match (local, in_transaction) {
+            (true, false) => return Ok(()),
+            (true, true) => self.local.insert(key.clone(), value),
+            (false, _) => {
+                self.local.remove(&key);
+                self.values.insert(key.clone(), value)
+            }
+        };
+        self.derive(&key)
+    }
+
+    /// RESET, or SET ... TO DEFAULT.
+    pub fn reset(&mut self, name: &str, in_transaction: bool) -> Result<(), Error> {
+        let key = find(name)?;
+        if let Key::Defined(index) = key {
+            changeable(&DEFINITIONS[index])?;
+        }
+        self.know(&key);
+        self.remember(in_transaction);
+        self.local.remove(&key);
+        self.values.remove(&key);
+        self.derive(&key)
+    }
+
+    /// RESET ALL, which keeps the session's roles.
+    pub fn reset_all(&mut self, in_transaction: bool) -> Result<(), Error> {
+        self.remember(in_transaction);
+        let stays = |key: &Key| matches!(key, Key::Defined(index) if matches!(DEFINITIONS[*index].kind, Kind::Role));
+        let keys: BTreeSet<Key> = self.values.keys().chain(self.local.keys()).cloned().collect();
+        self.values.retain(|key, _| stays(key));
+        self.local.retain(|key, _| stays(key));
+        keys.iter().try_for_each(|key| self.derive(key))
+    }
+
+    /// The transaction has ended: local values go, and if it rolled back, so do the others that it set.
+    pub fn end_transaction(&mut self, committed: bool) {
+        let mut touched: BTreeSet<Key> = std::mem::take(&mut self.local).into_keys().collect();
+        if let Some(before) = self.before_transaction.take()
+            && !committed
+        {
+            touched.extend(self.values.keys().chain(before.keys()).cloned());
+            self.values = before;
+        }
+        for key in touched {
+            if let Err(error) = self.derive(&key) {
+                tracing::warn!(%error, "a setting that was valid before is not any more");
+            }
+        }
+    }
+
+    /// Whether the end of the transaction undoes something.
+    pub fn in_transaction(&self) -> bool {
+        !self.local.is_empty() || self.before_transaction.is_some()
+    }
+
+    fn value(&self, key: &Key) -> &str {
+        let set = self.local.get(key).or_else(|| self.values.get(key)).or_else(|| self.defaults.get(key));
+        match (set, key) {
+            (Some(value), _) => value,
+            (None, Key::Defined(index)) => DEFINITIONS[*index].default,
+            (None, Key::Own(_)) => "",
+        }
+    }
+
+    fn know(&mut self, key: &Key) {
+        if let Key::Own(name) = key {
+            self.own.insert(name.clone());
+        }
+    }
+
+    fn remember(&mut self, in_transaction: bool) {
+        if in_transaction && self.before_transaction.is_none() {
+            self.before_transaction = Some(self.values.clone());
+        }
+    }
+
+    /// The setting and the value as it is kept.
+    fn check(&self, name: &str, value: &str) -> Result<(Key, String), Error> {
+        let key = find(name)?;
+        let Key::Defined(index) = key else { return Ok((key, value.to_owned())) };
+        let definition = &DEFINITIONS[index];
+        changeable(definition)?;
+        let value = match definition.kind {
+            // What a new style does not name stays.
+            Kind::DateStyle => changed_date_style(value, self.get("DateStyle").unwrap_or_default())
+                .map_err(|detail| invalid(definition.name, value).with_detail(detail))?,
+            _ => check(definition, value)?,
+        };
+        if definition.supported.is_empty() || definition.supported.contains(&value.as_str()) {
+            return Ok((key, value));
+        }
+        let message = format!("value \"{value}\" of parameter \"{}\" is not supported", definition.name);
+        Err(Error::unsupported(message, format!("Supported: {}.", definition.supported.join(", "))))
+    }
+
+    fn derive(&mut self, key: &Key) -> Result<(), Error> {
+        let Key::Defined(index) = key else { return Ok(()) };
+        let value = self.value(key).to_owned();
+        match DEFINITIONS[*index].name {
+            "TimeZone" => self.derived.zone = zone(&value)?,
+            "DateStyle" => (self.derived.style.dates, self.derived.style.date_order) = date_style(&value),
+            "IntervalStyle" => self.derived.style.intervals = interval_style(&value),
+            "extra_float_digits" => self.derived.style.float_digits = value.parse().unwrap_or(1),
+            "statement_timeout" => self.derived.statement_timeout = milliseconds(&value),
+            "lock_timeout" => self.derived.lock_timeout = milliseconds(&value),
+            "idle_in_transaction_session_timeout" => self.derived.idle_in_transaction_timeout = milliseconds(&value),
+            "idle_session_timeout" => self.derived.idle_timeout = milliseconds(&value),
+            "client_min_messages" => self.derived.least_severity = least_severity(&value),
+            "commit_protocol" => self.derived.commit_protocol = commit_protocol(&value),
+            "txn_token" => self.derived.txn_token = value == "on",
+            "search_path" => self.derived.search_path = split_names(&value),
+            "default_transaction_read_only" => self.derived.read_only = value == "on",
+            "enable_hashjoin" => self.derived.planning.hash_joins = value == "on",
+            "optimizer" => self.derived.planning.optimizer = value == "on",
+            _ => {}
+        }
+        Ok(())
+    }
+}
+
+fn milliseconds(value: &str) -> u64 {
+    Unit::Milliseconds.read(value).map_or(0, |value| value as u64)
+}
+
+/// `None`: errors only.
+fn least_severity(level: &str) -> Option<Severity> {
+    match level {
+        "error" => None,
+        "warning" => Some(Severity::Warning),
+        _ => Some(Severity::Notice),
+    }
+}
+
+fn commit_protocol(name: &str) -> CommitProtocol {
+    match name {
+        "one_round" => CommitProtocol::OneRound,
+        "three_phase" => CommitProtocol::ThreePhase,
+        _ => CommitProtocol::Auto,
+    }
+}
+
+/// The setting of a name; 42704 if there can be none.
+fn find(name: &str) -> Result<Key, Error> {
+    let place = DEFINITIONS.binary_search_by(|definition| {
+        let lower = |byte: u8| byte.to_ascii_lowercase();
+        definition.name.bytes().map(lower).cmp(name.bytes().map(lower))
+    });
+    match place {
+        Ok(index) => Ok(Key::Defined(index)),
+        Err(_) if !name.contains('.') => Err(unrecognized(name)),
+        Err(_) if name.split('.').all(is_identifier) => Ok(Key::Own(name.to_lowercase().into())),
+        Err(_) => Err(Error::new(SqlState::INVALID_NAME, format!("invalid configuration parameter name \"{name}\""))
+            .with_detail("Custom parameter names must be two or more simple identifiers separated by dots.")),
+    }
+}
+
+fn is_identifier(name: &str) -> bool {
+    let begins = |c: char| c.is_alphabetic() || c == '_';
+    name.starts_with(begins) && name.chars().all(|c| begins(c) || c.is_ascii_digit() || c == '$')
+}
+
+/// Every setting by name, for the catalogs and for completion.
+pub fn names() -> impl Iterator<Item = &'static str> {
+    DEFINITIONS.iter().map(|definition| definition.name)
+}
+
+fn unrecognized(name: &str) -> Error {
+    let error = Error::new(SqlState::UNDEFINED_OBJECT, format!("unrecognized configuration parameter \"{name}\""));
+    match closest(name, names()) {
+        Some(near) => error.with_hint(format!("Perhaps you meant \"{near}\".")),
+        None => error,
+    }
+}
+
+/// The name of a setting in the case in which PostgreSQL prints it.
+pub fn canonical(name: &str) -> String {
+    let known = names().find(|known| known.eq_ignore_ascii_case(name));
+    known.map_or_else(|| name.to_lowercase(), str::to_owned)
+}
+
+/// The error of a setting that does not exist.
+pub fn unknown_setting(name: &str) -> Error {
+    unrecognized(name)
+}
+
+fn changeable(definition: &Definition) -> Result<(), Error> {
+    let why = match definition.kind {
+        Kind::Fixed => "cannot be changed",
+        Kind::Start => "cannot be changed without restarting the server",
+        _ => return Ok(()),
+    };
+    Err(Error::new(SqlState::CANT_CHANGE_RUNTIME_PARAM, format!("parameter \"{}\" {why}", definition.name)))
+}
+
+/// A value as it is kept.
+fn check(definition: &Definition, value: &str) -> Result<String, Error> {
+    match definition.kind {
+        // `Settings::check` looks at styles, the session at roles.
+        Kind::Fixed | Kind::Start | Kind::Text | Kind::Role | Kind::DateStyle => Ok(value.to_owned()),
+        Kind::Bool => boolean(value).map(|on| if on { "on" } else { "off" }.to_owned()).ok_or_else(|| {
+            let message = format!("parameter \"{}\" requires a Boolean value", definition.name);
+            Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
+        }),
+        Kind::Integer(low, high) => value::integer(definition, value, (low, high), Unit::None),
+        Kind::Size(low, high, unit) => value::integer(definition, value, (low, high), unit),
+        Kind::Duration => value::integer(definition, value, (0, i64::from(i32::MAX)), Unit::Milliseconds),
+        Kind::Real(low, high, unit) => value::real(definition, value, (low, high), unit),
+        Kind::Choice(words) => choose(definition, value, words),
+        Kind::Isolation => choose(definition, value, ISOLATION_LEVELS),
+        Kind::Encoding => encoding(value),
+        Kind::TimeZone => Ok(zone(value)?.name().to_owned()),
+        Kind::Transaction => Err(Error::unsupported(
+            format!("parameter \"{}\" belongs to the transaction", definition.name),
+            "Use SET TRANSACTION.",
+        )),
+    }
+}
+
+/// Encodings of PostgreSQL's that clients may not have here, as far as programs are known to ask for them.
+const OTHER_ENCODINGS: [&str; 22] = [
+    "BIG5", "EUCCN", "EUCJP", "EUCKR", "EUCTW", "GB18030", "GBK", "KOI8R", "KOI8U", "LATIN2", "LATIN5", "LATIN9",
+    "SJIS", "UHC", "WIN1250", "WIN1251", "WIN1253", "WIN1254", "WIN1255", "WIN1256", "WIN1257", "WIN1258",
+];
+
+fn encoding(value: &str) -> Result<String, Error> {
+    let plain: String = value.chars().filter(char::is_ascii_alphanumeric).collect::<String>().to_ascii_uppercase();
+    let name = match plain.as_str() {
+        "UTF8" | "UNICODE" | "AUTO" => "UTF8",
+        "SQLASCII" => "SQL_ASCII",
+        "LATIN1" | "ISO88591" => "LATIN1",
+        "WIN1252" | "WINDOWS1252" => "WIN1252",
+        other if OTHER_ENCODINGS.contains(&other) => {
+            let message = format!("client encoding \"{value}\" is not supported");
+            return Err(Error::unsupported(message, "Use UTF8, LATIN1 or WIN1252."));
+        }
+        _ => return Err(invalid("client_encoding", value)),
+    };
+    Ok(name.to_owned())
+}
+
+/// `DateStyle` after SET to `value`: the format, the order of day and month, or both; what is not named stays.
+fn changed_date_style(value: &str, present: &str) -> Result<String, String> {
+    let (mut format, mut order) = (None, None);
+    for word in value.split(',').map(str::trim) {
+        if word.is_empty() && !value.trim().is_empty() || word.contains(char::is_whitespace) {
+            return Err("List syntax is invalid.".to_owned());
+        }
+        let (slot, named) = match word.to_ascii_uppercase().as_str() {
+            "" => continue,
+            "DEFAULT" => return Ok("ISO, MDY".to_owned()),
+            "ISO" => (&mut format, "ISO"),
+            "SQL" => (&mut format, "SQL"),
+            word if word.starts_with("POSTGRES") => (&mut format, "Postgres"),
+            "GERMAN" => (&mut format, "German"),
+            "MDY" | "US" => (&mut order, "MDY"),
+            word if word.starts_with("NONEURO") => (&mut order, "MDY"),
+            "DMY" => (&mut order, "DMY"),
+            word if word.starts_with("EURO") => (&mut order, "DMY"),
+            "YMD" => (&mut order, "YMD"),
+            _ => return Err(format!("Unrecognized key word: \"{}\".", word.to_ascii_lowercase())),
+        };
+        if slot.replace(named).is_some_and(|before| before != named) {
+            return Err("Conflicting \"datestyle\" specifications.".to_owned());
+        }
+    }
+    let (old_format, old_order) = present.split_once(", ").unwrap_or(("ISO", "MDY"));
+    let order = order.or(if format == Some("German") { Some("DMY") } else { None });
+    Ok(format!("{}, {}", format.unwrap_or(old_format), order.unwrap_or(old_order)))
+}
+
+fn date_style(value: &str) -> (DateStyle, DateOrder) {
+    let (format, order) = value.split_once(", ").unwrap_or((value, ""));
+    let format = match format {
+        "Postgres" => DateStyle::Postgres,
+        "SQL" => DateStyle::Sql,
+        "German" => DateStyle::German,
+        _ => DateStyle::Iso,
+    };
+    let order = match order {
+        "DMY" => DateOrder::Dmy,
+        "YMD" => DateOrder::Ymd,
+        _ => DateOrder::Mdy,
+    };
+    (format, order)
+}
+
+fn interval_style(value: &str) -> IntervalStyle {
+    match value {
+        "postgres_verbose" => IntervalStyle::PostgresVerbose,
+        "sql_standard" => IntervalStyle::SqlStandard,
+        "iso_8601" => IntervalStyle::Iso8601,
+        _ => IntervalStyle::Postgres,
+    }
+}
+
+fn zone(value: &str) -> Result<Zone, Error> {
+    Zone::of_setting(value).ok_or_else(|| {
+        Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("invalid value for parameter \"TimeZone\": \"{value}\""))
+    })
+}
+
+/// Splits `"$user", public` into names: quoted ones as they are, others in lower case.
+pub fn split_names(list: &str) -> Vec<String> {
+    let mut names = Vec::new();
+    let mut name = String::new();
+    let mut quoted = false;
+    let mut any = false;
+    for c in list.chars() {
+        match c {
+            '"' => {
+                quoted = !quoted;
+                any = true;
+            }
+            ',' if !quoted => {
+                if any {
+                    names.push(std::mem::take(&mut name));
+                }
+                any = false;
+            }
+            c if quoted => name.push(c),
+            c if c.is_whitespace() => {}
+            c => {
+                any = true;
+                name.extend(c.to_lowercase());
+            }
+        }
+    }
+    if any {
+        names.push(name);
+    }
+    names
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn values_are_checked_and_printed_as_postgresql_does() {
+        let mut settings = Settings::new();
+        settings.set("statement_timeout", "90000", false, false).unwrap();
+        assert_eq!(settings.get("STATEMENT_TIMEOUT"), Some("90s"));
+        assert_eq!(settings.derived().statement_timeout, 90_000);
+        let error = settings.set("nope", "1", false, false).unwrap_err();
+        assert_eq!(error.message(), "unrecognized configuration parameter \"nope\"");
+        assert_eq!(error.sqlstate(), Some(SqlState::UNDEFINED_OBJECT));
+        settings.set("datestyle", "dmy", false, false).unwrap();
+        assert_eq!(settings.get("DateStyle"), Some("ISO, DMY"));
+        assert!(settings.set("server_version", "16", false, false).is_err());
+    }
+
+    #[test]
+    fn definitions_are_sorted_and_their_defaults_are_what_set_would_keep() {
+        let lower: Vec<String> = names().map(str::to_ascii_lowercase).collect();
+        assert!(lower.is_sorted());
+        let settings = Settings::new();
+        for definition in DEFINITIONS {
+            assert_eq!(settings.get(definition.name), Some(definition.default));
+            match definition.kind {
+                Kind::Fixed | Kind::Start | Kind::Transaction => {}
+                _ => assert_eq!(settings.check(definition.name, definition.default).unwrap().1, definition.default),
+            }
+        }
+    }
+
+    #[test]
+    fn names_with_a_period_belong_to_the_application() {
+        let mut settings = Settings::new();
+        assert_eq!(settings.get("app.tenant"), None);
+        settings.set("App.Tenant", "7", true, true).unwrap();
+        assert_eq!(settings.get("app.tenant"), Some("7"));
+        settings.end_transaction(true);
+        assert_eq!(settings.get("app.tenant"), Some(""), "as in PostgreSQL");
+        assert!(settings.are_set(), "the next user of a pooled session could tell");
+        for wrong in ["app.", "app..x", "1app.x", "app.x y"] {
+            assert_eq!(settings.set(wrong, "1", false, false).unwrap_err().sqlstate(), Some(SqlState::INVALID_NAME));
+        }
+    }
+
+    #[test]
+    fn a_rollback_undoes_set_and_any_end_undoes_set_local() {
+        let mut settings = Settings::new();
+        settings.set("application_name", "a", false, false).unwrap();
+        settings.set("application_name", "b", false, true).unwrap();
+        settings.set("search_path", "x", true, true).unwrap();
+        assert_eq!(settings.derived().search_path, ["x"]);
+        settings.end_transaction(false);
+        assert_eq!(settings.get("application_name"), Some("a"));
+        assert_eq!(settings.derived().search_path, ["$user", "public"]);
+    }
+
+    #[test]
+    fn names_of_a_search_path() {
+        assert_eq!(split_names("\"$user\", Public,\"A b\""), ["$user", "public", "A b"]);
+        assert!(split_names("").is_empty());
+    }
+}

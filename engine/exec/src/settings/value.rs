@@ -1,0 +1,261 @@
+//! Values of settings: from what SET is given to what SHOW prints, with PostgreSQL's units and errors.
+//!
+//! ```text
+//!  SET work_mem = '1.5MB'  ─► 1536 kB ─► "1536kB"      kept in the form that SHOW prints and a later SET accepts
+//! ```
+
+use super::table::{Definition, Kind};
+use quorate_types::error::{Error, SqlState};
+
+/// Settings that take several values.
+const LISTS: [&str; 2] = ["search_path", "datestyle"];
+
+/// A value given as a list: names of a search path are quoted again where they must be.
+///
+/// # Errors
+/// 22023 if the setting takes one value only.
+pub fn joined(name: &str, values: &[String]) -> Result<String, Error> {
+    match values {
+        values if name == "search_path" => {
+            let quote = |value: &String| quorate_planner::catalog::quote_ident(value);
+            Ok(values.iter().map(quote).collect::<Vec<_>>().join(", "))
+        }
+        [value] => Ok(value.clone()),
+        values if LISTS.contains(&name) => Ok(values.join(", ")),
+        _ => Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("SET {name} takes only one argument"))),
+    }
+}
+
+/// What a number of a setting counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Unit {
+    /// Nothing in particular.
+    None,
+    Bytes,
+    /// 1024 bytes.
+    Kilobytes,
+    /// Blocks of 8 kB.
+    Blocks,
+    Milliseconds,
+}
+
+/// Names of units of memory, in bytes.
+const MEMORY: &[(f64, &str)] =
+    &[(1_099_511_627_776.0, "TB"), (1_073_741_824.0, "GB"), (1_048_576.0, "MB"), (1024.0, "kB"), (1.0, "B")];
+/// Names of units of time, in microseconds.
+const TIME: &[(f64, &str)] = &[(86.4e9, "d"), (3.6e9, "h"), (60e6, "min"), (1e6, "s"), (1e3, "ms"), (1.0, "us")];
+
+impl Unit {
+    /// As PostgreSQL names it.
+    pub fn name(self) -> &'static str {
+        match self {
+            Unit::None => "",
+            Unit::Bytes => "B",
+            Unit::Kilobytes => "kB",
+            Unit::Blocks => "8kB",
+            Unit::Milliseconds => "ms",
+        }
+    }
+
+    /// The units in which a value may be given, and this one in the smallest of them.
+    fn scale(self) -> (&'static [(f64, &'static str)], f64) {
+        match self {
+            Unit::None => (&[], 1.0),
+            Unit::Bytes => (MEMORY, 1.0),
+            Unit::Kilobytes => (MEMORY, 1024.0),
+            Unit::Blocks => (MEMORY, 8192.0),
+            Unit::Milliseconds => (TIME, 1e3),
+        }
+    }
+
+    /// A number with or without a unit, in this one.
+    pub fn read(self, text: &str) -> Result<f64, Misread> {
+        let text = text.trim();
+        let digits = number_length(text);
+        let number: f64 = text[..digits].parse().map_err(|_| Misread::NoNumber)?;
+        let (units, own) = self.scale();
+        match text[digits..].trim() {
+            "" => Ok(number),
+            given => {
+                let place = units.iter().position(|(_, name)| *name == given).ok_or(Misread::NoUnit)?;
+                // A fraction is rounded to the next smaller unit.
+                let (factor, smaller) = (units[place].0, units.get(place + 1).map_or(1.0, |(factor, _)| *factor));
+                Ok((number * factor / smaller).round_ties_even() * smaller / own)
+            }
+        }
+    }
+
+    /// The number with the largest unit that leaves no fraction.
+    pub fn show(self, value: f64) -> String {
+        let (units, own) = self.scale();
+        let fits = |factor: f64| value * own >= factor && (value * own / factor).fract() < 1e-8;
+        match units.iter().find(|(factor, _)| fits(*factor)) {
+            Some((factor, name)) => format!("{}{name}", general((value * own / factor).round())),
+            None => general(value),
+        }
+    }
+
+    fn hint(self) -> Option<&'static str> {
+        match self.scale().0 {
+            units if std::ptr::eq(units, MEMORY) => {
+                Some("Valid units for this parameter are \"B\", \"kB\", \"MB\", \"GB\", and \"TB\".")
+            }
+            [] => None,
+            _ => Some("Valid units for this parameter are \"us\", \"ms\", \"s\", \"min\", \"h\", and \"d\"."),
+        }
+    }
+}
+
+/// Why a text is no number of a setting.
+pub enum Misread {
+    NoNumber,
+    NoUnit,
+}
+
+fn number_length(text: &str) -> usize {
+    let exponent = |at: usize| {
+        let rest = text[at + 1..].trim_start_matches(['+', '-']);
+        rest.starts_with(|c: char| c.is_ascii_digit())
+    };
+    let signed = |at: usize| at == 0 || text[..at].ends_with(['e', 'E']);
+    let end = text.char_indices().find(|(at, c)| match c {
+        '0'..='9' | '.' => false,
+        '+' | '-' => !signed(*at),
+        'e' | 'E' => *at == 0 || !exponent(*at),
+        _ => true,
+    });
+    end.map_or(text.len(), |(at, _)| at)
+}
+
+/// A number in the shorter of its forms, with six digits: C's `%g`.
+pub fn general(value: f64) -> String {
+    if value == 0.0 {
+        return "0".to_owned();
+    }
+    if value.fract() == 0.0 && value.abs() < 1e15 {
+        return format!("{value:.0}");
+    }
+    let text = format!("{value:.5e}");
+    let (mantissa, exponent) = text.split_once('e').unwrap_or((&text, "0"));
+    let exponent: i32 = exponent.parse().unwrap_or(0);
+    let trimmed = |digits: &str| digits.trim_end_matches('0').trim_end_matches('.').to_owned();
+    if (-4..6).contains(&exponent) {
+        return trimmed(&format!("{value:.*}", usize::try_from(5 - exponent).unwrap_or(0)));
+    }
+    let sign = if exponent < 0 { '-' } else { '+' };
+    format!("{}e{sign}{:02}", trimmed(mantissa), exponent.abs())
+}
+
+/// A whole number between two bounds, as SHOW prints it.
+pub(super) fn integer(
+    definition: &Definition,
+    value: &str,
+    (low, high): (i64, i64),
+    unit: Unit,
+) -> Result<String, Error> {
+    let number = unit.read(value).map_err(|why| misread(definition, value, why, unit))?.round_ties_even();
+    if number.abs() > f64::from(i32::MAX) {
+        return Err(invalid(definition.name, value).with_hint("Value exceeds integer range."));
+    }
+    if number < low as f64 || number > high as f64 {
+        return Err(outside(definition.name, number, (low as f64, high as f64), unit));
+    }
+    Ok(unit.show(number))
+}
+
+/// A number between two bounds, as SHOW prints it.
+pub(super) fn real(definition: &Definition, value: &str, (low, high): (f64, f64), unit: Unit) -> Result<String, Error> {
+    let number = unit.read(value).map_err(|why| misread(definition, value, why, unit))?;
+    if number < low || number > high {
+        return Err(outside(definition.name, number, (low, high), unit));
+    }
+    Ok(unit.show(number))
+}
+
+/// A value that SHOW prints, in the unit of `pg_settings`.
+pub fn plain(definition: &Definition, value: &str) -> String {
+    let unit = match definition.kind {
+        Kind::Size(_, _, unit) | Kind::Real(_, _, unit) => unit,
+        Kind::Duration => Unit::Milliseconds,
+        _ => return value.to_owned(),
+    };
+    unit.read(value).map_or_else(|_| value.to_owned(), general)
+}
+
+/// SQLSTATE 22023: the value cannot be read.
+pub(super) fn invalid(name: &str, value: &str) -> Error {
+    Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("invalid value for parameter \"{name}\": \"{value}\""))
+}
+
+fn misread(definition: &Definition, value: &str, why: Misread, unit: Unit) -> Error {
+    let error = invalid(definition.name, value);
+    match (why, unit.hint()) {
+        (Misread::NoUnit, Some(hint)) => error.with_hint(hint),
+        _ => error,
+    }
+}
+
+fn outside(name: &str, number: f64, (low, high): (f64, f64), unit: Unit) -> Error {
+    let space = if unit == Unit::None { "" } else { " " };
+    let message = format!(
+        "{}{space}{} is outside the valid range for parameter \"{name}\" ({} .. {})",
+        general(number),
+        unit.name(),
+        general(low),
+        general(high)
+    );
+    Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
+}
+
+/// PostgreSQL's words for true and false, and their unique prefixes.
+pub fn boolean(value: &str) -> Option<bool> {
+    let value = value.trim().to_ascii_lowercase();
+    let is_prefix_of = |word: &str, least: usize| value.len() >= least && word.starts_with(&value);
+    match () {
+        () if is_prefix_of("true", 1) || is_prefix_of("yes", 1) || value == "on" || value == "1" => Some(true),
+        () if is_prefix_of("false", 1) || is_prefix_of("no", 1) || is_prefix_of("off", 2) || value == "0" => {
+            Some(false)
+        }
+        () => None,
+    }
+}
+
+/// One of some words, which may include on and off in their other spellings.
+pub(super) fn choose(definition: &Definition, value: &str, words: &[&str]) -> Result<String, Error> {
+    let named = |value: &str| words.iter().find(|word| word.eq_ignore_ascii_case(value)).map(|word| (*word).to_owned());
+    let spelt = || match value.to_ascii_lowercase().as_str() {
+        "true" | "yes" | "1" => named("on"),
+        "false" | "no" | "0" => named("off"),
+        "debug" => named("debug2"),
+        _ => None,
+    };
+    named(value)
+        .or_else(spelt)
+        .ok_or_else(|| invalid(definition.name, value).with_hint(format!("Available values: {}.", words.join(", "))))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_are_printed_with_the_largest_unit_that_fits() {
+        let shown = |unit: Unit, text: &str| unit.read(text).map(|value| unit.show(value)).unwrap_or_default();
+        assert_eq!(shown(Unit::Kilobytes, "4096"), "4MB");
+        assert_eq!(shown(Unit::Kilobytes, "1.5MB"), "1536kB");
+        assert_eq!(shown(Unit::Kilobytes, "100000"), "100000kB");
+        assert_eq!(shown(Unit::Blocks, "524288"), "4GB");
+        assert_eq!(shown(Unit::Milliseconds, "1.5s"), "1500ms");
+        assert_eq!(shown(Unit::Milliseconds, "90 min"), "90min");
+        assert_eq!(shown(Unit::Milliseconds, "1.5ms"), "1500us");
+        assert_eq!(shown(Unit::Milliseconds, "-1"), "-1");
+        assert_eq!(shown(Unit::None, "1e3"), "1000");
+        assert_eq!(shown(Unit::Kilobytes, "10 parsecs"), "");
+    }
+
+    #[test]
+    fn numbers_have_six_digits() {
+        let shown = [0.0025, 0.005, 1.5, 1000.0, f64::MAX, 1e-7].map(general);
+        assert_eq!(shown, ["0.0025", "0.005", "1.5", "1000", "1.79769e+308", "1e-07"]);
+    }
+}

@@ -1,0 +1,264 @@
+//! `pg_class`, `pg_attribute` and `pg_attrdef`: relations, their columns, and defaults.
+
+use super::super::function::{acl_value, kept_default};
+use super::{BTREE_AM, HEAP_AM, Rows, int2, letter, named_indexes, oid, rights, text};
+use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::{Column, ColumnId, Identity, SchemaId, Table, system};
+use quorate_types::{Type, Value};
+
+/// Fills the table if it is one of these; whether it was.
+pub fn fill(rows: &mut Rows<'_>) -> bool {
+    match rows.name() {
+        "pg_class" => classes(rows),
+        "pg_attribute" => attributes(rows),
+        "pg_attrdef" => defaults(rows),
+        _ => return false,
+    }
+    true
+}
+
+#[derive(Clone, Copy)]
+struct Class<'a> {
+    id: u32,
+    name: &'a str,
+    schema: SchemaId,
+    kind: char,
+    columns: usize,
+    checks: usize,
+    has_index: bool,
+    has_triggers: bool,
+}
+
+fn class(rows: &mut Rows<'_>, class: Class<'_>) {
+    let method = match class.kind {
+        'r' => HEAP_AM,
+        'i' => BTREE_AM,
+        _ => 0,
+    };
+    // PostgreSQL gives an index and a sequence their first page at once, and has counted no rows of a new table.
+    let (pages, tuples) = match class.kind {
+        'i' => (1, 0.0),
+        'S' => (1, 1.0),
+        'v' => (0, 0.0),
+        _ => (0, -1.0),
+    };
+    let row_type = if matches!(class.kind, 'r' | 'v') { system::row_type(class.id) } else { 0 };
+    let object = if class.kind == 'S' { ObjectClass::Sequence } else { ObjectClass::Table };
+    let view = &rows.env.facts.catalog;
+    // What every database begins with is not told: dumps would repeat it.
+    let acl = view.ownership(object, class.id).and_then(|known| known.acl.as_ref());
+    let access = acl.map_or(Value::Null, |acl| acl_value(view, acl));
+    rows.push([
+        ("oid", oid(class.id)),
+        ("relname", text(class.name)),
+        ("relnamespace", oid(class.schema.0)),
+        ("reltype", oid(row_type)),
+        ("reloftype", oid(0)),
+        ("relowner", oid(rights::owner(rows, object, class.id).0)),
+        ("relam", oid(method)),
+        ("relfilenode", oid(if class.kind == 'v' { 0 } else { class.id })),
+        ("reltablespace", oid(0)),
+        ("relpages", Value::Int4(pages)),
+        ("reltuples", Value::Float4(tuples)),
+        ("relallvisible", Value::Int4(0)),
+        ("reltoastrelid", oid(0)),
+        ("relhasindex", Value::Bool(class.has_index)),
+        ("relisshared", Value::Bool(false)),
+        ("relpersistence", letter('p')),
+        ("relkind", letter(class.kind)),
+        ("relnatts", int2(class.columns)),
+        ("relchecks", int2(class.checks)),
+        ("relhasrules", Value::Bool(class.kind == 'v')),
+        ("relhastriggers", Value::Bool(class.has_triggers)),
+        ("relhassubclass", Value::Bool(false)),
+        ("relrowsecurity", Value::Bool(false)),
+        ("relforcerowsecurity", Value::Bool(false)),
+        ("relispopulated", Value::Bool(true)),
+        ("relreplident", letter(if class.kind == 'r' { 'd' } else { 'n' })),
+        ("relispartition", Value::Bool(false)),
+        ("relrewrite", oid(0)),
+        ("relfrozenxid", oid(0)),
+        ("relminmxid", oid(0)),
+        ("relacl", access),
+    ]);
+}
+
+fn classes(rows: &mut Rows<'_>) {
+    let relations = rows.asked.relations(rows.env);
+    let plain = Class {
+        id: 0,
+        name: "",
+        schema: system::PG_CATALOG_ID,
+        kind: 'r',
+        columns: 0,
+        checks: 0,
+        has_index: false,
+        has_triggers: false,
+    };
+    for table in relations.system {
+        let kind = if table.is_view { 'v' } else { 'r' };
+        let columns = table.columns.len();
+        class(rows, Class { id: table.oid, name: table.name, schema: table.schema, kind, columns, ..plain });
+    }
+    for table in relations.tables {
+        let own = Class { id: table.id.0, name: &table.name, schema: table.schema, ..plain };
+        class(
+            rows,
+            Class {
+                columns: numbered(&table).count(),
+                checks: table.checks.len(),
+                has_index: named_indexes(&table).next().is_some(),
+                has_triggers: !table.foreign_keys.is_empty() || !table.referenced_by.is_empty(),
+                ..own
+            },
+        );
+        for index in named_indexes(&table) {
+            class(rows, Class { id: index.id.0, name: &index.name, kind: 'i', columns: index.columns.len(), ..own });
+        }
+    }
+    for sequence in relations.sequences {
+        let (id, name, schema) = (sequence.id.0, &sequence.name, sequence.schema);
+        class(rows, Class { id, name, schema, kind: 'S', columns: 3, ..plain });
+    }
+}
+
+/// The number of a column in `pg_attribute`.
+pub fn number(id: ColumnId) -> i16 {
+    i16::try_from(id.0).unwrap_or(i16::MAX)
+}
+
+/// The columns by number; `None` for those that were dropped: their numbers are not given again.
+fn numbered(table: &Table) -> impl Iterator<Item = (i16, Option<&Column>)> {
+    (1..table.next_column).filter_map(|id| match table.column(ColumnId(id)) {
+        Some(column) => (!column.hidden).then_some((number(column.id), Some(column))),
+        None => Some((number(ColumnId(id)), None)),
+    })
+}
+
+struct Attribute<'a> {
+    relation: u32,
+    name: &'a str,
+    ty: &'a Type,
+    number: i16,
+    column: Option<&'a Column>,
+    not_null: bool,
+}
+
+fn attribute(rows: &mut Rows<'_>, it: Attribute<'_>) {
+    let identity = match it.column.and_then(|column| column.identity) {
+        None => "",
+        Some(Identity::Always) => "a",
+        Some(Identity::ByDefault) => "d",
+    };
+    let form = system::form(it.ty);
+    let view = &rows.env.facts.catalog;
+    let ownership = view.ownership(ObjectClass::Table, it.relation).filter(|known| !known.columns.is_empty());
+    let acl = ownership.and_then(|known| known.column_acl(ColumnId(u32::try_from(it.number).unwrap_or_default())));
+    let access = acl.map_or(Value::Null, |acl| acl_value(view, acl));
+    rows.push([
+        ("attacl", access),
+        ("attrelid", oid(it.relation)),
+        ("attname", text(it.name)),
+        ("atttypid", oid(it.ty.oid())),
+        ("attstattarget", Value::Int4(-1)),
+        ("attlen", Value::Int2(form.length)),
+        ("attnum", Value::Int2(it.number)),
+        ("attndims", Value::Int4(i32::from(matches!(it.ty, Type::Array(_))))),
+        ("attcacheoff", Value::Int4(-1)),
+        ("atttypmod", Value::Int4(it.ty.typmod())),
+        ("attbyval", Value::Bool(form.by_value)),
+        ("attalign", letter(form.alignment)),
+        ("attstorage", letter(form.storage)),
+        ("attcompression", text("")),
+        ("attnotnull", Value::Bool(it.not_null)),
+        ("atthasdef", Value::Bool(it.column.is_some_and(|column| column.shown_default().is_some()))),
+        ("atthasmissing", Value::Bool(false)),
+        ("attidentity", text(identity)),
+        ("attgenerated", text("")),
+        ("attisdropped", Value::Bool(false)),
+        ("attislocal", Value::Bool(true)),
+        ("attinhcount", Value::Int4(0)),
+        ("attcollation", oid(form.collation)),
+    ]);
+}
+
+/// What is left of a column that was dropped.
+fn dropped(rows: &mut Rows<'_>, relation: u32, number: i16) {
+    rows.push([
+        ("attrelid", oid(relation)),
+        ("attname", text(format!("........pg.dropped.{number}........"))),
+        ("atttypid", oid(0)),
+        ("attstattarget", Value::Int4(0)),
+        ("attlen", Value::Int2(-1)),
+        ("attnum", Value::Int2(number)),
+        ("attndims", Value::Int4(0)),
+        ("attcacheoff", Value::Int4(-1)),
+        ("atttypmod", Value::Int4(-1)),
+        ("attbyval", Value::Bool(false)),
+        ("attalign", letter('i')),
+        ("attstorage", letter('x')),
+        ("attcompression", text("")),
+        ("attnotnull", Value::Bool(false)),
+        ("atthasdef", Value::Bool(false)),
+        ("atthasmissing", Value::Bool(false)),
+        ("attidentity", text("")),
+        ("attgenerated", text("")),
+        ("attisdropped", Value::Bool(true)),
+        ("attislocal", Value::Bool(true)),
+        ("attinhcount", Value::Int4(0)),
+        ("attcollation", oid(0)),
+    ]);
+}
+
+fn attributes(rows: &mut Rows<'_>) {
+    let relations = rows.asked.relations(rows.env);
+    for table in relations.system {
+        for ((name, ty), number) in table.columns.iter().zip(1..) {
+            attribute(rows, Attribute { relation: table.oid, name, ty, number, column: None, not_null: false });
+        }
+    }
+    for table in relations.tables {
+        for (number, column) in numbered(&table) {
+            let relation = table.id.0;
+            match column {
+                None => dropped(rows, relation, number),
+                Some(it) => {
+                    let (name, ty, not_null) = (&it.name, &it.ty, !it.nullable);
+                    attribute(rows, Attribute { relation, name, ty, number, column: Some(it), not_null });
+                }
+            }
+        }
+        for index in named_indexes(&table) {
+            for (key, number) in index.columns.iter().zip(1..) {
+                if let Some(column) = table.column(key.column) {
+                    let (relation, name, ty) = (index.id.0, column.name.as_str(), &column.ty);
+                    attribute(rows, Attribute { relation, name, ty, number, column: None, not_null: false });
+                }
+            }
+        }
+    }
+    for sequence in relations.sequences {
+        for ((name, ty), number) in system::SEQUENCE_COLUMNS.iter().zip(1..) {
+            attribute(rows, Attribute { relation: sequence.id.0, name, ty, number, column: None, not_null: true });
+        }
+    }
+}
+
+fn defaults(rows: &mut Rows<'_>) {
+    for table in rows.asked.relations(rows.env).tables {
+        for (_, column) in table.visible_columns().filter(|(_, column)| column.shown_default().is_some()) {
+            let shown = rows.if_wanted("adbin", || kept_default(rows.env, column).map_or(Value::Null, text));
+            rows.push([
+                ("oid", oid(default_oid(&table, column.id))),
+                ("adrelid", oid(table.id.0)),
+                ("adnum", Value::Int2(number(column.id))),
+                ("adbin", shown),
+            ]);
+        }
+    }
+}
+
+/// OIDs of defaults are made of the table's and the column's.
+pub fn default_oid(table: &Table, column: ColumnId) -> u32 {
+    0x8000_0000 | (table.id.0.wrapping_mul(1_600).wrapping_add(column.0) & 0x7fff_ffff)
+}

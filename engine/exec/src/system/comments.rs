@@ -1,0 +1,56 @@
+//! `pg_description` and `pg_shdescription`: comments on objects of the database, and on databases and roles.
+
+use super::super::Env;
+use super::{Rows, oid, text};
+use quorate_planner::catalog::OF_CONSTRAINT;
+use quorate_planner::catalog::{DatabaseId, SchemaId};
+use quorate_types::Value;
+
+/// OIDs of the catalogs that hold the objects, as in PostgreSQL.
+const PG_CLASS: u32 = 1_259;
+const PG_AUTHID: u32 = 1_260;
+const PG_DATABASE: u32 = 1_262;
+const PG_CONSTRAINT: u32 = 2_606;
+
+/// Adds to one of the two tables; schemas are there already.
+pub fn fill(rows: &mut Rows<'_>) {
+    let env = rows.env;
+    let wants_shared = rows.name() == "pg_shdescription";
+    for (id, column, comment) in env.facts.catalog.comments() {
+        let Some((class, column)) = place(env, id, column) else { continue };
+        let is_shared = [PG_DATABASE, PG_AUTHID].contains(&class);
+        if is_shared && wants_shared {
+            rows.push([("objoid", oid(id)), ("classoid", oid(class)), ("description", text(comment))]);
+        } else if !is_shared && !wants_shared {
+            rows.push([
+                ("objoid", oid(id)),
+                ("classoid", oid(class)),
+                ("objsubid", Value::Int4(i32::try_from(column).unwrap_or(0))),
+                ("description", text(comment)),
+            ]);
+        }
+    }
+}
+
+/// The catalog that holds an object, and the column of it; `None` if it is of another database.
+fn place(env: &Env, id: u32, column: u32) -> Option<(u32, u32)> {
+    let (catalog, own) = (&env.facts.catalog, env.facts.database_id);
+    let is_own = |schema: SchemaId| catalog.schema(schema).is_some_and(|schema| schema.database == own);
+    if let Some(relation) = catalog.relation(id) {
+        let place = if column == OF_CONSTRAINT { (PG_CONSTRAINT, 0) } else { (PG_CLASS, column) };
+        return is_own(relation.schema()).then_some(place);
+    }
+    if catalog.schema(SchemaId(id)).is_some() {
+        return None;
+    }
+    if catalog.database(DatabaseId(id)).is_some() {
+        return Some((PG_DATABASE, 0));
+    }
+    if catalog.roles().any(|role| role.id.0 == id) {
+        return Some((PG_AUTHID, 0));
+    }
+    let mut tables = catalog.tables_of(own);
+    let has_it =
+        tables.any(|it| it.checks.iter().any(|it| it.id == id) || it.foreign_keys.iter().any(|it| it.id == id));
+    has_it.then_some((PG_CONSTRAINT, 0))
+}

@@ -1,0 +1,146 @@
+//! `pg_index` and `pg_constraint`.
+
+use super::super::function::check_columns;
+use super::classes::number;
+use super::{Rows, int2, letter, named_indexes, oid, text};
+use quorate_planner::catalog::{ColumnId, ForeignKey, ForeignKeyRule, Index, Table, system};
+use quorate_types::{Array, Type, Value};
+use std::sync::Arc;
+
+/// Fills the table if it is one of these; whether it was.
+pub fn fill(rows: &mut Rows<'_>) -> bool {
+    match rows.name() {
+        "pg_index" => rows.asked.relations(rows.env).tables.iter().for_each(|table| indexes(rows, table)),
+        "pg_constraint" => rows.asked.relations(rows.env).tables.iter().for_each(|table| constraints(rows, table)),
+        _ => return false,
+    }
+    true
+}
+
+fn vector(ty: Type, values: impl Iterator<Item = Value>) -> Value {
+    Value::Array(Arc::new(Array::with_lower(ty, values.collect(), 0)))
+}
+
+fn indexes(rows: &mut Rows<'_>, table: &Table) {
+    for index in named_indexes(table) {
+        let types = || index.columns.iter().map(|key| table.column(key.column).map_or(&Type::Unknown, |it| &it.ty));
+        // Bit 0 is DESC, bit 1 is NULLS FIRST, which DESC implies here.
+        let options = index.columns.iter().map(|key| Value::Int2(if key.descending { 3 } else { 0 }));
+        rows.push([
+            ("indexrelid", oid(index.id.0)),
+            ("indrelid", oid(table.id.0)),
+            ("indnatts", int2(index.columns.len())),
+            ("indnkeyatts", int2(index.columns.len())),
+            ("indisunique", Value::Bool(index.unique)),
+            ("indnullsnotdistinct", Value::Bool(index.nulls_equal)),
+            ("indisprimary", Value::Bool(index.id == table.primary.id)),
+            ("indisexclusion", Value::Bool(false)),
+            ("indimmediate", Value::Bool(true)),
+            ("indisclustered", Value::Bool(false)),
+            ("indisvalid", Value::Bool(index.ready)),
+            ("indcheckxmin", Value::Bool(false)),
+            ("indisready", Value::Bool(true)),
+            ("indislive", Value::Bool(true)),
+            ("indisreplident", Value::Bool(false)),
+            ("indkey", vector(Type::Int2, index.columns.iter().map(|key| Value::Int2(number(key.column))))),
+            ("indcollation", vector(Type::Oid, types().map(|ty| oid(system::form(ty).collation)))),
+            ("indclass", vector(Type::Oid, types().map(|ty| oid(system::btree_class(ty))))),
+            ("indoption", vector(Type::Int2, options)),
+        ]);
+    }
+}
+
+fn columns(ids: impl Iterator<Item = ColumnId>) -> Value {
+    Value::Array(Arc::new(Array::new(Type::Int2, ids.map(|id| Value::Int2(number(id))).collect())))
+}
+
+struct Constraint<'a> {
+    id: u32,
+    name: &'a str,
+    kind: char,
+    validated: bool,
+    index: u32,
+    columns: Value,
+    expression: Value,
+    key: Option<&'a ForeignKey>,
+}
+
+fn constraint(rows: &mut Rows<'_>, table: &Table, it: Constraint<'_>) {
+    let [update, delete, matching] = it.key.map_or([' '; 3], |key| [rule(key.on_update), rule(key.on_delete), 's']);
+    // The operators that compare the columns, once for each pair of sides.
+    let equal = it.key.map_or(Value::Null, |key| {
+        let types = key.columns.iter().filter_map(|id| table.column(*id)).map(|column| &column.ty);
+        Value::Array(Arc::new(Array::new(Type::Oid, types.map(|ty| oid(system::equal_operator(ty))).collect())))
+    });
+    rows.push([
+        ("oid", oid(it.id)),
+        ("conname", text(it.name)),
+        ("connamespace", oid(table.schema.0)),
+        ("contype", letter(it.kind)),
+        ("condeferrable", Value::Bool(false)),
+        ("condeferred", Value::Bool(false)),
+        ("convalidated", Value::Bool(it.validated)),
+        ("conrelid", oid(table.id.0)),
+        ("contypid", oid(0)),
+        ("conindid", oid(it.index)),
+        ("conparentid", oid(0)),
+        ("confrelid", oid(it.key.map_or(0, |key| key.parent.0))),
+        ("confupdtype", letter(update)),
+        ("confdeltype", letter(delete)),
+        ("confmatchtype", letter(matching)),
+        ("conislocal", Value::Bool(true)),
+        ("coninhcount", Value::Int4(0)),
+        ("connoinherit", Value::Bool(it.kind != 'c')),
+        ("conkey", it.columns),
+        ("confkey", it.key.map_or(Value::Null, |key| columns(key.parent_columns.iter().copied()))),
+        ("conpfeqop", equal.clone()),
+        ("conppeqop", equal.clone()),
+        ("conffeqop", equal),
+        ("conbin", it.expression),
+    ]);
+}
+
+fn rule(rule: ForeignKeyRule) -> char {
+    match rule {
+        ForeignKeyRule::NoAction => 'a',
+        ForeignKeyRule::Restrict => 'r',
+        ForeignKeyRule::Cascade => 'c',
+        ForeignKeyRule::SetNull => 'n',
+        ForeignKeyRule::SetDefault => 'd',
+    }
+}
+
+fn constraints(rows: &mut Rows<'_>, table: &Table) {
+    let plain = |id, name, kind, columns| Constraint {
+        id,
+        name,
+        kind,
+        validated: true,
+        index: 0,
+        columns,
+        expression: Value::Null,
+        key: None,
+    };
+    for index in named_indexes(table).filter(|index| index.constraint) {
+        let kind = if index.id == table.primary.id { 'p' } else { 'u' };
+        let keys = columns(index.columns.iter().map(|key| key.column));
+        constraint(rows, table, Constraint { index: index.id.0, ..plain(index.id.0, &index.name, kind, keys) });
+    }
+    for check in &table.checks {
+        let named = rows.if_wanted("conkey", || columns(check_columns(rows.env, table, check).into_iter()));
+        let expression = text(&check.expression);
+        let validated = check.validated;
+        constraint(rows, table, Constraint { validated, expression, ..plain(check.id, &check.name, 'c', named) });
+    }
+    for key in &table.foreign_keys {
+        let own = columns(key.columns.iter().copied());
+        let index = referenced_index(rows, key).map_or(0, |index| index.id.0);
+        let validated = key.validated;
+        constraint(rows, table, Constraint { validated, index, key: Some(key), ..plain(key.id, &key.name, 'f', own) });
+    }
+}
+
+/// The unique index of the parent that a foreign key relies on.
+pub fn referenced_index<'a>(rows: &Rows<'a>, key: &ForeignKey) -> Option<&'a Index> {
+    rows.env.facts.catalog.table(key.parent)?.unique_over(&key.parent_columns)
+}

@@ -1,0 +1,179 @@
+//! `information_schema.columns`, and the elements of its arrays.
+
+use super::super::super::function::shown_default;
+use super::super::classes::number;
+use super::super::{Rows, schema_name, text, yes_no};
+use super::catalog;
+use super::privileges::relations;
+use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::{Column, Identity, Table, system};
+use quorate_types::{Type, Value};
+
+/// Fills the view if it is one of these; whether it was.
+pub fn fill(rows: &mut Rows<'_>) -> bool {
+    let relations = match rows.name() {
+        "columns" | "element_types" => relations(rows, false),
+        _ => return false,
+    };
+    if rows.name() == "columns" {
+        for table in &relations.system {
+            let schema = system::schema_name(table.schema).unwrap_or_default();
+            for ((name, ty), ordinal) in table.columns.iter().zip(1..) {
+                let own = Named { schema, table: table.name, name, ty, ordinal };
+                column_row(rows, &own, None);
+            }
+        }
+    }
+    for table in &relations.tables {
+        let (actor, view) = (rows.env.facts.actor.clone(), rows.env.facts.catalog.clone());
+        let on_all = actor.rights_on(&view, ObjectClass::Table, table.id.0).common(ObjectClass::Column.all());
+        let sees_all = !on_all.is_none() || actor.owns(&view, ObjectClass::Table, table.id.0);
+        for (_, column) in table.visible_columns() {
+            if !sees_all && actor.rights_on_column(&view, table.id.0, column.id).is_none() {
+                continue;
+            }
+            let (schema, ordinal) = (schema_name(rows.env, table.schema), number(column.id));
+            let own = Named { schema, table: &table.name, name: &column.name, ty: &column.ty, ordinal };
+            match rows.name() {
+                "columns" => column_row(rows, &own, Some((table, column))),
+                _ => element_row(rows, &own),
+            }
+        }
+    }
+    true
+}
+
+struct Named<'a> {
+    schema: &'a str,
+    table: &'a str,
+    name: &'a str,
+    ty: &'a Type,
+    ordinal: i16,
+}
+
+/// Precision, radix and scale of a number.
+pub fn numeric_facts(ty: &Type) -> [Value; 3] {
+    let bits =
+        |bits: i32, scale: Option<i32>| [Value::Int4(bits), Value::Int4(2), scale.map_or(Value::Null, Value::Int4)];
+    match ty {
+        Type::Int2 => bits(16, Some(0)),
+        Type::Int4 => bits(32, Some(0)),
+        Type::Int8 => bits(64, Some(0)),
+        Type::Float4 => bits(24, None),
+        Type::Float8 => bits(53, None),
+        Type::Numeric(Some((precision, scale))) => {
+            [Value::Int4(i32::from(*precision)), Value::Int4(10), Value::Int4(i32::from(*scale))]
+        }
+        Type::Numeric(None) => [Value::Null, Value::Int4(10), Value::Null],
+        _ => [Value::Null, Value::Null, Value::Null],
+    }
+}
+
+/// Most characters and most bytes of a string.
+fn lengths(ty: &Type) -> [Value; 2] {
+    match ty {
+        Type::Varchar(Some(length)) | Type::Char(Some(length)) => {
+            [Value::Int4(*length as i32), Value::Int4((*length * 4) as i32)]
+        }
+        Type::Text | Type::Varchar(None) | Type::Char(None) => [Value::Null, Value::Int4(1_073_741_824)],
+        _ => [Value::Null, Value::Null],
+    }
+}
+
+/// Digits after the second: the modifier of these types in its lowest bits.
+fn digits(ty: &Type) -> Value {
+    match ty {
+        Type::Date => Value::Int4(0),
+        Type::Time(_) | Type::Timestamp(_) | Type::Timestamptz(_) | Type::Interval(_) => {
+            let digits = ty.typmod() & 0xffff;
+            Value::Int4(if (0..=6).contains(&digits) { digits } else { 6 })
+        }
+        _ => Value::Null,
+    }
+}
+
+/// Database, schema and name of a collation that is not the default one.
+fn collation(rows: &Rows<'_>, ty: &Type) -> [Value; 3] {
+    let own = system::form(ty).collation;
+    let found = system::collations().find(|(oid, name)| *oid == own && *name != "default");
+    found.map_or([Value::Null, Value::Null, Value::Null], |(_, name)| {
+        [catalog(rows), text(system::PG_CATALOG), text(name)]
+    })
+}
+
+fn column_row(rows: &mut Rows<'_>, own: &Named<'_>, column: Option<(&Table, &Column)>) {
+    let [length, octets] = lengths(own.ty);
+    let [precision, radix, scale] = numeric_facts(own.ty);
+    let [collation_catalog, collation_schema, collation_name] = collation(rows, own.ty);
+    let data_type = match own.ty {
+        Type::Array(_) => "ARRAY".to_owned(),
+        ty => ty.without_modifiers().sql_name(),
+    };
+    let identity = column.and_then(|(_, column)| column.identity);
+    let generation = identity.map_or(Value::Null, |identity| {
+        text(match identity {
+            Identity::Always => "ALWAYS",
+            Identity::ByDefault => "BY DEFAULT",
+        })
+    });
+    let owner = column.filter(|_| identity.is_some()).map(|(table, column)| (table.id, column.id));
+    let sequence = owner.and_then(|owner| rows.env.facts.catalog.sequence_of(owner));
+    let option = |value: Option<i64>| value.map_or(Value::Null, |value| text(value.to_string()));
+    let options = sequence.map(|sequence| &sequence.options);
+    let facts = &rows.env.facts;
+    let column_shown = column.filter(|(table, _)| facts.actor.owns(&facts.catalog, ObjectClass::Table, table.id.0));
+    let default = rows.if_wanted("column_default", || {
+        column_shown.and_then(|(_, column)| shown_default(rows.env, column)).map_or(Value::Null, text)
+    });
+    let ordinal = i32::from(own.ordinal);
+    rows.push([
+        ("table_catalog", catalog(rows)),
+        ("table_schema", text(own.schema)),
+        ("table_name", text(own.table)),
+        ("column_name", text(own.name)),
+        ("ordinal_position", Value::Int4(ordinal)),
+        ("column_default", default),
+        ("is_nullable", yes_no(column.is_none_or(|(_, column)| column.nullable))),
+        ("data_type", text(data_type)),
+        ("character_maximum_length", length),
+        ("character_octet_length", octets),
+        ("numeric_precision", precision),
+        ("numeric_precision_radix", radix),
+        ("numeric_scale", scale),
+        ("datetime_precision", digits(own.ty)),
+        ("collation_catalog", collation_catalog),
+        ("collation_schema", collation_schema),
+        ("collation_name", collation_name),
+        ("udt_catalog", catalog(rows)),
+        ("udt_schema", text(system::PG_CATALOG)),
+        ("udt_name", text(own.ty.internal_name())),
+        ("dtd_identifier", text(ordinal.to_string())),
+        ("is_self_referencing", yes_no(false)),
+        ("is_identity", yes_no(identity.is_some())),
+        ("identity_generation", generation),
+        ("identity_start", option(options.map(|options| options.start))),
+        ("identity_increment", option(options.map(|options| options.increment))),
+        ("identity_maximum", option(options.map(|options| options.max))),
+        ("identity_minimum", option(options.map(|options| options.min))),
+        ("identity_cycle", yes_no(options.is_some_and(|options| options.cycle))),
+        ("is_generated", text("NEVER")),
+        ("is_updatable", yes_no(column.is_some())),
+    ]);
+}
+
+fn element_row(rows: &mut Rows<'_>, own: &Named<'_>) {
+    let Some(element) = own.ty.element() else { return };
+    let ordinal = own.ordinal.to_string();
+    rows.push([
+        ("object_catalog", catalog(rows)),
+        ("object_schema", text(own.schema)),
+        ("object_name", text(own.table)),
+        ("object_type", text("TABLE")),
+        ("collection_type_identifier", text(&ordinal)),
+        ("data_type", text(element.without_modifiers().sql_name())),
+        ("udt_catalog", catalog(rows)),
+        ("udt_schema", text(system::PG_CATALOG)),
+        ("udt_name", text(element.internal_name())),
+        ("dtd_identifier", text(format!("a{ordinal}"))),
+    ]);
+}

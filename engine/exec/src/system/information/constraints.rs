@@ -1,0 +1,194 @@
+//! The views of `information_schema` about constraints. NOT NULL is one of them there, under a name made of numbers.
+
+use super::super::super::function::{check_columns, shown_check};
+use super::super::classes::number;
+use super::super::indexes::referenced_index;
+use super::super::{Rows, named_indexes, schema_name, text, yes_no};
+use super::privileges::relations;
+use super::{catalog, not_null_name};
+use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::{Check, ColumnId, ForeignKey, ForeignKeyRule, Index, Table};
+use quorate_types::Value;
+
+/// What a constraint is.
+enum Kind<'a> {
+    Key(&'a Index),
+    Check(&'a Check),
+    NotNull(ColumnId),
+    Foreign(&'a ForeignKey),
+}
+
+/// Fills the view if it is one of these; others stay empty.
+pub fn fill(rows: &mut Rows<'_>) {
+    let row = match rows.name() {
+        "table_constraints" => table_constraint,
+        "key_column_usage" => key_columns,
+        "constraint_column_usage" => used_columns,
+        "constraint_table_usage" => used_table,
+        "referential_constraints" => referential,
+        "check_constraints" => check,
+        _ => return,
+    };
+    let of_owner = matches!(rows.name(), "constraint_column_usage" | "constraint_table_usage" | "check_constraints");
+    for table in relations(rows, true).tables {
+        let table = &table;
+        if of_owner && !rows.env.facts.actor.owns(&rows.env.facts.catalog, ObjectClass::Table, table.id.0) {
+            continue;
+        }
+        for index in named_indexes(table).filter(|index| index.constraint) {
+            row(rows, table, &index.name, &Kind::Key(index));
+        }
+        for check in &table.checks {
+            row(rows, table, &check.name, &Kind::Check(check));
+        }
+        for key in &table.foreign_keys {
+            row(rows, table, &key.name, &Kind::Foreign(key));
+        }
+        for (_, column) in table.visible_columns().filter(|(_, column)| !column.nullable) {
+            let name = not_null_name(table.schema.0, table.id.0, number(column.id));
+            row(rows, table, &name, &Kind::NotNull(column.id));
+        }
+    }
+}
+
+fn table_constraint(rows: &mut Rows<'_>, table: &Table, name: &str, kind: &Kind<'_>) {
+    let (shown, distinct) = match kind {
+        Kind::Key(index) if index.id == table.primary.id => ("PRIMARY KEY", Value::Null),
+        Kind::Key(_) => ("UNIQUE", yes_no(true)),
+        Kind::Check(_) | Kind::NotNull(_) => ("CHECK", Value::Null),
+        Kind::Foreign(_) => ("FOREIGN KEY", Value::Null),
+    };
+    rows.push([
+        ("constraint_catalog", catalog(rows)),
+        ("constraint_schema", text(schema_name(rows.env, table.schema))),
+        ("constraint_name", text(name)),
+        ("table_catalog", catalog(rows)),
+        ("table_schema", text(schema_name(rows.env, table.schema))),
+        ("table_name", text(&table.name)),
+        ("constraint_type", text(shown)),
+        ("is_deferrable", yes_no(false)),
+        ("initially_deferred", yes_no(false)),
+        ("enforced", yes_no(true)),
+        ("nulls_distinct", distinct),
+    ]);
+}
+
+fn column_name(table: &Table, id: ColumnId) -> Value {
+    table.column(id).map_or(Value::Null, |column| text(&column.name))
+}
+
+fn key_columns(rows: &mut Rows<'_>, table: &Table, name: &str, kind: &Kind<'_>) {
+    let columns: Vec<ColumnId> = match kind {
+        Kind::Key(index) => index.columns.iter().map(|key| key.column).collect(),
+        Kind::Foreign(key) => key.columns.clone(),
+        Kind::Check(_) | Kind::NotNull(_) => return,
+    };
+    for (at, id) in columns.iter().enumerate() {
+        // The place of the parent's column in the index that the foreign key relies on.
+        let position = match kind {
+            Kind::Foreign(key) => referenced_index(rows, key)
+                .and_then(|index| index.columns.iter().position(|own| Some(&own.column) == key.parent_columns.get(at))),
+            _ => None,
+        };
+        rows.push([
+            ("constraint_catalog", catalog(rows)),
+            ("constraint_schema", text(schema_name(rows.env, table.schema))),
+            ("constraint_name", text(name)),
+            ("table_catalog", catalog(rows)),
+            ("table_schema", text(schema_name(rows.env, table.schema))),
+            ("table_name", text(&table.name)),
+            ("column_name", column_name(table, *id)),
+            ("ordinal_position", Value::Int4(at as i32 + 1)),
+            ("position_in_unique_constraint", position.map_or(Value::Null, |place| Value::Int4(place as i32 + 1))),
+        ]);
+    }
+}
+
+fn used_columns(rows: &mut Rows<'_>, table: &Table, name: &str, kind: &Kind<'_>) {
+    let parent = match kind {
+        Kind::Foreign(key) => rows.env.facts.catalog.table(key.parent),
+        _ => None,
+    };
+    let columns: Vec<ColumnId> = match kind {
+        Kind::Key(index) => index.columns.iter().map(|key| key.column).collect(),
+        Kind::Check(check) => check_columns(rows.env, table, check),
+        Kind::Foreign(key) => key.parent_columns.clone(),
+        Kind::NotNull(_) => return,
+    };
+    let owner = parent.map_or(table, |parent| parent);
+    for id in columns {
+        rows.push([
+            ("table_catalog", catalog(rows)),
+            ("table_schema", text(schema_name(rows.env, owner.schema))),
+            ("table_name", text(&owner.name)),
+            ("column_name", column_name(owner, id)),
+            ("constraint_catalog", catalog(rows)),
+            ("constraint_schema", text(schema_name(rows.env, table.schema))),
+            ("constraint_name", text(name)),
+        ]);
+    }
+}
+
+fn used_table(rows: &mut Rows<'_>, table: &Table, name: &str, kind: &Kind<'_>) {
+    let owner = match kind {
+        Kind::Foreign(key) => rows.env.facts.catalog.table(key.parent).map_or(table, |parent| parent),
+        Kind::Key(_) => table,
+        Kind::Check(_) | Kind::NotNull(_) => return,
+    };
+    rows.push([
+        ("table_catalog", catalog(rows)),
+        ("table_schema", text(schema_name(rows.env, owner.schema))),
+        ("table_name", text(&owner.name)),
+        ("constraint_catalog", catalog(rows)),
+        ("constraint_schema", text(schema_name(rows.env, table.schema))),
+        ("constraint_name", text(name)),
+    ]);
+}
+
+fn check(rows: &mut Rows<'_>, table: &Table, name: &str, kind: &Kind<'_>) {
+    let clause = match kind {
+        Kind::Check(check) => {
+            rows.if_wanted("check_clause", || text(format!("({})", shown_check(rows.env, table, check, false))))
+        }
+        Kind::NotNull(id) => {
+            let column = table.column(*id).map(|column| column.name.as_str()).unwrap_or_default();
+            text(format!("{column} IS NOT NULL"))
+        }
+        Kind::Key(_) | Kind::Foreign(_) => return,
+    };
+    rows.push([
+        ("constraint_catalog", catalog(rows)),
+        ("constraint_schema", text(schema_name(rows.env, table.schema))),
+        ("constraint_name", text(name)),
+        ("check_clause", clause),
+    ]);
+}
+
+fn rule(rule: ForeignKeyRule) -> Value {
+    text(match rule {
+        ForeignKeyRule::NoAction => "NO ACTION",
+        ForeignKeyRule::Restrict => "RESTRICT",
+        ForeignKeyRule::Cascade => "CASCADE",
+        ForeignKeyRule::SetNull => "SET NULL",
+        ForeignKeyRule::SetDefault => "SET DEFAULT",
+    })
+}
+
+fn referential(rows: &mut Rows<'_>, table: &Table, name: &str, kind: &Kind<'_>) {
+    let Kind::Foreign(key) = kind else { return };
+    let Some(parent) = rows.env.facts.catalog.table(key.parent) else { return };
+    // An index without constraint has no name here.
+    let index = referenced_index(rows, key).filter(|index| index.constraint);
+    let of_index = |value: Value| if index.is_some() { value } else { Value::Null };
+    rows.push([
+        ("constraint_catalog", catalog(rows)),
+        ("constraint_schema", text(schema_name(rows.env, table.schema))),
+        ("constraint_name", text(name)),
+        ("unique_constraint_catalog", of_index(catalog(rows))),
+        ("unique_constraint_schema", of_index(text(schema_name(rows.env, parent.schema)))),
+        ("unique_constraint_name", index.map_or(Value::Null, |index| text(&index.name))),
+        ("match_option", text("NONE")),
+        ("update_rule", rule(key.on_update)),
+        ("delete_rule", rule(key.on_delete)),
+    ]);
+}

@@ -1,0 +1,125 @@
+//! `information_schema`.
+//!
+//! ```text
+//!   columns.rs      columns, element_types
+//!   constraints.rs  table_constraints, key_column_usage, referential_constraints, check_constraints, ...
+//!   privileges.rs   table_privileges, column_privileges, enabled_roles, ...
+//!   this file       tables, schemata, sequences, and views of few rows
+//! ```
+
+mod columns;
+mod constraints;
+mod privileges;
+
+use super::rights::owner_name;
+use super::{Rows, schema_name, text, yes_no};
+use columns::numeric_facts;
+use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::system;
+use quorate_types::Value;
+
+/// Fills the view if it is one of these; others stay empty.
+pub fn fill(rows: &mut Rows<'_>) {
+    match rows.name() {
+        "tables" => tables(rows),
+        "schemata" => schemata(rows),
+        "sequences" => sequences(rows),
+        "information_schema_catalog_name" => rows.push([("catalog_name", text(&rows.env.facts.database))]),
+        "character_sets" => character_sets(rows),
+        "collations" => collations(rows),
+        _ if columns::fill(rows) || privileges::fill(rows) => {}
+        _ => constraints::fill(rows),
+    }
+}
+
+/// The database, in which everything is.
+fn catalog(rows: &Rows<'_>) -> Value {
+    text(&rows.env.facts.database)
+}
+
+fn tables(rows: &mut Rows<'_>) {
+    let relations = privileges::relations(rows, false);
+    for table in relations.system {
+        let kind = if table.is_view { "VIEW" } else { "BASE TABLE" };
+        let schema = system::schema_name(table.schema).unwrap_or_default();
+        table_row(rows, [schema, table.name, kind], !table.is_view);
+    }
+    for table in relations.tables {
+        table_row(rows, [schema_name(rows.env, table.schema), &table.name, "BASE TABLE"], true);
+    }
+}
+
+fn table_row(rows: &mut Rows<'_>, [schema, name, kind]: [&str; 3], writable: bool) {
+    rows.push([
+        ("table_catalog", catalog(rows)),
+        ("table_schema", text(schema)),
+        ("table_name", text(name)),
+        ("table_type", text(kind)),
+        ("is_insertable_into", yes_no(writable)),
+        ("is_typed", yes_no(false)),
+    ]);
+}
+
+fn schemata(rows: &mut Rows<'_>) {
+    let (view, actor) = (rows.env.facts.catalog.clone(), rows.env.facts.actor.clone());
+    let own = view.schemas(rows.env.facts.database_id).map(|schema| (schema.id, schema.name.as_str()));
+    for (id, name) in system::schemas().iter().copied().chain(own) {
+        let has = actor.rights_on(&view, ObjectClass::Schema, id.0);
+        if has.is_none() && !actor.owns(&view, ObjectClass::Schema, id.0) {
+            continue;
+        }
+        let owner = owner_name(rows, ObjectClass::Schema, id.0);
+        rows.push([("catalog_name", catalog(rows)), ("schema_name", text(name)), ("schema_owner", owner)]);
+    }
+}
+
+/// Sequences without those that belong to identity columns.
+fn sequences(rows: &mut Rows<'_>) {
+    for sequence in privileges::relations(rows, false).sequences {
+        let owner = sequence.owned_by.and_then(|(table, column)| rows.env.facts.catalog.table(table)?.column(column));
+        if owner.is_some_and(|column| column.identity.is_some()) {
+            continue;
+        }
+        let options = &sequence.options;
+        let [precision, radix, scale] = numeric_facts(&options.ty);
+        rows.push([
+            ("sequence_catalog", catalog(rows)),
+            ("sequence_schema", text(schema_name(rows.env, sequence.schema))),
+            ("sequence_name", text(&sequence.name)),
+            ("data_type", text(options.ty.sql_name())),
+            ("numeric_precision", precision),
+            ("numeric_precision_radix", radix),
+            ("numeric_scale", scale),
+            ("start_value", text(options.start.to_string())),
+            ("minimum_value", text(options.min.to_string())),
+            ("maximum_value", text(options.max.to_string())),
+            ("increment", text(options.increment.to_string())),
+            ("cycle_option", yes_no(options.cycle)),
+        ]);
+    }
+}
+
+fn character_sets(rows: &mut Rows<'_>) {
+    rows.push([
+        ("character_set_name", text("UTF8")),
+        ("character_repertoire", text("UCS")),
+        ("form_of_use", text("UTF8")),
+        ("default_collate_catalog", catalog(rows)),
+    ]);
+}
+
+fn collations(rows: &mut Rows<'_>) {
+    for (_, name) in system::collations() {
+        rows.push([
+            ("collation_catalog", catalog(rows)),
+            ("collation_schema", text(system::PG_CATALOG)),
+            ("collation_name", text(name)),
+            ("pad_attribute", text("NO PAD")),
+        ]);
+    }
+}
+
+/// The name of a constraint that is only shown here: NOT NULL of a column.
+fn not_null_name(schema: u32, table: u32, number: i16) -> String {
+    format!("{schema}_{table}_{number}_not_null")
+}

@@ -1,0 +1,176 @@
+//! The views of `information_schema` about roles and rights, and the visibility rules of the other views.
+//!
+//! A role sees the rights that it has granted or received, those of PUBLIC, and the objects that it owns or has a right on.
+
+use super::super::asked::Relations;
+use super::super::rights::{owner, role_name};
+use super::super::{Rows, schema_name, text, yes_no};
+use super::catalog;
+use quorate_planner::catalog::acl::{Acl, AclItem, ObjectClass, PUBLIC, Rights};
+use quorate_planner::catalog::{Role, RoleId, system};
+use quorate_types::Value;
+use std::sync::Arc;
+
+/// Fills the view if it is one of these; whether it was.
+pub fn fill(rows: &mut Rows<'_>) -> bool {
+    match rows.name() {
+        "table_privileges" | "role_table_grants" => table_privileges(rows),
+        "column_privileges" | "role_column_grants" => column_privileges(rows),
+        "usage_privileges" | "role_usage_grants" => usage_privileges(rows),
+        "enabled_roles" => {
+            let actor = rows.env.facts.actor.clone();
+            let roles: Vec<Arc<Role>> = rows.env.facts.catalog.roles().cloned().collect();
+            roles
+                .iter()
+                .filter(|role| actor.holds(role.id))
+                .for_each(|role| rows.push([("role_name", text(&role.name))]));
+        }
+        "applicable_roles" | "administrable_role_authorizations" => memberships(rows),
+        _ => return false,
+    }
+    true
+}
+
+/// The relations that the views about tables and columns show; `of_constraints`: those about constraints, for which SELECT is
+/// not enough.
+pub fn relations(rows: &Rows<'_>, of_constraints: bool) -> Relations {
+    let mut relations = rows.asked.relations(rows.env);
+    let (actor, view) = (&rows.env.facts.actor, &rows.env.facts.catalog);
+    if actor.superuser {
+        return relations;
+    }
+    let without = if of_constraints { Rights::SELECT } else { Rights::NONE };
+    let any = |class, id| {
+        let rights = actor.rights_on(view, class, id).and(actor.rights_on_any_column(view, id));
+        actor.owns(view, class, id) || !rights.without(without).is_none()
+    };
+    relations.tables.retain(|table| any(ObjectClass::Table, table.id.0));
+    relations.sequences.retain(|sequence| any(ObjectClass::Sequence, sequence.id.0));
+    relations.system.retain(|table| any(ObjectClass::Table, table.oid));
+    relations
+}
+
+/// A right is shown to its grantor and its grantee, and to all roles if it is granted to PUBLIC.
+fn is_shown(rows: &Rows<'_>, item: &AclItem) -> bool {
+    let actor = &rows.env.facts.actor;
+    let is_own = actor.holds(item.grantor) || item.grantee != PUBLIC && actor.holds(item.grantee);
+    is_own || item.grantee == PUBLIC && !rows.name().starts_with("role_")
+}
+
+fn grantee(rows: &Rows<'_>, role: RoleId) -> Value {
+    if role == PUBLIC { text("PUBLIC") } else { role_name(rows, role) }
+}
+
+/// Whether a right can be passed on: by the owner always.
+fn is_grantable(rows: &Rows<'_>, item: &AclItem, right: Rights, owner: RoleId) -> Value {
+    let facts = &rows.env.facts;
+    let is_owner = item.grantee != PUBLIC && facts.catalog.holds(item.grantee, owner, facts.database_id);
+    yes_no(is_owner || item.grantable.has(right))
+}
+
+fn shown_items(rows: &Rows<'_>, acl: &Acl) -> Vec<AclItem> {
+    acl.0.iter().filter(|item| is_shown(rows, item)).copied().collect()
+}
+
+fn table_privileges(rows: &mut Rows<'_>) {
+    for table in rows.asked.relations(rows.env).tables {
+        let id = table.id.0;
+        let (acl, owner) =
+            (rows.env.facts.catalog.acl(ObjectClass::Table, id).into_owned(), owner(rows, ObjectClass::Table, id));
+        for item in shown_items(rows, &acl) {
+            for (right, name) in item.rights.each() {
+                rows.push([
+                    ("grantor", role_name(rows, item.grantor)),
+                    ("grantee", grantee(rows, item.grantee)),
+                    ("table_catalog", catalog(rows)),
+                    ("table_schema", text(schema_name(rows.env, table.schema))),
+                    ("table_name", text(&table.name)),
+                    ("privilege_type", text(name)),
+                    ("is_grantable", is_grantable(rows, &item, right, owner)),
+                    ("with_hierarchy", yes_no(right == Rights::SELECT)),
+                ]);
+            }
+        }
+    }
+}
+
+fn column_privileges(rows: &mut Rows<'_>) {
+    for table in rows.asked.relations(rows.env).tables {
+        let id = table.id.0;
+        let view = rows.env.facts.catalog.clone();
+        let (whole, owner) = (view.acl(ObjectClass::Table, id).into_owned(), owner(rows, ObjectClass::Table, id));
+        for (_, column) in table.visible_columns() {
+            // What is granted on the table is granted on each column.
+            let mut acl = whole.clone();
+            if let Some(own) = view.ownership(ObjectClass::Table, id).and_then(|known| known.column_acl(column.id)) {
+                acl.merge(own);
+            }
+            for item in shown_items(rows, &acl) {
+                for (right, name) in item.rights.common(ObjectClass::Column.all()).each() {
+                    rows.push([
+                        ("grantor", role_name(rows, item.grantor)),
+                        ("grantee", grantee(rows, item.grantee)),
+                        ("table_catalog", catalog(rows)),
+                        ("table_schema", text(schema_name(rows.env, table.schema))),
+                        ("table_name", text(&table.name)),
+                        ("column_name", text(&column.name)),
+                        ("privilege_type", text(name)),
+                        ("is_grantable", is_grantable(rows, &item, right, owner)),
+                    ]);
+                }
+            }
+        }
+    }
+}
+
+/// USAGE on sequences, and on collations, which PUBLIC may use.
+fn usage_privileges(rows: &mut Rows<'_>) {
+    for sequence in rows.asked.relations(rows.env).sequences {
+        let id = sequence.id.0;
+        let acl = rows.env.facts.catalog.acl(ObjectClass::Sequence, id).into_owned();
+        let owner = owner(rows, ObjectClass::Sequence, id);
+        for item in shown_items(rows, &acl).into_iter().filter(|item| item.rights.has(Rights::USAGE)) {
+            rows.push([
+                ("grantor", role_name(rows, item.grantor)),
+                ("grantee", grantee(rows, item.grantee)),
+                ("object_catalog", catalog(rows)),
+                ("object_schema", text(schema_name(rows.env, sequence.schema))),
+                ("object_name", text(&sequence.name)),
+                ("object_type", text("SEQUENCE")),
+                ("privilege_type", text("USAGE")),
+                ("is_grantable", is_grantable(rows, &item, Rights::USAGE, owner)),
+            ]);
+        }
+    }
+    if rows.name() == "role_usage_grants" {
+        return;
+    }
+    for (_, name) in system::collations() {
+        rows.push([
+            ("grantor", text("postgres")),
+            ("grantee", text("PUBLIC")),
+            ("object_catalog", catalog(rows)),
+            ("object_schema", text(system::PG_CATALOG)),
+            ("object_name", text(name)),
+            ("object_type", text("COLLATION")),
+            ("privilege_type", text("USAGE")),
+            ("is_grantable", yes_no(false)),
+        ]);
+    }
+}
+
+/// The direct and indirect memberships of the current role.
+fn memberships(rows: &mut Rows<'_>) {
+    let actor = rows.env.facts.actor.clone();
+    let admins_only = rows.name() == "administrable_role_authorizations";
+    let roles: Vec<Arc<Role>> = rows.env.facts.catalog.roles().cloned().collect();
+    for role in roles.iter().filter(|role| actor.holds(role.id)) {
+        for membership in role.record.member_of.iter().filter(|membership| membership.admin || !admins_only) {
+            rows.push([
+                ("grantee", text(&role.name)),
+                ("role_name", role_name(rows, membership.role)),
+                ("is_grantable", yes_no(membership.admin)),
+            ]);
+        }
+    }
+}

@@ -1,0 +1,226 @@
+//! Rows of system tables, made from the catalog when they are read; those of the schema `quorate` come from the cluster.
+//!
+//! ```text
+//!   asked.rs        which tables, sequences and columns a query asks for: the others are not made
+//!   classes.rs      pg_class, pg_attribute, pg_attrdef            indexes.rs   pg_index, pg_constraint
+//!   depend.rs       pg_depend                                     types.rs     pg_type
+//!   views.rs        pg_tables, pg_indexes, pg_sequences, ...      objects.rs   pg_namespace, pg_database, pg_settings, ...
+//!   information/    information_schema                         rights.rs    pg_authid, pg_auth_members, pg_default_acl, ...
+//! ```
+//! Built-in functions, operators, types and the like are facts (`catalog::system::facts`). Tables of things that do not
+//! exist here (triggers, policies, extensions, ...) are empty, as they would be in a fresh PostgreSQL database.
+//!
+//! Invariant: OIDs are consistent between the tables, so that joins of tools find what they expect.
+
+mod asked;
+mod classes;
+mod comments;
+mod depend;
+mod indexes;
+mod information;
+mod objects;
+mod rights;
+mod types;
+mod views;
+
+use super::function::acl_value;
+use super::sequence::{self, SequenceState};
+use super::{Context, Env, Row, cluster};
+use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::{Index, POSTGRES_ROLE, SchemaId, SequenceId, Table, system};
+use quorate_types::error::Result;
+use quorate_types::{Text, Type, Value};
+use std::collections::BTreeMap;
+
+pub use asked::{Asked, Key};
+
+/// Rows under way; columns are set by name, and NULL otherwise.
+pub struct Rows<'a> {
+    asked: &'a Asked<'a>,
+    env: &'a Env,
+    /// Where the values of a column of the table go in the rows of the query.
+    places: Vec<Option<usize>>,
+    /// The columns that values in this place of `push` went to before.
+    guesses: Vec<usize>,
+    /// States of sequences, where the query wants them.
+    sequences: BTreeMap<SequenceId, SequenceState>,
+    rows: Vec<Row>,
+}
+
+/// The wanted columns of the rows of a system table. Rows that no key asks for may be missing.
+pub async fn rows(asked: &Asked<'_>, context: &mut Context<'_>) -> Result<Vec<Row>> {
+    let table = asked.table;
+    let facts = context.env.facts.clone();
+    let whole = if table.schema == system::QUORATE_ID && table.name == "jobs" {
+        cluster::jobs::rows(context.client, &facts).await
+    } else if table.schema == system::QUORATE_ID {
+        cluster::rows(table.name, facts.cluster.as_ref(), &facts.catalog).await?
+    } else if table.name == "pg_prepared_xacts" {
+        cluster::prepared_rows(facts.cluster.as_ref()).await?
+    } else {
+        let sequences = sequence_states(asked, context).await?;
+        let mut rows = Rows::new(asked, context.env, sequences);
+        rows.fill();
+        return Ok(rows.rows);
+    };
+    let pick = |row: Row| asked.columns.iter().map(|place| row[*place].clone()).collect();
+    Ok(whole.into_iter().map(pick).collect())
+}
+
+/// The states of the sequences that the query asks for, if it reads their values.
+async fn sequence_states(asked: &Asked<'_>, context: &mut Context<'_>) -> Result<BTreeMap<SequenceId, SequenceState>> {
+    if !asked.wants("last_value") && !asked.wants("is_called") {
+        return Ok(BTreeMap::new());
+    }
+    let sequences = match asked.table.sequence() {
+        Some(id) => context.env.facts.catalog.sequence(id).cloned().into_iter().collect(),
+        None => asked.relations(context.env).sequences,
+    };
+    let ids = sequences.iter().map(|sequence| sequence.id).collect();
+    Box::pin(sequence::last_states(context.client, &context.env.facts, ids)).await
+}
+
+impl<'a> Rows<'a> {
+    fn new(asked: &'a Asked<'a>, env: &'a Env, sequences: BTreeMap<SequenceId, SequenceState>) -> Rows<'a> {
+        let place = |column| asked.columns.iter().position(|wanted| *wanted == column);
+        let places = (0..asked.table.columns.len()).map(place).collect();
+        Rows { asked, env, places, guesses: Vec::new(), sequences, rows: Vec::new() }
+    }
+
+    fn fill(&mut self) {
+        if self.asked.table.sequence().is_some() {
+            return views::sequence_itself(self);
+        }
+        self.fill_fixed();
+        if self.asked.table.schema == system::INFORMATION_SCHEMA_ID {
+            information::fill(self);
+        } else if !classes::fill(self) && !indexes::fill(self) && !views::fill(self) && !rights::fill(self) {
+            objects::fill(self);
+        }
+    }
+
+    /// The rows that every database has, with the changed rights on built-in functions and types: their lists are in the
+    /// last column.
+    fn fill_fixed(&mut self) {
+        let class = match self.name() {
+            "pg_proc" => Some(ObjectClass::Function),
+            "pg_type" => Some(ObjectClass::Type),
+            _ => None,
+        };
+        let view = &self.env.facts.catalog;
+        let changed: BTreeMap<u32, Value> = class
+            .into_iter()
+            .flat_map(|class| view.changed_system_objects(class))
+            .filter_map(|(id, known)| Some((id, acl_value(view, known.acl.as_ref()?))))
+            .collect();
+        for row in system::fixed_rows(self.name()) {
+            let acl = row.first().and_then(Value::as_i64).and_then(|id| changed.get(&u32::try_from(id).ok()?));
+            match acl {
+                Some(acl) => {
+                    let mut row = row.clone();
+                    row.pop();
+                    row.push(acl.clone());
+                    self.push_whole(&row);
+                }
+                None => self.push_whole(row),
+            }
+        }
+    }
+
+    /// Name of the table.
+    pub fn name(&self) -> &'static str {
+        self.asked.table.name
+    }
+
+    /// Whether the query reads this column.
+    pub fn wants(&self, column: &str) -> bool {
+        self.asked.wants(column)
+    }
+
+    /// The value of a column that is only made if the query reads it.
+    pub fn if_wanted(&self, column: &str, value: impl FnOnce() -> Value) -> Value {
+        if self.wants(column) { value() } else { Value::Null }
+    }
+
+    /// Appends a row of these columns, unless the query asks for others.
+    pub fn push<const N: usize>(&mut self, values: [(&str, Value); N]) {
+        self.guesses.resize(self.guesses.len().max(N), 0);
+        let columns = &self.asked.table.columns;
+        let mut row = vec![Value::Null; self.asked.columns.len()];
+        for (at, (name, value)) in values.into_iter().enumerate() {
+            if columns[self.guesses[at]].0 != name {
+                let place = columns.iter().position(|(column, _)| *column == name);
+                assert!(place.is_some(), "{}.{name} is a column that the catalog defines", self.asked.table.name);
+                self.guesses[at] = place.unwrap_or_default();
+            }
+            let place = self.guesses[at];
+            if !self.asked.admits(place, &value) {
+                return;
+            }
+            if let Some(out) = self.places[place] {
+                row[out] = value;
+            }
+        }
+        self.rows.push(row);
+    }
+
+    /// Appends a row of columns whose number varies.
+    pub fn push_all(&mut self, values: &[(&str, Value)]) {
+        let columns = &self.asked.table.columns;
+        let value = |(name, _): &(&str, Type)| {
+            values.iter().find(|(column, _)| column == name).map_or(Value::Null, |(_, value)| value.clone())
+        };
+        let row: Row = columns.iter().map(value).collect();
+        self.push_whole(&row);
+    }
+
+    /// Appends a row of all columns of the table in order, unless the query asks for others.
+    fn push_whole(&mut self, values: &[Value]) {
+        if self.asked.keys.iter().all(|key| values.get(key.column).is_none_or(|value| key.admits(value))) {
+            let value = |place: &usize| values.get(*place).cloned().unwrap_or_default();
+            self.rows.push(self.asked.columns.iter().map(value).collect());
+        }
+    }
+}
+
+/// The name of a schema.
+pub fn schema_name(env: &Env, id: SchemaId) -> &str {
+    env.facts.catalog.schema_name(id).unwrap_or_default()
+}
+
+/// The indexes of a table that have names of their own.
+pub fn named_indexes(table: &Table) -> impl Iterator<Item = &Index> {
+    table.all_indexes().skip(usize::from(!table.has_primary_key()))
+}
+
+/// A text or name.
+pub fn text(text: impl AsRef<str>) -> Value {
+    Value::Text(Text::new(text.as_ref()))
+}
+
+/// An OID.
+pub fn oid(oid: u32) -> Value {
+    Value::Oid(oid)
+}
+
+/// A one-letter code.
+pub fn letter(letter: char) -> Value {
+    Value::Text(Text::from(letter.to_string()))
+}
+
+/// A small number.
+pub fn int2(number: usize) -> Value {
+    Value::Int2(i16::try_from(number).unwrap_or(i16::MAX))
+}
+
+/// `YES` or `NO`, as information_schema has it.
+pub fn yes_no(yes: bool) -> Value {
+    text(if yes { "YES" } else { "NO" })
+}
+
+/// The owner of what every database has.
+pub const OWNER: u32 = POSTGRES_ROLE.0;
+/// The access method of tables, as in PostgreSQL.
+pub const HEAP_AM: u32 = 2;
+/// The access method of indexes.
+pub const BTREE_AM: u32 = 403;

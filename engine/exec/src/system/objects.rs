@@ -1,0 +1,140 @@
+//! Schemas, databases, settings and the like as `pg_catalog` shows them.
+
+use super::super::Env;
+use super::super::function::description;
+use super::super::settings::plain;
+use super::{OWNER, Rows, letter, oid, rights, text};
+use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::{SchemaId, system};
+use quorate_types::{Array, Type, Value};
+use std::sync::Arc;
+
+/// Fills the table if it is one of these; others stay empty.
+pub fn fill(rows: &mut Rows<'_>) {
+    match rows.name() {
+        "pg_namespace" => namespaces(rows),
+        "pg_database" => databases(rows),
+        "pg_settings" => settings(rows, rows.env),
+        "pg_tablespace" => {
+            for (id, name) in [(1663, "pg_default"), (1664, "pg_global")] {
+                rows.push([("oid", oid(id)), ("spcname", text(name)), ("spcowner", oid(OWNER))]);
+            }
+        }
+        "pg_extension" => rows.push([
+            ("oid", oid(system::EXTENSION)),
+            ("extname", text(system::QUORATE)),
+            ("extowner", oid(OWNER)),
+            ("extnamespace", oid(system::QUORATE_ID.0)),
+            ("extrelocatable", Value::Bool(false)),
+            ("extversion", text(env!("CARGO_PKG_VERSION"))),
+        ]),
+        "pg_description" => {
+            for schema in rows.env.facts.catalog.schemas(rows.env.facts.database_id) {
+                let id = schema.id.0;
+                if let Some(shown) = description(rows.env, id, Some(system::NAMESPACE_CLASS)) {
+                    let class = oid(system::NAMESPACE_CLASS);
+                    rows.push([
+                        ("objoid", oid(id)),
+                        ("classoid", class),
+                        ("objsubid", Value::Int4(0)),
+                        ("description", text(shown)),
+                    ]);
+                }
+            }
+            super::comments::fill(rows);
+        }
+        "pg_shdescription" => {
+            let postgres = rows.env.facts.catalog.database_named("postgres");
+            super::comments::fill(rows);
+            let uncommented = |id: &u32| rows.env.facts.catalog.comment(*id, 0).is_none();
+            if let Some(id) = postgres.map(|database| database.id.0).filter(uncommented) {
+                let description = text("default administrative connection database");
+                rows.push([("objoid", oid(id)), ("classoid", oid(1_262)), ("description", description)]);
+            }
+        }
+        "pg_stat_activity" => activity(rows),
+        "pg_stat_database" => {
+            for database in rows.env.facts.catalog.databases() {
+                rows.push([("datid", oid(database.id.0)), ("datname", text(&database.name))]);
+            }
+        }
+        _ => {}
+    }
+}
+
+fn namespaces(rows: &mut Rows<'_>) {
+    let own = rows.env.facts.catalog.schemas(rows.env.facts.database_id).map(|schema| (schema.id, schema.name.clone()));
+    let system = system::schemas().iter().map(|(id, name)| (*id, (*name).to_owned()));
+    let schemas: Vec<(SchemaId, String)> = system.chain(own).collect();
+    for (id, name) in schemas {
+        let access = rights::written(rows, ObjectClass::Schema, id.0);
+        let owner = rights::owner(rows, ObjectClass::Schema, id.0).0;
+        rows.push([("oid", oid(id.0)), ("nspname", text(name)), ("nspowner", oid(owner)), ("nspacl", access)]);
+    }
+}
+
+fn databases(rows: &mut Rows<'_>) {
+    for database in rows.env.facts.catalog.databases() {
+        let access = rights::written(rows, ObjectClass::Database, database.id.0);
+        rows.push([
+            ("oid", oid(database.id.0)),
+            ("datname", text(&database.name)),
+            ("datdba", oid(rights::owner(rows, ObjectClass::Database, database.id.0).0)),
+            ("encoding", Value::Int4(6)),
+            ("datlocprovider", letter('c')),
+            ("datistemplate", Value::Bool(false)),
+            ("datallowconn", Value::Bool(true)),
+            ("datconnlimit", Value::Int4(-1)),
+            ("datfrozenxid", oid(0)),
+            ("datminmxid", oid(0)),
+            ("dattablespace", oid(1663)),
+            ("datcollate", text("C.UTF-8")),
+            ("datctype", text("C.UTF-8")),
+            ("datacl", access),
+        ]);
+    }
+}
+
+fn settings(rows: &mut Rows<'_>, env: &Env) {
+    for (definition, value) in env.settings.all() {
+        let value = env.transaction_setting(definition.name).unwrap_or(value);
+        let (reset, source) = env.settings.origin(definition);
+        let optional = |value: Option<String>| value.map_or(Value::Null, text);
+        let (low, high) = definition.bounds().unzip();
+        let array = |words: &[&str]| Array::new(Type::Text, words.iter().map(text).collect());
+        let words = definition.words().map(|words| Value::Array(Arc::new(array(words))));
+        rows.push([
+            ("name", text(definition.name)),
+            ("setting", text(plain(definition, value))),
+            ("unit", definition.unit().map_or(Value::Null, text)),
+            ("short_desc", text(definition.about)),
+            ("context", text(definition.context())),
+            ("vartype", text(definition.value_type())),
+            ("source", text(source)),
+            ("min_val", optional(low)),
+            ("max_val", optional(high)),
+            ("enumvals", words.unwrap_or(Value::Null)),
+            ("boot_val", text(plain(definition, definition.default))),
+            ("reset_val", text(plain(definition, reset))),
+            ("category", text("Client Connection Defaults")),
+            ("pending_restart", Value::Bool(false)),
+        ]);
+    }
+}
+
+/// This session; others are not known here.
+fn activity(rows: &mut Rows<'_>) {
+    let env = rows.env;
+    rows.push([
+        ("datid", oid(env.facts.database_id.0)),
+        ("datname", text(&env.facts.database)),
+        ("pid", Value::Int4(env.facts.process_id)),
+        ("usesysid", oid(env.facts.session.0)),
+        ("usename", text(&env.facts.session_user)),
+        ("application_name", text(env.setting("application_name").unwrap_or_default())),
+        ("xact_start", Value::Timestamptz(env.types.now)),
+        ("query_start", Value::Timestamptz(env.statement_time)),
+        ("state", text("active")),
+        ("backend_type", text("client backend")),
+    ]);
+}

@@ -1,0 +1,179 @@
+//! Roles, memberships, settings of roles and databases, and default rights as `pg_catalog` shows them.
+
+use super::super::function::acl_value;
+use super::{Rows, letter, oid, text};
+use quorate_planner::catalog::acl::{Acl, AclItem, ObjectClass, PUBLIC, Rights};
+use quorate_planner::catalog::{DatabaseId, Role, RoleId, Settings, system};
+use quorate_types::{Array, Type, Value};
+use std::sync::Arc;
+
+/// Fills the table if it is one of these; whether it was.
+pub fn fill(rows: &mut Rows<'_>) -> bool {
+    let roles: Vec<Arc<Role>> = rows.env.facts.catalog.roles().cloned().collect();
+    match rows.name() {
+        "pg_roles" | "pg_authid" => roles.iter().for_each(|it| role(rows, it)),
+        "pg_user" | "pg_shadow" => roles.iter().filter(|role| role.login).for_each(|it| user(rows, it)),
+        "pg_group" => roles.iter().filter(|role| !role.login).for_each(|it| group(rows, it, &roles)),
+        "pg_auth_members" => roles.iter().for_each(|it| memberships(rows, it)),
+        "pg_db_role_setting" => settings(rows, &roles),
+        "pg_default_acl" => roles.iter().for_each(|it| defaults(rows, it)),
+        "pg_init_privs" => initial(rows),
+        _ => return false,
+    }
+    true
+}
+
+/// The rights on an object as they were written down.
+pub fn written(rows: &Rows<'_>, class: ObjectClass, id: u32) -> Value {
+    let view = &rows.env.facts.catalog;
+    view.written_acl(class, id).map_or(Value::Null, |acl| acl_value(view, &acl))
+}
+
+/// The owner of an object.
+pub fn owner(rows: &Rows<'_>, class: ObjectClass, id: u32) -> RoleId {
+    rows.env.facts.catalog.owner(class, id)
+}
+
+/// The name of the owner of an object.
+pub fn owner_name(rows: &Rows<'_>, class: ObjectClass, id: u32) -> Value {
+    role_name(rows, owner(rows, class, id))
+}
+
+/// The name of a role.
+pub fn role_name(rows: &Rows<'_>, role: RoleId) -> Value {
+    rows.env.facts.catalog.role(role).map_or(Value::Null, |role| text(&role.name))
+}
+
+/// Stars in the views that all may read, elsewhere the verifier.
+fn password(rows: &Rows<'_>, role: &Role) -> Value {
+    match &role.verifier {
+        _ if matches!(rows.name(), "pg_roles" | "pg_user") => text("********"),
+        Some(verifier) => text(verifier),
+        None => Value::Null,
+    }
+}
+
+fn valid_until(role: &Role) -> Value {
+    role.record.valid_until.map_or(Value::Null, Value::Timestamptz)
+}
+
+/// `name=value` of each; NULL if there is none.
+fn config(settings: Option<&Settings>) -> Value {
+    let Some(settings) = settings.filter(|settings| !settings.is_empty()) else { return Value::Null };
+    let texts = settings.iter().map(|(name, value)| text(format!("{name}={value}"))).collect();
+    Value::Array(Arc::new(Array::new(Type::Text, texts)))
+}
+
+fn own_config(role: &Role) -> Value {
+    config(role.record.settings.iter().find(|(database, _)| database.is_none()).map(|(_, settings)| settings))
+}
+
+fn role(rows: &mut Rows<'_>, role: &Role) {
+    let record = &role.record;
+    let mut columns = vec![
+        ("oid", oid(role.id.0)),
+        ("rolname", text(&role.name)),
+        ("rolsuper", Value::Bool(role.superuser)),
+        ("rolinherit", Value::Bool(record.inherit)),
+        ("rolcreaterole", Value::Bool(record.create_role)),
+        ("rolcreatedb", Value::Bool(record.create_db)),
+        ("rolcanlogin", Value::Bool(role.login)),
+        ("rolreplication", Value::Bool(record.replication)),
+        ("rolbypassrls", Value::Bool(record.bypass_rls)),
+        ("rolconnlimit", Value::Int4(record.connection_limit)),
+        ("rolpassword", password(rows, role)),
+        ("rolvaliduntil", valid_until(role)),
+    ];
+    if rows.name() == "pg_roles" {
+        columns.push(("rolconfig", own_config(role)));
+    }
+    rows.push_all(&columns);
+}
+
+fn user(rows: &mut Rows<'_>, role: &Role) {
+    rows.push([
+        ("usename", text(&role.name)),
+        ("usesysid", oid(role.id.0)),
+        ("usecreatedb", Value::Bool(role.record.create_db)),
+        ("usesuper", Value::Bool(role.superuser)),
+        ("userepl", Value::Bool(role.record.replication)),
+        ("usebypassrls", Value::Bool(role.record.bypass_rls)),
+        ("passwd", password(rows, role)),
+        ("valuntil", valid_until(role)),
+        ("useconfig", own_config(role)),
+    ]);
+}
+
+fn group(rows: &mut Rows<'_>, role: &Role, roles: &[Arc<Role>]) {
+    let is_member = |it: &&Arc<Role>| it.record.member_of.iter().any(|membership| membership.role == role.id);
+    let members = roles.iter().filter(is_member).map(|member| oid(member.id.0)).collect();
+    let members = Value::Array(Arc::new(Array::new(Type::Oid, members)));
+    rows.push([("groname", text(&role.name)), ("grosysid", oid(role.id.0)), ("grolist", members)]);
+}
+
+fn memberships(rows: &mut Rows<'_>, role: &Role) {
+    for membership in &role.record.member_of {
+        rows.push([
+            ("roleid", oid(membership.role.0)),
+            ("member", oid(role.id.0)),
+            ("grantor", oid(membership.grantor.0)),
+            ("admin_option", Value::Bool(membership.admin)),
+        ]);
+    }
+}
+
+fn settings(rows: &mut Rows<'_>, roles: &[Arc<Role>]) {
+    let setting = |rows: &mut Rows<'_>, database: Option<DatabaseId>, role: u32, settings: &Settings| {
+        if !settings.is_empty() {
+            let database = oid(database.map_or(0, |database| database.0));
+            rows.push([("setdatabase", database), ("setrole", oid(role)), ("setconfig", config(Some(settings)))]);
+        }
+    };
+    let view = rows.env.facts.catalog.clone();
+    if let Some(known) = view.ownership(ObjectClass::Parameter, 0) {
+        setting(rows, None, 0, &known.settings);
+    }
+    for database in view.databases() {
+        if let Some(known) = view.ownership(ObjectClass::Database, database.id.0) {
+            setting(rows, Some(database.id), 0, &known.settings);
+        }
+    }
+    for role in roles {
+        for (database, settings) in &role.record.settings {
+            setting(rows, *database, role.id.0, settings);
+        }
+    }
+}
+
+fn defaults(rows: &mut Rows<'_>, role: &Role) {
+    let database = rows.env.facts.database_id;
+    for default in role.record.defaults.iter().filter(|default| default.database == database) {
+        let acl = acl_value(&rows.env.facts.catalog, &default.acl);
+        rows.push([
+            ("oid", oid(default.id)),
+            ("defaclrole", oid(role.id.0)),
+            ("defaclnamespace", oid(default.schema.map_or(0, |schema| schema.0))),
+            ("defaclobjtype", letter(default.kind)),
+            ("defaclacl", acl),
+        ]);
+    }
+}
+
+/// The rights that system schemas begin with: dumps leave them out.
+fn initial(rows: &mut Rows<'_>) {
+    for (id, _) in system::schemas() {
+        let view = &rows.env.facts.catalog;
+        let owner = view.owner(ObjectClass::Schema, id.0);
+        let public = AclItem { grantee: PUBLIC, grantor: owner, rights: Rights::USAGE, grantable: Rights::NONE };
+        let mut acl = Acl::default_of(ObjectClass::Schema, owner);
+        acl.0.push(public);
+        let access = acl_value(view, &acl);
+        rows.push([
+            ("objoid", oid(id.0)),
+            ("classoid", oid(system::NAMESPACE_CLASS)),
+            ("objsubid", Value::Int4(0)),
+            ("privtype", letter('i')),
+            ("initprivs", access),
+        ]);
+    }
+}

@@ -1,0 +1,139 @@
+//! Sequences, and the views of `pg_catalog` that show tables, indexes and sequences in readable form.
+
+use super::super::function::index_definition;
+use super::{Rows, depend, named_indexes, oid, rights, schema_name, text, types};
+use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::{Sequence, SequenceId, system};
+use quorate_types::Value;
+
+/// Fills the table if it is one of these; whether it was.
+pub fn fill(rows: &mut Rows<'_>) -> bool {
+    match rows.name() {
+        "pg_type" => types::fill(rows),
+        "pg_depend" => depend::fill(rows),
+        "pg_sequence" => rows.asked.relations(rows.env).sequences.iter().for_each(|it| sequence(rows, it)),
+        "pg_sequences" => rows.asked.relations(rows.env).sequences.iter().for_each(|it| sequence_view(rows, it)),
+        "pg_tables" => tables(rows),
+        "pg_indexes" => indexes(rows),
+        "pg_stat_user_tables" | "pg_stat_all_tables" | "pg_statio_user_tables" | "pg_statio_all_tables" => {
+            table_counters(rows);
+        }
+        "pg_stat_user_indexes" | "pg_stat_all_indexes" => index_counters(rows),
+        _ => return false,
+    }
+    true
+}
+
+/// `SELECT last_value, is_called FROM a_sequence`.
+pub fn sequence_itself(rows: &mut Rows<'_>) {
+    for state in std::mem::take(&mut rows.sequences).into_values() {
+        rows.push([
+            ("last_value", Value::Int8(state.last)),
+            ("log_cnt", Value::Int8(0)),
+            ("is_called", Value::Bool(state.called)),
+        ]);
+    }
+}
+
+fn sequence(rows: &mut Rows<'_>, sequence: &Sequence) {
+    let options = &sequence.options;
+    rows.push([
+        ("seqrelid", oid(sequence.id.0)),
+        ("seqtypid", oid(options.ty.oid())),
+        ("seqstart", Value::Int8(options.start)),
+        ("seqincrement", Value::Int8(options.increment)),
+        ("seqmax", Value::Int8(options.max)),
+        ("seqmin", Value::Int8(options.min)),
+        ("seqcache", Value::Int8(options.cache)),
+        ("seqcycle", Value::Bool(options.cycle)),
+    ]);
+}
+
+fn last_value(rows: &Rows<'_>, id: SequenceId) -> Value {
+    let state = rows.sequences.get(&id).filter(|state| state.called);
+    state.map_or(Value::Null, |state| Value::Int8(state.last))
+}
+
+fn sequence_view(rows: &mut Rows<'_>, sequence: &Sequence) {
+    let options = &sequence.options;
+    rows.push([
+        ("schemaname", text(schema_name(rows.env, sequence.schema))),
+        ("sequencename", text(&sequence.name)),
+        ("sequenceowner", rights::owner_name(rows, ObjectClass::Sequence, sequence.id.0)),
+        ("data_type", oid(options.ty.oid())),
+        ("start_value", Value::Int8(options.start)),
+        ("min_value", Value::Int8(options.min)),
+        ("max_value", Value::Int8(options.max)),
+        ("increment_by", Value::Int8(options.increment)),
+        ("cycle", Value::Bool(options.cycle)),
+        ("cache_size", Value::Int8(options.cache)),
+        ("last_value", last_value(rows, sequence.id)),
+    ]);
+}
+
+fn tables(rows: &mut Rows<'_>) {
+    let relations = rows.asked.relations(rows.env);
+    for table in relations.system.iter().filter(|table| !table.is_view) {
+        let schema = system::schema_name(table.schema).unwrap_or_default();
+        table_view(rows, table.oid, [schema, table.name], false, false);
+    }
+    for table in &relations.tables {
+        let has_triggers = !table.foreign_keys.is_empty() || !table.referenced_by.is_empty();
+        let has_indexes = named_indexes(table).next().is_some();
+        let name = [schema_name(rows.env, table.schema), &table.name];
+        table_view(rows, table.id.0, name, has_indexes, has_triggers);
+    }
+}
+
+fn table_view(rows: &mut Rows<'_>, id: u32, [schema, name]: [&str; 2], has_indexes: bool, has_triggers: bool) {
+    rows.push([
+        ("schemaname", text(schema)),
+        ("tablename", text(name)),
+        ("tableowner", rights::owner_name(rows, ObjectClass::Table, id)),
+        ("hasindexes", Value::Bool(has_indexes)),
+        ("hasrules", Value::Bool(false)),
+        ("hastriggers", Value::Bool(has_triggers)),
+        ("rowsecurity", Value::Bool(false)),
+    ]);
+}
+
+fn indexes(rows: &mut Rows<'_>) {
+    for table in rows.asked.relations(rows.env).tables {
+        for index in named_indexes(&table) {
+            let catalog = &rows.env.facts.catalog;
+            let definition = rows.if_wanted("indexdef", || text(index_definition(catalog, &table, index)));
+            rows.push([
+                ("schemaname", text(schema_name(rows.env, table.schema))),
+                ("tablename", text(&table.name)),
+                ("indexname", text(&index.name)),
+                ("indexdef", definition),
+            ]);
+        }
+    }
+}
+
+/// Tables by name; what happens to them is not counted.
+fn table_counters(rows: &mut Rows<'_>) {
+    for table in rows.asked.relations(rows.env).tables {
+        rows.push([
+            ("relid", oid(table.id.0)),
+            ("schemaname", text(schema_name(rows.env, table.schema))),
+            ("relname", text(&table.name)),
+        ]);
+    }
+}
+
+/// Indexes by name; their use is not counted.
+fn index_counters(rows: &mut Rows<'_>) {
+    for table in rows.asked.relations(rows.env).tables {
+        for index in named_indexes(&table) {
+            rows.push([
+                ("relid", oid(table.id.0)),
+                ("indexrelid", oid(index.id.0)),
+                ("schemaname", text(schema_name(rows.env, table.schema))),
+                ("relname", text(&table.name)),
+                ("indexrelname", text(&index.name)),
+            ]);
+        }
+    }
+}

@@ -1,0 +1,214 @@
+//! Regular expressions of a statement, with PostgreSQL's meaning.
+//!
+//! ```text
+//!  pattern, flags ──translate──► the same in the library's syntax, and whether the whole prefers the longest or shortest match
+//!  search         1. where the first match begins       2. the longest (or shortest) end from there
+//!                 3. the groups of a match that ends exactly so
+//! ```
+//! The library finds matches in time linear in the text. Patterns with back references or look-around go to one that tries
+//! alternatives instead, with a bound on its steps.
+
+mod flags;
+mod similar;
+mod translate;
+
+pub use flags::Flags;
+pub use similar::similar_to;
+
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::interrupt;
+use regex_automata::meta::Regex;
+use regex_automata::util::captures::Captures;
+use regex_automata::{Anchored, Input, MatchKind};
+use std::cell::RefCell;
+use std::sync::{Arc, OnceLock};
+use translate::{Translated, translate};
+
+/// Most patterns kept at a time.
+const KEPT: usize = 16;
+/// Bound on the memory of one compiled pattern.
+const SIZE_LIMIT: usize = 10 << 20;
+/// Bound on the steps of a pattern with back references.
+const STEP_LIMIT: usize = 1_000_000;
+
+/// A few compiled patterns, the newest last.
+#[derive(Debug, Default)]
+pub struct Regexes {
+    compiled: RefCell<Vec<(String, Flags, Arc<Pattern>)>>,
+}
+
+impl Regexes {
+    /// Whether `pattern` matches somewhere in `text`.
+    pub fn is_match(&self, pattern: &str, flags: Flags, text: &str) -> Result<bool> {
+        self.get(pattern, flags)?.is_match(text)
+    }
+
+    /// The compiled pattern.
+    pub fn get(&self, pattern: &str, flags: Flags) -> Result<Arc<Pattern>> {
+        let mut compiled = self.compiled.borrow_mut();
+        let known = compiled.iter().find(|(text, known, _)| text == pattern && *known == flags);
+        if let Some((_, _, regex)) = known {
+            return Ok(regex.clone());
+        }
+        let regex = Arc::new(Pattern::compile(pattern, flags)?);
+        if compiled.len() == KEPT {
+            compiled.remove(0);
+        }
+        compiled.push((pattern.to_owned(), flags, regex.clone()));
+        Ok(regex)
+    }
+}
+
+/// A match: where each group begins and ends, the whole first; `None` for groups that took no part.
+pub type Found = Vec<Option<(usize, usize)>>;
+
+/// A compiled pattern.
+#[derive(Debug)]
+pub struct Pattern {
+    source: Translated,
+    engine: Engine,
+}
+
+#[derive(Debug)]
+enum Engine {
+    Linear(Box<Linear>),
+    Backtracking(Box<fancy_regex::Regex>),
+}
+
+/// The pattern in the forms that the steps of a search need; the later ones are rarely made.
+#[derive(Debug)]
+struct Linear {
+    first: Regex,
+    /// Goes on to the longest match.
+    longest: OnceLock<Option<Regex>>,
+    /// Matches up to the end of the text only.
+    exact: OnceLock<Option<Regex>>,
+}
+
+fn build(pattern: &str, kind: MatchKind) -> std::result::Result<Regex, String> {
+    let config = Regex::config().match_kind(kind).nfa_size_limit(Some(SIZE_LIMIT));
+    Regex::builder().configure(config).build(pattern).map_err(|error| match error.size_limit() {
+        Some(_) => "regular expression is too complex".to_owned(),
+        None => error.syntax_error().map_or_else(|| error.to_string(), |error| error.to_string()),
+    })
+}
+
+fn invalid(reason: impl std::fmt::Display) -> Error {
+    Error::new(SqlState::INVALID_REGULAR_EXPRESSION, format!("invalid regular expression: {reason}"))
+}
+
+impl Pattern {
+    fn compile(pattern: &str, flags: Flags) -> Result<Pattern> {
+        let source = translate(pattern, flags)?;
+        let engine = if source.backtracks {
+            let built = fancy_regex::RegexBuilder::new(&source.text).backtrack_limit(STEP_LIMIT).build();
+            Engine::Backtracking(Box::new(built.map_err(invalid)?))
+        } else {
+            let first = build(&source.text, MatchKind::LeftmostFirst)
+                .map_err(|reason| invalid(reason.lines().last().unwrap_or_default().trim_start_matches("error: ")))?;
+            Engine::Linear(Box::new(Linear { first, longest: OnceLock::new(), exact: OnceLock::new() }))
+        };
+        Ok(Pattern { source, engine })
+    }
+
+    /// Whether the pattern matches somewhere in `text`.
+    pub fn is_match(&self, text: &str) -> Result<bool> {
+        interrupt::spend(text.len() / 16)?;
+        match &self.engine {
+            Engine::Linear(linear) => Ok(linear.first.is_match(text)),
+            Engine::Backtracking(regex) => regex.is_match(text).map_err(too_many_steps),
+        }
+    }
+
+    /// The first match that begins at `start` or later.
+    pub fn find_at(&self, text: &str, start: usize) -> Result<Option<Found>> {
+        interrupt::spend(text.len().saturating_sub(start) / 16)?;
+        match &self.engine {
+            Engine::Backtracking(regex) => {
+                let found = regex.captures_from_pos(text, start).map_err(too_many_steps)?;
+                let group = |group: Option<fancy_regex::Match<'_>>| group.map(|group| (group.start(), group.end()));
+                Ok(found.map(|found| found.iter().map(group).collect()))
+            }
+            Engine::Linear(linear) => Ok(linear.find_at(text, start, &self.source)),
+        }
+    }
+
+    /// Matches from left to right; after an empty one, the search goes on one character further.
+    pub fn matches<'p>(&'p self, text: &'p str, start: usize) -> Matches<'p> {
+        Matches { pattern: self, text, next: Some(start) }
+    }
+}
+
+fn too_many_steps(error: fancy_regex::Error) -> Error {
+    let message = format!("regular expression failed: {error}");
+    Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message)
+        .with_hint("Patterns with back references or look-around are tried in a bounded number of steps.")
+}
+
+/// See [`Pattern::matches`].
+pub struct Matches<'p> {
+    pattern: &'p Pattern,
+    text: &'p str,
+    next: Option<usize>,
+}
+
+impl Iterator for Matches<'_> {
+    type Item = Result<Found>;
+
+    fn next(&mut self) -> Option<Result<Found>> {
+        let found = match self.pattern.find_at(self.text, self.next?) {
+            Ok(found) => found?,
+            Err(error) => {
+                self.next = None;
+                return Some(Err(error));
+            }
+        };
+        let (start, end) = found.first().copied().flatten()?;
+        self.next = match self.text[end..].chars().next() {
+            Some(c) if start == end => Some(end + c.len_utf8()),
+            None if start == end => None,
+            _ => Some(end),
+        };
+        Some(Ok(found))
+    }
+}
+
+fn groups(captures: &Captures) -> Found {
+    captures.iter().map(|group| group.map(|group| (group.start, group.end))).collect()
+}
+
+impl Linear {
+    fn find_at(&self, text: &str, start: usize, source: &Translated) -> Option<Found> {
+        let mut captures = self.first.create_captures();
+        self.first.search_captures(&Input::new(text).range(start..), &mut captures);
+        let whole = captures.get_match()?;
+        if source.is_unambiguous {
+            return Some(groups(&captures));
+        }
+        let end = self.preferred_end(text, whole.start(), source).unwrap_or(whole.end());
+        if end != whole.end()
+            && let Some(found) = self.ending_at(text, whole.start(), end, source)
+        {
+            return Some(found);
+        }
+        Some(groups(&captures))
+    }
+
+    /// Where the longest match from `start` ends, or the shortest if the pattern prefers that.
+    fn preferred_end(&self, text: &str, start: usize, source: &Translated) -> Option<usize> {
+        let input = Input::new(text).range(start..).anchored(Anchored::Yes);
+        let regex = self.longest.get_or_init(|| build(&source.text, MatchKind::All).ok()).as_ref()?;
+        regex.search_half(&input.earliest(source.prefers_shortest)).map(|half| half.offset())
+    }
+
+    fn ending_at(&self, text: &str, start: usize, end: usize, source: &Translated) -> Option<Found> {
+        let exact = || build(&format!(r"(?:{})\z", source.text), MatchKind::LeftmostFirst).ok();
+        let regex = self.exact.get_or_init(exact).as_ref()?;
+        let mut captures = regex.create_captures();
+        regex.search_captures(&Input::new(&text[..end]).range(start..).anchored(Anchored::Yes), &mut captures);
+        captures.is_match().then(|| groups(&captures))
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,497 @@
+//! PostgreSQL's advanced regular expressions in the syntax of the `regex` family of crates.
+//!
+//! What is the same is copied; the rest is spelled out: `\m` `\M` `\y` are borders of words, `\b` is a backspace, classes in
+//! brackets keep their names. While reading, the translator notes whether the whole expression prefers the longest or the
+//! shortest match, which its first quantifier decides, as PostgreSQL's manual has it in "Regular Expression Matching Rules".
+
+use super::{Flags, invalid};
+use quorate_types::error::Result;
+
+/// Deepest nesting of groups.
+const MAX_DEPTH: usize = 100;
+/// Highest count of a repetition.
+const MAX_REPEAT: u32 = 255;
+
+/// A pattern for the library.
+#[derive(Clone, Debug)]
+pub(super) struct Translated {
+    /// In the library's syntax.
+    pub(super) text: String,
+    pub(super) prefers_shortest: bool,
+    /// Every way to match ends at the same place, so that no preference counts.
+    pub(super) is_unambiguous: bool,
+    /// It has back references or look-around.
+    pub(super) backtracks: bool,
+}
+
+/// A part of the translation.
+#[derive(Default)]
+struct Piece {
+    text: String,
+    /// Whether it prefers the longest match; `None`: it has no choice.
+    greedy: Option<bool>,
+    /// Characters that it matches, if their number is fixed.
+    length: Option<usize>,
+}
+
+struct Translator<'a> {
+    rest: &'a str,
+    flags: Flags,
+    depth: usize,
+    /// Groups opened and closed so far.
+    opened: usize,
+    closed: Vec<usize>,
+    backtracks: bool,
+    /// Inside of `(...){1,1}?`, which wants the shortest whatever its parts say.
+    shortest: bool,
+}
+
+/// Where an atom began, to read it again.
+type Start<'a> = (&'a str, usize, usize);
+
+/// Reads a pattern; SQLSTATE 2201B.
+pub(super) fn translate(pattern: &str, mut flags: Flags) -> Result<Translated> {
+    let mut rest = pattern;
+    if let Some(plain) = pattern.strip_prefix("***=") {
+        flags.literal = true;
+        rest = plain;
+    } else if !flags.literal {
+        rest = pattern.strip_prefix("***:").unwrap_or(pattern);
+        rest = embedded_options(rest, &mut flags)?;
+    }
+    let mut translator =
+        Translator { rest, flags, depth: 0, opened: 0, closed: Vec::new(), backtracks: false, shortest: false };
+    // Word borders are written differently for the other library, so that it must be known before.
+    translator.backtracks = !flags.literal && needs_backtracking(rest);
+    let piece = if flags.literal {
+        Piece { text: escaped(rest), greedy: None, length: Some(rest.chars().count()) }
+    } else {
+        let piece = translator.alternatives()?;
+        if !translator.rest.is_empty() {
+            return Err(invalid("parentheses () not balanced"));
+        }
+        piece
+    };
+    let flags = translator.flags;
+    let mut options = String::new();
+    for (is_on, letter) in [(flags.fold, 'i'), (!flags.stops_at_newline, 's'), (flags.anchors_at_newline, 'm')] {
+        options.extend(is_on.then_some(letter));
+    }
+    let text = if options.is_empty() { piece.text } else { format!("(?{options}:{})", piece.text) };
+    Ok(Translated {
+        text,
+        prefers_shortest: piece.greedy == Some(false),
+        is_unambiguous: piece.length.is_some(),
+        backtracks: translator.backtracks,
+    })
+}
+
+/// `(?ix)` at the beginning.
+fn embedded_options<'a>(pattern: &'a str, flags: &mut Flags) -> Result<&'a str> {
+    let Some(options) = pattern.strip_prefix("(?").filter(|rest| rest.starts_with(|c: char| c.is_ascii_alphabetic()))
+    else {
+        return Ok(pattern);
+    };
+    let (letters, rest) = options.split_once(')').ok_or_else(|| invalid("invalid embedded option"))?;
+    for letter in letters.chars() {
+        if !flags.set(letter)? {
+            return Err(invalid("invalid embedded option"));
+        }
+    }
+    Ok(rest)
+}
+
+/// Whether a pattern has a back reference or look-around; a bracket may hold what looks like one.
+fn needs_backtracking(pattern: &str) -> bool {
+    let mut chars = pattern.chars();
+    while let Some(c) = chars.next() {
+        match c {
+            '\\' if chars.next().is_some_and(|next| ('1'..='9').contains(&next)) => return true,
+            '(' if ["?=", "?!", "?<"].iter().any(|look| chars.as_str().starts_with(look)) => return true,
+            _ => {}
+        }
+    }
+    false
+}
+
+/// A character that stands for itself, outside and inside of brackets.
+fn push_literal(c: char, out: &mut String) {
+    if c.is_alphanumeric() || c == '_' {
+        out.push(c);
+    } else {
+        out.push_str(&format!("\\x{{{:X}}}", c as u32));
+    }
+}
+
+fn escaped(text: &str) -> String {
+    let mut out = String::with_capacity(text.len());
+    text.chars().for_each(|c| push_literal(c, &mut out));
+    out
+}
+
+fn one(text: impl Into<String>) -> Piece {
+    Piece { text: text.into(), greedy: None, length: Some(1) }
+}
+
+fn constraint(text: &str) -> Piece {
+    Piece { text: text.to_owned(), greedy: None, length: Some(0) }
+}
+
+impl<'a> Translator<'a> {
+    fn take(&mut self) -> Option<char> {
+        let c = self.rest.chars().next()?;
+        self.rest = &self.rest[c.len_utf8()..];
+        Some(c)
+    }
+
+    fn eat(&mut self, text: &str) -> bool {
+        match self.rest.strip_prefix(text) {
+            Some(rest) => {
+                self.rest = rest;
+                true
+            }
+            None => false,
+        }
+    }
+
+    /// Blanks and comments of the expanded syntax, and `(?#...)`.
+    fn skip_comments(&mut self) {
+        loop {
+            let before = self.rest.len();
+            if self.flags.expanded {
+                self.rest = self.rest.trim_start();
+                if self.rest.starts_with('#') {
+                    self.rest = self.rest.find('\n').map_or("", |end| &self.rest[end..]);
+                }
+            }
+            if let Some(comment) = self.rest.strip_prefix("(?#") {
+                self.rest = comment.find(')').map_or("", |end| &comment[end + 1..]);
+            }
+            if self.rest.len() == before {
+                return;
+            }
+        }
+    }
+
+    fn alternatives(&mut self) -> Result<Piece> {
+        let opened = self.opened;
+        let mut branches = vec![self.branch()?];
+        while self.eat("|") {
+            branches.push(self.branch()?);
+        }
+        if branches.len() == 1 {
+            return Ok(branches.remove(0));
+        }
+        let lengths: Option<Vec<usize>> = branches.iter().map(|branch| branch.length).collect();
+        let same = lengths.as_ref().is_some_and(|lengths| lengths.iter().all(|length| *length == lengths[0]));
+        if lengths.is_some() && !same && opened == self.opened {
+            // The library takes the first that fits, PostgreSQL the longest.
+            branches.sort_by_key(|branch| std::cmp::Reverse(branch.length));
+        }
+        let length = if same { branches[0].length } else { None };
+        let texts: Vec<String> = branches.into_iter().map(|branch| branch.text).collect();
+        Ok(Piece { text: texts.join("|"), greedy: Some(true), length })
+    }
+
+    fn branch(&mut self) -> Result<Piece> {
+        let mut whole = Piece { length: Some(0), ..Piece::default() };
+        loop {
+            self.skip_comments();
+            if self.rest.is_empty() || self.rest.starts_with(['|', ')']) {
+                return Ok(whole);
+            }
+            let is_constraint = self.rest.starts_with(['^', '$']);
+            let start = (self.rest, self.opened, self.closed.len());
+            let atom = self.atom()?;
+            let piece = self.quantified(atom, start, is_constraint)?;
+            whole.text.push_str(&piece.text);
+            whole.greedy = whole.greedy.or(piece.greedy);
+            whole.length = whole.length.zip(piece.length).map(|(a, b)| a + b);
+        }
+    }
+
+    /// An atom with the quantifier behind it, if there is one.
+    fn quantified(&mut self, atom: Piece, start: Start<'a>, is_constraint: bool) -> Result<Piece> {
+        self.skip_comments();
+        // `{1,1}` has a preference, `{1}` has not.
+        let is_range =
+            !self.rest.starts_with('{') || self.rest.split('}').next().is_some_and(|inside| inside.contains(','));
+        let (least, most) = match self.rest.chars().next() {
+            Some('*') => (0, None),
+            Some('+') => (1, None),
+            Some('?') => (0, Some(1)),
+            Some('{') if self.rest[1..].starts_with(|c: char| c.is_ascii_digit()) => self.bounds()?,
+            _ => return Ok(atom),
+        };
+        if is_constraint {
+            return Err(invalid("quantifier operand invalid"));
+        }
+        self.take();
+        let lazy = self.eat("?");
+        self.skip_comments();
+        let is_next = self.rest.starts_with(['*', '+', '?'])
+            || self.rest.strip_prefix('{').is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_digit()));
+        if is_next {
+            return Err(invalid("quantifier operand invalid"));
+        }
+        if lazy && is_range && (least, most) == (1, Some(1)) && !self.shortest {
+            let after = std::mem::replace(&mut self.rest, start.0);
+            self.opened = start.1;
+            self.closed.truncate(start.2);
+            self.shortest = true;
+            let atom = self.atom()?;
+            self.shortest = false;
+            self.rest = after;
+            return Ok(Piece { greedy: Some(false), ..atom });
+        }
+        let bounds = match most {
+            Some(most) if most == least => format!("{{{least}}}"),
+            Some(most) => format!("{{{least},{most}}}"),
+            None => format!("{{{least},}}"),
+        };
+        let is_fixed = most == Some(least);
+        let lazy = lazy || self.shortest;
+        Ok(Piece {
+            text: format!("(?:{}){bounds}{}", atom.text, if lazy && !is_fixed { "?" } else { "" }),
+            greedy: if is_fixed && !is_range { atom.greedy } else { Some(!lazy) },
+            length: atom.length.filter(|length| is_fixed || *length == 0).map(|length| length * least as usize),
+        })
+    }
+
+    /// `{m}`, `{m,}`, `{m,n}`, up to but not including the closing brace.
+    fn bounds(&mut self) -> Result<(u32, Option<u32>)> {
+        let (inside, _) = self.rest[1..].split_once('}').ok_or_else(|| invalid("braces {} not balanced"))?;
+        let (least, most) = match inside.split_once(',') {
+            None => (inside, Some(inside)),
+            Some((least, "")) => (least, None),
+            Some((least, most)) => (least, Some(most)),
+        };
+        let wrong = || invalid("invalid repetition count(s)");
+        let number = |digits: &str| digits.parse::<u32>().ok().filter(|count| *count <= MAX_REPEAT).ok_or_else(wrong);
+        let (least, most) = (number(least)?, most.map(number).transpose()?);
+        if most.is_some_and(|most| most < least) {
+            return Err(wrong());
+        }
+        self.rest = &self.rest[inside.len() + 1..];
+        Ok((least, most))
+    }
+
+    fn atom(&mut self) -> Result<Piece> {
+        let Some(c) = self.take() else { return Ok(constraint("")) };
+        match c {
+            '(' => self.group(),
+            '[' => self.bracket(),
+            '.' => Ok(one(".")),
+            '^' => Ok(constraint("^")),
+            '$' => Ok(constraint("$")),
+            '\\' => self.escape(),
+            '*' | '+' | '?' => Err(invalid("quantifier operand invalid")),
+            '{' if self.rest.starts_with(|c: char| c.is_ascii_digit()) => Err(invalid("quantifier operand invalid")),
+            c => Ok(one(escaped(c.encode_utf8(&mut [0; 4])))),
+        }
+    }
+
+    fn group(&mut self) -> Result<Piece> {
+        self.depth += 1;
+        if self.depth > MAX_DEPTH {
+            return Err(invalid("regular expression is too complex"));
+        }
+        let looks = ["?<=", "?<!", "?=", "?!"];
+        let open = match looks.iter().find(|look| self.rest.starts_with(**look)) {
+            Some(look) => *look,
+            None if self.rest.starts_with("?:") => "?:",
+            None if self.rest.starts_with('?') => return Err(invalid("quantifier operand invalid")),
+            None => "",
+        };
+        self.rest = &self.rest[open.len()..];
+        if open.is_empty() {
+            self.opened += 1;
+        }
+        let number = self.opened;
+        let inner = self.alternatives()?;
+        if !self.eat(")") {
+            return Err(invalid("parentheses () not balanced"));
+        }
+        self.depth -= 1;
+        if open.is_empty() {
+            self.closed.push(number);
+        }
+        let text = format!("({open}{})", inner.text);
+        Ok(if looks.contains(&open) { constraint(&text) } else { Piece { text, ..inner } })
+    }
+
+    fn word_border(&self, plain: &str, backtracking: &str) -> Piece {
+        constraint(if self.backtracks { backtracking } else { plain })
+    }
+
+    fn escape(&mut self) -> Result<Piece> {
+        let Some(c) = self.take() else { return Err(invalid("invalid escape \\ sequence")) };
+        Ok(match c {
+            'A' => constraint(r"\A"),
+            'Z' => constraint(r"\z"),
+            'm' => self.word_border(r"\b{start}", r"(?:(?<!\w)(?=\w))"),
+            'M' => self.word_border(r"\b{end}", r"(?:(?<=\w)(?!\w))"),
+            'y' => constraint(r"\b"),
+            'Y' => constraint(r"\B"),
+            'd' => one("[0-9]"),
+            'D' => one("[^0-9]"),
+            's' | 'S' | 'w' | 'W' => one(format!("\\{c}")),
+            '1'..='9' => self.back_reference(c)?,
+            c => {
+                let c = self.character(c)?;
+                one(escaped(c.encode_utf8(&mut [0; 4])))
+            }
+        })
+    }
+
+    /// `\1`; of several digits, an octal number if there are not so many groups.
+    fn back_reference(&mut self, first: char) -> Result<Piece> {
+        let more = self.rest.bytes().take(2).take_while(u8::is_ascii_digit).count();
+        let long = format!("{first}{}", &self.rest[..more]).parse::<usize>().unwrap_or(usize::MAX);
+        let mut number = first as usize - '0' as usize;
+        if more > 0 && self.closed.contains(&long) {
+            number = long;
+            self.rest = &self.rest[more..];
+        } else if more > 0 {
+            let octal = self.character(first)?;
+            return Ok(one(escaped(octal.encode_utf8(&mut [0; 4]))));
+        }
+        if !self.closed.contains(&number) {
+            return Err(invalid("invalid backreference number"));
+        }
+        Ok(Piece { text: format!("(?:\\{number})"), greedy: None, length: None })
+    }
+
+    /// The character of an escape whose first letter was read.
+    fn character(&mut self, first: char) -> Result<char> {
+        let wrong = || invalid("invalid escape \\ sequence");
+        Ok(match first {
+            'a' => '\u{7}',
+            'b' => '\u{8}',
+            'B' => '\\',
+            'c' => char::from((self.take().ok_or_else(wrong)? as u32 & 0x1f) as u8),
+            'e' => '\u{1b}',
+            'f' => '\u{c}',
+            'n' => '\n',
+            'r' => '\r',
+            't' => '\t',
+            'v' => '\u{b}',
+            'u' | 'U' | 'x' => {
+                let digits = self.rest.bytes().take_while(u8::is_ascii_hexdigit).count();
+                let length = match first {
+                    'u' => 4,
+                    'U' => 8,
+                    _ => digits,
+                };
+                let code = self.rest.get(..length).and_then(|digits| u32::from_str_radix(digits, 16).ok());
+                let c = code.filter(|_| digits >= length).and_then(char::from_u32).ok_or_else(wrong)?;
+                self.rest = &self.rest[length..];
+                c
+            }
+            '0'..='7' => {
+                let more = self.rest.bytes().take(2).take_while(|byte| (b'0'..=b'7').contains(byte)).count();
+                let code = u32::from_str_radix(&format!("{first}{}", &self.rest[..more]), 8).map_err(|_| wrong())?;
+                self.rest = &self.rest[more..];
+                char::from_u32(code).ok_or_else(wrong)?
+            }
+            c if c.is_ascii_alphanumeric() => return Err(wrong()),
+            c => c,
+        })
+    }
+
+    /// `[...]`, after the opening bracket.
+    fn bracket(&mut self) -> Result<Piece> {
+        if self.eat("[:<:]]") {
+            return Ok(self.word_border(r"\b{start}", r"(?:(?<!\w)(?=\w))"));
+        }
+        if self.eat("[:>:]]") {
+            return Ok(self.word_border(r"\b{end}", r"(?:(?<=\w)(?!\w))"));
+        }
+        let negated = self.eat("^");
+        let mut text = String::from(if negated { "[^" } else { "[" });
+        if negated && self.flags.stops_at_newline {
+            text.push_str("\\n");
+        }
+        let mut is_first = true;
+        loop {
+            if !is_first && self.eat("]") {
+                break;
+            }
+            is_first = false;
+            let Some(start) = self.element(&mut text)? else { continue };
+            let is_range = self.rest.starts_with('-') && !self.rest.starts_with("-]");
+            if !is_range {
+                push_literal(start, &mut text);
+                continue;
+            }
+            self.take();
+            let Some(end) = self.element(&mut text)? else { return Err(invalid("invalid character range")) };
+            if end < start {
+                return Err(invalid("invalid character range"));
+            }
+            push_literal(start, &mut text);
+            text.push('-');
+            push_literal(end, &mut text);
+        }
+        text.push(']');
+        Ok(one(text))
+    }
+
+    /// One element of a bracket: a character, or `None` for a class, which is written at once.
+    fn element(&mut self, out: &mut String) -> Result<Option<char>> {
+        let unbalanced = || invalid("brackets [] not balanced");
+        let c = self.take().ok_or_else(unbalanced)?;
+        let kind = self.rest.chars().next();
+        match (c, kind) {
+            ('[', Some(kind @ (':' | '=' | '.'))) => {
+                let (name, rest) = self.rest[1..].split_once(&format!("{kind}]")).ok_or_else(unbalanced)?;
+                self.rest = rest;
+                if kind == ':' {
+                    out.push_str(class(name).ok_or_else(|| invalid("invalid character class"))?);
+                    return Ok(None);
+                }
+                let mut chars = name.chars();
+                match (chars.next(), chars.next()) {
+                    (Some(only), None) => Ok(Some(only)),
+                    _ => Err(invalid("invalid collating element")),
+                }
+            }
+            ('\\', _) => {
+                let escaped = self.take().ok_or_else(unbalanced)?;
+                let class = match escaped {
+                    'd' => "0-9",
+                    'D' => "[^0-9]",
+                    's' => r"\s",
+                    'S' => r"\S",
+                    'w' => r"\w",
+                    'W' => r"\W",
+                    other => return self.character(other).map(Some),
+                };
+                out.push_str(class);
+                Ok(None)
+            }
+            (c, _) => Ok(Some(c)),
+        }
+    }
+}
+
+/// The members of a named class.
+fn class(name: &str) -> Option<&'static str> {
+    Some(match name {
+        "alnum" => r"\p{Alphabetic}\p{Nd}",
+        "alpha" => r"\p{Alphabetic}",
+        "ascii" => r"\x00-\x7F",
+        "blank" => r" \t",
+        "cntrl" => r"\p{Cc}",
+        "digit" => "0-9",
+        "graph" => r"[^\s\p{C}]",
+        "lower" => r"\p{Lowercase}",
+        "print" => r"[^\p{C}]",
+        "punct" => r"\p{P}\p{S}",
+        "space" => r"\s",
+        "upper" => r"\p{Uppercase}",
+        "word" => r"\w",
+        "xdigit" => "0-9A-Fa-f",
+        _ => return None,
+    })
+}

@@ -1,0 +1,273 @@
+//! Rights: what a statement needs is noted where its names are found; and the statements that change roles and rights.
+//!
+//! Roles are left to the executor, which knows the current role: a plan may be shared by sessions of several roles.
+
+use super::Binder;
+use super::scope::{ident, name_parts, name_span};
+use crate::catalog::acl::{ObjectClass, Rights};
+use crate::catalog::names::parse_qualified;
+use crate::catalog::{ColumnId, Relation, SchemaId, Table, system};
+use crate::parser::{Access, GrantedOn, RoleSpec};
+use crate::plan::logical::{ColId, Rel};
+use crate::plan::{Ddl, Need};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Type, Value};
+use sqlparser::ast;
+
+/// The objects that rights are granted on.
+type Objects = Vec<(ObjectClass, u32)>;
+
+/// What a statement needs.
+impl Binder<'_> {
+    /// Notes a need. What the catalog keeps (checks, defaults) is the owner's, and needs none.
+    pub(super) fn need(&self, need: Need) {
+        if !self.of_catalog {
+            self.needs.borrow_mut().add(need);
+        }
+    }
+
+    /// The statement reads or changes rows of a relation.
+    pub(super) fn need_rows(&self, relation: u32, rights: Rights) {
+        if !self.of_catalog {
+            self.needs.borrow_mut().rows(relation, rights);
+        }
+    }
+
+    /// The statement reads or changes columns of a table.
+    pub(super) fn need_columns(&self, table: &Table, right: Rights, places: &[usize]) {
+        for column in places.iter().filter_map(|place| table.columns.get(*place)) {
+            self.need_column(table.id.0, right, column.id);
+        }
+    }
+
+    pub(super) fn need_column(&self, relation: u32, right: Rights, column: ColumnId) {
+        if !self.of_catalog {
+            self.needs.borrow_mut().column(relation, right, column);
+        }
+    }
+
+    /// The statement reads a column that FROM made.
+    pub(super) fn reads(&self, column: ColId) {
+        if let Some((table, column)) = self.facts.get(&column).and_then(|facts| facts.origin) {
+            self.need_column(table.0, Rights::SELECT, column);
+        }
+    }
+
+    pub(super) fn need_on_schema(&self, schema: SchemaId, rights: Rights) {
+        if system::schema_name(schema).is_none() {
+            self.need(Need::Object { class: ObjectClass::Schema, id: schema.0, rights, any: false });
+        }
+    }
+
+    /// The statement has the name of a relation in a string.
+    pub(super) fn need_named(&self, name: &str) {
+        if let Some([schema, _]) = parse_qualified(name).as_deref()
+            && let Some(schema) = self.context.catalog.schema_named(self.context.path.database, schema)
+        {
+            self.need_on_schema(schema, Rights::USAGE);
+        }
+    }
+
+    /// The statement changes a relation, or drops it.
+    pub(super) fn need_relation(&self, relation: &Relation, drops: bool) {
+        self.need(Need::Relation { id: relation.oid(), or_of_schema: drops });
+    }
+
+    /// The statement makes something in the database.
+    pub(super) fn need_to_create(&self) {
+        let (class, id) = (ObjectClass::Database, self.context.path.database.0);
+        self.need(Need::Object { class, id, rights: Rights::CREATE, any: false });
+    }
+
+    /// Records the use of a function whose default privileges were changed. All that the call may mean count.
+    pub(super) fn need_function(&self, name: &str, types: &[Option<Type>]) {
+        if self.context.catalog.changed_system_objects(ObjectClass::Function).next().is_none() {
+            return;
+        }
+        let arguments = |oid: u32| match system::fixed_value("pg_proc", oid, "proargtypes") {
+            Some(Value::Array(array)) => array.values().iter().filter_map(Value::as_i64).collect(),
+            _ => Vec::new(),
+        };
+        let wanted: Vec<Option<i64>> = types.iter().map(|ty| ty.as_ref().map(|ty| i64::from(ty.oid()))).collect();
+        let fits = |oid: &&u32| {
+            let known = arguments(**oid);
+            known.len() >= wanted.len()
+                && known.iter().zip(&wanted).all(|(known, wanted)| wanted.is_none_or(|it| it == *known))
+        };
+        for id in system::functions_named(name).iter().filter(fits) {
+            self.need(Need::Object { class: ObjectClass::Function, id: *id, rights: Rights::EXECUTE, any: false });
+        }
+    }
+
+    /// Records the use of a type whose default privileges were changed.
+    pub(super) fn need_type(&self, ty: &Type) {
+        if self.context.catalog.changed_system_objects(ObjectClass::Type).next().is_some() {
+            let id = ty.element().unwrap_or(ty).oid();
+            self.need(Need::Object { class: ObjectClass::Type, id, rights: Rights::USAGE, any: false });
+        }
+    }
+
+    /// FOR UPDATE and FOR SHARE need UPDATE on the tables that they lock.
+    pub(super) fn need_locked(&self, rel: &Rel) {
+        match rel {
+            Rel::Table { table, lock: Some(lock), .. } if lock.must_hold => self.need_rows(table.id.0, Rights::UPDATE),
+            Rel::Filter { input, .. }
+            | Rel::Extend { input, .. }
+            | Rel::ExtendSet { input, .. }
+            | Rel::Sort { input, .. }
+            | Rel::Limit { input, .. } => self.need_locked(input),
+            Rel::Join { left, right, .. } => {
+                self.need_locked(left);
+                self.need_locked(right);
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Statements about roles and rights.
+impl Binder<'_> {
+    pub(super) fn access(&mut self, statement: &Access) -> Result<Ddl> {
+        let mut objects = Vec::new();
+        self.tag = match statement {
+            Access::CreateRole { .. } => "CREATE ROLE",
+            Access::AlterRole { .. } | Access::RenameRole { .. } => "ALTER ROLE",
+            Access::DropRoles { .. } => "DROP ROLE",
+            Access::Settings { role: None, database: Some(_), .. } => "ALTER DATABASE",
+            Access::Settings { .. } => "ALTER ROLE",
+            Access::Membership(grant) if grant.grant => "GRANT ROLE",
+            Access::Membership(_) => "REVOKE ROLE",
+            Access::Rights(grant, on) => {
+                objects = self.granted_on(on)?;
+                if grant.grant { "GRANT" } else { "REVOKE" }
+            }
+            Access::Defaults { .. } => "ALTER DEFAULT PRIVILEGES",
+            Access::ReassignOwned { .. } => "REASSIGN OWNED",
+            Access::DropOwned { .. } => "DROP OWNED",
+        };
+        Ok(Ddl::Access { statement: statement.clone(), objects })
+    }
+
+    fn granted_on(&mut self, on: &GrantedOn) -> Result<Objects> {
+        match on {
+            GrantedOn::Tables(names) => names.iter().map(|name| self.granted_relation(name, false)).collect(),
+            GrantedOn::Sequences(names) => names.iter().map(|name| self.granted_relation(name, true)).collect(),
+            GrantedOn::AllIn(kind, schemas) => {
+                let mut objects = Vec::new();
+                for schema in schemas {
+                    objects.extend(self.all_in(kind, self.schema_of_name(schema)?)?);
+                }
+                Ok(objects)
+            }
+            GrantedOn::Databases(names) => {
+                let find = |name: &String| match self.context.catalog.database_named(name) {
+                    Some(database) => Ok((ObjectClass::Database, database.id.0)),
+                    None => {
+                        let message = format!("database \"{name}\" does not exist");
+                        Err(Error::new(SqlState::INVALID_CATALOG_NAME, message))
+                    }
+                };
+                names.iter().map(find).collect()
+            }
+            GrantedOn::Schemas(names) => {
+                names.iter().map(|name| Ok((ObjectClass::Schema, self.schema_of_name(name)?.0))).collect()
+            }
+            GrantedOn::Functions(functions) => {
+                functions.iter().map(|(name, types)| self.granted_function(name, types.as_deref())).collect()
+            }
+            GrantedOn::Types(types) => {
+                types.iter().map(|ty| Ok((ObjectClass::Type, self.data_type(ty)?.without_modifiers().oid()))).collect()
+            }
+        }
+    }
+
+    fn schema_of_name(&self, name: &str) -> Result<SchemaId> {
+        let found = self.context.catalog.schema_named(self.context.path.database, name);
+        found.ok_or_else(|| Error::new(SqlState::INVALID_SCHEMA_NAME, format!("schema \"{name}\" does not exist")))
+    }
+
+    fn granted_relation(&self, name: &ast::ObjectName, wants_sequence: bool) -> Result<(ObjectClass, u32)> {
+        let relation = self.relation(name)?;
+        let wrong = |what: &str| {
+            let message = format!("\"{}\" is {what}", relation.name());
+            self.fail(SqlState::WRONG_OBJECT_TYPE, message, name_span(name))
+        };
+        match &relation {
+            Relation::Index(..) => wrong("an index"),
+            Relation::Sequence(sequence) => Ok((ObjectClass::Sequence, sequence.id.0)),
+            _ if wants_sequence => wrong("not a sequence"),
+            other => Ok((ObjectClass::Table, other.oid())),
+        }
+    }
+
+    fn all_in(&self, kind: &str, schema: SchemaId) -> Result<Objects> {
+        let catalog = self.context.catalog;
+        if system::schema_name(schema).is_some() {
+            let message = "rights on all objects of a system schema are not supported";
+            return Err(Error::unsupported(message, "Name the objects."));
+        }
+        let tables = catalog.tables().filter(|table| table.schema == schema);
+        let sequences = catalog.sequences().filter(|sequence| sequence.schema == schema);
+        Ok(match kind {
+            "tables" => tables.map(|table| (ObjectClass::Table, table.id.0)).collect(),
+            "sequences" => sequences.map(|sequence| (ObjectClass::Sequence, sequence.id.0)).collect(),
+            // There are none of users.
+            _ => Vec::new(),
+        })
+    }
+
+    fn granted_function(&self, name: &ast::ObjectName, types: Option<&[ast::DataType]>) -> Result<(ObjectClass, u32)> {
+        let bare = name_parts(name)?.pop().unwrap_or_default();
+        let mut known = system::functions_named(&bare).to_vec();
+        let mut shown = bare.clone();
+        if let Some(types) = types {
+            let types = types.iter().map(|ty| self.data_type(ty)).collect::<Result<Vec<Type>>>()?;
+            let wanted: Vec<i64> = types.iter().map(|ty| i64::from(ty.oid())).collect();
+            known.retain(|oid| match system::fixed_value("pg_proc", *oid, "proargtypes") {
+                Some(Value::Array(array)) => array.values().iter().filter_map(Value::as_i64).eq(wanted.iter().copied()),
+                _ => wanted.is_empty(),
+            });
+            let names: Vec<String> = types.iter().map(Type::sql_name).collect();
+            shown = format!("{bare}({})", names.join(", "));
+        }
+        match known.as_slice() {
+            [only] => Ok((ObjectClass::Function, *only)),
+            [] if types.is_none() => {
+                let message = format!("could not find a function named \"{bare}\"");
+                self.fail(SqlState::UNDEFINED_FUNCTION, message, name_span(name))
+            }
+            [] => {
+                let message = format!("function {shown} does not exist");
+                self.fail(SqlState::UNDEFINED_FUNCTION, message, name_span(name))
+            }
+            _ => {
+                let error = Error::new(SqlState::AMBIGUOUS_FUNCTION, format!("function name \"{bare}\" is not unique"));
+                let hint = "Specify the argument list to select the function unambiguously.";
+                Err(self.at(error.with_hint(hint), name_span(name)))
+            }
+        }
+    }
+
+    /// OWNER TO.
+    pub(super) fn set_owner(&mut self, class: ObjectClass, id: u32, owner: &ast::Owner) -> Ddl {
+        Ddl::SetOwner { class, id, owner: owner_spec(owner) }
+    }
+}
+
+/// The role after OWNER TO.
+pub(super) fn owner_spec(owner: &ast::Owner) -> RoleSpec {
+    match owner {
+        ast::Owner::Ident(name) => role_spec(name),
+        ast::Owner::CurrentRole | ast::Owner::CurrentUser => RoleSpec::CurrentUser,
+        ast::Owner::SessionUser => RoleSpec::SessionUser,
+    }
+}
+
+/// A role after AUTHORIZATION, which the parser takes for a name whatever it is.
+pub(super) fn role_spec(name: &ast::Ident) -> RoleSpec {
+    match (name.quote_style, ident(name).as_str()) {
+        (None, "current_user" | "current_role") => RoleSpec::CurrentUser,
+        (None, "session_user") => RoleSpec::SessionUser,
+        (_, name) => RoleSpec::Named(name.to_owned()),
+    }
+}

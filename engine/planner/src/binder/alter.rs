@@ -1,0 +1,530 @@
+//! ALTER TABLE: its actions, in the order in which PostgreSQL carries them out.
+//!
+//! ```text
+//!   Drop   Type   Column      Attribute   Key                   Other                      Last
+//!   DROP   TYPE   ADD COLUMN  NOT NULL    PRIMARY KEY, UNIQUE   DEFAULT, CHECK, REFERENCES  VALIDATE
+//! ```
+//! So an action may count on all of an earlier pass, wherever that stands in the statement; and all expressions of ALTER
+//! COLUMN ... TYPE see the row as it was. Each action is bound against the table as those before it leave it ([`foresee`]).
+
+use super::Binder;
+use super::access::owner_spec;
+use super::alter_type::NewType;
+use super::constraint::parse_expr;
+use super::create::index_of;
+use super::key::has_constraint;
+use super::scope::{ident, name_parts, name_span};
+use crate::catalog::{Check, Column, ColumnId, ForeignKey, Index, IndexColumn, Relation, Table};
+use crate::parser::TableAction;
+use crate::plan::Ddl;
+use crate::plan::ddl::AlterAction;
+use quorate_types::error::{Error, Result, SqlState};
+use sqlparser::ast::{self, AlterColumnOperation as A, AlterTableOperation as Op, Spanned};
+
+/// When an action is carried out.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Pass {
+    Drop,
+    Type,
+    Column,
+    Attribute,
+    Key,
+    Other,
+    Last,
+}
+
+/// An action, or a constraint that came with ADD COLUMN.
+#[derive(Clone, Copy)]
+enum Step<'s> {
+    Action(&'s TableAction),
+    Constraint(&'s ast::ColumnDef, &'s ast::ColumnOptionDef),
+}
+
+impl Binder<'_> {
+    pub(super) fn alter_table(
+        &mut self,
+        name: &ast::ObjectName,
+        if_exists: bool,
+        actions: &[TableAction],
+    ) -> Result<Ddl> {
+        self.tag = "ALTER TABLE";
+        let Some(relation) = self.relation_to_alter(name, if_exists)? else { return Ok(Ddl::Nothing) };
+        if actions.iter().all(|action| matches!(action, TableAction::StorageHint(None))) {
+            return Ok(Ddl::Nothing);
+        }
+        let Relation::Table(table) = relation else {
+            let message = format!("\"{}\" is not a table", relation.name());
+            return self.fail(SqlState::WRONG_OBJECT_TYPE, message, name_span(name));
+        };
+        let mut steps = Vec::with_capacity(actions.len());
+        for action in actions {
+            steps.push((pass_of(action), Step::Action(action)));
+            if let Some((definition, options)) = column_constraints(action) {
+                steps.extend(options.map(|(pass, option)| (pass, Step::Constraint(definition, option))));
+            }
+        }
+        steps.sort_by_key(|(pass, _)| *pass);
+        let mut planned = Vec::with_capacity(steps.len());
+        let (mut taken, mut seen, mut types) = (Vec::new(), Table::clone(&table), Vec::new());
+        let mut steps = steps.into_iter().peekable();
+        while let Some((pass, step)) = steps.next() {
+            if let (Step::Action(TableAction::Sql(operation)), Pass::Type) = (step, pass) {
+                types.extend(new_type(operation));
+                if steps.peek().is_some_and(|(next, _)| *next == Pass::Type) {
+                    continue;
+                }
+            }
+            let action = match step {
+                _ if pass == Pass::Type => Some(self.set_types(&seen, &std::mem::take(&mut types))?),
+                Step::Action(action) => self.action(&seen, action, &mut taken)?,
+                Step::Constraint(definition, option) => self.added_constraint(&seen, definition, option, &mut taken)?,
+            };
+            if let Some(action) = action {
+                foresee(&mut seen, &action);
+                planned.push(action);
+            }
+        }
+        Ok(if planned.is_empty() { Ddl::Nothing } else { Ddl::AlterTable { table, actions: planned } })
+    }
+
+    /// The relation that an ALTER names; `None`, with a notice, if it may be missing.
+    pub(super) fn relation_to_alter(&mut self, name: &ast::ObjectName, if_exists: bool) -> Result<Option<Relation>> {
+        if if_exists && self.find_relation(name)?.is_none() {
+            let message = format!("relation \"{}\" does not exist", name_parts(name)?.join("."));
+            self.skip(SqlState::SUCCESSFUL_COMPLETION, message);
+            return Ok(None);
+        }
+        let relation = self.relation(name)?;
+        self.need_relation(&relation, false);
+        Ok(Some(relation))
+    }
+
+    fn action(&mut self, table: &Table, action: &TableAction, taken: &mut Vec<String>) -> Result<Option<AlterAction>> {
+        match action {
+            TableAction::Sql(operation) => self.operation(table, operation, taken),
+            TableAction::StorageHint(None) => Ok(None),
+            TableAction::StorageHint(Some(column)) => self.altered(table, column).map(|_| None),
+            TableAction::AddIdentity { column, always, clauses } => {
+                self.add_identity(table, column, *always, clauses, taken).map(Some)
+            }
+            TableAction::SetIdentity { column, always, clauses } => {
+                self.set_identity(table, column, *always, clauses).map(Some)
+            }
+            TableAction::DropIdentity { column, if_exists } => self.drop_identity(table, column, *if_exists),
+        }
+    }
+
+    fn operation(&mut self, table: &Table, operation: &Op, taken: &mut Vec<String>) -> Result<Option<AlterAction>> {
+        let action = match operation {
+            Op::AddConstraint { constraint, not_valid } => self.add_constraint(table, constraint, *not_valid, taken)?,
+            Op::AddColumn { column_keyword: _, if_not_exists, column_def, column_position } => {
+                let hint = "New columns come last; name columns in the order that you want.";
+                self.refuse(column_position.is_some(), "a place for a new column", hint, column_def.name.span)?;
+                return self.add_column(table, column_def, *if_not_exists, taken);
+            }
+            Op::DropColumn { has_column_keyword: _, column_names, if_exists, drop_behavior } => {
+                return self.drop_column(table, column_names, *if_exists, is_cascade(drop_behavior));
+            }
+            Op::DropConstraint { if_exists, name, drop_behavior } => {
+                let wanted = ident(name);
+                if !has_constraint(table, &wanted) {
+                    let message = format!("constraint \"{wanted}\" of relation \"{}\" does not exist", table.name);
+                    if *if_exists {
+                        self.skip(SqlState::SUCCESSFUL_COMPLETION, message);
+                        return Ok(None);
+                    }
+                    return self.fail(SqlState::UNDEFINED_OBJECT, message, name.span);
+                }
+                AlterAction::DropConstraint { name: wanted, cascade: is_cascade(drop_behavior) }
+            }
+            Op::AlterColumn { column_name, op } => self.alter_column(table, column_name, op)?,
+            Op::RenameColumn { old_column_name, new_column_name } => {
+                self.rename_column(table, old_column_name, new_column_name)?
+            }
+            Op::RenameConstraint { old_name, new_name } => {
+                let (from, to) = (ident(old_name), ident(new_name));
+                if !has_constraint(table, &from) {
+                    let message = format!("constraint \"{from}\" for table \"{}\" does not exist", table.name);
+                    return self.fail(SqlState::UNDEFINED_OBJECT, message, old_name.span);
+                }
+                if has_constraint(table, &to) {
+                    let message = format!("constraint \"{to}\" for relation \"{}\" already exists", table.name);
+                    return self.fail(SqlState::DUPLICATE_OBJECT, message, new_name.span);
+                }
+                AlterAction::RenameConstraint { from, to }
+            }
+            Op::ValidateConstraint { name } => return self.validate(table, name),
+            Op::OwnerTo { new_owner } => AlterAction::SetOwner(owner_spec(new_owner)),
+            Op::SetOptionsParens { options } => {
+                options.iter().try_for_each(|option| self.storage_option(option, operation.span()))?;
+                return Ok(None);
+            }
+            Op::ResetOptions { options } => {
+                options.iter().try_for_each(|option| self.storage_hint(&option.to_string(), operation.span()))?;
+                return Ok(None);
+            }
+            // What a logical subscriber would be told: there are none.
+            Op::ReplicaIdentity { identity: _ } | Op::SetLogged => return Ok(None),
+            other => {
+                let hint =
+                    "Supported are ADD, DROP, ALTER and RENAME of columns and constraints, RENAME TO and SPLIT AT.";
+                let message = format!("ALTER TABLE ... {other} is not supported");
+                return Err(self.at(Error::unsupported(message, hint), other.span()));
+            }
+        };
+        Ok(Some(action))
+    }
+
+    fn drop_column(
+        &mut self,
+        table: &Table,
+        names: &[ast::Ident],
+        if_exists: bool,
+        cascade: bool,
+    ) -> Result<Option<AlterAction>> {
+        let [name] = names else {
+            let message = "dropping several columns at once is not supported";
+            return Err(Error::unsupported(message, "Repeat DROP COLUMN."));
+        };
+        if if_exists && table.place_of_name(&ident(name)).is_none() {
+            let message = format!("column \"{}\" of relation \"{}\" does not exist", ident(name), table.name);
+            self.skip(SqlState::SUCCESSFUL_COMPLETION, message);
+            return Ok(None);
+        }
+        let place = self.altered(table, name)?;
+        let column = table.columns[place].id;
+        let mut checks = Vec::new();
+        for check in &table.checks {
+            if self.named_in(table, &check.expression)?.iter().any(|(named, _)| *named == column) {
+                checks.push(check.name.clone());
+            }
+        }
+        Ok(Some(AlterAction::DropColumn { column, checks, cascade }))
+    }
+
+    fn rename_column(&mut self, table: &Table, old: &ast::Ident, new: &ast::Ident) -> Result<AlterAction> {
+        let place = self.altered(table, old)?;
+        let name = ident(new);
+        if table.columns.iter().any(|column| column.name == name) {
+            let message = format!("column \"{name}\" of relation \"{}\" already exists", table.name);
+            return self.fail(SqlState::DUPLICATE_COLUMN, message, new.span);
+        }
+        let mut renamed = table.clone();
+        renamed.columns[place].name.clone_from(&name);
+        let checks = self.renamed_checks(table, &renamed)?;
+        Ok(AlterAction::RenameColumn { column: table.columns[place].id, name, checks })
+    }
+
+    fn validate(&mut self, table: &Table, name: &ast::Ident) -> Result<Option<AlterAction>> {
+        let wanted = ident(name);
+        if let Some(check) = table.checks.iter().find(|check| check.name == wanted) {
+            let condition = self.row_condition(table, &parse_expr(&check.expression)?)?;
+            let condition = Some(condition);
+            return Ok((!check.validated).then_some(AlterAction::Validate { name: wanted, condition }));
+        }
+        if let Some(key) = table.foreign_keys.iter().find(|key| key.name == wanted) {
+            return Ok((!key.validated).then_some(AlterAction::Validate { name: wanted, condition: None }));
+        }
+        let (state, message) = if has_constraint(table, &wanted) {
+            let message = format!(
+                "constraint \"{wanted}\" of relation \"{}\" is not a foreign key or check constraint",
+                table.name
+            );
+            (SqlState::WRONG_OBJECT_TYPE, message)
+        } else {
+            let message = format!("constraint \"{wanted}\" of relation \"{}\" does not exist", table.name);
+            (SqlState::UNDEFINED_OBJECT, message)
+        };
+        self.fail(state, message, name.span)
+    }
+
+    fn add_constraint(
+        &mut self,
+        table: &Table,
+        constraint: &ast::TableConstraint,
+        not_valid: bool,
+        taken: &mut Vec<String>,
+    ) -> Result<AlterAction> {
+        if let Some(key) = self.table_key(table, constraint)? {
+            return self.add_key(table, key, taken);
+        }
+        match constraint {
+            ast::TableConstraint::Check(check) => {
+                let check = self.new_check(table, None, check, taken)?;
+                self.refuse_used_name(table, &check.name, constraint.span())?;
+                Ok(AlterAction::AddCheck { check, not_valid })
+            }
+            ast::TableConstraint::ForeignKey(key) => {
+                let columns = self.named_columns(table, &key.columns)?;
+                let key = self.new_foreign_key(table, None, key, columns, None, taken)?;
+                self.refuse_used_name(table, &key.name, constraint.span())?;
+                Ok(AlterAction::AddForeignKey { key, not_valid })
+            }
+            other => {
+                let hint = "Use PRIMARY KEY, UNIQUE, CHECK and FOREIGN KEY.";
+                Err(self.at(Error::unsupported("this constraint is not supported", hint), other.span()))
+            }
+        }
+    }
+
+    fn add_key(&self, table: &Table, key: super::key::Key, taken: &mut Vec<String>) -> Result<AlterAction> {
+        let (span, is_primary) = (key.span, key.kind == super::key::KeyKind::Primary);
+        if is_primary && table.has_primary_key() {
+            let message = format!("multiple primary keys for table \"{}\" are not allowed", table.name);
+            return self.fail(SqlState::INVALID_TABLE_DEFINITION, message, span);
+        }
+        let index = self.new_key(table, key, taken);
+        self.refuse_used_name(table, &index.name, span)?;
+        // An action before this one may have dropped it.
+        let known = self.context.catalog.relation_in(table.schema, &index.name);
+        let dropped = matches!(&known, Some(Relation::Index(owner, _)) if owner.id == table.id)
+            && !table.all_indexes().any(|known| known.name == index.name);
+        if !dropped {
+            self.refuse_taken(table.schema, &index.name, span)?;
+        }
+        Ok(if is_primary { AlterAction::AddPrimaryKey(index) } else { AlterAction::AddUnique(index) })
+    }
+
+    fn refuse_used_name(&self, table: &Table, name: &str, span: sqlparser::tokenizer::Span) -> Result<()> {
+        if !has_constraint(table, name) {
+            return Ok(());
+        }
+        let message = format!("constraint \"{name}\" for relation \"{}\" already exists", table.name);
+        self.fail(SqlState::DUPLICATE_OBJECT, message, span)
+    }
+
+    fn add_column(
+        &mut self,
+        table: &Table,
+        definition: &ast::ColumnDef,
+        if_not_exists: bool,
+        taken: &mut Vec<String>,
+    ) -> Result<Option<AlterAction>> {
+        let name = ident(&definition.name);
+        if table.place_of_name(&name).is_some() {
+            let message = format!("column \"{name}\" of relation \"{}\" already exists", table.name);
+            if if_not_exists {
+                self.skip(SqlState::DUPLICATE_COLUMN, message);
+                return Ok(None);
+            }
+            return self.fail(SqlState::DUPLICATE_COLUMN, message, definition.name.span);
+        }
+        let (column, serial) = self.column(table, definition, taken)?;
+        let fill = match &column.default {
+            Some(_) => Some(self.default_of(&column)?),
+            None => None,
+        };
+        Ok(Some(AlterAction::AddColumn { column, serial, fill }))
+    }
+
+    /// A constraint that came with ADD COLUMN; `None` if the column was there before.
+    fn added_constraint(
+        &mut self,
+        table: &Table,
+        definition: &ast::ColumnDef,
+        option: &ast::ColumnOptionDef,
+        taken: &mut Vec<String>,
+    ) -> Result<Option<AlterAction>> {
+        let span = definition.name.span;
+        let place = self.altered(table, &definition.name)?;
+        if self.context.catalog.table(table.id).is_some_and(|before| before.column(table.columns[place].id).is_some()) {
+            return Ok(None);
+        }
+        if let Some(key) = self.column_key(table, &definition.name, option)? {
+            return self.add_key(table, key, taken).map(Some);
+        }
+        let ast::ColumnOptionDef { name, option } = option;
+        match option {
+            ast::ColumnOption::Check(check) => {
+                let check = self.new_check(table, name.as_ref(), check, taken)?;
+                self.refuse_used_name(table, &check.name, span)?;
+                Ok(Some(AlterAction::AddCheck { check, not_valid: false }))
+            }
+            ast::ColumnOption::ForeignKey(key) => {
+                let own = vec![table.columns[place].id];
+                let key = self.new_foreign_key(table, name.as_ref(), key, own, None, taken)?;
+                self.refuse_used_name(table, &key.name, span)?;
+                Ok(Some(AlterAction::AddForeignKey { key, not_valid: false }))
+            }
+            _ => Ok(None),
+        }
+    }
+
+    pub(super) fn altered(&self, table: &Table, name: &ast::Ident) -> Result<usize> {
+        self.target_column(table, &ident(name), name.span)
+    }
+
+    fn alter_column(&mut self, table: &Table, name: &ast::Ident, op: &A) -> Result<AlterAction> {
+        let place = self.altered(table, name)?;
+        let column = &table.columns[place];
+        match op {
+            A::SetNotNull => Ok(AlterAction::SetNullable { column: column.id, nullable: false }),
+            A::DropNotNull => {
+                let wrong = if column.identity.is_some() {
+                    Some((SqlState::SYNTAX_ERROR, format!("of relation \"{}\" is an identity column", table.name)))
+                } else if table.primary.columns.iter().any(|key| key.column == column.id) {
+                    Some((SqlState::INVALID_TABLE_DEFINITION, "is in a primary key".to_owned()))
+                } else {
+                    None
+                };
+                match wrong {
+                    Some((state, wrong)) => self.fail(state, format!("column \"{}\" {wrong}", column.name), name.span),
+                    None => Ok(AlterAction::SetNullable { column: column.id, nullable: true }),
+                }
+            }
+            A::SetDefault { value: _ } | A::DropDefault if column.identity.is_some() => {
+                let message =
+                    format!("column \"{}\" of relation \"{}\" is an identity column", column.name, table.name);
+                self.fail(SqlState::SYNTAX_ERROR, message, name.span)
+            }
+            A::SetDefault { value } => {
+                let default = Some(self.default_text(column, value)?);
+                Ok(AlterAction::SetDefault { column: column.id, default })
+            }
+            A::DropDefault => Ok(AlterAction::SetDefault { column: column.id, default: None }),
+            // Both are read elsewhere: `set_types`, and the front parser.
+            A::SetDataType { data_type: _, using: _, had_set: _ }
+            | A::AddGenerated { generated_as: _, sequence_options: _ }
+            | A::GenericOptions { options: _ } => {
+                let hint = "Supported are SET and DROP of NOT NULL, DEFAULT and IDENTITY, and TYPE.";
+                Err(self.at(Error::unsupported("this action of ALTER COLUMN is not supported", hint), name.span))
+            }
+        }
+    }
+}
+
+fn pass_of(action: &TableAction) -> Pass {
+    match action {
+        TableAction::DropIdentity { column: _, if_exists: _ } => Pass::Drop,
+        TableAction::AddIdentity { column: _, always: _, clauses: _ } => Pass::Other,
+        TableAction::SetIdentity { column: _, always: _, clauses: _ } | TableAction::StorageHint(_) => Pass::Last,
+        TableAction::Sql(operation) => match &**operation {
+            Op::DropColumn { has_column_keyword: _, column_names: _, if_exists: _, drop_behavior: _ }
+            | Op::DropConstraint { if_exists: _, name: _, drop_behavior: _ }
+            | Op::AlterColumn { column_name: _, op: A::DropDefault | A::DropNotNull } => Pass::Drop,
+            Op::AlterColumn { column_name: _, op: A::SetDataType { data_type: _, using: _, had_set: _ } } => Pass::Type,
+            Op::AddColumn { column_keyword: _, if_not_exists: _, column_def: _, column_position: _ } => Pass::Column,
+            Op::AlterColumn { column_name: _, op: A::SetNotNull } => Pass::Attribute,
+            Op::AddConstraint {
+                constraint: ast::TableConstraint::PrimaryKey(_) | ast::TableConstraint::Unique(_),
+                not_valid: _,
+            } => Pass::Key,
+            Op::AddConstraint { constraint: _, not_valid: _ }
+            | Op::AlterColumn { column_name: _, op: A::SetDefault { value: _ } } => Pass::Other,
+            _ => Pass::Last,
+        },
+    }
+}
+
+/// The constraints that come with ADD COLUMN, and their passes.
+fn column_constraints(
+    action: &TableAction,
+) -> Option<(&ast::ColumnDef, impl Iterator<Item = (Pass, &ast::ColumnOptionDef)>)> {
+    let TableAction::Sql(operation) = action else { return None };
+    let Op::AddColumn { column_keyword: _, if_not_exists: _, column_def, column_position: _ } = &**operation else {
+        return None;
+    };
+    let constraints = column_def.options.iter().filter_map(|option| match &option.option {
+        ast::ColumnOption::PrimaryKey(_) | ast::ColumnOption::Unique(_) => Some((Pass::Key, option)),
+        ast::ColumnOption::Check(_) | ast::ColumnOption::ForeignKey(_) => Some((Pass::Other, option)),
+        _ => None,
+    });
+    Some((column_def, constraints))
+}
+
+fn new_type(operation: &Op) -> Option<NewType<'_>> {
+    match operation {
+        Op::AlterColumn { column_name, op: A::SetDataType { data_type, using, had_set: _ } } => {
+            Some((column_name, data_type, using.as_ref()))
+        }
+        _ => None,
+    }
+}
+
+/// Changes the columns and constraints of a table as the executor will, for the actions that follow.
+fn foresee(table: &mut Table, action: &AlterAction) {
+    let change = |table: &mut Table, id: &ColumnId, change: &dyn Fn(&mut Column)| {
+        table.columns.iter_mut().filter(|column| column.id == *id).for_each(change);
+    };
+    match action {
+        AlterAction::AddColumn { column, serial, fill: _ } => {
+            let place = table.add_column(column.clone());
+            if serial.is_some() {
+                table.columns[place].nullable = false;
+            }
+        }
+        AlterAction::DropColumn { column, checks, cascade: _ } => {
+            if table.primary.columns.iter().any(|key| key.column == *column) {
+                lose_primary_key(table);
+            }
+            table.columns.retain(|candidate| candidate.id != *column);
+            table.checks.retain(|check| !checks.contains(&check.name));
+            table.foreign_keys.retain(|key| !key.columns.contains(column));
+            table.indexes.retain(|index| index.columns.iter().all(|key| key.column != *column));
+        }
+        AlterAction::AddPrimaryKey(key) => {
+            table.columns.retain(|column| !column.hidden);
+            table.primary = index_of(key);
+            for column in &key.columns {
+                change(table, &column.column, &|column| column.nullable = false);
+            }
+        }
+        AlterAction::AddUnique(key) => table.indexes.push(index_of(key)),
+        AlterAction::AddCheck { check, not_valid } => {
+            let (name, expression) = (check.name.clone(), check.expression.clone());
+            table.checks.push(Check { id: 0, name, expression, validated: !not_valid });
+        }
+        AlterAction::AddForeignKey { key, not_valid } => table.foreign_keys.push(ForeignKey {
+            id: 0,
+            name: key.name.clone(),
+            columns: key.columns.clone(),
+            parent: key.parent.as_ref().map_or(table.id, |parent| parent.id),
+            parent_columns: key.parent_columns.clone(),
+            on_delete: key.on_delete,
+            on_update: key.on_update,
+            validated: !not_valid,
+            delete_sets: key.delete_sets.clone(),
+        }),
+        AlterAction::DropConstraint { name, cascade: _ } if table.primary.name == *name => lose_primary_key(table),
+        AlterAction::DropConstraint { name, cascade: _ } => {
+            table.checks.retain(|check| check.name != *name);
+            table.foreign_keys.retain(|key| key.name != *name);
+            table.indexes.retain(|index| !index.constraint || index.name != *name);
+        }
+        AlterAction::SetDefault { column, default } => {
+            change(table, column, &|column| column.default.clone_from(default));
+        }
+        AlterAction::SetNullable { column, nullable } => change(table, column, &|column| column.nullable = *nullable),
+        AlterAction::SetTypes { types, convert: _ } => {
+            for (column, ty) in types {
+                change(table, column, &|column| column.ty = ty.clone());
+            }
+        }
+        AlterAction::DropIdentity { column, sequence: _ } => {
+            change(table, column, &|column| (column.identity, column.default) = (None, None));
+        }
+        AlterAction::AddIdentity { column, identity, sequence: _ }
+        | AlterAction::SetIdentity { column, identity, sequence: _ } => {
+            change(table, column, &|column| column.identity = Some(*identity));
+        }
+        AlterAction::RenameColumn { column, name, checks } => {
+            change(table, column, &|column| column.name.clone_from(name));
+            for (check, (_, condition)) in table.checks.iter_mut().zip(checks) {
+                check.expression.clone_from(condition);
+            }
+        }
+        AlterAction::RenameConstraint { from: _, to: _ }
+        | AlterAction::SetOwner(_)
+        | AlterAction::Validate { name: _, condition: _ } => {}
+    }
+}
+
+fn lose_primary_key(table: &mut Table) {
+    let column = table.add_rowid();
+    let columns = vec![IndexColumn { column, descending: false }];
+    table.primary = Index { name: String::new(), columns, constraint: false, ..table.primary.clone() };
+}
+
+fn is_cascade(behavior: &Option<ast::DropBehavior>) -> bool {
+    matches!(behavior, Some(ast::DropBehavior::Cascade))
+}

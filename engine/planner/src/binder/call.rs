@@ -1,0 +1,475 @@
+//! Function calls: scalar functions, aggregates, and set-returning functions in the select list.
+
+use super::functions::{self, Choice};
+use super::group::columns_in;
+use super::refuse::SortBy;
+use super::{Binder, scope};
+use crate::catalog::closest;
+use crate::catalog::system::QUORATE;
+use crate::plan::{
+    AggregateCall, AggregateFunction, Expr, Function, MathFn, SessionFn, SortKey, TableFunction, TimeFn,
+};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{CastKind, RowType, Type};
+use sqlparser::ast::{self, Spanned};
+use sqlparser::tokenizer::Span;
+use std::borrow::Cow;
+use std::sync::Arc;
+
+/// The parts of a call that we take.
+struct Call<'a> {
+    name: String,
+    /// Without parentheses, as `current_date`.
+    bare: bool,
+    args: Vec<Cow<'a, ast::Expr>>,
+    /// Names of arguments that were given by name: the last ones.
+    names: Vec<String>,
+    /// `count(*)`
+    star: bool,
+    distinct: bool,
+    order_by: Vec<SortBy<'a>>,
+    filter: Option<&'a ast::Expr>,
+    span: Span,
+}
+
+impl Binder<'_> {
+    pub(super) fn function(&mut self, function: &ast::Function) -> Result<Expr> {
+        if let ast::FunctionArguments::Subquery(query) = &function.args {
+            return match scope::name_parts(&function.name)?.as_slice() {
+                [name] if name == "array" => self.array_subquery(query),
+                _ => Err(Error::new(SqlState::SYNTAX_ERROR, "a subquery cannot be an argument list")),
+            };
+        }
+        let call = self.call_parts(function)?;
+        if let Some(value) = self.time_or_name(&call)? {
+            return Ok(value);
+        }
+        if let Some(aggregate) = functions::aggregate(&call.name) {
+            return self.aggregate(aggregate, &call);
+        }
+        if call.distinct || call.star || call.filter.is_some() || !call.order_by.is_empty() {
+            let message = format!("{}(...) is not an aggregate function", call.name);
+            return self.fail(SqlState::WRONG_OBJECT_TYPE, message, call.span);
+        }
+        if let Some(set) = functions::table_function(&call.name) {
+            return self.set_in_select(set, &call);
+        }
+        match call.name.as_str() {
+            "coalesce" => return self.coalesce(&call),
+            "nullif" if call.args.len() == 2 && call.names.is_empty() => return self.nullif(&call),
+            "row" => return self.row_of(&call),
+            _ => {}
+        }
+        let args = self.args(&call)?;
+        self.call(&call.name, args, call.span)
+    }
+
+    fn args(&mut self, call: &Call<'_>) -> Result<Vec<Expr>> {
+        let args = self.exprs(call.args.iter().map(|arg| &**arg))?;
+        if call.names.is_empty() { Ok(args) } else { self.by_name(call, args) }
+    }
+
+    /// Functions of the standard that are called without parentheses, or with a number of digits only.
+    fn time_or_name(&mut self, call: &Call<'_>) -> Result<Option<Expr>> {
+        if call.bare {
+            return self.call_without_parentheses(&call.name);
+        }
+        let [arg] = call.args.as_slice() else { return Ok(None) };
+        let ast::Expr::Value(digits) = &**arg else { return Ok(None) };
+        let is_time =
+            matches!(call.name.as_str(), "current_timestamp" | "localtimestamp" | "current_time" | "localtime");
+        let (true, ast::Value::Number(digits, _)) = (is_time, &digits.value) else { return Ok(None) };
+        let Some(value) = self.call_without_parentheses(&call.name)? else { return Ok(None) };
+        let ty = value.ty().clone().with_modifiers(&[digits.parse().unwrap_or(i64::MAX)]);
+        let ty = ty.map_err(|error| self.at(error, call.span))?;
+        self.coerce(value, &ty, CastKind::Explicit, call.span).map(Some)
+    }
+
+    /// Arguments in the order of the parameters; those left out before others have their defaults.
+    fn by_name(&mut self, call: &Call<'_>, mut args: Vec<Expr>) -> Result<Vec<Expr>> {
+        let Some(parameters) = functions::parameter_names(&call.name) else {
+            let hint = "Give arguments by place.";
+            let message = format!("arguments by name are not supported for function {}", call.name);
+            return Err(self.at(Error::unsupported(message, hint), call.span));
+        };
+        let mut named: Vec<(String, Expr)> =
+            call.names.iter().cloned().zip(args.split_off(args.len() - call.names.len())).collect();
+        for (name, default) in parameters.into_iter().skip(args.len()) {
+            let given = named.iter().position(|(known, _)| known == name);
+            match (given, default) {
+                (Some(at), _) => args.push(named.remove(at).1),
+                (None, _) if named.is_empty() => break,
+                (None, Some(default)) => {
+                    args.push(Expr::literal(quorate_types::Value::text(default), Type::Unknown));
+                }
+                (None, None) => break,
+            }
+        }
+        if named.is_empty() {
+            return Ok(args);
+        }
+        let types: Vec<Type> =
+            args.iter().chain(named.iter().map(|(_, arg)| arg)).map(|arg| arg.ty().clone()).collect();
+        Err(self.no_function(&call.name, &types, call.span))
+    }
+
+    fn row_of(&mut self, call: &Call<'_>) -> Result<Expr> {
+        let mut fields = Vec::with_capacity(call.args.len());
+        for arg in &call.args {
+            let bound = self.expr(arg)?;
+            match (&**arg, bound) {
+                // `ROW(t.*, 1)` has the fields of `t` side by side with the others.
+                (ast::Expr::QualifiedWildcard(_, _), Expr::Row { fields: row, .. }) => fields.extend(row),
+                (_, bound) => fields.push(self.decided(bound)?),
+            }
+        }
+        Ok(Expr::Row { ty: super::whole_row::anonymous(&fields), fields })
+    }
+
+    fn coalesce(&mut self, call: &Call<'_>) -> Result<Expr> {
+        let args = self.args(call)?;
+        let (args, ty) = self.unify(args, "COALESCE", call.span)?;
+        Ok(Expr::Coalesce { args, ty })
+    }
+
+    /// `NULLIF(a, b)` has the type that the left side of `a = b` has.
+    fn nullif(&mut self, call: &Call<'_>) -> Result<Expr> {
+        let [left, right] = [&call.args[0], &call.args[1]];
+        let (left, right) = (self.expr(left)?, self.expr(right)?);
+        let given = left.ty().without_modifiers();
+        let has_own_operator =
+            [Type::is_integer, is_float, is_moment].iter().any(|kind| kind(&given) && kind(right.ty()))
+                || given == Type::Name && right.ty().is_string();
+        let (left, right) = self.comparable("=", left, right, call.span)?;
+        let ty = match left.ty() {
+            Type::Varchar(_) => Type::Text,
+            ty => ty.clone(),
+        };
+        let left = self.coerce(left, &ty, CastKind::Implicit, call.span)?;
+        let right = self.coerce(right, &ty, CastKind::Implicit, call.span)?;
+        let value = Expr::Call { function: Function::Math(MathFn::NullIf), args: vec![left, right], ty: ty.clone() };
+        if has_own_operator && given != ty {
+            return self.coerce(value, &given, CastKind::Explicit, call.span);
+        }
+        Ok(value)
+    }
+
+    /// A scalar function by name over bound arguments.
+    pub(super) fn call(&mut self, name: &str, args: Vec<Expr>, span: Span) -> Result<Expr> {
+        let types: Vec<Type> = args.iter().map(|arg| arg.ty().clone()).collect();
+        let Some(choice) = functions::scalar(name).and_then(|found| functions::choose(found, &types)) else {
+            if let Some(cast) = self.cast_call(name, &args, span)? {
+                return Ok(cast);
+            }
+            return Err(self.no_function(name, &types, span));
+        };
+        self.need_function(name, &choice.args);
+        let args = self.cast_args(&choice, args, span)?;
+        Ok(Expr::Call { function: choice.function, args, ty: choice.result })
+    }
+
+    fn cast_args(&mut self, choice: &Choice, args: Vec<Expr>, span: Span) -> Result<Vec<Expr>> {
+        let mut cast = Vec::with_capacity(args.len());
+        for (arg, ty) in args.into_iter().zip(&choice.args) {
+            cast.push(match ty {
+                Some(ty) => self.coerce(arg, &ty.without_modifiers(), CastKind::Implicit, span)?,
+                None => self.decided(arg)?,
+            });
+        }
+        Ok(cast)
+    }
+
+    /// `text(x)`, `int4(x)`: a type's name called like a function is a cast.
+    fn cast_call(&mut self, name: &str, args: &[Expr], span: Span) -> Result<Option<Expr>> {
+        let ([arg], Some(ty)) = (args, Type::by_name(name)) else { return Ok(None) };
+        self.coerce(arg.clone(), &ty, CastKind::Explicit, span).map(Some)
+    }
+
+    fn no_function(&self, name: &str, types: &[Type], span: Span) -> Error {
+        let shown: Vec<String> = types.iter().map(Type::sql_name).collect();
+        let message = format!("function {name}({}) does not exist", shown.join(", "));
+        let known = functions::scalar(name).is_some() || functions::aggregate(name).is_some();
+        let near = if known { None } else { closest(name, functions::names()) };
+        let hint = match near {
+            Some(near) => format!("Did you mean \"{near}\"?"),
+            None => "No function matches the given name and argument types. You might need to add explicit type casts."
+                .to_string(),
+        };
+        self.at(Error::new(SqlState::UNDEFINED_FUNCTION, message).with_hint(hint), span)
+    }
+
+    /// CURRENT_TIMESTAMP, CURRENT_USER and the like.
+    pub(super) fn call_without_parentheses(&mut self, name: &str) -> Result<Option<Expr>> {
+        let (function, ty) = match name {
+            "current_timestamp" => (Function::Time(TimeFn::Now), Type::TIMESTAMPTZ),
+            "localtimestamp" => (Function::Time(TimeFn::LocalTimestamp), Type::TIMESTAMP),
+            "current_date" => (Function::Time(TimeFn::CurrentDate), Type::Date),
+            "localtime" | "current_time" => (Function::Time(TimeFn::CurrentTime), Type::TIME),
+            "current_user" | "user" | "current_role" => (Function::Session(SessionFn::CurrentUser), Type::Name),
+            "session_user" => (Function::Session(SessionFn::SessionUser), Type::Name),
+            "current_catalog" => (Function::Session(SessionFn::CurrentDatabase), Type::Name),
+            "current_schema" => (Function::Session(SessionFn::CurrentSchema), Type::Name),
+            _ => return Ok(None),
+        };
+        Ok(Some(Expr::Call { function, args: Vec::new(), ty }))
+    }
+
+    /// An aggregate becomes a column of the query that it belongs to: the innermost one whose columns its arguments read,
+    /// or the one that it stands in if they read none.
+    fn aggregate(&mut self, function: AggregateFunction, call: &Call<'_>) -> Result<Expr> {
+        let name = function.name();
+        if call.star && function != AggregateFunction::Count {
+            let message = format!("{name}(*) specified, but {name} is not a parameterless aggregate");
+            return self.fail(SqlState::UNDEFINED_FUNCTION, message, call.span);
+        }
+        if !call.star && call.args.is_empty() && function == AggregateFunction::Count {
+            let message = "count(*) must be used to call a parameterless aggregate function".to_string();
+            return self.fail(SqlState::WRONG_OBJECT_TYPE, message, call.span);
+        }
+        let bound = self.aggregate_call(function, call)?;
+        let home = self.home_of(&bound, call.span)?;
+        let Some(aggregates) = self.levels.get(home).and_then(|level| level.aggregates.as_ref()) else {
+            let clause = self.levels.get(home).map_or("FROM", |level| level.clause);
+            let message = format!("aggregate functions are not allowed in {clause}");
+            return self.fail(SqlState::GROUPING_ERROR, message, call.span);
+        };
+        if let Some((col, _)) = aggregates.iter().find(|(_, known)| *known == bound) {
+            return Ok(col.expr());
+        }
+        let col = self.new_col(bound.ty.clone());
+        if let Some(aggregates) = self.levels[home].aggregates.as_mut() {
+            aggregates.push((col.clone(), bound));
+        }
+        Ok(col.expr())
+    }
+
+    /// The place in `levels` of the query that an aggregate belongs to.
+    fn home_of(&self, call: &AggregateCall, span: Span) -> Result<usize> {
+        let mut read = Vec::new();
+        let parts = call.args.iter().chain(&call.filter).chain(call.order_by.iter().map(|key| &key.expr));
+        parts.for_each(|part| columns_in(part, &mut |id, _| read.push(id)));
+        let home = read.iter().filter_map(|id| self.levels.iter().rposition(|level| level.makes(*id))).max();
+        let home = home.unwrap_or(self.levels.len().saturating_sub(1));
+        let Some(level) = self.levels.get(home) else { return Ok(home) };
+        if read.iter().any(|id| level.aggregates_hold(*id)) {
+            return self.fail(SqlState::GROUPING_ERROR, "aggregate function calls cannot be nested".into(), span);
+        }
+        if read.iter().any(|id| level.sets.iter().flatten().any(|(col, ..)| col.id == *id)) {
+            let message = "aggregate function calls cannot contain set-returning function calls".to_string();
+            return self.fail(SqlState::FEATURE_NOT_SUPPORTED, message, span);
+        }
+        Ok(home)
+    }
+
+    fn aggregate_call(&mut self, function: AggregateFunction, call: &Call<'_>) -> Result<AggregateCall> {
+        let args = self.args(call)?;
+        let mut order_by = Vec::with_capacity(call.order_by.len());
+        for SortBy { expr, descending, nulls_first } in &call.order_by {
+            let expr = self.expr(expr)?;
+            let expr = self.decided(expr)?;
+            order_by.push(SortKey { expr, descending: *descending, nulls_first: *nulls_first });
+        }
+        let filter = match call.filter {
+            Some(filter) => {
+                let bound = self.expr(filter)?;
+                Some(self.condition(bound, "FILTER", filter.span())?)
+            }
+            None => None,
+        };
+        let function = if call.star { AggregateFunction::CountRows } else { function };
+        let types: Vec<Type> = args.iter().map(|arg| arg.ty().clone()).collect();
+        let Some((targets, ty)) = aggregate_types(function, &types) else {
+            return Err(self.no_function(function.name(), &types, call.span));
+        };
+        let mut cast = Vec::with_capacity(args.len());
+        for (arg, target) in args.into_iter().zip(&targets) {
+            cast.push(self.coerce(arg, target, CastKind::Implicit, call.span)?);
+        }
+        if call.distinct && order_by.iter().any(|key| !cast.contains(&key.expr)) {
+            let message =
+                "in an aggregate with DISTINCT, ORDER BY expressions must appear in argument list".to_string();
+            return self.fail(SqlState::INVALID_COLUMN_REFERENCE, message, call.span);
+        }
+        use AggregateFunction as A;
+        let collects = matches!(function, A::ArrayAgg | A::StringAgg | A::JsonAgg | A::JsonbAgg);
+        if collects && call.distinct && order_by.is_empty() && cast.first().is_some_and(|arg| arg.ty().is_orderable()) {
+            // PostgreSQL finds equal values by sorting, and many rely on it.
+            order_by.extend(cast.first().map(|arg| SortKey {
+                expr: arg.clone(),
+                descending: false,
+                nulls_first: false,
+            }));
+        }
+        Ok(AggregateCall { function, args: cast, distinct: call.distinct, order_by, filter, ty })
+    }
+
+    /// A set-returning function in the select list becomes a column of `ExtendSet`.
+    fn set_in_select(&mut self, function: TableFunction, call: &Call<'_>) -> Result<Expr> {
+        if self.levels.last().is_none_or(|level| level.sets.is_none()) {
+            let message = format!("set-returning functions are not allowed in {}", self.clause());
+            return self.fail(SqlState::FEATURE_NOT_SUPPORTED, message, call.span);
+        }
+        let args = self.args(call)?;
+        let (args, columns) = self.table_function_types(function, &call.name, args, call.span)?;
+        let ty = match columns.as_slice() {
+            [(_, ty)] => ty.clone(),
+            _ if function == TableFunction::Unnest => {
+                let hint = "Call it in FROM.";
+                let message = format!("{}(...) returns several columns", call.name);
+                return Err(self.at(Error::unsupported(message, hint), call.span));
+            }
+            _ => Type::Row(Arc::new(RowType { table: None, fields: columns })),
+        };
+        let col = self.new_col(ty);
+        if let Some(sets) = self.levels.last_mut().and_then(|level| level.sets.as_mut()) {
+            sets.push((col.clone(), function, args));
+        }
+        Ok(col.expr())
+    }
+
+    fn call_parts<'a>(&self, function: &'a ast::Function) -> Result<Call<'a>> {
+        let ast::Function {
+            name,
+            uses_odbc_syntax: _, // {fn f(x)} means f(x)
+            parameters,
+            args,
+            within_group,
+            filter,
+            null_treatment,
+            over,
+        } = function;
+        let span = scope::name_span(name);
+        let name = self.function_name(name, span)?;
+        let refused = |what: &'static str, hint: &'static str| Err(self.at(Error::unsupported(what, hint), span));
+        if over.is_some() {
+            return refused("window functions are not supported", "Use GROUP BY, or a correlated subquery.");
+        }
+        if !within_group.is_empty() {
+            return refused("WITHIN GROUP is not supported", "Order the rows in a subquery.");
+        }
+        const CLAUSE: &str = "this clause is not supported in a function call";
+        if null_treatment.is_some() || *parameters != ast::FunctionArguments::None {
+            return refused(CLAUSE, "Leave it out.");
+        }
+        let mut call = Call {
+            name,
+            bare: false,
+            args: Vec::new(),
+            names: Vec::new(),
+            star: false,
+            distinct: false,
+            order_by: Vec::new(),
+            filter: filter.as_deref(),
+            span,
+        };
+        let ast::FunctionArguments::List(list) = args else {
+            call.bare = true;
+            return Ok(call);
+        };
+        let ast::FunctionArgumentList { duplicate_treatment, args, clauses } = list;
+        call.distinct = *duplicate_treatment == Some(ast::DuplicateTreatment::Distinct);
+        for clause in clauses {
+            match clause {
+                ast::FunctionArgumentClause::OrderBy(keys) => call.order_by = self.sort_by(keys)?,
+                _ => return refused(CLAUSE, "Leave it out."),
+            }
+        }
+        use ast::{FunctionArg::Unnamed, FunctionArgExpr as A};
+        for arg in args {
+            match arg {
+                Unnamed(A::Expr(expr)) if call.names.is_empty() => call.args.push(Cow::Borrowed(expr)),
+                Unnamed(A::QualifiedWildcard(name)) if call.names.is_empty() => {
+                    let star = ast::helpers::attached_token::AttachedToken::empty();
+                    call.args.push(Cow::Owned(ast::Expr::QualifiedWildcard(name.clone(), star)));
+                }
+                ast::FunctionArg::Named { name, arg: A::Expr(expr), operator: _ }
+                | ast::FunctionArg::ExprNamed { name: ast::Expr::Identifier(name), arg: A::Expr(expr), operator: _ } => {
+                    call.names.push(scope::ident(name));
+                    call.args.push(Cow::Borrowed(expr));
+                }
+                Unnamed(A::Wildcard) if args.len() == 1 && !call.distinct => call.star = true,
+                Unnamed(A::Wildcard) => {
+                    return self.fail(SqlState::SYNTAX_ERROR, "syntax error at or near \"*\"".into(), span);
+                }
+                _ => return refused("this form of argument is not supported", "Give arguments by place."),
+            }
+        }
+        Ok(call)
+    }
+
+    /// The name of a function, with its schema if that is `quorate`.
+    fn function_name(&self, name: &ast::ObjectName, span: Span) -> Result<String> {
+        let mut parts = scope::name_parts(name)?;
+        let name = parts.pop().unwrap_or_default();
+        match parts.pop().as_deref() {
+            None | Some("pg_catalog" | "information_schema") => Ok(name),
+            Some(QUORATE) => Ok(format!("{QUORATE}.{name}")),
+            Some(schema) => {
+                let message = format!("function {schema}.{name} does not exist");
+                self.fail(SqlState::UNDEFINED_FUNCTION, message, span)
+            }
+        }
+    }
+}
+
+/// The types that an aggregate takes and gives.
+fn aggregate_types(function: AggregateFunction, args: &[Type]) -> Option<(Vec<Type>, Type)> {
+    use AggregateFunction as A;
+    let one = |takes: Type, gives: Type| Some((vec![takes], gives));
+    match (function, args) {
+        (A::CountRows, []) => Some((Vec::new(), Type::Int8)),
+        (A::Count, [arg]) => one(decided(arg), Type::Int8),
+        (A::Sum, [arg]) => match arg {
+            Type::Int2 | Type::Int4 => one(arg.clone(), Type::Int8),
+            Type::Int8 | Type::Numeric(_) => one(arg.clone(), Type::NUMERIC),
+            Type::Float4 | Type::Float8 => one(arg.clone(), arg.clone()),
+            Type::Interval(_) => one(arg.clone(), Type::INTERVAL),
+            _ => None,
+        },
+        (A::Avg, [arg]) => match arg {
+            Type::Int2 | Type::Int4 | Type::Int8 | Type::Numeric(_) => one(arg.clone(), Type::NUMERIC),
+            Type::Float4 | Type::Float8 => one(arg.clone(), Type::Float8),
+            Type::Interval(_) => one(arg.clone(), Type::INTERVAL),
+            _ => None,
+        },
+        (A::Min | A::Max, [arg]) => {
+            let arg = decided(arg);
+            let result =
+                if arg == Type::Name || matches!(arg, Type::Varchar(_)) { Type::Text } else { arg.without_modifiers() };
+            (arg.is_orderable() && !matches!(arg, Type::Bool | Type::Uuid | Type::Jsonb | Type::Record | Type::Row(_)))
+                .then(|| (vec![arg], result))
+        }
+        (A::BoolAnd | A::BoolOr, [Type::Bool | Type::Unknown]) => one(Type::Bool, Type::Bool),
+        (A::StringAgg, [text, separator]) if text.is_string() && separator.is_string() => {
+            Some((vec![Type::Text, Type::Text], Type::Text))
+        }
+        (A::ArrayAgg, [arg]) => {
+            let arg = decided(arg);
+            let result = Type::array_of(arg.without_modifiers());
+            one(arg, result)
+        }
+        (A::JsonObjectAgg, [key, value]) => Some((vec![decided(key), decided(value)], Type::Json)),
+        (A::JsonbObjectAgg, [key, value]) => Some((vec![decided(key), decided(value)], Type::Jsonb)),
+        (A::JsonAgg, [arg]) => one(decided(arg), Type::Json),
+        (A::JsonbAgg, [arg]) => one(decided(arg), Type::Jsonb),
+        (A::StddevSamp | A::StddevPop | A::VarSamp | A::VarPop, [arg]) if arg.is_number() => match arg {
+            Type::Float4 | Type::Float8 => one(Type::Float8, Type::Float8),
+            _ => one(Type::NUMERIC, Type::NUMERIC),
+        },
+        (A::Grouping, [_, ..]) => Some((args.iter().map(decided).collect(), Type::Int4)),
+        (A::BitAnd | A::BitOr, [arg]) if arg.is_integer() => one(arg.clone(), arg.clone()),
+        _ => None,
+    }
+}
+
+fn is_float(ty: &Type) -> bool {
+    matches!(ty, Type::Float4 | Type::Float8)
+}
+
+fn is_moment(ty: &Type) -> bool {
+    matches!(ty, Type::Date | Type::Timestamp(_) | Type::Timestamptz(_))
+}
+
+fn decided(ty: &Type) -> Type {
+    if *ty == Type::Unknown { Type::Text } else { ty.clone() }
+}

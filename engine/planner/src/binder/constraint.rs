@@ -1,0 +1,404 @@
+//! Constraints: CHECK conditions and foreign keys, as DML checks them and as DDL declares them.
+
+use super::Binder;
+use super::conflict::slots;
+use super::key::column_names;
+use super::scope::{Level, Scope, ident, name_span};
+use crate::catalog::acl::Rights;
+use crate::catalog::{ColumnId, ForeignKey, ForeignKeyRule, IndexColumn, Table, quote_ident};
+use crate::parser::{self, Places};
+use crate::plan::Expr;
+use crate::plan::ddl::{NewCheck, NewForeignKey, NewIndex};
+use crate::plan::dml::{ForeignKeyAction, ForeignKeyCheck, TableCheck};
+use quorate_types::Type;
+use quorate_types::error::{Error, Result, SqlState};
+use sqlparser::ast::{self, Spanned};
+use std::sync::Arc;
+
+/// Reads an expression that the catalog keeps as text.
+pub(super) fn parse_expr(text: &str) -> Result<ast::Expr> {
+    parser::parse_expr(text).map_err(|error| {
+        let message = format!("the catalog holds an expression that cannot be read: {text}");
+        Error::new(SqlState::INTERNAL_ERROR, message).with_source(error)
+    })
+}
+
+impl Binder<'_> {
+    /// The CHECK constraints of a table over its rows.
+    pub(super) fn checks(&mut self, table: &Table) -> Result<Vec<TableCheck>> {
+        let mut checks = Vec::with_capacity(table.checks.len());
+        for check in &table.checks {
+            let tree = parse_expr(&check.expression)?;
+            checks.push(TableCheck { name: check.name.clone(), condition: self.row_condition(table, &tree)? });
+        }
+        Ok(checks)
+    }
+
+    /// The columns that a condition kept as text names, and the bytes of the text where it does, in order.
+    pub(super) fn named_in(&mut self, table: &Table, text: &str) -> Result<Vec<(ColumnId, (usize, usize))>> {
+        let first = self.seen.len();
+        let tree = parse_expr(text)?;
+        self.row_condition(table, &tree)?;
+        let places = Places::new(text);
+        let named = self.seen[first..].iter().filter_map(|(col, span)| {
+            let (_, column) = self.facts.get(col)?.origin?;
+            Some((column, places.span(*span)?))
+        });
+        let mut named: Vec<_> = named.collect();
+        named.sort_unstable_by_key(|(_, bytes)| *bytes);
+        named.dedup();
+        Ok(named)
+    }
+
+    /// Names and texts of the CHECK constraints of a table, with its columns called as in `renamed`.
+    pub(super) fn renamed_checks(&mut self, table: &Table, renamed: &Table) -> Result<Vec<(String, String)>> {
+        let mut checks = Vec::with_capacity(table.checks.len());
+        for check in &table.checks {
+            let mut text = check.expression.clone();
+            for (column, (start, end)) in self.named_in(table, &text)?.into_iter().rev() {
+                let column = renamed.column(column).ok_or_else(|| Error::internal("a check names no column"))?;
+                text.replace_range(start..end, &quote_ident(&column.name));
+            }
+            checks.push((check.name.clone(), text));
+        }
+        Ok(checks)
+    }
+
+    /// A condition over a row of a table, with places as slots.
+    pub(super) fn row_condition(&mut self, table: &Table, tree: &ast::Expr) -> Result<Expr> {
+        let mut bound = self.row_expr(table, tree, "check constraints")?;
+        bound = self.condition(bound, "CHECK", tree.span())?;
+        Ok(bound)
+    }
+
+    /// An expression over a row of a table, with places as slots.
+    pub(super) fn row_expr(&mut self, table: &Table, tree: &ast::Expr, clause: &'static str) -> Result<Expr> {
+        let row = self.row_scope(table, &table.name, None);
+        let slots = slots(row.cols.iter());
+        let outer = std::mem::take(&mut self.levels);
+        self.levels.push(Level::with_scope(clause, Scope::of_table(row.table)));
+        let of_catalog = std::mem::replace(&mut self.of_catalog, true);
+        let bound = self.expr(tree);
+        self.of_catalog = of_catalog;
+        self.levels = outer;
+        let mut bound = bound?;
+        self.to_slots(&mut bound, &slots)?;
+        Ok(bound)
+    }
+
+    /// The foreign keys of a table that new rows must satisfy; of an update, those with a changed column.
+    pub(super) fn foreign_key_checks(&self, table: &Table, changed: Option<&[usize]>) -> Result<Vec<ForeignKeyCheck>> {
+        let mut checks = Vec::new();
+        for key in &table.foreign_keys {
+            let places: Vec<usize> = key.columns.iter().filter_map(|column| table.place(*column)).collect();
+            if changed.is_some_and(|changed| !places.iter().any(|place| changed.contains(place))) {
+                continue;
+            }
+            let parent = self.context.catalog.table(key.parent).cloned();
+            let parent =
+                parent.ok_or_else(|| Error::internal("a foreign key points to a table that does not exist"))?;
+            let Some(index) = parent.unique_over(&key.parent_columns) else {
+                return Err(Error::internal("a foreign key points to columns without a unique index"));
+            };
+            let child_place = |column: &IndexColumn| {
+                let position = key.parent_columns.iter().position(|parent| *parent == column.column)?;
+                places.get(position).copied()
+            };
+            let child_columns = index.columns.iter().filter_map(child_place).collect();
+            let parent_index = index.id;
+            checks.push(ForeignKeyCheck { key: key.clone(), parent, parent_index, child_columns });
+        }
+        Ok(checks)
+    }
+
+    /// What a change of rows means for tables that point here (of an update, for keys with a changed column), and for those
+    /// that point to rows that follow.
+    pub(super) fn foreign_key_actions(
+        &mut self,
+        table: &Table,
+        changed: Option<&[usize]>,
+    ) -> Result<Vec<ForeignKeyAction>> {
+        let mut actions = self.actions_on(table, changed)?;
+        if !actions.iter().any(|action| moves_rows(&action.key)) {
+            return Ok(actions);
+        }
+        // Rows that follow may belong to the same table, and change in other columns than the statement's.
+        actions = self.actions_on(table, None)?;
+        let mut tables = vec![table.id];
+        let mut place = 0;
+        while let Some(action) = actions.get(place) {
+            let child = action.child.clone();
+            if moves_rows(&action.key) && !tables.contains(&child.id) {
+                tables.push(child.id);
+                actions.extend(self.actions_on(&child, None)?);
+            }
+            place += 1;
+        }
+        Ok(actions)
+    }
+
+    /// The same of the table alone.
+    pub(super) fn actions_on(&mut self, table: &Table, changed: Option<&[usize]>) -> Result<Vec<ForeignKeyAction>> {
+        let mut actions = Vec::new();
+        for reference in &table.referenced_by {
+            let child = self.context.catalog.table(reference.child).cloned();
+            let child = child.ok_or_else(|| Error::internal("a table is referenced by one that does not exist"))?;
+            let Some(key) = child.foreign_keys.iter().find(|key| key.id == reference.foreign_key).cloned() else {
+                return Err(Error::internal("a table is referenced by a foreign key that does not exist"));
+            };
+            let places: Vec<usize> = key.parent_columns.iter().filter_map(|column| table.place(*column)).collect();
+            if changed.is_some_and(|changed| !places.iter().any(|place| changed.contains(place))) {
+                continue;
+            }
+            let leads = |index: &&crate::catalog::Index| {
+                index.ready
+                    && index.columns.len() >= key.columns.len()
+                    && index.columns[..key.columns.len()].iter().all(|column| key.columns.contains(&column.column))
+            };
+            let child_index = child.all_indexes().find(leads).map(|index| index.id);
+            let (checks, foreign_keys) = match moves_rows(&key) {
+                true => (self.checks(&child)?, self.foreign_key_checks(&child, None)?),
+                false => (Vec::new(), Vec::new()),
+            };
+            let mut defaults = Vec::new();
+            if [key.on_delete, key.on_update].contains(&ForeignKeyRule::SetDefault) {
+                for column in key.columns.iter().filter_map(|column| child.column(*column)) {
+                    defaults.push(self.default_of(column)?);
+                }
+            }
+            let parent_columns = places;
+            actions.push(ForeignKeyAction { key, child, child_index, parent_columns, defaults, checks, foreign_keys });
+        }
+        Ok(actions)
+    }
+
+    pub(super) fn new_check(
+        &mut self,
+        table: &Table,
+        given: Option<&ast::Ident>,
+        check: &ast::CheckConstraint,
+        taken: &mut Vec<String>,
+    ) -> Result<NewCheck> {
+        // NO INHERIT: there are no tables that inherit.
+        let ast::CheckConstraint { name, expr: tree, no_inherit: _, enforced } = check;
+        self.refuse(*enforced == Some(false), "NOT ENFORCED", "Leave the constraint out.", tree.span())?;
+        let condition = self.row_condition(table, tree)?;
+        let expression =
+            self.with_types(tree.to_string(), &mut |binder, text| binder.row_condition(table, &parse_expr(text)?))?;
+        let mut places = Vec::new();
+        condition.walk(&mut |part| {
+            if let Expr::Column { slot, .. } = part
+                && !places.contains(slot)
+            {
+                places.push(*slot);
+            }
+        });
+        let name = match given.or(name.as_ref()) {
+            Some(name) => ident(name),
+            None => {
+                let column = match places.as_slice() {
+                    [only] => Some(table.columns[*only].name.as_str()),
+                    _ => None,
+                };
+                self.choose_constraint_name(table, column, "check", taken)
+            }
+        };
+        taken.push(name.clone());
+        Ok(NewCheck { name, expression, condition })
+    }
+
+    /// A foreign key to be made; `table` is the child, which may still be in the making.
+    pub(super) fn new_foreign_key(
+        &self,
+        table: &Table,
+        given: Option<&ast::Ident>,
+        key: &ast::ForeignKeyConstraint,
+        columns: Vec<ColumnId>,
+        own_key: Option<&NewIndex>,
+        taken: &mut Vec<String>,
+    ) -> Result<NewForeignKey> {
+        let ast::ForeignKeyConstraint {
+            name,
+            index_name,
+            columns: _, // found by the caller
+            foreign_table,
+            referred_columns: _, // found by `parent_columns`
+            on_delete,
+            on_update,
+            match_kind,
+            characteristics,
+        } = key;
+        let span = name_span(foreign_table);
+        let hint = "Foreign keys are checked by each statement, on all columns.";
+        let partial = matches!(
+            match_kind,
+            Some(ast::ConstraintReferenceMatchKind::Full | ast::ConstraintReferenceMatchKind::Partial)
+        );
+        self.refuse(partial && columns.len() > 1, "MATCH FULL", hint, span)?;
+        self.refuse_foreign("FOREIGN KEY", &[(index_name.is_some(), "an index name")], span)?;
+        self.refuse_deferred(characteristics.as_ref())?;
+        let (_, parent_name) = self.qualified(&key.foreign_table)?;
+        let is_own = parent_name == table.name && self.find_relation(&key.foreign_table)?.is_none();
+        let parent = if is_own { None } else { Some(self.parent_table(&key.foreign_table)?) };
+        let target: &Table = parent.as_deref().unwrap_or(table);
+        let parent_columns = self.parent_columns(target, key, own_key.filter(|_| is_own))?;
+        if let Some(parent) = &parent {
+            parent_columns.iter().for_each(|column| self.need_column(parent.id.0, Rights::REFERENCES, *column));
+        }
+        if columns.len() != parent_columns.len() {
+            let message = "number of referencing and referenced columns for foreign key disagree".to_string();
+            return self.fail(SqlState::INVALID_FOREIGN_KEY, message, span);
+        }
+        let own_matches = own_key.is_some_and(|own| same_columns(&own.columns, &parent_columns));
+        if !(is_own && own_matches) && target.unique_over(&parent_columns).is_none() {
+            let message =
+                format!("there is no unique constraint matching given keys for referenced table \"{}\"", target.name);
+            return self.fail(SqlState::INVALID_FOREIGN_KEY, message, span);
+        }
+        self.comparable_keys(table, &columns, target, &parent_columns, key)?;
+        let delete_sets = self.delete_sets(table, foreign_table, &columns)?;
+        let name = match given.or(name.as_ref()) {
+            Some(name) => ident(name),
+            None => {
+                let names = column_names(table, columns.iter().copied());
+                self.choose_constraint_name(table, Some(&names), "fkey", taken)
+            }
+        };
+        taken.push(name.clone());
+        Ok(NewForeignKey {
+            name,
+            columns,
+            parent,
+            parent_columns,
+            on_delete: rule(on_delete.as_ref()),
+            on_update: rule(on_update.as_ref()),
+            delete_sets,
+        })
+    }
+
+    /// The columns after ON DELETE SET NULL or SET DEFAULT of the foreign key to `parent`, if it has such a list.
+    fn delete_sets(&self, table: &Table, parent: &ast::ObjectName, columns: &[ColumnId]) -> Result<Vec<ColumnId>> {
+        let begin = name_span(parent).start;
+        let Some(list) = self.delete_sets.iter().find(|list| list.parent == begin) else { return Ok(Vec::new()) };
+        let set = self.named_columns(table, &list.columns)?;
+        for (id, name) in set.iter().zip(&list.columns) {
+            if !columns.contains(id) {
+                let wanted = ident(name);
+                let message =
+                    format!("column \"{wanted}\" referenced in ON DELETE SET action must be part of foreign key");
+                return self.fail(SqlState::INVALID_COLUMN_REFERENCE, message, name.span);
+            }
+        }
+        Ok(set)
+    }
+
+    pub(super) fn refuse_deferred(&self, characteristics: Option<&ast::ConstraintCharacteristics>) -> Result<()> {
+        let deferred = characteristics.is_some_and(|found| {
+            let ast::ConstraintCharacteristics { deferrable, initially, enforced } = found;
+            *deferrable == Some(true)
+                || *enforced == Some(false)
+                || matches!(initially, Some(ast::DeferrableInitial::Deferred))
+        });
+        let hint = "Constraints are checked by each statement.";
+        self.refuse(deferred, "a deferrable constraint", hint, sqlparser::tokenizer::Span::empty())
+    }
+
+    fn parent_table(&self, name: &ast::ObjectName) -> Result<Arc<Table>> {
+        match self.relation(name)? {
+            crate::catalog::Relation::Table(table) => Ok(table),
+            other => {
+                let message = format!("referenced relation \"{}\" is not a table", other.name());
+                self.fail(SqlState::WRONG_OBJECT_TYPE, message, name_span(name))
+            }
+        }
+    }
+
+    fn parent_columns(
+        &self,
+        parent: &Table,
+        key: &ast::ForeignKeyConstraint,
+        own_key: Option<&NewIndex>,
+    ) -> Result<Vec<ColumnId>> {
+        if key.referred_columns.is_empty() {
+            if let Some(own) = own_key {
+                return Ok(own.columns.iter().map(|column| column.column).collect());
+            }
+            if !parent.has_primary_key() || parent.primary.columns.is_empty() {
+                let message = format!("there is no primary key for referenced table \"{}\"", parent.name);
+                return self.fail(SqlState::UNDEFINED_OBJECT, message, name_span(&key.foreign_table));
+            }
+            return Ok(parent.primary.columns.iter().map(|column| column.column).collect());
+        }
+        self.named_columns(parent, &key.referred_columns)
+    }
+
+    /// Ids of columns named in a foreign key.
+    pub(super) fn named_columns(&self, table: &Table, names: &[ast::Ident]) -> Result<Vec<ColumnId>> {
+        let mut columns = Vec::with_capacity(names.len());
+        for name in names {
+            let wanted = ident(name);
+            match table.place_of_name(&wanted) {
+                Some(place) => columns.push(table.columns[place].id),
+                None => {
+                    let message = format!("column \"{wanted}\" referenced in foreign key constraint does not exist");
+                    return self.fail(SqlState::UNDEFINED_COLUMN, message, name.span);
+                }
+            }
+        }
+        Ok(columns)
+    }
+
+    /// Referencing and referenced columns must have one type: keys are compared by their bytes.
+    fn comparable_keys(
+        &self,
+        child: &Table,
+        columns: &[ColumnId],
+        parent: &Table,
+        parent_columns: &[ColumnId],
+        key: &ast::ForeignKeyConstraint,
+    ) -> Result<()> {
+        for (column, parent_column) in columns.iter().zip(parent_columns) {
+            let (Some(own), Some(other)) = (child.column(*column), parent.column(*parent_column)) else { continue };
+            if have_equal_keys(&own.ty, &other.ty) {
+                continue;
+            }
+            let name = key.name.as_ref().map_or_else(|| format!("{}_{}_fkey", child.name, own.name), ident);
+            let message = format!("foreign key constraint \"{name}\" cannot be implemented");
+            let detail = format!(
+                "Key columns \"{}\" and \"{}\" are of incompatible types: {} and {}.",
+                own.name,
+                other.name,
+                own.ty.sql_name(),
+                other.ty.sql_name()
+            );
+            let error = Error::new(SqlState::DATATYPE_MISMATCH, message).with_detail(detail);
+            return Err(self.at(error, name_span(&key.foreign_table)));
+        }
+        Ok(())
+    }
+}
+
+fn same_columns(index: &[IndexColumn], columns: &[ColumnId]) -> bool {
+    index.len() == columns.len() && index.iter().all(|key| columns.contains(&key.column))
+}
+
+/// Whether equal values of the types are equal bytes in keys, as the columns of a foreign key and its parent need.
+pub(super) fn have_equal_keys(own: &Type, other: &Type) -> bool {
+    (own.is_integer() && other.is_integer()) || (own.is_string() && other.is_string()) || own.same_base(other)
+}
+
+/// Whether rows follow their parents by this key, rather than being in their way.
+fn moves_rows(key: &ForeignKey) -> bool {
+    let moves = |rule| !matches!(rule, ForeignKeyRule::NoAction | ForeignKeyRule::Restrict);
+    moves(key.on_delete) || moves(key.on_update)
+}
+
+fn rule(action: Option<&ast::ReferentialAction>) -> ForeignKeyRule {
+    match action {
+        None | Some(ast::ReferentialAction::NoAction) => ForeignKeyRule::NoAction,
+        Some(ast::ReferentialAction::Restrict) => ForeignKeyRule::Restrict,
+        Some(ast::ReferentialAction::Cascade) => ForeignKeyRule::Cascade,
+        Some(ast::ReferentialAction::SetNull) => ForeignKeyRule::SetNull,
+        Some(ast::ReferentialAction::SetDefault) => ForeignKeyRule::SetDefault,
+    }
+}

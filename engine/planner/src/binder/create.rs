@@ -1,0 +1,586 @@
+//! CREATE TABLE: columns, keys, checks, foreign keys, serial columns; CREATE TABLE AS.
+//!
+//! Constraints refer to the table's own columns before the table exists, so a descriptor in the making is bound
+//! against; its ids are given by the executor.
+
+use super::key::{Key, KeyKind};
+use super::scope::{ident, name_span};
+use super::{Binder, Bound, data_type};
+use crate::catalog::{Column, ColumnId, Identity, Index, SequenceOptions, Table, TableId};
+use crate::plan::Ddl;
+use crate::plan::ddl::{CreateTable, NewIndex};
+use crate::plan::logical::Query;
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{CastKind, Type, can_cast};
+use sqlparser::ast::{self, Spanned};
+use sqlparser::tokenizer::Span;
+
+/// A sequence to be made for a column: name and options.
+pub(super) type Serial = (String, SequenceOptions);
+
+/// What the options of a column have said so far.
+#[derive(Default)]
+struct Declared {
+    nullable: Option<bool>,
+    has_default: bool,
+}
+
+impl Binder<'_> {
+    pub(super) fn create_table(&mut self, create: &ast::CreateTable) -> Result<Bound> {
+        self.tag = "CREATE TABLE";
+        let span = name_span(&create.name);
+        self.refuse_create(create)?;
+        let (schema, name) = self.new_name(&create.name)?;
+        if self.context.catalog.relation_in(schema, &name).is_some() {
+            let message = format!("relation \"{name}\" already exists");
+            if create.if_not_exists {
+                return Ok(Bound::Ddl(Box::new(self.skip(SqlState::DUPLICATE_TABLE, message)), None));
+            }
+            return self.fail(SqlState::DUPLICATE_TABLE, message, span);
+        }
+        let mut table = empty_table(schema, name);
+        if let Some(query) = &create.query {
+            return self.create_as(table, create, query);
+        }
+        let mut taken = vec![table.name.clone()];
+        let mut serials = Vec::new();
+        for definition in &create.columns {
+            let (column, serial) = self.column(&table, definition, &mut taken)?;
+            if let Some((name, options)) = serial {
+                serials.push((table.columns.len(), name, options));
+            }
+            table.add_column(column);
+        }
+        let mut made = CreateTable {
+            schema,
+            name: table.name.clone(),
+            columns: Vec::new(),
+            primary_key: None,
+            unique: Vec::new(),
+            checks: Vec::new(),
+            foreign_keys: Vec::new(),
+            serials,
+            source: None,
+        };
+        self.keys_of_table(&mut table, create, &mut made, &mut taken)?;
+        self.other_constraints(&table, create, &mut made, &mut taken)?;
+        made.columns = table.columns;
+        Ok(Bound::Ddl(Box::new(Ddl::CreateTable(Box::new(made))), None))
+    }
+
+    /// Refuses what is not carried out; the rest is read by the callers.
+    fn refuse_create(&self, create: &ast::CreateTable) -> Result<()> {
+        let ast::CreateTable {
+            or_replace,
+            temporary,
+            unlogged: _, // a storage hint: see `storage_option`
+            external,
+            dynamic,
+            global: _, // of temporary tables only
+            if_not_exists: _,
+            transient,
+            volatile,
+            iceberg,
+            snapshot,
+            name,
+            columns: _,
+            constraints: _,
+            hive_distribution,
+            hive_formats,
+            table_options,
+            file_format,
+            location,
+            query: _,
+            sqlite_table_options,
+            like,
+            clone,
+            version,
+            comment,
+            on_commit,
+            on_cluster,
+            primary_key,
+            order_by,
+            partition_by,
+            cluster_by,
+            clustered_by,
+            inherits,
+            partition_of,
+            for_values,
+            copy_grants,
+            enable_schema_evolution,
+            change_tracking,
+            data_retention_time_in_days,
+            max_data_extension_time_in_days,
+            default_ddl_collation,
+            with_aggregation_policy,
+            with_row_access_policy,
+            with_storage_lifecycle_policy,
+            with_tags,
+            external_volume,
+            with_connection,
+            base_location,
+            catalog,
+            catalog_sync,
+            storage_serialization_policy,
+            target_lag,
+            warehouse,
+            refresh_mode,
+            initialize,
+            require_user,
+            diststyle,
+            distkey,
+            sortkey,
+            backup,
+            multiset,
+            fallback,
+            with_data: _,
+        } = create;
+        let span = name_span(name);
+        self.refuse(*temporary, "a temporary table", "Create a table and drop it.", span)?;
+        self.refuse(inherits.is_some(), "INHERITS", "Use one table per kind of row.", span)?;
+        let partitioned = partition_by.is_some() || partition_of.is_some() || for_values.is_some();
+        self.refuse(
+            partitioned,
+            "PARTITION BY",
+            "Split the table into ranges: ALTER TABLE ... SPLIT AT VALUES (...).",
+            span,
+        )?;
+        self.refuse(like.is_some(), "LIKE", "Write the columns, or use CREATE TABLE ... AS.", span)?;
+        self.refuse(on_commit.is_some(), "ON COMMIT", "Delete the rows before COMMIT.", span)?;
+        self.refuse(hive_formats.is_some(), "this way of storing a table", "Leave USING out.", span)?;
+        let ast::SqliteTableOptions { leading_comma: _, options } = sqlite_table_options;
+        let warehouses = cluster_by.is_some()
+            || clustered_by.is_some()
+            || *copy_grants
+            || enable_schema_evolution.is_some()
+            || change_tracking.is_some()
+            || data_retention_time_in_days.is_some()
+            || max_data_extension_time_in_days.is_some()
+            || default_ddl_collation.is_some()
+            || with_aggregation_policy.is_some()
+            || with_row_access_policy.is_some()
+            || with_storage_lifecycle_policy.is_some()
+            || with_tags.is_some()
+            || external_volume.is_some()
+            || with_connection.is_some()
+            || base_location.is_some()
+            || catalog.is_some()
+            || catalog_sync.is_some()
+            || storage_serialization_policy.is_some()
+            || target_lag.is_some()
+            || warehouse.is_some()
+            || refresh_mode.is_some()
+            || initialize.is_some()
+            || *require_user
+            || diststyle.is_some()
+            || distkey.is_some()
+            || sortkey.is_some()
+            || backup.is_some();
+        let foreign = [
+            (*or_replace, "OR REPLACE"),
+            (*external, "EXTERNAL"),
+            (*dynamic || *transient || *volatile || *iceberg || *snapshot, "this kind of table"),
+            (*hive_distribution != ast::HiveDistributionStyle::NONE, "PARTITIONED BY"),
+            (file_format.is_some() || location.is_some(), "LOCATION"),
+            (!options.is_empty(), "STRICT or WITHOUT ROWID"),
+            (clone.is_some() || version.is_some(), "CLONE"),
+            (comment.is_some(), "COMMENT"),
+            (on_cluster.is_some(), "ON CLUSTER"),
+            (primary_key.is_some() || order_by.is_some(), "ORDER BY"),
+            (multiset.is_some() || fallback.is_some(), "MULTISET or FALLBACK"),
+            (warehouses, "this clause"),
+        ];
+        self.refuse_foreign("CREATE TABLE", &foreign, span)?;
+        match table_options {
+            ast::CreateTableOptions::None => Ok(()),
+            ast::CreateTableOptions::With(options) | ast::CreateTableOptions::Plain(options) => {
+                options.iter().try_for_each(|option| self.storage_option(option, span))
+            }
+            ast::CreateTableOptions::Options(_) | ast::CreateTableOptions::TableProperties(_) => {
+                self.refuse(true, "this kind of table options", "Use WITH (fillfactor = n).", span)
+            }
+        }
+    }
+
+    /// Storage hints of PostgreSQL's that mean nothing here are accepted, so that its tools run.
+    pub(super) fn storage_option(&self, option: &ast::SqlOption, span: Span) -> Result<()> {
+        let name = match option {
+            ast::SqlOption::KeyValue { key, value: _ } => key.to_string(),
+            ast::SqlOption::Ident(name) => name.to_string(),
+            ast::SqlOption::TableSpace(ast::TablespaceOption { name, storage: None }) => {
+                let hint = "There is one place for data: leave TABLESPACE out.";
+                return self.refuse(name != "pg_default", &format!("tablespace \"{name}\""), hint, span);
+            }
+            other => {
+                let hint = "Use WITH (fillfactor = n).";
+                return self.refuse(true, &format!("the table option {other}"), hint, span);
+            }
+        };
+        self.storage_hint(&name, span)
+    }
+
+    /// The storage hints that are accepted without effect, by name.
+    pub(super) fn storage_hint(&self, name: &str, span: Span) -> Result<()> {
+        const HINTS: [&str; 9] = [
+            "fillfactor",
+            "oids",
+            "parallel_workers",
+            "user_catalog_table",
+            "vacuum_truncate",
+            "vacuum_index_cleanup",
+            "log_autovacuum_min_duration",
+            "deduplicate_items",
+            "buffering",
+        ];
+        let name = name.to_lowercase();
+        if HINTS.contains(&name.as_str()) || name.starts_with("autovacuum_") || name.starts_with("toast") {
+            return Ok(());
+        }
+        self.fail(SqlState::INVALID_PARAMETER_VALUE, format!("unrecognized parameter \"{name}\""), span)
+    }
+
+    /// One column with its type, default and NOT NULL; keys and checks of it are looked at later.
+    pub(super) fn column(
+        &mut self,
+        table: &Table,
+        definition: &ast::ColumnDef,
+        taken: &mut Vec<String>,
+    ) -> Result<(Column, Option<Serial>)> {
+        let ast::ColumnDef { name, data_type, options } = definition;
+        let (name, span) = (ident(name), name.span);
+        if table.columns.iter().any(|column| column.name == name) {
+            let message = format!("column \"{name}\" specified more than once");
+            return self.fail(SqlState::DUPLICATE_COLUMN, message, span);
+        }
+        let serial = data_type::serial(data_type);
+        let ty = match &serial {
+            Some(ty) => ty.clone(),
+            // Types carry no place of their own: the column's name stands for it.
+            None => self.data_type(data_type).map_err(|error| self.at(error, span))?,
+        };
+        if matches!(ty, Type::Unknown | Type::Record | Type::Void) {
+            let message = format!("column \"{name}\" has pseudo-type {}", ty.sql_name());
+            return self.fail(SqlState::INVALID_TABLE_DEFINITION, message, span);
+        }
+        self.need_type(&ty);
+        let id = ColumnId(table.next_column);
+        let mut column = Column { id, name, ty, nullable: true, default: None, identity: None, hidden: false };
+        let mut declared = Declared { nullable: serial.as_ref().map(|_| false), has_default: serial.is_some() };
+        let mut sequence = serial.map(SequenceOptions::ascending);
+        for ast::ColumnOptionDef { name: _, option } in options {
+            self.column_option(table, &mut column, &mut declared, &mut sequence, option, span)?;
+        }
+        column.nullable = declared.nullable.unwrap_or(true);
+        let sequence = sequence.map(|options| {
+            let name = self.choose_name(table.schema, &table.name, Some(&column.name), "seq", taken);
+            taken.push(name.clone());
+            (name, options)
+        });
+        Ok((column, sequence))
+    }
+
+    fn column_option(
+        &mut self,
+        table: &Table,
+        column: &mut Column,
+        declared: &mut Declared,
+        sequence: &mut Option<SequenceOptions>,
+        option: &ast::ColumnOption,
+        span: Span,
+    ) -> Result<()> {
+        use ast::ColumnOption as O;
+        let twice = |what: &str| format!("{what} for column \"{}\" of table \"{}\"", column.name, table.name);
+        match option {
+            O::Null | O::NotNull => {
+                let nullable = matches!(option, O::Null);
+                if declared.nullable.is_some_and(|known| known != nullable) {
+                    return self.fail(SqlState::SYNTAX_ERROR, twice("conflicting NULL/NOT NULL declarations"), span);
+                }
+                declared.nullable = Some(nullable);
+            }
+            O::Default(expr) => {
+                if declared.has_default {
+                    return self.fail(SqlState::SYNTAX_ERROR, twice("multiple default values specified"), span);
+                }
+                declared.has_default = true;
+                column.default = Some(self.default_text(column, expr)?);
+            }
+            O::Generated {
+                generated_as,
+                sequence_options,
+                generation_expr,
+                generation_expr_mode,
+                generated_keyword: _,
+            } => {
+                let is_computed = generation_expr.is_some() || generation_expr_mode.is_some();
+                self.refuse(is_computed, "a generated column", "Compute the value in the query.", span)?;
+                if column.identity.is_some() {
+                    return self.fail(SqlState::SYNTAX_ERROR, twice("multiple identity specifications"), span);
+                }
+                if declared.has_default {
+                    return self.fail(SqlState::SYNTAX_ERROR, twice("both default and identity specified"), span);
+                }
+                if declared.nullable == Some(true) {
+                    return self.fail(SqlState::SYNTAX_ERROR, twice("conflicting NULL/NOT NULL declarations"), span);
+                }
+                self.refuse_identity_type(&column.ty)?;
+                let is_always = matches!(generated_as, ast::GeneratedAs::Always);
+                column.identity = Some(if is_always { Identity::Always } else { Identity::ByDefault });
+                let options = sequence_options.as_deref().unwrap_or(&[]);
+                let (options, _) =
+                    self.sequence_options(options, &SequenceOptions::ascending(column.ty.clone()), true)?;
+                *sequence = Some(options);
+                (declared.has_default, declared.nullable) = (true, Some(false));
+            }
+            // These are looked at when all columns are known.
+            O::PrimaryKey(_) => declared.nullable = Some(false),
+            O::Unique(_) | O::Check(_) | O::ForeignKey(_) => {}
+            O::Collation(name) => self.bytewise(name, span)?,
+            _ => {
+                let hint = "Use DEFAULT, NOT NULL, keys, CHECK and REFERENCES.";
+                self.refuse(true, &format!("the column option {option}"), hint, span)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The numbers of an identity column are integers.
+    pub(super) fn refuse_identity_type(&self, ty: &Type) -> Result<()> {
+        if ty.is_integer() {
+            return Ok(());
+        }
+        let message = "identity column type must be smallint, integer, or bigint";
+        Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message))
+    }
+
+    /// The text under which the catalog keeps a default; fails if it does not fit the column.
+    pub(super) fn default_text(&mut self, column: &Column, expr: &ast::Expr) -> Result<String> {
+        self.check_default(column, expr)?;
+        self.with_types(expr.to_string(), &mut |binder, text| {
+            binder.default_of(&Column { default: Some(text.to_owned()), ..column.clone() })
+        })
+    }
+
+    /// A default must fit its column, and may refer to no columns.
+    pub(super) fn check_default(&mut self, column: &Column, expr: &ast::Expr) -> Result<()> {
+        if let ast::Expr::Identifier(name) = expr
+            && self.call_without_parentheses(&ident(name))?.is_none()
+        {
+            let message = "cannot use column reference in DEFAULT expression".to_string();
+            return self.fail(SqlState::FEATURE_NOT_SUPPORTED, message, name.span);
+        }
+        let bound = self.expr_without_columns(expr, "DEFAULT expressions")?;
+        let from = bound.ty().clone();
+        if from != Type::Unknown && !from.same_base(&column.ty) && !can_cast(&from, &column.ty, CastKind::Assignment) {
+            let message = format!(
+                "column \"{}\" is of type {} but default expression is of type {}",
+                column.name,
+                column.ty.sql_name(),
+                from.sql_name()
+            );
+            let error = Error::new(SqlState::DATATYPE_MISMATCH, message)
+                .with_hint("You will need to rewrite or cast the expression.");
+            return Err(self.at(error, expr.span()));
+        }
+        self.assign_named(bound, &column.ty, Some(&column.name), expr.span())?;
+        if matches!(expr, ast::Expr::Subquery(_)) {
+            let message = "cannot use subquery in DEFAULT expression".to_string();
+            return self.fail(SqlState::FEATURE_NOT_SUPPORTED, message, expr.span());
+        }
+        Ok(())
+    }
+
+    /// PRIMARY KEY and UNIQUE, of columns and of the table. What is said twice is made once.
+    fn keys_of_table(
+        &mut self,
+        table: &mut Table,
+        create: &ast::CreateTable,
+        made: &mut CreateTable,
+        taken: &mut Vec<String>,
+    ) -> Result<()> {
+        let mut declared: Vec<Key> = Vec::new();
+        for definition in &create.columns {
+            for option in &definition.options {
+                declared.extend(self.column_key(table, &definition.name, option)?);
+            }
+        }
+        for constraint in &create.constraints {
+            declared.extend(self.table_key(table, constraint)?);
+        }
+        declared.sort_by_key(|key| key.kind != KeyKind::Primary);
+        let mut keys: Vec<Key> = Vec::with_capacity(declared.len());
+        for key in declared {
+            match keys.iter_mut().find(|known| key.kind != KeyKind::Primary && known.is_same(&key)) {
+                Some(known) => known.name = known.name.take().or(key.name),
+                None => keys.push(key),
+            }
+        }
+        for key in keys {
+            let (kind, span) = (key.kind, key.span);
+            let index = self.new_key(table, key, taken);
+            match kind {
+                KeyKind::Primary => self.set_primary_key(table, made, index, span)?,
+                _ => made.unique.push(index),
+            }
+        }
+        // Foreign keys of the table to itself look for these.
+        for key in &made.unique {
+            table.indexes.push(index_of(key));
+        }
+        Ok(())
+    }
+
+    fn set_primary_key(&self, table: &mut Table, made: &mut CreateTable, key: NewIndex, span: Span) -> Result<()> {
+        if made.primary_key.is_some() {
+            let message = format!("multiple primary keys for table \"{}\" are not allowed", table.name);
+            return self.fail(SqlState::INVALID_TABLE_DEFINITION, message, span);
+        }
+        for column in &key.columns {
+            if let Some(place) = table.place(column.column) {
+                table.columns[place].nullable = false;
+            }
+        }
+        table.primary = index_of(&key);
+        made.primary_key = Some(key);
+        Ok(())
+    }
+
+    /// CHECK and FOREIGN KEY, of columns and of the table.
+    fn other_constraints(
+        &mut self,
+        table: &Table,
+        create: &ast::CreateTable,
+        made: &mut CreateTable,
+        taken: &mut Vec<String>,
+    ) -> Result<()> {
+        for (place, definition) in create.columns.iter().enumerate() {
+            for option in &definition.options {
+                match &option.option {
+                    ast::ColumnOption::Check(check) => {
+                        made.checks.push(self.new_check(table, option.name.as_ref(), check, taken)?);
+                    }
+                    ast::ColumnOption::ForeignKey(key) => {
+                        let own = vec![table.columns[place].id];
+                        let (given, primary) = (option.name.as_ref(), made.primary_key.as_ref());
+                        made.foreign_keys.push(self.new_foreign_key(table, given, key, own, primary, taken)?);
+                    }
+                    _ => {}
+                }
+            }
+        }
+        for constraint in &create.constraints {
+            match constraint {
+                ast::TableConstraint::Check(check) => {
+                    made.checks.push(self.new_check(table, None, check, taken)?);
+                }
+                ast::TableConstraint::ForeignKey(key) => {
+                    let columns = self.named_columns(table, &key.columns)?;
+                    let primary = made.primary_key.as_ref();
+                    made.foreign_keys.push(self.new_foreign_key(table, None, key, columns, primary, taken)?);
+                }
+                ast::TableConstraint::PrimaryKey(_) | ast::TableConstraint::Unique(_) => {}
+                other => {
+                    let hint = "Use PRIMARY KEY, UNIQUE, CHECK and FOREIGN KEY.";
+                    return Err(self.at(Error::unsupported("this constraint is not supported", hint), other.span()));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn create_as(&mut self, mut table: Table, create: &ast::CreateTable, query: &ast::Query) -> Result<Bound> {
+        let has_data = match &create.with_data {
+            None => true,
+            Some(ast::WithData { data, statistics }) => {
+                self.refuse(statistics.is_some(), "AND STATISTICS", "Leave it out.", name_span(&create.name))?;
+                *data
+            }
+        };
+        self.tag = if has_data { "SELECT" } else { "CREATE TABLE AS" };
+        let (query, mut names): (Query, Vec<String>) = self.subquery(query)?;
+        if create.columns.len() > names.len() {
+            let message = "too many column names were specified".to_string();
+            return self.fail(SqlState::SYNTAX_ERROR, message, name_span(&create.name));
+        }
+        self.refuse(
+            !create.constraints.is_empty(),
+            "a constraint in CREATE TABLE AS",
+            "Add it later.",
+            name_span(&create.name),
+        )?;
+        for (name, ast::ColumnDef { name: renamed, data_type: _, options }) in names.iter_mut().zip(&create.columns) {
+            self.refuse(!options.is_empty(), "a constraint in CREATE TABLE AS", "Add it later.", renamed.span)?;
+            *name = ident(renamed);
+        }
+        for (name, col) in names.into_iter().zip(&query.columns) {
+            if table.columns.iter().any(|column| column.name == name) {
+                let message = format!("column \"{name}\" specified more than once");
+                return self.fail(SqlState::DUPLICATE_COLUMN, message, name_span(&create.name));
+            }
+            if is_row(&col.ty) {
+                let message = format!("column \"{name}\" would hold whole rows, which is not supported");
+                let error = Error::unsupported(message, "Store their fields, or to_jsonb() of them.");
+                return Err(self.at(error, name_span(&create.name)));
+            }
+            let id = ColumnId(table.columns.len() as u32 + 1);
+            let ty = col.ty.clone();
+            table.columns.push(Column { id, name, ty, nullable: true, default: None, identity: None, hidden: false });
+        }
+        let made = CreateTable {
+            schema: table.schema,
+            name: table.name,
+            columns: table.columns,
+            primary_key: None,
+            unique: Vec::new(),
+            checks: Vec::new(),
+            foreign_keys: Vec::new(),
+            serials: Vec::new(),
+            source: None,
+        };
+        Ok(Bound::Ddl(Box::new(Ddl::CreateTable(Box::new(made))), has_data.then_some(query)))
+    }
+}
+
+fn is_row(ty: &Type) -> bool {
+    match ty {
+        Type::Array(element) => is_row(element),
+        other => matches!(other, Type::Record | Type::Row(_)),
+    }
+}
+
+/// A descriptor in the making: ids are the executor's to give.
+fn empty_table(schema: crate::catalog::SchemaId, name: String) -> Table {
+    Table {
+        id: TableId(0),
+        schema,
+        name,
+        columns: Vec::new(),
+        next_column: 1,
+        primary: Index {
+            id: crate::catalog::IndexId(0),
+            name: String::new(),
+            columns: Vec::new(),
+            unique: true,
+            constraint: true,
+            ready: true,
+            nulls_equal: false,
+        },
+        indexes: Vec::new(),
+        checks: Vec::new(),
+        foreign_keys: Vec::new(),
+        referenced_by: Vec::new(),
+        closed: false,
+    }
+}
+
+pub(super) fn index_of(key: &NewIndex) -> Index {
+    Index {
+        id: crate::catalog::IndexId(0),
+        name: key.name.clone(),
+        columns: key.columns.clone(),
+        unique: key.unique,
+        constraint: key.constraint,
+        ready: true,
+        nulls_equal: key.nulls_equal,
+    }
+}

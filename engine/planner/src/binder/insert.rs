@@ -1,0 +1,368 @@
+//! INSERT: rows for every column of the table, defaults filled in, assignment casts done.
+
+use super::scope::{Level, ident, name_parts, name_span};
+use super::{Binder, Bound};
+use crate::catalog::acl::Rights;
+use crate::catalog::{Column, Identity, Table};
+use crate::plan::logical::{Query, Rel};
+use crate::plan::{self, Expr, Node, NodeKind};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{CastKind, Type};
+use sqlparser::ast::{self, Spanned};
+use sqlparser::tokenizer::Span;
+use std::sync::Arc;
+
+/// The source of a plan before the optimizer fills it in.
+pub(super) fn no_source() -> Node {
+    Node { kind: NodeKind::Values { rows: Vec::new() }, types: Vec::new(), rows: 0.0 }
+}
+
+/// Where the values of one column come from.
+enum Cell {
+    /// The value at this place of the source.
+    Given(usize),
+    /// The column's default.
+    Default,
+}
+
+/// An INSERT's table, and what its rows are given for.
+struct Target<'i> {
+    table: Arc<Table>,
+    /// Places of the columns that values are given for.
+    places: Vec<usize>,
+    /// The columns as written; none: all of them, in order.
+    named: &'i [ast::ObjectName],
+    overriding: Option<&'i ast::InsertOverriding>,
+}
+
+impl Binder<'_> {
+    pub(super) fn insert(&mut self, insert: &ast::Insert) -> Result<Bound> {
+        self.tag = "INSERT";
+        let (name, alias) = self.insert_table(insert)?;
+        let table = self.table_named(name)?;
+        self.need_rows(table.id.0, Rights::INSERT);
+        let alias = alias.map_or_else(|| table.name.clone(), ident);
+        let named = insert.columns.as_slice();
+        let places = self.insert_places(&table, &alias, named)?;
+        let overriding = insert.overriding.as_ref();
+        let target = Target { table, places, named, overriding };
+        let query = match insert.source.as_deref() {
+            None => {
+                let nothing = Target { places: Vec::new(), named: &[], ..target };
+                let query = self.insert_rows(&nothing, &[ast::Parens::with_empty_span(Vec::new())])?;
+                return self.insert_of(nothing.table, &alias, insert, query);
+            }
+            Some(source) => match plain_values(source) {
+                Some(rows) => self.insert_rows(&target, rows)?,
+                None => self.insert_query(&target, source)?,
+            },
+        };
+        self.insert_of(target.table, &alias, insert, query)
+    }
+
+    /// What happens to the rows of `query`.
+    fn insert_of(&mut self, table: Arc<Table>, alias: &str, insert: &ast::Insert, query: Query) -> Result<Bound> {
+        let on_conflict = match &insert.on {
+            None => None,
+            Some(ast::OnInsert::OnConflict(conflict)) => Some(self.on_conflict(&table, alias, conflict)?),
+            Some(_) => return Err(Error::unsupported("ON DUPLICATE KEY is not supported", "Use ON CONFLICT.")),
+        };
+        let returning = self.returning(&table, alias, insert.returning.as_deref())?;
+        let referenced_by = match on_conflict.as_ref().and_then(|conflict| conflict.update.as_ref()) {
+            Some(update) => {
+                let changed: Vec<usize> = update.set.iter().map(|(place, _)| *place).collect();
+                self.foreign_key_actions(&table, Some(&changed))?
+            }
+            None => Vec::new(),
+        };
+        let insert = plan::Insert {
+            source: no_source(),
+            on_conflict,
+            checks: self.checks(&table)?,
+            foreign_keys: self.foreign_key_checks(&table, None)?,
+            referenced_by,
+            returning,
+            table,
+        };
+        Ok(Bound::Insert(Box::new(insert), query))
+    }
+
+    /// The table's name and alias; refuses the clauses that PostgreSQL's INSERT has not.
+    fn insert_table<'i>(&self, insert: &'i ast::Insert) -> Result<(&'i ast::ObjectName, Option<&'i ast::Ident>)> {
+        let ast::Insert {
+            insert_token,
+            optimizer_hints: _, // comments
+            or,
+            ignore,
+            into: _,
+            table,
+            table_alias,
+            columns: _, // bound by the caller, like the source and the clauses after it
+            by_name,
+            overwrite,
+            source: _,
+            assignments,
+            partitioned,
+            after_columns,
+            overriding: _,
+            has_table_keyword,
+            on: _,
+            returning: _,
+            output,
+            replace_into,
+            priority,
+            insert_alias,
+            settings,
+            format_clause,
+            multi_table_insert_type,
+            multi_table_into_clauses,
+            multi_table_when_clauses,
+            multi_table_else_clause,
+        } = insert;
+        let foreign = [
+            (or.is_some(), "OR"),
+            (*ignore, "IGNORE"),
+            (*by_name, "BY NAME"),
+            (*overwrite, "OVERWRITE"),
+            (!assignments.is_empty(), "SET"),
+            (partitioned.is_some() || !after_columns.is_empty(), "PARTITION"),
+            (*has_table_keyword, "TABLE"),
+            (output.is_some(), "OUTPUT"),
+            (*replace_into, "REPLACE"),
+            (priority.is_some(), "a priority"),
+            (insert_alias.is_some(), "an alias of the rows"),
+            (settings.is_some(), "SETTINGS"),
+            (format_clause.is_some(), "FORMAT"),
+            (multi_table_insert_type.is_some() || !multi_table_into_clauses.is_empty(), "ALL"),
+            (!multi_table_when_clauses.is_empty() || multi_table_else_clause.is_some(), "WHEN"),
+        ];
+        self.refuse_foreign("INSERT", &foreign, insert_token.0.span)?;
+        let ast::TableObject::TableName(name) = table else {
+            return Err(Error::unsupported("INSERT into this is not supported", "Name a table."));
+        };
+        let alias = table_alias.as_ref().map(|ast::TableAliasWithoutColumns { explicit: _, alias }| alias);
+        Ok((name, alias))
+    }
+
+    /// Places of the columns that values are given for.
+    fn insert_places(&mut self, table: &Table, alias: &str, named: &[ast::ObjectName]) -> Result<Vec<usize>> {
+        let mut places = Vec::with_capacity(named.len());
+        for name in named {
+            let place = self.written_column(table, alias, name)?;
+            if places.contains(&place) {
+                let message = format!("column \"{}\" specified more than once", table.columns[place].name);
+                return self.fail(SqlState::DUPLICATE_COLUMN, message, name_span(name));
+            }
+            places.push(place);
+        }
+        if named.is_empty() {
+            places = table.visible_columns().map(|(place, _)| place).collect();
+        }
+        Ok(places)
+    }
+
+    /// The place of a column that is to be written; the name of the table may stand before it.
+    pub(super) fn written_column(&self, table: &Table, alias: &str, name: &ast::ObjectName) -> Result<usize> {
+        let parts = name_parts(name)?;
+        match parts.as_slice() {
+            [column] => self.target_column(table, column, name_span(name)),
+            [of, column] if of == alias => self.target_column(table, column, name_span(name)),
+            _ => self.target_column(table, parts.first().map_or("", String::as_str), name_span(name)).and_then(|_| {
+                let hint = "Write whole columns.";
+                Err(self
+                    .at(Error::unsupported("writing to a field of a column is not supported", hint), name_span(name)))
+            }),
+        }
+    }
+
+    /// The place of a column that is to be written.
+    pub(super) fn target_column(&self, table: &Table, name: &str, span: Span) -> Result<usize> {
+        table.place_of_name(name).ok_or_else(|| {
+            let message = format!("column \"{name}\" of relation \"{}\" does not exist", table.name);
+            let error = Error::new(SqlState::UNDEFINED_COLUMN, message);
+            let names = table.visible_columns().map(|(_, column)| column.name.as_str());
+            let error = match crate::catalog::closest(name, names) {
+                Some(near) => error.with_hint(format!("Did you mean \"{near}\"?")),
+                None => error,
+            };
+            self.at(error, span)
+        })
+    }
+
+    fn insert_rows(&mut self, target: &Target<'_>, rows: &[ast::Parens<Vec<ast::Expr>>]) -> Result<Query> {
+        let table = &target.table;
+        let given = rows.first().map_or(0, |row| row.content.len());
+        self.refuse_missing(target.named, given)?;
+        let defaults = self.defaults(table)?;
+        let places = &target.places[..given.min(target.places.len())];
+        self.need_columns(table, Rights::INSERT, places);
+        let cells = cells(table, places);
+        let mut bound_rows = Vec::with_capacity(rows.len());
+        self.levels.push(Level::new("VALUES"));
+        for row in rows {
+            let bound = self.insert_row(target, &cells, &defaults, &row.content, given);
+            match bound {
+                Ok(bound) => bound_rows.push(bound),
+                Err(error) => {
+                    self.levels.pop();
+                    return Err(error);
+                }
+            }
+        }
+        self.levels.pop();
+        let columns: Vec<_> = table.columns.iter().map(|column| column.ty.clone()).collect();
+        let columns: Vec<_> = columns.into_iter().map(|ty| self.new_col(ty)).collect();
+        Ok(Query { rel: Rel::Values { rows: bound_rows, columns: columns.clone() }, columns })
+    }
+
+    fn insert_row(
+        &mut self,
+        target: &Target<'_>,
+        cells: &[Cell],
+        defaults: &[Expr],
+        row: &[ast::Expr],
+        given: usize,
+    ) -> Result<Vec<Expr>> {
+        if row.len() != given {
+            let message = "VALUES lists must all be the same length".to_string();
+            return self.fail(SqlState::SYNTAX_ERROR, message, row.first().map_or(Span::empty(), |cell| cell.span()));
+        }
+        if let Some(extra) = row.get(target.places.len()) {
+            let message = "INSERT has more expressions than target columns".to_string();
+            return self.fail(SqlState::SYNTAX_ERROR, message, extra.span());
+        }
+        let mut bound = Vec::with_capacity(target.table.columns.len());
+        for (column, (cell, default)) in target.table.columns.iter().zip(cells.iter().zip(defaults)) {
+            bound.push(match cell {
+                Cell::Default => default.clone(),
+                Cell::Given(place) => self.cell(column, &row[*place], default, target.overriding)?,
+            });
+        }
+        Ok(bound)
+    }
+
+    fn cell(
+        &mut self,
+        column: &Column,
+        cell: &ast::Expr,
+        default: &Expr,
+        overriding: Option<&ast::InsertOverriding>,
+    ) -> Result<Expr> {
+        if is_default(cell) {
+            return Ok(default.clone());
+        }
+        let counts = self.value_counts(column, overriding, cell.span())?;
+        let expr = self.expr(cell)?;
+        let expr = self.assign_named(expr, &column.ty, Some(&column.name), cell.span())?;
+        Ok(if counts { expr } else { default.clone() })
+    }
+
+    /// Whether a value of the user's goes before that of an identity column; fails if there may be none.
+    fn value_counts(&self, column: &Column, overriding: Option<&ast::InsertOverriding>, span: Span) -> Result<bool> {
+        match (column.identity, overriding) {
+            (None, _) | (Some(_), Some(ast::InsertOverriding::System)) | (Some(Identity::ByDefault), None) => Ok(true),
+            (Some(_), Some(ast::InsertOverriding::User)) => Ok(false),
+            (Some(Identity::Always), None) => {
+                let message = format!("cannot insert a non-DEFAULT value into column \"{}\"", column.name);
+                let detail = format!("Column \"{}\" is an identity column defined as GENERATED ALWAYS.", column.name);
+                let error = Error::new(SqlState::GENERATED_ALWAYS, message).with_detail(detail);
+                Err(self.at(error.with_hint("Use OVERRIDING SYSTEM VALUE to override."), span))
+            }
+        }
+    }
+
+    /// Columns that are named get a value each.
+    fn refuse_missing(&self, named: &[ast::ObjectName], given: usize) -> Result<()> {
+        let Some(missing) = named.get(given) else { return Ok(()) };
+        let message = "INSERT has more target columns than expressions".to_string();
+        self.fail(SqlState::SYNTAX_ERROR, message, name_span(missing))
+    }
+
+    fn insert_query(&mut self, target: &Target<'_>, source: &ast::Query) -> Result<Query> {
+        let table = &target.table;
+        let (query, _) = self.query(source)?;
+        let span = source.span();
+        if query.columns.len() > target.places.len() {
+            let message = "INSERT has more expressions than target columns".to_string();
+            return self.fail(SqlState::SYNTAX_ERROR, message, span);
+        }
+        self.refuse_missing(target.named, query.columns.len())?;
+        let defaults = self.defaults(table)?;
+        self.need_columns(table, Rights::INSERT, &target.places[..query.columns.len()]);
+        let cells = cells(table, &target.places[..query.columns.len()]);
+        let mut exprs = Vec::with_capacity(table.columns.len());
+        for (column, (cell, default)) in table.columns.iter().zip(cells.iter().zip(defaults)) {
+            exprs.push(match cell {
+                Cell::Given(place) if self.value_counts(column, target.overriding, span)? => {
+                    let given = query.columns[*place].expr();
+                    if *given.ty() == Type::Unknown {
+                        self.coerce_unknown(given, &column.ty)
+                    } else {
+                        self.assign_named(given, &column.ty, Some(&column.name), span)?
+                    }
+                }
+                Cell::Given(_) | Cell::Default => default,
+            });
+        }
+        Ok(self.extend_query(query, exprs))
+    }
+
+    /// A column of untyped literals takes the type of the target column when it is read.
+    fn coerce_unknown(&mut self, given: Expr, ty: &Type) -> Expr {
+        Expr::Cast { input: Box::new(given), to: ty.clone(), kind: CastKind::Assignment }
+    }
+
+    /// The default of every column; NULL where there is none.
+    pub(super) fn defaults(&mut self, table: &Table) -> Result<Vec<Expr>> {
+        table.columns.iter().map(|column| self.default_of(column)).collect()
+    }
+
+    pub(super) fn default_of(&mut self, column: &Column) -> Result<Expr> {
+        let Some(text) = &column.default else { return Ok(Expr::null(column.ty.clone())) };
+        let tree = super::constraint::parse_expr(text)?;
+        let of_catalog = std::mem::replace(&mut self.of_catalog, true);
+        let expr = self.expr_without_columns(&tree, "DEFAULT expressions");
+        self.of_catalog = of_catalog;
+        self.assign_named(expr?, &column.ty, Some(&column.name), Span::empty())
+    }
+}
+
+/// For each column of the table, where its value comes from.
+fn cells(table: &Table, targets: &[usize]) -> Vec<Cell> {
+    (0..table.columns.len())
+        .map(|column| match targets.iter().position(|target| *target == column) {
+            Some(place) => Cell::Given(place),
+            None => Cell::Default,
+        })
+        .collect()
+}
+
+/// The rows of VALUES without anything around them; all others are a query like any.
+fn plain_values(query: &ast::Query) -> Option<&[ast::Parens<Vec<ast::Expr>>]> {
+    let ast::Query {
+        with: None,
+        body,
+        order_by: None,
+        limit_clause: None,
+        fetch: None,
+        locks,
+        for_clause: None,
+        settings: None,
+        format_clause: None,
+        pipe_operators,
+    } = query
+    else {
+        return None;
+    };
+    match &**body {
+        ast::SetExpr::Values(ast::Values { explicit_row: false, value_keyword: false, rows }) => {
+            (locks.is_empty() && pipe_operators.is_empty()).then_some(rows)
+        }
+        _ => None,
+    }
+}
+
+/// The word DEFAULT in the place of a value.
+pub(super) fn is_default(expr: &ast::Expr) -> bool {
+    matches!(expr, ast::Expr::Identifier(name) if name.quote_style.is_none() && name.value.eq_ignore_ascii_case("default"))
+}

@@ -1,0 +1,343 @@
+//! Binding: names to columns, texts to types, and the errors of PostgreSQL where that fails.
+//!
+//! ```text
+//!  ast::Statement ─► Binder ─► Bound: logical trees (optimizer::logical) and what to do with their rows
+//!     scope      which names mean which columns, from the innermost query outwards
+//!     expr       expressions: operator, call (functions, aggregates), subquery, literal, coerce (casts)
+//!     refuse     the clauses of a query: those that we carry out, an error for the others
+//!     from, from_function, select, group, query   FROM, the select list, GROUP BY, ORDER BY, set operations, WITH
+//!     insert, update, conflict   rows to change;  ddl  changes of the catalog (see there)
+//!     access   what a role must be allowed: noted with each name that is found
+//! ```
+//! Untyped literals and parameters have the type `unknown` until their place asks for one; a parameter keeps the first
+//! type that it is asked for.
+//!
+//! Invariant: binding reads nothing but the catalog view; it neither runs functions of users nor looks at data.
+//! Invariant: what the tree holds and is not looked at here does not exist: every clause is bound or refused.
+
+mod access;
+mod alter;
+mod alter_type;
+mod call;
+mod coerce;
+mod column_name;
+mod comment;
+mod conflict;
+mod constraint;
+mod copy;
+mod create;
+mod data_type;
+mod ddl;
+mod definition;
+mod drop;
+mod expr;
+mod from;
+mod from_function;
+mod functions;
+mod group;
+mod grouping;
+mod identity;
+mod index;
+mod insert;
+mod key;
+mod literal;
+mod operator;
+mod query;
+mod refuse;
+mod row_ops;
+mod scope;
+mod select;
+mod sequence;
+mod shown;
+mod signatures;
+mod special;
+mod subquery;
+mod subscript;
+mod system_column;
+mod update;
+mod whole_row;
+
+use crate::catalog::acl::{ObjectClass, Rights};
+use crate::catalog::system;
+use crate::catalog::{Actor, CatalogView, ColumnId, SearchPath, TableId};
+use crate::parser::{CopySource, DeleteSets, Places, Statement, StatementKind};
+use crate::plan::bound::{Bound, BoundStatement};
+use crate::plan::logical::{Col, ColId, Query, Rel};
+use crate::plan::{self, Expr, Need, Needs, OutputColumn};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Type, TypeContext};
+use scope::Level;
+use sqlparser::ast;
+use sqlparser::tokenizer::Span;
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+pub use shown::ShownExpression;
+
+/// What a statement is bound in.
+#[derive(Clone, Copy, Debug)]
+pub struct BindContext<'a> {
+    /// The catalog.
+    pub catalog: &'a CatalogView,
+    /// Where names without schema are looked for.
+    pub path: &'a SearchPath,
+    /// The text that the statement was parsed from, for positions.
+    pub sql: &'a str,
+    /// Types of parameters given by the client; `None`: to be inferred.
+    pub parameters: &'a [Option<Type>],
+    /// The parameters stand for literals of a text (a fingerprint): numbers may take the type of their place.
+    pub literals: bool,
+    /// The current role, if known, so that errors reveal no more than it may see. Nothing else depends on it.
+    pub actor: Option<&'a Actor>,
+}
+
+/// Binds a statement. Session statements are not bound: 0A000 for those.
+pub fn bind(statement: &Statement, context: BindContext<'_>) -> Result<BoundStatement> {
+    let mut binder = Binder::new(context);
+    match binder.statement(statement) {
+        Ok(bound) => binder.finish(bound),
+        Err(error) => {
+            let allowed = context.actor.map(|actor| binder.needs.borrow().check_names(context.catalog, actor));
+            Err(allowed.and_then(Result::err).unwrap_or(error))
+        }
+    }
+}
+
+/// Binds expressions without columns to types, as a query of one row: arguments of EXECUTE.
+pub fn bind_arguments(args: &[ast::Expr], types: &[Type], context: BindContext<'_>) -> Result<BoundStatement> {
+    let mut binder = Binder::new(context);
+    let mut row = Vec::with_capacity(args.len());
+    let mut columns = Vec::with_capacity(args.len());
+    for (arg, ty) in args.iter().zip(types) {
+        let expr = binder.expr_without_columns(arg, "EXECUTE")?;
+        row.push(binder.assign(expr, ty, arg)?);
+        columns.push(binder.new_col(ty.clone()));
+    }
+    let query = Query { rel: Rel::Values { rows: vec![row], columns: columns.clone() }, columns };
+    binder.result = Some(Vec::new());
+    binder.finish(Bound::Query(query))
+}
+
+/// Where a column of a table came from, by column id.
+#[derive(Clone, Debug)]
+struct ColumnFacts {
+    table: String,
+    name: String,
+    origin: Option<(TableId, ColumnId)>,
+}
+
+/// The state of binding one statement.
+struct Binder<'a> {
+    context: BindContext<'a>,
+    places: Places<'a>,
+    types: TypeContext,
+    /// Query levels, the innermost last.
+    levels: Vec<Level>,
+    parameters: Vec<Option<Type>>,
+    /// Places that may decide the type of each parameter: all but those that take any type.
+    deciding: Vec<u32>,
+    /// Parameters whose type must not change any more.
+    pinned: std::collections::BTreeSet<usize>,
+    /// WITH queries in sight, the nearest last.
+    ctes: Vec<query::CteName>,
+    cte_queries: Vec<Query>,
+    next_col: ColId,
+    facts: BTreeMap<ColId, ColumnFacts>,
+    /// Columns and where they were named, in order.
+    seen: Vec<(ColId, Span)>,
+    result: Option<Vec<OutputColumn>>,
+    tag: &'static str,
+    notices: Vec<(SqlState, String)>,
+    /// Columns of ON DELETE SET NULL, by foreign key.
+    delete_sets: Vec<DeleteSets>,
+    needs: RefCell<Needs>,
+    /// What is being bound is kept by the catalog.
+    of_catalog: bool,
+}
+
+impl<'a> Binder<'a> {
+    fn new(context: BindContext<'a>) -> Binder<'a> {
+        Binder {
+            context,
+            places: Places::new(context.sql),
+            types: TypeContext::default(),
+            levels: Vec::new(),
+            parameters: context.parameters.to_vec(),
+            deciding: Vec::new(),
+            pinned: std::collections::BTreeSet::new(),
+            ctes: Vec::new(),
+            cte_queries: Vec::new(),
+            next_col: 0,
+            facts: BTreeMap::new(),
+            seen: Vec::new(),
+            result: None,
+            tag: "SELECT",
+            notices: Vec::new(),
+            delete_sets: Vec::new(),
+            needs: RefCell::default(),
+            of_catalog: false,
+        }
+    }
+
+    fn finish(self, bound: Bound) -> Result<BoundStatement> {
+        let undecided = |(index, ty): (usize, &Option<Type>)| {
+            ty.is_none() && self.deciding.get(index).is_none_or(|places| *places == 0)
+        };
+        if let Some(index) = self.parameters.iter().enumerate().position(undecided) {
+            let message = format!("could not determine data type of parameter ${}", index + 1);
+            return Err(Error::new(SqlState::INDETERMINATE_DATATYPE, message));
+        }
+        Ok(BoundStatement {
+            bound,
+            ctes: self.cte_queries,
+            columns: self.result,
+            parameters: self.parameters.into_iter().map(|ty| ty.unwrap_or(Type::Text)).collect(),
+            tag: self.tag,
+            notices: self.notices,
+            next_col: self.next_col,
+            needs: self.needs.into_inner(),
+        })
+    }
+
+    fn new_col(&mut self, ty: Type) -> Col {
+        let id = self.next_col;
+        self.next_col += 1;
+        Col { id, ty }
+    }
+
+    /// Blames the place of a node of the tree, unless a better one is known.
+    fn at(&self, error: Error, span: Span) -> Error {
+        match self.places.span(span) {
+            Some((start, end)) => error.or_span(start, end),
+            None => error,
+        }
+    }
+
+    fn fail<T>(&self, state: SqlState, message: String, span: Span) -> Result<T> {
+        Err(self.at(Error::new(state, message), span))
+    }
+
+    fn statement(&mut self, statement: &Statement) -> Result<Bound> {
+        match &statement.kind {
+            StatementKind::Sql(sql) => {
+                self.delete_sets.clone_from(&statement.delete_sets);
+                self.sql(sql)
+            }
+            StatementKind::Definition(definition) => {
+                self.delete_sets.clone_from(&statement.delete_sets);
+                self.definition(definition)
+            }
+            StatementKind::Copy(copy) => match &copy.source {
+                CopySource::Table { name, columns } if !copy.to => {
+                    self.copy_from(name, columns, copy.filter.as_deref(), &copy.format)
+                }
+                source => self.copy_to(source, &copy.format),
+            },
+            StatementKind::SplitAt { table, rows } => self.split_at(table, rows),
+            StatementKind::ShowRanges { table } => self.show_ranges(table.as_ref()),
+            StatementKind::ShowNodes => self.show_nodes(),
+            StatementKind::LockTables { tables, no_wait } => {
+                self.tag = "LOCK TABLE";
+                let ids = tables.iter().map(|name| self.table_named(name).map(|table| table.id));
+                let tables = ids.collect::<Result<Vec<_>>>()?;
+                let rights = Rights::SELECT.and(Rights::UPDATE).and(Rights::DELETE).and(Rights::TRUNCATE);
+                for id in &tables {
+                    self.need(Need::Object { class: ObjectClass::Table, id: id.0, rights, any: true });
+                }
+                Ok(Bound::Body(plan::PlanBody::LockTables { tables, no_wait: *no_wait }))
+            }
+            StatementKind::Vacuum { tables, analyze } => {
+                self.tag = if *analyze { "ANALYZE" } else { "VACUUM" };
+                for name in tables {
+                    self.table_named(name)?;
+                }
+                Ok(Bound::Body(plan::PlanBody::Nothing))
+            }
+            _ => Err(Error::unsupported("this statement cannot be prepared", "Send it by itself.")),
+        }
+    }
+
+    fn sql(&mut self, statement: &ast::Statement) -> Result<Bound> {
+        use ast::Statement as S;
+        match statement {
+            S::Query(query) => self.query_statement(query),
+            S::Insert(insert) => self.insert(insert),
+            S::Update(update) => self.update(update),
+            S::Delete(delete) => self.delete(delete),
+            other => self.ddl(other),
+        }
+    }
+
+    fn query_statement(&mut self, query: &ast::Query) -> Result<Bound> {
+        if let Some(statement) = query::data_changing(query) {
+            // The rows of WITH are read before any is changed.
+            if let Some(with) = self.query_clauses(query)?.with {
+                self.with(with)?;
+            }
+            return self.sql(statement);
+        }
+        let (query, names) = self.query(query)?;
+        let query = self.decide_unknown(query);
+        self.result = Some(self.output_columns(&query.columns, names));
+        Ok(Bound::Query(query))
+    }
+
+    fn output_columns(&self, columns: &[Col], names: Vec<String>) -> Vec<OutputColumn> {
+        let origin = |col: &Col| self.facts.get(&col.id).and_then(|facts| facts.origin);
+        columns
+            .iter()
+            .zip(names)
+            .map(|(col, name)| OutputColumn { name, ty: col.ty.clone(), origin: origin(col) })
+            .collect()
+    }
+
+    /// Binds an expression that may name no columns.
+    fn expr_without_columns(&mut self, expr: &ast::Expr, clause: &'static str) -> Result<Expr> {
+        let outer = std::mem::take(&mut self.levels);
+        self.levels.push(Level::new(clause));
+        let bound = self.expr(expr);
+        self.levels = outer;
+        bound
+    }
+
+    fn show_ranges(&mut self, table: Option<&ast::ObjectName>) -> Result<Bound> {
+        let table = table.map(|name| self.table_named(name)).transpose()?;
+        self.tag = "SHOW";
+        self.need_system_table("ranges");
+        self.result = Some(columns_of_system("ranges"));
+        Ok(Bound::Body(plan::PlanBody::ShowRanges { table }))
+    }
+
+    fn show_nodes(&mut self) -> Result<Bound> {
+        self.tag = "SHOW";
+        self.need_system_table("nodes");
+        self.result = Some(columns_of_system("nodes"));
+        Ok(Bound::Body(plan::PlanBody::ShowNodes))
+    }
+
+    /// The statement shows the rows of a table of the schema `quorate`.
+    fn need_system_table(&self, name: &str) {
+        if let Some(table) = system::by_name(system::QUORATE_ID, name) {
+            self.need_rows(table.oid, Rights::SELECT);
+        }
+    }
+
+    fn table_named(&mut self, name: &ast::ObjectName) -> Result<Arc<crate::catalog::Table>> {
+        use crate::catalog::Relation;
+        match self.relation(name)? {
+            Relation::Table(table) => Ok(table),
+            other => {
+                let message = format!("\"{}\" is not a table", other.name());
+                self.fail(SqlState::WRONG_OBJECT_TYPE, message, scope::name_span(name))
+            }
+        }
+    }
+}
+
+/// The columns of a table of the schema `quorate`, for the statement that shows its rows.
+fn columns_of_system(name: &str) -> Vec<OutputColumn> {
+    let table = system::by_name(system::QUORATE_ID, name);
+    let columns = table.iter().flat_map(|table| &table.columns);
+    columns.map(|(name, ty)| OutputColumn { name: (*name).to_owned(), ty: ty.clone(), origin: None }).collect()
+}

@@ -1,0 +1,317 @@
+//! Rows and lists: `(a, b) = (c, d)`, IN, ANY and ALL.
+
+use super::Binder;
+use super::expr::{compare_op, row_fields};
+use crate::plan::logical::{Query, Subquery, SubqueryKind};
+use crate::plan::{ArrayMatch, CompareOp, Expr, Function, RegexpFn};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{CastKind, Type, common_type};
+use sqlparser::ast::{self, Spanned};
+use sqlparser::tokenizer::Span;
+
+impl Binder<'_> {
+    /// `(a, b)` as a value.
+    pub(super) fn row<'e>(&mut self, fields: impl IntoIterator<Item = &'e ast::Expr>) -> Result<Expr> {
+        let mut bound = Vec::new();
+        for field in fields {
+            let field = self.expr(field)?;
+            bound.push(self.decided(field)?);
+        }
+        Ok(Expr::Row { ty: super::whole_row::anonymous(&bound), fields: bound })
+    }
+
+    /// `(a, b) op (c, d)`: equality by parts; the others by the first part that differs.
+    pub(super) fn compare_rows(
+        &mut self,
+        op: CompareOp,
+        left: &[&ast::Expr],
+        right: &ast::Expr,
+        span: Span,
+    ) -> Result<Expr> {
+        if let ast::Expr::Subquery(query) = right {
+            return self.compare_row_with_query(op, left, query, span);
+        }
+        let Some(right) = row_fields(right) else {
+            // The row of a table, perhaps.
+            let (left, right) = (self.row(left.iter().copied())?, self.expr(right)?);
+            return self.compare(op, left, right, span);
+        };
+        Ok(row_comparison(op, self.pairs(op, left, &right, span)?))
+    }
+
+    /// The parts of two rows side by side, in the types that they are compared in.
+    fn pairs(
+        &mut self,
+        op: CompareOp,
+        left: &[&ast::Expr],
+        right: &[&ast::Expr],
+        span: Span,
+    ) -> Result<Vec<(Expr, Expr)>> {
+        let (left, right) = (self.exprs(left.iter().copied())?, self.exprs(right.iter().copied())?);
+        if left.len() != right.len() {
+            return self.fail(SqlState::SYNTAX_ERROR, "unequal number of entries in row expressions".into(), span);
+        }
+        if left.is_empty() {
+            return self.fail(SqlState::FEATURE_NOT_SUPPORTED, "cannot compare rows of zero length".into(), span);
+        }
+        left.into_iter().zip(right).map(|(left, right)| self.comparable(op.symbol(), left, right, span)).collect()
+    }
+
+    /// `(a, b) op (SELECT c, d ...)`: the subquery has one row at most; of none, the result is NULL.
+    fn compare_row_with_query(
+        &mut self,
+        op: CompareOp,
+        left: &[&ast::Expr],
+        query: &ast::Query,
+        span: Span,
+    ) -> Result<Expr> {
+        let (query, _) = self.subquery(query)?;
+        let left = self.exprs(left.iter().copied())?;
+        let (left, query) = self.beside_query(left, op, query, span)?;
+        let fields = query.columns.iter().map(|col| col.expr()).collect();
+        let query = self.extend_query(query, vec![Expr::Row { fields, ty: Type::Record }]);
+        let right = Subquery { kind: SubqueryKind::Scalar, query, ty: Type::Record };
+        let left = Expr::Row { fields: left, ty: Type::Record };
+        Ok(Expr::compare(op, left, Expr::Subquery(Box::new(right))))
+    }
+
+    /// `(a, b) IS [NOT] DISTINCT FROM (c, d)`
+    pub(super) fn distinct_rows(
+        &mut self,
+        left: &[&ast::Expr],
+        right: &[&ast::Expr],
+        negated: bool,
+        span: Span,
+    ) -> Result<Expr> {
+        let pairs = self.pairs(CompareOp::Eq, left, right, span)?;
+        let distinct = |(left, right)| Expr::Distinct { left: Box::new(left), right: Box::new(right), negated };
+        let mut parts: Vec<Expr> = pairs.into_iter().map(distinct).collect();
+        Ok(match parts.len() {
+            1 => parts.remove(0),
+            _ if negated => Expr::And(parts),
+            _ => Expr::Or(parts),
+        })
+    }
+
+    pub(super) fn exprs<'e>(&mut self, exprs: impl IntoIterator<Item = &'e ast::Expr>) -> Result<Vec<Expr>> {
+        exprs.into_iter().map(|expr| self.expr(expr)).collect()
+    }
+
+    pub(super) fn in_target(&mut self, input: &ast::Expr, target: &ast::InTarget, negated: bool) -> Result<Expr> {
+        match target {
+            ast::InTarget::List(list) => self.in_list(input, list, negated),
+            ast::InTarget::Subquery(query) => {
+                let op = if negated { CompareOp::Ne } else { CompareOp::Eq };
+                self.quantified_subquery(input, op, negated, query)
+            }
+            _ => Err(Error::unsupported("this form of IN is not supported", "Use IN (list) or IN (SELECT ...).")),
+        }
+    }
+
+    fn in_list(&mut self, input: &ast::Expr, list: &[ast::Expr], negated: bool) -> Result<Expr> {
+        let span = input.span();
+        if let Some(fields) = row_fields(input) {
+            return self.in_rows(&fields, list, negated, span);
+        }
+        let bound = self.expr(input)?;
+        let mut candidates = self.exprs(list)?;
+        if candidates.len() == 1 {
+            let op = if negated { CompareOp::Ne } else { CompareOp::Eq };
+            return self.compare(op, bound, candidates.remove(0), span);
+        }
+        let types: Vec<Type> = candidates.iter().map(|expr| expr.ty().clone()).collect();
+        let common = common_type(&types, "IN").ok().filter(|_| types.iter().any(|ty| *ty != Type::Unknown));
+        let ty = match &common {
+            Some(common) => super::operator::comparison_type(bound.ty(), common),
+            None => super::operator::comparison_type(bound.ty(), &Type::Unknown),
+        };
+        let Some(ty) = ty else {
+            let other = types.iter().find(|ty| super::operator::comparison_type(bound.ty(), ty).is_none());
+            return Err(self.no_operator("=", bound.ty(), other.unwrap_or(&Type::Unknown), span));
+        };
+        let bound = self.coerce(bound, &ty, CastKind::Implicit, span)?;
+        let mut values = Vec::with_capacity(candidates.len());
+        for (candidate, source) in candidates.into_iter().zip(list) {
+            values.push(self.coerce(candidate, &ty, CastKind::Implicit, source.span())?);
+        }
+        Ok(Expr::InList { input: Box::new(bound), list: values, negated })
+    }
+
+    /// `(a, b) IN ((1, 2), (3, 4))`.
+    fn in_rows(&mut self, fields: &[&ast::Expr], list: &[ast::Expr], negated: bool, span: Span) -> Result<Expr> {
+        let mut any = Vec::with_capacity(list.len());
+        for candidate in list {
+            any.push(self.compare_rows(CompareOp::Eq, fields, candidate, span)?);
+        }
+        let found = if any.len() == 1 { any.remove(0) } else { Expr::Or(any) };
+        Ok(if negated { Expr::Not(Box::new(found)) } else { found })
+    }
+
+    /// `x op ANY (...)`, `x op ALL (...)`, over an array or a subquery.
+    pub(super) fn quantified(
+        &mut self,
+        left: &ast::Expr,
+        op: &ast::BinaryOperator,
+        right: &ast::Expr,
+        all: bool,
+    ) -> Result<Expr> {
+        let span = left.span();
+        let Some(op) = compare_op(op) else {
+            let Some(matching) = array_match(op, all) else {
+                let hint = "ANY and ALL take comparisons, LIKE and regular expressions.";
+                return Err(self.at(Error::unsupported("this operator is not supported before ANY or ALL", hint), span));
+            };
+            let left = self.expr(left)?;
+            return self.match_array(left, matching, right, span);
+        };
+        if let ast::Expr::Subquery(query) = unnest(right) {
+            return self.quantified_subquery(left, op, all, query);
+        }
+        // A list in brackets is a list.
+        if let (ast::Expr::Array(list), CompareOp::Eq, false) = (unnest(right), op, all)
+            && !list.elem.is_empty()
+            && !list.elem.iter().any(|elem| matches!(elem, ast::Expr::Array(_)))
+        {
+            return self.in_list(left, &list.elem, false);
+        }
+        let left = self.expr(left)?;
+        let array = self.expr(unnest(right))?;
+        let element = match array.ty() {
+            Type::Unknown => left.ty().without_modifiers(),
+            ty => match ty.element() {
+                Some(element) => element.clone(),
+                None => {
+                    let message = "op ANY/ALL (array) requires array on right side".to_string();
+                    return self.fail(SqlState::WRONG_OBJECT_TYPE, message, right.span());
+                }
+            },
+        };
+        let Some(ty) = super::operator::comparison_type(left.ty(), &element) else {
+            return Err(self.no_operator(op.symbol(), left.ty(), &element, span));
+        };
+        let left = self.coerce(left, &ty, CastKind::Implicit, span)?;
+        let array = self.coerce(array, &Type::array_of(ty), CastKind::Implicit, right.span())?;
+        Ok(Expr::Quantified { op, left: Box::new(left), array: Box::new(array), all })
+    }
+
+    /// `text LIKE ANY (array)`.
+    pub(super) fn like_any(
+        &mut self,
+        input: &ast::Expr,
+        array: &ast::Expr,
+        escape: Option<&ast::Expr>,
+        fold: bool,
+        negated: bool,
+    ) -> Result<Expr> {
+        self.refuse(escape.is_some(), "ESCAPE beside ANY", "Write \\ before the character.", array.span())?;
+        let span = input.span();
+        let input = self.expr(input)?;
+        self.match_array(input, ArrayMatch { regex: false, fold, negated, all: false }, array, span)
+    }
+
+    /// A text matched against each pattern of an array, or of a subquery.
+    pub(super) fn match_array(
+        &mut self,
+        input: Expr,
+        matching: ArrayMatch,
+        array: &ast::Expr,
+        span: Span,
+    ) -> Result<Expr> {
+        let patterns = match unnest(array) {
+            ast::Expr::Subquery(query) => self.array_subquery(query)?,
+            other => self.expr(other)?,
+        };
+        if !input.ty().is_string() || patterns.ty().element().is_some_and(|element| !element.is_string()) {
+            return Err(self.no_operator("~~", input.ty(), patterns.ty(), span));
+        }
+        if *patterns.ty() != Type::Unknown && patterns.ty().element().is_none() {
+            let message = "op ANY/ALL (array) requires array on right side".to_string();
+            return self.fail(SqlState::WRONG_OBJECT_TYPE, message, array.span());
+        }
+        let input = self.coerce(input, &Type::Text, CastKind::Implicit, span)?;
+        let patterns = self.coerce(patterns, &Type::array_of(Type::Text), CastKind::Implicit, array.span())?;
+        Ok(Expr::Call {
+            function: Function::Regexp(RegexpFn::MatchArray(matching)),
+            args: vec![input, patterns],
+            ty: Type::Bool,
+        })
+    }
+
+    fn quantified_subquery(&mut self, left: &ast::Expr, op: CompareOp, all: bool, query: &ast::Query) -> Result<Expr> {
+        // Of two errors, that of the subquery is told.
+        let (query, _) = self.subquery(query)?;
+        let span = left.span();
+        let left = match row_fields(left) {
+            Some(fields) => self.exprs(fields)?,
+            None => vec![self.expr(left)?],
+        };
+        let (left, query) = self.beside_query(left, op, query, span)?;
+        let kind = SubqueryKind::Quantified { left, op, all };
+        Ok(Expr::Subquery(Box::new(Subquery { kind, query, ty: Type::Bool })))
+    }
+
+    /// Values and the subquery whose columns they are compared with, in the types that this is done in.
+    fn beside_query(&mut self, left: Vec<Expr>, op: CompareOp, query: Query, span: Span) -> Result<(Vec<Expr>, Query)> {
+        if query.columns.len() != left.len() {
+            let what = if query.columns.len() > left.len() { "many" } else { "few" };
+            return self.fail(SqlState::SYNTAX_ERROR, format!("subquery has too {what} columns"), span);
+        }
+        let mut casts = Vec::with_capacity(left.len());
+        for (left, col) in left.into_iter().zip(query.columns.clone()) {
+            casts.push(self.comparable(op.symbol(), left, col.expr(), span)?);
+        }
+        let (left, right): (Vec<Expr>, Vec<Expr>) = casts.into_iter().unzip();
+        Ok((left, self.extend_query(query, right)))
+    }
+}
+
+/// The matching that an operator of patterns means.
+fn array_match(op: &ast::BinaryOperator, all: bool) -> Option<ArrayMatch> {
+    use ast::BinaryOperator as B;
+    let (regex, fold, negated) = match op {
+        B::PGRegexMatch => (true, false, false),
+        B::PGRegexIMatch => (true, true, false),
+        B::PGRegexNotMatch => (true, false, true),
+        B::PGRegexNotIMatch => (true, true, true),
+        B::PGLikeMatch => (false, false, false),
+        B::PGILikeMatch => (false, true, false),
+        B::PGNotLikeMatch => (false, false, true),
+        B::PGNotILikeMatch => (false, true, true),
+        _ => return None,
+    };
+    Some(ArrayMatch { regex, fold, negated, all })
+}
+
+fn row_comparison(op: CompareOp, pairs: Vec<(Expr, Expr)>) -> Expr {
+    match op {
+        CompareOp::Eq => Expr::and(pairs.into_iter().map(|(l, r)| Expr::compare(CompareOp::Eq, l, r)).collect()),
+        CompareOp::Ne => {
+            let parts: Vec<Expr> = pairs.into_iter().map(|(l, r)| Expr::compare(CompareOp::Ne, l, r)).collect();
+            if parts.len() == 1 { Expr::and(parts) } else { Expr::Or(parts) }
+        }
+        _ if pairs.len() == 1 => Expr::and(pairs.into_iter().map(|(l, r)| Expr::compare(op, l, r)).collect()),
+        _ => {
+            // The first parts alone follow from the whole, and an index can serve them: (a, b) > (1, 2) has a >= 1.
+            let or_equal = if matches!(op, CompareOp::Lt | CompareOp::Le) { CompareOp::Le } else { CompareOp::Ge };
+            let first = pairs.first().filter(|(left, right)| is_plain(left) && is_plain(right));
+            let mut parts: Vec<Expr> =
+                first.map(|(left, right)| Expr::compare(or_equal, left.clone(), right.clone())).into_iter().collect();
+            let (left, right) = pairs.into_iter().unzip();
+            let row = |fields| Expr::Row { fields, ty: Type::Record };
+            parts.push(Expr::compare(op, row(left), row(right)));
+            Expr::and(parts)
+        }
+    }
+}
+
+/// Whether reading a value twice costs nothing and changes nothing.
+fn is_plain(expr: &Expr) -> bool {
+    matches!(expr, Expr::Column { .. } | Expr::Literal { .. } | Expr::Parameter { .. })
+}
+
+fn unnest(expr: &ast::Expr) -> &ast::Expr {
+    match expr {
+        ast::Expr::Nested(inner) => unnest(inner),
+        other => other,
+    }
+}

@@ -1,0 +1,91 @@
+//! Expressions that the catalog keeps as text, in the form that `pg_get_expr` gives them: tools print and parse it.
+//!
+//! ```text
+//!  kept                     shown                                     shown with `pretty`
+//!  price >= 0               (price >= (0)::numeric)                   price >= 0::numeric
+//!  code IN ('a', 'b')       ((code)::text = ANY ((ARRAY['a'::...      code::text = ANY (ARRAY['a'::...
+//!  'x'                      'x'::text                                 'x'::text
+//! ```
+//! PostgreSQL keeps the tree that binding makes, with the types of all literals and the casts that operators and
+//! functions ask for. Here the text is bound again to learn them: `tree` adds what goes without saying, `print` writes.
+
+mod print;
+mod tree;
+
+use super::scope::{Level, Scope};
+use super::{BindContext, Binder, constraint};
+use crate::catalog::{CatalogView, ColumnId, SearchPath, Table};
+use crate::plan::Expr;
+use quorate_types::error::Result;
+use quorate_types::{Type, TypeContext, Value};
+
+/// An expression to be shown.
+#[derive(Clone, Copy, Debug)]
+pub struct ShownExpression<'a> {
+    /// As the catalog keeps it.
+    pub text: &'a str,
+    /// The table whose columns it may name.
+    pub table: Option<&'a Table>,
+    /// The type of the column that takes the value.
+    pub target: Option<&'a Type>,
+    /// Without the parentheses that no reader needs.
+    pub pretty: bool,
+}
+
+impl ShownExpression<'_> {
+    /// The text for tools; the text as it is kept if it holds something that has no other form here.
+    pub fn write(&self, catalog: &CatalogView, path: &SearchPath, types: &TypeContext) -> String {
+        let mut binder = Binder::new(self.context(catalog, path));
+        binder.types = types.clone();
+        self.tree(&mut binder).map_or_else(|_| self.text.to_owned(), |tree| print::write(&tree, self.pretty))
+    }
+
+    /// The columns of the table that it names, in order, each once.
+    pub fn columns(&self, catalog: &CatalogView, path: &SearchPath) -> Vec<ColumnId> {
+        let mut binder = Binder::new(self.context(catalog, path));
+        let named = self.table.and_then(|table| binder.named_in(table, self.text).ok()).unwrap_or_default();
+        let mut columns: Vec<ColumnId> = Vec::new();
+        for (column, _) in named {
+            if !columns.contains(&column) {
+                columns.push(column);
+            }
+        }
+        columns
+    }
+
+    /// OIDs of the relations that it names, such as the sequence of `nextval('numbers')`.
+    pub fn relations(&self, catalog: &CatalogView, path: &SearchPath, types: &TypeContext) -> Vec<u32> {
+        let mut binder = Binder::new(self.context(catalog, path));
+        let bound = constraint::parse_expr(self.text).and_then(|tree| binder.expr_without_columns(&tree, "DEFAULT"));
+        let mut relations = Vec::new();
+        let Ok(bound) = bound else { return relations };
+        bound.walk(&mut |part| {
+            if let Expr::Cast { input, to: Type::Regclass, .. } = part
+                && let Some(name) = input.as_literal().and_then(Value::as_str)
+                && let Ok(Value::Oid(oid)) = Value::parse(name, &Type::Regclass, types)
+            {
+                relations.push(oid);
+            }
+        });
+        relations
+    }
+
+    fn context<'c>(&'c self, catalog: &'c CatalogView, path: &'c SearchPath) -> BindContext<'c> {
+        BindContext { catalog, path, sql: self.text, parameters: &[], literals: false, actor: None }
+    }
+
+    fn tree(&self, binder: &mut Binder<'_>) -> Result<tree::Tree> {
+        let parsed = constraint::parse_expr(self.text)?;
+        let scope = match self.table {
+            Some(table) => Scope::of_table(binder.row_scope(table, &table.name, None).table),
+            None => Scope::default(),
+        };
+        binder.levels.push(Level::with_scope("expressions of the catalog", scope));
+        let shown = binder.shown(&parsed)?;
+        // A cast to the column's type goes without saying, but a literal has its type from there.
+        match self.target.filter(|_| shown.1 == Type::Unknown) {
+            Some(target) => Ok(binder.as_type(shown, target)),
+            None => Ok(binder.as_type(shown, &Type::Unknown)),
+        }
+    }
+}

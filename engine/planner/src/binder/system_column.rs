@@ -1,0 +1,31 @@
+//! The columns that PostgreSQL adds to every table. Programs ask the catalogs for `tableoid` (pg_dump) and `xmin` (tools
+//! that look for changes); rows of other tables have no place or transaction that could be shown.
+
+use super::Binder;
+use super::scope::ScopeTable;
+use crate::catalog::system;
+use crate::plan::Expr;
+use quorate_types::error::{Error, Result};
+use quorate_types::{Type, Value};
+use sqlparser::tokenizer::Span;
+
+impl Binder<'_> {
+    /// The system column of this name, if it is one; for a table whose own columns have other names.
+    pub(super) fn system_column(&self, table: &ScopeTable, name: &str, span: Span) -> Option<Result<Expr>> {
+        if !matches!(name, "tableoid" | "xmin" | "xmax" | "cmin" | "cmax" | "ctid") {
+            return None;
+        }
+        let origin = |column: &super::scope::ScopeColumn| self.facts.get(&column.col.id)?.origin;
+        let relation = table.columns.iter().find_map(origin)?.0.0;
+        if name == "tableoid" {
+            return Some(Ok(Expr::literal(Value::Oid(relation), Type::Oid)));
+        }
+        if name == "xmin" && system::by_oid(relation).is_some() {
+            // Each change of the catalog makes all of it anew.
+            let version = self.context.catalog.version() as u32;
+            return Some(Ok(Expr::literal(Value::Oid(version), Type::Xid)));
+        }
+        let hint = "Name a row by its primary key; let the application count versions in a column of its own.";
+        Some(Err(self.at(Error::unsupported(format!("the system column \"{name}\" is not supported"), hint), span)))
+    }
+}

@@ -1,0 +1,105 @@
+//! Rows as values: the name of a table where a column is expected, `(row).field`, `(row).*`.
+//!
+//! ```text
+//!  SELECT t FROM t              ROW(t.a, t.b), named and typed
+//!  SELECT (t).a, (t).* FROM t   its fields again
+//! ```
+//! A table that an outer join may leave out gives NULL there, not a row of NULLs.
+
+use super::Binder;
+use super::scope::{ScopeTable, ident};
+use crate::plan::{Expr, Function, SessionFn};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{RowType, Type, Value};
+use sqlparser::ast;
+use sqlparser::tokenizer::Span;
+use std::sync::Arc;
+
+impl Binder<'_> {
+    /// The row of the nearest table of this alias.
+    pub(super) fn whole_row(&self, schema: Option<&str>, alias: &str) -> Option<Expr> {
+        let table = self.scope_table(schema, alias)?;
+        let is_optional = self
+            .levels
+            .iter()
+            .rev()
+            .find(|level| level.scope.tables.iter().any(|table| table.alias == alias))
+            .is_some_and(|level| level.scope.optional.iter().any(|optional| optional == alias));
+        table.columns.iter().filter(|column| !column.hidden).for_each(|column| self.reads(column.col.id));
+        let row = row_of(table);
+        if !is_optional {
+            return Some(row);
+        }
+        let (ty, all_null) = (row.ty().clone(), Expr::IsNull { input: Box::new(row.clone()), negated: false });
+        Some(Expr::Case { branches: vec![(all_null, Expr::null(ty.clone()))], otherwise: Some(Box::new(row)), ty })
+    }
+
+    /// The columns behind `alias.*` as expressions with their names.
+    pub(super) fn row_fields_of(&mut self, row: Expr, span: Span) -> Result<Vec<(String, Expr)>> {
+        let names: Vec<(String, Type)> = match row.ty() {
+            Type::Row(row) => row.fields.clone(),
+            other => {
+                let message = format!("type {} is not composite", other.sql_name());
+                return self.fail(SqlState::WRONG_OBJECT_TYPE, message, span);
+            }
+        };
+        let field = |(at, (name, ty)): (usize, (String, Type))| (name, field_at(&row, at, ty));
+        Ok(names.into_iter().enumerate().map(field).collect())
+    }
+
+    /// `(row).name`
+    pub(super) fn row_field(&mut self, row: Expr, name: &ast::Ident) -> Result<Expr> {
+        let wanted = ident(name);
+        let found = match row.ty() {
+            Type::Row(fields) => fields
+                .fields
+                .iter()
+                .enumerate()
+                .find(|(_, (known, _))| *known == wanted)
+                .map(|(at, (_, ty))| (at, ty.clone())),
+            Type::Record => {
+                let message = format!("could not identify column \"{wanted}\" in record data type");
+                return self.fail(SqlState::UNDEFINED_COLUMN, message, name.span);
+            }
+            other => {
+                let message = format!(
+                    "column notation .{wanted} applied to type {}, which is not a composite type",
+                    other.sql_name()
+                );
+                return Err(self.at(Error::new(SqlState::WRONG_OBJECT_TYPE, message), name.span));
+            }
+        };
+        match found {
+            Some((at, ty)) => Ok(field_at(&row, at, ty)),
+            None => {
+                let message = format!("column \"{wanted}\" not found in data type {}", row.ty().sql_name());
+                self.fail(SqlState::UNDEFINED_COLUMN, message, name.span)
+            }
+        }
+    }
+}
+
+fn row_of(table: &ScopeTable) -> Expr {
+    let shown = table.columns.iter().filter(|column| !column.hidden);
+    let (names, fields): (Vec<_>, Vec<_>) =
+        shown.map(|column| ((column.name.clone(), column.col.ty.clone()), column.col.expr())).unzip();
+    let row = RowType { table: table.schema.as_ref().map(|_| table.alias.clone()), fields: names };
+    Expr::Row { fields, ty: Type::Row(Arc::new(row)) }
+}
+
+/// The field itself where the row is put together here, otherwise a look into the value.
+fn field_at(row: &Expr, at: usize, ty: Type) -> Expr {
+    if let Expr::Row { fields, .. } = row
+        && let Some(field) = fields.get(at)
+    {
+        return field.clone();
+    }
+    let place = Expr::literal(Value::Int4(at as i32), Type::Int4);
+    Expr::Call { function: Function::Session(SessionFn::RowField), args: vec![row.clone(), place], ty }
+}
+
+/// The type of `ROW(...)`: fields are called `f1`, `f2` and so on.
+pub(super) fn anonymous(fields: &[Expr]) -> Type {
+    let named = fields.iter().enumerate().map(|(at, field)| (format!("f{}", at + 1), field.ty().clone()));
+    Type::Row(Arc::new(RowType { table: None, fields: named.collect() }))
+}

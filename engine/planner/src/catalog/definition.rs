@@ -1,0 +1,159 @@
+//! Texts of definitions: defaults and CHECK conditions, whose meaning is fixed when they are written.
+//!
+//! ```text
+//!   written     nextval('numbers')                              with a search path, a time zone, a date order
+//!   kept        nextval('tenant_a.numbers'::regclass)           the same for every session, at all times
+//!   shown       nextval('numbers'::regclass)                    as the session that asks would write it
+//! ```
+//! The binder puts the type behind each constant whose meaning depends on the session; [`retold`] reads these constants
+//! with one session's eyes and writes them for another's. So a rename is told to the texts that name the object, and a
+//! search for names finds what an object is needed for. A text of an earlier release may hold names without schema: these
+//! are still resolved in the search path of the inserting session.
+
+use super::names::CatalogNames;
+use super::{CatalogView, DatabaseId, SearchPath};
+use quorate_types::error::Result;
+use quorate_types::{Type, TypeContext, Value};
+use std::ops::Range;
+use std::sync::Arc;
+
+/// A string constant with its type, `'text'::type`, in the text of an expression.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Constant {
+    /// Where it stands, type included.
+    bytes: Range<usize>,
+    text: String,
+    ty: Type,
+}
+
+/// Whether the text of a constant of this type means different values in different sessions, or at different times.
+pub fn depends_on_session(ty: &Type) -> bool {
+    match ty {
+        Type::Array(element) => depends_on_session(element),
+        Type::Regclass | Type::Date | Type::Time(_) | Type::Timestamp(_) | Type::Timestamptz(_) => true,
+        _ => false,
+    }
+}
+
+/// String constants in the text of an expression: where each stands, quotes included, and its value.
+pub fn strings(text: &str) -> Vec<(Range<usize>, String)> {
+    let bytes = text.as_bytes();
+    let (mut found, mut at) = (Vec::new(), 0);
+    while at < bytes.len() {
+        let quote = bytes[at];
+        if quote != b'\'' && quote != b'"' {
+            at += 1;
+            continue;
+        }
+        let start = at;
+        at += 1;
+        while at < bytes.len() && (bytes[at] != quote || bytes.get(at + 1) == Some(&quote)) {
+            at += if bytes[at] == quote { 2 } else { 1 };
+        }
+        at = (at + 1).min(bytes.len());
+        // E'...' and the like are other literals.
+        let is_plain = start == 0 || !bytes[start - 1].is_ascii_alphanumeric();
+        if quote == b'\'' && is_plain && at > start + 1 {
+            found.push((start..at, text[start + 1..at - 1].replace("''", "'")));
+        }
+    }
+    found
+}
+
+/// The type that `rest` begins with, of those whose constants depend on the session; and its length.
+fn type_at(rest: &str) -> Option<(Type, usize)> {
+    let digits = [None].into_iter().chain((0..=6).map(Some));
+    let times = digits.flat_map(|digits| [Type::Timestamptz(digits), Type::Timestamp(digits), Type::Time(digits)]);
+    let (ty, length) = [Type::Regclass, Type::Date].into_iter().chain(times).find_map(|ty| {
+        let name = ty.to_string();
+        let begins = rest.get(..name.len()).is_some_and(|start| start.eq_ignore_ascii_case(&name));
+        begins.then_some((ty, name.len()))
+    })?;
+    let is_array = rest[length..].starts_with("[]");
+    Some(if is_array { (Type::array_of(ty), length + 2) } else { (ty, length) })
+}
+
+fn constants(text: &str) -> Vec<Constant> {
+    if !text.contains("::") {
+        return Vec::new();
+    }
+    let typed = |(bytes, value): (Range<usize>, String)| {
+        let (ty, length) = type_at(text[bytes.end..].strip_prefix("::")?)?;
+        Some(Constant { bytes: bytes.start..bytes.end + 2 + length, text: value, ty })
+    };
+    strings(text).into_iter().filter_map(typed).collect()
+}
+
+/// What a text looks like that belongs to no session: names with their schema, UTC, ISO dates.
+pub fn for_all(view: &Arc<CatalogView>, database: DatabaseId) -> TypeContext {
+    let path = SearchPath { database, schemas: Vec::new() };
+    let names = CatalogNames { view: view.clone(), path, actor: None };
+    TypeContext { names: Some(Arc::new(names)), ..TypeContext::default() }
+}
+
+/// The expression with its constants read in `from` and written for `to`.
+///
+/// # Errors
+/// A constant means nothing in `from`, such as the name of a relation that does not exist.
+pub fn retold(text: &str, from: &TypeContext, to: &TypeContext) -> Result<String> {
+    let mut retold = text.to_owned();
+    for constant in constants(text).into_iter().rev() {
+        let value = Value::parse(&constant.text, &constant.ty, from)?;
+        replace(&mut retold, &constant, &value, to);
+    }
+    Ok(retold)
+}
+
+/// The same, leaving constants as they are that mean nothing in `from`.
+pub fn retold_where_known(text: &str, from: &TypeContext, to: &TypeContext) -> String {
+    let mut retold = text.to_owned();
+    for constant in constants(text).into_iter().rev() {
+        if let Ok(value) = Value::parse(&constant.text, &constant.ty, from) {
+            replace(&mut retold, &constant, &value, to);
+        }
+    }
+    retold
+}
+
+fn replace(text: &mut String, constant: &Constant, value: &Value, to: &TypeContext) {
+    let mut written = String::new();
+    value.write_text(&constant.ty, to, &mut written);
+    text.replace_range(constant.bytes.clone(), &format!("'{}'::{}", written.replace('\'', "''"), constant.ty));
+}
+
+/// OIDs of the relations that an expression names.
+pub fn relations(text: &str, context: &TypeContext) -> Vec<u32> {
+    let named = constants(text).into_iter().filter(|constant| constant.ty == Type::Regclass);
+    let oid = |constant: Constant| Value::parse(&constant.text, &constant.ty, context).ok()?.as_i64();
+    named.filter_map(oid).filter_map(|oid| u32::try_from(oid).ok()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn constants_are_found_with_their_types() {
+        let text = r#"nextval('s."A''b"'::regclass) + "'x'::date" + length('x''::date') + E'x'::date"#;
+        let found = constants(text);
+        assert_eq!(found.len(), 1);
+        assert_eq!((found[0].text.as_str(), &found[0].ty), ("s.\"A'b\"", &Type::Regclass));
+        assert_eq!(&text[found[0].bytes.clone()], r#"'s."A''b"'::regclass"#);
+        let types = |text| constants(text).into_iter().map(|constant| constant.ty).collect::<Vec<_>>();
+        assert_eq!(types("'now'::timestamp with time zone"), [Type::TIMESTAMPTZ]);
+        assert_eq!(types("'now'::timestamp(3) without time zone[] "), [Type::array_of(Type::Timestamp(Some(3)))]);
+        assert_eq!(types("'1'::integer = '1'::text"), []);
+        assert_eq!(types("'open::date"), []);
+    }
+
+    #[test]
+    fn constants_are_written_so_that_every_session_reads_the_same() {
+        let session = TypeContext { now: 3_600_000_000, ..TypeContext::default() };
+        let all = TypeContext::default();
+        let kept = retold("a < 'now'::timestamp with time zone", &session, &all).unwrap();
+        assert_eq!(kept, "a < '2000-01-01 01:00:00+00'::timestamp with time zone");
+        assert_eq!(retold(&kept, &all, &all).unwrap(), kept);
+        assert!(retold("'nothing'::regclass", &session, &all).is_err());
+        assert_eq!(retold_where_known("'nothing'::regclass", &session, &all), "'nothing'::regclass");
+    }
+}

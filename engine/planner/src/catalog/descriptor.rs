@@ -1,0 +1,379 @@
+//! Descriptors: what the catalog knows of each object, as plain data that is stored in rows and shared by plans.
+//!
+//! Ids are OIDs: one counter for databases, schemas, tables, indexes, sequences, constraints and roles, from
+//! [`FIRST_USER_OID`] on, so that `pg_class.oid` and the keys of tables use the same numbers. A column's id is its
+//! `attnum`: from 1 in each table, never used again after DROP COLUMN; rows carry column ids.
+//!
+//! Invariant: every table has a primary index; a table without a primary key has one over a hidden `rowid` column.
+//! Invariant: a foreign key is in its table's `foreign_keys` and in the parent's `referenced_by`, or in neither.
+
+use bincode::{Decode, Encode};
+use quorate_types::Type;
+
+/// The first id given to objects of users.
+pub const FIRST_USER_OID: u32 = 16_384;
+
+/// Id of the database `postgres` of a new cluster.
+pub const POSTGRES_DATABASE: DatabaseId = DatabaseId(5);
+/// Id of the schema `public` of the database `postgres`.
+pub const PUBLIC_SCHEMA: SchemaId = SchemaId(2_200);
+/// Id of the role `postgres`, as in PostgreSQL.
+pub const POSTGRES_ROLE: RoleId = RoleId(10);
+/// Id of the role `root`.
+pub const ROOT_ROLE: RoleId = RoleId(11);
+
+/// The column number under which the comment on a PRIMARY KEY or UNIQUE is kept: its index has the same id.
+pub const OF_CONSTRAINT: u32 = u32::MAX;
+
+macro_rules! ids {
+    ($($(#[$doc:meta])* $name:ident),+) => {$(
+        $(#[$doc])*
+        #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+        pub struct $name(pub u32);
+
+        impl std::fmt::Display for $name {
+            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                self.0.fmt(f)
+            }
+        }
+    )+};
+}
+
+ids!(
+    /// Names a database.
+    DatabaseId,
+    /// Names a schema.
+    SchemaId,
+    /// Names a table.
+    TableId,
+    /// Names a column within its table.
+    ColumnId,
+    /// Names an index; unique over all tables. The key prefix of its entries.
+    IndexId,
+    /// Names a sequence.
+    SequenceId,
+    /// Names a role.
+    RoleId
+);
+
+/// A database.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Database {
+    /// Its id.
+    pub id: DatabaseId,
+    /// Its name.
+    pub name: String,
+}
+
+/// A schema.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Schema {
+    /// Its id.
+    pub id: SchemaId,
+    /// Its database.
+    pub database: DatabaseId,
+    /// Its name.
+    pub name: String,
+}
+
+/// A table.
+#[derive(Clone, Debug, PartialEq, Eq, quorate_derive::SendSync)]
+pub struct Table {
+    /// Its id.
+    pub id: TableId,
+    /// Its schema.
+    pub schema: SchemaId,
+    /// Its name.
+    pub name: String,
+    /// Its columns in order, hidden ones last.
+    pub columns: Vec<Column>,
+    /// The id of the next column.
+    pub next_column: u32,
+    /// The index that holds the rows.
+    pub primary: Index,
+    /// Secondary indexes.
+    pub indexes: Vec<Index>,
+    /// CHECK constraints.
+    pub checks: Vec<Check>,
+    /// Foreign keys of this table.
+    pub foreign_keys: Vec<ForeignKey>,
+    /// Foreign keys of other tables (or of this one) that point here.
+    pub referenced_by: Vec<Reference>,
+    /// Writes wait while a schema change scans all rows.
+    pub closed: bool,
+}
+
+/// A column.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Column {
+    /// Its id.
+    pub id: ColumnId,
+    /// Its name.
+    pub name: String,
+    /// Its type.
+    pub ty: Type,
+    /// May be NULL.
+    pub nullable: bool,
+    /// The default as SQL text; see `definition` for what is special about it.
+    pub default: Option<String>,
+    /// GENERATED ... AS IDENTITY.
+    pub identity: Option<Identity>,
+    /// Not shown by `*`, not writable: the row id of a table without primary key.
+    pub hidden: bool,
+}
+
+impl Column {
+    /// The default that PostgreSQL's catalog shows: that of an identity column goes without saying, and so does NULL.
+    pub fn shown_default(&self) -> Option<&String> {
+        self.default.as_ref().filter(|text| self.identity.is_none() && !text.eq_ignore_ascii_case("null"))
+    }
+}
+
+/// GENERATED ... AS IDENTITY.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Identity {
+    /// Values of the user's are refused.
+    Always,
+    /// Values of the user's go before.
+    ByDefault,
+}
+
+/// An index.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Index {
+    /// Its id.
+    pub id: IndexId,
+    /// Its name.
+    pub name: String,
+    /// Its key columns.
+    pub columns: Vec<IndexColumn>,
+    /// No two rows have equal keys; keys with a NULL are not equal to any, unless `nulls_equal`.
+    pub unique: bool,
+    /// Made by PRIMARY KEY or UNIQUE; dropped as a constraint.
+    pub constraint: bool,
+    /// Complete. An index that is being built is written to and not read.
+    pub ready: bool,
+    /// NULLS NOT DISTINCT: in a unique index, a NULL is equal to a NULL.
+    pub nulls_equal: bool,
+}
+
+/// A key column of an index. NULLs are last ascending and first descending.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct IndexColumn {
+    /// Which column.
+    pub column: ColumnId,
+    /// Largest first.
+    pub descending: bool,
+}
+
+/// A CHECK constraint.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Check {
+    /// Its id.
+    pub id: u32,
+    /// Its name.
+    pub name: String,
+    /// The condition as SQL text, in which all names are the table's columns or constants (see `definition`).
+    pub expression: String,
+    /// Rows that existed were checked.
+    pub validated: bool,
+}
+
+/// A foreign key, from the child's side.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ForeignKey {
+    /// Its id.
+    pub id: u32,
+    /// Its name.
+    pub name: String,
+    /// Referencing columns of the child.
+    pub columns: Vec<ColumnId>,
+    /// The table pointed to.
+    pub parent: TableId,
+    /// Referenced columns of the parent, in the order of `columns`.
+    pub parent_columns: Vec<ColumnId>,
+    /// ON DELETE.
+    pub on_delete: ForeignKeyRule,
+    /// ON UPDATE.
+    pub on_update: ForeignKeyRule,
+    /// Rows that existed were checked.
+    pub validated: bool,
+    /// The columns that ON DELETE SET NULL and SET DEFAULT change; none given: all of `columns`.
+    pub delete_sets: Vec<ColumnId>,
+}
+
+impl ForeignKey {
+    /// Whether a row that loses its parent gets another value in this column.
+    pub fn sets(&self, column: ColumnId, gone: bool) -> bool {
+        !gone || self.delete_sets.is_empty() || self.delete_sets.contains(&column)
+    }
+}
+
+/// What happens to children when the parent's row goes or changes its key.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub enum ForeignKeyRule {
+    /// Refused at the end of the statement.
+    #[default]
+    NoAction,
+    /// Refused at once.
+    Restrict,
+    /// Children follow.
+    Cascade,
+    /// Their columns become NULL.
+    SetNull,
+    /// Their columns become their defaults.
+    SetDefault,
+}
+
+/// A foreign key, from the parent's side.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Reference {
+    /// The table that points here.
+    pub child: TableId,
+    /// The id of its foreign key.
+    pub foreign_key: u32,
+}
+
+/// A sequence.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Sequence {
+    /// Its id.
+    pub id: SequenceId,
+    /// Its schema.
+    pub schema: SchemaId,
+    /// Its name.
+    pub name: String,
+    /// Its behaviour.
+    pub options: SequenceOptions,
+    /// The column that owns it: dropped with it.
+    pub owned_by: Option<(TableId, ColumnId)>,
+}
+
+/// How a sequence counts.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct SequenceOptions {
+    /// smallint, integer or bigint.
+    pub ty: Type,
+    /// The first value.
+    pub start: i64,
+    /// The step; never 0.
+    pub increment: i64,
+    /// The smallest value.
+    pub min: i64,
+    /// The largest value.
+    pub max: i64,
+    /// Values that a session takes at once.
+    pub cache: i64,
+    /// Starts over at the end.
+    pub cycle: bool,
+}
+
+impl SequenceOptions {
+    /// What `CREATE SEQUENCE s AS ty` makes.
+    pub fn ascending(ty: Type) -> SequenceOptions {
+        let max = match ty {
+            Type::Int2 => i64::from(i16::MAX),
+            Type::Int4 => i64::from(i32::MAX),
+            _ => i64::MAX,
+        };
+        SequenceOptions { ty, start: 1, increment: 1, min: 1, max, cache: 1, cycle: false }
+    }
+}
+
+/// Name of the hidden row id of tables without primary key.
+pub const ROWID: &str = "rowid";
+/// Id of its column: PostgreSQL has at most 1,600 columns in a table. Earlier releases gave it the next free one.
+const ROWID_COLUMN: u32 = 1_601;
+
+impl Table {
+    /// Adds a column under the next id, after those that are shown; its place.
+    pub fn add_column(&mut self, column: Column) -> usize {
+        let id = ColumnId(self.next_column);
+        self.next_column += 1;
+        let place = self.visible_columns().count();
+        self.columns.insert(place, Column { id, ..column });
+        place
+    }
+
+    /// Adds the hidden row id of a table without primary key. Its id is beyond those of all other columns, which are
+    /// numbered without gaps so; the rows are written anew whenever it comes or goes.
+    pub fn add_rowid(&mut self) -> ColumnId {
+        let name = ROWID.to_owned();
+        let id = ColumnId(ROWID_COLUMN.max(self.next_column));
+        self.columns.push(Column {
+            id,
+            name,
+            ty: Type::Int8,
+            nullable: false,
+            default: None,
+            identity: None,
+            hidden: true,
+        });
+        id
+    }
+
+    /// The place in `columns` of the column with this id.
+    pub fn place(&self, id: ColumnId) -> Option<usize> {
+        // Ids are places + 1 until a column is dropped.
+        let guess = (id.0 as usize).wrapping_sub(1);
+        match self.columns.get(guess) {
+            Some(column) if column.id == id => Some(guess),
+            _ => self.columns.iter().position(|column| column.id == id),
+        }
+    }
+
+    /// The ids of all columns by which rows are told apart, ascending.
+    pub fn key_columns(&self) -> Vec<u32> {
+        let unique = self.all_indexes().filter(|index| index.unique);
+        let mut columns: Vec<u32> = unique.flat_map(|index| &index.columns).map(|key| key.column.0).collect();
+        columns.sort_unstable();
+        columns.dedup();
+        columns
+    }
+
+    /// The column with this id.
+    pub fn column(&self, id: ColumnId) -> Option<&Column> {
+        self.place(id).map(|place| &self.columns[place])
+    }
+
+    /// The place in `columns` of the column of this name.
+    pub fn place_of_name(&self, name: &str) -> Option<usize> {
+        self.columns.iter().position(|column| column.name == name && !column.hidden)
+    }
+
+    /// Places and columns that `*` shows.
+    pub fn visible_columns(&self) -> impl Iterator<Item = (usize, &Column)> {
+        self.columns.iter().enumerate().filter(|(_, column)| !column.hidden)
+    }
+
+    /// All indexes, the primary first.
+    pub fn all_indexes(&self) -> impl Iterator<Item = &Index> {
+        std::iter::once(&self.primary).chain(&self.indexes)
+    }
+
+    /// The index with this id.
+    pub fn index(&self, id: IndexId) -> Option<&Index> {
+        self.all_indexes().find(|index| index.id == id)
+    }
+
+    /// The unique index over exactly these columns, in any order: what a foreign key to them relies on.
+    pub fn unique_over(&self, columns: &[ColumnId]) -> Option<&Index> {
+        self.all_indexes().find(|index| {
+            index.unique
+                && index.ready
+                && index.columns.len() == columns.len()
+                && index.columns.iter().all(|key| columns.contains(&key.column))
+                && columns.iter().all(|column| index.columns.iter().any(|key| key.column == *column))
+        })
+    }
+
+    /// Whether the primary index is a declared key rather than the hidden row id.
+    pub fn has_primary_key(&self) -> bool {
+        self.primary.columns.iter().all(|key| self.column(key.column).is_some_and(|column| !column.hidden))
+    }
+
+    /// Places in `columns` of the key columns of an index.
+    pub fn key_places(&self, index: &Index) -> Vec<usize> {
+        index.columns.iter().filter_map(|key| self.place(key.column)).collect()
+    }
+}

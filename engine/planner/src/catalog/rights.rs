@@ -1,0 +1,288 @@
+//! What a role may do, at one version of the catalog.
+//!
+//! ```text
+//!   role ──member of──► roles whose rights it has ──► access lists ──► Rights
+//!                       (not those that it has to become first: NOINHERIT)
+//! ```
+//! Before any GRANT or REVOKE an object has PostgreSQL's default rights: its owner may do everything, and PUBLIC may
+//! connect to databases and read most system tables.
+//!
+//! Invariant: an [`Actor`] belongs to one version of the catalog, and is rebuilt for the next.
+
+use super::acl::{Acl, AclItem, ObjectClass, PUBLIC, Rights};
+use super::descriptor::{ColumnId, DatabaseId, FIRST_USER_OID, RoleId};
+use super::descriptor::{POSTGRES_DATABASE, POSTGRES_ROLE, PUBLIC_SCHEMA};
+use super::role::Ownership;
+use super::{CatalogView, Relation, SchemaId, VirtualTable, system};
+use quorate_types::error::{Error, Result, SqlState};
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// Reads every table.
+const READ_ALL_DATA: RoleId = RoleId(6_181);
+/// Writes every table.
+const WRITE_ALL_DATA: RoleId = RoleId(6_182);
+/// Sees what others do.
+const READ_ALL_STATS: RoleId = RoleId(3_375);
+/// `pg_database_owner`: stands for the owner of the current database.
+pub const DATABASE_OWNER: RoleId = RoleId(system::DATABASE_OWNER);
+
+/// Where the record of an object is kept: ids of system objects are only unique within their class.
+pub fn record_id(class: ObjectClass, id: u32) -> u32 {
+    let has_own = match class {
+        ObjectClass::Database => id == POSTGRES_DATABASE.0,
+        ObjectClass::Schema => id == PUBLIC_SCHEMA.0,
+        _ => false,
+    };
+    if has_own || id >= FIRST_USER_OID { id } else { 0xf000_0000 | (class as u32) << 20 | id }
+}
+
+/// A role with all that counts when it wants something.
+#[derive(Clone, Debug)]
+pub struct Actor {
+    /// The role.
+    pub role: RoleId,
+    /// Its name.
+    pub name: Arc<str>,
+    /// May do everything.
+    pub superuser: bool,
+    /// The roles whose rights it has, itself among them.
+    roles: BTreeSet<RoleId>,
+}
+
+impl Actor {
+    /// A role in a session of a database. One that was dropped meanwhile has no rights.
+    pub fn new(view: &CatalogView, database: DatabaseId, role: RoleId) -> Actor {
+        let known = view.role(role);
+        Actor {
+            role,
+            name: known.map_or_else(|| role.to_string(), |role| role.name.clone()).into(),
+            superuser: known.is_some_and(|role| role.superuser),
+            roles: view.roles_of(role, database, true),
+        }
+    }
+
+    /// An actor with the rights of PUBLIC only.
+    pub fn public() -> Actor {
+        Actor { role: PUBLIC, name: "public".into(), superuser: false, roles: BTreeSet::new() }
+    }
+
+    /// Whether it has the rights of a role.
+    pub fn holds(&self, role: RoleId) -> bool {
+        self.superuser || self.roles.contains(&role)
+    }
+
+    /// The roles whose rights it has by being a member, itself among them.
+    pub fn held(&self) -> impl Iterator<Item = RoleId> {
+        self.roles.iter().copied()
+    }
+
+    /// The rights on an object as a whole.
+    pub fn rights_on(&self, view: &CatalogView, class: ObjectClass, id: u32) -> Rights {
+        if self.superuser {
+            return Rights(u16::MAX);
+        }
+        let mut rights = view.acl(class, id).rights_of(|role| self.roles.contains(&role));
+        let (reads, writes) = (self.roles.contains(&READ_ALL_DATA), self.roles.contains(&WRITE_ALL_DATA));
+        if matches!(class, ObjectClass::Table | ObjectClass::Sequence) {
+            rights = rights.and(if reads { Rights::SELECT } else { Rights::NONE });
+            let changes = Rights::INSERT.and(Rights::UPDATE).and(Rights::DELETE);
+            rights = rights.and(if writes { changes } else { Rights::NONE });
+        } else if class == ObjectClass::Schema && (reads || writes) {
+            rights = rights.and(Rights::USAGE);
+        }
+        rights
+    }
+
+    /// The rights on a column beyond those on its table.
+    pub fn rights_on_column(&self, view: &CatalogView, table: u32, column: ColumnId) -> Rights {
+        if self.superuser {
+            return Rights(u16::MAX);
+        }
+        let acl = view.ownership(ObjectClass::Table, table).and_then(|known| known.column_acl(column));
+        acl.map_or(Rights::NONE, |acl| acl.rights_of(|role| self.roles.contains(&role)))
+    }
+
+    /// The rights that it has on at least one column.
+    pub fn rights_on_any_column(&self, view: &CatalogView, table: u32) -> Rights {
+        let columns = view.ownership(ObjectClass::Table, table).map_or(&[][..], |known| &known.columns);
+        let rights = columns.iter().map(|(_, acl)| acl.rights_of(|role| self.roles.contains(&role)));
+        rights.fold(Rights::NONE, Rights::and)
+    }
+
+    /// What it may pass on of an object.
+    pub fn grantable_on(&self, view: &CatalogView, class: ObjectClass, id: u32) -> Rights {
+        if self.superuser {
+            return Rights(u16::MAX);
+        }
+        view.acl(class, id).grantable_by(view.owner(class, id), |role| self.roles.contains(&role))
+    }
+
+    /// Whether it has the rights of the owner.
+    pub fn owns(&self, view: &CatalogView, class: ObjectClass, id: u32) -> bool {
+        self.holds(view.owner(class, id))
+    }
+
+    /// Whether it may see what other sessions do.
+    pub fn sees_others(&self) -> bool {
+        self.holds(READ_ALL_STATS)
+    }
+}
+
+impl Ownership {
+    /// The rights on a column, if there are any of its own.
+    pub fn column_acl(&self, column: ColumnId) -> Option<&Acl> {
+        self.columns.iter().find(|(id, _)| *id == column).map(|(_, acl)| acl)
+    }
+}
+
+impl CatalogView {
+    /// The system objects of a class whose default privileges were changed.
+    pub fn changed_system_objects(&self, class: ObjectClass) -> impl Iterator<Item = (u32, &Arc<Ownership>)> {
+        let first = record_id(class, 0);
+        self.ownerships(first..=first | 0xf_ffff).map(|(place, known)| (place & 0xf_ffff, known))
+    }
+
+    /// The record of an object, if it has one.
+    pub fn ownership(&self, class: ObjectClass, id: u32) -> Option<&Arc<Ownership>> {
+        self.ownership_at(record_id(class, id))
+    }
+
+    /// The owner of an object; an index belongs to the owner of its table.
+    pub fn owner(&self, class: ObjectClass, id: u32) -> RoleId {
+        if let Some(known) = self.ownership(class, id) {
+            return known.owner;
+        }
+        match class {
+            ObjectClass::Schema if self.is_public(id) => DATABASE_OWNER,
+            ObjectClass::Table => match self.relation(id) {
+                Some(Relation::Index(table, _)) => self.owner(class, table.id.0),
+                _ => POSTGRES_ROLE,
+            },
+            _ => POSTGRES_ROLE,
+        }
+    }
+
+    /// PUBLIC may use the initial schema of a database, but not a later schema of the same name.
+    fn is_public(&self, schema: u32) -> bool {
+        let of_database = self.ownership_at(schema).is_none_or(|known| known.owner == DATABASE_OWNER);
+        of_database && self.schema(SchemaId(schema)).is_some_and(|schema| schema.name == "public")
+    }
+
+    /// The rights on an object as they were written down, or as a system object began with them.
+    pub fn written_acl(&self, class: ObjectClass, id: u32) -> Option<Cow<'_, Acl>> {
+        if let Some(acl) = self.ownership(class, id).and_then(|known| known.acl.as_ref()) {
+            return Some(Cow::Borrowed(acl));
+        }
+        let for_public = |rights| {
+            let owner = self.owner(class, id);
+            let item = |grantee, rights| AclItem { grantee, grantor: owner, rights, grantable: Rights::NONE };
+            Some(Cow::Owned(Acl(vec![item(owner, class.all()), item(PUBLIC, rights)])))
+        };
+        match class {
+            ObjectClass::Schema if system::schema_name(SchemaId(id)).is_some() || self.is_public(id) => {
+                for_public(Rights::USAGE)
+            }
+            ObjectClass::Table => {
+                let table = system::by_oid(id)?;
+                if is_secret(&table) {
+                    let reader = AclItem { grantee: READ_ALL_STATS, ..AclItem::by(POSTGRES_ROLE, Rights::SELECT) };
+                    let owner = AclItem { grantee: POSTGRES_ROLE, ..AclItem::by(POSTGRES_ROLE, class.all()) };
+                    let is_of_stats = table.schema == system::QUORATE_ID && table.name != "join_tokens";
+                    return Some(Cow::Owned(Acl([owner].into_iter().chain(is_of_stats.then_some(reader)).collect())));
+                }
+                for_public(Rights::SELECT)
+            }
+            _ => None,
+        }
+    }
+
+    /// The rights on an object.
+    pub fn acl(&self, class: ObjectClass, id: u32) -> Cow<'_, Acl> {
+        let written = self.written_acl(class, id);
+        written.unwrap_or_else(|| Cow::Owned(Acl::default_of(class, self.owner(class, id))))
+    }
+
+    /// The roles that a role is a member of, itself among them; `inherited`: only those whose rights it has without SET ROLE.
+    /// The owner of the database is a member of the role that stands for it.
+    pub fn roles_of(&self, role: RoleId, database: DatabaseId, inherited: bool) -> BTreeSet<RoleId> {
+        let owner = self.owner(ObjectClass::Database, database.0);
+        let (mut found, mut next) = (BTreeSet::from([role]), vec![role]);
+        while let Some(role) = next.pop() {
+            let Some(record) = self.role(role).map(|role| &role.record) else { continue };
+            if inherited && !record.inherit {
+                continue;
+            }
+            let implied = (role == owner).then_some(DATABASE_OWNER);
+            let roles = record.member_of.iter().map(|membership| membership.role).chain(implied);
+            next.extend(roles.filter(|role| found.insert(*role)));
+        }
+        found
+    }
+
+    /// Whether one role has the rights of another.
+    pub fn holds(&self, role: RoleId, other: RoleId, database: DatabaseId) -> bool {
+        role == other
+            || self.role(role).is_some_and(|role| role.superuser)
+            || self.roles_of(role, database, true).contains(&other)
+    }
+
+    /// Whether one role may become another.
+    pub fn is_member(&self, role: RoleId, other: RoleId, database: DatabaseId) -> bool {
+        role == other
+            || self.role(role).is_some_and(|role| role.superuser)
+            || self.roles_of(role, database, false).contains(&other)
+    }
+
+    /// Whether one role may make others members of another.
+    pub fn is_admin(&self, role: RoleId, of: RoleId, database: DatabaseId) -> bool {
+        let is_admin = |role: RoleId| {
+            let memberships = self.role(role).map_or(&[][..], |role| &role.record.member_of);
+            memberships.iter().any(|membership| membership.role == of && membership.admin)
+        };
+        self.role(role).is_some_and(|role| role.superuser)
+            || role != of && self.roles_of(role, database, false).into_iter().any(is_admin)
+    }
+
+    /// The role that SET ROLE (`role`) or SET SESSION AUTHORIZATION (`session_authorization`) names.
+    ///
+    /// # Errors
+    /// 22023 if there is none, 42501 if a session that connected as `login`, and is `session` now, may not become it.
+    pub fn role_to_become(
+        &self,
+        setting: &str,
+        name: &str,
+        (login, session): (RoleId, RoleId),
+        database: DatabaseId,
+    ) -> Result<RoleId> {
+        let Some(wanted) = self.role_named(name) else {
+            return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("role \"{name}\" does not exist")));
+        };
+        let denied = |message: String| Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message));
+        if setting.eq_ignore_ascii_case("role") {
+            if !self.is_member(session, wanted.id, database) {
+                return denied(format!("permission denied to set role \"{name}\""));
+            }
+        } else if wanted.id != login && !self.role(login).is_some_and(|role| role.superuser) {
+            return denied("permission denied to set session authorization".to_owned());
+        }
+        Ok(wanted.id)
+    }
+}
+
+impl AclItem {
+    fn by(grantor: RoleId, rights: Rights) -> AclItem {
+        AclItem { grantee: PUBLIC, grantor, rights, grantable: Rights::NONE }
+    }
+}
+
+/// System tables that PUBLIC may not read: passwords, and the activity of other sessions.
+fn is_secret(table: &VirtualTable) -> bool {
+    const OF_POSTGRESQL: [&str; 4] = ["pg_authid", "pg_shadow", "pg_user_mapping", "pg_subscription"];
+    match table.schema {
+        system::QUORATE_ID => !matches!(table.name, "nodes" | "commits" | "jobs"),
+        system::PG_CATALOG_ID => OF_POSTGRESQL.contains(&table.name),
+        _ => false,
+    }
+}

@@ -1,0 +1,228 @@
+//! What PostgreSQL's catalogs say of built-in objects that Quorate has as well: types, functions, operators, casts,
+//! operator classes and their like, with the OIDs by which clients know them.
+//!
+//! Each `NAME.txt` is a catalog. Its first line names the columns, with the usual value of those that hardly vary; each
+//! other line is an object: the values of the varying columns, then what is not as usual, by the column's number from 0.
+//!
+//! ```text
+//!   oid  castsource  casttarget  castfunc=0  castcontext=i  castmethod=f        (columns are parted by tabs)
+//!   10000  20  21  3=714  4=a
+//! ```
+//! Values have the text form of COPY. `UPDATE_FACTS='host=... port=...' cargo test -p quorate --lib facts` asks a
+//! PostgreSQL 15 server for them and writes the files anew (see `tests`): do that when a type, function, operator or cast
+//! is added. No line is written by hand.
+//!
+//! Invariant: what is in the files can be used in SQL here, or serves something that can.
+
+#[cfg(test)]
+mod tests;
+
+use super::{PG_CATALOG_ID, by_name};
+use quorate_types::{Type, TypeContext, Value};
+use std::collections::BTreeMap;
+use std::sync::{LazyLock, OnceLock};
+
+/// A catalog whose rows are fixed.
+struct Facts {
+    table: &'static str,
+    text: &'static str,
+    rows: OnceLock<Vec<Vec<Value>>>,
+}
+
+macro_rules! facts {
+    ($($name:literal)+) => {
+        [$(Facts { table: $name, text: include_str!(concat!($name, ".txt")), rows: OnceLock::new() }),+]
+    };
+}
+
+static FACTS: [Facts; 13] = facts! {
+    "pg_aggregate" "pg_am" "pg_amop" "pg_amproc" "pg_cast" "pg_collation" "pg_description" "pg_language" "pg_opclass"
+    "pg_operator" "pg_opfamily" "pg_proc" "pg_type"
+};
+
+/// The rows of a catalog that every database has; none if it is not one of those.
+pub fn fixed_rows(table: &str) -> &'static [Vec<Value>] {
+    let facts = FACTS.iter().find(|facts| facts.table == table);
+    facts.map_or(&[], |facts| facts.rows.get_or_init(|| read(facts)))
+}
+
+/// Reads a file; a test proves that every value is read.
+fn read(facts: &Facts) -> Vec<Vec<Value>> {
+    let Some(table) = by_name(PG_CATALOG_ID, facts.table) else { return Vec::new() };
+    let types: Vec<&Type> = table.columns.iter().map(|(_, ty)| ty).collect();
+    let context = TypeContext::default();
+    texts(facts.text)
+        .map(|row| row.iter().zip(&types).map(|(text, ty)| value(text, ty, &context).unwrap_or_default()).collect())
+        .collect()
+}
+
+/// The values of each row as they are written.
+fn texts(text: &str) -> impl Iterator<Item = Vec<&str>> {
+    let mut lines = text.lines();
+    let columns: Vec<Option<&str>> =
+        lines.next().unwrap_or_default().split('\t').map(|column| Some(column.split_once('=')?.1)).collect();
+    lines.map(move |line| {
+        let mut words = line.split('\t');
+        let mut row: Vec<&str> =
+            columns.iter().map(|usual| usual.or_else(|| words.next()).unwrap_or_default()).collect();
+        for (place, value) in words.filter_map(|word| word.split_once('=')) {
+            if let Some(cell) = place.parse().ok().and_then(|place: usize| row.get_mut(place)) {
+                *cell = value;
+            }
+        }
+        row
+    })
+}
+
+/// A value in the text form of COPY; `None` if it is not one of this type.
+fn value(text: &str, ty: &Type, context: &TypeContext) -> Option<Value> {
+    if text == "\\N" {
+        return Some(Value::Null);
+    }
+    let text = text.replace("\\n", "\n").replace("\\t", "\t").replace("\\\\", "\\");
+    // Functions are given by their numbers.
+    let ty = if *ty == Type::Regproc { &Type::Oid } else { ty };
+    Value::parse(&text, ty, context).ok()
+}
+
+/// The column of this name in a row of a catalog.
+fn column(table: &str, name: &str) -> usize {
+    let table = by_name(PG_CATALOG_ID, table);
+    table.and_then(|table| table.columns.iter().position(|(column, _)| *column == name)).unwrap_or(usize::MAX)
+}
+
+fn oid_at(row: &[Value], place: usize) -> u32 {
+    match row.get(place) {
+        Some(Value::Oid(oid)) => *oid,
+        _ => 0,
+    }
+}
+
+/// The row of a catalog with this OID. Rows are in the order of their first column.
+pub fn fixed_row(table: &str, oid: u32) -> Option<&'static [Value]> {
+    let rows = fixed_rows(table);
+    rows.binary_search_by_key(&oid, |row| oid_at(row, 0)).ok().map(|place| rows[place].as_slice())
+}
+
+/// A value of a catalog's row by the name of its column.
+pub fn fixed_value(table: &str, oid: u32, name: &str) -> Option<&'static Value> {
+    fixed_row(table, oid)?.get(column(table, name))
+}
+
+/// The built-in functions by name, with their OIDs.
+static FUNCTIONS: LazyLock<BTreeMap<&'static str, Vec<u32>>> = LazyLock::new(|| {
+    let name = column("pg_proc", "proname");
+    let mut functions: BTreeMap<&str, Vec<u32>> = BTreeMap::new();
+    for row in fixed_rows("pg_proc") {
+        if let Some(name) = row.get(name).and_then(Value::as_str) {
+            functions.entry(name).or_default().push(oid_at(row, 0));
+        }
+    }
+    functions
+});
+
+/// The OIDs of the built-in functions of this name.
+pub fn functions_named(name: &str) -> &'static [u32] {
+    FUNCTIONS.get(name).map_or(&[], Vec::as_slice)
+}
+
+/// The name of a built-in function.
+pub fn function_name(oid: u32) -> Option<&'static str> {
+    fixed_value("pg_proc", oid, "proname")?.as_str()
+}
+
+/// The name of a type that only functions of PostgreSQL mention, such as `cstring` or `anyelement`.
+pub fn pseudo_type_name(oid: u32) -> Option<&'static str> {
+    fixed_value("pg_type", oid, "typname")?.as_str()
+}
+
+/// Binary operators by symbol and types of their operands, with their OIDs.
+static OPERATORS: LazyLock<BTreeMap<(&'static str, u32, u32), u32>> = LazyLock::new(|| {
+    let [name, left, right] = ["oprname", "oprleft", "oprright"].map(|name| column("pg_operator", name));
+    let symbol = |row: &'static Vec<Value>| row.get(name).and_then(Value::as_str).unwrap_or_default();
+    let operator = |row| ((symbol(row), oid_at(row, left), oid_at(row, right)), oid_at(row, 0));
+    fixed_rows("pg_operator").iter().map(operator).collect()
+});
+
+/// Whether there is an operator for exactly these types.
+pub fn has_operator(symbol: &str, left: &Type, right: &Type) -> bool {
+    OPERATORS.contains_key(&(symbol, left.oid(), right.oid()))
+}
+
+/// The operator by which keys of a type are compared; 0 if there is none.
+pub fn equal_operator(ty: &Type) -> u32 {
+    let operand = operand(ty);
+    OPERATORS.get(&("=", operand, operand)).copied().unwrap_or(0)
+}
+
+/// How values of a type are stored in PostgreSQL, as `pg_attribute` says again for each column.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Form {
+    /// Bytes; -1 if they vary.
+    pub length: i16,
+    /// Passed by value.
+    pub by_value: bool,
+    /// `c`, `s`, `i` or `d`: 1, 2, 4 or 8 bytes.
+    pub alignment: char,
+    /// `p`: plain; `m`, `x`: may be compressed or moved out of the row.
+    pub storage: char,
+    /// The collation of strings; 0 of others.
+    pub collation: u32,
+}
+
+static FORMS: LazyLock<BTreeMap<u32, Form>> = LazyLock::new(|| {
+    let names = ["typlen", "typbyval", "typalign", "typstorage", "typcollation"];
+    let [length, by_value, alignment, storage, collation] = names.map(|name| column("pg_type", name));
+    let letter = |row: &[Value], place: usize| row.get(place).and_then(Value::as_str)?.chars().next();
+    let form = |row: &Vec<Value>| Form {
+        length: row.get(length).and_then(Value::as_i64).unwrap_or(-1) as i16,
+        by_value: row.get(by_value).is_some_and(Value::is_true),
+        alignment: letter(row, alignment).unwrap_or('i'),
+        storage: letter(row, storage).unwrap_or('x'),
+        collation: oid_at(row, collation),
+    };
+    fixed_rows("pg_type").iter().map(|row| (oid_at(row, 0), form(row))).collect()
+});
+
+/// The form of a type's values.
+pub fn form(ty: &Type) -> Form {
+    let unknown = Form { length: -1, by_value: false, alignment: 'i', storage: 'x', collation: 0 };
+    FORMS.get(&ty.oid()).copied().unwrap_or(unknown)
+}
+
+/// OIDs and names of the collations.
+pub fn collations() -> impl Iterator<Item = (u32, &'static str)> {
+    let name = column("pg_collation", "collname");
+    fixed_rows("pg_collation")
+        .iter()
+        .map(move |row| (oid_at(row, 0), row.get(name).and_then(Value::as_str).unwrap_or("")))
+}
+
+/// OID of the type `anyarray`.
+const ANY_ARRAY: u32 = 2_277;
+
+/// The type whose operators serve values of a type.
+fn operand(ty: &Type) -> u32 {
+    match ty {
+        Type::Array(_) | Type::Int2vector => ANY_ARRAY,
+        Type::Varchar(_) => Type::Text.oid(),
+        ty if ty.is_oid() => Type::Oid.oid(),
+        ty => ty.oid(),
+    }
+}
+
+/// The default operator class by which indexes order values of a type; 0 if there is none.
+pub fn btree_class(ty: &Type) -> u32 {
+    let wanted = operand(ty);
+    let [input, default] = ["opcintype", "opcdefault"].map(|name| column("pg_opclass", name));
+    let fits = |row: &&Vec<Value>| oid_at(row, input) == wanted && row.get(default).is_some_and(Value::is_true);
+    fixed_rows("pg_opclass").iter().find(fits).map_or(0, |row| oid_at(row, 0))
+}
+
+/// What PostgreSQL says of a built-in object: by its OID and, if that is known, the catalog that it is in.
+pub fn description(oid: u32, class: Option<u32>) -> Option<&'static str> {
+    let rows = fixed_rows("pg_description");
+    let first = rows.partition_point(|row| oid_at(row, 0) < oid);
+    let own = rows[first..].iter().take_while(|row| oid_at(row, 0) == oid);
+    own.into_iter().find(|row| class.is_none_or(|class| oid_at(row, 1) == class))?.last()?.as_str()
+}

@@ -1,0 +1,217 @@
+//! System tables: names, OIDs and columns. Their rows are made by the executor when they are read.
+//!
+//! Invariant: columns are those of PostgreSQL 15, in its order, so that `SELECT *` and drivers find what they expect.
+
+mod cluster;
+mod facts;
+mod information_schema;
+mod pg_catalog;
+
+use super::descriptor::POSTGRES_ROLE;
+use super::{Membership, Role, RoleId, RoleRecord, SchemaId, Sequence, SequenceId};
+use quorate_types::Type;
+use std::collections::BTreeMap;
+use std::sync::{Arc, LazyLock};
+
+pub use facts::{
+    Form, btree_class, collations, description, equal_operator, fixed_rows, fixed_value, form, function_name,
+    functions_named, has_operator, pseudo_type_name,
+};
+
+/// Name of the schema of PostgreSQL's own tables.
+pub const PG_CATALOG: &str = "pg_catalog";
+/// Its id.
+pub const PG_CATALOG_ID: SchemaId = SchemaId(11);
+/// Name of the standard's schema.
+pub const INFORMATION_SCHEMA: &str = "information_schema";
+/// Its id.
+pub const INFORMATION_SCHEMA_ID: SchemaId = SchemaId(12_499);
+/// Name of the schema of our own tables.
+pub const QUORATE: &str = "quorate";
+/// Its id.
+pub const QUORATE_ID: SchemaId = SchemaId(12_799);
+
+/// OID of `pg_namespace`, by which others refer to schemas.
+pub const NAMESPACE_CLASS: u32 = 2_615;
+/// OID of the extension to which the schema `quorate` belongs. It is built in, so that pg_dump leaves it out.
+pub const EXTENSION: u32 = 12_798;
+/// The role that stands for the owner of whichever database: the owner of the schema `public`.
+pub const DATABASE_OWNER: u32 = 6_171;
+
+/// PostgreSQL's roles for rights of their own, by id; `pg_monitor` is a member of those whose names say what it may read.
+const ROLES: [(u32, &str); 12] = [
+    (3_373, "pg_monitor"),
+    (3_374, "pg_read_all_settings"),
+    (3_375, "pg_read_all_stats"),
+    (3_377, "pg_stat_scan_tables"),
+    (4_200, "pg_signal_backend"),
+    (4_544, "pg_checkpoint"),
+    (4_569, "pg_read_server_files"),
+    (4_570, "pg_write_server_files"),
+    (4_571, "pg_execute_server_program"),
+    (DATABASE_OWNER, "pg_database_owner"),
+    (6_181, "pg_read_all_data"),
+    (6_182, "pg_write_all_data"),
+];
+
+/// The roles that every cluster has.
+pub fn roles() -> impl Iterator<Item = Role> {
+    let membership = |id| Membership { role: RoleId(id), admin: false, grantor: POSTGRES_ROLE };
+    ROLES.iter().map(move |(id, name)| {
+        let member_of = if *name == "pg_monitor" { [3_374, 3_375, 3_377].map(membership).to_vec() } else { Vec::new() };
+        let record = RoleRecord { member_of, ..RoleRecord::default() };
+        Role { id: RoleId(*id), name: (*name).to_owned(), login: false, superuser: false, verifier: None, record }
+    })
+}
+
+const SCHEMAS: [(SchemaId, &str); 3] =
+    [(PG_CATALOG_ID, PG_CATALOG), (INFORMATION_SCHEMA_ID, INFORMATION_SCHEMA), (QUORATE_ID, QUORATE)];
+
+/// A system table.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct VirtualTable {
+    /// Its id in `pg_class`.
+    pub oid: u32,
+    /// Its schema.
+    pub schema: SchemaId,
+    /// Its name.
+    pub name: &'static str,
+    /// Whether PostgreSQL has a view of this name rather than a table.
+    pub is_view: bool,
+    /// Names and types of its columns.
+    pub columns: Vec<(&'static str, Type)>,
+}
+
+impl VirtualTable {
+    /// The sequence whose state this is.
+    pub fn sequence(&self) -> Option<SequenceId> {
+        schema_name(self.schema).is_none().then_some(SequenceId(self.oid))
+    }
+}
+
+/// What `SELECT * FROM a_sequence` shows.
+pub const SEQUENCE_COLUMNS: [(&str, Type); 3] =
+    [("last_value", Type::Int8), ("log_cnt", Type::Int8), ("is_called", Type::Bool)];
+
+/// A sequence as a table of one row.
+pub fn sequence_table(sequence: &Sequence) -> VirtualTable {
+    let columns = SEQUENCE_COLUMNS.to_vec();
+    VirtualTable { oid: sequence.id.0, schema: sequence.schema, name: "sequence", is_view: false, columns }
+}
+
+/// Ids of row types are made of the relation's; they lie beyond all ids that objects are given.
+const ROW_TYPE: u32 = 0x4000_0000;
+const ROW_ARRAY_TYPE: u32 = 0x6000_0000;
+
+/// The OID of the type of a relation's rows.
+pub fn row_type(relation: u32) -> u32 {
+    ROW_TYPE | relation
+}
+
+/// The OID of the type of arrays of a relation's rows.
+pub fn row_array_type(relation: u32) -> u32 {
+    ROW_ARRAY_TYPE | relation
+}
+
+/// The relation to whose rows a type belongs, and whether it is the type of arrays of them.
+pub fn relation_of_type(ty: u32) -> Option<(u32, bool)> {
+    match ty & 0xe000_0000 {
+        ROW_TYPE => Some((ty & !ROW_TYPE, false)),
+        ROW_ARRAY_TYPE => Some((ty & !ROW_ARRAY_TYPE, true)),
+        _ => None,
+    }
+}
+
+struct Registry {
+    by_name: BTreeMap<(SchemaId, &'static str), Arc<VirtualTable>>,
+    by_oid: BTreeMap<u32, Arc<VirtualTable>>,
+}
+
+static REGISTRY: LazyLock<Registry> = LazyLock::new(|| {
+    let lists = [
+        (PG_CATALOG_ID, pg_catalog::TABLES),
+        (INFORMATION_SCHEMA_ID, information_schema::TABLES),
+        (QUORATE_ID, cluster::TABLES),
+    ];
+    let mut registry = Registry { by_name: BTreeMap::new(), by_oid: BTreeMap::new() };
+    for (schema, lines) in lists {
+        for table in lines.iter().filter_map(|line| read(schema, line)).map(Arc::new) {
+            registry.by_oid.insert(table.oid, table.clone());
+            registry.by_name.insert((schema, table.name), table);
+        }
+    }
+    registry
+});
+
+/// Reads `name oid kind column:type ...`; a test proves that every line is read.
+fn read(schema: SchemaId, line: &'static str) -> Option<VirtualTable> {
+    let mut words = line.split_ascii_whitespace();
+    let name = words.next()?;
+    let oid = words.next()?.parse().ok()?;
+    let is_view = words.next()? == "v";
+    let column = |word: &'static str| {
+        let (name, ty) = word.split_once(':')?;
+        Some((name, Type::by_name(ty)?))
+    };
+    Some(VirtualTable { oid, schema, name, is_view, columns: words.map(column).collect::<Option<Vec<_>>>()? })
+}
+
+/// The id of a system schema.
+pub fn schema_id(name: &str) -> Option<SchemaId> {
+    SCHEMAS.iter().find(|(_, schema)| *schema == name).map(|(id, _)| *id)
+}
+
+/// The name of a system schema.
+pub fn schema_name(id: SchemaId) -> Option<&'static str> {
+    SCHEMAS.iter().find(|(schema, _)| *schema == id).map(|(_, name)| *name)
+}
+
+/// All system schemas.
+pub fn schemas() -> &'static [(SchemaId, &'static str)] {
+    &SCHEMAS
+}
+
+/// All system tables, by id.
+pub fn tables() -> impl Iterator<Item = &'static Arc<VirtualTable>> {
+    REGISTRY.by_oid.values()
+}
+
+/// The system table with this id.
+pub fn by_oid(oid: u32) -> Option<Arc<VirtualTable>> {
+    REGISTRY.by_oid.get(&oid).cloned()
+}
+
+/// The system table of this name.
+pub fn by_name(schema: SchemaId, name: &str) -> Option<Arc<VirtualTable>> {
+    REGISTRY
+        .by_name
+        .range((schema, name)..)
+        .next()
+        .filter(|((id, found), _)| *id == schema && *found == name)
+        .map(|(_, table)| table.clone())
+}
+
+/// Names of the tables of a system schema.
+pub fn names_of(schema: SchemaId) -> impl Iterator<Item = &'static str> {
+    REGISTRY.by_name.keys().filter(move |(id, _)| *id == schema).map(|(_, name)| *name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_line_is_read() {
+        for (schema, lines) in [
+            (PG_CATALOG_ID, pg_catalog::TABLES),
+            (INFORMATION_SCHEMA_ID, information_schema::TABLES),
+            (QUORATE_ID, cluster::TABLES),
+        ] {
+            for line in lines {
+                assert!(read(schema, line).is_some(), "{line}");
+            }
+        }
+        let class = by_name(PG_CATALOG_ID, "pg_class").unwrap();
+        assert_eq!((class.oid, class.columns[1].clone()), (1259, ("relname", Type::Name)));
+    }
+}

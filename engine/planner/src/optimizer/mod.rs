@@ -1,0 +1,104 @@
+//! From bound statements to plans.
+//!
+//! ```text
+//!  Query ─► rewrite   (fold) what NULL, TRUE and FALSE settle; WITH queries used once go inline; EXISTS and IN become semi joins; outer joins become inner
+//!        ─► build     conditions go down to where their columns are; each relation becomes operators
+//!             access    tables: which index, which spans of it, in which order
+//!             join      inner joins: which order, lookup or hash or loop
+//!             lift      subqueries: init plans and Apply
+//!             probe     what an Apply reads again and again
+//!             limit     how many rows are needed at all
+//!        ─► Node      columns become slots, unused ones are gone
+//! ```
+//! [`Options`] turn this off: plans then follow the text, which tells a wrong or slow plan from a wrong query.
+//!
+//! Costs are rows read, guessed from the shape of keys: a table counts as `cost::TABLE_ROWS` rows, and each key column
+//! that is fixed leaves a tenth of them. Point access and long prefixes of keys win; that is what OLTP needs.
+//!
+//! Invariant: a plan gives the same rows as the tree it came from; only the order of rows that is not asked for and
+//! the time when an error is met may differ.
+
+mod access;
+mod aggregate;
+mod build;
+mod cost;
+mod fold;
+mod join;
+mod lift;
+mod limit;
+mod probe;
+mod rewrite;
+mod scan;
+mod virtual_scan;
+
+use crate::plan::bound::{Bound, BoundStatement};
+use crate::plan::logical::Query;
+use crate::plan::{CopyFrom, CopyTo, Ddl, Node, Plan, PlanBody};
+use build::Planner;
+use quorate_types::error::Result;
+use quorate_types::stack::Room;
+
+/// What plans may make use of. `Default` is everything.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Options {
+    /// `optimizer`: off, tables are read whole, joins keep the order of the text, and conditions and subqueries are
+    /// evaluated where they stand. Only rows to be locked are still chosen by their conditions.
+    pub optimizer: bool,
+    /// `enable_hashjoin`: off, rows are joined by looking them up or by trying all pairs.
+    pub hash_joins: bool,
+}
+
+impl Default for Options {
+    fn default() -> Options {
+        Options { optimizer: true, hash_joins: true }
+    }
+}
+
+pub(crate) fn optimize(statement: BoundStatement, options: Options, room: Room) -> Result<Plan> {
+    let BoundStatement { bound, ctes, columns, parameters, tag, notices, next_col, needs } = statement;
+    let mut planner = Planner::new(next_col, ctes, options);
+    let body = match bound {
+        Bound::Query(query) => PlanBody::Query(planner.plan(query)?),
+        Bound::Insert(mut insert, query) => {
+            insert.source = planner.plan(query)?;
+            PlanBody::Insert(insert)
+        }
+        Bound::Update(mut update, query) => {
+            update.source = planner.plan(query)?;
+            PlanBody::Update(update)
+        }
+        Bound::Delete(mut delete, query) => {
+            delete.source = planner.plan(query)?;
+            PlanBody::Delete(delete)
+        }
+        Bound::Ddl(mut ddl, source) => {
+            if let (Ddl::CreateTable(create), Some(query)) = (&mut *ddl, source) {
+                create.source = Some(planner.plan(query)?);
+            }
+            PlanBody::Ddl(ddl)
+        }
+        Bound::CopyFrom(mut insert, query, fields, names) => {
+            insert.source = planner.plan(query)?;
+            let format = crate::parser::CopyFormat::text();
+            PlanBody::CopyFrom(Box::new(CopyFrom { insert: *insert, fields, names, format }))
+        }
+        Bound::CopyTo(query, names) => {
+            let format = crate::parser::CopyFormat::text();
+            PlanBody::CopyTo(Box::new(CopyTo { source: planner.plan(query)?, names, format }))
+        }
+        Bound::Body(body) => body,
+    };
+    let (init, ctes) = planner.finish();
+    Ok(Plan { body, init, ctes, columns, parameters, tag, notices, room, needs })
+}
+
+impl Planner {
+    /// Plans a whole query: its columns in order, none more.
+    fn plan(&mut self, query: Query) -> Result<Node> {
+        let query = self.rewrite(query);
+        self.query(query, None).map(|built| built.node)
+    }
+}
+
+#[cfg(test)]
+mod tests;

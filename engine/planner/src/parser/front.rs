@@ -1,0 +1,569 @@
+//! The front parser: cuts the text into statements, reads those of the session itself, hands the others to sqlparser.
+
+use super::as_of;
+use super::copy::copy;
+use super::cursor::{Cursor, is_word};
+use super::depth::Depth;
+use super::place::Places;
+use super::rows::Bulk;
+use super::statement::{Discard, ExplainOptions, IsolationLevel, Statement, StatementKind, TransactionModes};
+use super::{access, cursor_statement, definition, error, settings, spellings, table};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::stack::Room;
+use sqlparser::ast;
+use sqlparser::ast::helpers::stmt_create_table::CreateTableBuilder;
+use sqlparser::dialect::PostgreSqlDialect;
+use sqlparser::tokenizer::{Token, TokenWithSpan, Tokenizer};
+
+/// Longest text of one request.
+const MAX_BYTES: usize = 64 << 20;
+
+/// The statements of a text; empty ones are left out. Positions of errors are byte offsets of the text.
+pub fn parse(sql: &str) -> Result<Vec<Statement>> {
+    if sql.len() > MAX_BYTES {
+        return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, "statement text exceeds 64 MiB"));
+    }
+    let bulk = Bulk::read(sql).and_then(|bulk| parse_all(bulk.head).ok().and_then(|head| bulk.complete(head)));
+    bulk.map_or_else(|| parse_all(sql), Ok)
+}
+
+/// The same, with all of the text given to sqlparser.
+pub(super) fn parse_all(sql: &str) -> Result<Vec<Statement>> {
+    let places = Places::new(sql);
+    let mut tokens = tokenize(&places, sql)?;
+    respell(&mut tokens);
+    spellings::respell(&mut tokens);
+    let mut statements = Vec::new();
+    for part in tokens.split(|token| token.token == Token::SemiColon) {
+        if part.iter().any(error::is_significant) {
+            statements.push(statement(places, part)?);
+        }
+    }
+    Ok(statements)
+}
+
+/// An expression that the catalog keeps as text.
+pub fn parse_expr(text: &str) -> Result<ast::Expr> {
+    let places = Places::new(text);
+    let tokens = tokenize(&places, text)?;
+    let depth = Depth::of(&tokens)?;
+    depth.room().provide(|| {
+        let mut cursor = Cursor::new(places, &tokens, depth);
+        let expr = cursor.parse(|parser| parser.parse_expr())?;
+        cursor.expect_end().map(|()| expr)
+    })
+}
+
+/// The stack that the tree of such an expression may take; what cannot be read takes none.
+pub fn room_of(text: &str) -> Room {
+    let tokens = tokenize(&Places::new(text), text).unwrap_or_default();
+    Depth::of(&tokens).map_or(Room::default(), Depth::room)
+}
+
+/// The error of a statement with a parameter that comes without values: it blames the first one in `[start, end)`.
+pub fn no_parameter(sql: &str, (start, end): (usize, usize)) -> Error {
+    let error = |name: &str| Error::new(SqlState::UNDEFINED_PARAMETER, format!("there is no parameter {name}"));
+    let places = Places::new(sql.get(start..end).unwrap_or_default());
+    let tokens = tokenize(&places, places.text(0, end - start)).unwrap_or_default();
+    let first = tokens.iter().find_map(|token| match &token.token {
+        Token::Placeholder(name) => Some((name, places.span(token.span)?)),
+        _ => None,
+    });
+    match first {
+        Some((name, (from, until))) => error(name).with_span(start + from, start + until),
+        None => error("$1"),
+    }
+}
+
+fn tokenize(places: &Places<'_>, sql: &str) -> Result<Vec<TokenWithSpan>> {
+    let dialect = PostgreSqlDialect {};
+    Tokenizer::new(&dialect, sql)
+        .tokenize_with_location()
+        .map_err(|error| error::of_tokenizer(places, &error.message, error.location))
+}
+
+/// Spellings that sqlparser does not read, put into words that mean the same here.
+fn respell(tokens: &mut [TokenWithSpan]) {
+    let words: Vec<usize> = (0..tokens.len()).filter(|at| error::is_significant(&tokens[*at])).collect();
+    let is = |tokens: &[TokenWithSpan], at: usize, word: &str| {
+        words.get(at).is_some_and(|token| is_word(&tokens[*token].token, word))
+    };
+    let blank = Token::Whitespace(sqlparser::tokenizer::Whitespace::Space);
+    for at in 0..words.len() {
+        if is(tokens, at, "drop") && is(tokens, at + 1, "index") && is(tokens, at + 2, "concurrently") {
+            // An index is dropped without locking rows out in any case.
+            tokens[words[at + 2]].token = blank.clone();
+        }
+    }
+}
+
+fn statement(places: Places<'_>, tokens: &[TokenWithSpan]) -> Result<Statement> {
+    let depth = Depth::of(tokens)?;
+    depth.room().provide(|| statement_of(places, tokens, depth))
+}
+
+fn statement_of(places: Places<'_>, tokens: &[TokenWithSpan], depth: Depth) -> Result<Statement> {
+    let significant = || tokens.iter().filter(|token| error::is_significant(token));
+    let first = significant().next().and_then(|token| places.span(token.span));
+    let last = significant().rev().find_map(|token| places.span(token.span));
+    let (start, end) = (first.map_or(0, |(start, _)| start), last.map_or(0, |(_, end)| end));
+    let taken = as_of::take(places, tokens)?;
+    let (as_of, tokens) = taken.as_ref().map_or((None, tokens), |(as_of, rest)| (Some(*as_of), rest.as_slice()));
+    let taken = table::take(places, tokens, depth)?;
+    let (delete_sets, tokens) = taken.as_ref().map_or((&[][..], tokens), |(sets, rest)| (sets, rest.as_slice()));
+    let mut cursor = Cursor::new(places, tokens, depth);
+    let kind = read(&mut cursor)?;
+    cursor.expect_end()?;
+    Ok(Statement { kind, start, end, as_of, delete_sets: delete_sets.to_vec(), room: depth.room() })
+}
+
+/// The rest of the cursor as a statement of its own (EXPLAIN, PREPARE).
+pub(super) fn inner(cursor: &mut Cursor<'_>) -> Result<Box<Statement>> {
+    let span = |token: &TokenWithSpan| cursor.places.span(token.span).unwrap_or((0, 0));
+    let Some(first) = cursor.peek() else { return Err(cursor.unexpected()) };
+    let (start, mut end) = span(first);
+    let mut ahead = 0;
+    while let Some(token) = cursor.peek_nth(ahead) {
+        end = span(token).1;
+        ahead += 1;
+    }
+    let kind = read(cursor)?;
+    let room = cursor.room();
+    Ok(Box::new(Statement { kind, start, end, as_of: None, delete_sets: Vec::new(), room }))
+}
+
+fn read(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    let word = match cursor.peek().map(|token| &token.token) {
+        Some(Token::Word(word)) if word.quote_style.is_none() => word.value.to_lowercase(),
+        Some(Token::LParen) => return sql(cursor),
+        Some(_) => return sql(cursor),
+        None => return Err(cursor.unexpected()),
+    };
+    match word.as_str() {
+        "begin" | "start" | "commit" | "end" | "rollback" | "abort" | "savepoint" | "release" => {
+            cursor.take();
+            transaction(cursor, &word)
+        }
+        "set" => after(cursor, settings::set),
+        "reset" => after(cursor, settings::reset),
+        "show" => after(cursor, settings::show),
+        "copy" => after(cursor, copy),
+        "explain" => after(cursor, explain),
+        "prepare" => after(cursor, prepare),
+        "execute" => after(cursor, execute),
+        "deallocate" => after(cursor, deallocate),
+        "discard" => after(cursor, discard),
+        "lock" => after(cursor, lock_table),
+        "vacuum" => after(cursor, |cursor| vacuum(cursor, false)),
+        "analyze" | "analyse" => after(cursor, |cursor| vacuum(cursor, true)),
+        "table" => {
+            // A query, though sqlparser knows it only inside of others.
+            let query = cursor.parse(|parser| parser.parse_query())?;
+            Ok(StatementKind::Sql(Box::new(ast::Statement::Query(query))))
+        }
+        "declare" => after(cursor, cursor_statement::declare),
+        "fetch" => after(cursor, |cursor| cursor_statement::fetch(cursor, false)),
+        "move" => after(cursor, |cursor| cursor_statement::fetch(cursor, true)),
+        "close" => after(cursor, cursor_statement::close),
+        "unlisten" => after(cursor, unlisten),
+        "alter" if is_split(cursor) => split(cursor),
+        "create" if access::is_about_roles(cursor) => access::create_role(cursor),
+        "alter" if access::is_about_roles(cursor) => access::alter_role(cursor),
+        "alter" if cursor.is_word(1, "default") => access::defaults(cursor),
+        "drop" if access::is_about_roles(cursor) => access::drop_roles(cursor),
+        "drop" if cursor.is_word(1, "owned") => access::drop_owned(cursor),
+        "grant" | "revoke" => access::grant(cursor),
+        "reassign" => access::reassign(cursor),
+        "alter" => match definition::alter(cursor)? {
+            Some(definition) => Ok(definition),
+            None => sql(cursor),
+        },
+        "comment" => after(cursor, definition::comment),
+        "create" if cursor.is_word(1, "database") => definition::create_database(cursor),
+        _ => match unsupported(&word) {
+            Some(error) => Err(error.or_span_of(cursor)),
+            None => sql(cursor),
+        },
+    }
+}
+
+fn after(
+    cursor: &mut Cursor<'_>,
+    rule: impl FnOnce(&mut Cursor<'_>) -> Result<StatementKind>,
+) -> Result<StatementKind> {
+    cursor.take();
+    rule(cursor)
+}
+
+trait OrSpanOf {
+    fn or_span_of(self, cursor: &Cursor<'_>) -> Self;
+}
+
+impl OrSpanOf for Error {
+    fn or_span_of(self, cursor: &Cursor<'_>) -> Error {
+        match cursor.peek().and_then(|token| cursor.places.span(token.span)) {
+            Some((start, end)) => self.or_span(start, end),
+            None => self,
+        }
+    }
+}
+
+/// Statements of PostgreSQL's that this release does not have.
+fn unsupported(word: &str) -> Option<Error> {
+    let hint = match word {
+        "listen" | "notify" => "Notifications are not supported.",
+        "security" => "There are no security labels.",
+        "do" | "call" => "Procedures are not supported; run the statements from the client.",
+        "merge" => "Use INSERT ... ON CONFLICT.",
+        "cluster" | "reindex" | "checkpoint" | "load" | "refresh" | "import" => "Storage takes care of itself.",
+        _ => return None,
+    };
+    let name = word.to_uppercase();
+    Some(Error::unsupported(format!("{name} is not supported"), hint))
+}
+
+/// Queries, DML and DDL: the rest belongs to sqlparser.
+fn sql(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    let statement = cursor.parse(|parser| parser.parse_statement())?;
+    let statement = match statement {
+        ast::Statement::Query(query) => select_into(query),
+        other => other,
+    };
+    Ok(StatementKind::Sql(Box::new(statement)))
+}
+
+/// `SELECT ... INTO t` is CREATE TABLE t AS SELECT. INTO stands in the first SELECT of the query, or is refused later.
+fn select_into(mut query: Box<ast::Query>) -> ast::Statement {
+    let mut body = &mut *query.body;
+    while let ast::SetExpr::SetOperation { left, .. } = body {
+        body = left;
+    }
+    let ast::SetExpr::Select(select) = body else { return ast::Statement::Query(query) };
+    let name = match select.into.as_ref().map(|into| into.targets.as_slice()) {
+        Some([ast::Expr::Identifier(name)]) => vec![name.clone()],
+        Some([ast::Expr::CompoundIdentifier(names)]) => names.clone(),
+        _ => return ast::Statement::Query(query),
+    };
+    let Some(into) = select.into.take() else { return ast::Statement::Query(query) };
+    let table = CreateTableBuilder::new(ast::ObjectName::from(name)).temporary(into.temporary);
+    ast::Statement::CreateTable(table.unlogged(into.unlogged).query(Some(query)).build())
+}
+
+fn transaction(cursor: &mut Cursor<'_>, word: &str) -> Result<StatementKind> {
+    match word {
+        "start" => {
+            cursor.expect("transaction")?;
+            return Ok(StatementKind::Begin(transaction_modes(cursor)?));
+        }
+        "savepoint" => return Ok(StatementKind::Savepoint(cursor.name()?)),
+        "release" => {
+            cursor.eat("savepoint");
+            return Ok(StatementKind::Release(cursor.name()?));
+        }
+        _ => {}
+    }
+    match word {
+        "commit" if cursor.eat("prepared") => return Ok(StatementKind::CommitPrepared(cursor.string()?)),
+        "rollback" if cursor.eat("prepared") => return Ok(StatementKind::RollbackPrepared(cursor.string()?)),
+        _ => {}
+    }
+    if !cursor.eat("transaction") {
+        cursor.eat("work");
+    }
+    match word {
+        "begin" => Ok(StatementKind::Begin(transaction_modes(cursor)?)),
+        "commit" | "end" => Ok(StatementKind::Commit { chain: chain(cursor)? }),
+        _ if cursor.eat("to") => {
+            cursor.eat("savepoint");
+            Ok(StatementKind::RollbackTo(cursor.name()?))
+        }
+        _ => Ok(StatementKind::Rollback { chain: chain(cursor)? }),
+    }
+}
+
+fn chain(cursor: &mut Cursor<'_>) -> Result<bool> {
+    if !cursor.eat("and") {
+        return Ok(false);
+    }
+    let chain = !cursor.eat("no");
+    cursor.expect("chain")?;
+    Ok(chain)
+}
+
+/// Modes with or without commas between them, up to the end.
+pub(super) fn transaction_modes(cursor: &mut Cursor<'_>) -> Result<TransactionModes> {
+    let mut modes = TransactionModes::default();
+    while !cursor.at_end() {
+        cursor.eat_token(&Token::Comma);
+        if cursor.eat("isolation level") {
+            modes.isolation = Some(isolation_level(cursor)?);
+        } else if cursor.eat("read only") {
+            modes.read_only = Some(true);
+        } else if cursor.eat("read write") {
+            modes.read_only = Some(false);
+        } else if cursor.eat("deferrable") {
+            modes.deferrable = Some(true);
+        } else if cursor.eat("not deferrable") {
+            modes.deferrable = Some(false);
+        } else if cursor.eat("as of system time") {
+            modes.as_of = Some(as_of::value(cursor)?);
+        } else {
+            return Err(cursor.unexpected());
+        }
+    }
+    Ok(modes)
+}
+
+fn isolation_level(cursor: &mut Cursor<'_>) -> Result<IsolationLevel> {
+    let levels = [
+        IsolationLevel::Serializable,
+        IsolationLevel::RepeatableRead,
+        IsolationLevel::ReadCommitted,
+        IsolationLevel::ReadUncommitted,
+    ];
+    levels.into_iter().find(|level| cursor.eat(level.name())).ok_or_else(|| cursor.unexpected())
+}
+
+/// After EXPLAIN.
+fn explain(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    let mut options = ExplainOptions::default();
+    // A parenthesis begins options, unless it begins a query.
+    let has_options = cursor.peek().is_some_and(|token| token.token == Token::LParen)
+        && !["select", "with", "values", "table"].iter().any(|word| cursor.is_word(1, word))
+        && cursor.peek_nth(1).is_some_and(|token| token.token != Token::LParen);
+    if has_options {
+        cursor.take();
+        loop {
+            explain_option(cursor, &mut options)?;
+            if !cursor.eat_token(&Token::Comma) {
+                break;
+            }
+        }
+        cursor.expect_token(&Token::RParen)?;
+    } else {
+        options.analyze = cursor.eat("analyze") || cursor.eat("analyse");
+        options.verbose = cursor.eat("verbose");
+    }
+    if options.json && options.txn {
+        return Err(Error::unsupported(
+            "EXPLAIN option TXN is not supported with FORMAT JSON",
+            "Leave one of them out.",
+        ));
+    }
+    let statement = inner(cursor)?;
+    match &statement.kind {
+        StatementKind::Sql(_) => Ok(StatementKind::Explain { options, statement }),
+        StatementKind::Execute { name, args } => {
+            Ok(StatementKind::ExplainExecute { options, name: name.clone(), args: args.clone() })
+        }
+        _ => Err(Error::unsupported(
+            "EXPLAIN of this statement is not supported",
+            "EXPLAIN takes SELECT, INSERT, UPDATE, DELETE, VALUES and EXECUTE.",
+        )),
+    }
+}
+
+fn explain_option(cursor: &mut Cursor<'_>, options: &mut ExplainOptions) -> Result<()> {
+    let name = cursor.name()?;
+    if name == "format" {
+        return match cursor.name()?.as_str() {
+            "text" => Ok(()),
+            "json" => {
+                options.json = true;
+                Ok(())
+            }
+            "xml" | "yaml" => {
+                Err(Error::unsupported("EXPLAIN knows the formats TEXT and JSON only", "Use FORMAT JSON."))
+            }
+            other => {
+                let message = format!("unrecognized value for EXPLAIN option \"format\": \"{other}\"");
+                Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message))
+            }
+        };
+    }
+    let on = match cursor.peek().map(|token| &token.token) {
+        Some(Token::Comma | Token::RParen) | None => true,
+        Some(token) => {
+            let off = is_word(token, "off") || is_word(token, "false") || token == &Token::Number("0".into(), false);
+            cursor.take();
+            !off
+        }
+    };
+    match name.as_str() {
+        "analyze" => options.analyze = on,
+        "verbose" => options.verbose = on,
+        "costs" => options.no_costs = !on,
+        "txn" => options.txn = on,
+        "summary" | "timing" | "buffers" | "settings" | "wal" if !on => {}
+        "summary" | "timing" => {}
+        "buffers" | "settings" | "wal" => {
+            return Err(Error::unsupported(
+                format!("EXPLAIN option {} is not supported", name.to_uppercase()),
+                "Supported are ANALYZE, VERBOSE, COSTS and TXN.",
+            ));
+        }
+        _ => {
+            return Err(Error::new(SqlState::SYNTAX_ERROR, format!("unrecognized EXPLAIN option \"{name}\"")));
+        }
+    }
+    Ok(())
+}
+
+/// After PREPARE.
+fn prepare(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    if cursor.is_word(0, "transaction") && !cursor.is_word(1, "as") {
+        cursor.take();
+        return Ok(StatementKind::PrepareTransaction(cursor.string()?));
+    }
+    let name = cursor.name()?;
+    let mut types = Vec::new();
+    if cursor.eat_token(&Token::LParen) {
+        types = cursor.parse(|parser| parser.parse_comma_separated(|parser| parser.parse_data_type()))?;
+        cursor.expect_token(&Token::RParen)?;
+    }
+    cursor.expect("as")?;
+    Ok(StatementKind::Prepare { name, types, statement: inner(cursor)? })
+}
+
+/// After EXECUTE.
+fn execute(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    let name = cursor.name()?;
+    let has_args = cursor.peek().is_some_and(|token| token.token == Token::LParen);
+    let args = if has_args { cursor.exprs()? } else { Vec::new() };
+    Ok(StatementKind::Execute { name, args })
+}
+
+/// After DEALLOCATE.
+fn deallocate(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    cursor.eat("prepare");
+    if cursor.eat("all") {
+        return Ok(StatementKind::Deallocate(None));
+    }
+    Ok(StatementKind::Deallocate(Some(cursor.name()?)))
+}
+
+/// After DISCARD.
+fn discard(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    let what = match cursor.name()?.as_str() {
+        "all" => Discard::All,
+        "plans" => Discard::Plans,
+        "sequences" => Discard::Sequences,
+        "temp" | "temporary" => Discard::Temp,
+        _ => return Err(cursor.unexpected()),
+    };
+    Ok(StatementKind::Discard(what))
+}
+
+/// After LOCK. The modes that row locks and changes of tables conflict with are real locks on the definitions of the
+/// tables; those that would hold off readers or writers of rows are refused.
+fn lock_table(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    cursor.eat("table");
+    let mut tables = Vec::new();
+    loop {
+        cursor.eat("only");
+        tables.push(cursor.object_name()?);
+        cursor.eat_token(&Token::Mul);
+        if !cursor.eat_token(&Token::Comma) {
+            break;
+        }
+    }
+    let mode = cursor.eat("in").then(|| cursor.peek()).flatten();
+    let weak = ["access share", "row share", "row exclusive"].iter().any(|mode| cursor.eat(mode));
+    let strong = ["share update exclusive", "share row exclusive", "share", "exclusive", "access exclusive"];
+    if mode.is_some() && !weak && !strong.iter().any(|mode| cursor.eat(mode)) {
+        return Err(cursor.unexpected());
+    }
+    if mode.is_some() {
+        cursor.expect("mode")?;
+    }
+    let no_wait = cursor.eat("nowait");
+    cursor.expect_end()?;
+    if !weak {
+        let hint = "Transactions are serializable; use SELECT ... FOR UPDATE to lock rows. ACCESS SHARE, ROW SHARE and \
+                    ROW EXCLUSIVE mode are supported: they hold off changes of the table's definition.";
+        let error = Error::unsupported("LOCK TABLE in a mode that holds off readers or writers is not supported", hint);
+        return Err(match mode.and_then(|token| cursor.places.span(token.span)) {
+            Some((start, end)) => error.or_span(start, end),
+            None => error,
+        });
+    }
+    Ok(StatementKind::LockTables { tables, no_wait })
+}
+
+/// After UNLISTEN.
+fn unlisten(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    if !cursor.eat_token(&Token::Mul) {
+        cursor.name()?;
+    }
+    Ok(StatementKind::Nothing("UNLISTEN"))
+}
+
+/// After VACUUM or ANALYZE: options, then tables with column lists.
+fn vacuum(cursor: &mut Cursor<'_>, analyze: bool) -> Result<StatementKind> {
+    if cursor.eat_token(&Token::LParen) {
+        loop {
+            vacuum_option(cursor, analyze)?;
+            if !cursor.eat_token(&Token::Comma) {
+                break;
+            }
+        }
+        cursor.expect_token(&Token::RParen)?;
+    } else {
+        while ["full", "freeze", "verbose", "analyze", "analyse"].iter().any(|word| cursor.eat(word)) {}
+    }
+    let mut tables = Vec::new();
+    while !cursor.at_end() {
+        tables.push(cursor.object_name()?);
+        if cursor.peek().is_some_and(|token| token.token == Token::LParen) {
+            cursor.idents()?;
+        }
+        if !cursor.eat_token(&Token::Comma) {
+            break;
+        }
+    }
+    Ok(StatementKind::Vacuum { tables, analyze })
+}
+
+/// Storage takes care of itself, whatever the option says; but it must be one.
+fn vacuum_option(cursor: &mut Cursor<'_>, analyze: bool) -> Result<()> {
+    const OF_BOTH: [&str; 2] = ["verbose", "skip_locked"];
+    const OF_VACUUM: [&str; 8] = [
+        "full",
+        "freeze",
+        "analyze",
+        "disable_page_skipping",
+        "index_cleanup",
+        "process_toast",
+        "truncate",
+        "parallel",
+    ];
+    let name = cursor.name()?;
+    if !OF_BOTH.contains(&name.as_str()) && (analyze || !OF_VACUUM.contains(&name.as_str())) {
+        let statement = if analyze { "ANALYZE" } else { "VACUUM" };
+        return Err(Error::new(SqlState::SYNTAX_ERROR, format!("unrecognized {statement} option \"{name}\"")));
+    }
+    if let Some(Token::Word(_) | Token::Number(..) | Token::SingleQuotedString(_)) = cursor.peek().map(|it| &it.token) {
+        cursor.take();
+    }
+    Ok(())
+}
+
+/// `ALTER TABLE name SPLIT AT VALUES`: three tokens, then a name of one to five tokens, then SPLIT AT.
+fn is_split(cursor: &Cursor<'_>) -> bool {
+    cursor.is_word(1, "table") && (3..=7).any(|ahead| cursor.is_word(ahead, "split") && cursor.is_word(ahead + 1, "at"))
+}
+
+fn split(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    cursor.expect("alter table")?;
+    let table: ast::ObjectName = cursor.object_name()?;
+    cursor.expect("split at values")?;
+    let mut rows = vec![cursor.exprs()?];
+    while cursor.eat_token(&Token::Comma) {
+        rows.push(cursor.exprs()?);
+    }
+    Ok(StatementKind::SplitAt { table, rows })
+}
+
+#[cfg(test)]
+#[path = "front_tests.rs"]
+mod tests;

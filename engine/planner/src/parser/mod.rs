@@ -1,0 +1,45 @@
+//! From text to statements.
+//!
+//! ```text
+//!  text ─► tokens (sqlparser's tokenizer) ─► cut at semicolons ─► front: session statements, COPY, EXPLAIN, ...
+//!                                                               └► sqlparser: queries, DML, DDL
+//!  text ─► lexer (ours, one pass) ─► rows: the many rows of a bulk INSERT, put into sqlparser's tree
+//!                                 ─► fingerprint: the token stream with literals lifted out, key of the plan cache
+//! ```
+//! sqlparser's errors are strings; the place of a syntax error and the word that is to blame come from the tokens.
+//!
+//! Invariant: nesting is bounded, and so are chains of operators; every walk of a tree has enough stack.
+//! Invariant: a statement that is read here is carried out or refused; no clause is dropped on the way.
+
+mod access;
+mod as_of;
+mod copy;
+mod cursor;
+mod cursor_statement;
+mod definition;
+mod depth;
+mod error;
+mod fingerprint;
+mod front;
+mod lexer;
+mod operands;
+mod place;
+mod rows;
+mod settings;
+mod spellings;
+mod statement;
+mod table;
+mod words;
+
+pub use access::{Access, Grant, Granted, GrantedOn, RoleOption, RoleSpec, SettingChange};
+pub use definition::{Change, Commented, Definition, SequenceClauses, TableAction};
+pub use fingerprint::{Fingerprint, Literal, LiteralKind, fingerprint};
+pub use front::room_of;
+pub use front::{no_parameter, parse, parse_expr};
+pub use place::Places;
+pub use spellings::{NOTHING, TARGET, WEAK};
+pub use statement::{
+    AsOf, Copy, CopyFormat, CopySource, Discard, ExplainOptions, IsolationLevel, Statement, StatementKind,
+    TransactionModes,
+};
+pub use table::DeleteSets;

@@ -1,0 +1,45 @@
+//! Statements between the binder and the optimizer: names are resolved, queries are still logical trees.
+
+use super::logical::{ColId, Query};
+use super::{Ddl, Delete, Insert, Needs, OutputColumn, PlanBody, Update};
+use quorate_types::Type;
+use quorate_types::error::SqlState;
+
+/// A bound statement, before optimization.
+#[derive(Clone, Debug)]
+pub enum Bound {
+    Query(Query),
+    /// INSERT; the plan's `source` is still empty.
+    Insert(Box<Insert>, Query),
+    Update(Box<Update>, Query),
+    Delete(Box<Delete>, Query),
+    /// DDL; with the rows of CREATE TABLE AS.
+    Ddl(Box<Ddl>, Option<Query>),
+    /// COPY FROM: the insert, its source, types and names of fields.
+    CopyFrom(Box<Insert>, Query, Vec<Type>, Vec<String>),
+    /// COPY TO with the names of its columns.
+    CopyTo(Query, Vec<String>),
+    /// Needs no optimization.
+    Body(PlanBody),
+}
+
+/// A bound statement with what belongs to the statement as a whole.
+#[derive(Clone, Debug)]
+pub struct BoundStatement {
+    /// What to do.
+    pub bound: Bound,
+    /// Materialised WITH queries.
+    pub ctes: Vec<Query>,
+    /// Columns of the result.
+    pub columns: Option<Vec<OutputColumn>>,
+    /// Types of parameters.
+    pub parameters: Vec<Type>,
+    /// Command tag.
+    pub tag: &'static str,
+    /// Notices and their codes.
+    pub notices: Vec<(SqlState, String)>,
+    /// The next free column id.
+    pub next_col: ColId,
+    /// What a role must be allowed to run it.
+    pub needs: Needs,
+}

@@ -1,0 +1,354 @@
+//! Changes of the catalog, names resolved; the executor allocates ids, writes descriptors and builds indexes.
+//!
+//! `IF [NOT] EXISTS` is decided by the binder: what is not to be done is left out and told in `Plan::notices`.
+
+use super::dml::{ForeignKeyAction, ForeignKeyCheck, TableCheck};
+use super::expr::Expr;
+use super::node::Node;
+use crate::catalog::acl::ObjectClass;
+use crate::catalog::{
+    Column, ColumnId, Database, DatabaseId, ForeignKeyRule, Identity, IndexColumn, IndexId, Relation, Schema, SchemaId,
+    Sequence, SequenceId, SequenceOptions, Table, TableId,
+};
+use crate::parser::{Access, RoleSpec};
+use quorate_types::Type;
+use std::sync::Arc;
+
+/// A change of the catalog.
+#[derive(Clone, Debug)]
+pub enum Ddl {
+    /// Nothing is to be done (IF EXISTS and the like); `Plan::notices` says why.
+    Nothing,
+    /// CREATE DATABASE.
+    CreateDatabase {
+        /// Its name.
+        name: String,
+        /// Its owner, if that is another role than the one that makes it.
+        owner: Option<RoleSpec>,
+    },
+    /// DROP DATABASE with everything in it.
+    DropDatabase { database: Arc<Database> },
+    /// CREATE SCHEMA in the current database.
+    CreateSchema {
+        /// In which database.
+        database: DatabaseId,
+        /// Its name; `None`: that of its owner.
+        name: Option<String>,
+        owner: Option<RoleSpec>,
+    },
+    /// DROP SCHEMA.
+    DropSchemas {
+        schemas: Vec<Arc<Schema>>,
+        /// CASCADE: with all tables and sequences in them.
+        cascade: bool,
+    },
+    /// CREATE TABLE.
+    CreateTable(Box<CreateTable>),
+    /// DROP TABLE.
+    DropTables {
+        tables: Vec<Arc<Table>>,
+        /// CASCADE: foreign keys of other tables that point here go too.
+        cascade: bool,
+    },
+    /// ALTER TABLE: all actions, in order.
+    AlterTable { table: Arc<Table>, actions: Vec<AlterAction> },
+    /// CREATE INDEX.
+    CreateIndex {
+        /// On which table.
+        table: Arc<Table>,
+        index: NewIndex,
+    },
+    /// DROP INDEX.
+    DropIndexes {
+        /// Table and index.
+        indexes: Vec<(Arc<Table>, IndexId)>,
+        cascade: bool,
+    },
+    /// ALTER TABLE, INDEX, SEQUENCE ... RENAME TO.
+    RenameRelation {
+        relation: Relation,
+        /// The new name.
+        name: String,
+        /// CHECK constraints of a table by name, and their conditions as they read from then on.
+        checks: Vec<(String, String)>,
+    },
+    /// ALTER TABLE, SEQUENCE ... SET SCHEMA: with indexes and with the sequences of columns.
+    MoveRelation {
+        relation: Relation,
+        /// Where to.
+        schema: SchemaId,
+    },
+    /// ALTER SCHEMA ... RENAME TO.
+    RenameSchema {
+        schema: Arc<Schema>,
+        /// The new name.
+        name: String,
+    },
+    /// ALTER DATABASE ... RENAME TO.
+    RenameDatabase {
+        database: Arc<Database>,
+        /// The new name.
+        name: String,
+    },
+    /// ALTER SEQUENCE with options.
+    AlterSequence(SequenceChange),
+    /// COMMENT ON.
+    Comment {
+        /// The object's id.
+        object: u32,
+        /// The column's number; 0: the object itself.
+        column: u32,
+        /// The comment; `None` removes it.
+        text: Option<String>,
+    },
+    /// CREATE SEQUENCE.
+    CreateSequence {
+        /// In which schema.
+        schema: SchemaId,
+        /// Its name.
+        name: String,
+        /// Its behaviour.
+        options: SequenceOptions,
+        /// OWNED BY.
+        owned_by: Option<(TableId, ColumnId)>,
+    },
+    /// DROP SEQUENCE.
+    DropSequences { sequences: Vec<Arc<Sequence>>, cascade: bool },
+    Truncate {
+        tables: Vec<Arc<Table>>,
+        /// RESTART IDENTITY.
+        restart_identity: bool,
+        cascade: bool,
+    },
+    /// ALTER TABLE ... SPLIT AT VALUES.
+    SplitAt {
+        table: Arc<Table>,
+        /// The index that is split.
+        index: IndexId,
+        /// Values of the first key columns, cast to their types, one row per split.
+        rows: Vec<Vec<Expr>>,
+    },
+    /// Roles and rights.
+    Access {
+        /// What is asked for; the executor looks roles up.
+        statement: Access,
+        /// The objects that it names, in order.
+        objects: Vec<(ObjectClass, u32)>,
+    },
+    /// OWNER TO.
+    SetOwner {
+        /// What it is.
+        class: ObjectClass,
+        /// Its id.
+        id: u32,
+        /// The new owner.
+        owner: RoleSpec,
+    },
+}
+
+/// CREATE TABLE.
+#[derive(Clone, Debug)]
+pub struct CreateTable {
+    /// In which schema.
+    pub schema: SchemaId,
+    /// Its name.
+    pub name: String,
+    /// Its columns with ids 1.. in order; a hidden row id is added by the executor if `primary_key` is absent. Columns
+    /// of serial types have `default: None` and a matching entry in `serials`.
+    pub columns: Vec<Column>,
+    /// PRIMARY KEY.
+    pub primary_key: Option<NewIndex>,
+    /// UNIQUE constraints.
+    pub unique: Vec<NewIndex>,
+    /// CHECK constraints.
+    pub checks: Vec<NewCheck>,
+    /// FOREIGN KEYs; those that point to the table itself have `parent: None`.
+    pub foreign_keys: Vec<NewForeignKey>,
+    /// Sequences to be made for serial and identity columns: place in `columns`, name, options. The executor sets the
+    /// column's default to `nextval('<schema>.<name>'::regclass)` in the form of [`sequence_default`].
+    pub serials: Vec<(usize, String, SequenceOptions)>,
+    /// CREATE TABLE AS: the rows to fill it with.
+    pub source: Option<Node>,
+}
+
+/// ALTER SEQUENCE.
+#[derive(Clone, Debug)]
+pub struct SequenceChange {
+    pub sequence: SequenceId,
+    /// Its behaviour from then on.
+    pub options: SequenceOptions,
+    /// RESTART: the next value.
+    pub restart: Option<i64>,
+    /// OWNED BY, if given; `Some(None)`: NONE.
+    pub owned_by: Option<Option<(TableId, ColumnId)>>,
+}
+
+/// The default expression of a serial column, as PostgreSQL shows it.
+pub fn sequence_default(quoted_name: &str) -> String {
+    format!("nextval('{}'::regclass)", quoted_name.replace('\'', "''"))
+}
+
+/// An index to be made.
+#[derive(Clone, Debug)]
+pub struct NewIndex {
+    /// Its name.
+    pub name: String,
+    /// Key columns.
+    pub columns: Vec<IndexColumn>,
+    /// No two rows with equal keys (without NULLs).
+    pub unique: bool,
+    /// Made by PRIMARY KEY or UNIQUE rather than CREATE INDEX.
+    pub constraint: bool,
+    /// NULLS NOT DISTINCT.
+    pub nulls_equal: bool,
+}
+
+/// A CHECK constraint to be made.
+#[derive(Clone, Debug)]
+pub struct NewCheck {
+    /// Its name.
+    pub name: String,
+    /// The condition as SQL text.
+    pub expression: String,
+    /// Bound over a row of the table, to check the rows that exist (ALTER TABLE).
+    pub condition: Expr,
+}
+
+/// A foreign key to be made.
+#[derive(Clone, Debug)]
+pub struct NewForeignKey {
+    /// Its name.
+    pub name: String,
+    /// Referencing columns.
+    pub columns: Vec<ColumnId>,
+    /// The table pointed to; `None`: the table itself.
+    pub parent: Option<Arc<Table>>,
+    /// Referenced columns.
+    pub parent_columns: Vec<ColumnId>,
+    /// ON DELETE.
+    pub on_delete: ForeignKeyRule,
+    /// ON UPDATE.
+    pub on_update: ForeignKeyRule,
+    /// The columns that ON DELETE SET NULL and SET DEFAULT change; none given: all.
+    pub delete_sets: Vec<ColumnId>,
+}
+
+/// What ALTER COLUMN ... TYPE does to rows, and what must hold of them then.
+#[derive(Clone, Debug)]
+pub struct Conversion {
+    /// Columns and their new values, all of them over the row as it was.
+    pub values: Vec<(ColumnId, Expr)>,
+    /// CHECK constraints, over the new row.
+    pub checks: Vec<TableCheck>,
+    /// Foreign keys with one of the columns.
+    pub foreign_keys: Vec<ForeignKeyCheck>,
+    /// Foreign keys that point to one of the columns: a value with children may not change.
+    pub referenced_by: Vec<ForeignKeyAction>,
+}
+
+/// One action of ALTER TABLE.
+#[derive(Clone, Debug)]
+pub enum AlterAction {
+    /// ADD COLUMN.
+    AddColumn {
+        /// The column, with the next id of the table.
+        column: Column,
+        /// A serial column's sequence.
+        serial: Option<(String, SequenceOptions)>,
+        /// The value of rows that exist, over the empty row.
+        fill: Option<Expr>,
+    },
+    /// DROP COLUMN, with its indexes and constraints.
+    DropColumn {
+        column: ColumnId,
+        /// Names of the CHECK constraints that mention it.
+        checks: Vec<String>,
+        cascade: bool,
+    },
+    /// ADD PRIMARY KEY: builds the table anew under a new primary index.
+    AddPrimaryKey(NewIndex),
+    /// ADD UNIQUE.
+    AddUnique(NewIndex),
+    /// ADD CHECK; rows that exist are checked unless `not_valid`.
+    AddCheck {
+        check: NewCheck,
+        /// NOT VALID.
+        not_valid: bool,
+    },
+    /// ADD FOREIGN KEY; rows that exist are checked unless `not_valid`.
+    AddForeignKey {
+        key: NewForeignKey,
+        /// NOT VALID.
+        not_valid: bool,
+    },
+    /// DROP CONSTRAINT.
+    DropConstraint { name: String, cascade: bool },
+    /// SET DEFAULT, DROP DEFAULT.
+    SetDefault {
+        /// Which column.
+        column: ColumnId,
+        /// The expression as SQL text.
+        default: Option<String>,
+    },
+    /// SET NOT NULL (rows that exist are checked), DROP NOT NULL.
+    SetNullable {
+        /// Which column.
+        column: ColumnId,
+        /// May be NULL.
+        nullable: bool,
+    },
+    /// ALTER COLUMN ... TYPE, all of a statement.
+    SetTypes {
+        /// Columns and their new types.
+        types: Vec<(ColumnId, Type)>,
+        /// How rows change; `None`: stored values stay as they are (same base type, no shorter).
+        convert: Option<Conversion>,
+    },
+    /// ADD GENERATED ... AS IDENTITY.
+    AddIdentity {
+        /// Which column.
+        column: ColumnId,
+        /// ALWAYS or BY DEFAULT.
+        identity: Identity,
+        /// The sequence to be made: schema, name, options.
+        sequence: (SchemaId, String, SequenceOptions),
+    },
+    /// SET GENERATED, and options of the column's sequence.
+    SetIdentity {
+        /// Which column.
+        column: ColumnId,
+        /// ALWAYS or BY DEFAULT.
+        identity: Identity,
+        /// What changes of its sequence.
+        sequence: Option<SequenceChange>,
+    },
+    /// DROP IDENTITY, with its sequence.
+    DropIdentity {
+        /// Which column.
+        column: ColumnId,
+        /// Its sequence.
+        sequence: Option<SequenceId>,
+    },
+    /// OWNER TO.
+    SetOwner(RoleSpec),
+    /// VALIDATE CONSTRAINT.
+    Validate {
+        name: String,
+        /// The condition of a CHECK constraint, over a row of the table; `None`: it is a foreign key.
+        condition: Option<Expr>,
+    },
+    /// RENAME COLUMN.
+    RenameColumn {
+        column: ColumnId,
+        /// The new name.
+        name: String,
+        /// CHECK constraints by name, and their conditions as they read from then on.
+        checks: Vec<(String, String)>,
+    },
+    /// RENAME CONSTRAINT.
+    RenameConstraint {
+        from: String,
+        /// The new name.
+        to: String,
+    },
+}

@@ -1,0 +1,490 @@
+//! The logical tree between binder and optimizer: relational algebra over column ids.
+//!
+//! ```text
+//!  binder ─► Query { rel, columns } ─► rewrite, choose indexes and joins ─► plan::Node (slots)
+//! ```
+//! Every value that a query makes has a [`ColId`] of its own for the whole statement; `Expr::Column::slot`
+//! holds that id until the optimizer lays out rows. A column that is not made below the place of its use comes from
+//! outside: the subquery or lateral side is correlated.
+//!
+//! Invariant: an id is made by exactly one relation (or CTE reference) of a statement.
+
+use crate::catalog::{Table, VirtualTable};
+use crate::plan::{AggregateCall, CompareOp, Expr, JoinKind, Lock, SetOperation, SortKey, TableFunction};
+use quorate_types::Type;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// Names a value within a statement, in the `slot` of `Expr::Column`.
+pub type ColId = usize;
+
+/// A column made by a relation.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Col {
+    /// Its id.
+    pub id: ColId,
+    /// Its type.
+    pub ty: Type,
+}
+
+impl Col {
+    /// An expression that reads it.
+    pub fn expr(&self) -> Expr {
+        Expr::Column { slot: self.id, ty: self.ty.clone() }
+    }
+}
+
+/// A relation: a bag of rows over columns with ids.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Rel {
+    /// A table; `columns[i]` is `table.columns[i]`.
+    Table {
+        table: Arc<Table>,
+        /// Ids of all its columns.
+        columns: Vec<Col>,
+        /// The name by which the query calls it.
+        alias: String,
+        /// FOR UPDATE and the like.
+        lock: Option<Lock>,
+    },
+    /// A system table; `columns[i]` is `table.columns[i]`.
+    Virtual {
+        table: Arc<VirtualTable>,
+        /// Ids of all its columns.
+        columns: Vec<Col>,
+    },
+    /// A materialised WITH query.
+    Cte {
+        /// Its place in the statement's list.
+        index: usize,
+        /// Its name.
+        name: String,
+        /// Ids of this reference's columns.
+        columns: Vec<Col>,
+    },
+    /// A set-returning function.
+    Function {
+        function: TableFunction,
+        /// Its arguments.
+        args: Vec<Expr>,
+        /// WITH ORDINALITY: the last column.
+        ordinality: bool,
+        /// What it yields.
+        columns: Vec<Col>,
+    },
+    /// Rows of expressions.
+    Values {
+        /// The rows.
+        rows: Vec<Vec<Expr>>,
+        /// What it yields.
+        columns: Vec<Col>,
+    },
+    /// Rows for which a condition holds.
+    Filter {
+        /// Where rows come from.
+        input: Box<Rel>,
+        /// The condition.
+        predicate: Expr,
+    },
+    /// Adds computed columns; the columns of the input stay visible.
+    Extend {
+        /// Where rows come from.
+        input: Box<Rel>,
+        /// New columns.
+        columns: Vec<(Col, Expr)>,
+    },
+    /// Adds columns by set-returning functions, which multiply the rows.
+    ExtendSet {
+        /// Where rows come from.
+        input: Box<Rel>,
+        /// Functions with their arguments and the column each makes.
+        functions: Vec<(Col, TableFunction, Vec<Expr>)>,
+    },
+    /// A join.
+    Join {
+        /// Left side.
+        left: Box<Rel>,
+        /// Right side.
+        right: Box<Rel>,
+        /// What to do with and without partners.
+        kind: JoinKind,
+        /// The condition.
+        on: Expr,
+        /// The right side may see the left one.
+        lateral: bool,
+    },
+    Aggregate {
+        /// Where rows come from.
+        input: Box<Rel>,
+        /// Group keys.
+        groups: Vec<(Col, Expr)>,
+        aggregates: Vec<(Col, AggregateCall)>,
+        /// GROUPING SETS: places of the keys that each set holds; the others are NULL there. None: one set of all.
+        sets: Vec<Vec<usize>>,
+    },
+    /// Sorted rows.
+    Sort {
+        /// Where rows come from.
+        input: Box<Rel>,
+        /// By what.
+        keys: Vec<SortKey>,
+    },
+    /// At most `limit` rows after skipping `offset`.
+    Limit {
+        /// Where rows come from.
+        input: Box<Rel>,
+        limit: Option<Expr>,
+        offset: Option<Expr>,
+        /// WITH TIES: the order in which rows that equal the last one come out as well.
+        ties: Vec<SortKey>,
+    },
+    /// Rows distinct in `columns` (those of the result), or the first of each value of `on`.
+    Distinct {
+        /// Where rows come from.
+        input: Box<Rel>,
+        /// The columns compared and kept.
+        columns: Vec<Col>,
+        /// DISTINCT ON.
+        on: Option<Vec<Expr>>,
+    },
+    /// UNION, EXCEPT, INTERSECT.
+    SetOp {
+        operation: SetOperation,
+        all: bool,
+        /// Left side with its columns in order.
+        left: Box<Query>,
+        /// Right side with its columns in order.
+        right: Box<Query>,
+        /// What it yields.
+        columns: Vec<Col>,
+    },
+}
+
+/// A relation with its result columns in order. A column may occur more than once.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Query {
+    /// Where rows come from.
+    pub rel: Rel,
+    /// What is shown of them.
+    pub columns: Vec<Col>,
+}
+
+/// What an expression makes of the rows of a subquery.
+#[derive(Clone, Debug, PartialEq)]
+pub enum SubqueryKind {
+    /// The one value.
+    Scalar,
+    /// Whether there is a row.
+    Exists,
+    /// All values as an array.
+    Array,
+    /// `left op ANY/ALL (subquery)`.
+    Quantified {
+        /// Values of the row of the expression.
+        left: Vec<Expr>,
+        /// The comparison.
+        op: CompareOp,
+        /// ALL instead of ANY.
+        all: bool,
+    },
+}
+
+/// A subquery in an expression.
+#[derive(Clone, Debug)]
+pub struct Subquery {
+    /// What is made of its rows.
+    pub kind: SubqueryKind,
+    /// The rows.
+    pub query: Query,
+    /// The type of the value.
+    pub ty: Type,
+}
+
+impl Rel {
+    /// Visits the expressions of this relation itself, not of its inputs.
+    pub fn own_exprs(&self, visit: &mut dyn FnMut(&Expr)) {
+        match self {
+            Rel::Table { .. } | Rel::Virtual { .. } | Rel::Cte { .. } | Rel::SetOp { .. } => {}
+            Rel::Function { args, .. } => args.iter().for_each(visit),
+            Rel::Values { rows, .. } => rows.iter().flatten().for_each(visit),
+            Rel::Filter { predicate, .. } => visit(predicate),
+            Rel::Extend { columns, .. } => columns.iter().for_each(|(_, expr)| visit(expr)),
+            Rel::ExtendSet { functions, .. } => functions.iter().flat_map(|(_, _, args)| args).for_each(visit),
+            Rel::Join { on, .. } => visit(on),
+            Rel::Aggregate { groups, aggregates, .. } => {
+                groups.iter().for_each(|(_, expr)| visit(expr));
+                for (_, call) in aggregates {
+                    call.args.iter().chain(&call.filter).for_each(&mut *visit);
+                    call.order_by.iter().for_each(|key| visit(&key.expr));
+                }
+            }
+            Rel::Sort { keys, .. } => keys.iter().for_each(|key| visit(&key.expr)),
+            Rel::Limit { limit, offset, ties, .. } => {
+                limit.iter().chain(offset).chain(ties.iter().map(|key| &key.expr)).for_each(visit);
+            }
+            Rel::Distinct { columns, on, .. } => {
+                columns.iter().for_each(|col| visit(&col.expr()));
+                on.iter().flatten().for_each(visit);
+            }
+        }
+    }
+
+    /// Visits the inputs.
+    pub fn inputs(&self, visit: &mut dyn FnMut(&Rel)) {
+        match self {
+            Rel::Filter { input, .. }
+            | Rel::Extend { input, .. }
+            | Rel::ExtendSet { input, .. }
+            | Rel::Aggregate { input, .. }
+            | Rel::Sort { input, .. }
+            | Rel::Limit { input, .. }
+            | Rel::Distinct { input, .. } => visit(input),
+            Rel::Join { left, right, .. } => {
+                visit(left);
+                visit(right);
+            }
+            Rel::SetOp { left, right, .. } => {
+                visit(&left.rel);
+                visit(&right.rel);
+            }
+            Rel::Table { .. } | Rel::Virtual { .. } | Rel::Cte { .. } | Rel::Function { .. } | Rel::Values { .. } => {}
+        }
+    }
+
+    /// Columns that this relation makes itself.
+    fn own_columns(&self, visit: &mut dyn FnMut(&Col)) {
+        match self {
+            Rel::Table { columns, .. }
+            | Rel::Virtual { columns, .. }
+            | Rel::Cte { columns, .. }
+            | Rel::Function { columns, .. }
+            | Rel::Values { columns, .. }
+            | Rel::SetOp { columns, .. } => columns.iter().for_each(visit),
+            Rel::Extend { columns, .. } => columns.iter().for_each(|(col, _)| visit(col)),
+            Rel::ExtendSet { functions, .. } => functions.iter().for_each(|(col, _, _)| visit(col)),
+            Rel::Aggregate { groups, aggregates, .. } => {
+                groups.iter().for_each(|(col, _)| visit(col));
+                aggregates.iter().for_each(|(col, _)| visit(col));
+            }
+            Rel::Filter { .. } | Rel::Join { .. } | Rel::Sort { .. } | Rel::Limit { .. } | Rel::Distinct { .. } => {}
+        }
+    }
+
+    /// Changes the ids of all columns that are made or read here and below, in subqueries too.
+    pub fn renumber(&mut self, new: &dyn Fn(ColId) -> ColId) {
+        let col = |col: &mut Col| col.id = new(col.id);
+        let expr = |expr: &mut Expr| renumber(expr, new);
+        let keys = |keys: &mut [SortKey]| keys.iter_mut().for_each(|key| expr(&mut key.expr));
+        let computed = |columns: &mut [(Col, Expr)]| {
+            for (made, value) in columns {
+                col(made);
+                expr(value);
+            }
+        };
+        match self {
+            Rel::Table { columns, .. } | Rel::Virtual { columns, .. } | Rel::Cte { columns, .. } => {
+                columns.iter_mut().for_each(col);
+            }
+            Rel::Function { args, columns, .. } => {
+                args.iter_mut().for_each(expr);
+                columns.iter_mut().for_each(col);
+            }
+            Rel::Values { rows, columns } => {
+                rows.iter_mut().flatten().for_each(expr);
+                columns.iter_mut().for_each(col);
+            }
+            Rel::Filter { input, predicate } => {
+                input.renumber(new);
+                expr(predicate);
+            }
+            Rel::Extend { input, columns } => {
+                input.renumber(new);
+                computed(columns);
+            }
+            Rel::ExtendSet { input, functions } => {
+                input.renumber(new);
+                for (made, _, args) in functions {
+                    col(made);
+                    args.iter_mut().for_each(expr);
+                }
+            }
+            Rel::Join { left, right, on, .. } => {
+                left.renumber(new);
+                right.renumber(new);
+                expr(on);
+            }
+            Rel::Aggregate { input, groups, aggregates, .. } => {
+                input.renumber(new);
+                computed(groups);
+                for (made, call) in aggregates {
+                    col(made);
+                    call.args.iter_mut().chain(&mut call.filter).for_each(expr);
+                    keys(&mut call.order_by);
+                }
+            }
+            Rel::Sort { input, keys: by } => {
+                input.renumber(new);
+                keys(by);
+            }
+            Rel::Limit { input, limit, offset, ties } => {
+                input.renumber(new);
+                limit.iter_mut().chain(offset).for_each(expr);
+                keys(ties);
+            }
+            Rel::Distinct { input, columns, on } => {
+                input.renumber(new);
+                columns.iter_mut().for_each(col);
+                on.iter_mut().flatten().for_each(expr);
+            }
+            Rel::SetOp { left, right, columns, .. } => {
+                left.renumber(new);
+                right.renumber(new);
+                columns.iter_mut().for_each(col);
+            }
+        }
+    }
+
+    /// The same rows, made as if they were asked for alone: no condition from above goes below, and what is volatile runs
+    /// once for each of them.
+    pub fn fence(input: Rel) -> Rel {
+        Rel::Limit { input: Box::new(input), limit: None, offset: None, ties: Vec::new() }
+    }
+
+    /// Whether a function is called here or below whose value may be another one each time.
+    pub fn is_volatile(&self) -> bool {
+        let mut found = false;
+        self.own_exprs(&mut |expr| {
+            found = found
+                || expr.is_volatile()
+                || expr.any(&mut |part| matches!(part, Expr::Subquery(subquery) if subquery.query.rel.is_volatile()));
+        });
+        self.inputs(&mut |input| found = found || input.is_volatile());
+        found
+    }
+
+    /// All columns made here or below.
+    pub fn made(&self) -> BTreeSet<ColId> {
+        let mut made = BTreeSet::new();
+        self.collect_made(&mut made);
+        made
+    }
+
+    fn collect_made(&self, made: &mut BTreeSet<ColId>) {
+        self.own_columns(&mut |col| {
+            made.insert(col.id);
+        });
+        self.inputs(&mut |input| input.collect_made(made));
+    }
+
+    /// Columns that rows of this relation hold.
+    pub fn visible(&self) -> BTreeSet<ColId> {
+        let mut visible = BTreeSet::new();
+        self.own_columns(&mut |col| {
+            visible.insert(col.id);
+        });
+        match self {
+            Rel::Aggregate { .. } | Rel::SetOp { .. } => {}
+            Rel::Distinct { columns, on: None, .. } => visible.extend(columns.iter().map(|col| col.id)),
+            Rel::Join { left, kind: JoinKind::Semi | JoinKind::Anti, .. } => visible.extend(left.visible()),
+            _ => self.inputs(&mut |input| visible.extend(input.visible())),
+        }
+        visible
+    }
+
+    /// Columns read here or below that are made elsewhere.
+    pub fn free(&self) -> BTreeSet<ColId> {
+        let mut used = BTreeSet::new();
+        self.collect_used(&mut used);
+        let made = self.made();
+        used.retain(|id| !made.contains(id));
+        used
+    }
+
+    fn collect_used(&self, used: &mut BTreeSet<ColId>) {
+        self.own_exprs(&mut |expr| collect_columns(expr, used));
+        if let Rel::SetOp { left, right, .. } = self {
+            used.extend(left.columns.iter().chain(&right.columns).map(|col| col.id));
+        }
+        self.inputs(&mut |input| input.collect_used(used));
+    }
+}
+
+impl Query {
+    /// Changes the ids of all columns, as [`Rel::renumber`] does.
+    pub fn renumber(&mut self, new: &dyn Fn(ColId) -> ColId) {
+        self.rel.renumber(new);
+        self.columns.iter_mut().for_each(|col| col.id = new(col.id));
+    }
+
+    /// Columns read in the query that are made outside of it.
+    pub fn free(&self) -> BTreeSet<ColId> {
+        let mut free = self.rel.free();
+        let made = self.rel.made();
+        free.extend(self.columns.iter().map(|col| col.id).filter(|id| !made.contains(id)));
+        free
+    }
+}
+
+/// Adds the columns that an expression reads; of subqueries, those from outside.
+pub fn collect_columns(expr: &Expr, used: &mut BTreeSet<ColId>) {
+    expr.walk(&mut |part| match part {
+        Expr::Column { slot, .. } => {
+            used.insert(*slot);
+        }
+        Expr::Subquery(subquery) => {
+            used.extend(subquery.query.free());
+            if let SubqueryKind::Quantified { left, .. } = &subquery.kind {
+                left.iter().for_each(|expr| collect_columns(expr, used));
+            }
+        }
+        _ => {}
+    });
+}
+
+/// The columns that an expression reads; of subqueries, those from outside.
+pub fn columns_of(expr: &Expr) -> BTreeSet<ColId> {
+    let mut used = BTreeSet::new();
+    collect_columns(expr, &mut used);
+    used
+}
+
+/// Visits the columns that a subquery reads from outside, with their types.
+pub fn columns_of_subquery(subquery: &Subquery, visit: &mut dyn FnMut(ColId, &Type)) {
+    let made = subquery.query.rel.made();
+    typed_columns(&subquery.query.rel, &made, visit);
+    if let SubqueryKind::Quantified { left, .. } = &subquery.kind {
+        let nothing = BTreeSet::new();
+        left.iter().for_each(|expr| typed_columns_of(expr, &nothing, visit));
+    }
+}
+
+fn typed_columns(rel: &Rel, made: &BTreeSet<ColId>, visit: &mut dyn FnMut(ColId, &Type)) {
+    rel.own_exprs(&mut |expr| typed_columns_of(expr, made, visit));
+    rel.inputs(&mut |input| typed_columns(input, made, visit));
+}
+
+fn typed_columns_of(expr: &Expr, made: &BTreeSet<ColId>, visit: &mut dyn FnMut(ColId, &Type)) {
+    expr.walk(&mut |part| match part {
+        Expr::Column { slot, ty } if !made.contains(slot) => visit(*slot, ty),
+        Expr::Subquery(inner) => columns_of_subquery(inner, &mut |id, ty| {
+            if !made.contains(&id) {
+                visit(id, ty);
+            }
+        }),
+        _ => {}
+    });
+}
+
+/// Changes the ids of the columns in an expression, as [`Rel::renumber`] does.
+pub fn renumber(expr: &mut Expr, new: &dyn Fn(ColId) -> ColId) {
+    expr.transform(&mut |part| match part {
+        Expr::Column { slot, .. } => *slot = new(*slot),
+        Expr::Subquery(subquery) => {
+            if let SubqueryKind::Quantified { left, .. } = &mut subquery.kind {
+                left.iter_mut().for_each(|left| renumber(left, new));
+            }
+            subquery.query.renumber(new);
+        }
+        _ => {}
+    });
+}

@@ -1,0 +1,303 @@
+//! The privileges that a plan requires. The binder notes it with each name that it finds; the session looks whether it is
+//! so, before each run.
+//!
+//! ```text
+//!   SELECT a FROM t WHERE b > 1     SELECT on t, or on its columns a and b
+//!   SELECT count(*) FROM t          SELECT on t, or on any of its columns
+//!   DROP TABLE s.t                  USAGE on s; to be the owner of t, or of s
+//! ```
+//! Foreign keys and checks need nothing: they are the owner's.
+//!
+//! Invariant: a plan belongs to one version of the catalog, so a role that passed its check once need not be checked again.
+
+use crate::catalog::acl::{ObjectClass, PUBLIC, Rights};
+use crate::catalog::{Actor, CatalogView, ColumnId, DatabaseId, Relation, RoleId, SchemaId, VirtualTable};
+use quorate_types::error::{Error, Result, SqlState};
+use std::sync::atomic::{AtomicU32, Ordering};
+
+/// One of the things that a role must be allowed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Need {
+    /// To read or change rows of a relation.
+    Rows {
+        /// Its id.
+        relation: u32,
+        /// On all of it, or else on columns.
+        rights: Rights,
+        /// Which rights on which columns.
+        columns: Vec<(Rights, ColumnId)>,
+    },
+    /// Rights on an object.
+    Object {
+        /// What it is.
+        class: ObjectClass,
+        /// Its id.
+        id: u32,
+        /// All of these; of a table that is to be locked, any.
+        rights: Rights,
+        /// Any of them is enough.
+        any: bool,
+    },
+    /// To be the owner of a relation.
+    Relation {
+        /// Its id.
+        id: u32,
+        /// The owner of the schema may do it, too.
+        or_of_schema: bool,
+    },
+    /// To be the owner of a table whose column is commented on.
+    Column(u32),
+    /// To be the owner of a schema or database.
+    Owner(ObjectClass, u32),
+    /// To make databases; the message if it may not.
+    CreateDatabases(&'static str),
+    /// To comment on a role.
+    Comment(RoleId),
+}
+
+/// All that a plan needs.
+#[derive(Debug, Default)]
+pub struct Needs {
+    /// In the order in which the statement names things.
+    list: Vec<Need>,
+    /// The last role that passed the check; initially [`PUBLIC`], which is no session's role.
+    allowed: AtomicU32,
+}
+
+impl Clone for Needs {
+    fn clone(&self) -> Needs {
+        Needs { list: self.list.clone(), allowed: AtomicU32::default() }
+    }
+}
+
+/// The rights that there are on columns.
+const OF_COLUMNS: Rights = ObjectClass::Column.all();
+
+impl Needs {
+    /// Adds one, unless it is there.
+    pub fn add(&mut self, need: Need) {
+        if !self.list.contains(&need) {
+            self.list.push(need);
+        }
+    }
+
+    /// All of them, in the order in which the statement names things.
+    pub fn iter(&self) -> impl Iterator<Item = &Need> {
+        self.list.iter()
+    }
+
+    /// Adds rights on a relation whose rows are read or changed.
+    pub fn rows(&mut self, id: u32, wanted: Rights) {
+        let known = self.list.iter_mut().find_map(|need| match need {
+            Need::Rows { relation, rights, .. } if *relation == id => Some(rights),
+            _ => None,
+        });
+        match known {
+            Some(rights) => *rights = rights.and(wanted),
+            None => self.list.push(Need::Rows { relation: id, rights: wanted, columns: Vec::new() }),
+        }
+    }
+
+    /// Adds a right on a column, and so on its relation.
+    pub fn column(&mut self, id: u32, right: Rights, column: ColumnId) {
+        self.rows(id, right);
+        for need in &mut self.list {
+            if let Need::Rows { relation, columns, .. } = need
+                && *relation == id
+                && !columns.contains(&(right, column))
+            {
+                columns.push((right, column));
+            }
+        }
+    }
+
+    /// Fails with the first that the role is not allowed.
+    ///
+    /// # Errors
+    /// 42501 as PostgreSQL words it.
+    pub fn check(&self, view: &CatalogView, actor: &Actor) -> Result<()> {
+        let is_known = actor.role != PUBLIC && self.allowed.load(Ordering::Relaxed) == actor.role.0;
+        if actor.superuser || self.list.is_empty() || is_known {
+            return Ok(());
+        }
+        self.list.iter().try_for_each(|need| need.check(view, actor))?;
+        self.allowed.store(actor.role.0, Ordering::Relaxed);
+        Ok(())
+    }
+
+    /// The same of a statement that reads the past: rights are those of `now`, but for what has gone since `then`.
+    ///
+    /// # Errors
+    /// As for [`Needs::check`].
+    pub fn check_past(&self, now: &CatalogView, then: &CatalogView, actor: &Actor) -> Result<()> {
+        let is_there = |need: &Need| match need {
+            Need::Rows { relation, .. } => now.relation(*relation).is_some(),
+            Need::Object { class: ObjectClass::Schema, id, .. } => now.schema(SchemaId(*id)).is_some(),
+            _ => true,
+        };
+        let check = |need: &Need| need.check(if is_there(need) { now } else { then }, actor);
+        if actor.superuser { Ok(()) } else { self.list.iter().try_for_each(check) }
+    }
+
+    /// What counts when a statement is analysed already: names in schemas that a role may not use mean nothing to it.
+    ///
+    /// # Errors
+    /// As for [`Needs::check`].
+    pub fn check_schemas(&self, view: &CatalogView, actor: &Actor) -> Result<()> {
+        let is_name =
+            |need: &&Need| matches!(need, Need::Object { class: ObjectClass::Schema, rights: Rights::USAGE, .. });
+        if actor.superuser { Ok(()) } else { self.list.iter().filter(is_name).try_for_each(|it| it.check(view, actor)) }
+    }
+
+    /// For a statement that failed in name resolution: a missing privilege is reported first, so that the error does not
+    /// reveal what a schema or an object contains.
+    ///
+    /// # Errors
+    /// As for [`Needs::check`].
+    pub fn check_names(&self, view: &CatalogView, actor: &Actor) -> Result<()> {
+        let early = self.list.iter().filter(|need| !matches!(need, Need::Rows { .. }));
+        if actor.superuser { Ok(()) } else { early.into_iter().try_for_each(|need| need.check(view, actor)) }
+    }
+}
+
+impl Need {
+    fn check(&self, view: &CatalogView, actor: &Actor) -> Result<()> {
+        match self {
+            Need::Rows { relation, rights, columns } => {
+                let missing = rights.without(actor.rights_on(view, class_of(view, *relation), *relation));
+                let allowed = missing.is_none() || may_by_column(view, actor, *relation, missing, columns);
+                if allowed { Ok(()) } else { denied_relation(view, *relation) }
+            }
+            Need::Object { class, id, rights, any } => {
+                let has = actor.rights_on(view, *class, *id).common(*rights);
+                if has == *rights || *any && !has.is_none() { Ok(()) } else { denied_object(view, *class, *id) }
+            }
+            Need::Relation { id, or_of_schema } => {
+                let schema = view.relation(*id).map(|relation| relation.schema().0);
+                let by_schema = schema.is_some_and(|id| *or_of_schema && actor.owns(view, ObjectClass::Schema, id));
+                if by_schema || actor.owns(view, class_of(view, *id), *id) {
+                    return Ok(());
+                }
+                let (kind, name) = relation_name(view, *id);
+                denied(format!("must be owner of {kind} {name}"))
+            }
+            Need::Column(table) if actor.owns(view, ObjectClass::Table, *table) => Ok(()),
+            Need::Column(table) => {
+                let name = object_name(view, ObjectClass::Table, *table);
+                denied(format!("must be owner of relation {name}"))
+            }
+            Need::Owner(class, id) if actor.owns(view, *class, *id) => Ok(()),
+            Need::Owner(class, id) => denied_owner(view, *class, *id),
+            Need::CreateDatabases(_) if view.role(actor.role).is_some_and(|role| role.record.create_db) => Ok(()),
+            Need::CreateDatabases(message) => denied(*message),
+            Need::Comment(role) if view.role(*role).is_some_and(|role| role.superuser) => denied("must be superuser"),
+            Need::Comment(_) if view.role(actor.role).is_some_and(|role| role.record.create_role) => Ok(()),
+            Need::Comment(_) => denied("must have CREATEROLE privilege"),
+        }
+    }
+}
+
+/// Whether rights that a role lacks on a table are made up for by those on its columns.
+fn may_by_column(
+    view: &CatalogView,
+    actor: &Actor,
+    relation: u32,
+    missing: Rights,
+    columns: &[(Rights, ColumnId)],
+) -> bool {
+    if !OF_COLUMNS.has(missing) {
+        return false;
+    }
+    missing.each().all(|(right, _)| {
+        let mut named = columns.iter().filter(|(wanted, _)| *wanted == right).peekable();
+        if named.peek().is_none() {
+            return actor.rights_on_any_column(view, relation).has(right);
+        }
+        named.all(|(_, column)| actor.rights_on_column(view, relation, *column).has(right))
+    })
+}
+
+/// What a relation is when it comes to rights.
+pub fn class_of(view: &CatalogView, relation: u32) -> ObjectClass {
+    match view.relation(relation) {
+        Some(Relation::Sequence(_)) => ObjectClass::Sequence,
+        _ => ObjectClass::Table,
+    }
+}
+
+fn relation_name(view: &CatalogView, id: u32) -> (&'static str, String) {
+    match view.relation(id) {
+        Some(Relation::Virtual(table)) => (kind_of_system(&table), table.name.to_owned()),
+        Some(relation) => (relation.kind(), relation.name().to_owned()),
+        None => ("relation", id.to_string()),
+    }
+}
+
+fn kind_of_system(table: &VirtualTable) -> &'static str {
+    if table.is_view { "view" } else { "table" }
+}
+
+/// An object's name, without its schema.
+pub fn object_name(view: &CatalogView, class: ObjectClass, id: u32) -> String {
+    let found = match class {
+        ObjectClass::Database => view.database(DatabaseId(id)).map(|database| database.name.clone()),
+        ObjectClass::Schema => view.schema_name(SchemaId(id)).map(str::to_owned),
+        ObjectClass::Function => crate::catalog::system::function_name(id).map(str::to_owned),
+        ObjectClass::Type => quorate_types::Type::from_oid(id, -1).map(|ty| ty.sql_name()),
+        _ => view.relation(id).map(|relation| relation.name().to_owned()),
+    };
+    found.unwrap_or_else(|| id.to_string())
+}
+
+fn denied<T>(message: impl Into<std::borrow::Cow<'static, str>>) -> Result<T> {
+    Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message))
+}
+
+fn denied_relation<T>(view: &CatalogView, id: u32) -> Result<T> {
+    let (kind, name) = relation_name(view, id);
+    denied(format!("permission denied for {kind} {name}"))
+}
+
+/// 42501 for an object that a role may not use as it wants to.
+///
+/// # Errors
+/// Always.
+pub fn denied_object<T>(view: &CatalogView, class: ObjectClass, id: u32) -> Result<T> {
+    if matches!(class, ObjectClass::Table | ObjectClass::Sequence) {
+        return denied_relation(view, id);
+    }
+    denied(format!("permission denied for {} {}", class.name(), object_name(view, class, id)))
+}
+
+/// 42501 for an object that only its owner may change.
+///
+/// # Errors
+/// Always.
+pub fn denied_owner<T>(view: &CatalogView, class: ObjectClass, id: u32) -> Result<T> {
+    denied(format!("must be owner of {} {}", class.name(), object_name(view, class, id)))
+}
+
+/// 42501 unless the role is a member of another.
+///
+/// # Errors
+/// 42501 as PostgreSQL words it.
+pub fn must_be_member(view: &CatalogView, actor: &Actor, role: RoleId, database: DatabaseId) -> Result<()> {
+    if actor.superuser || view.is_member(actor.role, role, database) {
+        return Ok(());
+    }
+    let name = view.role(role).map_or_else(|| role.to_string(), |role| role.name.clone());
+    denied(format!("must be member of role \"{name}\""))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn who_has_no_role_is_not_taken_for_one_that_was_allowed() {
+        let mut needs = Needs::default();
+        needs.add(Need::CreateDatabases("permission denied to create database"));
+        let refused = needs.check(&CatalogView::default(), &Actor::public()).unwrap_err();
+        assert!(refused.is(SqlState::INSUFFICIENT_PRIVILEGE));
+    }
+}

@@ -1,0 +1,491 @@
+//! Intervals as text: PostgreSQL's four styles, all of which are read whatever the session writes.
+//!
+//! ```text
+//!  postgres           1 year 2 mons 3 days 04:05:06.7        sql_standard   +1-2 +3 +4:05:06.7
+//!  postgres_verbose   @ 1 year 2 mons 3 days 4 hours ago     iso_8601       P1Y2M3DT4H5M6.7S
+//! ```
+//! Fields are read from the right, because a number without unit takes its meaning from what follows it.
+
+use super::fields::micros_of_fraction;
+use super::format::write_seconds;
+use super::interval_fields::IntervalFields;
+use super::scan::{Field, Kind, scan};
+use super::{DAY, HOUR, Interval, MINUTE, SECOND, interval_out_of_range};
+use crate::IntervalStyle;
+use crate::error::{Error, Result, SqlState};
+use std::fmt::Write;
+
+/// The parts of an interval that are written, each with its sign.
+struct Parts {
+    years: i32,
+    months: i32,
+    days: i32,
+    hours: i64,
+    minutes: i64,
+    /// Seconds, in microseconds.
+    micros: i64,
+}
+
+impl Interval {
+    /// Appends the interval in a style.
+    pub fn write(self, style: IntervalStyle, out: &mut String) {
+        let parts = Parts {
+            years: self.months / 12,
+            months: self.months % 12,
+            days: self.days,
+            hours: self.micros / HOUR,
+            minutes: self.micros / MINUTE % 60,
+            micros: self.micros % MINUTE,
+        };
+        match style {
+            IntervalStyle::Postgres => self.write_postgres(out),
+            IntervalStyle::PostgresVerbose => parts.write_verbose(out),
+            IntervalStyle::SqlStandard => self.write_standard(&parts, out),
+            IntervalStyle::Iso8601 => parts.write_iso(out),
+        }
+    }
+
+    /// `1 year 2 mons -3 days +04:05:06`
+    fn write_postgres(self, out: &mut String) {
+        let start = out.len();
+        let mut negative_before = false;
+        let parts = [(self.months / 12, "year"), (self.months % 12, "mon"), (self.days, "day")];
+        for (count, unit) in parts {
+            if count == 0 {
+                continue;
+            }
+            let space = if out.len() > start { " " } else { "" };
+            let plus = if negative_before && count > 0 { "+" } else { "" };
+            let plural = if count == 1 { "" } else { "s" };
+            append(out, format_args!("{space}{plus}{count} {unit}{plural}"));
+            negative_before = count < 0;
+        }
+        if out.len() > start && self.micros == 0 {
+            return;
+        }
+        if out.len() > start {
+            out.push(' ');
+        }
+        if self.micros < 0 {
+            out.push('-');
+        } else if negative_before {
+            out.push('+');
+        }
+        let time = self.micros.unsigned_abs();
+        append(out, format_args!("{:02}:{:02}:", time / HOUR as u64, time / MINUTE as u64 % 60));
+        write_seconds((time % MINUTE as u64) as i64, out);
+    }
+
+    /// `1-2` or `3 4:05:06`; with both kinds of fields or both signs, every part has its sign.
+    fn write_standard(self, parts: &Parts, out: &mut String) {
+        let signs = [i64::from(self.months), i64::from(self.days), self.micros];
+        let (negative, positive) = (signs.iter().any(|part| *part < 0), signs.iter().any(|part| *part > 0));
+        let (has_months, has_days) = (self.months != 0, self.days != 0 || self.micros != 0);
+        if !negative && !positive {
+            return out.push('0');
+        }
+        let (years, months, days) = (parts.years.unsigned_abs(), parts.months.unsigned_abs(), self.days.unsigned_abs());
+        if (negative && positive) || (has_months && has_days) {
+            let sign = |part: i64| if part < 0 { '-' } else { '+' };
+            let [month_sign, day_sign, time_sign] = signs.map(sign);
+            append(out, format_args!("{month_sign}{years}-{months} {day_sign}{days} {time_sign}"));
+            return parts.write_clock(out);
+        }
+        if negative {
+            out.push('-');
+        }
+        if has_months {
+            return append(out, format_args!("{years}-{months}"));
+        }
+        if days != 0 {
+            append(out, format_args!("{days} "));
+        }
+        parts.write_clock(out);
+    }
+
+    /// Reads an interval; SQLSTATE 22007, 22008 or 22015.
+    pub fn parse(text: &str) -> Result<Interval> {
+        Interval::parse_as(text, None, IntervalStyle::Postgres)
+    }
+
+    /// As [`Interval::parse`], for a type that keeps some fields only, in a session's style.
+    pub fn parse_as(text: &str, fields: Option<IntervalFields>, style: IntervalStyle) -> Result<Interval> {
+        let parsed = match parse_fields(text, fields, style) {
+            Err(Fault::Format) if text.trim_start().starts_with('P') => parse_iso(text.trim()),
+            other => other,
+        };
+        let interval = parsed.map_err(|fault| match fault {
+            Fault::Format => Error::new(
+                SqlState::INVALID_DATETIME_FORMAT,
+                format!("invalid input syntax for type interval: \"{text}\""),
+            ),
+            Fault::OutOfRange => interval_out_of_range(),
+            Fault::Overflow => {
+                Error::new(SqlState::INTERVAL_FIELD_OVERFLOW, format!("interval field value out of range: \"{text}\""))
+            }
+        })?;
+        Ok(fields.map_or(interval, |fields| fields.restrict(interval)))
+    }
+}
+
+impl Parts {
+    /// `4:05:06.7` without sign.
+    fn write_clock(&self, out: &mut String) {
+        append(out, format_args!("{}:{:02}:", self.hours.unsigned_abs(), self.minutes.unsigned_abs()));
+        write_seconds(self.micros.abs(), out);
+    }
+
+    /// `@ 1 day 2 hours`; the first part decides whether the whole is `ago`.
+    fn write_verbose(&self, out: &mut String) {
+        out.push('@');
+        let mut ago = None;
+        let units = [
+            (i64::from(self.years), "year"),
+            (i64::from(self.months), "mon"),
+            (i64::from(self.days), "day"),
+            (self.hours, "hour"),
+            (self.minutes, "min"),
+        ];
+        for (count, unit) in units.into_iter().filter(|(count, _)| *count != 0) {
+            let count = if *ago.get_or_insert(count < 0) { -i128::from(count) } else { i128::from(count) };
+            append(out, format_args!(" {count} {unit}{}", if count == 1 { "" } else { "s" }));
+        }
+        if self.micros != 0 {
+            let is_ago = *ago.get_or_insert(self.micros < 0);
+            out.push_str(if is_ago == (self.micros < 0) { " " } else { " -" });
+            write_plain_seconds(self.micros, out);
+            out.push_str(if self.micros.abs() == SECOND { " sec" } else { " secs" });
+        }
+        match ago {
+            None => out.push_str(" 0"),
+            Some(true) => out.push_str(" ago"),
+            Some(false) => {}
+        }
+    }
+
+    fn write_iso(&self, out: &mut String) {
+        let start = out.len();
+        out.push('P');
+        let mut part = |count: i64, letter: char| {
+            if count != 0 {
+                append(out, format_args!("{count}{letter}"));
+            }
+        };
+        part(i64::from(self.years), 'Y');
+        part(i64::from(self.months), 'M');
+        part(i64::from(self.days), 'D');
+        if self.hours != 0 || self.minutes != 0 || self.micros != 0 {
+            out.push('T');
+            for (count, letter) in [(self.hours, 'H'), (self.minutes, 'M')] {
+                if count != 0 {
+                    append(out, format_args!("{count}{letter}"));
+                }
+            }
+            if self.micros != 0 {
+                out.push_str(if self.micros < 0 { "-" } else { "" });
+                write_plain_seconds(self.micros, out);
+                out.push('S');
+            }
+        }
+        if out.len() == start + 1 {
+            out.push_str("T0S");
+        }
+    }
+}
+
+/// Seconds without sign and without a leading zero.
+fn write_plain_seconds(micros: i64, out: &mut String) {
+    let start = out.len();
+    write_seconds(micros.abs(), out);
+    if out[start..].starts_with('0') {
+        out.remove(start);
+    }
+}
+
+fn append(out: &mut String, text: std::fmt::Arguments<'_>) {
+    let written = out.write_fmt(text);
+    assert!(written.is_ok(), "writing to a String never fails");
+}
+
+#[derive(Debug)]
+enum Fault {
+    Format,
+    /// One field.
+    Overflow,
+    /// The sum of fields.
+    OutOfRange,
+}
+
+/// A sum that notes overflow at the end, in parts wide enough for any text.
+#[derive(Default)]
+struct Sum {
+    months: i128,
+    days: i128,
+    micros: i128,
+    /// Bits of the fields that were given: each may occur once.
+    seen: u16,
+}
+
+/// A decimal number of a text: sign, integer part and fraction.
+#[derive(Clone, Copy)]
+struct Amount {
+    negative: bool,
+    whole: i64,
+    fraction: f64,
+}
+
+impl Amount {
+    /// `digits [. digits]`
+    fn parse(negative: bool, digits: &str) -> Result<Amount, Fault> {
+        let (whole, fraction) = digits.split_once('.').unwrap_or((digits, ""));
+        let numeric = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit());
+        if !numeric(whole) || !numeric(fraction) || whole.len() + fraction.len() == 0 {
+            return Err(Fault::Format);
+        }
+        let whole = if whole.is_empty() { 0 } else { whole.parse().map_err(|_| Fault::Overflow)? };
+        let fraction = format!("0.{fraction}0").parse().map_err(|_| Fault::Format)?;
+        Ok(Amount { negative, whole, fraction })
+    }
+
+    fn signed(self, value: i128) -> i128 {
+        if self.negative { -value } else { value }
+    }
+}
+
+/// Units in microseconds, days or months.
+#[derive(Clone, Copy)]
+enum Unit {
+    Micros(i64),
+    Days(i64),
+    Months(i64),
+}
+
+fn unit_of(word: &str) -> Option<Unit> {
+    Some(match word {
+        "microsecond" | "microseconds" | "us" | "usec" | "usecs" | "usecond" | "useconds" => Unit::Micros(1),
+        "millisecond" | "milliseconds" | "ms" | "msec" | "msecs" | "msecond" | "mseconds" => Unit::Micros(1000),
+        "s" | "sec" | "secs" | "second" | "seconds" => Unit::Micros(SECOND),
+        "m" | "min" | "mins" | "minute" | "minutes" => Unit::Micros(MINUTE),
+        "h" | "hr" | "hrs" | "hour" | "hours" => Unit::Micros(HOUR),
+        "d" | "day" | "days" => Unit::Days(1),
+        "w" | "week" | "weeks" => Unit::Days(7),
+        "mon" | "mons" | "month" | "months" => Unit::Months(1),
+        "y" | "yr" | "yrs" | "year" | "years" => Unit::Months(12),
+        "dec" | "decs" | "decade" | "decades" => Unit::Months(120),
+        "c" | "cent" | "century" | "centuries" => Unit::Months(1200),
+        "mil" | "mils" | "millennia" | "millennium" => Unit::Months(12_000),
+        _ => return None,
+    })
+}
+
+/// The bits of [`Sum::seen`] that hours, minutes and seconds take.
+const CLOCK_FIELDS: u16 = 0b1_1111;
+/// The bits of years and months.
+const YEAR_MONTH_FIELDS: u16 = 0b1_1000_0000;
+
+/// The bit of a unit.
+fn field_bit(unit: &Unit) -> u16 {
+    let position = match unit {
+        Unit::Micros(1) => 0,
+        Unit::Micros(1000) => 1,
+        Unit::Micros(SECOND) => 2,
+        Unit::Micros(MINUTE) => 3,
+        Unit::Micros(_) => 4,
+        Unit::Days(1) => 5,
+        Unit::Days(_) => 6,
+        Unit::Months(1) => 7,
+        Unit::Months(12) => 8,
+        Unit::Months(120) => 9,
+        Unit::Months(1200) => 10,
+        Unit::Months(_) => 11,
+    };
+    1 << position
+}
+
+impl Sum {
+    fn mark(&mut self, fields: u16) -> Result<(), Fault> {
+        if self.seen & fields != 0 {
+            return Err(Fault::Format);
+        }
+        self.seen |= fields;
+        Ok(())
+    }
+
+    fn add(&mut self, amount: Amount, unit: Unit) -> Result<(), Fault> {
+        self.mark(field_bit(&unit))?;
+        if !matches!(unit, Unit::Micros(_)) && amount.whole > i64::from(i32::MAX) + i64::from(amount.negative) {
+            return Err(Fault::Overflow);
+        }
+        match unit {
+            Unit::Micros(micros) => {
+                let fraction = (amount.fraction * micros as f64).round_ties_even() as i128;
+                self.micros += amount.signed(i128::from(amount.whole) * i128::from(micros) + fraction);
+            }
+            Unit::Days(days) => {
+                self.days += amount.signed(i128::from(amount.whole) * i128::from(days));
+                self.add_days(amount, amount.fraction * days as f64);
+            }
+            Unit::Months(months) => {
+                self.months += amount.signed(i128::from(amount.whole) * i128::from(months));
+                let fraction = amount.fraction * months as f64;
+                if months == 1 {
+                    self.add_days(amount, (fraction.fract() * 30.0 * 1e9).round() / 1e9);
+                } else {
+                    self.months += amount.signed(fraction.round_ties_even() as i128);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds a fraction of days, its own fraction as time.
+    fn add_days(&mut self, amount: Amount, days: f64) {
+        self.days += amount.signed(days.trunc() as i128);
+        self.micros += amount.signed((days.fract() * DAY as f64).round_ties_even() as i128);
+    }
+
+    fn interval(self, ago: bool) -> Result<Interval, Fault> {
+        let sign = if ago { -1 } else { 1 };
+        Ok(Interval {
+            months: i32::try_from(sign * self.months).map_err(|_| Fault::OutOfRange)?,
+            days: i32::try_from(sign * self.days).map_err(|_| Fault::Overflow)?,
+            micros: i64::try_from(sign * self.micros).map_err(|_| Fault::OutOfRange)?,
+        })
+    }
+}
+
+/// `[@] {amount unit | y-m | [d] h:m[:s]} [ago]`
+fn parse_fields(text: &str, fields: Option<IntervalFields>, style: IntervalStyle) -> Result<Interval, Fault> {
+    let pieces = scan(text).ok_or(Fault::Format)?;
+    let mut sum = Sum::default();
+    let mut ago = false;
+    // What a number means that has no unit of its own.
+    let mut unit = unit_of(fields.map_or("second", IntervalFields::smallest)).ok_or(Fault::Format)?;
+    for piece in pieces.iter().rev() {
+        match piece.kind {
+            Kind::Word if piece.text.eq_ignore_ascii_case("ago") => ago = true,
+            Kind::Word => unit = unit_of(&piece.text.to_ascii_lowercase()).ok_or(Fault::Format)?,
+            Kind::SignedWord => return Err(Fault::Format),
+            Kind::Time | Kind::Signed if piece.text.contains(':') => {
+                sum.mark(CLOCK_FIELDS)?;
+                let micros = clock(piece.text, fields.is_some_and(IntervalFields::is_minute_to_second))?;
+                sum.micros += if piece.negative { -micros } else { micros };
+                unit = Unit::Days(1);
+            }
+            _ => unit = number(&mut sum, piece, unit)?,
+        }
+    }
+    if sum.seen == 0 {
+        return Err(Fault::Format);
+    }
+    // In the standard, the sign in front is that of the whole, unless others have signs of their own.
+    let signed = |piece: &Field<'_>| matches!(piece.kind, Kind::Signed | Kind::SignedWord);
+    let leads = pieces.first().is_some_and(|first| signed(first) && first.negative);
+    if style == IntervalStyle::SqlStandard && leads && !pieces.iter().skip(1).any(signed) {
+        (sum.months, sum.days, sum.micros) = (-sum.months.abs(), -sum.days.abs(), -sum.micros.abs());
+    }
+    sum.interval(ago)
+}
+
+/// A number, or `years-months`; returns the unit of a number before it that has none.
+fn number(sum: &mut Sum, piece: &Field<'_>, unit: Unit) -> Result<Unit, Fault> {
+    if let Some((years, months)) = piece.text.split_once('-') {
+        let number = |part: &str| match part.bytes().all(|byte| byte.is_ascii_digit()) && !part.is_empty() {
+            true => part.parse::<i32>().map_err(|_| Fault::Overflow),
+            false => Err(Fault::Format),
+        };
+        let (years, months) = (number(years)?, number(months)?);
+        if months > 11 {
+            return Err(Fault::Overflow);
+        }
+        sum.mark(YEAR_MONTH_FIELDS)?;
+        let total = i128::from(years) * 12 + i128::from(months);
+        sum.months += if piece.negative { -total } else { total };
+        return Ok(Unit::Months(1));
+    }
+    sum.add(Amount::parse(piece.negative, piece.text)?, unit)?;
+    Ok(if matches!(unit, Unit::Micros(HOUR)) { Unit::Days(1) } else { unit })
+}
+
+/// `hh:mm[:ss[.ffffff]]`; hours may exceed 24. `mm:ss.f` with a fraction is minutes and seconds.
+fn clock(text: &str, minute_first: bool) -> Result<i128, Fault> {
+    let (digits, fraction) = text.split_once('.').unwrap_or((text, ""));
+    let parts: Vec<i64> = digits
+        .split(':')
+        .map(|part| {
+            let numeric = !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
+            if numeric { part.parse().map_err(|_| Fault::Overflow) } else { Err(Fault::Format) }
+        })
+        .collect::<Result<_, _>>()?;
+    let (hour, minute, second) = match (parts.as_slice(), text.contains('.') || minute_first) {
+        ([hour, minute], false) => (*hour, *minute, 0),
+        ([minute, second], true) => (0, *minute, *second),
+        ([hour, minute, second], _) => (*hour, *minute, *second),
+        _ => return Err(Fault::Format),
+    };
+    if minute > 59 || second > 59 {
+        return Err(Fault::Overflow);
+    }
+    let micros = i128::from(micros_of_fraction(fraction).ok_or(Fault::Format)?);
+    Ok(i128::from(hour) * i128::from(HOUR)
+        + i128::from(minute) * i128::from(MINUTE)
+        + i128::from(second) * i128::from(SECOND)
+        + micros)
+}
+
+/// ISO 8601: `P[nY][nM][nW][nD][T[nH][nM][nS]]`, or `P0001-02-03T04:05:06`.
+fn parse_iso(text: &str) -> Result<Interval, Fault> {
+    let mut sum = Sum::default();
+    let mut rest = &text[1..];
+    let mut in_time = false;
+    if rest.is_empty() {
+        return Err(Fault::Format);
+    }
+    if !rest.bytes().any(|byte| matches!(byte, b'Y' | b'M' | b'W' | b'D' | b'H' | b'S')) {
+        return parse_iso_alternative(rest);
+    }
+    while !rest.is_empty() {
+        if let Some(after) = rest.strip_prefix('T') {
+            if in_time {
+                return Err(Fault::Format);
+            }
+            in_time = true;
+            rest = after;
+            continue;
+        }
+        let length = rest.bytes().take_while(|byte| matches!(byte, b'0'..=b'9' | b'.' | b'-' | b'+')).count();
+        let (number, negative) = match rest[..length].strip_prefix('-') {
+            Some(number) => (number, true),
+            None => (rest[..length].strip_prefix('+').unwrap_or(&rest[..length]), false),
+        };
+        let amount = Amount::parse(negative, number)?;
+        let unit = match (rest.as_bytes().get(length), in_time) {
+            (Some(b'Y'), false) => Unit::Months(12),
+            (Some(b'M'), false) => Unit::Months(1),
+            (Some(b'W'), false) => Unit::Days(7),
+            (Some(b'D'), false) => Unit::Days(1),
+            (Some(b'H'), true) => Unit::Micros(HOUR),
+            (Some(b'M'), true) => Unit::Micros(MINUTE),
+            (Some(b'S'), true) => Unit::Micros(SECOND),
+            _ => return Err(Fault::Format),
+        };
+        sum.add(amount, unit)?;
+        rest = &rest[length + 1..];
+    }
+    sum.interval(false)
+}
+
+/// `yyyy-mm-dd`, `T`, `hh:mm:ss`
+fn parse_iso_alternative(text: &str) -> Result<Interval, Fault> {
+    let (date, time) = text.split_once('T').unwrap_or((text, ""));
+    let mut sum = Sum::default();
+    let units = [Unit::Months(12), Unit::Months(1), Unit::Days(1)];
+    for (part, unit) in date.splitn(3, '-').filter(|part| !part.is_empty()).zip(units) {
+        sum.add(Amount::parse(false, part)?, unit)?;
+    }
+    let units = [Unit::Micros(HOUR), Unit::Micros(MINUTE), Unit::Micros(SECOND)];
+    for (part, unit) in time.splitn(3, ':').filter(|part| !part.is_empty()).zip(units) {
+        sum.add(Amount::parse(false, part)?, unit)?;
+    }
+    sum.interval(false)
+}

@@ -1,0 +1,566 @@
+//! Text to dates and times, by PostgreSQL's rules: which field means what depends on what was found before it.
+//!
+//! ```text
+//!  date       2024-02-29  20240229  2/29/2024  29-Feb-2024  Feb 29, 2024  2024 02 29  J2460370  2024-060
+//!  time       12:30  12:30:05.25  0430 after a date  4:30 PM  allballs
+//!  zone       Z  +02  -05:30  +0530  CET  GMT+3  Europe/Berlin
+//!  special    infinity  -infinity  epoch  now  today  tomorrow  yesterday   BC and AD after a date
+//! ```
+//! `01/02/03` is read in the session's order; a year of more than two digits in front stands before month and day always.
+
+use super::abbreviations::abbreviation;
+use super::fields::{clock, is_weekday, micros_of_fraction, month_of, of_clock, offset_seconds, small};
+use super::scan::{Field, Kind, scan};
+use super::zone::Zone;
+use super::{
+    Civil, DAY, EPOCH_JULIAN, HOUR, SECOND, check_date, check_timestamp, civil_from_days, days_from_civil,
+    days_in_month, split_timestamp,
+};
+use crate::error::{Error, Result, SqlState};
+use crate::{DateOrder, TypeContext};
+
+/// Why a text is no date; becomes PostgreSQL's message with the text and the type's name.
+#[derive(Debug, PartialEq)]
+pub(super) enum Fault {
+    Format,
+    FieldOverflow,
+    MonthDayOverflow,
+    ZoneOverflow,
+    ZoneUnknown(String),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Special {
+    Infinity,
+    NegInfinity,
+    Epoch,
+}
+
+/// What the word before a number says of it.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Label {
+    /// `J2451187`
+    Julian,
+    /// `T` of ISO 8601.
+    Time,
+}
+
+enum ZoneGiven {
+    Offset(i32),
+    Named(Zone),
+}
+
+const YEAR: u32 = 1;
+const MONTH: u32 = 2;
+const DATE: u32 = 7;
+const DAY_FIELD: u32 = 4;
+const TIME: u32 = 8;
+const ZONE: u32 = 16;
+const DAY_OF_YEAR: u32 = 32;
+const HALF: u32 = 64;
+const ERA: u32 = 128;
+const WEEKDAY: u32 = 256;
+const DAYLIGHT: u32 = 512;
+
+/// What a text was found to say.
+struct Parsed<'a> {
+    ctx: &'a TypeContext,
+    /// Only a time of day is wanted; a date may stand before it.
+    time_only: bool,
+    /// Bits of the fields that were found: each may occur once.
+    found: u32,
+    year: i32,
+    month: i32,
+    day: i32,
+    day_of_year: i32,
+    /// Microseconds since midnight.
+    time: i64,
+    zone: Option<ZoneGiven>,
+    special: Option<Special>,
+    label: Option<Label>,
+    /// The month was a word.
+    month_named: bool,
+    /// The year has one or two digits: it lies between 1970 and 2069, unless it is before Christ.
+    short_year: bool,
+    julian: bool,
+    before_christ: bool,
+    afternoon: Option<bool>,
+}
+
+/// Reads a date: days since 2000-01-01.
+pub fn parse_date(text: &str, ctx: &TypeContext) -> Result<i32> {
+    let parsed = Parsed::read(text, false, ctx).map_err(|fault| fault.error(text, "date"))?;
+    match parsed.special {
+        Some(Special::Infinity) => return Ok(i32::MAX),
+        Some(Special::NegInfinity) => return Ok(i32::MIN),
+        Some(Special::Epoch) => return Ok(-super::UNIX_EPOCH_DAYS),
+        None => {}
+    }
+    check_date(days_from_civil(parsed.date())).ok_or_else(|| out_of_range("date", text))
+}
+
+/// Reads a time of day: microseconds since midnight. A date before it is ignored, as in PostgreSQL.
+pub fn parse_time(text: &str, ctx: &TypeContext) -> Result<i64> {
+    Parsed::read(text, true, ctx).map(|parsed| parsed.time).map_err(|fault| fault.error(text, "time"))
+}
+
+/// Reads a timestamp without time zone; a zone in the text is ignored, as in PostgreSQL.
+pub fn parse_timestamp(text: &str, ctx: &TypeContext) -> Result<i64> {
+    let parsed = Parsed::read(text, false, ctx).map_err(|fault| fault.error(text, "timestamp"))?;
+    match parsed.special {
+        Some(Special::Infinity) => return Ok(i64::MAX),
+        Some(Special::NegInfinity) => return Ok(i64::MIN),
+        Some(Special::Epoch) => return Ok(-i64::from(super::UNIX_EPOCH_DAYS) * DAY),
+        None => {}
+    }
+    parsed.local().and_then(check_timestamp).ok_or_else(|| out_of_range("timestamp", text))
+}
+
+/// Reads an instant: microseconds since 2000-01-01 UTC; without a zone in the text, the session's counts.
+pub fn parse_timestamptz(text: &str, ctx: &TypeContext) -> Result<i64> {
+    let parsed = Parsed::read(text, false, ctx).map_err(|fault| fault.error(text, "timestamp with time zone"))?;
+    match parsed.special {
+        Some(Special::Infinity) => return Ok(i64::MAX),
+        Some(Special::NegInfinity) => return Ok(i64::MIN),
+        Some(Special::Epoch) => return Ok(-i64::from(super::UNIX_EPOCH_DAYS) * DAY),
+        None => {}
+    }
+    let local = parsed.local().ok_or_else(|| out_of_range("timestamp", text))?;
+    let offset = match &parsed.zone {
+        Some(ZoneGiven::Offset(seconds)) => *seconds,
+        Some(ZoneGiven::Named(zone)) => zone.offset_of_local(local),
+        None => ctx.zone.offset_of_local(local),
+    };
+    let instant = local.checked_sub(i64::from(offset) * SECOND).and_then(check_timestamp);
+    instant.ok_or_else(|| out_of_range("timestamp", text))
+}
+
+fn out_of_range(what: &str, text: &str) -> Error {
+    Error::new(SqlState::DATETIME_FIELD_OVERFLOW, format!("{what} out of range: \"{text}\""))
+}
+
+impl Fault {
+    fn error(self, text: &str, type_name: &str) -> Error {
+        match self {
+            Fault::Format => Error::new(
+                SqlState::INVALID_DATETIME_FORMAT,
+                format!("invalid input syntax for type {type_name}: \"{text}\""),
+            ),
+            Fault::FieldOverflow => {
+                Error::new(SqlState::DATETIME_FIELD_OVERFLOW, format!("date/time field value out of range: \"{text}\""))
+            }
+            Fault::MonthDayOverflow => Fault::FieldOverflow
+                .error(text, type_name)
+                .with_hint("Perhaps you need a different \"datestyle\" setting."),
+            Fault::ZoneOverflow => Error::new(
+                SqlState::INVALID_TIME_ZONE_DISPLACEMENT_VALUE,
+                format!("time zone displacement out of range: \"{text}\""),
+            ),
+            Fault::ZoneUnknown(name) => {
+                Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("time zone \"{name}\" not recognized"))
+            }
+        }
+    }
+}
+
+impl<'a> Parsed<'a> {
+    fn read(text: &str, time_only: bool, ctx: &'a TypeContext) -> Result<Parsed<'a>, Fault> {
+        let mut parsed = Parsed {
+            ctx,
+            time_only,
+            found: 0,
+            year: 0,
+            month: 0,
+            day: 0,
+            day_of_year: 0,
+            time: 0,
+            zone: None,
+            special: None,
+            label: None,
+            month_named: false,
+            short_year: false,
+            julian: false,
+            before_christ: false,
+            afternoon: None,
+        };
+        let fields = scan(text).ok_or(Fault::Format)?;
+        for (at, field) in fields.iter().enumerate() {
+            let found = parsed.field(&fields, at, field)?;
+            if found & parsed.found != 0 {
+                return Err(Fault::Format);
+            }
+            parsed.found |= found;
+        }
+        parsed.finish()?;
+        Ok(parsed)
+    }
+
+    fn has(&self, fields: u32) -> bool {
+        self.found & fields == fields
+    }
+
+    fn date(&self) -> Civil {
+        Civil { year: self.year, month: self.month, day: self.day }
+    }
+
+    /// The local timestamp; its range is checked once the zone is known.
+    fn local(&self) -> Option<i64> {
+        days_from_civil(self.date()).checked_mul(DAY)?.checked_add(self.time)
+    }
+
+    /// Takes one field; returns the bits of what it gave.
+    fn field(&mut self, fields: &[Field<'_>], at: usize, field: &Field<'_>) -> Result<u32, Fault> {
+        match field.kind {
+            Kind::Date => self.joined(fields, at, field.text),
+            Kind::Time => {
+                if self.label.take().is_some_and(|label| label != Label::Time) {
+                    return Err(Fault::Format);
+                }
+                self.time = clock(field.text)?;
+                Ok(TIME)
+            }
+            Kind::Signed => {
+                self.zone = Some(ZoneGiven::Offset(offset_seconds(field.negative, field.text)?));
+                Ok(ZONE)
+            }
+            Kind::Number => match self.label.take() {
+                Some(Label::Julian) => self.julian_day(field.text),
+                Some(Label::Time) => self.run_together(field.text, true),
+                None => self.number(fields, at, field.text),
+            },
+            Kind::Word => self.word(field.text, fields.get(at + 1)),
+            Kind::SignedWord => {
+                if self.time_only || !field.text.eq_ignore_ascii_case("infinity") {
+                    return Err(Fault::Format);
+                }
+                self.special = Some(if field.negative { Special::NegInfinity } else { Special::Infinity });
+                Ok(DATE | TIME | ZONE)
+            }
+        }
+    }
+
+    /// Parts with marks between them: a date; after one, a zone's name or a time such as `040506-08`.
+    fn joined(&mut self, fields: &[Field<'_>], at: usize, text: &str) -> Result<u32, Fault> {
+        let is_date = if self.time_only {
+            at == 0 && fields.len() > 1 && (fields[fields.len() - 1].kind == Kind::Date || fields[1].kind == Kind::Time)
+        } else {
+            self.label.is_none() && !self.has(MONTH | DAY_FIELD)
+        };
+        if is_date {
+            return self.date_parts(text);
+        }
+        let label = self.label.take();
+        if text.starts_with(|c: char| c.is_ascii_digit()) || label.is_some() {
+            let (digits, offset) = text.split_once('-').ok_or(Fault::Format)?;
+            let zone = ZoneGiven::Offset(offset_seconds(true, offset)?);
+            let found = match label {
+                Some(Label::Julian) => self.julian_day(digits)?,
+                _ if self.has(TIME) => return Err(Fault::Format),
+                _ => self.run_together(digits, self.time_only)?,
+            };
+            self.zone = Some(zone);
+            return Ok(found | ZONE);
+        }
+        let zone = Zone::named(text).ok_or_else(|| Fault::ZoneUnknown(text.to_ascii_lowercase()))?;
+        self.zone = Some(ZoneGiven::Named(zone));
+        Ok(ZONE)
+    }
+
+    /// `2024-02-29`, `29-Feb-2024`, `2024.060`
+    fn date_parts(&mut self, text: &str) -> Result<u32, Fault> {
+        let before = self.found;
+        let mut parts = Vec::with_capacity(3);
+        let mut rest = text;
+        while !rest.is_empty() {
+            rest = rest.trim_start_matches(|c: char| !c.is_ascii_alphanumeric());
+            let is_word = rest.starts_with(|c: char| c.is_ascii_alphabetic());
+            let is_inside = |c: char| c.is_ascii_alphanumeric() && c.is_ascii_alphabetic() == is_word;
+            let (part, after) = rest.split_at(rest.find(|c| !is_inside(c)).unwrap_or(rest.len()));
+            if part.is_empty() {
+                return Err(Fault::Format);
+            }
+            parts.push((part, is_word));
+            // One mark ends a part; more of them stand for a part that is missing.
+            rest = after.get(1..).unwrap_or("");
+        }
+        // A month's name is certain, so that it comes first.
+        for (part, _) in parts.iter().filter(|(_, is_word)| *is_word) {
+            let month = month_of(part).ok_or(Fault::Format)?;
+            self.note(MONTH)?;
+            self.month = month;
+            self.month_named = true;
+        }
+        for (part, _) in parts.iter().filter(|(_, is_word)| !*is_word) {
+            let found = self.date_number(part)?;
+            self.note(found)?;
+        }
+        // Nothing but a zone may stand before.
+        if self.found & !(DAY_OF_YEAR | ZONE) != DATE {
+            return Err(Fault::Format);
+        }
+        let found = self.found & !before;
+        self.found = before;
+        Ok(found)
+    }
+
+    fn note(&mut self, found: u32) -> Result<(), Fault> {
+        if self.found & found != 0 {
+            return Err(Fault::Format);
+        }
+        self.found |= found;
+        Ok(())
+    }
+
+    /// A number of its own: a part of a date, a whole one (`20240229`), or a time (`0430`).
+    fn number(&mut self, fields: &[Field<'_>], at: usize, text: &str) -> Result<u32, Fault> {
+        let whole = text.find('.');
+        if self.time_only {
+            return match whole {
+                Some(_) if at == 0 && fields.len() > 1 && fields[fields.len() - 1].kind == Kind::Date => {
+                    self.date_parts(text)
+                }
+                Some(digits) if digits <= 2 => Err(Fault::Format),
+                _ => self.run_together(text, true),
+            };
+        }
+        match whole {
+            Some(_) if self.found & DATE == 0 => self.date_parts(text),
+            Some(digits) if digits > 2 => self.run_together(text, false),
+            None if text.len() >= 6 && (self.found & DATE == 0 || !self.has(TIME)) => self.run_together(text, false),
+            _ => self.date_number(text),
+        }
+    }
+
+    /// The number of a year, month or day, by what is known already.
+    fn date_number(&mut self, text: &str) -> Result<u32, Fault> {
+        if let Some(digits) = text.find('.') {
+            return if digits > 2 { self.run_together(text, true) } else { Err(Fault::Format) };
+        }
+        let (number, length) = (small(text)?, text.len());
+        if length == 3 && self.found & DATE == YEAR && (1..=366).contains(&number) {
+            self.day_of_year = number;
+            return Ok(DAY_OF_YEAR | MONTH | DAY_FIELD);
+        }
+        let order = self.ctx.style.date_order;
+        let field = match self.found & DATE {
+            0 if length >= 3 || order == DateOrder::Ymd => YEAR,
+            0 if order == DateOrder::Dmy => DAY_FIELD,
+            0 => MONTH,
+            YEAR | DAY_FIELD => MONTH,
+            MONTH if self.month_named && (length >= 3 || order == DateOrder::Ymd) => YEAR,
+            MONTH => DAY_FIELD,
+            known if known == YEAR | MONTH => {
+                if self.month_named && length >= 3 && self.short_year {
+                    // The first number was the day after all, as in 29-Feb-2024.
+                    (self.day, self.year, self.short_year) = (self.year, number, false);
+                    return Ok(DAY_FIELD);
+                }
+                DAY_FIELD
+            }
+            known if known == MONTH | DAY_FIELD => YEAR,
+            known if known == DATE => return self.run_together(text, false),
+            _ => return Err(Fault::Format),
+        };
+        match field {
+            YEAR => (self.year, self.short_year) = (number, length <= 2),
+            MONTH => self.month = number,
+            _ => self.day = number,
+        }
+        Ok(field)
+    }
+
+    /// `20240229`, `240229`, `043005.25`, `0430`
+    fn run_together(&mut self, text: &str, is_dated: bool) -> Result<u32, Fault> {
+        let (digits, fraction) = match text.split_once('.') {
+            Some((digits, fraction)) => (digits, Some(fraction)),
+            None => (text, None),
+        };
+        let length = digits.len();
+        if fraction.is_none() && !is_dated && !self.has(DATE) && length >= 6 {
+            self.year = small(&digits[..length - 4])?;
+            self.month = small(&digits[length - 4..length - 2])?;
+            self.day = small(&digits[length - 2..])?;
+            self.short_year = length == 6;
+            return Ok(DATE);
+        }
+        if self.has(TIME) || !matches!(length, 4 | 6) {
+            return Err(Fault::Format);
+        }
+        let second = if length == 6 { small(&digits[4..])? } else { 0 };
+        let micros = micros_of_fraction(fraction.unwrap_or("")).ok_or(Fault::Format)?;
+        self.time = of_clock(small(&digits[..2])?, small(&digits[2..4])?, second, micros)?;
+        Ok(TIME)
+    }
+
+    /// A Julian day, whose fraction is a time.
+    fn julian_day(&mut self, text: &str) -> Result<u32, Fault> {
+        let (digits, fraction) = text.split_once('.').unwrap_or((text, ""));
+        let days = small(digits)?.checked_sub(EPOCH_JULIAN).ok_or(Fault::FieldOverflow)?;
+        let date = civil_from_days(days);
+        (self.year, self.month, self.day, self.julian) = (date.year, date.month, date.day, true);
+        if fraction.is_empty() {
+            return Ok(DATE);
+        }
+        let part: f64 = format!("0.{fraction}").parse().map_err(|_| Fault::Format)?;
+        self.time = (part * DAY as f64) as i64;
+        Ok(DATE | TIME)
+    }
+
+    fn word(&mut self, word: &str, next: Option<&Field<'_>>) -> Result<u32, Fault> {
+        let lower = word.to_ascii_lowercase();
+        match lower.as_str() {
+            "at" | "on" => return Ok(0),
+            "now" => return Ok(self.now()),
+            "allballs" => {
+                (self.time, self.zone) = (0, Some(ZoneGiven::Offset(0)));
+                return Ok(TIME | ZONE);
+            }
+            "am" | "pm" => {
+                self.afternoon = Some(lower == "pm");
+                return Ok(HALF);
+            }
+            "bc" | "ad" => {
+                self.before_christ = lower == "bc";
+                return Ok(ERA);
+            }
+            "dst" => {
+                let Some(ZoneGiven::Offset(seconds)) = &mut self.zone else { return Err(Fault::Format) };
+                *seconds += 3600;
+                return Ok(DAYLIGHT);
+            }
+            "t" => {
+                let follows = next.is_some_and(|next| matches!(next.kind, Kind::Number | Kind::Time | Kind::Date));
+                if !follows || !(self.time_only || self.has(DATE)) {
+                    return Err(Fault::Format);
+                }
+                self.label = Some(Label::Time);
+                return Ok(0);
+            }
+            "j" | "jd" | "julian" => {
+                self.label = Some(Label::Julian);
+                return Ok(0);
+            }
+            _ => {}
+        }
+        if let Some(seconds) = abbreviation(word) {
+            self.zone = Some(ZoneGiven::Offset(seconds));
+            return Ok(ZONE);
+        }
+        if !self.time_only
+            && let Some(found) = self.date_word(&lower)
+        {
+            return found;
+        }
+        let zone = Zone::named(word).ok_or(Fault::Format)?;
+        self.zone = Some(ZoneGiven::Named(zone));
+        Ok(ZONE)
+    }
+
+    /// Words that make or belong to a date.
+    fn date_word(&mut self, lower: &str) -> Option<Result<u32, Fault>> {
+        if let Some(month) = month_of(lower) {
+            let mut found = MONTH;
+            if self.has(MONTH) && !self.month_named && !self.has(DAY_FIELD) && (1..=31).contains(&self.month) {
+                // The number before was the day.
+                self.day = self.month;
+                found = DAY_FIELD;
+            }
+            (self.month, self.month_named) = (month, true);
+            return Some(Ok(found));
+        }
+        let days = match lower {
+            "infinity" => {
+                self.special = Some(Special::Infinity);
+                return Some(Ok(DATE | TIME | ZONE));
+            }
+            "epoch" => {
+                self.special = Some(Special::Epoch);
+                return Some(Ok(DATE | TIME | ZONE));
+            }
+            "today" => 0,
+            "tomorrow" => 1,
+            "yesterday" => -1,
+            day if is_weekday(day) => return Some(Ok(WEEKDAY)),
+            _ => return None,
+        };
+        let (today, _) = split_timestamp(self.local_now());
+        self.set_date(today + days);
+        Some(Ok(DATE))
+    }
+
+    fn local_now(&self) -> i64 {
+        let now = self.ctx.now;
+        now.saturating_add(i64::from(self.ctx.zone.offset_at(now)) * SECOND)
+    }
+
+    fn now(&mut self) -> u32 {
+        let (today, time) = split_timestamp(self.local_now());
+        self.set_date(today);
+        self.time = time;
+        self.zone = Some(ZoneGiven::Offset(self.ctx.zone.offset_at(self.ctx.now)));
+        DATE | TIME | ZONE
+    }
+
+    fn set_date(&mut self, days: i32) {
+        let date = civil_from_days(days);
+        (self.year, self.month, self.day, self.julian) = (date.year, date.month, date.day, true);
+    }
+
+    /// Puts the fields together and checks their ranges.
+    fn finish(&mut self) -> Result<(), Fault> {
+        if self.special.is_some() {
+            return Ok(());
+        }
+        self.finish_date()?;
+        self.apply_afternoon()?;
+        if self.time_only {
+            let needs_date = matches!(&self.zone, Some(ZoneGiven::Named(zone)) if zone.fixed_offset().is_none());
+            let complete = self.has(TIME) && (!needs_date || self.has(DATE));
+            return if complete { Ok(()) } else { Err(Fault::Format) };
+        }
+        if self.has(DATE) { Ok(()) } else { Err(Fault::Format) }
+    }
+
+    fn finish_date(&mut self) -> Result<(), Fault> {
+        if self.has(YEAR) && !self.julian {
+            if self.before_christ {
+                if self.year <= 0 {
+                    return Err(Fault::FieldOverflow);
+                }
+                self.year = 1 - self.year;
+            } else if self.short_year {
+                self.year += if self.year < 70 { 2000 } else { 1900 };
+            } else if self.year <= 0 {
+                return Err(Fault::FieldOverflow);
+            }
+        }
+        if self.has(DAY_OF_YEAR) {
+            let start = days_from_civil(Civil { year: self.year, month: 1, day: 1 });
+            let days = i32::try_from(start + i64::from(self.day_of_year) - 1).map_err(|_| Fault::FieldOverflow)?;
+            let date = civil_from_days(days);
+            (self.year, self.month, self.day) = (date.year, date.month, date.day);
+        }
+        let month_wrong = self.has(MONTH) && !(1..=12).contains(&self.month);
+        if month_wrong || self.has(DAY_FIELD) && !(1..=31).contains(&self.day) {
+            return Err(Fault::MonthDayOverflow);
+        }
+        if self.has(DATE) && self.day > days_in_month(self.year, self.month) {
+            return Err(Fault::FieldOverflow);
+        }
+        Ok(())
+    }
+
+    fn apply_afternoon(&mut self) -> Result<(), Fault> {
+        let Some(afternoon) = self.afternoon else { return Ok(()) };
+        let hour = self.time / HOUR;
+        if hour > 12 {
+            return Err(Fault::FieldOverflow);
+        }
+        if afternoon && hour != 12 {
+            self.time += 12 * HOUR;
+        } else if !afternoon && hour == 12 {
+            self.time -= 12 * HOUR;
+        }
+        Ok(())
+    }
+}

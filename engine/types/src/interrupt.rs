@@ -1,0 +1,197 @@
+//! Cancellation and cooperative yielding for statements that compute.
+//!
+//! A statement that waits is ended by dropping it. One that computes has to look up from its work:
+//!
+//! ```text
+//!   spend(steps)?           a cancelled or late statement fails here
+//!   turn(steps).await?      the same, and others run first if the statement has had its thread for long
+//! ```
+//! Steps are counted where work is done: a node of an expression, a row passed on, a piece of a long text. Only now and then
+//! do they cost a look at the clock, so that a loop may ask for every row. [`Interrupt::watch`] says which statement it is
+//! that a thread works for.
+//!
+//! Invariant: no loop over rows or over the bytes of a value runs without one of the two.
+
+use crate::error::{Error, Result, SqlState};
+use parking_lot::Mutex;
+use quorate_net::runtime::{Instant, Runtime};
+use std::cell::Cell;
+use std::future::Future;
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+/// Steps between two looks at the clock; a step takes some ten nanoseconds.
+const STEPS: usize = 512;
+/// How long a statement may keep its thread to itself.
+const SLICE: Duration = Duration::from_millis(2);
+
+tokio::task_local! {
+    static STATEMENT: Interrupt;
+}
+
+thread_local! {
+    /// Steps left before this thread next checks for a cancel.
+    static LEFT: Cell<usize> = const { Cell::new(STEPS) };
+}
+
+/// What all pieces of work for one statement share: its rows may be fetched in many.
+#[derive(Debug, Default)]
+pub struct Signals {
+    /// Cancellation of the statement was requested.
+    pub requested: AtomicBool,
+    /// Since when the statement has had its thread, as far as it has looked.
+    since: Mutex<Option<Instant>>,
+}
+
+impl Signals {
+    /// Another statement begins: what was said to the last one does not concern it.
+    pub fn reset(&self) {
+        self.requested.store(false, Ordering::Release);
+        *self.since.lock() = None;
+    }
+}
+
+/// What may end the statement that is being worked for.
+pub struct Interrupt {
+    runtime: Runtime,
+    signals: Arc<Signals>,
+    deadline: Option<Instant>,
+}
+
+impl Interrupt {
+    /// Ends a statement when that is requested, or after the deadline.
+    pub fn new(runtime: Runtime, signals: Arc<Signals>, deadline: Option<Instant>) -> Interrupt {
+        Interrupt { runtime, signals, deadline }
+    }
+
+    /// Watches over work that waits in between.
+    pub fn watch<F: Future>(self, work: F) -> impl Future<Output = F::Output> {
+        STATEMENT.scope(self, work)
+    }
+
+    /// Watches over work that does not.
+    pub fn watch_sync<T>(self, work: impl FnOnce() -> T) -> T {
+        STATEMENT.sync_scope(self, work)
+    }
+
+    /// Whether it is the turn of others.
+    fn look(&self) -> Result<bool> {
+        if self.signals.requested.load(Ordering::Acquire) {
+            return Err(canceled("user request"));
+        }
+        let now = self.runtime.now();
+        if self.deadline.is_some_and(|deadline| now >= deadline) {
+            return Err(canceled("statement timeout"));
+        }
+        let since = *self.signals.since.lock().get_or_insert(now);
+        Ok(now.saturating_duration_since(since) >= SLICE)
+    }
+}
+
+pub fn canceled(why: &str) -> Error {
+    Error::new(SqlState::QUERY_CANCELED, format!("canceling statement due to {why}"))
+}
+
+/// Counts steps of work; fails if the statement must end.
+#[inline]
+pub fn spend(steps: usize) -> Result<()> {
+    count(steps).map(drop)
+}
+
+/// Counts steps of work; fails if the statement must end, and gives way if it is the turn of others.
+pub async fn turn(steps: usize) -> Result<()> {
+    std::future::poll_fn(|task| poll_turn(steps, task)).await
+}
+
+/// [`turn`] for futures written by hand.
+#[inline]
+pub fn poll_turn(steps: usize, task: &mut Context<'_>) -> Poll<Result<()>> {
+    match count(steps) {
+        Ok(true) => {
+            // Work outside of a statement has no turn to end.
+            let _ = STATEMENT.try_with(|statement| *statement.signals.since.lock() = None);
+            LEFT.set(STEPS);
+            // Unlike a plain wake, this lets timers and sockets have a look first.
+            pin!(tokio::task::yield_now()).poll(task).map(Ok)
+        }
+        Ok(false) => Poll::Ready(Ok(())),
+        Err(error) => Poll::Ready(Err(error)),
+    }
+}
+
+#[inline]
+fn count(steps: usize) -> Result<bool> {
+    let left = LEFT.get();
+    if steps < left {
+        LEFT.set(left - steps);
+        return Ok(false);
+    }
+    look()
+}
+
+#[cold]
+fn look() -> Result<bool> {
+    let is_over = STATEMENT.try_with(Interrupt::look).unwrap_or(Ok(false))?;
+    // Code that cannot yield leaves that to the next check that can.
+    LEFT.set(if is_over { 0 } else { STEPS });
+    Ok(is_over)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    async fn endless() -> Error {
+        loop {
+            if let Err(error) = turn(1).await {
+                return error;
+            }
+        }
+    }
+
+    #[tokio::test]
+    async fn what_only_computes_gives_way_and_ends() {
+        let runtime = Runtime::real();
+        let signals = Arc::new(Signals::default());
+        let interrupt = Interrupt::new(runtime.clone(), signals.clone(), None);
+        // Both on one thread: the request can come only because the loop gives way.
+        let request = async {
+            tokio::task::yield_now().await;
+            signals.requested.store(true, Ordering::Release);
+        };
+        let (error, ()) = tokio::join!(biased; interrupt.watch(endless()), request);
+        assert_eq!(error.to_string(), "ERROR 57014: canceling statement due to user request");
+        let deadline = runtime.now() + Duration::from_millis(5);
+        let error = Interrupt::new(runtime, Arc::default(), Some(deadline)).watch(endless()).await;
+        assert_eq!(error.to_string(), "ERROR 57014: canceling statement due to statement timeout");
+    }
+
+    /// Each piece ends before its slice of time does, and never waits.
+    #[tokio::test]
+    async fn many_short_pieces_give_way_like_a_long_one() {
+        let runtime = Runtime::real();
+        let signals = Arc::new(Signals::default());
+        let pieces = async {
+            loop {
+                let piece = async {
+                    for _ in 0..4 * STEPS {
+                        turn(1).await?;
+                    }
+                    Ok::<_, Error>(())
+                };
+                if let Err(error) = Interrupt::new(runtime.clone(), signals.clone(), None).watch(piece).await {
+                    return error;
+                }
+            }
+        };
+        let request = async {
+            tokio::task::yield_now().await;
+            signals.requested.store(true, Ordering::Release);
+        };
+        let (error, ()) = tokio::join!(biased; pieces, request);
+        assert!(error.is(SqlState::QUERY_CANCELED));
+    }
+}
