@@ -1,0 +1,79 @@
+# shellcheck shell=bash
+# Shared by the scripts that run a client, unmodified, on PostgreSQL and on Quorate. Needs Debian's postgresql, and root.
+#
+#   . "$(dirname "$0")/../lib.sh"
+#   python_client 'django==5.2.*'     # installs into $cache, and puts it on PATH
+#   scenario() { python "$here/app.py"; }
+#   compare scenario                  # runs on each server with PGHOST, PGPORT, PGUSER, PGDATABASE and DATABASE_URL set
+#
+# QUORATE=PATH runs another binary than that of this source. The servers listen on loopback, on the ports PORT to PORT+2.
+# CLIENT_CACHE=DIR keeps installed clients between runs.
+set -euo pipefail
+
+here=$(cd "$(dirname "$0")" && pwd)
+top=$(cd "$here/../../.." && pwd)
+if [ -z "${QUORATE:-}" ]; then cargo build --release --quiet --manifest-path "$top/Cargo.toml"; fi
+quorate=${QUORATE:-$top/target/release/quorate}
+pg=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1)
+postgres_port=${PORT:-7700}
+quorate_port=$((postgres_port + 1))
+work=$(mktemp -d /var/tmp/client.XXXXXX)
+chmod 755 "$work"
+cache=${CLIENT_CACHE:-$work/cache}/${here##*/}
+mkdir -p "$cache"
+export PGHOST=127.0.0.1 PGSSLMODE=disable PGTZ=UTC PYTHONDONTWRITEBYTECODE=1 DO_NOT_TRACK=1
+
+as_postgres() { (cd / && su postgres -c "$*"); }
+
+finish() {
+  local status=$?
+  if [ -n "${node:-}" ]; then kill "$node" && wait "$node"; fi || true
+  if [ -f "$work/pg/postmaster.pid" ]; then as_postgres "$pg/pg_ctl -D $work/pg -m immediate stop" >/dev/null; fi
+  if [ "$status" = 0 ]; then rm -rf "$work"; else echo "failed; the logs are in $work" >&2; fi
+}
+trap finish EXIT
+
+start_servers() {
+  install -d -o postgres "$work/pg"
+  as_postgres "$pg/initdb -D $work/pg -N -A trust -U root --locale=C -E UTF8" >/dev/null
+  local options="-p $postgres_port -h 127.0.0.1 -k $work/pg -c fsync=off"
+  as_postgres "$pg/pg_ctl -D $work/pg -l $work/pg/log -o '$options' -w start" >/dev/null
+  "$quorate" start "$work/quorate" --sql-addr "127.0.0.1:$quorate_port" --node-addr "127.0.0.1:$((quorate_port + 1))" \
+    >"$work/quorate.log" 2>&1 &
+  node=$!
+  for _ in $(seq 300); do
+    if psql -XqAt -p "$quorate_port" -U root postgres -c 'SELECT 1' >/dev/null 2>&1; then return; fi
+    sleep 0.2
+  done
+  echo 'Quorate does not answer' >&2
+  exit 1
+}
+
+debian_client() { # PACKAGE...
+  if dpkg -s "$@" >/dev/null 2>&1; then return; fi
+  apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$@" >/dev/null
+}
+
+python_client() { # REQUIREMENT...
+  [ -d "$cache/venv" ] || python3 -m venv "$cache/venv"
+  "$cache/venv/bin/pip" install --quiet --disable-pip-version-check --no-compile "$@"
+  PATH=$cache/venv/bin:$PATH
+}
+
+on() { # postgres|quorate DATABASE COMMAND...
+  local port=$postgres_port
+  if [ "$1" = quorate ]; then port=$quorate_port; fi
+  SERVER=$1 PGPORT=$port PGUSER=root PGDATABASE=$2 DATABASE_URL=postgresql://root@127.0.0.1:$port/$2 "${@:3}"
+}
+
+compare() { # COMMAND...: must succeed in an empty database of each server, and print the same
+  [ -n "${node:-}" ] || start_servers
+  local server database=client$((++runs))
+  for server in postgres quorate; do
+    on "$server" postgres psql -Xq -c "CREATE DATABASE $database"
+    on "$server" "$database" "$@" >"$work/$server.out"
+  done
+  diff -u --label PostgreSQL --label Quorate "$work/postgres.out" "$work/quorate.out"
+  echo "${here##*/}: $(wc -l <"$work/quorate.out") lines, the same on PostgreSQL and on Quorate"
+}
+runs=0
