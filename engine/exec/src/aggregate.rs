@@ -9,10 +9,10 @@
 //!
 //! Invariant: NULL arguments are left out by all but `count(*)`, `array_agg` and `json_agg`.
 
-use super::function::json_write;
 use super::memory::{HASHED, MemoryCharge};
 use super::operator::{SORTED, sorted};
 use ahash::RandomState;
+use quorate_function::json_write;
 use quorate_planner::plan::{AggregateCall, AggregateFunction};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::json::write_string;

@@ -12,6 +12,7 @@
 use super::env::Env;
 use super::{function, operator_kernel};
 use quorate_function::regexes::Flags;
+pub use quorate_function::value::{as_array, quantify, same};
 use quorate_planner::plan::{CompareOp, Expr};
 use quorate_types::error::{Error, Result};
 use quorate_types::interrupt;
@@ -56,7 +57,7 @@ impl Env {
             }
             computed => {
                 let value = stack::deeper(|| self.compute(computed, row))?;
-                interrupt::spend(1 + function::length(&value) / 64)?;
+                interrupt::spend(1 + quorate_function::value::length(&value) / 64)?;
                 Ok(Cow::Owned(value))
             }
         }
@@ -292,14 +293,6 @@ pub fn truth(value: Option<bool>) -> Value {
     value.map_or(Value::Null, Value::Bool)
 }
 
-/// The array behind a value.
-pub fn as_array(value: &Value) -> Option<&Array> {
-    match value {
-        Value::Array(array) => Some(array),
-        _ => None,
-    }
-}
-
 /// `left op right`; unknown if a side is NULL.
 pub fn compare(op: CompareOp, left: &Value, right: &Value) -> Option<bool> {
     if left.is_null() || right.is_null() {
@@ -327,26 +320,4 @@ pub fn compare_rows(op: CompareOp, left: &[Value], right: &[Value]) -> Option<bo
         }
     }
     if unknown { None } else { Some(op.holds(std::cmp::Ordering::Equal)) }
-}
-
-/// Whether two values are not distinct: NULL is not distinct from NULL.
-pub fn same(left: &Value, right: &Value) -> bool {
-    match (left.is_null(), right.is_null()) {
-        (true, true) => true,
-        (false, false) => left.compare(right).is_eq(),
-        _ => false,
-    }
-}
-
-/// ANY (or ALL) over truth values.
-pub fn quantify(values: impl Iterator<Item = Option<bool>>, all: bool) -> Value {
-    let mut unknown = false;
-    for value in values {
-        match value {
-            Some(value) if value != all => return Value::Bool(!all),
-            Some(_) => {}
-            None => unknown = true,
-        }
-    }
-    if unknown { Value::Null } else { Value::Bool(all) }
 }

@@ -1,7 +1,7 @@
 //! Binary operators other than comparisons, over values that are not NULL.
 
 use super::eval::as_array;
-use super::function::{array, json};
+use quorate_function::{array, json, math, string};
 use quorate_planner::plan::{Expr, Operator};
 use quorate_types::arith::{self, ArithOp};
 use quorate_types::error::{Error, Result};
@@ -27,7 +27,7 @@ pub fn binary(op: Operator, left: &Value, right: &Value, expr: &Expr, types: &Ty
         Operator::Mul => arith::eval(ArithOp::Mul, left, right, types),
         Operator::Div => arith::eval(ArithOp::Div, left, right, types),
         Operator::Rem => arith::eval(ArithOp::Rem, left, right, types),
-        Operator::Pow => super::function::math::power(left, right),
+        Operator::Pow => math::power(left, right),
         Operator::BitAnd => arith::bit_and(left, right),
         Operator::BitOr => arith::bit_or(left, right),
         Operator::BitXor => arith::bit_xor(left, right),
@@ -55,7 +55,7 @@ fn concat(left: &Value, right: &Value, types: &TypeContext) -> Result<Value> {
         (Value::Bytea(left), Value::Bytea(right)) => Ok(Value::bytea(&[left.as_ref(), right].concat())),
         (Value::Jsonb(left), Value::Jsonb(right)) => Ok(json::concat(left, right)),
         (Value::Text(left), Value::Text(right)) => {
-            super::function::string::check_size(left.len() + right.len())?;
+            string::check_size(left.len() + right.len())?;
             let mut text = String::with_capacity(left.len() + right.len());
             text.push_str(left);
             text.push_str(right);

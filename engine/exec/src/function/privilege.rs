@@ -17,7 +17,15 @@ use std::sync::Arc;
 pub fn call(function: PrivilegeFn, call: &Call<'_>) -> Result<Value> {
     use PrivilegeFn as F;
     match function {
-        F::HasPrivilege(class) => has_privilege(call, class),
+        F::HasTablePrivilege => has_privilege(call, ObjectClass::Table),
+        F::HasColumnPrivilege => has_privilege(call, ObjectClass::Column),
+        F::HasSchemaPrivilege => has_privilege(call, ObjectClass::Schema),
+        F::HasDatabasePrivilege => has_privilege(call, ObjectClass::Database),
+        F::HasFunctionPrivilege => has_privilege(call, ObjectClass::Function),
+        F::HasSequencePrivilege => has_privilege(call, ObjectClass::Sequence),
+        F::HasTablespacePrivilege => has_privilege(call, ObjectClass::Tablespace),
+        F::HasTypePrivilege => has_privilege(call, ObjectClass::Type),
+        F::HasLanguagePrivilege => has_privilege(call, ObjectClass::Language),
         F::HasAnyColumnPrivilege => has_any_column_privilege(call),
         F::HasRole => has_role(call),
         F::AclDefault => Ok(default_access(call)),

@@ -22,6 +22,10 @@ pub fn call(function: SessionFn, call: &Call<'_>) -> Result<Value> {
     use SessionFn as F;
     let facts = &call.env.facts;
     match function {
+        F::Random => Ok(Value::Float8((facts.runtime.random_u64() >> 11) as f64 / (1u64 << 53) as f64)),
+        F::StatementTimestamp => Ok(Value::Timestamptz(call.env.statement_time)),
+        F::ClockTimestamp => Ok(Value::Timestamptz(call.env.clock())),
+        F::TimeOfDay => Ok(text_value(Value::Timestamptz(call.env.clock()).to_text(call.types))),
         F::GenRandomUuid => Ok(random_uuid(call)),
         F::NextVal => next_value(call),
         F::CurrVal => current_value(call),
@@ -65,13 +69,6 @@ pub fn call(function: SessionFn, call: &Call<'_>) -> Result<Value> {
         F::TxnStatus => commit_token(call.text(0))
             .and_then(|token| ask_cluster(call, ClusterCall::TxnStatus(token), "txn_status(token)")),
         F::TypeOf => Ok(type_of(call)),
-        F::RowField => Ok(match call.args.first() {
-            Some(Value::Record(fields)) => {
-                let place = usize::try_from(call.int(1)).unwrap_or(usize::MAX);
-                fields.get(place).cloned().unwrap_or(Value::Null)
-            }
-            _ => Value::Null,
-        }),
         F::TxidCurrent => Ok(Value::Int8(i64::try_from(facts.read_id).unwrap_or(i64::MAX))),
         F::IsInRecovery => Ok(Value::Bool(false)),
         F::PostmasterStartTime | F::ConfLoadTime => Ok(Value::Timestamptz(call.env.types.now)),
@@ -191,9 +188,6 @@ fn current_value(call: &Call<'_>) -> Result<Value> {
 }
 
 fn set_value(call: &Call<'_>) -> Result<Value> {
-    if call.args.iter().any(Value::is_null) {
-        return Ok(Value::Null);
-    }
     refuse_in_read_only(call, "setval()")?;
     let id = sequence(call)?;
     check_sequence(call.env, id, Rights::UPDATE)?;

@@ -2,8 +2,9 @@
 
 use super::super::eval::as_array;
 use super::super::{Env, Row};
-use super::series::Series;
-use super::{Call, call_values, json, privilege, regexp, text, text_value};
+use super::{Call, call_values, privilege, text_value, with_call};
+use quorate_function::series::Series;
+use quorate_function::{json, regexp, text};
 use quorate_planner::plan::{Expr, TableFunction};
 use quorate_types::error::{Error, Result};
 use quorate_types::{Type, TypeContext, Value};
@@ -32,24 +33,26 @@ impl Returned {
 pub fn set_returning(env: &Env, function: TableFunction, args: Vec<Value>, exprs: &[Expr]) -> Result<Returned> {
     match function {
         TableFunction::GenerateSeries => Ok(Returned::Series(Series::new(&args, &env.types)?)),
-        other => Ok(Returned::Rows(all_rows(env, other, args, exprs)?.into_iter())),
+        other => {
+            Ok(Returned::Rows(with_call(env, &args, exprs, &Type::Text, |call| all_rows(other, call))?.into_iter()))
+        }
     }
 }
 
-fn all_rows(env: &Env, function: TableFunction, args: Vec<Value>, exprs: &[Expr]) -> Result<Vec<Row>> {
-    let call = Call { args: &args, exprs, ty: &Type::Text, env };
+fn all_rows(function: TableFunction, call: &Call<'_>) -> Result<Vec<Row>> {
+    let (env, args, exprs) = (call.env, call.args, call.exprs);
     let column = |values: Vec<Value>| values.into_iter().map(|value| vec![value]).collect();
     Ok(match function {
         TableFunction::GenerateSeries => return Err(Error::internal("a series is made row by row")),
-        TableFunction::Unnest => unnest(&args),
-        TableFunction::GenerateSubscripts => column(subscripts(&call)),
+        TableFunction::Unnest => unnest(args),
+        TableFunction::GenerateSubscripts => column(subscripts(call)),
         _ if args.first().is_some_and(Value::is_null) => Vec::new(),
         TableFunction::RegexpSplitToTable => {
-            column(regexp::split(&call, "regexp_split_to_table")?.into_iter().map(text_value).collect())
+            column(regexp::split(call, "regexp_split_to_table")?.into_iter().map(text_value).collect())
         }
-        TableFunction::RegexpMatches => column(regexp::all_matches(&call)?),
+        TableFunction::RegexpMatches => column(regexp::all_matches(call)?),
         TableFunction::StringToTable => {
-            let parts = text::split(&call).unwrap_or_default();
+            let parts = text::split(call).unwrap_or_default();
             column(parts.into_iter().map(|part| part.map_or(Value::Null, text_value)).collect())
         }
         TableFunction::JsonArrayElements => column(json::elements(&args[0], false)?),
@@ -63,12 +66,12 @@ fn all_rows(env: &Env, function: TableFunction, args: Vec<Value>, exprs: &[Expr]
             let members = json::members(&args[0], false, &json_name(function, &args[0]))?;
             column(members.into_iter().map(|(key, _)| text_value(key)).collect())
         }
-        TableFunction::JsonToRecord => vec![json_row(&call, &args[0])?],
+        TableFunction::JsonToRecord => vec![json_row(call, &args[0])?],
         TableFunction::JsonToRecordset => {
-            json::elements(&args[0], false)?.iter().map(|element| json_row(&call, element)).collect::<Result<_>>()?
+            json::elements(&args[0], false)?.iter().map(|element| json_row(call, element)).collect::<Result<_>>()?
         }
         TableFunction::JsonPathQuery => {
-            let items = json::path_items(&call, false)?.unwrap_or_default();
+            let items = json::path_items(call, false)?.unwrap_or_default();
             column(items.into_iter().map(|json| Value::Jsonb(Arc::new(json))).collect())
         }
         TableFunction::PartitionAncestors => column(vec![args[0].clone()]),
@@ -76,13 +79,13 @@ fn all_rows(env: &Env, function: TableFunction, args: Vec<Value>, exprs: &[Expr]
             let values = as_array(&args[0]).map_or(&[][..], |array| array.values());
             values.iter().zip(1..).map(|(value, place)| vec![value.clone(), Value::Int4(place)]).collect()
         }
-        TableFunction::OptionsToTable => options(&args),
+        TableFunction::OptionsToTable => options(args),
         TableFunction::AclExplode => match as_array(&args[0]) {
             Some(acl) => privilege::explode(env, acl)?,
             None => Vec::new(),
         },
         TableFunction::Keywords => Vec::new(),
-        TableFunction::Scalar(function) => vec![vec![call_values(env, function, &args, exprs, &Type::Text)?]],
+        TableFunction::Scalar(function) => vec![vec![call_values(env, function, args, exprs, &Type::Text)?]],
     })
 }
 

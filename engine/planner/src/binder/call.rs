@@ -6,9 +6,8 @@ use super::refuse::SortBy;
 use super::{Binder, scope};
 use crate::catalog::closest;
 use crate::catalog::system::QUORATE;
-use crate::plan::{
-    AggregateCall, AggregateFunction, Expr, Function, MathFn, SessionFn, SortKey, TableFunction, TimeFn,
-};
+use crate::plan::{AggregateCall, AggregateFunction, Expr, SortKey, TableFunction};
+use quorate_function::syntax;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, RowType, Type};
 use sqlparser::ast::{self, Spanned};
@@ -147,7 +146,7 @@ impl Binder<'_> {
         };
         let left = self.coerce(left, &ty, CastKind::Implicit, call.span)?;
         let right = self.coerce(right, &ty, CastKind::Implicit, call.span)?;
-        let value = Expr::Call { function: Function::Math(MathFn::NullIf), args: vec![left, right], ty: ty.clone() };
+        let value = Expr::Call { function: &syntax::NULLIF, args: vec![left, right], ty: ty.clone() };
         if has_own_operator && given != ty {
             return self.coerce(value, &given, CastKind::Explicit, call.span);
         }
@@ -201,14 +200,14 @@ impl Binder<'_> {
     /// CURRENT_TIMESTAMP, CURRENT_USER and the like.
     pub(super) fn call_without_parentheses(&mut self, name: &str) -> Result<Option<Expr>> {
         let (function, ty) = match name {
-            "current_timestamp" => (Function::Time(TimeFn::Now), Type::TIMESTAMPTZ),
-            "localtimestamp" => (Function::Time(TimeFn::LocalTimestamp), Type::TIMESTAMP),
-            "current_date" => (Function::Time(TimeFn::CurrentDate), Type::Date),
-            "localtime" | "current_time" => (Function::Time(TimeFn::CurrentTime), Type::TIME),
-            "current_user" | "user" | "current_role" => (Function::Session(SessionFn::CurrentUser), Type::Name),
-            "session_user" => (Function::Session(SessionFn::SessionUser), Type::Name),
-            "current_catalog" => (Function::Session(SessionFn::CurrentDatabase), Type::Name),
-            "current_schema" => (Function::Session(SessionFn::CurrentSchema), Type::Name),
+            "current_timestamp" => (&syntax::CURRENT_TIMESTAMP, Type::TIMESTAMPTZ),
+            "localtimestamp" => (&syntax::LOCALTIMESTAMP, Type::TIMESTAMP),
+            "current_date" => (&syntax::CURRENT_DATE, Type::Date),
+            "localtime" | "current_time" => (&syntax::LOCALTIME, Type::TIME),
+            "current_user" | "user" | "current_role" => (&syntax::CURRENT_USER, Type::Name),
+            "session_user" => (&syntax::SESSION_USER, Type::Name),
+            "current_catalog" => (&syntax::CURRENT_CATALOG, Type::Name),
+            "current_schema" => (&syntax::CURRENT_SCHEMA, Type::Name),
             _ => return Ok(None),
         };
         Ok(Some(Expr::Call { function, args: Vec::new(), ty }))

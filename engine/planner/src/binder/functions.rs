@@ -2,31 +2,10 @@
 //!
 //! Of several signatures the one with the fewest casts is taken; untyped literals prefer text.
 
-use super::signatures::{AGGREGATES, PARAMETERS, SIGNATURES, TABLE_FUNCTIONS};
+use super::signatures::{AGGREGATES, TABLE_FUNCTIONS};
 use crate::plan::{AggregateFunction as A, Function as F, TableFunction as T};
+use quorate_function::{Param, Signature};
 use quorate_types::{CastKind, Category, Type, can_cast, common_type};
-use std::collections::BTreeMap;
-use std::sync::LazyLock;
-
-/// A parameter or result of a signature.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Param {
-    Fixed(Type),
-    Any,
-    Element,
-    Array,
-    Same,
-}
-
-/// How a function of some name may be called.
-#[derive(Clone, Debug)]
-pub(super) struct Signature {
-    params: Vec<Param>,
-    required: usize,
-    variadic: bool,
-    result: Param,
-    pub(super) function: F,
-}
 
 /// A choice: types to cast the arguments to (`None`: as they are) and the type of the result.
 #[derive(Clone, Debug)]
@@ -38,52 +17,18 @@ pub(super) struct Choice {
 
 /// Names and defaults of a function's parameters; `None` if it is called by place only.
 pub(super) fn parameter_names(name: &str) -> Option<Vec<(&'static str, Option<&'static str>)>> {
-    let (_, parameters) = PARAMETERS.iter().find(|(known, _)| *known == name)?;
-    let parameter = |text: &'static str| match text.split_once('=') {
-        Some((name, default)) => (name, Some(default)),
-        None => (text, None),
-    };
-    Some(parameters.split(',').map(parameter).collect())
-}
-
-static BY_NAME: LazyLock<BTreeMap<&'static str, Vec<Signature>>> = LazyLock::new(|| {
-    let mut by_name: BTreeMap<&'static str, Vec<Signature>> = BTreeMap::new();
-    for (name, params, result, function) in SIGNATURES {
-        by_name.entry(name).or_default().push(read(params, result, *function));
-    }
-    by_name
-});
-
-fn read(params: &str, result: &str, function: F) -> Signature {
-    let variadic = params.ends_with("...");
-    let words: Vec<&str> = params.trim_end_matches("...").split(',').filter(|word| !word.is_empty()).collect();
-    Signature {
-        params: words.iter().map(|word| read_param(word.trim_end_matches('?'))).collect(),
-        required: words.iter().filter(|word| !word.ends_with('?')).count(),
-        variadic,
-        result: read_param(result),
-        function,
-    }
-}
-
-fn read_param(word: &str) -> Param {
-    match word {
-        "any" => Param::Any,
-        "elem" => Param::Element,
-        "array" => Param::Array,
-        "same" => Param::Same,
-        other => Param::Fixed(Type::by_name(other).unwrap_or(Type::Unknown)),
-    }
+    let signature = scalar(name)?.iter().find(|signature| !signature.names.is_empty())?;
+    Some(signature.names.clone())
 }
 
 /// The signatures of a name.
 pub(super) fn scalar(name: &str) -> Option<&'static [Signature]> {
-    BY_NAME.get(name).map(Vec::as_slice)
+    quorate_function::signatures(name)
 }
 
 /// Names of all scalar and aggregate functions, for hints.
 pub(super) fn names() -> impl Iterator<Item = &'static str> {
-    BY_NAME.keys().copied().chain(AGGREGATES.iter().map(|(name, _)| *name))
+    quorate_function::names().chain(AGGREGATES.iter().map(|(name, _)| *name))
 }
 
 pub(super) fn aggregate(name: &str) -> Option<A> {
@@ -177,16 +122,6 @@ mod tests {
 
     fn chosen(name: &str, args: &[Type]) -> Option<(Vec<Option<Type>>, Type)> {
         choose(scalar(name)?, args).map(|choice| (choice.args, choice.result))
-    }
-
-    #[test]
-    fn every_signature_is_read() {
-        for (name, params, result, _) in SIGNATURES {
-            for word in params.trim_end_matches("...").split(',').chain([*result]).filter(|word| !word.is_empty()) {
-                let param = read_param(word.trim_end_matches('?'));
-                assert_ne!(param, Param::Fixed(Type::Unknown), "{name}: {word}");
-            }
-        }
     }
 
     #[test]

@@ -3,7 +3,8 @@
 use super::Binder;
 use super::expr::{compare_op, row_fields};
 use crate::plan::logical::{Query, Subquery, SubqueryKind};
-use crate::plan::{ArrayMatch, CompareOp, Expr, Function, RegexpFn};
+use crate::plan::{ArrayMatch, CompareOp, Expr};
+use quorate_function::syntax;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type, common_type};
 use sqlparser::ast::{self, Spanned};
@@ -231,8 +232,11 @@ impl Binder<'_> {
         let input = self.coerce(input, &Type::Text, CastKind::Implicit, span)?;
         let patterns = self.coerce(patterns, &Type::array_of(Type::Text), CastKind::Implicit, array.span())?;
         Ok(Expr::Call {
-            function: Function::Regexp(RegexpFn::MatchArray(matching)),
-            args: vec![input, patterns],
+            function: &syntax::MATCH_ARRAY,
+            args: [input, patterns]
+                .into_iter()
+                .chain([matching.regex, matching.fold, matching.negated, matching.all].map(Expr::bool))
+                .collect(),
             ty: Type::Bool,
         })
     }

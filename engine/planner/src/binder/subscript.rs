@@ -10,7 +10,8 @@
 
 use super::Binder;
 use crate::parser::TARGET;
-use crate::plan::{ArrayPartFn, Expr, Function, JsonFn, Operator};
+use crate::plan::{Expr, Operator};
+use quorate_function::syntax;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type, Value};
 use sqlparser::ast::{self, AccessExpr, Spanned, Subscript};
@@ -63,7 +64,7 @@ impl Binder<'_> {
         if *value.ty() == Type::Jsonb {
             let path = self.jsonb_path(chain, span)?;
             return Ok(Expr::Call {
-                function: Function::Json(JsonFn::JsonExtractPath),
+                function: &syntax::JSONB_SUBSCRIPT,
                 args: [vec![value], path].concat(),
                 ty: Type::Jsonb,
             });
@@ -86,11 +87,7 @@ impl Binder<'_> {
             return Ok(Expr::Subscript { array: Box::new(value), indexes, ty: element });
         }
         let ty = value.ty().clone();
-        Ok(Expr::Call {
-            function: Function::ArrayPart(ArrayPartFn::ArraySlice),
-            args: [vec![value], flat(bounds)].concat(),
-            ty,
-        })
+        Ok(Expr::Call { function: &syntax::ARRAY_SLICE, args: [vec![value], flat(bounds)].concat(), ty })
     }
 
     /// Lower and upper subscripts. A plain one has no lower; a bound left out of a slice is a literal NULL of unknown type.
@@ -155,7 +152,7 @@ impl Binder<'_> {
             let path = self.jsonb_path(chain, span)?;
             let path = Expr::Array { elements: path, ty: Type::array_of(Type::Text) };
             let part = self.assign_named(bound, &Type::Jsonb, Some(column), span)?;
-            return Ok(Expr::Call { function: Function::Json(JsonFn::JsonbAssign), args: vec![old, path, part], ty });
+            return Ok(Expr::Call { function: &syntax::JSONB_ASSIGN, args: vec![old, path, part], ty });
         }
         let Some(element) = ty.element().cloned() else {
             let message = format!("cannot subscript type {} because it does not support subscripting", ty.sql_name());
@@ -164,11 +161,7 @@ impl Binder<'_> {
         let bounds = self.bounds(chain, span)?;
         let is_slice = bounds.iter().any(|(lower, _)| lower.is_some());
         let part = self.assign_named(bound, if is_slice { &ty } else { &element }, Some(column), span)?;
-        let function = if is_slice {
-            Function::ArrayPart(ArrayPartFn::ArrayAssignSlice)
-        } else {
-            Function::ArrayPart(ArrayPartFn::ArrayAssign)
-        };
+        let function = if is_slice { &syntax::ARRAY_ASSIGN_SLICE } else { &syntax::ARRAY_ASSIGN };
         let subscripts = match is_slice {
             true => flat(bounds),
             false => bounds.into_iter().filter_map(|(_, index)| index).collect(),

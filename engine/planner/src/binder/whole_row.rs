@@ -8,7 +8,8 @@
 
 use super::Binder;
 use super::scope::{ScopeTable, ident};
-use crate::plan::{Expr, Function, SessionFn};
+use crate::plan::Expr;
+use quorate_function::syntax;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{RowType, Type, Value};
 use sqlparser::ast;
@@ -95,7 +96,7 @@ fn field_at(row: &Expr, at: usize, ty: Type) -> Expr {
         return field.clone();
     }
     let place = Expr::literal(Value::Int4(at as i32), Type::Int4);
-    Expr::Call { function: Function::Session(SessionFn::RowField), args: vec![row.clone(), place], ty }
+    Expr::Call { function: &syntax::ROW_FIELD, args: vec![row.clone(), place], ty }
 }
 
 /// The type of `ROW(...)`: fields are called `f1`, `f2` and so on.

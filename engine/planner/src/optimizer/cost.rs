@@ -2,6 +2,7 @@
 
 use crate::catalog::Index;
 use crate::plan::{CatalogFn, CompareOp, Expr, Function};
+use quorate_function::hosted::Tag;
 use quorate_types::is_binary_coercible;
 
 /// Rows that LIMIT asks for, where it is no constant.
@@ -83,8 +84,8 @@ pub fn cheapest_first(conjuncts: &mut [Expr]) {
 /// Functions that search the catalog for each row count as ten.
 fn call(function: Function) -> usize {
     use CatalogFn::{FunctionIsVisible, ObjectIsVisible, TableIsVisible, TypeIsVisible};
-    match function {
-        Function::Catalog(FunctionIsVisible | ObjectIsVisible | TableIsVisible | TypeIsVisible) => 20,
+    match function.tag() {
+        Some(Tag::Catalog(FunctionIsVisible | ObjectIsVisible | TableIsVisible | TypeIsVisible)) => 20,
         _ => 2,
     }
 }

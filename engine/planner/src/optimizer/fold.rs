@@ -6,7 +6,8 @@
 //! ```
 //! PostgreSQL does the same, so that errors come or stay away as there.
 
-use crate::plan::{Expr, Function, MathFn, Operator};
+use crate::plan::{Expr, Operator};
+use quorate_function::syntax;
 use quorate_types::{Type, Value};
 
 /// Folds an expression whose parts are folded already.
@@ -71,8 +72,8 @@ fn folded(expr: &mut Expr) -> Option<Expr> {
         Expr::And(parts) => connected(parts, false),
         Expr::Or(parts) => connected(parts, true),
         // Constants are computed in any case, and may fail.
-        Expr::Call { function: Function::Math(MathFn::NullIf), args, .. }
-            if is_null(&args[1]) || is_null(&args[0]) && depends_on_row(&args[1]) =>
+        Expr::Call { function, args, .. }
+            if **function == syntax::NULLIF && (is_null(&args[1]) || is_null(&args[0]) && depends_on_row(&args[1])) =>
         {
             Some(args.swap_remove(0))
         }

@@ -6,7 +6,8 @@ use super::access::{self, Order};
 use super::build::{Built, Planner, Want};
 use super::scan::locking_scan;
 use crate::plan::logical::Rel;
-use crate::plan::{Expr, Function, MathFn, Node, NodeKind, Operator, SortKey};
+use crate::plan::{Expr, Node, NodeKind, Operator, SortKey};
+use quorate_function::syntax;
 use quorate_types::error::Result;
 use quorate_types::{Type, Value};
 
@@ -94,7 +95,7 @@ fn most(limit: &Option<Expr>, offset: &Option<Expr>) -> Option<Expr> {
                 |op, left, right| Expr::Binary { op, left: Box::new(left), right: Box::new(right), ty: Type::Int8 };
             let offset = Expr::Coalesce { args: vec![offset, number(0)], ty: Type::Int8 };
             let room = binary(Operator::Sub, number(i64::MAX), offset.clone());
-            let least = Expr::Call { function: Function::Math(MathFn::Least), args: vec![limit, room], ty: Type::Int8 };
+            let least = Expr::Call { function: &syntax::LEAST, args: vec![limit, room], ty: Type::Int8 };
             Some(binary(Operator::Add, least, offset))
         }
     }

@@ -30,13 +30,13 @@ pub mod needs;
 pub mod node;
 mod set_function;
 mod show;
+mod volatility;
 
 pub use ddl::Ddl;
 pub use dml::{Delete, ForeignKeyAction, ForeignKeyCheck, Insert, OnConflict, TableCheck, Update};
 pub use expr::{AggregateCall, CompareOp, Expr, Operator, SortKey};
 pub use function::{
-    AggregateFunction, ArrayFn, ArrayMatch, ArrayPartFn, CatalogFn, Function, JsonBuildFn, JsonFn, MathFn, PrivilegeFn,
-    RegexpFn, SessionFn, TableFunction, TextFn, TimeFn,
+    AggregateFunction, ArrayMatch, CatalogFn, Function, PrivilegeFn, SessionFn, TableFunction, Volatility,
 };
 pub use needs::{Need, Needs};
 pub use node::{ApplyKind, Bound, CteId, IndexSpan, JoinKind, Lock, Node, NodeKind, Scan, SetOperation};

@@ -177,7 +177,7 @@ pub(super) fn show(expr: &Expr, names: &Names, outer: &[Names]) -> String {
         Expr::Share { value, body } => format!("{} WITH {}", sub(body), sub(value)),
         Expr::Shared { .. } => "$value".into(),
         Expr::Coalesce { args, .. } => format!("COALESCE({})", list(args)),
-        Expr::Call { function, args, .. } => format!("{}({})", function.label(), list(args)),
+        Expr::Call { function, args, .. } => format!("{}({})", function.name(), list(args)),
         Expr::Array { elements, .. } => format!("ARRAY[{}]", list(elements)),
         Expr::Subscript { array, indexes, .. } => format!("{}[{}]", sub(array), list(indexes)),
         Expr::Row { fields, .. } => format!("ROW({})", list(fields)),

@@ -5,7 +5,7 @@
 //!  └mode┘ │└──────────────── accessors ─────────────┘
 //!         └ base: $  @  $variable  a literal  (expression)
 //! ```
-//! `lexer` cuts a text into tokens, `parse` makes the tree below of them. A path is evaluated by `exec::function::json_path`.
+//! `lexer` cuts a text into tokens, `parse` makes the tree below of them. A path is evaluated by `quorate_function`.
 
 mod lexer;
 mod parse;

@@ -1,25 +1,14 @@
-//! Keeps the list in `docs/functions.md` equal to the binder's tables. `UPDATE_GOLDEN=1` rewrites it.
+//! Holds the declarations of functions against PostgreSQL's `pg_proc` and against the list in `docs/functions.md`, which
+//! `UPDATE_GOLDEN=1` rewrites.
 
-use super::{AGGREGATES, SIGNATURES, TABLE_FUNCTIONS};
-use crate::plan::Function;
+use super::{AGGREGATES, TABLE_FUNCTIONS};
+use crate::catalog::system::{fixed_value, functions_named};
+use quorate_function::{Builtin, FAMILIES, Param, Signature, Volatility};
+use quorate_types::{Type, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-const MARK: &str = "<!-- Generated from engine/planner/src/binder/signatures.rs. -->\n";
-
-fn heading(function: Function) -> &'static str {
-    match function {
-        Function::Text(_) => "Text and bytea",
-        Function::Regexp(_) => "Regular expressions",
-        Function::Math(_) => "Numbers and choices",
-        Function::Time(_) => "Dates, times and formatting",
-        Function::Array(_) | Function::ArrayPart(_) => "Arrays",
-        Function::JsonBuild(_) | Function::Json(_) => "JSON",
-        Function::Session(_) => "Session, sequences and cluster",
-        Function::Catalog(_) => "Catalog",
-        Function::Privilege(_) => "Privileges",
-    }
-}
+const MARK: &str = "<!-- Generated from the declarations in engine/function. -->\n";
 
 fn names<T>(table: &[(&str, T)]) -> String {
     let sorted: BTreeSet<String> = table.iter().map(|(name, _)| format!("`{name}`")).collect();
@@ -28,9 +17,11 @@ fn names<T>(table: &[(&str, T)]) -> String {
 
 fn list() -> String {
     let mut sections: BTreeMap<&str, BTreeMap<&str, Vec<String>>> = BTreeMap::new();
-    for (name, params, result, function) in SIGNATURES {
-        let form = format!("`({}) → {result}`", params.replace(',', ", "));
-        sections.entry(heading(*function)).or_default().entry(name).or_default().push(form);
+    for (heading, table) in FAMILIES {
+        for Signature { name, text, .. } in table.iter().flat_map(Builtin::signatures) {
+            let form = format!("`{}`", text[name.len()..].replace("->", "→"));
+            sections.entry(heading).or_default().entry(name).or_default().push(form);
+        }
     }
     let mut text = format!(
         "\n## Aggregates\n\n{}\n\n## Functions that return rows\n\n{}\n",
@@ -54,4 +45,55 @@ fn the_manual_lists_every_function() {
     } else {
         assert!(listed == list(), "docs/functions.md is out of date: run this test with UPDATE_GOLDEN=1");
     }
+}
+
+fn declared() -> impl Iterator<Item = Signature> {
+    FAMILIES.iter().flat_map(|(_, table)| *table).flat_map(Builtin::signatures)
+}
+
+#[test]
+fn every_signature_is_read_and_declared_once() {
+    let mut seen = BTreeSet::new();
+    for signature in declared() {
+        let unknown = Param::Fixed(Type::Unknown);
+        assert!(!signature.params.contains(&unknown) && signature.result != unknown, "{}", signature.text);
+        assert!([0, signature.params.len()].contains(&signature.names.len()), "{}", signature.text);
+        assert!(seen.insert(signature.text), "{}", signature.text);
+    }
+}
+
+/// Whether a row of `pg_proc` has the parameters of one of the calls that a signature allows.
+fn has_parameters(oid: u32, signature: &Signature) -> bool {
+    let Some(Value::Array(types)) = fixed_value("pg_proc", oid, "proargtypes") else { return false };
+    let fits = |(param, ty): (&Param, &Value)| match param {
+        Param::Fixed(own) => ty.as_i64() == Some(i64::from(own.oid())),
+        _ => true,
+    };
+    (signature.required..=signature.params.len()).contains(&types.values().len())
+        && signature.params.iter().zip(types.values()).all(fits)
+}
+
+#[test]
+fn declarations_agree_with_pg_proc() {
+    let (mut compared, mut different) = (0, Vec::new());
+    for signature in declared() {
+        for oid in functions_named(signature.name).iter().filter(|oid| has_parameters(**oid, &signature)) {
+            let fact = |name| fixed_value("pg_proc", *oid, name).unwrap();
+            let volatility = match fact("provolatile").as_str() {
+                Some("i") => Volatility::Immutable,
+                Some("s") => Volatility::Stable,
+                _ => Volatility::Volatile,
+            };
+            let result = fact("prorettype").as_i64();
+            if signature.function.volatility() != volatility
+                || signature.function.is_strict() && !fact("proisstrict").is_true()
+                || matches!(&signature.result, Param::Fixed(own) if Some(i64::from(own.oid())) != result)
+            {
+                different.push(signature.text);
+            }
+            compared += 1;
+        }
+    }
+    assert_eq!(different, [""; 0], "volatility, strictness or result differ from PostgreSQL's");
+    assert!(compared > 300, "only {compared} rows of pg_proc were compared");
 }

@@ -1,8 +1,9 @@
 //! Slices of arrays, and assignment to elements and slices.
 
-use super::{Call, text_value};
-use crate::eval::as_array;
-use quorate_planner::plan::ArrayPartFn;
+use crate::Volatility::Immutable;
+use crate::value::as_array;
+use crate::{Builtin, builtin};
+use crate::{Call, text_value};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Dimension, Type, Value};
 use std::sync::Arc;
@@ -10,22 +11,16 @@ use std::sync::Arc;
 /// More elements than one assignment or `array_fill` may make.
 const MAX_ELEMENTS: i64 = 1 << 24;
 
-pub fn call(function: ArrayPartFn, call: &Call<'_>) -> Result<Value> {
-    use ArrayPartFn as F;
-    match function {
-        F::ArraySlice => slice(call),
-        F::ArrayAssign => assign(call),
-        F::ArrayAssignSlice => assign_slice(call),
-        F::ArrayFill => fill(call),
-        F::TrimArray => trim(call),
-        F::ArrayDims => {
-            Ok(as_array(call.arg(0)).filter(|array| !array.dimensions().is_empty()).map_or(Value::Null, |array| {
-                let dims = array.dimensions().iter().map(|dim| format!("[{}:{}]", dim.lower, upper(dim)));
-                text_value(dims.collect::<String>())
-            }))
-        }
-    }
-}
+pub(crate) static BUILTINS: &[Builtin] = &[
+    builtin("array_fill(elem, int4[], int4[]?) -> array", Immutable, fill).takes_nulls(),
+    builtin("array_dims(array) -> text", Immutable, |c| {
+        Ok(as_array(c.arg(0)).filter(|array| !array.dimensions().is_empty()).map_or(Value::Null, |array| {
+            let dims = array.dimensions().iter().map(|dim| format!("[{}:{}]", dim.lower, upper(dim)));
+            text_value(dims.collect::<String>())
+        }))
+    }),
+    builtin("trim_array(array, int4) -> array", Immutable, trim),
+];
 
 fn upper(dimension: &Dimension) -> i64 {
     i64::from(dimension.lower) + i64::from(dimension.length) - 1
@@ -43,14 +38,14 @@ fn wrong(message: &'static str) -> Error {
 fn bounds(call: &Call<'_>, from: usize) -> Option<Vec<(Option<i64>, Option<i64>)>> {
     let bound = |index: usize| match call.args[index].as_i64() {
         Some(bound) => Some(Some(bound)),
-        None if call.exprs.get(index).is_some_and(|expr| *expr.ty() == Type::Unknown) => Some(None),
+        None if *call.arg_type(index) == Type::Unknown => Some(None),
         None => None,
     };
     (from..call.args.len()).step_by(2).map(|index| Some((bound(index)?, bound(index + 1)?))).collect()
 }
 
 /// `a[2:3]`: the part that exists, its subscripts counted from 1.
-fn slice(call: &Call<'_>) -> Result<Value> {
+pub(crate) fn slice(call: &Call<'_>) -> Result<Value> {
     let (Some(array), Some(bounds)) = (as_array(&call.args[0]), bounds(call, 1)) else { return Ok(Value::Null) };
     let dimensions = array.dimensions();
     let empty = || array_value(Array::new(array.element_type().clone(), Vec::new()));
@@ -123,7 +118,7 @@ fn grown(array: &Array, from: i64, to: i64) -> Result<(Vec<Value>, i64)> {
 }
 
 /// `SET a[2] = value`; arguments are the array, the value and the subscripts.
-fn assign(call: &Call<'_>) -> Result<Value> {
+pub(crate) fn assign(call: &Call<'_>) -> Result<Value> {
     let (array, subscripts) = (target(call), subscripts(call, 2)?);
     let element = array.element_type().clone();
     let dimensions = array.dimensions();
@@ -154,7 +149,7 @@ fn assign(call: &Call<'_>) -> Result<Value> {
 }
 
 /// `SET a[2:3] = array`; NULL changes nothing.
-fn assign_slice(call: &Call<'_>) -> Result<Value> {
+pub(crate) fn assign_slice(call: &Call<'_>) -> Result<Value> {
     let Some(source) = as_array(&call.args[1]) else { return Ok(call.args[0].clone()) };
     let array = target(call);
     let Some(bounds) = bounds(call, 2) else {

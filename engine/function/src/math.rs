@@ -1,7 +1,8 @@
 //! Functions of numbers. Exact numbers stay exact; the rest is double precision.
 
-use super::Call;
-use quorate_planner::plan::MathFn;
+use crate::Call;
+use crate::Volatility::Immutable;
+use crate::{Builtin, builtin};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Numeric, Value, arith};
 
@@ -9,54 +10,90 @@ fn out_of_range(what: &'static str) -> Error {
     Error::new(SqlState::NUMERIC_VALUE_OUT_OF_RANGE, what)
 }
 
-pub fn call(function: MathFn, call: &Call<'_>) -> Result<Value> {
-    use MathFn as F;
-    let first = call.arg(0);
-    match function {
-        F::Abs => arith::abs(first),
-        F::Ceil => rounded(first, Numeric::ceil, f64::ceil),
-        F::Floor => rounded(first, Numeric::floor, f64::floor),
-        F::Round => digits(call, Numeric::round, f64::round_ties_even),
-        F::Trunc => digits(call, Numeric::trunc, f64::trunc),
-        F::Sqrt => sqrt(first),
-        F::Cbrt => Ok(Value::Float8(call.float(0).cbrt())),
-        F::Exp => exact_or(first, Numeric::exp, f64::exp),
-        F::Ln => ln(first),
-        F::Log => log(call),
-        F::Power => power(first, call.arg(1)),
-        F::Mod => arith::eval(arith::ArithOp::Rem, first, call.arg(1), &call.env.types),
-        F::DivInteger => match (call.number(0), call.number(1)) {
-            (Some(left), Some(right)) => left.div_trunc(&right).map(Value::Numeric),
-            _ => Ok(Value::Null),
-        },
-        F::Sign => Ok(sign(first)),
-        F::Pi => Ok(Value::Float8(std::f64::consts::PI)),
-        F::Random => Ok(Value::Float8((call.env.facts.runtime.random_u64() >> 11) as f64 / (1u64 << 53) as f64)),
-        F::Degrees => Ok(Value::Float8(call.float(0).to_degrees())),
-        F::Radians => Ok(Value::Float8(call.float(0).to_radians())),
-        F::Sin => Ok(Value::Float8(call.float(0).sin())),
-        F::Cos => Ok(Value::Float8(call.float(0).cos())),
-        F::Tan => Ok(Value::Float8(call.float(0).tan())),
-        F::Asin => within_one(call, f64::asin),
-        F::Acos => within_one(call, f64::acos),
-        F::Atan => Ok(Value::Float8(call.float(0).atan())),
-        F::Atan2 => Ok(Value::Float8(call.float(0).atan2(call.float(1)))),
-        F::Gcd => gcd(call).and_then(|value| sized(value, call)),
-        F::Lcm => lcm(call).and_then(|value| sized(value, call)),
-        F::Scale => Ok(Value::Int4(call.number(0).map_or(0, |number| i32::from(number.scale())))),
-        F::Factorial => factorial(call.int(0)),
-        F::Greatest => Ok(best(call.args, std::cmp::Ordering::is_gt)),
-        F::Least => Ok(best(call.args, std::cmp::Ordering::is_lt)),
-        F::NullIf => Ok(match (first, call.arg(1)) {
-            (left, right) if !left.is_null() && !right.is_null() && left.compare(right).is_eq() => Value::Null,
-            (left, _) => left.clone(),
-        }),
-        F::NumNulls => Ok(Value::Int4(call.args.iter().filter(|value| value.is_null()).count() as i32)),
-        F::NumNonnulls => Ok(Value::Int4(call.args.iter().filter(|value| !value.is_null()).count() as i32)),
-    }
-}
+pub(crate) static BUILTINS: &[Builtin] = &[
+    builtin(
+        "abs(int2) -> int2; abs(int4) -> int4; abs(int8) -> int8; abs(numeric) -> numeric; abs(float4) -> float4; \
+         abs(float8) -> float8",
+        Immutable,
+        |c| arith::abs(c.arg(0)),
+    ),
+    builtin(
+        "ceil(numeric) -> numeric; ceil(float8) -> float8; ceiling(numeric) -> numeric; ceiling(float8) -> float8",
+        Immutable,
+        |c| rounded(c.arg(0), Numeric::ceil, f64::ceil),
+    ),
+    builtin("floor(numeric) -> numeric; floor(float8) -> float8", Immutable, |c| {
+        rounded(c.arg(0), Numeric::floor, f64::floor)
+    }),
+    builtin("round(float8) -> float8; round(numeric, int4?) -> numeric", Immutable, |c| {
+        digits(c, Numeric::round, f64::round_ties_even)
+    }),
+    builtin("trunc(float8) -> float8; trunc(numeric, int4?) -> numeric", Immutable, |c| {
+        digits(c, Numeric::trunc, f64::trunc)
+    }),
+    builtin("sqrt(float8) -> float8; sqrt(numeric) -> numeric", Immutable, |c| sqrt(c.arg(0))),
+    builtin("cbrt(float8) -> float8", Immutable, |c| Ok(Value::Float8(c.float(0).cbrt()))),
+    builtin("exp(float8) -> float8; exp(numeric) -> numeric", Immutable, |c| {
+        exact_or(c.arg(0), Numeric::exp, f64::exp)
+    }),
+    builtin("ln(float8) -> float8; ln(numeric) -> numeric", Immutable, |c| ln(c.arg(0))),
+    builtin(
+        "log(float8) -> float8; log(numeric, numeric?) -> numeric; log10(float8) -> float8; \
+         log10(numeric) -> numeric",
+        Immutable,
+        log,
+    ),
+    builtin(
+        "power(float8, float8) -> float8; power(numeric, numeric) -> numeric; pow(float8, float8) -> float8; \
+         pow(numeric, numeric) -> numeric",
+        Immutable,
+        |c| power(c.arg(0), c.arg(1)),
+    ),
+    builtin(
+        "mod(int2, int2) -> int2; mod(int4, int4) -> int4; mod(int8, int8) -> int8; \
+         mod(numeric, numeric) -> numeric",
+        Immutable,
+        |c| arith::eval(arith::ArithOp::Rem, c.arg(0), c.arg(1), c.types),
+    ),
+    builtin("div(numeric, numeric) -> numeric", Immutable, |c| match (c.number(0), c.number(1)) {
+        (Some(left), Some(right)) => left.div_trunc(&right).map(Value::Numeric),
+        _ => Ok(Value::Null),
+    }),
+    builtin("sign(float8) -> float8; sign(numeric) -> numeric", Immutable, |c| Ok(sign(c.arg(0)))),
+    builtin("pi() -> float8", Immutable, |_| Ok(Value::Float8(std::f64::consts::PI))),
+    builtin("degrees(float8) -> float8", Immutable, |c| Ok(Value::Float8(c.float(0).to_degrees()))),
+    builtin("radians(float8) -> float8", Immutable, |c| Ok(Value::Float8(c.float(0).to_radians()))),
+    builtin("sin(float8) -> float8", Immutable, |c| Ok(Value::Float8(c.float(0).sin()))),
+    builtin("cos(float8) -> float8", Immutable, |c| Ok(Value::Float8(c.float(0).cos()))),
+    builtin("tan(float8) -> float8", Immutable, |c| Ok(Value::Float8(c.float(0).tan()))),
+    builtin("asin(float8) -> float8", Immutable, |c| within_one(c, f64::asin)),
+    builtin("acos(float8) -> float8", Immutable, |c| within_one(c, f64::acos)),
+    builtin("atan(float8) -> float8", Immutable, |c| Ok(Value::Float8(c.float(0).atan()))),
+    builtin("atan2(float8, float8) -> float8", Immutable, |c| Ok(Value::Float8(c.float(0).atan2(c.float(1))))),
+    builtin("gcd(int4, int4) -> int4; gcd(int8, int8) -> int8", Immutable, |c| {
+        gcd(c).and_then(|value| sized(value, c))
+    }),
+    builtin("lcm(int4, int4) -> int4; lcm(int8, int8) -> int8", Immutable, |c| {
+        lcm(c).and_then(|value| sized(value, c))
+    }),
+    builtin("scale(numeric) -> int4", Immutable, |c| {
+        Ok(Value::Int4(c.number(0).map_or(0, |number| i32::from(number.scale()))))
+    }),
+    builtin("factorial(int8) -> numeric", Immutable, |c| factorial(c.int(0))),
+    builtin("greatest(same, same?...) -> same", Immutable, |c| Ok(best(c.args, std::cmp::Ordering::is_gt)))
+        .takes_nulls(),
+    builtin("least(same, same?...) -> same", Immutable, |c| Ok(best(c.args, std::cmp::Ordering::is_lt))).takes_nulls(),
+    builtin("num_nulls(any?...) -> int4", Immutable, |c| {
+        Ok(Value::Int4(c.args.iter().filter(|value| value.is_null()).count() as i32))
+    })
+    .takes_nulls(),
+    builtin("num_nonnulls(any?...) -> int4", Immutable, |c| {
+        Ok(Value::Int4(c.args.iter().filter(|value| !value.is_null()).count() as i32))
+    })
+    .takes_nulls(),
+];
 
-fn best(args: &[Value], better: fn(std::cmp::Ordering) -> bool) -> Value {
+pub(crate) fn best(args: &[Value], better: fn(std::cmp::Ordering) -> bool) -> Value {
     let mut values = args.iter().filter(|value| !value.is_null());
     let Some(mut best) = values.next() else { return Value::Null };
     for value in values {

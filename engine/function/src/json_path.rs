@@ -7,7 +7,7 @@
 //! Invariant: errors of the data are `Fault::Data`, which conditions turn into "unknown" and silent calls into NULL; all others
 //! end the statement.
 
-use quorate_function::regexes::{Flags, Regexes};
+use crate::regexes::{Flags, Regexes};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::jsonpath::{Accessor, Arithmetic, Comparison, Expr, JsonPath, Method};
 use quorate_types::{Json, Numeric, Text};

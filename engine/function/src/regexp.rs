@@ -1,34 +1,42 @@
 //! Functions of regular expressions.
 
-use super::string::{self, check_size};
-use super::{Call, text_value};
-use crate::eval::as_array;
-use quorate_function::regexes::{Flags, Found, Pattern, similar_to};
-use quorate_planner::plan::{ArrayMatch, RegexpFn};
+use crate::Volatility::Immutable;
+use crate::regexes::{Flags, Found, Pattern, similar_to};
+use crate::string::{self, check_size};
+use crate::value::as_array;
+use crate::{Builtin, builtin};
+use crate::{Call, text_value};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Value, like};
 use std::sync::Arc;
 
-pub fn call(function: RegexpFn, call: &Call<'_>) -> Result<Value> {
-    use RegexpFn as F;
-    match function {
-        F::SubstringRegex => substring(call, call.text(1)),
-        F::SubstringSimilar => escape(call, 2).and_then(|escape| substring(call, &similar_to(call.text(1), escape)?)),
-        F::SimilarEscape => escape(call, 1).and_then(|escape| similar_to(call.text(0), escape)).map(text_value),
-        F::RegexpReplace => replace(call),
-        F::RegexpMatch => first_match(call),
-        F::RegexpSplitToArray => {
-            split(call, "regexp_split_to_array").map(|parts| super::text::texts(parts.into_iter().map(Some)))
-        }
-        F::RegexpLike => flags(call, 2, "regexp_like", true)
-            .and_then(|flags| call.env.regexes.is_match(call.text(1), flags, call.text(0)))
-            .map(Value::Bool),
-        F::RegexpCount => count(call),
-        F::RegexpInstr => position(call),
-        F::RegexpSubstr => substr(call),
-        F::MatchArray(matching) => match_array(call, matching),
-    }
-}
+pub(crate) static BUILTINS: &[Builtin] = &[
+    builtin("substring(text, text) -> text", Immutable, |c| substring(c, c.text(1))),
+    builtin("substring(text, text, text) -> text", Immutable, |c| {
+        escape(c, 2).and_then(|escape| substring(c, &similar_to(c.text(1), escape)?))
+    }),
+    builtin("similar_to_escape(text, text?) -> text", Immutable, |c| {
+        escape(c, 1).and_then(|escape| similar_to(c.text(0), escape)).map(text_value)
+    }),
+    builtin(
+        "regexp_replace(text, text, text, text?) -> text; \
+         regexp_replace(text, text, text, int4, int4?, text?) -> text",
+        Immutable,
+        replace,
+    ),
+    builtin("regexp_like(text, text, text?) -> bool", Immutable, |c| {
+        flags(c, 2, "regexp_like", true)
+            .and_then(|flags| c.regexes.is_match(c.text(1), flags, c.text(0)))
+            .map(Value::Bool)
+    }),
+    builtin("regexp_count(text, text, int4?, text?) -> int4", Immutable, count),
+    builtin("regexp_instr(text, text, int4?, int4?, int4?, text?, int4?) -> int4", Immutable, position),
+    builtin("regexp_substr(text, text, int4?, int4?, text?, int4?) -> text", Immutable, substr),
+    builtin("regexp_match(text, text, text?) -> text[]", Immutable, first_match),
+    builtin("regexp_split_to_array(text, text, text?) -> text[]", Immutable, |c| {
+        split(c, "regexp_split_to_array").map(|parts| crate::text::texts(parts.into_iter().map(Some)))
+    }),
+];
 
 /// The options in argument `index`; `g` is refused by functions that return one thing.
 fn flags(call: &Call<'_>, index: usize, function: &str, refuse_global: bool) -> Result<Flags> {
@@ -45,7 +53,7 @@ fn flags(call: &Call<'_>, index: usize, function: &str, refuse_global: bool) -> 
 /// The pattern in argument 1, with the options in argument `index`.
 fn pattern(call: &Call<'_>, index: usize, function: &str) -> Result<Arc<Pattern>> {
     let flags = flags(call, index, function, true)?;
-    call.env.regexes.get(call.text(1), flags)
+    call.regexes.get(call.text(1), flags)
 }
 
 /// The escape character in argument `index`, a backslash if it is absent.
@@ -64,7 +72,7 @@ fn part<'t>(text: &'t str, found: Option<&Found>, group: usize) -> Option<&'t st
 
 /// The first group of the first match, or the whole of it.
 fn substring(call: &Call<'_>, pattern: &str) -> Result<Value> {
-    let found = call.env.regexes.get(pattern, Flags::default())?.find_at(call.text(0), 0)?;
+    let found = call.regexes.get(pattern, Flags::default())?.find_at(call.text(0), 0)?;
     let group = found.as_ref().map_or(0, |found| usize::from(found.len() > 1));
     Ok(string::text_or_null(part(call.text(0), found.as_ref(), group)))
 }
@@ -72,7 +80,7 @@ fn substring(call: &Call<'_>, pattern: &str) -> Result<Value> {
 /// The groups of a match, or the whole match if there are none.
 fn groups(text: &str, found: &Found) -> Value {
     let groups = found.iter().skip(usize::from(found.len() > 1));
-    super::text::texts(groups.map(|group| group.map(|(start, end)| text[start..end].to_owned())))
+    crate::text::texts(groups.map(|group| group.map(|(start, end)| text[start..end].to_owned())))
 }
 
 fn first_match(call: &Call<'_>) -> Result<Value> {
@@ -83,7 +91,7 @@ fn first_match(call: &Call<'_>) -> Result<Value> {
 /// The rows of `regexp_matches`.
 pub fn all_matches(call: &Call<'_>) -> Result<Vec<Value>> {
     let flags = Flags::parse(call.text(2))?;
-    let pattern = call.env.regexes.get(call.text(1), Flags { global: false, ..flags })?;
+    let pattern = call.regexes.get(call.text(1), Flags { global: false, ..flags })?;
     let limit = if flags.global { usize::MAX } else { 1 };
     let found = pattern.matches(call.text(0), 0).take(limit);
     found.map(|found| Ok(groups(call.text(0), &found?))).collect()
@@ -134,7 +142,7 @@ fn replace(call: &Call<'_>) -> Result<Value> {
         true => counting(call, 4, "n", 0, 1)?,
         false => usize::from(!flags.global),
     };
-    let pattern = call.env.regexes.get(call.text(1), Flags { global: false, ..flags })?;
+    let pattern = call.regexes.get(call.text(1), Flags { global: false, ..flags })?;
     let Some(start) = byte_of(text, start) else { return Ok(text_value(text)) };
     let (mut out, mut from) = (String::new(), 0);
     for (place, found) in pattern.matches(text, start).enumerate() {
@@ -228,19 +236,18 @@ fn substr(call: &Call<'_>) -> Result<Value> {
     Ok(string::text_or_null(part(call.text(0), found.as_ref(), group)))
 }
 
-/// `text LIKE ANY (array)` and its relatives.
-fn match_array(call: &Call<'_>, matching: ArrayMatch) -> Result<Value> {
+/// See [`MATCH_ARRAY`](crate::syntax::MATCH_ARRAY).
+pub(crate) fn match_array(call: &Call<'_>) -> Result<Value> {
+    let [regex, fold, negated, all] = [2, 3, 4, 5].map(|index| call.flag(index, false));
     let (Some(text), Some(array)) = (call.args[0].as_str(), as_array(&call.args[1])) else { return Ok(Value::Null) };
     let mut truths = Vec::with_capacity(array.values().len());
     for pattern in array.values() {
         let found = match pattern.as_str() {
             None => None,
-            Some(pattern) if matching.regex => {
-                Some(call.env.regexes.is_match(pattern, Flags::folding(matching.fold), text)?)
-            }
-            Some(pattern) => Some(like::like(text, pattern, Some('\\'), matching.fold)?),
+            Some(pattern) if regex => Some(call.regexes.is_match(pattern, Flags::folding(fold), text)?),
+            Some(pattern) => Some(like::like(text, pattern, Some('\\'), fold)?),
         };
-        truths.push(found.map(|found| found != matching.negated));
+        truths.push(found.map(|found| found != negated));
     }
-    Ok(crate::eval::quantify(truths.into_iter(), matching.all))
+    Ok(crate::value::quantify(truths.into_iter(), all))
 }

@@ -2,6 +2,7 @@
 //! answers NULL for strict functions.
 
 use quorate_types::error::{Error, SqlState};
+use quorate_types::identifier::quote_ident;
 use quorate_types::{Text, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -181,11 +182,6 @@ pub fn overlay(text: &str, with: &str, start: i64, length: i64) -> Result<String
     let head = substring(text, 1, Some(start - 1))?;
     let tail = substring(text, start.saturating_add(length), None)?;
     Ok(head + with + &tail)
-}
-
-/// `quote_ident`
-pub fn quote_ident(name: &str) -> String {
-    quorate_planner::catalog::quote_ident(name)
 }
 
 /// `quote_literal`

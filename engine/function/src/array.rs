@@ -1,43 +1,62 @@
 //! Functions and operators of arrays.
 
-use super::super::eval::{as_array, same};
-use super::Call;
-use quorate_planner::plan::ArrayFn;
+use crate::Call;
+use crate::Volatility::{Immutable, Stable};
+use crate::value::{as_array, same};
+use crate::{Builtin, builtin};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Dimension, Type, Value};
 use std::sync::Arc;
 
-pub fn call(function: ArrayFn, call: &Call<'_>) -> Result<Value> {
-    use ArrayFn as F;
-    let first = call.arg(0);
-    match function {
-        F::ArrayLength => Ok(dimension(call, |dimension| i64::from(dimension.length))),
-        F::ArrayUpper => Ok(dimension(call, |it| i64::from(it.lower) + i64::from(it.length) - 1)),
-        F::ArrayLower => Ok(dimension(call, |dimension| i64::from(dimension.lower))),
-        F::ArrayNdims => Ok(match as_array(first).map(|array| array.dimensions().len()) {
+pub(crate) static BUILTINS: &[Builtin] = &[
+    builtin("array_length(array, int4) -> int4", Immutable, |c| {
+        Ok(dimension(c, |dimension| i64::from(dimension.length)))
+    }),
+    builtin("array_upper(array, int4) -> int4", Immutable, |c| {
+        Ok(dimension(c, |it| i64::from(it.lower) + i64::from(it.length) - 1))
+    }),
+    builtin("array_lower(array, int4) -> int4", Immutable, |c| {
+        Ok(dimension(c, |dimension| i64::from(dimension.lower)))
+    }),
+    builtin("array_ndims(array) -> int4", Immutable, |c| {
+        Ok(match as_array(c.arg(0)).map(|array| array.dimensions().len()) {
             Some(0) | None => Value::Null,
             Some(dimensions) => Value::Int4(dimensions as i32),
-        }),
-        F::Cardinality => Ok(Value::Int4(as_array(first).map_or(0, |array| array.values().len() as i32))),
-        F::ArrayPosition => positions(call).map(|found| found.into_iter().next().unwrap_or(Value::Null)),
-        F::ArrayPositions if first.is_null() => Ok(Value::Null),
-        F::ArrayPositions => positions(call).map(|found| Value::Array(Arc::new(Array::new(Type::Int4, found)))),
-        F::ArrayRemove if as_array(first).is_some_and(|array| array.dimensions().len() > 1) => Err(Error::new(
-            SqlState::FEATURE_NOT_SUPPORTED,
-            "removing elements from multidimensional arrays is not supported",
-        )),
-        F::ArrayRemove => changed(call, |value, call| (!same(value, &call.args[1])).then(|| value.clone())),
-        F::ArrayReplace => changed(call, |value, call| {
-            Some(if same(value, &call.args[1]) { call.args[2].clone() } else { value.clone() })
-        }),
-        F::ArrayToString => Ok(array_to_string(call)),
-        F::ArrayAppend => append(first, call.arg(1), call.ty),
-        F::ArrayPrepend => prepend(first, call.arg(1), call.ty),
-        F::ArrayCat => match (first, call.arg(1)) {
-            (Value::Null, other) | (other, Value::Null) => Ok(other.clone()),
-            (left, right) => concat(left, right),
-        },
+        })
+    }),
+    builtin("cardinality(array) -> int4", Immutable, |c| {
+        Ok(Value::Int4(as_array(c.arg(0)).map_or(0, |array| array.values().len() as i32)))
+    }),
+    builtin("array_position(array, elem, int4?) -> int4", Immutable, |c| {
+        positions(c).map(|found| found.into_iter().next().unwrap_or(Value::Null))
+    })
+    .takes_nulls(),
+    builtin("array_positions(array, elem) -> int4[]", Immutable, |c| match c.arg(0) {
+        Value::Null => Ok(Value::Null),
+        _ => positions(c).map(|found| Value::Array(Arc::new(Array::new(Type::Int4, found)))),
+    })
+    .takes_nulls(),
+    builtin("array_remove(array, elem) -> array", Immutable, remove).takes_nulls(),
+    builtin("array_replace(array, elem, elem) -> array", Immutable, |c| {
+        changed(c, |value, c| Some(if same(value, &c.args[1]) { c.args[2].clone() } else { value.clone() }))
+    })
+    .takes_nulls(),
+    builtin("array_to_string(array, text, text?) -> text", Stable, |c| Ok(array_to_string(c))).takes_nulls(),
+    builtin("array_append(array, elem) -> array", Immutable, |c| append(c.arg(0), c.arg(1), c.ty)).takes_nulls(),
+    builtin("array_prepend(elem, array) -> array", Immutable, |c| prepend(c.arg(0), c.arg(1), c.ty)).takes_nulls(),
+    builtin("array_cat(array, array) -> array", Immutable, |c| match (c.arg(0), c.arg(1)) {
+        (Value::Null, other) | (other, Value::Null) => Ok(other.clone()),
+        (left, right) => concat(left, right),
+    })
+    .takes_nulls(),
+];
+
+fn remove(call: &Call<'_>) -> Result<Value> {
+    if as_array(call.arg(0)).is_some_and(|array| array.dimensions().len() > 1) {
+        let message = "removing elements from multidimensional arrays is not supported";
+        return Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, message));
     }
+    changed(call, |value, call| (!same(value, &call.args[1])).then(|| value.clone()))
 }
 
 fn dimension(call: &Call<'_>, of: impl Fn(&Dimension) -> i64) -> Value {
@@ -87,12 +106,12 @@ fn array_to_string(call: &Call<'_>) -> Value {
             Value::Null => null.map(str::to_owned),
             value => {
                 let mut out = String::new();
-                value.write_text(array.element_type(), &call.env.types, &mut out);
+                value.write_text(array.element_type(), call.types, &mut out);
                 Some(out)
             }
         })
         .collect();
-    super::text_value(parts.join(separator))
+    crate::text_value(parts.join(separator))
 }
 
 fn element_type(array: Option<&Array>, ty: &Type, element: &Value) -> Type {

@@ -3,75 +3,106 @@
 //! `json` is text: what is taken out of it is a part of that text, with its blanks, its order and its double keys. `jsonb` is a
 //! tree. Writing values as JSON is in `json_write`, changing jsonb in `json_edit`, paths in `json_path`.
 
-use super::json_edit::{self, Edit};
-use super::json_path::{self, Fault};
-use super::json_write;
-use super::{Call, text_value};
-use crate::eval::as_array;
-use quorate_planner::plan::{JsonBuildFn, JsonFn};
+use crate::Volatility::{Immutable, Stable};
+use crate::json_edit::{self, Edit};
+use crate::json_path::{self, Fault};
+use crate::json_write;
+use crate::value::as_array;
+use crate::{Builtin, builtin};
+use crate::{Call, text_value};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::json::write_string;
 use quorate_types::json_text::{self, Parts, parts, shown};
 use quorate_types::{Array, Json, Text, Type, TypeContext, Value, jsonpath};
 use std::sync::Arc;
 
-pub fn build(function: JsonBuildFn, call: &Call<'_>) -> Result<Value> {
-    use JsonBuildFn as F;
-    match function {
-        F::ToJson | F::RowToJson | F::ArrayToJson => {
-            let mut out = String::new();
-            let pretty = call.given(1).is_some_and(Value::is_true);
-            json_write::write(call.arg(0), ty(call, 0), &call.env.types, pretty, &mut out);
-            Ok(as_json(out))
-        }
-        F::ToJsonb => Ok(as_jsonb(json_write::tree(call.arg(0), ty(call, 0), &call.env.types))),
-        F::JsonBuildObject => build_object(call),
-        F::JsonbBuildObject => tree_pairs(call).map(|pairs| as_jsonb(Json::object(pairs))),
-        F::JsonBuildArray => Ok(build_array(call)),
-        F::JsonbBuildArray => {
-            let elements = call.args.iter().enumerate();
-            let elements = elements.map(|(at, value)| json_write::tree(value, ty(call, at), &call.env.types));
-            Ok(as_jsonb(Json::Array(elements.collect())))
-        }
-        F::JsonObject | F::JsonbObject => object_of_arrays(function, call),
-        F::JsonTypeof => Ok(text_value(match call.arg(0) {
+pub(crate) static BUILTINS: &[Builtin] = &[
+    builtin("to_json(any) -> json", Stable, to_json),
+    builtin("to_jsonb(any) -> jsonb", Stable, |c| Ok(as_jsonb(json_write::tree(c.arg(0), c.arg_type(0), c.types)))),
+    builtin("row_to_json(record, bool?) -> json", Stable, to_json),
+    builtin("array_to_json(array, bool?) -> json", Stable, to_json),
+    builtin("json_object(text[], text[]?) -> json", Immutable, object_of_arrays),
+    builtin("jsonb_object(text[], text[]?) -> jsonb", Immutable, object_of_arrays),
+    builtin("json_build_object(any?...) -> json", Stable, build_object).takes_nulls(),
+    builtin("jsonb_build_object(any?...) -> jsonb", Stable, |c| {
+        tree_pairs(c).map(|pairs| as_jsonb(Json::object(pairs)))
+    })
+    .takes_nulls(),
+    builtin("json_build_array(any?...) -> json", Stable, |c| Ok(build_array(c))).takes_nulls(),
+    builtin("jsonb_build_array(any?...) -> jsonb", Stable, |c| {
+        let elements = c.args.iter().enumerate();
+        let elements = elements.map(|(at, value)| json_write::tree(value, c.arg_type(at), c.types));
+        Ok(as_jsonb(Json::Array(elements.collect())))
+    })
+    .takes_nulls(),
+    builtin("json_typeof(json) -> text; jsonb_typeof(jsonb) -> text", Immutable, |c| {
+        Ok(text_value(match c.arg(0) {
             Value::Jsonb(json) => json.type_name(),
-            _ => json_text::type_name(call.text(0)),
-        })),
-        F::JsonArrayLength => array_length(call.arg(0)),
-    }
-}
-
-pub fn call(function: JsonFn, call: &Call<'_>) -> Result<Value> {
-    use JsonFn as F;
-    let edited = |edit: Edit| {
-        let path = call.given(1).and_then(as_array).map(|path| path.values().to_vec()).unwrap_or_default();
-        let with = call.given(2).map_or_else(|| Ok(Arc::new(Json::Null)), tree)?;
-        json_edit::edit(tree(&call.args[0])?.as_ref(), &path, &with, edit).map(as_jsonb)
-    };
-    let last_is = |index: usize, otherwise: bool| call.given(index).map_or(otherwise, Value::is_true);
-    match function {
-        F::JsonStripNulls => strip_nulls(call.arg(0)),
-        F::JsonExtractPath => get(call.arg(0), &call.args[1..], false),
-        F::JsonExtractPathText => get(call.arg(0), &call.args[1..], true),
-        F::JsonbPretty => tree(call.arg(0)).map(|json| {
+            _ => json_text::type_name(c.text(0)),
+        }))
+    }),
+    builtin("json_array_length(json) -> int4; jsonb_array_length(jsonb) -> int4", Immutable, |c| {
+        array_length(c.arg(0))
+    }),
+    builtin("json_strip_nulls(json) -> json; jsonb_strip_nulls(jsonb) -> jsonb", Immutable, |c| strip_nulls(c.arg(0))),
+    builtin(
+        "json_extract_path(json, text?...) -> json; jsonb_extract_path(jsonb, text?...) -> jsonb",
+        Immutable,
+        |c| get(c.arg(0), &c.args[1..], false),
+    ),
+    builtin(
+        "json_extract_path_text(json, text?...) -> text; jsonb_extract_path_text(jsonb, text?...) -> text",
+        Immutable,
+        |c| get(c.arg(0), &c.args[1..], true),
+    ),
+    builtin("jsonb_pretty(jsonb) -> text", Immutable, |c| {
+        tree(c.arg(0)).map(|json| {
             let mut out = String::new();
             json_edit::write_pretty(&json, 0, &mut out);
             text_value(out)
-        }),
-        F::JsonbSet => edited(if last_is(3, true) { Edit::Set } else { Edit::Replace }),
-        F::JsonbSetLax => set_lax(call, &edited),
-        F::JsonbInsert => edited(if last_is(3, false) { Edit::InsertAfter } else { Edit::InsertBefore }),
-        F::JsonbDelete => tree(call.arg(0))
-            .and_then(|json| json_edit::delete(&json, call.given(1).unwrap_or(&Value::Null)))
-            .map(as_jsonb),
-        F::JsonbDeletePath => edited(Edit::Delete),
-        F::JsonbAssign => assign(call),
-        F::JsonExists => exists_all(call, false),
-        F::JsonExistsAll => exists_all(call, true),
-        F::JsonPathExists | F::JsonPathMatch | F::JsonPathArray | F::JsonPathFirst => path_function(function, call),
-    }
-}
+        })
+    }),
+    builtin(
+        "jsonb_set(jsonb_in jsonb, path text[], replacement jsonb, create_if_missing bool = true) -> jsonb",
+        Immutable,
+        |c| edited(c, if c.flag(3, true) { Edit::Set } else { Edit::Replace }),
+    ),
+    builtin("jsonb_set_lax(jsonb, text[], jsonb, bool?, text?) -> jsonb", Immutable, set_lax).takes_nulls(),
+    builtin(
+        "jsonb_insert(jsonb_in jsonb, path text[], replacement jsonb, insert_after bool = false) -> jsonb",
+        Immutable,
+        |c| edited(c, if c.flag(3, false) { Edit::InsertAfter } else { Edit::InsertBefore }),
+    ),
+    builtin(
+        "jsonb_delete(jsonb, text) -> jsonb; jsonb_delete(jsonb, int4) -> jsonb; \
+         jsonb_delete(jsonb, text[]) -> jsonb",
+        Immutable,
+        |c| tree(c.arg(0)).and_then(|json| json_edit::delete(&json, c.given(1).unwrap_or(&Value::Null))).map(as_jsonb),
+    ),
+    builtin("jsonb_delete_path(jsonb, text[]) -> jsonb", Immutable, |c| edited(c, Edit::Delete)),
+    builtin("jsonb_exists_any(jsonb, text[]) -> bool", Immutable, |c| exists_all(c, false)),
+    builtin("jsonb_exists_all(jsonb, text[]) -> bool", Immutable, |c| exists_all(c, true)),
+    builtin(
+        "jsonb_path_exists(target jsonb, path jsonpath, vars jsonb = {}, silent bool = false) -> bool",
+        Immutable,
+        |c| Ok(path_items(c, true)?.map(|items| !items.is_empty()).into()),
+    ),
+    builtin(
+        "jsonb_path_match(target jsonb, path jsonpath, vars jsonb = {}, silent bool = false) -> bool",
+        Immutable,
+        path_match,
+    ),
+    builtin(
+        "jsonb_path_query_array(target jsonb, path jsonpath, vars jsonb = {}, silent bool = false) -> jsonb",
+        Immutable,
+        |c| Ok(as_jsonb(Json::Array(path_items(c, false)?.unwrap_or_default()))),
+    ),
+    builtin(
+        "jsonb_path_query_first(target jsonb, path jsonpath, vars jsonb = {}, silent bool = false) -> jsonb",
+        Immutable,
+        |c| Ok(path_items(c, true)?.and_then(|items| items.into_iter().next()).map_or(Value::Null, as_jsonb)),
+    ),
+];
 
 fn as_json(text: impl Into<Text>) -> Value {
     Value::Json(text.into())
@@ -81,9 +112,16 @@ fn as_jsonb(json: Json) -> Value {
     Value::Jsonb(Arc::new(json))
 }
 
-/// The type of argument `index`, which names the fields of rows.
-fn ty<'a>(call: &Call<'a>, index: usize) -> &'a Type {
-    call.exprs.get(index).map_or(&Type::Unknown, |expr| expr.ty())
+fn to_json(call: &Call<'_>) -> Result<Value> {
+    let mut out = String::new();
+    json_write::write(call.arg(0), call.arg_type(0), call.types, call.flag(1, false), &mut out);
+    Ok(as_json(out))
+}
+
+/// The first argument, changed at the path in the second with the value in the third.
+fn edited(call: &Call<'_>, edit: Edit) -> Result<Value> {
+    let path = as_array(call.arg(1)).map_or(&[][..], Array::values);
+    json_edit::edit(tree(call.arg(0))?.as_ref(), path, tree(call.arg(2))?.as_ref(), edit).map(as_jsonb)
 }
 
 /// The tree of a json or jsonb value.
@@ -123,14 +161,14 @@ fn build_object(call: &Call<'_>) -> Result<Value> {
         out.push_str(if at > 0 { ", " } else { "" });
         write_string(&key, &mut out);
         out.push_str(" : ");
-        json_write::write(&call.args[place], ty(call, place), &call.env.types, false, &mut out);
+        json_write::write(&call.args[place], call.arg_type(place), call.types, false, &mut out);
     }
     out.push('}');
     Ok(as_json(out))
 }
 
 fn tree_pairs(call: &Call<'_>) -> Result<Vec<(Text, Json)>> {
-    let value = |place: usize| json_write::tree(&call.args[place], ty(call, place), &call.env.types);
+    let value = |place: usize| json_write::tree(&call.args[place], call.arg_type(place), call.types);
     Ok(keys(call, "jsonb")?.into_iter().map(|(key, place)| (Text::from(key), value(place))).collect())
 }
 
@@ -138,14 +176,14 @@ fn build_array(call: &Call<'_>) -> Value {
     let mut out = String::from("[");
     for (at, value) in call.args.iter().enumerate() {
         out.push_str(if at > 0 { ", " } else { "" });
-        json_write::write(value, ty(call, at), &call.env.types, false, &mut out);
+        json_write::write(value, call.arg_type(at), call.types, false, &mut out);
     }
     out.push(']');
     as_json(out)
 }
 
 /// `json_object('{a,1,b,2}')`, `json_object('{a,b}', '{1,2}')`: all values are strings.
-fn object_of_arrays(function: JsonBuildFn, call: &Call<'_>) -> Result<Value> {
+fn object_of_arrays(call: &Call<'_>) -> Result<Value> {
     let array = |index: usize| call.given(index).and_then(as_array);
     let text = |value: &Value| value.as_str().map(str::to_owned);
     let wrong = |message: &'static str| Err(Error::new(SqlState::ARRAY_SUBSCRIPT_ERROR, message));
@@ -180,7 +218,7 @@ fn object_of_arrays(function: JsonBuildFn, call: &Call<'_>) -> Result<Value> {
         tree.push((Text::from(key), text(value).map_or(Json::Null, |text| Json::String(text.into()))));
     }
     out.push('}');
-    Ok(if function == JsonBuildFn::JsonObject { as_json(out) } else { as_jsonb(Json::object(tree)) })
+    Ok(if *call.ty == Type::Json { as_json(out) } else { as_jsonb(Json::object(tree)) })
 }
 
 fn array_length(value: &Value) -> Result<Value> {
@@ -238,17 +276,17 @@ fn strip_text(text: &str, out: &mut String) -> Result<()> {
 }
 
 /// `jsonb_set_lax(target, path, value, create, treatment of NULL)`
-fn set_lax(call: &Call<'_>, edited: &dyn Fn(Edit) -> Result<Value>) -> Result<Value> {
+fn set_lax(call: &Call<'_>) -> Result<Value> {
     if [0, 1, 3].iter().any(|index| call.given(*index).is_some_and(Value::is_null)) {
         return Ok(Value::Null);
     }
     let set = if call.given(3).is_none_or(Value::is_true) { Edit::Set } else { Edit::Replace };
     if call.given(2).is_some_and(|value| !value.is_null()) {
-        return edited(set);
+        return edited(call, set);
     }
     match call.given(4).map_or(Some("use_json_null"), Value::as_str) {
-        Some("use_json_null") => edited(set),
-        Some("delete_key") => edited(Edit::Delete),
+        Some("use_json_null") => edited(call, set),
+        Some("delete_key") => edited(call, Edit::Delete),
         Some("return_target") => Ok(call.args[0].clone()),
         Some("raise_exception") => Err(Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, "JSON value must not be null")
             .with_detail("Exception was raised because null_value_treatment is \"raise_exception\".")
@@ -263,7 +301,7 @@ fn set_lax(call: &Call<'_>, edited: &dyn Fn(Edit) -> Result<Value>) -> Result<Va
 }
 
 /// The new value of a column of which one subscript is set: (old value, path, new part).
-fn assign(call: &Call<'_>) -> Result<Value> {
+pub(crate) fn assign(call: &Call<'_>) -> Result<Value> {
     let path = call.given(1).and_then(as_array).map(|path| path.values().to_vec()).unwrap_or_default();
     let old = if call.args[0].is_null() { None } else { Some(tree(&call.args[0])?) };
     let with = call.given(2).map_or_else(|| Ok(Arc::new(Json::Null)), tree)?;
@@ -485,30 +523,18 @@ pub fn path_items(call: &Call<'_>, only_first: bool) -> Result<Option<Vec<Json>>
     let path = jsonpath::parse(call.text(1))?;
     let variables = call.given(2).map_or_else(|| Ok(Arc::new(Json::Object(Vec::new()))), tree)?;
     let silent = call.given(3).is_some_and(Value::is_true);
-    match json_path::query(&path, tree(&call.args[0])?.as_ref(), &variables, &call.env.regexes, only_first) {
+    match json_path::query(&path, tree(&call.args[0])?.as_ref(), &variables, call.regexes, only_first) {
         Ok(items) => Ok(Some(items)),
         Err(Fault::Data(_)) if silent => Ok(None),
         Err(Fault::Data(error) | Fault::Hard(error)) => Err(error),
     }
 }
 
-fn path_function(function: JsonFn, call: &Call<'_>) -> Result<Value> {
-    let is_exists = function == JsonFn::JsonPathExists;
-    let Some(items) = path_items(call, is_exists || function == JsonFn::JsonPathFirst)? else {
-        return Ok(if function == JsonFn::JsonPathArray { as_jsonb(Json::Array(Vec::new())) } else { Value::Null });
-    };
-    match function {
-        JsonFn::JsonPathExists => Ok(Value::Bool(!items.is_empty())),
-        JsonFn::JsonPathArray => Ok(as_jsonb(Json::Array(items))),
-        JsonFn::JsonPathFirst => Ok(items.into_iter().next().map_or(Value::Null, as_jsonb)),
-        _ => match items.as_slice() {
-            [Json::Bool(value)] => Ok(Value::Bool(*value)),
-            [Json::Null] => Ok(Value::Null),
-            _ if call.given(3).is_some_and(Value::is_true) => Ok(Value::Null),
-            _ => {
-                let message = "single boolean result is expected";
-                Err(Error::new(SqlState::SINGLETON_SQL_JSON_ITEM_REQUIRED, message))
-            }
-        },
+fn path_match(call: &Call<'_>) -> Result<Value> {
+    match path_items(call, false)?.as_deref() {
+        Some([Json::Bool(value)]) => Ok(Value::Bool(*value)),
+        None | Some([Json::Null]) => Ok(Value::Null),
+        _ if call.flag(3, false) => Ok(Value::Null),
+        _ => Err(Error::new(SqlState::SINGLETON_SQL_JSON_ITEM_REQUIRED, "single boolean result is expected")),
     }
 }

@@ -1,8 +1,9 @@
 //! Functions of dates and times.
 
-use super::to_char::{self, Digits};
-use super::{Call, text_value};
-use quorate_planner::plan::TimeFn;
+use crate::Volatility::{Immutable, Stable};
+use crate::to_char::{self, Digits};
+use crate::{Builtin, builtin};
+use crate::{Call, text_value};
 use quorate_types::arith::{self, ArithOp};
 use quorate_types::datetime::{
     self, Moment, extract, extract_f64, local_to_utc, split_timestamp, trunc_interval, trunc_timestamp,
@@ -11,53 +12,125 @@ use quorate_types::datetime::{
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Interval, Type, Value, Zone, cast};
 
-pub fn call(function: TimeFn, call: &Call<'_>) -> Result<Value> {
-    use TimeFn as F;
-    let env = call.env;
-    let now = env.types.now;
-    match function {
-        F::Now => Ok(Value::Timestamptz(now)),
-        F::StatementTimestamp => Ok(Value::Timestamptz(env.statement_time)),
-        F::ClockTimestamp => Ok(Value::Timestamptz(env.clock())),
-        F::TimeOfDay => Ok(text_value(Value::Timestamptz(env.clock()).to_text(&env.types))),
-        F::CurrentDate => local_now(call, &Type::Date),
-        F::CurrentTime => local_now(call, &Type::TIME),
-        F::LocalTimestamp => Ok(Value::Timestamp(utc_to_local(now, &env.types.zone))),
-        F::DatePart => {
-            moment(call, 1).and_then(|moment| Ok(extract_f64(call.text(0), moment)?.map_or(Value::Null, Value::Float8)))
-        }
-        F::Extract => {
-            moment(call, 1).and_then(|moment| Ok(extract(call.text(0), moment)?.map_or(Value::Null, Value::Numeric)))
-        }
-        F::DateTrunc => date_trunc(call),
-        F::Age => age(call),
-        F::MakeDate => datetime::make_date(call.int(0) as i32, call.int(1) as i32, call.int(2) as i32).map(Value::Date),
-        F::MakeTime => make_time(call.int(0), call.int(1), call.float(2)).map(Value::Time),
-        F::MakeTimestamp => make_timestamp(call),
-        F::MakeInterval => Ok(make_interval(call)),
-        F::AtTimeZone => at_time_zone(call),
-        F::IsFinite => Ok(Value::Bool(is_finite(call.arg(0)))),
-        F::JustifyDays => interval(call, Interval::justify_days),
-        F::JustifyHours => interval(call, Interval::justify_hours),
-        F::JustifyInterval => interval(call, Interval::justify_interval),
-        F::ToChar => to_char(call),
-        F::ToNumber => {
-            to_char::to_number(call.text(0), call.text(1), &env.types).map(|number| number.unwrap_or(Value::Null))
-        }
-        F::ToDate => to_char::read_moment(call.text(0), call.text(1)).and_then(|moment| {
-            cast(&Value::Timestamp(moment.local), &Type::TIMESTAMP, &Type::Date, CastKind::Explicit, &env.types)
-        }),
-        F::DateBin => date_bin(call),
-        F::Overlaps => overlaps(call),
-        F::MakeTimestamptz => make_timestamptz(call),
-        F::ToTimestamp => to_timestamp(call),
-    }
+pub(crate) static BUILTINS: &[Builtin] = &[
+    builtin(
+        "to_char(timestamp, text) -> text; to_char(timestamptz, text) -> text; to_char(interval, text) -> text; \
+         to_char(int4, text) -> text; to_char(int8, text) -> text; to_char(numeric, text) -> text; \
+         to_char(float4, text) -> text; to_char(float8, text) -> text",
+        Stable,
+        to_char,
+    ),
+    builtin("to_number(text, text) -> numeric", Stable, |c| {
+        to_char::to_number(c.text(0), c.text(1), c.types).map(|number| number.unwrap_or(Value::Null))
+    }),
+    builtin("to_date(text, text) -> date", Stable, |c| {
+        to_char::read_moment(c.text(0), c.text(1)).and_then(|moment| {
+            cast(&Value::Timestamp(moment.local), &Type::TIMESTAMP, &Type::Date, CastKind::Explicit, c.types)
+        })
+    }),
+    builtin("to_timestamp(text, text) -> timestamptz", Stable, to_timestamp),
+    builtin("to_timestamp(float8) -> timestamptz", Immutable, to_timestamp),
+    builtin("now() -> timestamptz; transaction_timestamp() -> timestamptz", Stable, now),
+    builtin(
+        "date_part(text, timestamp) -> float8; date_part(text, date) -> float8; date_part(text, time) -> float8; \
+         date_part(text, interval) -> float8",
+        Immutable,
+        |c| moment(c, 1).and_then(|moment| Ok(extract_f64(c.text(0), moment)?.map_or(Value::Null, Value::Float8))),
+    ),
+    builtin("date_part(text, timestamptz) -> float8", Stable, |c| {
+        moment(c, 1).and_then(|moment| Ok(extract_f64(c.text(0), moment)?.map_or(Value::Null, Value::Float8)))
+    }),
+    builtin(
+        "extract(text, timestamp) -> numeric; extract(text, date) -> numeric; extract(text, time) -> numeric; \
+         extract(text, interval) -> numeric",
+        Immutable,
+        |c| moment(c, 1).and_then(|moment| Ok(extract(c.text(0), moment)?.map_or(Value::Null, Value::Numeric))),
+    ),
+    builtin("extract(text, timestamptz) -> numeric", Stable, |c| {
+        moment(c, 1).and_then(|moment| Ok(extract(c.text(0), moment)?.map_or(Value::Null, Value::Numeric)))
+    }),
+    builtin("date_trunc(text, timestamp) -> timestamp; date_trunc(text, interval) -> interval", Immutable, date_trunc),
+    builtin(
+        "date_trunc(text, timestamptz, text) -> timestamptz; date_trunc(text, timestamptz) -> timestamptz",
+        Stable,
+        date_trunc,
+    ),
+    builtin("age(timestamp, timestamp) -> interval; age(timestamptz, timestamptz) -> interval", Immutable, age),
+    builtin("age(timestamp) -> interval; age(timestamptz) -> interval", Stable, age),
+    builtin("make_date(year int4, month int4, day int4) -> date", Immutable, |c| {
+        datetime::make_date(c.int(0) as i32, c.int(1) as i32, c.int(2) as i32).map(Value::Date)
+    }),
+    builtin("make_time(hour int4, min int4, sec float8) -> time", Immutable, |c| {
+        make_time(c.int(0), c.int(1), c.float(2)).map(Value::Time)
+    }),
+    builtin(
+        "make_timestamp(year int4, month int4, mday int4, hour int4, min int4, sec float8) -> timestamp",
+        Immutable,
+        make_timestamp,
+    ),
+    builtin(
+        "make_interval(years int4 = 0, months int4 = 0, weeks int4 = 0, days int4 = 0, hours int4 = 0, \
+         mins int4 = 0, secs float8 = 0) -> interval",
+        Immutable,
+        |c| Ok(make_interval(c)),
+    ),
+    builtin(
+        "timezone(text, timestamp) -> timestamptz; timezone(text, timestamptz) -> timestamp; \
+         timezone(interval, timestamp) -> timestamptz; timezone(interval, timestamptz) -> timestamp",
+        Immutable,
+        at_time_zone,
+    ),
+    builtin(
+        "date_bin(interval, timestamp, timestamp) -> timestamp; \
+         date_bin(interval, timestamptz, timestamptz) -> timestamptz",
+        Immutable,
+        date_bin,
+    ),
+    builtin(
+        "make_timestamptz(year int4, month int4, mday int4, hour int4, min int4, sec float8, \
+         timezone text?) -> timestamptz",
+        Stable,
+        make_timestamptz,
+    ),
+    builtin(
+        "isfinite(date) -> bool; isfinite(timestamp) -> bool; isfinite(timestamptz) -> bool; \
+         isfinite(interval) -> bool",
+        Immutable,
+        |c| Ok(Value::Bool(is_finite(c.arg(0)))),
+    ),
+    builtin(
+        "overlaps(timestamptz, timestamptz, timestamptz, timestamptz) -> bool; \
+         overlaps(timestamp, timestamp, timestamp, timestamp) -> bool; \
+         overlaps(timestamp, interval, timestamp, interval) -> bool; \
+         overlaps(timestamp, timestamp, timestamp, interval) -> bool; \
+         overlaps(timestamp, interval, timestamp, timestamp) -> bool; overlaps(time, time, time, time) -> bool; \
+         overlaps(time, interval, time, interval) -> bool; overlaps(time, time, time, interval) -> bool; \
+         overlaps(time, interval, time, time) -> bool",
+        Immutable,
+        overlaps,
+    )
+    .takes_nulls(),
+    builtin(
+        "overlaps(timestamptz, interval, timestamptz, interval) -> bool; \
+         overlaps(timestamptz, timestamptz, timestamptz, interval) -> bool; \
+         overlaps(timestamptz, interval, timestamptz, timestamptz) -> bool",
+        Stable,
+        overlaps,
+    )
+    .takes_nulls(),
+    builtin("justify_days(interval) -> interval", Immutable, |c| interval(c, Interval::justify_days)),
+    builtin("justify_hours(interval) -> interval", Immutable, |c| interval(c, Interval::justify_hours)),
+    builtin("justify_interval(interval) -> interval", Immutable, |c| interval(c, Interval::justify_interval)),
+];
+
+pub(crate) fn now(call: &Call<'_>) -> Result<Value> {
+    Ok(Value::Timestamptz(call.types.now))
 }
 
 /// Now, in the session's zone, as a value of another type.
-fn local_now(call: &Call<'_>, ty: &Type) -> Result<Value> {
-    let now = Value::Timestamptz(call.env.types.now);
-    cast(&now, &Type::TIMESTAMPTZ, ty, CastKind::Explicit, &call.env.types)
+pub(crate) fn local_now(call: &Call<'_>, ty: &Type) -> Result<Value> {
+    let now = Value::Timestamptz(call.types.now);
+    cast(&now, &Type::TIMESTAMPTZ, ty, CastKind::Explicit, call.types)
 }
 
 fn moment<'a>(call: &'a Call<'_>, index: usize) -> Result<Moment<'a>> {
@@ -65,7 +138,7 @@ fn moment<'a>(call: &'a Call<'_>, index: usize) -> Result<Moment<'a>> {
         Value::Date(days) => Ok(Moment::Date(*days)),
         Value::Time(micros) => Ok(Moment::Time(*micros)),
         Value::Timestamp(micros) => Ok(Moment::Timestamp(*micros)),
-        Value::Timestamptz(micros) => Ok(Moment::Timestamptz(*micros, &call.env.types.zone)),
+        Value::Timestamptz(micros) => Ok(Moment::Timestamptz(*micros, &call.types.zone)),
         Value::Interval(interval) => Ok(Moment::Interval(*interval)),
         _ => Err(Error::internal("extract from a value that is no time")),
     }
@@ -78,7 +151,7 @@ fn date_trunc(call: &Call<'_>) -> Result<Value> {
         Value::Timestamptz(micros) => {
             let zone = match call.given(2) {
                 Some(zone) => Zone::by_name(zone.as_str().unwrap_or_default())?,
-                None => call.env.types.zone.clone(),
+                None => call.types.zone.clone(),
             };
             trunc_timestamptz(unit, *micros, &zone).map(Value::Timestamptz)
         }
@@ -89,7 +162,7 @@ fn date_trunc(call: &Call<'_>) -> Result<Value> {
 
 /// Ages count in the session's calendar.
 fn age(call: &Call<'_>) -> Result<Value> {
-    let zone = &call.env.types.zone;
+    let zone = &call.types.zone;
     let local = |value: &Value| match value {
         Value::Timestamptz(micros) => utc_to_local(*micros, zone),
         Value::Timestamp(micros) => *micros,
@@ -97,7 +170,7 @@ fn age(call: &Call<'_>) -> Result<Value> {
     };
     let interval = match call.args {
         [one] => {
-            let (today, _) = split_timestamp(utc_to_local(call.env.types.now, zone));
+            let (today, _) = split_timestamp(utc_to_local(call.types.now, zone));
             datetime::age(datetime::date_to_timestamp(today)?, local(one))
         }
         [left, right] => datetime::age(local(left), local(right)),
@@ -134,7 +207,7 @@ fn make_interval(call: &Call<'_>) -> Value {
 fn at_time_zone(call: &Call<'_>) -> Result<Value> {
     let zone = match &call.args[0] {
         Value::Interval(interval) if interval.months != 0 || interval.days != 0 => {
-            let shown = Value::Interval(*interval).to_text(&call.env.types);
+            let shown = Value::Interval(*interval).to_text(call.types);
             let message = format!("interval time zone \"{shown}\" must not include months or days");
             return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
         }
@@ -184,13 +257,13 @@ fn to_timestamp(call: &Call<'_>) -> Result<Value> {
     let moment = to_char::read_moment(call.text(0), call.text(1))?;
     match moment.offset {
         Some(seconds) => local_to_utc(moment.local, &Zone::fixed(seconds)?).map(Value::Timestamptz),
-        None => local_to_utc(moment.local, &call.env.types.zone).map(Value::Timestamptz),
+        None => local_to_utc(moment.local, &call.types.zone).map(Value::Timestamptz),
     }
 }
 
 /// `to_char(value, format)`; NULL for infinities of time and for an empty format.
 fn to_char(call: &Call<'_>) -> Result<Value> {
-    let (format, zone) = (call.text(1), &call.env.types.zone);
+    let (format, zone) = (call.text(1), &call.types.zone);
     let is_time = matches!(call.args[0], Value::Timestamp(_) | Value::Timestamptz(_) | Value::Interval(_));
     if format.is_empty() {
         return Ok(if is_time { Value::Null } else { text_value("") });
@@ -220,7 +293,7 @@ fn overlaps(call: &Call<'_>) -> Result<Value> {
     for ends in call.args.chunks_exact(2) {
         let end = match &ends[1] {
             length @ Value::Interval(_) if !ends[0].is_null() => {
-                arith::eval(ArithOp::Add, &ends[0], length, &call.env.types)?
+                arith::eval(ArithOp::Add, &ends[0], length, call.types)?
             }
             Value::Interval(_) => Value::Null,
             end => end.clone(),
@@ -278,7 +351,7 @@ fn make_timestamptz(call: &Call<'_>) -> Result<Value> {
     let Value::Timestamp(local) = make_timestamp(call)? else { return Ok(Value::Null) };
     let zone = match call.given(6).and_then(Value::as_str) {
         Some(zone) => Zone::by_name(zone)?,
-        None => call.env.types.zone.clone(),
+        None => call.types.zone.clone(),
     };
     local_to_utc(local, &zone).map(Value::Timestamptz)
 }

@@ -1,0 +1,99 @@
+//! The declaration of a function.
+
+use crate::hosted::Tag;
+use crate::{Call, Volatility};
+use quorate_types::Value;
+use quorate_types::error::Result;
+use std::fmt;
+use std::hash::{Hash, Hasher};
+
+/// A function as plans name it.
+pub type Function = &'static Builtin;
+
+/// One row of a table of functions. Rows are equal if their signatures are.
+pub struct Builtin {
+    /// One signature, or several that share the body, separated by semicolons; see [`Signature`](crate::Signature).
+    pub(crate) text: &'static str,
+    volatility: Volatility,
+    strict: bool,
+    body: Body,
+}
+
+/// The implementation of a function.
+#[derive(Clone, Copy)]
+pub enum Body {
+    Pure(fn(&Call<'_>) -> Result<Value>),
+    /// The executor has the body, since it needs the session or the catalog.
+    Hosted(Tag),
+}
+
+/// Declares a strict function of values.
+pub(crate) const fn builtin(
+    signatures: &'static str,
+    volatility: Volatility,
+    body: fn(&Call<'_>) -> Result<Value>,
+) -> Builtin {
+    Builtin::new(signatures, volatility, Body::Pure(body))
+}
+
+impl Builtin {
+    pub(crate) const fn new(signatures: &'static str, volatility: Volatility, body: Body) -> Builtin {
+        Builtin { text: signatures, volatility, strict: true, body }
+    }
+
+    /// Makes the function see NULL arguments.
+    pub(crate) const fn takes_nulls(self) -> Builtin {
+        Builtin { strict: false, ..self }
+    }
+
+    /// The name in the first signature, which EXPLAIN shows.
+    pub fn name(&self) -> &'static str {
+        self.text.split('(').next().unwrap_or_default()
+    }
+
+    /// Whether the result is NULL as soon as one argument is.
+    pub fn is_strict(&self) -> bool {
+        self.strict
+    }
+
+    pub fn volatility(&self) -> Volatility {
+        self.volatility
+    }
+
+    /// Whether two calls within one statement may give different answers, or a call changes something.
+    pub fn is_volatile(&self) -> bool {
+        self.volatility == Volatility::Volatile
+    }
+
+    pub fn body(&self) -> Body {
+        self.body
+    }
+
+    /// The tag of a function whose body the executor has.
+    pub fn tag(&self) -> Option<Tag> {
+        match self.body {
+            Body::Hosted(tag) => Some(tag),
+            Body::Pure(_) => None,
+        }
+    }
+}
+
+impl PartialEq for Builtin {
+    fn eq(&self, other: &Builtin) -> bool {
+        self.text == other.text
+    }
+}
+
+impl Eq for Builtin {}
+
+impl Hash for Builtin {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.text.hash(state);
+    }
+}
+
+impl fmt::Debug for Builtin {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name())
+    }
+}

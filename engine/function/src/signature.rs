@@ -1,0 +1,98 @@
+//! Signatures, read from the declarations when the first function is looked up.
+
+use crate::{Builtin, FAMILIES, Function};
+use quorate_types::Type;
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+/// A parameter or result of a signature.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Param {
+    Fixed(Type),
+    /// `any`: a value as it is.
+    Any,
+    /// `elem`: the element type of the `array` parameters.
+    Element,
+    /// `array`
+    Array,
+    /// `same`: the common type of all arguments so marked.
+    Same,
+}
+
+/// One way to call a function.
+///
+/// ```text
+///   lpad(text, int4, text?) -> text              `?`: the argument may be left out
+///   concat(any?...) -> text                      `...`: any number more of the last
+///   make_date(year int4, month int4, day int4)   parameters that may be given by name
+///   jsonb_path_match(..., silent bool = false)   the default is passed if a later argument is given by name
+/// ```
+#[derive(Clone, Debug)]
+pub struct Signature {
+    /// As it is declared.
+    pub text: &'static str,
+    pub name: &'static str,
+    pub params: Vec<Param>,
+    /// Names and defaults of the parameters; empty if the function is called by place only.
+    pub names: Vec<(&'static str, Option<&'static str>)>,
+    /// The least number of arguments.
+    pub required: usize,
+    pub variadic: bool,
+    pub result: Param,
+    pub function: Function,
+}
+
+impl Builtin {
+    /// The ways to call the function.
+    pub fn signatures(&'static self) -> impl Iterator<Item = Signature> {
+        self.text.split(';').map(move |text| Signature::read(text.trim(), self))
+    }
+}
+
+impl Signature {
+    fn read(text: &'static str, function: Function) -> Signature {
+        let (name, rest) = text.split_once('(').unwrap_or_default();
+        let (list, result) = rest.split_once(") -> ").unwrap_or_default();
+        let (mut params, mut names, mut required) = (Vec::new(), Vec::new(), 0);
+        for param in list.trim_end_matches("...").split(", ").filter(|param| !param.is_empty()) {
+            let (param, default) = param.split_once(" = ").map_or((param, None), |(param, to)| (param, Some(to)));
+            let (name, ty) = param.split_once(' ').map_or((None, param), |(name, ty)| (Some(name), ty));
+            names.extend(name.map(|name| (name, default)));
+            required += usize::from(default.is_none() && !ty.ends_with('?'));
+            params.push(Param::read(ty.trim_end_matches('?')));
+        }
+        let (variadic, result) = (list.ends_with("..."), Param::read(result));
+        Signature { text, name, params, names, required, variadic, result, function }
+    }
+}
+
+impl Param {
+    /// A misspelled type becomes `unknown`, which a test refuses.
+    fn read(word: &str) -> Param {
+        match word {
+            "any" => Param::Any,
+            "elem" => Param::Element,
+            "array" => Param::Array,
+            "same" => Param::Same,
+            other => Param::Fixed(Type::by_name(other).unwrap_or(Type::Unknown)),
+        }
+    }
+}
+
+static BY_NAME: LazyLock<BTreeMap<&'static str, Vec<Signature>>> = LazyLock::new(|| {
+    let mut by_name: BTreeMap<&'static str, Vec<Signature>> = BTreeMap::new();
+    for signature in FAMILIES.iter().flat_map(|(_, table)| *table).flat_map(Builtin::signatures) {
+        by_name.entry(signature.name).or_default().push(signature);
+    }
+    by_name
+});
+
+/// The signatures of a name, in the order of their declarations.
+pub fn signatures(name: &str) -> Option<&'static [Signature]> {
+    BY_NAME.get(name).map(Vec::as_slice)
+}
+
+/// The names of all functions.
+pub fn names() -> impl Iterator<Item = &'static str> {
+    BY_NAME.keys().copied()
+}

@@ -1,0 +1,61 @@
+//! Functions that the binder calls for forms of SQL's syntax. No name finds them, and the binder gives the types.
+
+use crate::Volatility::{Immutable, Stable};
+use crate::hosted::{SessionFn, session};
+use crate::{Builtin, array_parts, builtin, json, math, regexp, time};
+use quorate_types::{Type, Value};
+use std::cmp::Ordering;
+
+pub static CURRENT_TIMESTAMP: Builtin =
+    builtin("now() -> timestamptz; transaction_timestamp() -> timestamptz", Stable, time::now);
+pub static LOCALTIMESTAMP: Builtin =
+    builtin("localtimestamp() -> timestamp", Stable, |c| time::local_now(c, &Type::TIMESTAMP));
+pub static CURRENT_DATE: Builtin = builtin("current_date() -> date", Stable, |c| time::local_now(c, &Type::Date));
+pub static LOCALTIME: Builtin = builtin("localtime() -> time", Stable, |c| time::local_now(c, &Type::TIME));
+pub static CURRENT_USER: Builtin = session("current_user() -> name", Stable, SessionFn::CurrentUser);
+pub static SESSION_USER: Builtin = session("session_user() -> name", Stable, SessionFn::SessionUser);
+pub static CURRENT_CATALOG: Builtin = session("current_database() -> name", Stable, SessionFn::CurrentDatabase);
+pub static CURRENT_SCHEMA: Builtin = session("current_schema() -> name", Stable, SessionFn::CurrentSchema);
+
+pub static LEAST: Builtin =
+    builtin("least(same, same?...) -> same", Immutable, |c| Ok(math::best(c.args, Ordering::is_lt))).takes_nulls();
+
+pub static NULLIF: Builtin = builtin("nullif(same, same) -> same", Immutable, |c| {
+    let (left, right) = (c.arg(0), c.arg(1));
+    let is_equal = !left.is_null() && !right.is_null() && left.compare(right).is_eq();
+    Ok(if is_equal { Value::Null } else { left.clone() })
+})
+.takes_nulls();
+
+/// A field of a row by its place, from 0.
+pub static ROW_FIELD: Builtin = builtin("row_field(record, int4) -> any", Immutable, |c| {
+    let (Value::Record(fields), Ok(place)) = (c.arg(0), usize::try_from(c.int(1))) else { return Ok(Value::Null) };
+    Ok(fields.get(place).cloned().unwrap_or_default())
+});
+
+/// `text LIKE ANY (array)`, `text !~ ALL (array)` and their relatives.
+pub static MATCH_ARRAY: Builtin = builtin(
+    "match_array(input text, patterns text[], regex bool, fold bool, negated bool, all bool) -> bool",
+    Immutable,
+    regexp::match_array,
+);
+
+/// `a[1:2]`: lower and upper bounds in turn. A NULL of unknown type stands for a bound that was left out.
+pub static ARRAY_SLICE: Builtin =
+    builtin("array_slice(array, int4...) -> array", Immutable, array_parts::slice).takes_nulls();
+
+/// The array after `SET a[i] = value`.
+pub static ARRAY_ASSIGN: Builtin =
+    builtin("array_assign(array, elem, int4...) -> array", Immutable, array_parts::assign).takes_nulls();
+
+/// The array after `SET a[i:j] = array`.
+pub static ARRAY_ASSIGN_SLICE: Builtin =
+    builtin("array_assign_slice(array, array, int4...) -> array", Immutable, array_parts::assign_slice).takes_nulls();
+
+/// `j['a'][0]`
+pub static JSONB_SUBSCRIPT: Builtin =
+    builtin("jsonb_subscript(jsonb, text...) -> jsonb", Immutable, |c| json::get(c.arg(0), &c.args[1..], false));
+
+/// The jsonb after `SET j['a'] = value`.
+pub static JSONB_ASSIGN: Builtin =
+    builtin("jsonb_assign(jsonb, text[], jsonb) -> jsonb", Immutable, json::assign).takes_nulls();
