@@ -43,6 +43,8 @@ pub enum Feature {
     Jobs,
     /// Large commits that reserve their keys and write each row once; commits over many ranges that send one call per node.
     LargeWrites,
+    /// Descriptors with tagged fields, and with them all that the positional format cannot express.
+    TaggedDescriptors,
 }
 
 impl Feature {
@@ -52,6 +54,7 @@ impl Feature {
         match self {
             Feature::LockGrants | Feature::Definitions => 2,
             Feature::Planner | Feature::Reductions | Feature::Jobs | Feature::LargeWrites => 3,
+            Feature::TaggedDescriptors => 4,
         }
     }
 }

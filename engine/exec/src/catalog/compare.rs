@@ -16,8 +16,9 @@ impl Compare for ValueCompare {
         }
         match (Descriptor::from_bytes(one), Descriptor::from_bytes(other)) {
             (Ok(Descriptor::Table(before)), Ok(Descriptor::Table(after))) => serves_plans_of(&before, &after),
-            // Databases, schemas and sequences: that they are there.
-            (Ok(_), Ok(_)) => true,
+            // A plan needs only that these exist.
+            (Ok(Descriptor::Database(_) | Descriptor::Schema(_) | Descriptor::Sequence(_)), Ok(_)) => true,
+            (Ok(before), Ok(after)) => before == after,
             _ => false,
         }
     }
@@ -52,42 +53,20 @@ fn plain(before: &Table) -> Table {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_planner::catalog::{Column, ColumnId, Index, IndexColumn, IndexId, SchemaId, TableId};
+    use quorate_planner::catalog::{Column, ColumnId, Index, IndexColumn, IndexId};
     use quorate_types::Type;
 
     #[test]
     fn a_plan_does_not_mind_names_and_minds_what_it_has_to_write() {
-        let column = Column {
-            id: ColumnId(1),
-            name: "a".into(),
-            ty: Type::Int4,
-            nullable: false,
-            default: None,
-            identity: None,
-            hidden: false,
-        };
         let index = |id, ready| Index {
             id: IndexId(id),
-            name: format!("i{id}"),
-            columns: vec![IndexColumn { column: ColumnId(1), descending: false }],
-            unique: false,
-            constraint: false,
+            columns: vec![IndexColumn::ascending(ColumnId(1))],
             ready,
-            nulls_equal: false,
+            ..Index::default()
         };
-        let table = Table {
-            id: TableId(20_000),
-            schema: SchemaId(2_200),
-            name: "t".into(),
-            columns: vec![column],
-            next_column: 2,
-            primary: index(1, true),
-            indexes: vec![index(2, false)],
-            checks: Vec::new(),
-            foreign_keys: Vec::new(),
-            referenced_by: Vec::new(),
-            closed: false,
-        };
+        let mut table = Table { next_column: 1, primary: index(1, true), ..Table::default() };
+        table.add_column(Column::new("a", Type::Int4));
+        table.indexes.push(index(2, false));
         let same = |change: fn(&mut Table)| {
             let mut changed = table.clone();
             change(&mut changed);

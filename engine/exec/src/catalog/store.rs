@@ -19,30 +19,18 @@
 
 use crate::retry;
 use parking_lot::RwLock;
+pub use quorate_planner::catalog::NameKind;
 use quorate_planner::catalog::{
     CatalogView, Database, Descriptor, FIRST_USER_OID, POSTGRES_DATABASE, POSTGRES_ROLE, PUBLIC_SCHEMA, ROOT_ROLE,
     Record, Role, RoleRecord, Schema, SequenceId,
 };
-use quorate_storage::Span;
 use quorate_storage::keys::CATALOG_PREFIX;
+use quorate_storage::{Feature, Span};
 use quorate_txn::{Client, Scan, Transaction};
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
 const CATALOG: u8 = b'c';
-
-/// What kind of objects share a set of names.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum NameKind {
-    /// Databases; no parent.
-    Database,
-    /// Schemas of a database.
-    Schema,
-    /// Tables, indexes and sequences of a schema.
-    Relation,
-    /// Roles; no parent.
-    Role,
-}
 
 fn key(kind: u8, id: u32) -> Vec<u8> {
     let mut key = vec![CATALOG_PREFIX, CATALOG, kind];
@@ -78,6 +66,7 @@ pub fn name_key(kind: NameKind, parent: u32, name: &str) -> Vec<u8> {
         NameKind::Database => b'd',
         NameKind::Schema => b's',
         NameKind::Relation => b'r',
+        NameKind::Type => b't',
         NameKind::Role => b'u',
     };
     let mut key = vec![CATALOG_PREFIX, CATALOG, b'n', letter];
@@ -144,6 +133,7 @@ fn read_id(bytes: &[u8]) -> Result<u32> {
 /// Writes the first catalog, unless there is one: database `postgres` with schema `public`, roles `root` and `postgres`.
 pub async fn bootstrap(client: &Client) -> Result<()> {
     retry(client, |txn| {
+        let client = client.clone();
         Box::pin(async move {
             if txn.get(&descriptor_key(POSTGRES_DATABASE.0), None).await?.is_some() {
                 return Ok(());
@@ -162,7 +152,7 @@ pub async fn bootstrap(client: &Client) -> Result<()> {
                 for (kind, parent, name) in names_of(&descriptor) {
                     txn.put(name_key(kind, parent, &name), descriptor.id().to_be_bytes().to_vec());
                 }
-                txn.put(descriptor_key(descriptor.id()), descriptor.to_bytes()?);
+                txn.put(descriptor_key(descriptor.id()), encode(&client, &descriptor)?);
             }
             txn.changes_catalog();
             Ok(())
@@ -173,18 +163,22 @@ pub async fn bootstrap(client: &Client) -> Result<()> {
 
 /// The names that an object takes: of a table, also those of its indexes.
 pub fn names_of(descriptor: &Descriptor) -> Vec<(NameKind, u32, String)> {
-    match descriptor {
-        Descriptor::Database(database) => vec![(NameKind::Database, 0, database.name.clone())],
-        Descriptor::Schema(schema) => vec![(NameKind::Schema, schema.database.0, schema.name.clone())],
-        Descriptor::Role(role) => vec![(NameKind::Role, 0, role.name.clone())],
-        Descriptor::Sequence(sequence) => vec![(NameKind::Relation, sequence.schema.0, sequence.name.clone())],
-        Descriptor::Table(table) => {
-            let skip = usize::from(!table.has_primary_key());
-            let indexes = table.all_indexes().skip(skip).map(|index| &index.name);
-            let names = std::iter::once(&table.name).chain(indexes);
-            names.map(|name| (NameKind::Relation, table.schema.0, name.clone())).collect()
-        }
+    descriptor.names().into_iter().map(|(name, _)| (name.kind, name.parent, name.text)).collect()
+}
+
+/// The bytes of a descriptor in the newest format that all nodes read.
+///
+/// # Errors
+/// 55000 if that format cannot express it: one unknown descriptor would keep an older node from reading the whole catalog.
+pub fn encode(client: &Client, descriptor: &Descriptor) -> Result<Vec<u8>> {
+    if client.version().has(Feature::TaggedDescriptors) {
+        return descriptor.to_bytes();
     }
+    descriptor.to_format1().ok_or_else(|| {
+        let (noun, name, version) = (descriptor.noun(), descriptor.name().text, Feature::TaggedDescriptors.since());
+        let message = format!("this definition of {noun} \"{name}\" needs cluster version {version}");
+        Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first.")
+    })
 }
 
 /// The newest catalog that a node has read. The lock is held to swap a pointer, inside no other.

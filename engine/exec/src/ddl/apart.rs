@@ -1,7 +1,7 @@
 //! Changes of one table's descriptor in transactions of their own: steps of a statement that others have to see before it goes on.
 
 use super::writer::name_taken;
-use crate::catalog::store::{NameKind, descriptor_key, name_key, names_of};
+use crate::catalog::store::{NameKind, descriptor_key, encode, name_key, names_of};
 use quorate_planner::catalog::{Descriptor, Table, TableId};
 use quorate_txn::{Client, Error as TxnError, LockMode, LockWait, RetryReason, Transaction, TxnOptions};
 use quorate_types::error::wants_restart;
@@ -24,7 +24,7 @@ pub async fn change_table(
     let mut options = TxnOptions::default();
     for _ in 0..ATTEMPTS {
         let mut txn = client.begin(options).await?;
-        let done = match write(&mut txn, id, wait, &mut change).await {
+        let done = match write(client, &mut txn, id, wait, &mut change).await {
             Ok(()) => txn.commit().await.map(drop).map_err(Error::from),
             Err(error) => {
                 txn.rollback().await;
@@ -46,6 +46,7 @@ pub fn without_locks(error: Error) -> Error {
 }
 
 async fn write(
+    client: &Client,
     txn: &mut Transaction,
     id: TableId,
     wait: LockWait,
@@ -71,7 +72,7 @@ async fn write(
         }
         txn.put(key, id.0.to_be_bytes().to_vec());
     }
-    txn.put(key, after.to_bytes()?);
+    txn.put(key, encode(client, &after)?);
     txn.changes_catalog();
     Ok(())
 }

@@ -9,7 +9,7 @@ use quorate_planner::catalog::acl::{Acl, ObjectClass};
 use quorate_planner::catalog::rights::record_id;
 use quorate_planner::catalog::{
     Actor, CatalogView, DatabaseId, Descriptor, Ownership, POSTGRES_ROLE, Record, Relation, RoleId, SchemaId, Sequence,
-    SequenceId, Table, TableId,
+    SequenceId, Shared, Table, TableId,
 };
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
@@ -99,20 +99,14 @@ impl<'w, 'a> Writer<'w, 'a> {
     /// A new object belongs to its creator, with that role's default privileges; the sequence of a column to the owner of
     /// the table. What PostgreSQL's first role owns without any needs no record.
     fn own(&mut self, descriptor: &Descriptor) -> Result<()> {
-        let (class, schema) = match descriptor {
-            Descriptor::Role(_) => return Ok(()),
-            Descriptor::Database(_) => (ObjectClass::Database, None),
-            Descriptor::Schema(_) => (ObjectClass::Schema, None),
-            Descriptor::Table(table) => (ObjectClass::Table, Some(table.schema)),
-            Descriptor::Sequence(sequence) => (ObjectClass::Sequence, Some(sequence.schema)),
-        };
+        let Some(class) = descriptor.class() else { return Ok(()) };
         let of_table = match descriptor {
             Descriptor::Sequence(Sequence { owned_by: Some((table, _)), .. }) => self.view.table(*table),
             _ => None,
         };
         let of_table = of_table.map(|table| self.view.owner(ObjectClass::Table, table.id.0));
         let owner = of_table.or(self.owner).unwrap_or(self.context.env.facts.actor.role);
-        let acl = self.acl_for_new(class, owner, schema);
+        let acl = self.acl_for_new(class, owner, descriptor.schema());
         let is_public = matches!(descriptor, Descriptor::Schema(schema) if schema.name == "public");
         if owner == POSTGRES_ROLE && acl.is_none() && !is_public {
             return Ok(());
@@ -180,13 +174,7 @@ impl<'w, 'a> Writer<'w, 'a> {
 
     /// The descriptor of this id as it is now.
     fn current(&self, id: u32) -> Option<Descriptor> {
-        let view = &self.view;
-        view.table(TableId(id))
-            .map(|it| Descriptor::Table(it.as_ref().clone()))
-            .or_else(|| view.sequence(SequenceId(id)).map(|it| Descriptor::Sequence(it.as_ref().clone())))
-            .or_else(|| view.schema(SchemaId(id)).map(|it| Descriptor::Schema(it.as_ref().clone())))
-            .or_else(|| view.database(DatabaseId(id)).map(|it| Descriptor::Database(it.as_ref().clone())))
-            .or_else(|| view.roles().find(|role| role.id == RoleId(id)).map(|it| Descriptor::Role(it.as_ref().clone())))
+        self.view.descriptor(id).map(Shared::to_descriptor)
     }
 
     /// Adds or replaces an object.
@@ -195,6 +183,7 @@ impl<'w, 'a> Writer<'w, 'a> {
         let known = self.current(id);
         let before = known.as_ref().map(store::names_of).unwrap_or_default();
         let after = store::names_of(&descriptor);
+        let bytes = store::encode(self.context.client, &descriptor)?;
         self.lock(id).await?;
         for (kind, parent, name) in before.iter().filter(|name| !after.contains(name)) {
             self.context.txn.delete(store::name_key(*kind, *parent, name));
@@ -202,7 +191,7 @@ impl<'w, 'a> Writer<'w, 'a> {
         for (kind, parent, name) in after.iter().filter(|name| !before.contains(name)) {
             self.take_name(*kind, *parent, name, id).await?;
         }
-        self.context.txn.put(store::descriptor_key(id), descriptor.to_bytes()?);
+        self.context.txn.put(store::descriptor_key(id), bytes);
         if let Descriptor::Role(role) = &descriptor {
             self.context.txn.put(store::record_key(id), Record::Role(role.record.clone()).to_bytes()?);
         }
@@ -296,11 +285,7 @@ impl<'w, 'a> Writer<'w, 'a> {
             self.context.txn.delete(store::record_key(id));
         }
         self.move_comments(id, None);
-        if let Descriptor::Table(table) = &before {
-            let parts = table.all_indexes().map(|index| index.id.0).chain(table.checks.iter().map(|check| check.id));
-            let parts: Vec<u32> = parts.chain(table.foreign_keys.iter().map(|key| key.id)).collect();
-            parts.into_iter().for_each(|part| self.move_comments(part, None));
-        }
+        before.members().into_iter().for_each(|(member, _)| self.move_comments(member, None));
         self.view = Arc::new(self.view.without(id));
         self.mark_changed();
         Ok(())
@@ -351,6 +336,7 @@ pub fn name_taken(kind: NameKind, name: &str) -> Error {
         NameKind::Database => (SqlState::DUPLICATE_DATABASE, "database"),
         NameKind::Schema => (SqlState::DUPLICATE_SCHEMA, "schema"),
         NameKind::Relation => (SqlState::DUPLICATE_TABLE, "relation"),
+        NameKind::Type => (SqlState::DUPLICATE_OBJECT, "type"),
         NameKind::Role => (SqlState::DUPLICATE_OBJECT, "role"),
     };
     Error::new(code, format!("{what} \"{name}\" already exists"))

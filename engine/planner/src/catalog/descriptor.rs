@@ -7,6 +7,7 @@
 //! Invariant: every table has a primary index; a table without a primary key has one over a hidden `rowid` column.
 //! Invariant: a foreign key is in its table's `foreign_keys` and in the parent's `referenced_by`, or in neither.
 
+use super::codec::tagged;
 use bincode::{Decode, Encode};
 use quorate_types::Type;
 
@@ -30,6 +31,8 @@ macro_rules! ids {
         $(#[$doc])*
         #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
         pub struct $name(pub u32);
+
+        tagged! { wrapper $name }
 
         impl std::fmt::Display for $name {
             fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -57,33 +60,31 @@ ids!(
 );
 
 /// A database.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Database {
-    /// Its id.
     pub id: DatabaseId,
-    /// Its name.
     pub name: String,
 }
 
+tagged! { struct Database { 1 id, 2 name } }
+
 /// A schema.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Schema {
-    /// Its id.
     pub id: SchemaId,
     /// Its database.
     pub database: DatabaseId,
-    /// Its name.
     pub name: String,
 }
 
+tagged! { struct Schema { 1 id, 2 database, 3 name } }
+
 /// A table.
-#[derive(Clone, Debug, PartialEq, Eq, quorate_derive::SendSync)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, quorate_derive::SendSync)]
 pub struct Table {
-    /// Its id.
     pub id: TableId,
     /// Its schema.
     pub schema: SchemaId,
-    /// Its name.
     pub name: String,
     /// Its columns in order, hidden ones last.
     pub columns: Vec<Column>,
@@ -103,12 +104,17 @@ pub struct Table {
     pub closed: bool,
 }
 
+tagged! {
+    struct Table {
+        1 id, 2 schema, 3 name, 4 columns, 5 next_column, 6 primary,
+        7 indexes, 8 checks, 9 foreign_keys, 10 referenced_by, 11 closed,
+    }
+}
+
 /// A column.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Column {
-    /// Its id.
     pub id: ColumnId,
-    /// Its name.
     pub name: String,
     /// Its type.
     pub ty: Type,
@@ -122,7 +128,15 @@ pub struct Column {
     pub hidden: bool,
 }
 
+tagged! { struct Column { 1 id, 2 name, 3 ty, 4 nullable, 5 default, 6 identity, 7 hidden } }
+
 impl Column {
+    /// A plain column that may be NULL. [`Table::add_column`] gives it its id.
+    pub fn new(name: &str, ty: Type) -> Column {
+        let name = name.to_owned();
+        Column { id: ColumnId(0), name, ty, nullable: true, default: None, identity: None, hidden: false }
+    }
+
     /// The default that PostgreSQL's catalog shows: that of an identity column goes without saying, and so does NULL.
     pub fn shown_default(&self) -> Option<&String> {
         self.default.as_ref().filter(|text| self.identity.is_none() && !text.eq_ignore_ascii_case("null"))
@@ -130,7 +144,7 @@ impl Column {
 }
 
 /// GENERATED ... AS IDENTITY.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Identity {
     /// Values of the user's are refused.
     Always,
@@ -138,12 +152,12 @@ pub enum Identity {
     ByDefault,
 }
 
+tagged! { enum Identity { 0 Always, 1 ByDefault } }
+
 /// An index.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Index {
-    /// Its id.
     pub id: IndexId,
-    /// Its name.
     pub name: String,
     /// Its key columns.
     pub columns: Vec<IndexColumn>,
@@ -157,8 +171,10 @@ pub struct Index {
     pub nulls_equal: bool,
 }
 
+tagged! { struct Index { 1 id, 2 name, 3 columns, 4 unique, 5 constraint, 6 ready, 7 nulls_equal } }
+
 /// A key column of an index. NULLs are last ascending and first descending.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct IndexColumn {
     /// Which column.
     pub column: ColumnId,
@@ -166,12 +182,19 @@ pub struct IndexColumn {
     pub descending: bool,
 }
 
+tagged! { struct IndexColumn { 1 column, 2 descending } }
+
+impl IndexColumn {
+    /// A key column in the default order.
+    pub fn ascending(column: ColumnId) -> IndexColumn {
+        IndexColumn { column, ..IndexColumn::default() }
+    }
+}
+
 /// A CHECK constraint.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Check {
-    /// Its id.
     pub id: u32,
-    /// Its name.
     pub name: String,
     /// The condition as SQL text, in which all names are the table's columns or constants (see `definition`).
     pub expression: String,
@@ -179,12 +202,12 @@ pub struct Check {
     pub validated: bool,
 }
 
+tagged! { struct Check { 1 id, 2 name, 3 expression, 4 validated } }
+
 /// A foreign key, from the child's side.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ForeignKey {
-    /// Its id.
     pub id: u32,
-    /// Its name.
     pub name: String,
     /// Referencing columns of the child.
     pub columns: Vec<ColumnId>,
@@ -202,6 +225,13 @@ pub struct ForeignKey {
     pub delete_sets: Vec<ColumnId>,
 }
 
+tagged! {
+    struct ForeignKey {
+        1 id, 2 name, 3 columns, 4 parent, 5 parent_columns, 6 on_delete,
+        7 on_update, 8 validated, 9 delete_sets,
+    }
+}
+
 impl ForeignKey {
     /// Whether a row that loses its parent gets another value in this column.
     pub fn sets(&self, column: ColumnId, gone: bool) -> bool {
@@ -210,7 +240,7 @@ impl ForeignKey {
 }
 
 /// What happens to children when the parent's row goes or changes its key.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ForeignKeyRule {
     /// Refused at the end of the statement.
     #[default]
@@ -225,8 +255,10 @@ pub enum ForeignKeyRule {
     SetDefault,
 }
 
+tagged! { enum ForeignKeyRule { 0 NoAction, 1 Restrict, 2 Cascade, 3 SetNull, 4 SetDefault } }
+
 /// A foreign key, from the parent's side.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Reference {
     /// The table that points here.
     pub child: TableId,
@@ -234,14 +266,14 @@ pub struct Reference {
     pub foreign_key: u32,
 }
 
+tagged! { struct Reference { 1 child, 2 foreign_key } }
+
 /// A sequence.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Sequence {
-    /// Its id.
     pub id: SequenceId,
     /// Its schema.
     pub schema: SchemaId,
-    /// Its name.
     pub name: String,
     /// Its behaviour.
     pub options: SequenceOptions,
@@ -249,8 +281,10 @@ pub struct Sequence {
     pub owned_by: Option<(TableId, ColumnId)>,
 }
 
+tagged! { struct Sequence { 1 id, 2 schema, 3 name, 4 options, 5 owned_by } }
+
 /// How a sequence counts.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SequenceOptions {
     /// smallint, integer or bigint.
     pub ty: Type,
@@ -267,6 +301,8 @@ pub struct SequenceOptions {
     /// Starts over at the end.
     pub cycle: bool,
 }
+
+tagged! { struct SequenceOptions { 1 ty, 2 start, 3 increment, 4 min, 5 max, 6 cache, 7 cycle } }
 
 impl SequenceOptions {
     /// What `CREATE SEQUENCE s AS ty` makes.
@@ -298,17 +334,8 @@ impl Table {
     /// Adds the hidden row id of a table without primary key. Its id is beyond those of all other columns, which are
     /// numbered without gaps so; the rows are written anew whenever it comes or goes.
     pub fn add_rowid(&mut self) -> ColumnId {
-        let name = ROWID.to_owned();
         let id = ColumnId(ROWID_COLUMN.max(self.next_column));
-        self.columns.push(Column {
-            id,
-            name,
-            ty: Type::Int8,
-            nullable: false,
-            default: None,
-            identity: None,
-            hidden: true,
-        });
+        self.columns.push(Column { id, nullable: false, hidden: true, ..Column::new(ROWID, Type::Int8) });
         id
     }
 

@@ -11,22 +11,26 @@
 //! Invariant: a `CatalogView` never changes; a plan made with one holds `Arc`s of its descriptors.
 
 pub mod acl;
-mod codec;
+pub mod codec;
 pub mod definition;
 mod descriptor;
+mod kind;
 pub mod names;
+mod object;
 pub mod rights;
 mod role;
 pub mod system;
 mod view;
 
-pub use codec::{Descriptor, Record};
+pub use codec::Record;
 pub use descriptor::{
     Check, Column, ColumnId, Database, DatabaseId, FIRST_USER_OID, ForeignKey, ForeignKeyRule, Identity, Index,
     IndexColumn, IndexId, OF_CONSTRAINT, POSTGRES_DATABASE, POSTGRES_ROLE, PUBLIC_SCHEMA, ROOT_ROLE, ROWID, Reference,
     RoleId, Schema, SchemaId, Sequence, SequenceId, SequenceOptions, Table, TableId,
 };
+pub use kind::{Described, Descriptor, Kind, Name, NameKind, Shared};
 pub use names::{CatalogNames, parse_qualified};
+pub use object::{Dependency, Object, Part, Tie};
 pub use quorate_types::identifier::{closest, quote_ident};
 pub use rights::Actor;
 pub use role::{DefaultAcl, Membership, Ownership, Role, RoleRecord, Settings};

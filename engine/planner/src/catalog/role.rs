@@ -12,6 +12,7 @@
 //! `postgres`, which owns what there was.
 
 use super::acl::Acl;
+use super::codec::tagged;
 use super::descriptor::POSTGRES_ROLE;
 use super::descriptor::{ColumnId, DatabaseId, RoleId, SchemaId};
 use bincode::{Decode, Encode};
@@ -32,6 +33,8 @@ pub struct Role {
     /// What else it is.
     pub record: RoleRecord,
 }
+
+tagged! { struct Role { 1 id, 2 name, 3 login, 4 superuser, 5 verifier } without record }
 
 /// What a role is besides its descriptor.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]

@@ -4,13 +4,14 @@
 //! the path in order. Tables, indexes and sequences of a schema share one set of names.
 
 use super::descriptor::{
-    ColumnId, Database, DatabaseId, Index, IndexId, RoleId, Schema, SchemaId, Sequence, SequenceId, Table, TableId,
+    ColumnId, Database, DatabaseId, IndexId, RoleId, Schema, SchemaId, Sequence, SequenceId, Table, TableId,
 };
+use super::kind::{Kind, NameKind, Shared};
 use super::role::{Ownership, Role};
 use super::{Descriptor, Record, VirtualTable, system};
 use crate::parser;
+use imbl::OrdMap;
 use quorate_types::stack::Room;
-use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
@@ -77,32 +78,21 @@ pub struct SearchPath {
     pub schemas: Vec<String>,
 }
 
-#[derive(Clone, Copy, Debug)]
-enum Named {
-    Table(TableId),
-    Index(TableId, IndexId),
-    Sequence(SequenceId),
-}
-
-/// One version of the catalog.
+/// One version of the catalog. Its maps are persistent: a changed copy costs what was changed.
 #[derive(Clone, Debug, Default, quorate_derive::SendSync)]
 pub struct CatalogView {
     version: u64,
-    databases: BTreeMap<DatabaseId, Arc<Database>>,
-    schemas: BTreeMap<SchemaId, Arc<Schema>>,
-    tables: BTreeMap<TableId, Arc<Table>>,
-    sequences: BTreeMap<SequenceId, Arc<Sequence>>,
-    roles: BTreeMap<RoleId, Arc<Role>>,
-    schema_names: BTreeMap<(DatabaseId, String), SchemaId>,
-    relation_names: BTreeMap<SchemaId, BTreeMap<String, Named>>,
-    relation_ids: BTreeMap<u32, Named>,
-    /// The tables of constraints that are no indexes.
-    constraint_ids: BTreeMap<u32, TableId>,
+    /// By the tag of their kind and their id.
+    descriptors: OrdMap<(u8, u32), Shared>,
+    /// The ids that names stand for, by kind and parent.
+    names: OrdMap<(NameKind, u32), OrdMap<String, u32>>,
+    /// For each index and constraint, the descriptor that holds it.
+    holders: OrdMap<u32, u32>,
     room: Room,
     /// By the object's id and, of columns, their number.
-    comments: BTreeMap<(u32, u32), Arc<str>>,
+    comments: OrdMap<(u32, u32), Arc<str>>,
     /// Of the objects that have a record.
-    ownerships: BTreeMap<u32, Arc<Ownership>>,
+    ownerships: OrdMap<u32, Arc<Ownership>>,
 }
 
 impl CatalogView {
@@ -162,7 +152,7 @@ impl CatalogView {
                 self.ownerships.insert(id, Arc::new(ownership));
             }
             Record::Role(record) => {
-                if let Some(role) = self.roles.get_mut(&RoleId(id)) {
+                if let Some(Shared::Role(role)) = self.descriptors.get_mut(&(Role::TAG, id)) {
                     Arc::make_mut(role).record = record;
                 }
             }
@@ -185,79 +175,31 @@ impl CatalogView {
     }
 
     fn put(&mut self, descriptor: Descriptor) {
-        match descriptor {
-            Descriptor::Database(database) => {
-                self.databases.insert(database.id, Arc::new(database));
-            }
-            Descriptor::Schema(schema) => {
-                self.schema_names.insert((schema.database, schema.name.clone()), schema.id);
-                self.schemas.insert(schema.id, Arc::new(schema));
-            }
-            Descriptor::Table(table) => self.put_table(table),
-            Descriptor::Sequence(sequence) => {
-                self.name(sequence.schema, &sequence.name, sequence.id.0, Named::Sequence(sequence.id));
-                self.sequences.insert(sequence.id, Arc::new(sequence));
-            }
-            Descriptor::Role(role) => {
-                self.roles.insert(role.id, Arc::new(role));
-            }
+        let id = descriptor.id();
+        self.room = descriptor.texts().into_iter().map(parser::room_of).fold(self.room, Room::max);
+        for (name, oid) in descriptor.names() {
+            self.names.entry((name.kind, name.parent)).or_default().insert(name.text, oid);
         }
-    }
-
-    fn put_table(&mut self, table: Table) {
-        let defaults = table.columns.iter().filter_map(|column| column.default.as_deref());
-        let texts = defaults.chain(table.checks.iter().map(|check| check.expression.as_str()));
-        self.room = texts.map(parser::room_of).fold(self.room, Room::max);
-        self.name(table.schema, &table.name, table.id.0, Named::Table(table.id));
-        for index in named_indexes(&table) {
-            self.name(table.schema, &index.name, index.id.0, Named::Index(table.id, index.id));
-        }
-        self.constraint_ids.extend(constraints(&table).map(|id| (id, table.id)));
-        self.tables.insert(table.id, Arc::new(table));
-    }
-
-    fn name(&mut self, schema: SchemaId, name: &str, oid: u32, named: Named) {
-        self.relation_names.entry(schema).or_default().insert(name.to_string(), named);
-        self.relation_ids.insert(oid, named);
-    }
-
-    fn unname(&mut self, schema: SchemaId, name: &str, oid: u32) {
-        if let Some(names) = self.relation_names.get_mut(&schema) {
-            names.remove(name);
-        }
-        self.relation_ids.remove(&oid);
+        self.holders.extend(descriptor.members().into_iter().map(|(member, _)| (member, id)));
+        let shared = Shared::new(descriptor);
+        self.descriptors.insert((shared.tag(), id), shared);
     }
 
     fn remove(&mut self, id: u32) {
-        self.databases.remove(&DatabaseId(id));
-        self.roles.remove(&RoleId(id));
-        if let Some(schema) = self.schemas.remove(&SchemaId(id)) {
-            self.schema_names.remove(&(schema.database, schema.name.clone()));
-        }
-        if let Some(table) = self.tables.remove(&TableId(id)) {
-            self.unname(table.schema, &table.name, table.id.0);
-            for index in named_indexes(&table) {
-                self.unname(table.schema, &index.name, index.id.0);
-            }
-            for id in constraints(&table) {
-                self.constraint_ids.remove(&id);
+        let Some(descriptor) = self.descriptor(id).cloned() else { return };
+        self.descriptors.remove(&(descriptor.tag(), id));
+        for (name, _) in descriptor.names() {
+            let set = (name.kind, name.parent);
+            let Some(names) = self.names.get_mut(&set) else { continue };
+            names.remove(&name.text);
+            if names.is_empty() {
+                self.names.remove(&set);
             }
         }
-        if let Some(sequence) = self.sequences.remove(&SequenceId(id)) {
-            self.unname(sequence.schema, &sequence.name, sequence.id.0);
+        for (member, _) in descriptor.members() {
+            self.holders.remove(&member);
         }
     }
-}
-
-/// The indexes that are relations with a name: all but the one over a hidden row id.
-fn named_indexes(table: &Table) -> impl Iterator<Item = &Index> {
-    let skip = usize::from(!table.has_primary_key());
-    table.all_indexes().skip(skip)
-}
-
-/// The checks and foreign keys of a table.
-fn constraints(table: &Table) -> impl Iterator<Item = u32> {
-    table.checks.iter().map(|check| check.id).chain(table.foreign_keys.iter().map(|key| key.id))
 }
 
 /// Objects by id, and all of them in id order.
@@ -267,117 +209,139 @@ impl CatalogView {
         self.room
     }
 
+    /// The descriptor with this id, of whatever kind.
+    pub fn descriptor(&self, id: u32) -> Option<&Shared> {
+        Shared::TAGS.iter().find_map(|tag| self.descriptors.get(&(*tag, id)))
+    }
+
+    /// The descriptor with this id, or the one that holds the index or constraint with this id.
+    pub fn holder(&self, id: u32) -> Option<&Shared> {
+        self.descriptor(self.holders.get(&id).copied().unwrap_or(id))
+    }
+
+    /// The descriptor of one kind with this id.
+    pub fn get<K: Kind>(&self, id: u32) -> Option<&Arc<K>> {
+        self.descriptors.get(&(K::TAG, id)).and_then(K::within)
+    }
+
+    /// The descriptors of one kind in all databases.
+    pub fn all<K: Kind>(&self) -> impl Iterator<Item = &Arc<K>> {
+        self.descriptors.range((K::TAG, 0)..=(K::TAG, u32::MAX)).filter_map(|(_, shared)| K::within(shared))
+    }
+
+    /// The descriptors of all kinds.
+    pub fn descriptors(&self) -> impl Iterator<Item = &Shared> {
+        self.descriptors.values()
+    }
+
     /// The database with this id.
     pub fn database(&self, id: DatabaseId) -> Option<&Arc<Database>> {
-        self.databases.get(&id)
+        self.get(id.0)
     }
 
     /// The schema with this id; system schemas are not among them.
     pub fn schema(&self, id: SchemaId) -> Option<&Arc<Schema>> {
-        self.schemas.get(&id)
+        self.get(id.0)
     }
 
     /// The table with this id.
     pub fn table(&self, id: TableId) -> Option<&Arc<Table>> {
-        self.tables.get(&id)
+        self.get(id.0)
     }
 
     /// The sequence with this id.
     pub fn sequence(&self, id: SequenceId) -> Option<&Arc<Sequence>> {
-        self.sequences.get(&id)
+        self.get(id.0)
     }
 
     /// The relation with this id in `pg_class`.
     pub fn relation(&self, oid: u32) -> Option<Relation> {
-        match self.relation_ids.get(&oid) {
-            Some(named) => self.relation_of(*named),
-            None => system::by_oid(oid).map(Relation::Virtual),
+        match self.holder(oid) {
+            Some(Shared::Table(table)) if table.id.0 == oid => Some(Relation::Table(table.clone())),
+            Some(Shared::Table(table)) => table.index(IndexId(oid)).map(|it| Relation::Index(table.clone(), it.id)),
+            Some(Shared::Sequence(sequence)) => Some(Relation::Sequence(sequence.clone())),
+            _ => system::by_oid(oid).map(Relation::Virtual),
         }
     }
 
     /// The table of the constraint with this id in `pg_constraint`.
     pub fn table_of_constraint(&self, oid: u32) -> Option<&Arc<Table>> {
-        match self.relation_ids.get(&oid) {
-            Some(Named::Index(table, _)) => self.tables.get(table),
-            _ => self.tables.get(self.constraint_ids.get(&oid)?),
-        }
+        self.get(*self.holders.get(&oid)?)
     }
 
     /// The sequence that belongs to a column.
     pub fn sequence_of(&self, owner: (TableId, ColumnId)) -> Option<&Arc<Sequence>> {
-        self.sequences.values().find(|sequence| sequence.owned_by == Some(owner))
+        self.sequences().find(|sequence| sequence.owned_by == Some(owner))
     }
 
     /// All databases.
     pub fn databases(&self) -> impl Iterator<Item = &Arc<Database>> {
-        self.databases.values()
+        self.all()
     }
 
     /// All schemas of a database, without the system schemas.
     pub fn schemas(&self, database: DatabaseId) -> impl Iterator<Item = &Arc<Schema>> {
-        self.schemas.values().filter(move |schema| schema.database == database)
+        self.all::<Schema>().filter(move |schema| schema.database == database)
     }
 
     /// All tables of all databases.
     pub fn tables(&self) -> impl Iterator<Item = &Arc<Table>> {
-        self.tables.values()
+        self.all()
     }
 
     /// All tables of a database.
     pub fn tables_of(&self, database: DatabaseId) -> impl Iterator<Item = &Arc<Table>> {
-        self.tables.values().filter(move |table| self.is_in(table.schema, database))
+        self.tables().filter(move |table| self.is_in(table.schema, database))
     }
 
     /// All sequences of all databases.
     pub fn sequences(&self) -> impl Iterator<Item = &Arc<Sequence>> {
-        self.sequences.values()
+        self.all()
     }
 
     /// All sequences of a database.
     pub fn sequences_of(&self, database: DatabaseId) -> impl Iterator<Item = &Arc<Sequence>> {
-        self.sequences.values().filter(move |sequence| self.is_in(sequence.schema, database))
+        self.sequences().filter(move |sequence| self.is_in(sequence.schema, database))
     }
 
     /// The role with this id.
     pub fn role(&self, id: RoleId) -> Option<&Arc<Role>> {
-        self.roles.get(&id)
+        self.get(id.0)
     }
 
     /// All roles.
     pub fn roles(&self) -> impl Iterator<Item = &Arc<Role>> {
-        self.roles.values()
+        self.all()
     }
 
-    fn is_in(&self, schema: SchemaId, database: DatabaseId) -> bool {
-        self.schemas.get(&schema).is_some_and(|schema| schema.database == database)
-    }
-
-    fn relation_of(&self, named: Named) -> Option<Relation> {
-        match named {
-            Named::Table(id) => self.tables.get(&id).cloned().map(Relation::Table),
-            Named::Index(id, index) => self.tables.get(&id).map(|table| Relation::Index(table.clone(), index)),
-            Named::Sequence(id) => self.sequences.get(&id).cloned().map(Relation::Sequence),
-        }
+    /// Whether a schema belongs to a database.
+    pub fn is_in(&self, schema: SchemaId, database: DatabaseId) -> bool {
+        self.schema(schema).is_some_and(|schema| schema.database == database)
     }
 }
 
 /// Objects by name.
 impl CatalogView {
+    /// The id of the object with this name in a schema or database (or 0).
+    pub fn id_named(&self, kind: NameKind, parent: u32, name: &str) -> Option<u32> {
+        self.names.get(&(kind, parent))?.get(name).copied()
+    }
+
     /// The database of this name.
     pub fn database_named(&self, name: &str) -> Option<&Arc<Database>> {
-        self.databases.values().find(|database| database.name == name)
+        self.get(self.id_named(NameKind::Database, 0, name)?)
     }
 
     /// The role of this name.
     pub fn role_named(&self, name: &str) -> Option<&Arc<Role>> {
-        self.roles.values().find(|role| role.name == name)
+        self.get(self.id_named(NameKind::Role, 0, name)?)
     }
 
     /// The id of a schema of a database, system schemas included.
     pub fn schema_named(&self, database: DatabaseId, name: &str) -> Option<SchemaId> {
         match system::schema_id(name) {
             Some(id) => Some(id),
-            None => self.schema_names.get(&(database, name.to_string())).copied(),
+            None => self.id_named(NameKind::Schema, database.0, name).map(SchemaId),
         }
     }
 
@@ -385,7 +349,7 @@ impl CatalogView {
     pub fn schema_name(&self, id: SchemaId) -> Option<&str> {
         match system::schema_name(id) {
             Some(name) => Some(name),
-            None => self.schemas.get(&id).map(|schema| schema.name.as_str()),
+            None => self.schema(id).map(|schema| schema.name.as_str()),
         }
     }
 
@@ -394,8 +358,7 @@ impl CatalogView {
         if system::schema_name(schema).is_some() {
             return system::by_name(schema, name).map(Relation::Virtual);
         }
-        let named = self.relation_names.get(&schema)?.get(name)?;
-        self.relation_of(*named)
+        self.relation(self.id_named(NameKind::Relation, schema.0, name)?)
     }
 
     /// The relation that a name means on a search path.
@@ -430,8 +393,8 @@ impl CatalogView {
     pub fn closest_relation(&self, path: &SearchPath, name: &str) -> Option<String> {
         let schemas = self.path_schemas(path, true);
         let mut candidates: Vec<&str> = system::names_of(system::PG_CATALOG_ID).collect();
-        for own in schemas.iter().filter_map(|schema| self.relation_names.get(schema)) {
-            let named = own.iter().filter(|(_, named)| !matches!(named, Named::Index(..)));
+        for own in schemas.iter().filter_map(|schema| self.names.get(&(NameKind::Relation, schema.0))) {
+            let named = own.iter().filter(|(_, id)| !self.holders.contains_key(*id));
             candidates.extend(named.map(|(name, _)| name.as_str()));
         }
         super::closest(name, candidates).map(str::to_string)

@@ -103,24 +103,9 @@ impl World {
             Some(key) => self.index(key),
             None => {
                 let row_id = ColumnId(columns.len() as u32 + 1);
-                columns.push(Column {
-                    id: row_id,
-                    name: "rowid".into(),
-                    ty: Type::Int8,
-                    nullable: false,
-                    default: None,
-                    identity: None,
-                    hidden: true,
-                });
-                Index {
-                    id: IndexId(self.id()),
-                    name: String::new(),
-                    columns: vec![IndexColumn { column: row_id, descending: false }],
-                    unique: true,
-                    constraint: false,
-                    ready: true,
-                    nulls_equal: false,
-                }
+                columns.push(Column { id: row_id, nullable: false, hidden: true, ..Column::new("rowid", Type::Int8) });
+                let columns = vec![IndexColumn::ascending(row_id)];
+                Index { id: IndexId(self.id()), columns, unique: true, ready: true, ..Index::default() }
             }
         };
         let indexes = create.unique.into_iter().map(|index| self.index(index)).collect();
@@ -138,9 +123,7 @@ impl World {
             primary,
             indexes,
             checks,
-            foreign_keys: Vec::new(),
-            referenced_by: Vec::new(),
-            closed: false,
+            ..Table::default()
         };
         self.view = self.view.with(Descriptor::Table(table));
         for key in create.foreign_keys {

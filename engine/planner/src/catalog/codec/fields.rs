@@ -1,0 +1,388 @@
+//! Values with tagged fields, so that stored structs can grow.
+//!
+//! ```text
+//!   number     LEB128, zigzag if signed             struct, tuple   each field: tag, length, bytes
+//!   string     its bytes                            list            each element: length, bytes
+//!   option     1, then the value                    enum            the variant's tag, then its values as a tuple
+//! ```
+//! Zero, false, `""`, `None`, an empty list and variant 0 without values take no bytes, and a field without bytes is left out.
+//! So a field that an older writer did not know reads as its zero: choose new fields such that zero means "as before".
+//!
+//! Invariant: an unknown tag is an error. A node never acts on a definition of which it understands only a part.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+/// The bytes are no value of the expected type.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Unreadable;
+
+/// A value that can be part of a descriptor. Structs and enums implement it with `tagged!`.
+pub trait Field: Sized {
+    /// Appends the value.
+    fn write(&self, out: &mut Vec<u8>);
+
+    /// The value that takes all of `bytes`.
+    fn read(bytes: &[u8]) -> Result<Self, Unreadable>;
+}
+
+/// Implements [`Field`]. A tag is never changed or used again.
+///
+/// ```text
+///   tagged! { struct Index { 1 id, 2 name } }
+///   tagged! { enum Meaning { 0 Nothing, 1 Relation(id), 2 Column { table, column } } }
+///   tagged! { wrapper TableId, Label }
+/// ```
+macro_rules! tagged {
+    (struct $name:ident { $($tag:literal $field:ident),* $(,)? } $(without $skipped:ident)?) => {
+        impl $crate::catalog::codec::Field for $name {
+            fn write(&self, out: &mut Vec<u8>) {
+                $($crate::catalog::codec::fields::write_field($tag, &self.$field, out);)*
+            }
+
+            fn read(bytes: &[u8]) -> std::result::Result<Self, $crate::catalog::codec::Unreadable> {
+                const { assert!($crate::catalog::codec::fields::are_distinct(&[$($tag),*]), "a tag is used twice") };
+                let [$($field),*] = $crate::catalog::codec::fields::split(bytes, [$($tag),*])?;
+                Ok($name {
+                    $($field: $crate::catalog::codec::Field::read($field)?,)*
+                    $($skipped: Default::default(),)?
+                })
+            }
+        }
+    };
+    (enum $name:ident {
+        $($tag:literal $variant:ident $(($($value:ident),+))? $({ $($field:ident),+ $(,)? })?),+ $(,)?
+    }) => {
+        impl $crate::catalog::codec::Field for $name {
+            fn write(&self, out: &mut Vec<u8>) {
+                match self {
+                    $($name::$variant $(($($value),+))? $({ $($field),+ })? => {
+                        let values = $crate::catalog::codec::fields::Tuple::default()
+                            $($(.with($value))+)? $($(.with($field))+)?;
+                        values.write_as_variant($tag, out);
+                    })+
+                }
+            }
+
+            fn read(bytes: &[u8]) -> std::result::Result<Self, $crate::catalog::codec::Unreadable> {
+                const { assert!($crate::catalog::codec::fields::are_distinct(&[$($tag),+]), "a tag is used twice") };
+                match $crate::catalog::codec::fields::variant(bytes)? {
+                    $(($tag, values) => {
+                        let [$($($value),+)? $($($field),+)?] = $crate::catalog::codec::fields::split_tuple(values)?;
+                        Ok($name::$variant
+                            $(($($crate::catalog::codec::Field::read($value)?),+))?
+                            $({ $($field: $crate::catalog::codec::Field::read($field)?),+ })?)
+                    })+
+                    _ => Err($crate::catalog::codec::Unreadable),
+                }
+            }
+        }
+    };
+    (wrapper $($name:ident),+ $(,)?) => {$(
+        impl $crate::catalog::codec::Field for $name {
+            fn write(&self, out: &mut Vec<u8>) {
+                $crate::catalog::codec::Field::write(&self.0, out);
+            }
+
+            fn read(bytes: &[u8]) -> std::result::Result<Self, $crate::catalog::codec::Unreadable> {
+                $crate::catalog::codec::Field::read(bytes).map($name)
+            }
+        }
+    )+};
+}
+
+pub(crate) use tagged;
+
+/// The bytes of a value.
+pub fn bytes_of(value: &impl Field) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    value.write(&mut bytes);
+    bytes
+}
+
+fn write_number(mut number: u64, out: &mut Vec<u8>) {
+    while number >= 0x80 {
+        out.push(number as u8 | 0x80);
+        number >>= 7;
+    }
+    out.push(number as u8);
+}
+
+fn take_number(bytes: &mut &[u8]) -> Result<u64, Unreadable> {
+    let mut number = 0;
+    for shift in (0..u64::BITS).step_by(7) {
+        let byte = bytes.split_off_first().ok_or(Unreadable)?;
+        number |= u64::from(byte & 0x7f) << shift;
+        if byte & 0x80 == 0 {
+            return Ok(number);
+        }
+    }
+    Err(Unreadable)
+}
+
+fn write_sized(bytes: &[u8], out: &mut Vec<u8>) {
+    write_number(bytes.len() as u64, out);
+    out.extend_from_slice(bytes);
+}
+
+fn take_sized<'b>(bytes: &mut &'b [u8]) -> Result<&'b [u8], Unreadable> {
+    let length = usize::try_from(take_number(bytes)?).map_err(|_| Unreadable)?;
+    bytes.split_off(..length).ok_or(Unreadable)
+}
+
+/// Appends one field of a struct, unless it is zero.
+pub fn write_field(tag: u64, value: &impl Field, out: &mut Vec<u8>) {
+    let bytes = bytes_of(value);
+    if !bytes.is_empty() {
+        write_number(tag, out);
+        write_sized(&bytes, out);
+    }
+}
+
+/// The bytes of each field of a struct, in the order of `tags`; none for a field that is absent.
+pub fn split<const N: usize>(mut bytes: &[u8], tags: [u64; N]) -> Result<[&[u8]; N], Unreadable> {
+    let mut fields = [&[][..]; N];
+    while !bytes.is_empty() {
+        let tag = take_number(&mut bytes)?;
+        let place = tags.iter().position(|known| *known == tag).ok_or(Unreadable)?;
+        fields[place] = take_sized(&mut bytes)?;
+    }
+    Ok(fields)
+}
+
+/// The bytes of each value of a [`Tuple`].
+pub fn split_tuple<const N: usize>(bytes: &[u8]) -> Result<[&[u8]; N], Unreadable> {
+    split(bytes, std::array::from_fn(|place| place as u64 + 1))
+}
+
+/// The tag of an enum's variant, and the bytes of its values.
+pub fn variant(mut bytes: &[u8]) -> Result<(u64, &[u8]), Unreadable> {
+    let tag = if bytes.is_empty() { 0 } else { take_number(&mut bytes)? };
+    Ok((tag, bytes))
+}
+
+/// Whether no tag occurs twice.
+pub const fn are_distinct(tags: &[u64]) -> bool {
+    let [first, rest @ ..] = tags else { return true };
+    let mut place = 0;
+    while place < rest.len() {
+        if rest[place] == *first {
+            return false;
+        }
+        place += 1;
+    }
+    are_distinct(rest)
+}
+
+/// Values that are written as fields with the tags 1, 2, 3, ...
+#[derive(Debug, Default)]
+pub struct Tuple {
+    count: u64,
+    bytes: Vec<u8>,
+}
+
+impl Tuple {
+    /// The tuple with one more value.
+    #[must_use]
+    pub fn with(mut self, value: &impl Field) -> Tuple {
+        self.count += 1;
+        write_field(self.count, value, &mut self.bytes);
+        self
+    }
+
+    /// Appends the variant of an enum that holds these values.
+    pub fn write_as_variant(self, tag: u64, out: &mut Vec<u8>) {
+        if tag != 0 || !self.bytes.is_empty() {
+            write_number(tag, out);
+        }
+        out.extend(self.bytes);
+    }
+}
+
+impl Field for u64 {
+    fn write(&self, out: &mut Vec<u8>) {
+        if *self != 0 {
+            write_number(*self, out);
+        }
+    }
+
+    fn read(bytes: &[u8]) -> Result<u64, Unreadable> {
+        match variant(bytes)? {
+            (number, []) => Ok(number),
+            _ => Err(Unreadable),
+        }
+    }
+}
+
+impl Field for i64 {
+    fn write(&self, out: &mut Vec<u8>) {
+        ((self << 1) ^ (self >> 63)).cast_unsigned().write(out);
+    }
+
+    fn read(bytes: &[u8]) -> Result<i64, Unreadable> {
+        u64::read(bytes).map(|zigzag| (zigzag >> 1).cast_signed() ^ -(zigzag & 1).cast_signed())
+    }
+}
+
+macro_rules! narrow_numbers {
+    ($($narrow:ty as $wide:ty),+) => {$(
+        impl Field for $narrow {
+            fn write(&self, out: &mut Vec<u8>) {
+                (*self as $wide).write(out);
+            }
+
+            fn read(bytes: &[u8]) -> Result<$narrow, Unreadable> {
+                <$narrow>::try_from(<$wide>::read(bytes)?).map_err(|_| Unreadable)
+            }
+        }
+    )+};
+}
+
+narrow_numbers!(u8 as u64, u16 as u64, u32 as u64, usize as u64, char as u32, i16 as i64, i32 as i64);
+
+impl Field for bool {
+    fn write(&self, out: &mut Vec<u8>) {
+        u64::from(*self).write(out);
+    }
+
+    fn read(bytes: &[u8]) -> Result<bool, Unreadable> {
+        match bytes {
+            [] => Ok(false),
+            [1] => Ok(true),
+            _ => Err(Unreadable),
+        }
+    }
+}
+
+impl Field for String {
+    fn write(&self, out: &mut Vec<u8>) {
+        out.extend_from_slice(self.as_bytes());
+    }
+
+    fn read(bytes: &[u8]) -> Result<String, Unreadable> {
+        str::from_utf8(bytes).map(str::to_owned).map_err(|_| Unreadable)
+    }
+}
+
+impl<T: Field> Field for Option<T> {
+    fn write(&self, out: &mut Vec<u8>) {
+        if let Some(value) = self {
+            out.push(1);
+            value.write(out);
+        }
+    }
+
+    fn read(bytes: &[u8]) -> Result<Option<T>, Unreadable> {
+        match bytes {
+            [] => Ok(None),
+            [1, value @ ..] => T::read(value).map(Some),
+            _ => Err(Unreadable),
+        }
+    }
+}
+
+impl<T: Field> Field for Vec<T> {
+    fn write(&self, out: &mut Vec<u8>) {
+        self.iter().for_each(|element| write_sized(&bytes_of(element), out));
+    }
+
+    fn read(mut bytes: &[u8]) -> Result<Vec<T>, Unreadable> {
+        let mut elements = Vec::new();
+        while !bytes.is_empty() {
+            elements.push(T::read(take_sized(&mut bytes)?)?);
+        }
+        Ok(elements)
+    }
+}
+
+macro_rules! pointers {
+    ($($pointer:ident),+) => {$(
+        impl<T: Field> Field for $pointer<T> {
+            fn write(&self, out: &mut Vec<u8>) {
+                T::write(self, out);
+            }
+
+            fn read(bytes: &[u8]) -> Result<$pointer<T>, Unreadable> {
+                T::read(bytes).map($pointer::new)
+            }
+        }
+    )+};
+}
+
+pointers!(Box, Arc);
+
+impl<A: Field, B: Field> Field for (A, B) {
+    fn write(&self, out: &mut Vec<u8>) {
+        write_field(1, &self.0, out);
+        write_field(2, &self.1, out);
+    }
+
+    fn read(bytes: &[u8]) -> Result<(A, B), Unreadable> {
+        let [first, second] = split_tuple(bytes)?;
+        Ok((A::read(first)?, B::read(second)?))
+    }
+}
+
+impl<T: Field + Copy> Field for Range<T> {
+    fn write(&self, out: &mut Vec<u8>) {
+        (self.start, self.end).write(out);
+    }
+
+    fn read(bytes: &[u8]) -> Result<Range<T>, Unreadable> {
+        Field::read(bytes).map(|(start, end)| start..end)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    #[derive(Debug, PartialEq)]
+    struct Old {
+        name: String,
+    }
+
+    #[derive(Debug, PartialEq)]
+    struct New {
+        name: String,
+        shapes: Vec<Option<Shape>>,
+    }
+
+    #[derive(Debug, PartialEq)]
+    enum Shape {
+        Point,
+        Line(i64, i64),
+        Named { name: String },
+    }
+
+    tagged! { struct Old { 1 name } }
+    tagged! { struct New { 1 name, 2 shapes } }
+    tagged! { enum Shape { 0 Point, 1 Line(from, to), 2 Named { name } } }
+
+    #[test]
+    fn an_absent_field_is_zero_and_an_unknown_one_is_refused() {
+        let old = bytes_of(&Old { name: "a".into() });
+        assert_eq!(old, [1, 1, b'a']);
+        let mut new = New::read(&old).unwrap();
+        assert_eq!((new.shapes.len(), bytes_of(&new)), (0, old));
+        new.shapes.push(None);
+        assert_eq!(Old::read(&bytes_of(&new)), Err(Unreadable));
+    }
+
+    proptest! {
+        #[test]
+        fn values_read_as_they_were_written(name: String, from: i64) {
+            let shapes = [Shape::Point, Shape::Line(from, i64::MIN), Shape::Named { name: name.clone() }];
+            let value = New { name, shapes: shapes.map(Some).into_iter().chain([None]).collect() };
+            prop_assert_eq!(New::read(&bytes_of(&value)), Ok(value));
+        }
+
+        #[test]
+        fn no_bytes_cause_a_panic(bytes in prop::collection::vec(prop_oneof![0..4u8, any::<u8>()], 0..24)) {
+            if let Ok(value) = New::read(&bytes) {
+                prop_assert_eq!(New::read(&bytes_of(&value)), Ok(value));
+            }
+        }
+    }
+}

@@ -1,0 +1,180 @@
+//! The stored bytes of descriptors and records. The first byte is the format.
+//!
+//! ```text
+//!   descriptor   2   tagged fields (`fields`); each struct lists its tags beside its definition
+//!                1   positional (`format1`); written while the cluster has nodes that read nothing else
+//!   record       1   bincode of `Record`
+//! ```
+
+pub mod fields;
+mod format1;
+
+use super::Descriptor;
+use super::role::{Ownership, RoleRecord};
+use bincode::config::{self, Configuration, Limit, LittleEndian, Varint};
+use bincode::{Decode, Encode};
+pub(crate) use fields::tagged;
+pub use fields::{Field, Unreadable};
+use quorate_types::Type;
+use quorate_types::error::{Error, Result, SqlState};
+
+const POSITIONAL: u8 = 1;
+const TAGGED: u8 = 2;
+
+/// The limit of a descriptor or record.
+const MAX_BYTES: usize = 16 << 20;
+
+const BINCODE: Configuration<LittleEndian, Varint, Limit<MAX_BYTES>> = config::standard().with_limit::<MAX_BYTES>();
+
+fn encode(value: &impl Encode) -> Result<Vec<u8>> {
+    bincode::encode_to_vec(value, BINCODE)
+        .map_err(|error| Error::internal("a catalog entry cannot be encoded").with_source(error))
+}
+
+fn decode<T: Decode<()>>(bytes: &[u8]) -> Result<T, Unreadable> {
+    match bincode::decode_from_slice(bytes, BINCODE) {
+        Ok((value, read)) if read == bytes.len() => Ok(value),
+        _ => Err(Unreadable),
+    }
+}
+
+fn stored(format: u8, bytes: &[u8]) -> Result<Vec<u8>> {
+    if bytes.len() > MAX_BYTES {
+        let message = format!("a definition is limited to {} MiB", MAX_BYTES >> 20);
+        return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
+    }
+    Ok([&[format], bytes].concat())
+}
+
+impl Field for Type {
+    fn write(&self, out: &mut Vec<u8>) {
+        (self.oid(), self.typmod()).write(out);
+    }
+
+    fn read(bytes: &[u8]) -> Result<Type, Unreadable> {
+        let (oid, typmod) = Field::read(bytes)?;
+        Type::from_oid(oid, typmod).ok_or(Unreadable)
+    }
+}
+
+impl Descriptor {
+    /// The stored bytes.
+    pub fn to_bytes(&self) -> Result<Vec<u8>> {
+        stored(TAGGED, &fields::bytes_of(self))
+    }
+
+    /// The bytes that 0.2.0 reads; `None` if the descriptor holds anything that 0.2.0 does not know.
+    pub fn to_format1(&self) -> Option<Vec<u8>> {
+        stored(POSITIONAL, &format1::from_tagged(&fields::bytes_of(self))?).ok()
+    }
+
+    /// Reads stored bytes of either format; XX001 if they are none of ours.
+    pub fn from_bytes(bytes: &[u8]) -> Result<Descriptor> {
+        let read = match bytes {
+            [TAGGED, rest @ ..] => Descriptor::read(rest),
+            [POSITIONAL, rest @ ..] => format1::to_tagged(rest).and_then(|tagged| Descriptor::read(&tagged)),
+            _ => Err(Unreadable),
+        };
+        let mut descriptor =
+            read.map_err(|Unreadable| Error::new(SqlState::DATA_CORRUPTED, "a catalog descriptor is damaged"))?;
+        if let Descriptor::Role(role) = &mut descriptor {
+            role.record = RoleRecord::unwritten(role.superuser);
+        }
+        Ok(descriptor)
+    }
+}
+
+/// Owners and rights, which are stored beside the descriptor of an object. 0.1.0 does not read them.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Record {
+    /// Of a role.
+    Role(RoleRecord),
+    /// Of everything else.
+    Object(Ownership),
+}
+
+impl Record {
+    /// The stored bytes.
+    pub fn to_bytes(&self) -> Result<Vec<u8>> {
+        stored(POSITIONAL, &encode(self)?)
+    }
+
+    /// Reads stored bytes; XX001 if they are none of ours.
+    pub fn from_bytes(bytes: &[u8]) -> Result<Record> {
+        let record = bytes.strip_prefix(&[POSITIONAL]).and_then(|rest| decode(rest).ok());
+        record.ok_or_else(|| Error::new(SqlState::DATA_CORRUPTED, "a record of rights is damaged"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::catalog::*;
+
+    fn table() -> Descriptor {
+        let index = |id, name: &str, columns: &[u32], nulls_equal| Index {
+            id: IndexId(id),
+            name: name.into(),
+            columns: columns.iter().map(|id| IndexColumn::ascending(ColumnId(*id))).collect(),
+            unique: true,
+            nulls_equal,
+            ..Index::default()
+        };
+        Descriptor::Table(Table {
+            id: TableId(20_000),
+            name: "seat".into(),
+            columns: vec![Column::new("a", Type::array_of(Type::Varchar(Some(3))))],
+            primary: index(20_001, "seat_pkey", &[1], false),
+            indexes: vec![index(20_002, "seat_a_b_key", &[2, 3], true), index(20_003, "seat_b_key", &[3], false)],
+            foreign_keys: vec![ForeignKey {
+                id: 20_005,
+                on_delete: ForeignKeyRule::SetNull,
+                delete_sets: vec![ColumnId(3)],
+                ..ForeignKey::default()
+            }],
+            closed: true,
+            ..Table::default()
+        })
+    }
+
+    #[test]
+    fn a_table_survives_both_formats() {
+        for bytes in [table().to_bytes().unwrap(), table().to_format1().unwrap()] {
+            assert_eq!(Descriptor::from_bytes(&bytes).unwrap(), table());
+        }
+    }
+
+    #[test]
+    fn format_1_carries_its_later_fields_as_checks() {
+        let bytes = table().to_format1().unwrap();
+        for check in ["quorate.nulls_not_distinct(2, 3)", "quorate.on_delete_sets(20005, 3)", "quorate.closed(0)"] {
+            assert!(String::from_utf8_lossy(&bytes).contains(check), "{check}");
+        }
+    }
+
+    #[test]
+    fn format_1_refuses_unknown_fields_and_kinds() {
+        assert!(format1::from_tagged(&[0, 1, 3, 1, 1, 5]).is_some());
+        assert!(format1::from_tagged(&[0, 1, 3, 3, 1, 5]).is_none());
+        assert!(format1::from_tagged(&[5, 1, 3, 1, 1, 5]).is_none());
+    }
+
+    #[test]
+    fn a_role_reads_as_in_earlier_releases() {
+        let role = Role {
+            id: RoleId(20_010),
+            name: "app".into(),
+            login: true,
+            superuser: false,
+            verifier: None,
+            record: RoleRecord { connection_limit: 3, ..RoleRecord::default() },
+        };
+        let bytes = Descriptor::Role(role.clone()).to_format1().unwrap();
+        // As 0.1.0 has written it.
+        assert_eq!(bytes, [1, 4, 251, 0x2a, 0x4e, 3, b'a', b'p', b'p', 1, 0, 0]);
+        let Descriptor::Role(read) = Descriptor::from_bytes(&bytes).unwrap() else { panic!() };
+        assert_eq!(read, Role { record: RoleRecord::unwritten(false), ..role.clone() });
+        let record = Record::Role(role.record);
+        assert_eq!(Record::from_bytes(&record.to_bytes().unwrap()).unwrap(), record);
+    }
+}
