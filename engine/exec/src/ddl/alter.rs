@@ -63,7 +63,7 @@ pub async fn alter_table(writer: &mut Writer<'_, '_>, table: &Arc<Table>, action
                 }
             }
             AlterAction::SetDefault { column, default: Some(default) } => {
-                let default = definition::settled(writer, default).await?;
+                let default = definition::settled_text(writer, default).await?;
                 let mut table = writer.table(id)?.as_ref().clone();
                 column_mut(&mut table, *column)?.default = Some(default);
                 writer.put_table(table).await?;

@@ -3,7 +3,8 @@
 
 use super::writer::Writer;
 use quorate_planner::catalog::definition::{for_all, relations, retold, retold_where_known};
-use quorate_planner::catalog::{CatalogView, Check, Column, ColumnId, DatabaseId, Table, TableId};
+use quorate_planner::catalog::stored::Used;
+use quorate_planner::catalog::{CatalogView, Check, Column, ColumnId, DatabaseId, Stored, Table, TableId};
 use quorate_planner::plan::ddl::NewCheck;
 use quorate_types::TypeContext;
 use quorate_types::error::Result;
@@ -12,7 +13,7 @@ use std::sync::Arc;
 
 /// The text as the catalog keeps it: constants as this session reads them, written for all. What it names cannot be dropped or
 /// renamed by a concurrent transaction.
-pub async fn settled(writer: &mut Writer<'_, '_>, text: &str) -> Result<String> {
+pub async fn settled_text(writer: &mut Writer<'_, '_>, text: &str) -> Result<String> {
     let for_all = for_all(&writer.view, writer.context.env.facts.database_id);
     let text = retold(text, &writer.context.env.types, &for_all)?;
     for relation in relations(&text, &for_all) {
@@ -21,10 +22,24 @@ pub async fn settled(writer: &mut Writer<'_, '_>, text: &str) -> Result<String> 
     Ok(text)
 }
 
+/// The text as the catalog keeps it: constants as this session reads them, written for all. The objects that it names cannot be
+/// dropped by a concurrent transaction.
+#[allow(dead_code, reason = "no expressions in indexes yet")]
+pub async fn settled(writer: &mut Writer<'_, '_>, stored: &Stored) -> Result<Stored> {
+    let for_all = for_all(&writer.view, writer.context.env.facts.database_id);
+    let stored = stored.settled(&writer.context.env.types, &for_all)?;
+    let mut used: Vec<u32> = stored.uses().into_iter().map(Used::id).collect();
+    used.dedup();
+    for id in used {
+        writer.rely_on(id).await?;
+    }
+    Ok(stored)
+}
+
 /// The column with its default as it is kept.
 pub async fn settled_column(writer: &mut Writer<'_, '_>, column: &Column) -> Result<Column> {
     let default = match &column.default {
-        Some(default) => Some(settled(writer, default).await?),
+        Some(default) => Some(settled_text(writer, default).await?),
         None => None,
     };
     Ok(Column { default, ..column.clone() })
@@ -32,7 +47,7 @@ pub async fn settled_column(writer: &mut Writer<'_, '_>, column: &Column) -> Res
 
 /// A new CHECK constraint as it is kept.
 pub async fn settled_check(writer: &mut Writer<'_, '_>, check: &NewCheck, validated: bool) -> Result<Check> {
-    let expression = settled(writer, &check.expression).await?;
+    let expression = settled_text(writer, &check.expression).await?;
     Ok(Check { id: writer.id().await?, name: check.name.clone(), expression, validated })
 }
 

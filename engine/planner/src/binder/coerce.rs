@@ -32,6 +32,11 @@ impl Binder<'_> {
             let message = format!("cannot cast type {} to {}", from.sql_name(), to.sql_name());
             return self.fail(SqlState::CANNOT_COERCE, message, span);
         }
+        if let Expr::Literal { value, ty: Type::Unknown } = &expr
+            && !is_foldable(value, &from, to)
+        {
+            self.note_constant(value.as_str().unwrap_or_default(), to);
+        }
         if let (Expr::Literal { value, .. }, Type::Regclass) = (&expr, to) {
             self.need_named(value.as_str().unwrap_or_default());
         }

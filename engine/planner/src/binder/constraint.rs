@@ -182,9 +182,8 @@ impl Binder<'_> {
         // NO INHERIT: there are no tables that inherit.
         let ast::CheckConstraint { name, expr: tree, no_inherit: _, enforced } = check;
         self.refuse(*enforced == Some(false), "NOT ENFORCED", "Leave the constraint out.", tree.span())?;
-        let condition = self.row_condition(table, tree)?;
-        let expression =
-            self.with_types(tree.to_string(), &mut |binder, text| binder.row_condition(table, &parse_expr(text)?))?;
+        let (expression, condition) = self.store_condition(table, tree, "CHECK")?;
+        let expression = expression.written().to_owned();
         let mut places = Vec::new();
         condition.walk(&mut |part| {
             if let Expr::Column { slot, .. } = part

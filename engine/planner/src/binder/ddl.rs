@@ -3,7 +3,7 @@
 //! ```text
 //!   create, alter    tables          index, sequence         what their names say
 //!   key, constraint  their keys, checks and foreign keys        drop    DROP and TRUNCATE
-//!   definition       texts of defaults and checks               comment COMMENT ON
+//!   stored           texts of defaults and checks               comment COMMENT ON
 //! ```
 //! **Accepted without effect**, because there is nothing here that they could change: storage hints (UNLOGGED, fillfactor and
 //! the like, SET STORAGE, STATISTICS and COMPRESSION, CLUSTER ON, TABLESPACE pg_default, REPLICA IDENTITY), CONCURRENTLY,

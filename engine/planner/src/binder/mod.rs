@@ -28,7 +28,6 @@ mod copy;
 mod create;
 mod data_type;
 mod ddl;
-mod definition;
 mod drop;
 mod expr;
 mod from;
@@ -51,6 +50,7 @@ mod sequence;
 mod shown;
 mod signatures;
 mod special;
+mod stored;
 mod subquery;
 mod subscript;
 mod system_column;
@@ -154,6 +154,8 @@ struct Binder<'a> {
     needs: RefCell<Needs>,
     /// What is being bound is kept by the catalog.
     of_catalog: bool,
+    /// Set while a text is bound that the catalog is to keep.
+    notes: RefCell<Option<stored::Notes>>,
 }
 
 impl<'a> Binder<'a> {
@@ -177,6 +179,7 @@ impl<'a> Binder<'a> {
             delete_sets: Vec::new(),
             needs: RefCell::default(),
             of_catalog: false,
+            notes: RefCell::default(),
         }
     }
 

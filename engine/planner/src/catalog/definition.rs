@@ -19,11 +19,13 @@ use std::sync::Arc;
 
 /// A string constant with its type, `'text'::type`, in the text of an expression.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Constant {
+pub(super) struct Constant {
     /// Where it stands, type included.
-    bytes: Range<usize>,
-    text: String,
-    ty: Type,
+    pub(super) bytes: Range<usize>,
+    /// Where its string stands, quotes included.
+    pub(super) string: Range<usize>,
+    pub(super) text: String,
+    pub(super) ty: Type,
 }
 
 /// Whether the text of a constant of this type means different values in different sessions, or at different times.
@@ -40,6 +42,10 @@ pub fn strings(text: &str) -> Vec<(Range<usize>, String)> {
     let bytes = text.as_bytes();
     let (mut found, mut at) = (Vec::new(), 0);
     while at < bytes.len() {
+        if let Some(length) = unquoted(&bytes[at..], at.checked_sub(1).map(|before| bytes[before])) {
+            at += length;
+            continue;
+        }
         let quote = bytes[at];
         if quote != b'\'' && quote != b'"' {
             at += 1;
@@ -60,6 +66,32 @@ pub fn strings(text: &str) -> Vec<(Range<usize>, String)> {
     found
 }
 
+/// The length of the comment, dollar-quoted string or `E'...'` string that `rest` begins with: a quote in it begins nothing.
+fn unquoted(rest: &[u8], before: Option<u8>) -> Option<usize> {
+    let until = |from: usize, end: &[u8]| {
+        let found = rest[from..].windows(end.len()).position(|part| part == end);
+        found.map_or(rest.len(), |at| from + at + end.len())
+    };
+    let is_word = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'_' || !byte.is_ascii();
+    match rest {
+        [b'-', b'-', ..] => Some(until(2, b"\n")),
+        [b'/', b'*', ..] => Some(until(2, b"*/")),
+        _ if before.is_some_and(is_word) => None,
+        [b'$', tag @ ..] => {
+            let length = tag.iter().position(|byte| !is_word(*byte)).filter(|at| tag[*at] == b'$')? + 2;
+            Some(until(length, &rest[..length]))
+        }
+        [b'e' | b'E', b'\'', ..] => {
+            let mut at = 2;
+            while at < rest.len() && (rest[at] != b'\'' || rest.get(at + 1) == Some(&b'\'')) {
+                at += if matches!(rest[at], b'\\' | b'\'') { 2 } else { 1 };
+            }
+            Some(at + 1)
+        }
+        _ => None,
+    }
+}
+
 /// The type that `rest` begins with, of those whose constants depend on the session; and its length.
 fn type_at(rest: &str) -> Option<(Type, usize)> {
     let digits = [None].into_iter().chain((0..=6).map(Some));
@@ -73,13 +105,13 @@ fn type_at(rest: &str) -> Option<(Type, usize)> {
     Some(if is_array { (Type::array_of(ty), length + 2) } else { (ty, length) })
 }
 
-fn constants(text: &str) -> Vec<Constant> {
+pub(super) fn constants(text: &str) -> Vec<Constant> {
     if !text.contains("::") {
         return Vec::new();
     }
     let typed = |(bytes, value): (Range<usize>, String)| {
         let (ty, length) = type_at(text[bytes.end..].strip_prefix("::")?)?;
-        Some(Constant { bytes: bytes.start..bytes.end + 2 + length, text: value, ty })
+        Some(Constant { bytes: bytes.start..bytes.end + 2 + length, string: bytes, text: value, ty })
     };
     strings(text).into_iter().filter_map(typed).collect()
 }

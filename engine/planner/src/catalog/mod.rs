@@ -19,6 +19,7 @@ pub mod names;
 mod object;
 pub mod rights;
 mod role;
+pub mod stored;
 pub mod system;
 mod view;
 
@@ -34,5 +35,6 @@ pub use object::{Dependency, Object, Part, Tie};
 pub use quorate_types::identifier::{closest, quote_ident};
 pub use rights::Actor;
 pub use role::{DefaultAcl, Membership, Ownership, Role, RoleRecord, Settings};
+pub use stored::Stored;
 pub use system::VirtualTable;
 pub use view::{CatalogView, Relation, SearchPath};

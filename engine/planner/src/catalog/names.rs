@@ -44,6 +44,16 @@ fn parse_part(text: &str) -> Option<(String, &str)> {
     None
 }
 
+/// The name of a relation or type as SQL, with its schema unless `path` finds it without.
+pub fn spelled_name(catalog: &CatalogView, path: Option<&SearchPath>, kind: ObjectKind, oid: u32) -> Option<String> {
+    let relation = catalog.relation(if kind == ObjectKind::Type { system::relation_of_type(oid)?.0 } else { oid })?;
+    let name = quote_ident(relation.name());
+    if path.is_some_and(|path| catalog.is_visible(path, &relation)) {
+        return Some(name);
+    }
+    Some(format!("{}.{name}", quote_ident(catalog.schema_name(relation.schema())?)))
+}
+
 /// The catalog as the `reg*` types see it from one session.
 #[derive(Clone, Debug)]
 pub struct CatalogNames {
