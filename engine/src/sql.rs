@@ -11,11 +11,14 @@
 /// What a column can hold, and how it is read, written, compared and computed with.
 pub mod types {
     #[doc(inline)]
+    pub use quorate_types::stable::{
+        AsType, RowType, Type, arith, binary, can_cast, cast, common_type, is_binary_coercible,
+    };
+    #[doc(inline)]
     pub use quorate_types::{
         Array, CastKind, Category, DateOrder, DateStyle, Dimension, Encoding, Interval, IntervalFields, IntervalStyle,
-        Json, Numeric, ObjectKind, ObjectNames, RowType, Text, TextStyle, Type, TypeContext, Value, Zone, arith,
-        binary, can_cast, cast, common_type, datetime, is_binary_coercible, json, json_text, jsonpath, like, numeric,
-        oid, write_json_string,
+        Json, Numeric, ObjectKind, ObjectNames, Text, TextStyle, TypeContext, Value, Zone, datetime, json, json_text,
+        jsonpath, like, numeric, oid, write_json_string,
     };
 }
 

@@ -271,7 +271,7 @@ pub fn elementwise<'s>(spans: &'s [IndexSpan], env: &Env) -> Result<Cow<'s, [Ind
         let Value::Array(array) = &*value else { continue };
         let (before, after) = (&span.equal[..place], &span.equal[place + 1..]);
         for element in array.values().iter().filter(|element| !element.is_null()) {
-            let element = Expr::literal(element.clone(), array.element_type().clone());
+            let element = Expr::literal(element.clone(), array.element_type().into());
             let equal = before.iter().cloned().chain([element]).chain(after.iter().cloned()).collect();
             out.push(IndexSpan { equal, any: None, lower: span.lower.clone(), upper: span.upper.clone() });
         }

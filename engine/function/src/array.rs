@@ -116,9 +116,9 @@ fn array_to_string(call: &Call<'_>) -> Value {
 
 fn element_type(array: Option<&Array>, ty: &Type, element: &Value) -> Type {
     array
-        .map(|array| array.element_type().clone())
+        .map(|array| array.element_type().into())
         .or_else(|| ty.element().cloned())
-        .unwrap_or_else(|| element.natural_type())
+        .unwrap_or_else(|| Type::of(element))
 }
 
 /// The subscript of the first element; elements are added to arrays of one dimension only.

@@ -25,7 +25,7 @@ pub fn write(value: &Value, ty: &Type, types: &TypeContext, pretty: bool, out: &
         }
         Value::Array(array) => {
             let lengths: Vec<usize> = array.dimensions().iter().map(|dimension| dimension.length as usize).collect();
-            write_dimension(array.values(), &lengths, array.element_type(), types, separator, out);
+            write_dimension(array.values(), &lengths, &element_of(ty, array), types, separator, out);
         }
         Value::Record(fields) => {
             out.push('{');
@@ -64,11 +64,16 @@ fn write_dimension(
     out.push(']');
 }
 
+/// The type of the elements of an array of type `ty`.
+pub fn element_of(ty: &Type, array: &quorate_types::Array) -> Type {
+    ty.element().filter(|ty| ty.has_named()).map_or_else(|| array.element_type().into(), |ty| ty.base().clone())
+}
+
 /// The name and type of field `at` of a row; rows without names have `f1`, `f2` and so on.
 pub fn named_field(ty: &Type, at: usize, field: &Value) -> (String, Type) {
     match ty {
         Type::Row(row) if at < row.fields.len() => row.fields[at].clone(),
-        _ => (format!("f{}", at + 1), field.natural_type()),
+        _ => (format!("f{}", at + 1), Type::of(field)),
     }
 }
 
@@ -110,7 +115,7 @@ pub fn tree(value: &Value, ty: &Type, types: &TypeContext) -> Json {
         Value::Json(text) => Json::parse(text).unwrap_or_else(|_| Json::String(text.clone())),
         Value::Array(array) => {
             let lengths: Vec<usize> = array.dimensions().iter().map(|dimension| dimension.length as usize).collect();
-            dimension_tree(array.values(), &lengths, array.element_type(), types)
+            dimension_tree(array.values(), &lengths, &element_of(ty, array), types)
         }
         Value::Record(fields) => {
             let named = fields.iter().enumerate().map(|(at, field)| {

@@ -7,8 +7,7 @@ use super::ending::{Ending, Flow};
 use super::frontend::{Format, Formats};
 use super::output::Output;
 use crate::error::{Error, ErrorKind, SqlState};
-use crate::session::{ColumnDesc, CommandTag, CopyFormat, CopyRows, Notice, TransactionStatus};
-use crate::sql::types::Type;
+use crate::session::{ColumnDesc, CommandTag, CopyFormat, CopyRows, Declared, Notice, TransactionStatus};
 use bytes::BytesMut;
 use pgwire::messages::copy::{CopyInResponse, CopyOutResponse, MESSAGE_TYPE_BYTE_COPY_DATA};
 use pgwire::messages::data::{MESSAGE_TYPE_BYTE_NO_DATA, MESSAGE_TYPE_BYTE_ROW_DESCRITION, ParameterDescription};
@@ -21,6 +20,7 @@ use pgwire::messages::response::{
     MESSAGE_TYPE_BYTE_NOTICE_RESPONSE, MESSAGE_TYPE_BYTE_READY_FOR_QUERY,
 };
 use pgwire::messages::startup::{Authentication, BackendKeyData, NegotiateProtocolVersion, ParameterStatus, SecretKey};
+use quorate_types::Type;
 use std::io::Write;
 
 /// The version of the protocol that is spoken: 3.0.
@@ -70,16 +70,17 @@ impl Output {
         self.finish(at);
     }
 
-    pub(super) fn row_description(&mut self, columns: &[ColumnDesc], formats: &Formats) {
+    pub(super) fn row_description(&mut self, columns: &[ColumnDesc], declared: &Declared, formats: &Formats) {
         let at = self.begin(MESSAGE_TYPE_BYTE_ROW_DESCRITION);
         self.put_u16(columns.len());
         for (index, column) in columns.iter().enumerate() {
+            let ty = super::encode::column_type(column, declared, index);
             self.put_string(&column.name);
             self.buffer.extend_from_slice(&column.origin.0.to_be_bytes());
             self.buffer.extend_from_slice(&column.origin.1.to_be_bytes());
-            self.buffer.extend_from_slice(&column.ty.oid().to_be_bytes());
-            self.buffer.extend_from_slice(&column.ty.type_len().to_be_bytes());
-            self.buffer.extend_from_slice(&column.ty.typmod().to_be_bytes());
+            self.buffer.extend_from_slice(&ty.oid().to_be_bytes());
+            self.buffer.extend_from_slice(&ty.type_len().to_be_bytes());
+            self.buffer.extend_from_slice(&ty.typmod().to_be_bytes());
             self.put_u16(usize::from(formats.get(index) == Format::Binary));
         }
         self.finish(at);

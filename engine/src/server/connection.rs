@@ -45,7 +45,8 @@ pub(super) struct Connection {
 }
 
 impl Connection {
-    pub(super) fn new(input: Input, output: Output, session: Session, seat: Arc<Seat>) -> Connection {
+    pub(super) fn new(input: Input, output: Output, mut session: Session, seat: Arc<Seat>) -> Connection {
+        session.exchange_stored_values();
         Connection {
             input,
             output,

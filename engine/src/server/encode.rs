@@ -3,17 +3,25 @@
 use super::encoding::Encoding;
 use super::frontend::{Format, Formats};
 use super::output::Output;
-use crate::session::ColumnDesc;
-use crate::sql::types::{Type, TypeContext, Value, binary};
+use crate::session::{ColumnDesc, Declared};
 use pgwire::messages::data::MESSAGE_TYPE_BYTE_DATA_ROW;
+use quorate_types::{AsType, Type, TypeContext, Value, binary};
+use std::borrow::Cow;
 
 impl Output {
     /// One row. A row has as many values as there are `columns`.
-    pub(super) fn data_row(&mut self, row: &[Value], columns: &[ColumnDesc], formats: &Formats, ctx: &TypeContext) {
+    pub(super) fn data_row(
+        &mut self,
+        row: &[Value],
+        columns: &[ColumnDesc],
+        declared: &Declared,
+        formats: &Formats,
+        ctx: &TypeContext,
+    ) {
         let at = self.begin(MESSAGE_TYPE_BYTE_DATA_ROW);
         self.put_u16(row.len());
         for (index, (value, column)) in row.iter().zip(columns).enumerate() {
-            self.value(value, &column.ty, formats.get(index), ctx);
+            self.value(value, &column_type(column, declared, index), formats.get(index), ctx);
         }
         self.finish(at);
         if self.untranslatable.is_some() {
@@ -56,6 +64,11 @@ impl Output {
         let length = (self.buffer.len() - start - 4) as u32;
         self.buffer[start..start + 4].copy_from_slice(&length.to_be_bytes());
     }
+}
+
+/// The type of the column at `index` of a result.
+pub(super) fn column_type<'a>(column: &'a ColumnDesc, declared: &'a Declared, index: usize) -> Cow<'a, Type> {
+    declared.as_ref().and_then(|types| types.get(index)).map_or_else(|| column.ty.as_type(), Cow::Borrowed)
 }
 
 /// Whether the text of such values depends on more of the session than its style.

@@ -13,8 +13,8 @@ use super::portal::{Portal, Progress, Statement, is_blank};
 use super::simple::Effects;
 use crate::error::{Error, Result, SqlState};
 use crate::session::{CommandTag, ExecuteMode, Execution, TransactionStatus, failed_transaction};
-use crate::sql::types::{Type, TypeContext, oid};
 use pgwire::messages::extendedquery;
+use quorate_types::{Type, TypeContext, oid};
 use std::sync::Arc;
 
 /// Rows that are taken from a session at once when the client wants all of them.
@@ -54,7 +54,7 @@ impl Connection {
             Statement::empty()
         } else {
             let types: Vec<_> = types.into_iter().map(declared_type).collect::<Result<_>>()?;
-            let prepared = self.session.prepare(sql, &types).await;
+            let prepared = self.session.prepare_declared(sql, types).await;
             let prepared = prepared.map_err(|error| Failure { error, sql: Some(sql.into()) })?;
             if !name.is_empty() {
                 self.session.keep_statement(name, prepared.clone())?;
@@ -84,8 +84,8 @@ impl Connection {
         let own = statement.params_need_context.then(|| self.session.type_context());
         let context = own.as_ref().unwrap_or(&self.plain);
         let prepared = statement.prepared.as_ref();
-        let types: &[Type] = prepared.map_or(&[], |prepared| &prepared.param_types);
-        let values = params::decode(bind, types, context)?;
+        let types = prepared.map(|prepared| self.session.parameter_types(prepared)).unwrap_or_default();
+        let values = params::decode(bind, &types, context)?;
         let columns = prepared.and_then(|prepared| prepared.columns.as_ref()).map_or(0, |columns| columns.len());
         if let Some(formats) = bind.result_formats.count()
             && formats != columns
@@ -117,7 +117,11 @@ impl Connection {
             // A cursor of DECLARE is a portal, too.
             Err(error) => match declared.and_then(|name| self.session.cursor_columns(name)) {
                 Some(columns) => {
-                    self.output.row_description(&columns, &Formats::All(Format::Text));
+                    self.output.row_description(
+                        &columns,
+                        &declared.and_then(|name| self.session.cursor_declared(name)),
+                        &Formats::All(Format::Text),
+                    );
                     return Ok(Ok(()));
                 }
                 None => return Ok(Err(error.into())),
@@ -125,10 +129,10 @@ impl Connection {
         };
         let prepared = statement.prepared.as_ref();
         if with_params {
-            self.output.parameter_description(prepared.map_or(&[], |prepared| &prepared.param_types))?;
+            self.output.parameter_description(prepared.map_or(&[], |prepared| &prepared.parameters))?;
         }
-        match prepared.and_then(|prepared| prepared.columns.as_ref()) {
-            Some(columns) => self.output.row_description(columns, &formats),
+        match prepared.and_then(|prepared| Some((prepared.columns.as_ref()?, &prepared.declared))) {
+            Some((columns, types)) => self.output.row_description(columns, types, &formats),
             None => self.bare(Bare::NoData),
         }
         Ok(Ok(()))
@@ -272,7 +276,7 @@ impl Connection {
             sent += fetch.rows.len();
             let context: &TypeContext = own.as_ref().unwrap_or(&self.plain);
             for row in &fetch.rows {
-                self.output.data_row(row, &columns, rows.formats, context);
+                self.output.data_row(row, &columns, &execution.declared, rows.formats, context);
                 if let Err(error) = self.output.check_row() {
                     return Ok(Err(error));
                 }

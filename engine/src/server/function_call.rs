@@ -10,7 +10,7 @@ use super::frontend::{self, FunctionCall, violation};
 use super::params;
 use crate::error::{Error, Result, SqlState};
 use crate::session::{ExecuteMode, TransactionStatus, failed_transaction};
-use crate::sql::types::{Type, Value};
+use quorate_types::{Type, Value};
 
 const MESSAGE_TYPE_BYTE_FUNCTION_CALL_RESPONSE: u8 = b'V';
 
@@ -46,14 +46,16 @@ impl Connection {
         let sql = format!("SELECT {name}({})", places.join(", "));
         let prepared = self.session.prepare(&sql, &[]).await?;
         let context = self.session.type_context();
-        let values = call.arguments.iter().zip(&prepared.param_types).enumerate();
+        let values = call.arguments.iter().zip(&prepared.parameters).enumerate();
         let values = values.map(|(place, (bytes, ty))| params::value(*bytes, call.formats.get(place), ty, &context));
         let values = values.collect::<Result<Vec<Value>>>()?;
         let mut execution = self.session.execute(&prepared, values, ExecuteMode::Autocommit).await?;
         let mut rows = self.session.fetch(&mut execution, 2).await?.rows;
         let columns = execution.columns().cloned().unwrap_or_default();
         match (rows.pop().and_then(|mut row| row.pop()), &columns[..]) {
-            (Some(value), [column]) if rows.is_empty() => Ok((column.ty.clone(), value)),
+            (Some(value), [column]) if rows.is_empty() => {
+                Ok((super::encode::column_type(column, &execution.declared, 0).into_owned(), value))
+            }
             _ => Err(violation("a function that is called by its OID returns one value")),
         }
     }

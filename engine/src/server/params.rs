@@ -2,7 +2,7 @@
 
 use super::frontend::{Bind, Format, utf8, violation};
 use crate::error::{Error, Result};
-use crate::sql::types::{Type, TypeContext, Value, binary};
+use quorate_types::{Type, TypeContext, Value, binary};
 
 /// The values of a Bind message for a statement with parameters of these types.
 pub(super) fn decode(bind: &Bind<'_>, types: &[Type], ctx: &TypeContext) -> Result<Vec<Value>> {

@@ -12,8 +12,8 @@ use super::encode::needs_context;
 use super::frontend::Formats;
 use crate::error::{Error, Result, SqlState};
 use crate::session::{CommandTag, Execution, Prepared, Session};
-use crate::sql::types::{Type, Value};
 use ahash::AHashMap;
+use quorate_types::{Type, Value};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -37,11 +37,9 @@ impl Statement {
     pub(super) fn new(prepared: Arc<Prepared>) -> Statement {
         Statement {
             // 'now' is a timestamp, though no timestamp is written so.
-            params_need_context: prepared
-                .param_types
-                .iter()
-                .any(|ty| needs_context(ty) || *ty == Type::Timestamp(None)),
-            rows_need_context: prepared.columns.iter().flat_map(|columns| columns.iter()).any(|c| needs_context(&c.ty)),
+            params_need_context: prepared.parameters.iter().any(|ty| needs_context(ty) || *ty == Type::Timestamp(None)),
+            rows_need_context: prepared.declared.is_some()
+                || prepared.columns.iter().flat_map(|columns| columns.iter()).any(|c| needs_context(&(&c.ty).into())),
             prepared: Some(prepared),
         }
     }

@@ -6,7 +6,7 @@ use super::ending::{Ending, Flow};
 use super::frontend::{self, Format, Formats};
 use super::output::Output;
 use crate::error::{Error, SqlState};
-use crate::session::{ColumnDesc, CommandTag, CopyFormat, CopyRows, Notice, ResultSink, Row};
+use crate::session::{ColumnDesc, CommandTag, CopyFormat, CopyRows, Declared, Notice, ResultSink, Row};
 use crate::sql::types::TypeContext;
 use async_trait::async_trait;
 use std::sync::Arc;
@@ -73,6 +73,7 @@ pub(super) struct Sink<'a> {
     /// Whether results begin with a RowDescription.
     describe: bool,
     columns: Option<Arc<[ColumnDesc]>>,
+    declared: Declared,
     context: TypeContext,
     copying: bool,
     effects: Effects,
@@ -104,6 +105,7 @@ impl<'a> Sink<'a> {
             output,
             describe,
             columns: None,
+            declared: None,
             context: TypeContext::default(),
             copying: false,
             effects: Effects::default(),
@@ -127,9 +129,13 @@ impl<'a> Sink<'a> {
 
 #[async_trait]
 impl ResultSink for Sink<'_> {
+    fn declare(&mut self, types: Option<&Arc<[quorate_types::Type]>>) {
+        self.declared = types.cloned();
+    }
+
     async fn columns(&mut self, columns: &Arc<[ColumnDesc]>, context: &TypeContext) -> Result<(), Error> {
         if self.describe {
-            self.output.row_description(columns, &TEXT);
+            self.output.row_description(columns, &self.declared, &TEXT);
         }
         self.columns = Some(columns.clone());
         self.context = context.clone();
@@ -141,7 +147,7 @@ impl ResultSink for Sink<'_> {
             return Err(Error::internal("rows came before their columns"));
         };
         for row in rows {
-            self.output.data_row(&row, &columns, &TEXT, &self.context);
+            self.output.data_row(&row, &columns, &self.declared, &TEXT, &self.context);
             self.output.check_row()?;
             let flow = self.output.relieve().await;
             self.check(flow)?;

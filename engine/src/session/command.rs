@@ -6,12 +6,12 @@ use super::prepared::describe;
 use super::settings::show_columns;
 use super::{ColumnDesc, CommandTag, Prepared, Session};
 use crate::error::{Error, SqlState};
-use crate::sql::types::{Type, Value};
 use quorate_exec::{Outcome, Program, Run};
 use quorate_planner::binder::BindContext;
 use quorate_planner::compile;
 use quorate_planner::parser::{Discard, ExplainOptions, Statement, StatementKind};
 use quorate_planner::plan::OutputColumn;
+use quorate_types::{Type, Value};
 use std::sync::Arc;
 
 /// An `EXECUTE name (arguments)`.
@@ -85,6 +85,15 @@ impl Session {
         }
     }
 
+    /// The declared types of [`Session::session_columns`].
+    pub(super) fn session_declared(&self, kind: &StatementKind) -> super::Declared {
+        match kind {
+            StatementKind::Fetch { name, skip: false, .. } => self.cursor_declared(name),
+            StatementKind::Execute { name, .. } => self.prepared.get(name)?.declared.clone(),
+            _ => None,
+        }
+    }
+
     async fn prepare_named(
         &mut self,
         name: &str,
@@ -129,7 +138,7 @@ impl Session {
         let kind = StatementKind::Explain { options, statement: Box::new(prepared.statement.clone()) };
         let room = prepared.statement.room;
         let statement = Statement { kind, start, end, as_of: None, delete_sets: Vec::new(), room };
-        let given = prepared.param_types.iter().cloned().map(Some).collect();
+        let given = self.parameter_types(&prepared).iter().cloned().map(Some).collect();
         let explained = self.analyse(prepared.sql.clone(), statement, given, false).await?;
         self.execute_planned(&explained, params, mode).await
     }
@@ -163,7 +172,7 @@ impl Session {
         let actor = &self.identity.actor;
         let context =
             BindContext { catalog: &view, path: &self.path, sql, parameters: &[], literals: false, actor: Some(actor) };
-        let plan = compile::plan_arguments(execute, &prepared.param_types, context)?;
+        let plan = compile::plan_arguments(execute, &self.parameter_types(prepared), context)?;
         plan.needs.check(&view, actor)?;
         let mut run = Run::new(Arc::new(Program::new(Arc::new(plan))?), self.env(Vec::new())?);
         match self.pull(&mut run).await? {

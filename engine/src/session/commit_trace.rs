@@ -10,13 +10,13 @@
 //! ```
 
 use super::{ColumnDesc, Row, Session};
-use crate::sql::types::{Type, Value};
 use quorate_exec::cluster::key_text;
 use quorate_planner::catalog::CatalogView;
 use quorate_planner::plan::OutputColumn;
 use quorate_txn::api::RegisterState;
 use quorate_txn::trace::{Event, Phase, Said, Step};
 use quorate_txn::{CommitPath, Committed, TxnId};
+use quorate_types::{Type, Value};
 use std::sync::Arc;
 use std::time::Duration;
 

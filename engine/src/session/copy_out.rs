@@ -2,9 +2,9 @@
 
 use super::{CopyFormat, Execution, Session};
 use crate::error::Error;
-use crate::sql::types::{Type, Value};
 use quorate_exec::copy::{Layout, encode_line, forced_quotes};
 use quorate_planner::plan::CopyTo;
+use quorate_types::{Type, Value};
 
 /// Rows of COPY TO STDOUT, each with the end of its line. A quoted field of CSV may hold newlines, so only the writer of
 /// the rows knows where they end.

@@ -5,6 +5,7 @@
 //!  DECLARE c CURSOR WITH HOLD FOR ...    all rows are read at once, and stay until CLOSE
 //! ```
 
+use super::declared::{Declared, declared};
 use super::execution::Execution;
 use super::prepared::describe;
 use super::{ColumnDesc, CommandTag, Row, Session};
@@ -22,6 +23,7 @@ const BATCH: usize = 1024;
 pub(super) struct SqlCursor {
     /// Fetching has exclusive access and takes no lock. The mutex makes the session `Sync`, which expressions are not.
     execution: Mutex<Execution>,
+    declared: Declared,
     /// It outlives its transaction.
     with_hold: bool,
     /// The transaction that made it.
@@ -53,7 +55,8 @@ impl Session {
             execution = Execution::with_rows(CommandTag::counted("SELECT", rows.len() as u64), columns, rows)
                 .charged_to(memory);
         }
-        let cursor = SqlCursor { execution: Mutex::new(execution), with_hold: hold, serial: self.serial };
+        let declared = declared(plan.columns.as_deref());
+        let cursor = SqlCursor { execution: Mutex::new(execution), declared, with_hold: hold, serial: self.serial };
         self.cursors.insert(name.to_owned(), cursor);
         Ok(())
     }
@@ -96,9 +99,12 @@ impl Session {
             }
         }
         let columns = execution.columns().cloned().filter(|_| !skip);
+        let declared = cursor.declared.clone();
         self.cursors.insert(name.to_owned(), cursor);
         let tag = CommandTag::counted(if skip { "MOVE" } else { "FETCH" }, passed as u64);
-        Ok(Execution::with_rows(tag, columns, rows).charged_to(memory))
+        let mut fetched = Execution::with_rows(tag, columns, rows).charged_to(memory);
+        fetched.declared = declared;
+        Ok(fetched)
     }
 
     /// CLOSE; `None` is ALL.
@@ -116,6 +122,11 @@ impl Session {
     /// The columns of a cursor.
     pub fn cursor_columns(&self, name: &str) -> Option<Arc<[ColumnDesc]>> {
         self.cursors.get(name).and_then(|cursor| cursor.execution.lock().columns().cloned())
+    }
+
+    /// The declared types of a cursor's columns.
+    pub(crate) fn cursor_declared(&self, name: &str) -> Declared {
+        self.cursors.get(name)?.declared.clone()
     }
 
     /// The transaction has ended: so do its cursors, but for those that a committed one holds.

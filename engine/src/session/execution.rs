@@ -10,7 +10,7 @@
 use super::cancel::unless_stopped;
 use super::copy_out::CopyOut;
 use super::prepared::{Planned, Prepared, refuse_writes, writes};
-use super::{ColumnDesc, CommandTag, CopyFormat, CopyIn, Fetch, Row, Session};
+use super::{ColumnDesc, CommandTag, CopyFormat, CopyIn, Declared, Fetch, Row, Session};
 use crate::error::{Error, SqlState};
 use crate::sql::types::Value;
 use futures::future::BoxFuture;
@@ -47,6 +47,7 @@ pub enum ExecuteMode {
 #[derive(Debug)]
 pub struct Execution {
     columns: Option<Arc<[ColumnDesc]>>,
+    pub(crate) declared: Declared,
     tag: CommandTag,
     ready: VecDeque<Row>,
     /// Memory for `ready`, where that holds more than one batch.
@@ -63,6 +64,7 @@ impl Execution {
     pub(super) fn done(tag: CommandTag) -> Execution {
         Execution {
             columns: None,
+            declared: None,
             tag,
             ready: VecDeque::new(),
             memory: None,
@@ -125,11 +127,12 @@ impl Session {
     pub fn execute<'s>(
         &'s mut self,
         prepared: &'s Arc<Prepared>,
-        params: Vec<Value>,
+        mut params: Vec<Value>,
         mode: ExecuteMode,
     ) -> BoxFuture<'s, Result<Execution, Error>> {
         self.cancel.reset();
-        let mode = match self.standalone_mode(&prepared.statement.kind, mode) {
+        let imported = self.import(prepared, &mut params);
+        let mode = match imported.and_then(|()| self.standalone_mode(&prepared.statement.kind, mode)) {
             Ok(mode) => mode,
             Err(error) => {
                 self.fail();
@@ -491,6 +494,8 @@ impl Session {
         if let PlanBody::CopyTo(copy) = &planned.program.plan.body {
             execution.copy_out = Some(Box::new(CopyOut::new(copy)));
             execution.columns = None;
+        } else {
+            execution.declared.clone_from(&planned.declared);
         }
         execution
     }
@@ -505,7 +510,8 @@ impl Session {
             self.fetch_more(execution).await?;
         }
         let count = if max_rows == 0 { execution.ready.len() } else { max_rows.min(execution.ready.len()) };
-        let rows: Vec<Row> = execution.ready.drain(..count).collect();
+        let mut rows: Vec<Row> = execution.ready.drain(..count).collect();
+        self.export(&execution.declared, &mut rows)?;
         Ok(Fetch { rows, done: execution.ready.is_empty() && execution.stream.is_none() })
     }
 

@@ -17,6 +17,7 @@
 //!                  backends.rs (process ids)   cancel.rs   result.rs (columns, tags, notices)
 //!   a statement    simple.rs (a text of several)   prepared.rs (plans and their cache)   named.rs (by name)
 //!                  execution.rs (attempts, rows)   stream.rs (unfetched rows)   closed.rs (waiting for DDL)
+//!                  declared.rs (parameters and rows of named types)
 //!   a transaction  block.rs (begin, end)   savepoint.rs   two_phase.rs (PREPARE TRANSACTION)
 //!   without a plan command.rs (dispatch)   settings.rs   cursor.rs   table_lock.rs   standalone.rs (VACUUM and its like)
 //!                  cluster.rs (SHOW NODES, SHOW RANGES)   commit_trace.rs
@@ -52,6 +53,7 @@ mod commit_trace;
 mod copy;
 mod copy_out;
 mod cursor;
+mod declared;
 mod execution;
 mod gateway;
 mod identity;
@@ -73,6 +75,7 @@ pub use cancel::CancelHandle;
 pub(crate) use cancel::terminated;
 pub use copy::CopyIn;
 pub use copy_out::CopyRows;
+pub(crate) use declared::Declared;
 pub(crate) use execution::failed_transaction;
 pub use execution::{ExecuteMode, Execution};
 pub use gateway::{ClusterInfo, Gateway, NodeStatus, RangeStatus};

@@ -11,9 +11,9 @@
 //! Invariant: a plan runs only with the catalog version that it was made with; uncommitted DDL is planned with afresh.
 
 use super::cancel::told_why;
+use super::declared::{Declared, declared};
 use super::{ColumnDesc, Session, TransactionStatus};
 use crate::error::{Error, SqlState};
-use crate::sql::types::{Type, Value};
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use lru::LruCache;
@@ -28,6 +28,7 @@ use quorate_planner::{compile, optimizer};
 use quorate_storage::Span;
 use quorate_txn::{Isolation, LockMode};
 use quorate_types::interrupt::Interrupt;
+use quorate_types::{Type, Value, stable};
 use std::num::NonZeroUsize;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -43,9 +44,12 @@ pub struct Prepared {
     /// The text.
     pub sql: Arc<str>,
     /// Types of `$1`, `$2`, ...
-    pub param_types: Vec<Type>,
+    pub param_types: Vec<stable::Type>,
+    /// The same types as the engine knows them.
+    pub(crate) parameters: Vec<Type>,
     /// Columns of the result; `None` if the statement returns no rows.
     pub columns: Option<Arc<[ColumnDesc]>>,
+    pub(crate) declared: Declared,
     pub(super) statement: Statement,
     /// Types that the client gave.
     given: Vec<Option<Type>>,
@@ -67,6 +71,7 @@ pub(super) struct Planned {
     pub program: Arc<Program>,
     /// Columns of its result.
     pub columns: Option<Arc<[ColumnDesc]>>,
+    pub declared: Declared,
     /// What of the catalog it was made from.
     pub relied: Arc<[Span]>,
     /// A closed table that the plan writes to.
@@ -116,6 +121,8 @@ impl Prepared {
         Prepared {
             sql,
             param_types: Vec::new(),
+            parameters: Vec::new(),
+            declared: None,
             columns,
             statement,
             given: Vec::new(),
@@ -152,7 +159,7 @@ pub(super) fn is_planned(kind: &StatementKind) -> bool {
 pub(super) fn describe(columns: &[OutputColumn]) -> Arc<[ColumnDesc]> {
     let describe = |column: &OutputColumn| ColumnDesc {
         name: column.name.as_str().into(),
-        ty: column.ty.clone(),
+        ty: column.ty.outward(),
         origin: column.origin.map_or((0, 0), |(table, id)| (table.0, i16::try_from(id.0).unwrap_or(0))),
     };
     columns.iter().map(describe).collect()
@@ -163,10 +170,19 @@ impl Session {
     pub fn prepare<'s>(
         &'s mut self,
         sql: &'s str,
-        param_types: &'s [Option<Type>],
+        param_types: &'s [Option<stable::Type>],
+    ) -> BoxFuture<'s, Result<Arc<Prepared>, Error>> {
+        self.prepare_declared(sql, param_types.iter().map(|ty| ty.as_ref().map(Type::from)).collect())
+    }
+
+    /// As [`Session::prepare`], with types as the engine knows them.
+    pub(crate) fn prepare_declared<'s>(
+        &'s mut self,
+        sql: &'s str,
+        param_types: Vec<Option<Type>>,
     ) -> BoxFuture<'s, Result<Arc<Prepared>, Error>> {
         self.cancel.reset();
-        Box::pin(self.find_or_prepare(sql, param_types, |_| false))
+        Box::pin(async move { self.find_or_prepare(sql, &param_types, |_| false).await })
     }
 
     /// As [`Session::prepare`] without types; `None` if the text needs them, which leaves a transaction block usable.
@@ -229,8 +245,8 @@ impl Session {
         };
         self.refuse_in_failed(&statement.kind)?;
         if !is_planned(&statement.kind) {
-            let columns = self.session_columns(&statement.kind);
-            return Ok(Arc::new(Prepared::of_session(sql.into(), statement, columns)));
+            let (columns, declared) = (self.session_columns(&statement.kind), self.session_declared(&statement.kind));
+            return Ok(Arc::new(Prepared { declared, ..Prepared::of_session(sql.into(), statement, columns) }));
         }
         self.analyse(sql.into(), statement, param_types.to_vec(), false).await
     }
@@ -267,10 +283,12 @@ impl Session {
         let context = BindContext { catalog: view, path: &self.path, sql: &sql, parameters: &given, literals, actor };
         let plan = self.plan(&statement, context)?;
         plan.needs.check_schemas(view, &self.identity.actor)?;
-        let param_types = plan.parameters.clone();
+        let parameters = plan.parameters.clone();
         let planned = self.planned(plan, view)?;
         Ok(Arc::new(Prepared {
-            param_types,
+            param_types: parameters.iter().map(Type::outward).collect(),
+            parameters,
+            declared: planned.declared.clone(),
             columns: planned.columns.clone(),
             analysed: (self.view_seen(), (!self.has_overlay()).then_some(planned.version)),
             planned: Mutex::new((!self.has_overlay()).then_some(planned)),
@@ -294,9 +312,10 @@ impl Session {
     fn planned(&self, plan: Plan, view: &CatalogView) -> Result<Planned, Error> {
         let (columns, relied, closed) =
             (plan.columns.as_deref().map(describe), relied_spans(&plan), closed_table(&plan.body));
+        let declared = declared(plan.columns.as_deref());
         let program = Arc::new(Program::new(Arc::new(plan))?);
         let (version, path, options) = (view.version(), self.path.clone(), self.planning());
-        Ok(Planned { version, path, options, program, columns, relied, closed })
+        Ok(Planned { version, path, options, program, columns, declared, relied, closed })
     }
 
     /// The plan of a statement for the catalog of the open transaction.
@@ -313,7 +332,7 @@ impl Session {
         let given: Vec<Option<Type>> = if prepared.literals {
             prepared.given.clone()
         } else {
-            prepared.param_types.iter().cloned().map(Some).collect()
+            self.parameter_types(prepared).iter().cloned().map(Some).collect()
         };
         let context = BindContext {
             catalog: view,
@@ -324,7 +343,7 @@ impl Session {
             actor: Some(&self.identity.actor),
         };
         let plan = self.plan(&prepared.statement, context)?;
-        if plan.parameters != prepared.param_types {
+        if plan.parameters != *self.parameter_types(prepared) {
             return Err(replanned());
         }
         let planned = self.planned(plan, view)?;
@@ -444,7 +463,7 @@ impl Session {
             }
         };
         let context = self.type_context();
-        let literals = fingerprint.literals.iter().zip(&prepared.param_types);
+        let literals = fingerprint.literals.iter().zip(&prepared.parameters);
         let values = literals.map(|(literal, ty)| Value::parse(&literal.text(sql), ty, &context).ok());
         let values = values.collect::<Option<Vec<Value>>>()?;
         Some((prepared, values))

@@ -7,10 +7,10 @@ use super::execution::{ExecuteMode, Execution};
 use super::prepared::describe;
 use super::{ColumnDesc, CommandTag, Notice, Row, Session};
 use crate::error::{Error, SqlState};
-use crate::sql::types::{Text, Type, Value};
 use quorate_exec::settings::{boolean, joined, names, unknown_setting};
 use quorate_planner::parser::{IsolationLevel, TransactionModes};
 use quorate_planner::plan::OutputColumn;
+use quorate_types::{Text, Type, Value};
 use std::sync::Arc;
 
 impl Session {

@@ -127,6 +127,7 @@ impl Session {
             }
         } else if let Some(columns) = execution.columns().cloned() {
             let context = self.type_context();
+            sink.declare(execution.declared.as_ref());
             sink.columns(&columns, &context).await?;
             loop {
                 let fetch = self.fetch(&mut execution, 0).await?;

@@ -90,6 +90,8 @@ pub struct Session {
     pub(super) has_kept_block: bool,
     /// Counts transactions, so that a COPY knows whether its own is still open.
     pub(super) serial: u64,
+    /// Values of named types are exchanged as they are stored, not as text.
+    pub(super) stored_values: bool,
     /// Counts streams; the number of one is its name.
     pub(super) streams: u64,
 }
@@ -128,6 +130,7 @@ impl Session {
             told_token: None,
             has_kept_block: false,
             serial: 0,
+            stored_values: false,
             streams: 0,
         }
     }

@@ -209,7 +209,7 @@ pub fn neg(a: &Value) -> Result<Value> {
         Value::Numeric(value) => Value::Numeric(value.neg()),
         Value::Interval(value) => Value::Interval(value.checked_neg()?),
         other => {
-            return Err(undefined_operator("-", None, &other.natural_type()));
+            return Err(undefined_operator("-", None, &other.natural_type().into()));
         }
     })
 }

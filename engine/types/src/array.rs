@@ -1,6 +1,6 @@
 //! Arrays: values of one type in up to six dimensions, and their text form `{1,NULL,"a b"}`.
 
-use super::{Text, Type, TypeContext, Value};
+use super::{AsType, Text, Type, TypeContext, Value, stable};
 use crate::error::{Error, Result, SqlState};
 
 /// Most dimensions of an array.
@@ -9,9 +9,11 @@ pub(crate) const MAX_DIMENSIONS: usize = 6;
 pub(crate) const MAX_ELEMENTS: usize = 1 << 27;
 
 /// An array value. Elements lie in row-major order; an empty array has no dimensions.
+///
+/// Inside the engine, the element type of an array of a named type is the type that stores it.
 #[derive(Clone, Debug)]
 pub struct Array {
-    element: Type,
+    element: stable::Type,
     dimensions: Vec<Dimension>,
     values: Vec<Value>,
 }
@@ -27,21 +29,21 @@ pub struct Dimension {
 
 impl Array {
     /// A one-dimensional array with subscripts from 1.
-    pub fn new(element: Type, values: Vec<Value>) -> Array {
+    pub fn new(element: impl Into<stable::Type>, values: Vec<Value>) -> Array {
         Array::with_lower(element, values, 1)
     }
 
     /// A one-dimensional array with subscripts from `lower`.
-    pub fn with_lower(element: Type, values: Vec<Value>, lower: i32) -> Array {
+    pub fn with_lower(element: impl Into<stable::Type>, values: Vec<Value>, lower: i32) -> Array {
         let dimensions = match values.len() {
             0 => Vec::new(),
             length => vec![Dimension { length: length as u32, lower }],
         };
-        Array { element, dimensions, values }
+        Array { element: element.into(), dimensions, values }
     }
 
     /// The array whose outermost dimension runs over `rows`, which are arrays of one shape; SQLSTATE 2202E if they differ.
-    pub fn from_rows(element: Type, rows: &[Value]) -> Result<Array> {
+    pub fn from_rows(element: impl Into<stable::Type>, rows: &[Value]) -> Result<Array> {
         let mut shape: Option<&[Dimension]> = None;
         let mut values = Vec::new();
         for row in rows {
@@ -61,7 +63,12 @@ impl Array {
     }
 
     /// An array of any shape; an error if the lengths do not multiply to the number of values.
-    pub fn with_dimensions(element: Type, dimensions: Vec<Dimension>, values: Vec<Value>) -> Result<Array> {
+    pub fn with_dimensions(
+        element: impl Into<stable::Type>,
+        dimensions: Vec<Dimension>,
+        values: Vec<Value>,
+    ) -> Result<Array> {
+        let element = element.into();
         let size = dimensions.iter().try_fold(1usize, |size, dimension| size.checked_mul(dimension.length as usize));
         if values.is_empty() {
             return Ok(Array { element, dimensions: Vec::new(), values });
@@ -76,7 +83,7 @@ impl Array {
     }
 
     /// The type of the elements.
-    pub fn element_type(&self) -> &Type {
+    pub fn element_type(&self) -> &stable::Type {
         &self.element
     }
 
@@ -105,13 +112,18 @@ impl Array {
     }
 
     /// The array with each element changed by `change`, and the type of the new elements.
-    pub fn map(&self, element: Type, change: impl FnMut(&Value) -> Result<Value>) -> Result<Array> {
+    pub fn map(&self, element: impl Into<stable::Type>, change: impl FnMut(&Value) -> Result<Value>) -> Result<Array> {
         let values = self.values.iter().map(change).collect::<Result<_>>()?;
-        Ok(Array { element, dimensions: self.dimensions.clone(), values })
+        Ok(Array { element: element.into(), dimensions: self.dimensions.clone(), values })
     }
 
     /// Appends the text form.
     pub fn write(&self, ctx: &TypeContext, out: &mut String) {
+        self.write_as(&self.element.as_type(), ctx, out);
+    }
+
+    /// Appends the text form, with elements of type `element`.
+    pub(crate) fn write_as(&self, element: &Type, ctx: &TypeContext, out: &mut String) {
         if self.values.is_empty() {
             return out.push_str("{}");
         }
@@ -122,12 +134,18 @@ impl Array {
             }
             out.push('=');
         }
-        self.write_dimension(&self.dimensions, &self.values, ctx, out);
+        Array::write_dimension(&self.dimensions, &self.values, element, ctx, out);
     }
 
-    fn write_dimension(&self, dimensions: &[Dimension], values: &[Value], ctx: &TypeContext, out: &mut String) {
+    fn write_dimension(
+        dimensions: &[Dimension],
+        values: &[Value],
+        element: &Type,
+        ctx: &TypeContext,
+        out: &mut String,
+    ) {
         let [first, rest @ ..] = dimensions else {
-            return values.iter().for_each(|value| self.write_element(value, ctx, out));
+            return values.iter().for_each(|value| Array::write_element(value, element, ctx, out));
         };
         out.push('{');
         let stride = values.len() / (first.length as usize).max(1);
@@ -135,17 +153,17 @@ impl Array {
             if at > 0 {
                 out.push(',');
             }
-            self.write_dimension(rest, part, ctx, out);
+            Array::write_dimension(rest, part, element, ctx, out);
         }
         out.push('}');
     }
 
-    fn write_element(&self, value: &Value, ctx: &TypeContext, out: &mut String) {
+    fn write_element(value: &Value, element: &Type, ctx: &TypeContext, out: &mut String) {
         if value.is_null() {
             return out.push_str("NULL");
         }
         let start = out.len();
-        value.write_text(&self.element, ctx, out);
+        value.write_text(element, ctx, out);
         if !needs_quotes(&out[start..]) {
             return;
         }
@@ -161,7 +179,8 @@ impl Array {
     }
 
     /// Reads the text form; each element is read as `element`.
-    pub fn parse(text: &str, element: &Type, ctx: &TypeContext) -> Result<Array> {
+    pub fn parse(text: &str, element: &impl AsType, ctx: &TypeContext) -> Result<Array> {
+        let element = &*element.as_type();
         let (lowers, body) = parse_bounds(text)?;
         let mut reader = Reader { text, rest: body, element, ctx, values: Vec::new(), lengths: Vec::new() };
         reader.braces(0)?;

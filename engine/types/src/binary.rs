@@ -11,7 +11,7 @@
 //! ```
 
 use super::array::{Dimension, MAX_DIMENSIONS, MAX_ELEMENTS};
-use super::{Array, Interval, Json, Numeric, Text, Type, Value, cast, datetime, jsonpath, parse};
+use super::{Array, Interval, Json, Numeric, Text, Type, Value, cast, datetime, jsonpath, parse, record};
 use crate::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
@@ -19,6 +19,7 @@ use std::sync::Arc;
 pub fn encode(value: &Value, ty: &Type, out: &mut Vec<u8>) {
     match value {
         Value::Null => {}
+        _ if let Type::Named(named) = ty => named.encode(value, out),
         Value::Bool(value) => out.push(u8::from(*value)),
         Value::Int2(value) => out.extend_from_slice(&value.to_be_bytes()),
         Value::Int4(value) => out.extend_from_slice(&value.to_be_bytes()),
@@ -50,12 +51,12 @@ pub fn encode(value: &Value, ty: &Type, out: &mut Vec<u8>) {
         }
         Value::Oid(oid) => out.extend_from_slice(&oid.to_be_bytes()),
         Value::Array(array) => encode_array(array, ty, out),
-        Value::Record(values) => encode_record(values, out),
+        Value::Record(values) => encode_record(values, ty, out),
     }
 }
 
 fn encode_array(array: &Array, ty: &Type, out: &mut Vec<u8>) {
-    let element = ty.element().unwrap_or(array.element_type());
+    let element = &ty.element().cloned().unwrap_or_else(|| array.element_type().into());
     let nulls = array.values().iter().any(Value::is_null);
     out.extend_from_slice(&(array.dimensions().len() as i32).to_be_bytes());
     out.extend_from_slice(&i32::from(nulls).to_be_bytes());
@@ -69,10 +70,10 @@ fn encode_array(array: &Array, ty: &Type, out: &mut Vec<u8>) {
     }
 }
 
-fn encode_record(values: &[Value], out: &mut Vec<u8>) {
+fn encode_record(values: &[Value], row: &Type, out: &mut Vec<u8>) {
     out.extend_from_slice(&(values.len() as i32).to_be_bytes());
-    for value in values {
-        let ty = value.natural_type();
+    for (at, value) in values.iter().enumerate() {
+        let ty = record::field_type(row, at, value);
         out.extend_from_slice(&ty.oid().to_be_bytes());
         encode_sized(value, &ty, out);
     }
@@ -128,6 +129,8 @@ pub fn decode(bytes: &[u8], ty: &Type) -> Result<Value> {
         }
         Type::Array(_) | Type::Int2vector | Type::Oidvector => Value::Array(Arc::new(decode_array(bytes, ty)?)),
         Type::Void => Value::Null,
+        Type::Named(named) => named.decode(bytes)?,
+        Type::Row(row) if row.table.is_some() => decode_record(bytes, &row.fields)?,
         Type::Record | Type::Row(_) => {
             let message = "input of anonymous composite types is not implemented";
             return Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, message));
@@ -143,7 +146,7 @@ fn malformed() -> Error {
     Error::new(SqlState::INVALID_BINARY_REPRESENTATION, "incorrect binary data format")
 }
 
-fn utf8(bytes: &[u8]) -> Result<&str> {
+pub(crate) fn utf8(bytes: &[u8]) -> Result<&str> {
     let text = std::str::from_utf8(bytes).map_err(|error| {
         let bad = bytes.get(error.valid_up_to()).copied().unwrap_or(0);
         let message = format!("invalid byte sequence for encoding \"UTF8\": 0x{bad:02x}");
@@ -250,6 +253,25 @@ fn decode_array(bytes: &[u8], ty: &Type) -> Result<Array> {
         return Err(malformed());
     }
     Array::with_dimensions(element.clone(), dimensions, values)
+}
+
+fn decode_record(bytes: &[u8], fields: &[(String, Type)]) -> Result<Value> {
+    let mut reader = Reader(bytes);
+    let count = reader.int()?;
+    if usize::try_from(count) != Ok(fields.len()) {
+        let message = format!("wrong number of columns: {count}, expected {}", fields.len());
+        return Err(Error::new(SqlState::DATATYPE_MISMATCH, message));
+    }
+    let mut values = Vec::with_capacity(fields.len());
+    for (_, ty) in fields {
+        let found = u32::from_be_bytes(reader.take()?);
+        if found != ty.oid() {
+            let message = format!("binary data has type {found} instead of expected {}", ty.oid());
+            return Err(Error::new(SqlState::DATATYPE_MISMATCH, message));
+        }
+        values.push(decode_sized(&mut reader, ty)?);
+    }
+    if reader.0.is_empty() { Ok(Value::Record(values.into())) } else { Err(malformed()) }
 }
 
 fn decode_dimensions(reader: &mut Reader<'_>, count: usize) -> Result<Vec<Dimension>> {

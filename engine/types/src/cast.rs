@@ -17,7 +17,7 @@ pub(super) use strings::{to_bpchar, to_internal_char, to_name, to_varchar};
 
 pub use rules::can_cast;
 
-use super::{Array, Json, Text, Type, TypeContext, Value};
+use super::{Array, Json, Text, Type, TypeContext, Value, record};
 use crate::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
@@ -35,6 +35,7 @@ pub enum CastKind {
 /// Casts `value` of type `from` to `to`. Whether the cast is allowed at all is [`can_cast`]'s matter; a cast that does
 /// not exist is SQLSTATE 42846. NULL stays NULL.
 pub fn cast(value: &Value, from: &Type, to: &Type, kind: CastKind, ctx: &TypeContext) -> Result<Value> {
+    let (from, to) = (from.base(), to.base());
     if value.is_null() || super::is_binary_coercible(from, to) {
         return Ok(value.clone());
     }
@@ -52,10 +53,11 @@ pub fn cast(value: &Value, from: &Type, to: &Type, kind: CastKind, ctx: &TypeCon
         }
         (Value::Text(text), _) => Value::parse(text, to, ctx),
         (Value::Bpchar(text), _) => Value::parse(text.trim_end_matches(' '), to, ctx),
-        (Value::Array(array), Type::Array(element)) => cast_array(array, element, kind, ctx),
+        (Value::Array(array), Type::Array(element)) => cast_array(array, from, element, kind, ctx),
+        (Value::Record(values), Type::Row(row)) => record::cast_fields(values, from, row, kind, ctx),
         (Value::Array(array), Type::Int2vector | Type::Oidvector) => {
             let element = to.element().cloned().unwrap_or(Type::Unknown);
-            cast_array(array, &element, kind, ctx)
+            cast_array(array, from, &element, kind, ctx)
         }
         (Value::Date(_) | Value::Time(_) | Value::Timestamp(_) | Value::Timestamptz(_) | Value::Interval(_), _) => {
             times::cast(value, from, to, ctx)
@@ -79,8 +81,9 @@ fn cast_other(value: &Value, from: &Type, to: &Type, ctx: &TypeContext) -> Resul
     }
 }
 
-fn cast_array(array: &Array, element: &Type, kind: CastKind, ctx: &TypeContext) -> Result<Value> {
-    let from = array.element_type();
+fn cast_array(array: &Array, from: &Type, element: &Type, kind: CastKind, ctx: &TypeContext) -> Result<Value> {
+    let own = Type::from(array.element_type());
+    let from = from.element().filter(|from| from.has_named()).unwrap_or(&own);
     let cast = array.map(element.clone(), |value| cast(value, from, element, kind, ctx))?;
     Ok(Value::Array(Arc::new(cast)))
 }

@@ -6,11 +6,11 @@ use crate::error::{Error, Result, SqlState};
 /// The type that all `types` are cast to, by PostgreSQL's rules; `context` (`CASE`, `UNION`, `VALUES`, ...) begins the
 /// message if there is none (SQLSTATE 42804). Literals of unknown type follow the others, or become text.
 pub fn common_type(types: &[Type], context: &str) -> Result<Type> {
-    let mut decided = types.iter().filter(|ty| **ty != Type::Unknown);
+    let mut decided = types.iter().map(Type::base).filter(|ty| **ty != Type::Unknown);
     let Some(first) = decided.next() else {
         return Ok(Type::Text);
     };
-    if types.iter().all(|ty| ty == first) {
+    if types.iter().all(|ty| ty.base() == first) {
         return Ok(first.clone());
     }
     let mut common = first.clone();
@@ -46,6 +46,7 @@ fn prefers(next: &Type, common: &Type) -> bool {
 
 /// Whether values of `from` are values of `to` without any change.
 pub fn is_binary_coercible(from: &Type, to: &Type) -> bool {
+    let (from, to) = (from.base(), to.base());
     if from == to {
         return true;
     }
@@ -56,7 +57,7 @@ pub fn is_binary_coercible(from: &Type, to: &Type) -> bool {
         (Type::Time(_), Type::Time(None)) | (Type::Interval(_), Type::Interval(None)) => true,
         (Type::Timestamp(_), Type::Timestamp(None)) | (Type::Timestamptz(_), Type::Timestamptz(None)) => true,
         (Type::Array(from), Type::Array(to)) => is_binary_coercible(from, to),
-        (Type::Record | Type::Row(_), Type::Record | Type::Row(_)) => true,
+        (Type::Record | Type::Row(_), Type::Record | Type::Row(_)) => !to.is_composite(),
         (Type::Int2vector, Type::Array(to)) => **to == Type::Int2,
         (Type::Oidvector, Type::Array(to)) => **to == Type::Oid,
         (from, to) => from.is_oid() && to.is_oid() && *from != Type::Xid && *to != Type::Xid,

@@ -1,13 +1,20 @@
 //! Values to text: PostgreSQL's output functions.
 
 use super::context::ObjectKind;
-use super::{Type, TypeContext, Value, bytea, datetime, float, uuid};
+use super::{AsType, Type, TypeContext, Value, bytea, datetime, float, uuid};
 use std::fmt::Write;
 
 impl Value {
     /// Appends the text of a value of type `ty`, as a client sees it. NULL appends nothing.
-    pub fn write_text(&self, ty: &Type, ctx: &TypeContext, out: &mut String) {
+    pub fn write_text(&self, ty: &impl AsType, ctx: &TypeContext, out: &mut String) {
+        self.write_as(&ty.as_type(), ctx, out);
+    }
+
+    fn write_as(&self, ty: &Type, ctx: &TypeContext, out: &mut String) {
         match (self, ty) {
+            (Value::Null, _) => {}
+            (_, Type::Named(named)) => named.write_text(self, ctx, out),
+            (Value::Array(array), Type::Array(element)) if element.has_named() => array.write_as(element, ctx, out),
             (Value::Oid(oid), ty) if ty.is_oid() => write_object(*oid, ty, ctx, out),
             (Value::Array(array), Type::Int2vector | Type::Oidvector) => {
                 for (at, value) in array.values().iter().enumerate() {

@@ -9,6 +9,7 @@
 //!
 //! * [`Type`] is a type with its modifiers; a [`Value`] does not repeat its type, except where comparison needs it
 //!   (`bpchar` ignores trailing blanks, so it has a variant of its own).
+//! * [`named`] types (enums, domains) are represented by the values of other types. [`stable`] holds the exported `Type`.
 //! * Everything follows PostgreSQL 15 to the letter: texts of errors, SQLSTATEs, result scales of numeric, ISO dates.
 //! * What depends on the session (time zone, the transaction's time, names of tables for `regclass`) comes in
 //!   as a [`TypeContext`]; nothing here reads a clock.
@@ -36,10 +37,13 @@ pub mod json;
 pub mod json_text;
 pub mod jsonpath;
 pub mod like;
+pub mod named;
 pub mod numeric;
 pub mod oid;
 mod parse;
+mod record;
 pub mod row;
+pub mod stable;
 pub mod stack;
 mod text;
 mod ty;
@@ -56,6 +60,7 @@ pub use datetime::{Interval, IntervalFields, Zone};
 pub use encoding::Encoding;
 pub use json::{Json, write_string as write_json_string};
 pub use numeric::Numeric;
+pub use stable::AsType;
 pub use text::Text;
 pub use ty::{Category, RowType, Type};
 pub use value::Value;

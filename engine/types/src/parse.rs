@@ -2,7 +2,8 @@
 
 use super::context::ObjectKind;
 use super::{
-    Array, Interval, Json, Numeric, Text, Type, TypeContext, Value, bytea, cast, datetime, float, jsonpath, uuid,
+    Array, AsType, Interval, Json, Numeric, Text, Type, TypeContext, Value, bytea, cast, datetime, float, jsonpath,
+    record, uuid,
 };
 use crate::error::{Error, Result, SqlState};
 use std::sync::Arc;
@@ -12,7 +13,11 @@ impl Value {
     ///
     /// Errors as PostgreSQL's: `invalid input syntax for type integer: "x"` (22P02), `value "99999999999" is out of range
     /// for type integer` (22003), `value too long for type character varying(3)` (22001), and so on.
-    pub fn parse(text: &str, ty: &Type, ctx: &TypeContext) -> Result<Value> {
+    pub fn parse(text: &str, ty: &impl AsType, ctx: &TypeContext) -> Result<Value> {
+        Value::parse_as(text, &ty.as_type(), ctx)
+    }
+
+    fn parse_as(text: &str, ty: &Type, ctx: &TypeContext) -> Result<Value> {
         Ok(match ty {
             Type::Bool => Value::Bool(parse_bool(text)?),
             Type::Int2 => Value::Int2(parse_integer(text, "smallint")?),
@@ -46,6 +51,8 @@ impl Value {
             Type::Int2vector => Value::Array(Arc::new(parse_vector(text, &Type::Int2, ctx)?)),
             Type::Oidvector => Value::Array(Arc::new(parse_vector(text, &Type::Oid, ctx)?)),
             Type::Array(element) => Value::Array(Arc::new(Array::parse(text, element, ctx)?)),
+            Type::Named(named) => named.parse(text, ctx)?,
+            Type::Row(row) if row.table.is_some() => record::parse(text, row, ctx)?,
             Type::Record | Type::Row(_) => {
                 let message = "input of anonymous composite types is not implemented";
                 return Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, message));

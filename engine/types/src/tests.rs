@@ -111,7 +111,7 @@ fn arithmetic(op: &str, left: (&Type, &str), right: (&Type, &str), ctx: &TypeCon
     };
     let (a, b) = (operand(left, &signature.left)?, operand(right, &signature.right)?);
     let result = arith::eval(op, &a, &b, ctx)?;
-    assert!(result.natural_type() == signature.result);
+    assert!(Type::of(&result) == signature.result);
     Ok(shown(&result, &signature.result, ctx))
 }
 

@@ -11,7 +11,9 @@
 //! ```
 
 use super::datetime::IntervalFields;
+use super::named::NamedType;
 use super::oid::{self, Oid};
+use crate::Value;
 use crate::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
@@ -69,19 +71,23 @@ pub enum Type {
     Array(Box<Type>),
     /// A row of unnamed columns
     Record,
-    /// A row of named columns: of a table or subquery, as a value. No column can store it.
+    /// A row of named columns: of a table or subquery, or a composite type
     Row(Arc<RowType>),
     /// The result of functions that return nothing
     Void,
     /// A string literal or NULL whose type is not decided yet
     Unknown,
+    /// A type that is represented by another, such as an enum
+    Named(Arc<NamedType>),
 }
 
 /// The columns of rows as values.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct RowType {
-    /// The table, if the rows are those of one.
+    /// The name of the table or composite type, if the rows are those of one.
     pub table: Option<String>,
+    /// The OIDs of the type and of its arrays, if the catalog has it.
+    pub oids: Option<(Oid, Oid)>,
     /// Names and types.
     pub fields: Vec<(String, Type)>,
 }
@@ -183,6 +189,11 @@ impl Type {
         Type::Regrole,
     ];
 
+    /// The type that a value shows by itself: [`Value::natural_type`].
+    pub fn of(value: &Value) -> Type {
+        value.natural_type().into()
+    }
+
     /// An array of `element`; an array of arrays is the same type as an array.
     pub fn array_of(element: Type) -> Type {
         match element {
@@ -193,7 +204,7 @@ impl Type {
 
     /// The element type of an array, `int2vector` or `oidvector`.
     pub fn element(&self) -> Option<&Type> {
-        match self {
+        match self.base() {
             Type::Array(element) => Some(element),
             Type::Int2vector => Some(&Type::Int2),
             Type::Oidvector => Some(&Type::Oid),
@@ -247,7 +258,9 @@ impl Type {
             Type::Regrole => (oid::REGROLE, oid::REGROLE_ARRAY),
             Type::Int2vector => (oid::INT2VECTOR, oid::INT2VECTOR_ARRAY),
             Type::Oidvector => (oid::OIDVECTOR, oid::OIDVECTOR_ARRAY),
-            Type::Record | Type::Row(_) => (oid::RECORD, oid::RECORD_ARRAY),
+            Type::Record => (oid::RECORD, oid::RECORD_ARRAY),
+            Type::Row(row) => row.oids.unwrap_or((oid::RECORD, oid::RECORD_ARRAY)),
+            Type::Named(named) => (named.oid, named.array_oid),
             Type::Void => (oid::VOID, 0),
             Type::Unknown => (oid::UNKNOWN, 0),
             Type::Array(_) => (self.oid(), 0),
@@ -344,6 +357,7 @@ impl Type {
             Type::InternalChar => Category::Internal,
             Type::Record | Type::Row(_) | Type::Void => Category::Pseudo,
             Type::Unknown => Category::Unknown,
+            Type::Named(named) => named.category(),
         }
     }
 
@@ -382,8 +396,9 @@ impl Type {
 
     /// Whether values of the type have an order (`<`, indexes, ORDER BY). `json`, `jsonpath` and `xid` have not.
     pub fn is_orderable(&self) -> bool {
-        match self {
+        match self.base() {
             Type::Json | Type::Jsonpath | Type::Xid | Type::Void => false,
+            Type::Row(row) if row.oids.is_some() => row.fields.iter().all(|(_, ty)| ty.is_orderable()),
             Type::Array(element) => element.is_orderable(),
             _ => true,
         }
@@ -400,6 +415,7 @@ impl Type {
             Type::Name => 64,
             Type::Void => 4,
             Type::Unknown => -2,
+            Type::Named(named) => named.type_len(),
             other if other.is_oid() => 4,
             _ => -1,
         }

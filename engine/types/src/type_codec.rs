@@ -1,26 +1,79 @@
-//! A type inside a stored descriptor: its OID and modifier.
+//! A type inside a stored descriptor.
+//!
+//! ```text
+//!  built in    OID, modifier
+//!  otherwise   0, kind, the definition
+//! ```
+//! A descriptor holds the whole definition of each type that it uses, so it is decoded without a catalog. ALTER TYPE rewrites
+//! those descriptors.
 
-use crate::Type;
+use crate::named::{Form, Labels, NamedType};
+use crate::{RowType, Type};
 use bincode::de::{BorrowDecoder, Decoder};
 use bincode::enc::Encoder;
 use bincode::error::{DecodeError, EncodeError};
 use bincode::{BorrowDecode, Decode, Encode};
+use std::sync::Arc;
+
+const ARRAY: i32 = 1;
+const ROW: i32 = 2;
+const ENUM: i32 = 3;
+const DOMAIN: i32 = 4;
+
+/// Bounds the stack that damaged bytes can ask for.
+const MAX_DEPTH: u8 = 64;
 
 impl Encode for Type {
     fn encode<E: Encoder>(&self, encoder: &mut E) -> Result<(), EncodeError> {
-        (self.oid(), self.typmod()).encode(encoder)
+        match self {
+            Type::Array(element) if element.has_named() => (0u32, ARRAY, element).encode(encoder),
+            Type::Row(row) if self.has_named() => (0u32, ROW, &row.table, row.oids, &row.fields).encode(encoder),
+            Type::Named(named) => {
+                let head = (named.oid, named.array_oid, &named.name);
+                match &named.form {
+                    Form::Enum(labels) => (0u32, ENUM, head, labels).encode(encoder),
+                    Form::Domain(base) => (0u32, DOMAIN, head, base).encode(encoder),
+                }
+            }
+            _ => (self.oid(), self.typmod()).encode(encoder),
+        }
     }
 }
 
 impl<C> Decode<C> for Type {
     fn decode<D: Decoder<Context = C>>(decoder: &mut D) -> Result<Type, DecodeError> {
-        let (oid, typmod) = <(u32, i32)>::decode(decoder)?;
-        Type::from_oid(oid, typmod).ok_or(DecodeError::Other("unknown type"))
+        decode(decoder, 0)
     }
 }
 
 impl<'de, C> BorrowDecode<'de, C> for Type {
     fn borrow_decode<D: BorrowDecoder<'de, Context = C>>(decoder: &mut D) -> Result<Type, DecodeError> {
         Type::decode(decoder)
+    }
+}
+
+fn decode<D: Decoder>(decoder: &mut D, depth: u8) -> Result<Type, DecodeError> {
+    if depth > MAX_DEPTH {
+        return Err(DecodeError::Other("a type is nested too deeply"));
+    }
+    match <(u32, i32)>::decode(decoder)? {
+        (0, ARRAY) => Ok(Type::array_of(decode(decoder, depth + 1)?)),
+        (0, ROW) => {
+            let (table, oids, count) = <(Option<String>, Option<(u32, u32)>, u64)>::decode(decoder)?;
+            let mut fields = Vec::new();
+            for _ in 0..count {
+                fields.push((String::decode(decoder)?, decode(decoder, depth + 1)?));
+            }
+            Ok(Type::Row(Arc::new(RowType { table, oids, fields })))
+        }
+        (0, kind @ (ENUM | DOMAIN)) => {
+            let (oid, array_oid, name) = <(u32, u32, String)>::decode(decoder)?;
+            let form = match kind {
+                ENUM => Form::Enum(Labels::decode(decoder)?),
+                _ => Form::Domain(decode(decoder, depth + 1)?),
+            };
+            Ok(Type::Named(Arc::new(NamedType { oid, array_oid, name, form })))
+        }
+        (oid, typmod) => Type::from_oid(oid, typmod).ok_or(DecodeError::Other("unknown type")),
     }
 }

@@ -8,6 +8,8 @@ impl Type {
     pub fn internal_name(&self) -> String {
         match self {
             Type::Array(element) => format!("_{}", element.internal_name()),
+            Type::Named(named) => named.name.clone(),
+            Type::Row(_) if self.is_composite() => self.sql_name(),
             other => other.scalar_name().to_string(),
         }
     }
@@ -49,6 +51,7 @@ impl Type {
             Type::Void => "void",
             Type::Unknown => "unknown",
             Type::Array(_) => "array",
+            Type::Named(_) => "named",
         }
     }
 
@@ -69,6 +72,7 @@ impl Type {
             Type::Timestamptz(_) => "timestamp with time zone".into(),
             Type::Array(element) => format!("{}[]", element.sql_name()),
             Type::Row(row) => row.table.clone().unwrap_or_else(|| "record".into()),
+            Type::Named(named) => named.sql_name(),
             other => other.scalar_name().into(),
         }
     }

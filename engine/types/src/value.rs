@@ -9,7 +9,8 @@
 //!  Oid          oid, xid and the reg* types
 //! ```
 
-use super::{Array, Interval, Json, Numeric, Text, Type};
+use super::stable::Type;
+use super::{Array, Interval, Json, Numeric, Text};
 use std::sync::Arc;
 
 /// A SQL value. See the head of this file for the units.

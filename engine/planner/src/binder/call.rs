@@ -317,7 +317,7 @@ impl Binder<'_> {
                 let message = format!("{}(...) returns several columns", call.name);
                 return Err(self.at(Error::unsupported(message, hint), call.span));
             }
-            _ => Type::Row(Arc::new(RowType { table: None, fields: columns })),
+            _ => Type::Row(Arc::new(RowType { table: None, oids: None, fields: columns })),
         };
         let col = self.new_col(ty);
         if let Some(sets) = self.levels.last_mut().and_then(|level| level.sets.as_mut()) {

@@ -84,7 +84,7 @@ fn row_of(table: &ScopeTable) -> Expr {
     let shown = table.columns.iter().filter(|column| !column.hidden);
     let (names, fields): (Vec<_>, Vec<_>) =
         shown.map(|column| ((column.name.clone(), column.col.ty.clone()), column.col.expr())).unzip();
-    let row = RowType { table: table.schema.as_ref().map(|_| table.alias.clone()), fields: names };
+    let row = RowType { table: table.schema.as_ref().map(|_| table.alias.clone()), oids: None, fields: names };
     Expr::Row { fields, ty: Type::Row(Arc::new(row)) }
 }
 
@@ -102,5 +102,5 @@ fn field_at(row: &Expr, at: usize, ty: Type) -> Expr {
 /// The type of `ROW(...)`: fields are called `f1`, `f2` and so on.
 pub(super) fn anonymous(fields: &[Expr]) -> Type {
     let named = fields.iter().enumerate().map(|(at, field)| (format!("f{}", at + 1), field.ty().clone()));
-    Type::Row(Arc::new(RowType { table: None, fields: named.collect() }))
+    Type::Row(Arc::new(RowType { table: None, oids: None, fields: named.collect() }))
 }

@@ -134,8 +134,9 @@ fn elements(array: &Expr) -> Serves {
         Expr::Array { elements, .. } if elements.iter().all(|part| !matches!(part.ty(), Type::Array(_))) => {
             elements.clone()
         }
-        Expr::Literal { value: Value::Array(array), .. } => {
-            array.values().iter().map(|value| Expr::literal(value.clone(), array.element_type().clone())).collect()
+        Expr::Literal { value: Value::Array(array), ty } => {
+            let element = ty.element().cloned().unwrap_or_else(|| array.element_type().into());
+            array.values().iter().map(|value| Expr::literal(value.clone(), element.clone())).collect()
         }
         _ => Vec::new(),
     };

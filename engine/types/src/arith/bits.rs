@@ -26,7 +26,7 @@ pub fn bit_not(a: &Value) -> Result<Value> {
         Value::Int4(value) => Ok(Value::Int4(!value)),
         Value::Int8(value) => Ok(Value::Int8(!value)),
         Value::Null => Ok(Value::Null),
-        other => Err(undefined_operator("~", None, &other.natural_type())),
+        other => Err(undefined_operator("~", None, &other.natural_type().into())),
     }
 }
 
@@ -84,5 +84,5 @@ fn integer(value: &Value) -> Option<i64> {
 }
 
 fn undefined_pair(symbol: &str, a: &Value, b: &Value) -> Error {
-    undefined_operator(symbol, Some(&a.natural_type()), &b.natural_type())
+    undefined_operator(symbol, Some(&a.natural_type().into()), &b.natural_type().into())
 }

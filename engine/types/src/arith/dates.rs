@@ -98,5 +98,5 @@ fn shifted(days: i32, count: i64) -> Result<Value> {
 }
 
 fn undefined(op: ArithOp, a: &Value, b: &Value) -> Error {
-    undefined_operator(op.symbol(), Some(&a.natural_type()), &b.natural_type())
+    undefined_operator(op.symbol(), Some(&a.natural_type().into()), &b.natural_type().into())
 }

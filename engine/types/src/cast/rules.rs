@@ -11,6 +11,7 @@ pub fn can_cast(from: &Type, to: &Type, kind: CastKind) -> bool {
 /// The least strength at which the cast exists.
 fn weakest(from: &Type, to: &Type) -> Option<CastKind> {
     use CastKind::{Assignment, Explicit, Implicit};
+    let (from, to) = (from.base(), to.base());
     if from.same_base(to) || *from == Type::Unknown {
         return Some(Implicit);
     }
@@ -21,6 +22,10 @@ fn weakest(from: &Type, to: &Type) -> Option<CastKind> {
         (Type::Array(from), Type::Array(to)) => weakest(from, to),
         (Type::Int2vector, Type::Array(to)) => (**to == Type::Int2).then_some(Implicit),
         (Type::Oidvector, Type::Array(to)) => (**to == Type::Oid).then_some(Implicit),
+        (Type::Record | Type::Row(_), Type::Record | Type::Row(_)) => {
+            (!from.is_composite() || !to.is_composite()).then_some(Implicit)
+        }
+        (_, Type::Row(_)) if to.is_composite() => by_text(from, to),
         (Type::Void, _) | (_, Type::Void | Type::Record | Type::Row(_) | Type::Unknown) => None,
         (Type::Int4, Type::Bool) | (Type::Bool, Type::Int4) => Some(Explicit),
         (from, to) if from.is_oid() || to.is_oid() => oid_cast(from, to),

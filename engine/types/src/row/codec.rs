@@ -317,6 +317,7 @@ fn skip_varint(cursor: &mut Cursor<'_>) -> Result<()> {
 
 #[inline]
 fn read_payload(class: u8, ty: &Type, cursor: &mut Cursor<'_>, depth: u8) -> Result<Value> {
+    let ty = ty.stored();
     match class {
         INT => read_int(unzigzag(cursor.varint()?), ty),
         BYTES => read_bytes(cursor.sized()?, ty, depth),
@@ -401,8 +402,8 @@ fn read_bytes(bytes: &[u8], ty: &Type, depth: u8) -> Result<Value> {
         Type::Json => Value::Json(Text::new(utf8(bytes)?)),
         Type::Jsonb => Value::Jsonb(Arc::new(Json::parse(utf8(bytes)?).map_err(|_| damaged())?)),
         Type::Numeric(_) => Value::Numeric(read_wide_number(bytes)?),
-        Type::Array(_) | Type::Int2vector | Type::Oidvector => Value::Array(Arc::new(read_array(bytes, depth)?)),
-        Type::Record | Type::Row(_) => Value::Record(read_record(bytes, depth)?.into()),
+        Type::Array(_) | Type::Int2vector | Type::Oidvector => Value::Array(Arc::new(read_array(bytes, ty, depth)?)),
+        Type::Record | Type::Row(_) => Value::Record(read_record(bytes, ty, depth)?.into()),
         _ => return Err(damaged()),
     })
 }
@@ -439,9 +440,10 @@ fn read_wide_number(bytes: &[u8]) -> Result<Numeric> {
     }
 }
 
-fn read_array(bytes: &[u8], depth: u8) -> Result<Array> {
+fn read_array(bytes: &[u8], ty: &Type, depth: u8) -> Result<Array> {
     let mut cursor = Cursor(bytes);
-    let element = read_type(&mut cursor)?;
+    let stored = read_type(&mut cursor)?;
+    let element = declared_or(ty.element(), &stored);
     let count = cursor.varint()?;
     let mut dimensions = Vec::new();
     for _ in 0..count.min(7) {
@@ -451,18 +453,30 @@ fn read_array(bytes: &[u8], depth: u8) -> Result<Array> {
     }
     let mut values = Vec::new();
     while !cursor.0.is_empty() {
-        values.push(read_element(&mut cursor, &element, depth)?);
+        values.push(read_element(&mut cursor, element, depth)?);
     }
-    Array::with_dimensions(element, dimensions, values).map_err(|_| damaged())
+    Array::with_dimensions(stored, dimensions, values).map_err(|_| damaged())
 }
 
-fn read_record(bytes: &[u8], depth: u8) -> Result<Vec<Value>> {
+/// The declared type of a part that may hold composite values, which are padded by it; else the stored one.
+fn declared_or<'a>(declared: Option<&'a Type>, stored: &'a Type) -> &'a Type {
+    declared.filter(|ty| ty.has_named()).unwrap_or(stored)
+}
+
+/// Attributes that were added to a composite type after the value was written are NULL.
+fn read_record(bytes: &[u8], ty: &Type, depth: u8) -> Result<Vec<Value>> {
+    let fields = match ty {
+        Type::Row(row) if row.oids.is_some() => &row.fields[..],
+        _ => &[],
+    };
     let mut cursor = Cursor(bytes);
     let mut values = Vec::new();
     while !cursor.0.is_empty() {
-        let ty = read_type(&mut cursor)?;
-        values.push(read_element(&mut cursor, &ty, depth)?);
+        let stored = read_type(&mut cursor)?;
+        let ty = declared_or(fields.get(values.len()).map(|(_, ty)| ty), &stored);
+        values.push(read_element(&mut cursor, ty, depth)?);
     }
+    values.resize(values.len().max(fields.len()), Value::Null);
     Ok(values)
 }
 

@@ -212,7 +212,8 @@ fn invert_column(key: &[u8], length: &mut usize) -> Result<Vec<u8>> {
 
 /// Whether every value of the type comes out of a key exactly as it went in.
 pub fn is_exact_in_key(ty: &Type) -> bool {
-    match ty {
+    match ty.stored() {
+        Type::Row(_) => false,
         Type::Numeric(Some((_, scale))) => *scale >= 0,
         Type::Numeric(None) | Type::Float4 | Type::Float8 | Type::Interval(_) | Type::Char(None) => false,
         Type::Array(_) | Type::Int2vector | Type::Oidvector | Type::Record | Type::Json | Type::Jsonb => false,
@@ -225,6 +226,7 @@ fn decode(cursor: &mut Cursor<'_>, ty: &Type, depth: u8) -> Result<Value> {
         cursor.byte()?;
         return Ok(Value::Null);
     }
+    let ty = ty.stored();
     Ok(match ty {
         Type::Bool => Value::Bool(int(cursor)? != 0),
         Type::Int2 => Value::Int2(narrow(int(cursor)?)?),
@@ -251,6 +253,12 @@ fn decode(cursor: &mut Cursor<'_>, ty: &Type, depth: u8) -> Result<Value> {
             Value::Jsonb(Arc::new(json(cursor, 0)?))
         }
         Type::Array(_) | Type::Int2vector | Type::Oidvector => list(cursor, ty, depth)?,
+        Type::Row(row) if depth < MAX_DEPTH => {
+            expect(cursor, LIST)?;
+            let values = row.fields.iter().map(|(_, ty)| decode(cursor, ty, depth + 1)).collect::<Result<_>>()?;
+            expect(cursor, END)?;
+            Value::Record(values)
+        }
         ty if ty.is_oid() => Value::Oid(narrow(int(cursor)?)?),
         _ => return Err(damaged()),
     })

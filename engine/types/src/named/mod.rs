@@ -1,0 +1,163 @@
+//! Types that are a name and rules on top of the values of another type.
+//!
+//! ```text
+//!  form      stored as              outside the engine
+//!  enum      bytea: the rank        text: the label
+//!  domain    its base type          its base type
+//! ```
+//! Values, keys and rows know only the stored type, so comparing, hashing and indexes need nothing from here. Input and output
+//! must go by the [`Type`] of the expression, never by the value alone. A composite type is a [`Type::Row`] with OIDs.
+//!
+//! Invariant: a type carries its whole definition, so that nothing here needs a catalog.
+
+mod labels;
+mod outward;
+
+pub use labels::{Label, Labels};
+
+use crate::error::{Error, Result, SqlState};
+use crate::oid::Oid;
+use crate::{Category, Type, TypeContext, Value, binary};
+
+/// A type that is represented by another.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub struct NamedType {
+    /// The OID of the type.
+    pub oid: Oid,
+    /// The OID of arrays of it.
+    pub array_oid: Oid,
+    /// The name in `pg_type`, without the schema.
+    pub name: String,
+    /// How values are read, written and stored.
+    pub form: Form,
+}
+
+/// The kinds of named types.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub enum Form {
+    /// One of a list of labels.
+    Enum(Labels),
+    /// The values of this base type. The catalog holds the constraints, and the binder applies them.
+    Domain(Type),
+}
+
+impl NamedType {
+    /// The type whose values represent those of this one.
+    pub fn stored(&self) -> &Type {
+        match &self.form {
+            Form::Enum(_) => &Type::Bytea,
+            Form::Domain(base) => base.stored(),
+        }
+    }
+
+    pub(crate) fn category(&self) -> Category {
+        match &self.form {
+            Form::Enum(_) => Category::UserDefined,
+            Form::Domain(base) => base.category(),
+        }
+    }
+
+    pub(crate) fn type_len(&self) -> i16 {
+        match &self.form {
+            Form::Enum(_) => 4,
+            Form::Domain(base) => base.type_len(),
+        }
+    }
+
+    pub(crate) fn sql_name(&self) -> String {
+        crate::identifier::quote_ident(&self.name)
+    }
+
+    pub(crate) fn parse(&self, text: &str, ctx: &TypeContext) -> Result<Value> {
+        match &self.form {
+            Form::Enum(labels) => self.label(labels, text),
+            Form::Domain(base) => Value::parse(text, base, ctx),
+        }
+    }
+
+    pub(crate) fn write_text(&self, value: &Value, ctx: &TypeContext, out: &mut String) {
+        match &self.form {
+            Form::Enum(labels) => out.push_str(labels.text_of(value)),
+            Form::Domain(base) => value.write_text(base, ctx, out),
+        }
+    }
+
+    pub(crate) fn encode(&self, value: &Value, out: &mut Vec<u8>) {
+        match &self.form {
+            Form::Enum(labels) => out.extend_from_slice(labels.text_of(value).as_bytes()),
+            Form::Domain(base) => binary::encode(value, base, out),
+        }
+    }
+
+    pub(crate) fn decode(&self, bytes: &[u8]) -> Result<Value> {
+        match &self.form {
+            Form::Enum(labels) => self.label(labels, binary::utf8(bytes)?),
+            Form::Domain(base) => binary::decode(bytes, base),
+        }
+    }
+
+    fn label(&self, labels: &Labels, text: &str) -> Result<Value> {
+        labels.find(text).map(Label::value).ok_or_else(|| {
+            let message = format!("invalid input value for enum {}: \"{text}\"", self.sql_name());
+            Error::new(SqlState::INVALID_TEXT_REPRESENTATION, message)
+        })
+    }
+}
+
+impl Type {
+    /// The type below all domains.
+    pub fn base(&self) -> &Type {
+        match self.form() {
+            Some(Form::Domain(base)) => base.base(),
+            _ => self,
+        }
+    }
+
+    /// The type that represents a named type; any other type, and an array of a named type, is its own.
+    pub fn stored(&self) -> &Type {
+        match self {
+            Type::Named(named) => named.stored(),
+            other => other,
+        }
+    }
+
+    /// The form of a named type.
+    pub fn form(&self) -> Option<&Form> {
+        match self {
+            Type::Named(named) => Some(&named.form),
+            _ => None,
+        }
+    }
+
+    /// The labels of an enum, or of a domain over one.
+    pub fn labels(&self) -> Option<&Labels> {
+        match self.base().form() {
+            Some(Form::Enum(labels)) => Some(labels),
+            _ => None,
+        }
+    }
+
+    /// Whether the type is a row with a name in the catalog.
+    pub fn is_composite(&self) -> bool {
+        matches!(self, Type::Row(row) if row.oids.is_some())
+    }
+
+    /// Whether the type is or contains a named or composite type, so that its values do not describe themselves.
+    pub fn has_named(&self) -> bool {
+        match self {
+            Type::Named(_) => true,
+            Type::Array(element) => element.has_named(),
+            Type::Row(row) => row.oids.is_some() || row.fields.iter().any(|(_, ty)| ty.has_named()),
+            _ => false,
+        }
+    }
+
+    /// The letter of `pg_type.typcategory`, which tells more kinds apart than [`Category`].
+    pub fn category_letter(&self) -> char {
+        match self.base() {
+            ty if ty.labels().is_some() => 'E',
+            ty if ty.is_composite() => 'C',
+            ty => ty.category().letter(),
+        }
+    }
+}
