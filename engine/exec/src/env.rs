@@ -1,6 +1,7 @@
 //! What the synchronous part of an execution sees: parameters, rows outside, facts of the session.
 
 use super::cluster::{ClusterCall, ClusterInfo};
+use super::dml::Events;
 use super::kept::Kept;
 use super::memory::{MemoryCharge, SessionMemory};
 use super::sequence::Sequences;
@@ -90,6 +91,8 @@ pub struct Env {
     pub memory: MemoryCharge,
     /// What evaluation did or wants besides its value.
     pub effects: RefCell<Effects>,
+    /// Work that written rows leave for the end of the statement.
+    pub events: Events,
     /// The session's settings, as the statement found them.
     pub settings: Arc<Settings>,
 }
@@ -165,6 +168,7 @@ impl Env {
             shared: RefCell::default(),
             kept: Kept::default(),
             effects: RefCell::default(),
+            events: Events::default(),
             settings,
         }
     }

@@ -121,9 +121,19 @@ impl IndexLayout {
         self.set_key(key, row, suffix);
     }
 
-    /// The span of all entries whose first columns equal `values`.
-    pub fn prefix_span(&self, values: &[Value]) -> Span {
-        Span::prefix(&self.prefix_key(values))
+    /// The key of the row to which the entry with this value belongs; `primary` is the prefix of the primary index.
+    pub fn row_key_of(&self, primary: &[u8], entry: &[u8]) -> Result<Vec<u8>> {
+        Ok([primary, entry].concat())
+    }
+
+    /// The encoding of as many of the first columns as are among `places`, whose values are `values`.
+    pub fn key_from(&self, places: &[usize], values: &[Value]) -> Vec<u8> {
+        let mut key = self.prefix.clone();
+        for column in &self.columns {
+            let Some(at) = places.iter().position(|place| *place == column.place) else { break };
+            row::encode_key(&mut key, &values[at], column.descending);
+        }
+        key
     }
 
     /// The encoding of the first columns.

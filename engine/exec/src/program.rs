@@ -197,7 +197,7 @@ impl Tree {
     fn narrow_for(&mut self, delete: &Delete) {
         let Step::Scan(scan, layout) = &mut self.step else { return };
         let Scan { table, filter, sort, .. } = scan.as_ref();
-        if delete.returning.is_some() || !delete.referenced_by.is_empty() || !sort.is_empty() {
+        if delete.returning.is_some() || !delete.rules.referenced_by.is_empty() || !sort.is_empty() {
             return;
         }
         let keys = || table.indexes.iter().chain([&table.primary]).flat_map(|index| &index.columns);
@@ -215,12 +215,10 @@ impl Tree {
         self.inputs.iter().filter_map(|input| input.lock()).chain(own).max()
     }
 
-    /// Whether it reads a table that `insert` writes: its own, or any to which it may have to follow a changed key.
+    /// Whether it reads the table that `insert` writes. Cascades reach others only when all rows are read.
     fn reads_writes_of(&self, insert: &Insert) -> bool {
         let read = match &self.step {
-            Step::Scan(scan, _) | Step::LookupJoin { scan, .. } => {
-                scan.table.id == insert.table.id || !insert.referenced_by.is_empty()
-            }
+            Step::Scan(scan, _) | Step::LookupJoin { scan, .. } => scan.table.id == insert.table.id,
             _ => false,
         };
         read || self.inputs.iter().any(|input| input.reads_writes_of(insert))

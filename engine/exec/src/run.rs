@@ -270,10 +270,11 @@ async fn scalar(context: &mut Context<'_>, operator: &mut Operator) -> Result<Va
     Ok(value.unwrap_or(Value::Null))
 }
 
-/// The operators go first: trees that they share with the program are dropped with it, where there is the stack for them.
+/// The operators and events go first: trees that they share with the program are dropped with it, where there is the stack for them.
 impl Drop for Run {
     fn drop(&mut self) {
         self.operator = None;
+        self.env.events = dml::Events::default();
     }
 }
 

@@ -134,13 +134,10 @@ impl Session {
         while copy.pending.len() >= if end { 1 } else { BATCH } {
             self.copy_batch(copy).await?;
         }
-        let program = copy.run.program().clone();
-        if let PlanBody::CopyFrom(plan) = &program.plan.body
-            && end
-        {
+        if end {
             let txn = copy.txn(&mut self.block, self.serial)?;
             let mut context = copy.run.context(txn, &self.gateway.client);
-            copy.inserter.finish(&mut context, &plan.insert).await?;
+            quorate_exec::finish_statement(&mut context).await?;
         }
         Ok(())
     }

@@ -8,7 +8,7 @@
 use crate::catalog::store::descriptor_key;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{Table, TableId};
-use quorate_planner::plan::{ForeignKeyAction, ForeignKeyCheck, Insert, Need, Plan, PlanBody};
+use quorate_planner::plan::{Need, Plan, PlanBody, WriteRules};
 use quorate_storage::Span;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -23,20 +23,19 @@ pub fn relied_spans(plan: &Plan) -> Arc<[Span]> {
 
 /// A closed table that the plan writes to.
 pub fn closed_table(body: &PlanBody) -> Option<TableId> {
-    let mut tables: Vec<&Table> = Vec::new();
-    match body {
-        PlanBody::Insert(insert) => tables.extend(written(&insert.table, &insert.referenced_by)),
-        PlanBody::CopyFrom(copy) => tables.extend(written(&copy.insert.table, &copy.insert.referenced_by)),
-        PlanBody::Update(update) => tables.extend(written(&update.table, &update.referenced_by)),
-        PlanBody::Delete(delete) => tables.extend(written(&delete.table, &delete.referenced_by)),
+    let rules = match body {
+        PlanBody::Insert(insert) => &insert.rules,
+        PlanBody::CopyFrom(copy) => &copy.insert.rules,
+        PlanBody::Update(update) => &update.rules,
+        PlanBody::Delete(delete) => &delete.rules,
         PlanBody::Explain { options, plan } if options.analyze => return closed_table(&plan.body),
-        _ => {}
-    }
-    tables.into_iter().find(|table| table.closed).map(|table| table.id)
+        _ => return None,
+    };
+    written(rules).find(|table| table.closed).map(|table| table.id)
 }
 
-fn written<'p>(table: &'p Table, follow: &'p [ForeignKeyAction]) -> impl Iterator<Item = &'p Table> {
-    std::iter::once(table).chain(follow.iter().map(|action| action.child.as_ref()))
+fn written(rules: &WriteRules) -> impl Iterator<Item = &Table> {
+    std::iter::once(&*rules.table).chain(rules.referenced_by.iter().map(|action| &*action.link.child))
 }
 
 /// The object that a need is about, if the catalog has a descriptor of it.
@@ -56,17 +55,10 @@ fn named(need: &Need) -> Option<u32> {
 
 fn add_body(ids: &mut BTreeSet<u32>, body: &PlanBody) {
     match body {
-        PlanBody::Insert(insert) => add_insert(ids, insert),
-        PlanBody::CopyFrom(copy) => add_insert(ids, &copy.insert),
-        PlanBody::Update(update) => {
-            ids.insert(update.table.id.0);
-            add_parents(ids, &update.foreign_keys);
-            add_children(ids, &update.referenced_by);
-        }
-        PlanBody::Delete(delete) => {
-            ids.insert(delete.table.id.0);
-            add_children(ids, &delete.referenced_by);
-        }
+        PlanBody::Insert(insert) => add_rules(ids, &insert.rules),
+        PlanBody::CopyFrom(copy) => add_rules(ids, &copy.insert.rules),
+        PlanBody::Update(update) => add_rules(ids, &update.rules),
+        PlanBody::Delete(delete) => add_rules(ids, &delete.rules),
         PlanBody::Explain { plan, .. } | PlanBody::Declare { plan, .. } => add_body(ids, &plan.body),
         PlanBody::LockTables { tables, .. } => ids.extend(tables.iter().map(|table| table.0)),
         PlanBody::Query(_)
@@ -78,19 +70,10 @@ fn add_body(ids: &mut BTreeSet<u32>, body: &PlanBody) {
     }
 }
 
-fn add_insert(ids: &mut BTreeSet<u32>, insert: &Insert) {
-    ids.insert(insert.table.id.0);
-    add_parents(ids, &insert.foreign_keys);
-    add_children(ids, &insert.referenced_by);
-}
-
-fn add_parents(ids: &mut BTreeSet<u32>, keys: &[ForeignKeyCheck]) {
-    ids.extend(keys.iter().map(|check| check.parent.id.0));
-}
-
-fn add_children(ids: &mut BTreeSet<u32>, actions: &[ForeignKeyAction]) {
-    for action in actions {
-        ids.insert(action.child.id.0);
-        add_parents(ids, &action.foreign_keys);
+fn add_rules(ids: &mut BTreeSet<u32>, rules: &WriteRules) {
+    ids.extend(written(rules).map(|table| table.id.0));
+    ids.extend(rules.foreign_keys.iter().map(|link| link.parent.id.0));
+    for following in rules.referenced_by.iter().filter_map(|action| action.rules.as_ref()) {
+        add_rules(ids, following);
     }
 }

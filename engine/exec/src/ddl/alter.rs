@@ -1,7 +1,7 @@
 //! ALTER TABLE and ALTER INDEX.
 
 use super::super::Row;
-use super::super::dml::{TableLayout, check_children, parents_changed};
+use super::super::dml::{TableLayout, check_children, check_parents};
 use super::super::sequence::SequenceState;
 use super::build::{self, Rows};
 use super::writer::Writer;
@@ -399,9 +399,13 @@ async fn convert_rows(
             }
             changes.push((row, converted));
         }
-        parents_changed(writer.context, &before, &convert.referenced_by, &changes).await?;
+        for link in &convert.referenced_by {
+            check_parents(writer.context, link, &changes).await?;
+        }
         let converted: Vec<Row> = changes.into_iter().map(|(_, new)| new).collect();
-        check_children(writer.context, &table, &convert.foreign_keys, &converted, None).await?;
+        for link in &convert.foreign_keys {
+            check_children(writer.context, link, &converted).await?;
+        }
         build::write_rows(writer, &new, converted).await?;
     }
     writer.put_table(table).await

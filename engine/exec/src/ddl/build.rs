@@ -8,7 +8,7 @@ use super::super::keys::{IndexLayout, UniqueKey};
 use super::super::sequence::retry;
 use super::super::{Env, Row};
 use super::writer::Writer;
-use crate::dml::key_detail;
+use crate::dml::duplicated_key;
 use quorate_planner::catalog::{Index, IndexId, Table};
 use quorate_storage::Span;
 use quorate_txn::{Isolation, Scan, Transaction, TxnId, WriteBatch};
@@ -92,7 +92,7 @@ pub async fn write_rows(writer: &mut Writer<'_, '_>, layout: &TableLayout, rows:
     let (table, rows) = (&layout.table, Arc::new(rows));
     for place in layout.indexes() {
         let index = place.map_or(&table.primary, |place| &table.indexes[place]);
-        write_entries(writer, table, index, &rows, |pair, row| layout.set_pair(pair, place, row)).await?;
+        write_entries(writer, table, index, &rows, |pair, row| _ = layout.set_pair(pair, place, row)).await?;
     }
     Ok(())
 }
@@ -177,10 +177,10 @@ async fn write_chunk(
 
 /// The error of an index that cannot be unique, because of this row.
 pub fn not_unique(env: &Env, table: &Table, index: &Index, layout: &IndexLayout, row: &Row) -> Error {
-    let columns = layout.columns.iter().map(|column| (table.columns[column.place].name.as_str(), &row[column.place]));
-    let key = key_detail(env, columns);
+    let key = duplicated_key(env, table, layout, row);
+    let detail = key.map_or_else(|| "Duplicate keys exist.".to_owned(), |key| format!("{key} is duplicated."));
     Error::new(SqlState::UNIQUE_VIOLATION, format!("could not create unique index \"{}\"", index.name))
-        .with_detail(format!("{key} is duplicated."))
+        .with_detail(detail)
         .with_table(table.name.clone())
         .with_constraint(index.name.clone())
 }

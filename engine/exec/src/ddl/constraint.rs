@@ -7,7 +7,7 @@ use super::definition;
 use super::writer::Writer;
 use quorate_planner::catalog::{ForeignKey, Reference, Table, TableId};
 use quorate_planner::plan::ddl::{NewCheck, NewForeignKey};
-use quorate_planner::plan::{Expr, ForeignKeyCheck};
+use quorate_planner::plan::{Expr, ForeignKeyLink};
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
@@ -42,31 +42,13 @@ pub async fn add_foreign_key(
     writer.put_table(parent).await
 }
 
-/// The check of a foreign key in the form of plans.
-fn check_of(writer: &Writer<'_, '_>, child: &Table, key: &ForeignKey) -> Result<ForeignKeyCheck> {
-    let parent = writer.table(key.parent)?;
-    let index = parent.unique_over(&key.parent_columns).ok_or_else(|| {
-        Error::new(
-            SqlState::INVALID_FOREIGN_KEY,
-            format!("there is no unique constraint matching given keys for referenced table \"{}\"", parent.name),
-        )
-    })?;
-    let place = |column: &quorate_planner::catalog::IndexColumn| {
-        let position = key.parent_columns.iter().position(|id| *id == column.column)?;
-        child.place(*key.columns.get(position)?)
-    };
-    let child_columns = index.columns.iter().filter_map(place).collect();
-    let parent_index = index.id;
-    Ok(ForeignKeyCheck { key: key.clone(), parent, parent_index, child_columns })
-}
-
 async fn validate_foreign_key(writer: &mut Writer<'_, '_>, child: TableId, key: &ForeignKey) -> Result<()> {
     let child = writer.table(child)?;
-    let check = [check_of(writer, &child, key)?];
+    let link = ForeignKeyLink::of_child(&writer.view, &child, key)?;
     let layout = TableLayout::new(child.clone());
     let mut rows = Rows::new(writer, &layout);
     while let Some(page) = rows.next(writer).await? {
-        check_children(writer.context, &child, &check, &page, None).await?;
+        check_children(writer.context, &link, &page).await?;
     }
     Ok(())
 }

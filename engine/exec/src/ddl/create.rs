@@ -1,6 +1,6 @@
 //! CREATE TABLE and CREATE INDEX.
 
-use super::super::dml::{Inserter, TableLayout};
+use super::super::dml::{Change, TableLayout, TableWriter};
 use super::super::operator::Operator;
 use super::super::sequence::SequenceState;
 use super::writer::Writer;
@@ -9,8 +9,8 @@ use quorate_planner::catalog::quote_ident;
 use quorate_planner::catalog::{
     ColumnId, Index, IndexColumn, IndexId, ROWID, SchemaId, Sequence, SequenceId, SequenceOptions, Table, TableId,
 };
+use quorate_planner::plan::WriteRules;
 use quorate_planner::plan::ddl::{CreateTable, NewIndex, sequence_default};
-use quorate_planner::plan::{Insert, Node, NodeKind};
 use quorate_types::error::{Error, Result};
 use std::sync::Arc;
 
@@ -56,7 +56,7 @@ pub async fn create_table(writer: &mut Writer<'_, '_>, create: &CreateTable) -> 
         constraint::add_foreign_key(writer, id, key, true).await?;
     }
     match &create.source {
-        Some(source) => fill(writer, id, source).await.map(Some),
+        Some(_) => fill(writer, id).await.map(Some),
         None => Ok(None),
     }
 }
@@ -110,29 +110,22 @@ pub async fn create_index(writer: &mut Writer<'_, '_>, table: TableId, index: &N
 }
 
 /// Fills a new table with the rows of a query.
-async fn fill(writer: &mut Writer<'_, '_>, id: TableId, source: &Node) -> Result<u64> {
+async fn fill(writer: &mut Writer<'_, '_>, id: TableId) -> Result<u64> {
     let table = writer.table(id)?;
     let tree = writer.context.program.source.clone();
     let tree = tree.ok_or_else(|| Error::internal("CREATE TABLE AS without a query"))?;
-    let empty = Node { kind: NodeKind::Values { rows: Vec::new() }, types: source.types.clone(), rows: 0.0 };
-    let insert = Insert {
-        table: table.clone(),
-        source: empty,
-        on_conflict: None,
-        checks: Vec::new(),
-        foreign_keys: Vec::new(),
-        referenced_by: Vec::new(),
-        returning: None,
-    };
-    let mut inserter = Inserter::new(Arc::new(TableLayout::new(table.clone())));
+    let rules = WriteRules::of_plain(table.clone());
+    let (mut table_writer, mut count) = (TableWriter::new(Arc::new(TableLayout::new(table.clone())), &rules), 0);
     let mut operator = Operator::new(&tree);
     while let Some(mut rows) = operator.next(writer.context).await? {
         for row in &mut rows {
             row.resize(table.columns.len(), quorate_types::Value::Null);
         }
-        inserter.insert(writer.context, &insert, rows).await?;
+        count += rows.len() as u64;
+        let mut changes: Vec<Change> = rows.into_iter().map(Change::Insert).collect();
+        table_writer.apply(writer.context, &mut changes).await?;
     }
-    Ok(inserter.count)
+    Ok(count)
 }
 
 /// An index without columns, until the real one is known.

@@ -3,13 +3,46 @@
 use super::super::keys::UniqueKey;
 use super::super::memory::HASHED;
 use super::super::run::Context;
-use super::insert::check_unique;
-use super::write::{TableLayout, check_row, depend_on, find_keys, read_keys, replace, waits};
-use super::{Row, foreign_key};
-use quorate_planner::plan::{Insert, OnConflict};
-use quorate_txn::api::{LockMode, LockWait};
+use super::Row;
+use super::layout::TableLayout;
+use super::unique::{depend_on, find_keys, read_keys, waits};
+use super::writer::{Change, TableWriter};
+use quorate_planner::plan::OnConflict;
+use quorate_planner::plan::dml::ConflictUpdate;
+use quorate_txn::api::LockWait;
 use quorate_types::error::{Error, Result, SqlState};
 use std::collections::BTreeSet;
+
+/// Writes a batch of new rows as the clause says, and leaves in `changes` those that were written.
+pub async fn apply(
+    context: &mut Context<'_>,
+    writer: &mut TableWriter<'_>,
+    clause: &OnConflict,
+    changes: &mut Vec<Change>,
+    touched: &mut BTreeSet<Vec<u8>>,
+) -> Result<()> {
+    writer.prepare(context, changes)?;
+    let (layout, proposed) = (writer.layout.clone(), std::mem::take(changes));
+    let Some(update) = &clause.update else {
+        *changes = without_conflicts(context, &layout, clause, proposed).await?;
+        return writer.write(context, changes).await;
+    };
+    for row in proposed.into_iter().map(Change::into_row) {
+        let mut change = match existing_row(context, &layout, clause, update, &row).await? {
+            None => [Change::Insert(row)],
+            Some(old) => {
+                let Some(new) = updated(context, &layout, update, (&old, row), touched).await? else { continue };
+                let mut change = [Change::Update { old, new }];
+                writer.prepare(context, &mut change)?;
+                change
+            }
+        };
+        writer.write(context, &mut change).await?;
+        touch(context, touched, layout.primary.row_key(change[0].row()))?;
+        changes.extend(change);
+    }
+    Ok(())
+}
 
 /// Place of the arbiter among the layout's indexes: `None` is any index, `Some(None)` the primary one.
 fn arbiter(layout: &TableLayout, on_conflict: &OnConflict) -> Option<Option<usize>> {
@@ -18,17 +51,17 @@ fn arbiter(layout: &TableLayout, on_conflict: &OnConflict) -> Option<Option<usiz
 }
 
 /// DO NOTHING: the rows whose keys (of the arbiter) are free.
-pub async fn without_conflicts(
+async fn without_conflicts(
     context: &mut Context<'_>,
     layout: &TableLayout,
     on_conflict: &OnConflict,
-    rows: Vec<Row>,
-) -> Result<Vec<Row>> {
+    rows: Vec<Change>,
+) -> Result<Vec<Change>> {
     let arbiter = arbiter(layout, on_conflict);
     let mut keys = Vec::with_capacity(rows.len());
     let mut owners = Vec::with_capacity(rows.len());
     for (place, row) in rows.iter().enumerate() {
-        for (index, key) in layout.unique_keys(row) {
+        for (index, key) in layout.unique_keys(row.row()) {
             if arbiter.is_none_or(|arbiter| arbiter == index) {
                 keys.push(key);
                 owners.push(place);
@@ -70,26 +103,15 @@ async fn free_or_not(context: &mut Context<'_>, keys: &[UniqueKey]) -> Result<Ve
     Ok(present)
 }
 
-/// DO UPDATE of one row: inserts it, or updates the row that is in its way. The row written, if any; its foreign keys are
-/// checked as far as they can be before the last row.
-pub async fn upsert(
+/// DO UPDATE: the new row for an existing one that is in the way of `proposed`, unless WHERE leaves it alone.
+async fn updated(
     context: &mut Context<'_>,
     layout: &TableLayout,
-    insert: &Insert,
-    row: Row,
-    touched: &mut BTreeSet<Vec<u8>>,
-    orphans: &mut foreign_key::Orphans,
+    update: &ConflictUpdate,
+    (existing, proposed): (&Row, Row),
+    touched: &BTreeSet<Vec<u8>>,
 ) -> Result<Option<Row>> {
-    let keys = &insert.foreign_keys;
-    let Some(existing) = existing_row(context, layout, insert, &row).await? else {
-        check_unique(context, layout, std::slice::from_ref(&row)).await?;
-        layout.put(context.txn, std::slice::from_ref(&row)).await?;
-        let rows = std::slice::from_ref(&row);
-        foreign_key::check_children(context, &layout.table, keys, rows, Some(orphans)).await?;
-        touch(context, touched, layout.primary.row_key(&row))?;
-        return Ok(Some(row));
-    };
-    let row_key = layout.primary.row_key(&existing);
+    let row_key = layout.primary.row_key(existing);
     if touched.contains(&row_key) {
         return Err(Error::new(
             SqlState::CARDINALITY_VIOLATION,
@@ -99,11 +121,8 @@ pub async fn upsert(
             "Ensure that no rows proposed for insertion within the same command have duplicate constrained values.",
         ));
     }
-    let Some(update) = insert.on_conflict.as_ref().and_then(|on_conflict| on_conflict.update.as_ref()) else {
-        return Ok(None);
-    };
     let mut both = existing.clone();
-    both.extend(row);
+    both.extend(proposed);
     if let Some(filter) = &update.filter
         && !context.holds(filter, &both).await?
     {
@@ -111,19 +130,10 @@ pub async fn upsert(
         depend_on(context.txn, &row_key);
         return Ok(None);
     }
-    touch(context, touched, row_key)?;
     let mut new = existing.clone();
     for (place, expr) in &update.set {
         new[*place] = context.evaluate(std::slice::from_ref(expr), &both).await?.pop().unwrap_or_default();
     }
-    check_row(context, &layout.table, &insert.checks, &new).await?;
-    let changes = [(existing, new)];
-    replace(context, layout, &changes).await?;
-    foreign_key::check_changed_children(context, &layout.table, keys, &changes, Some(orphans)).await?;
-    foreign_key::parents_changed(context, &layout.table, &insert.referenced_by, &changes).await?;
-    let [(_, new)] = changes;
-    // Its key may be another one now.
-    touch(context, touched, layout.primary.row_key(&new))?;
     Ok(Some(new))
 }
 
@@ -137,10 +147,11 @@ fn touch(context: &mut Context<'_>, touched: &mut BTreeSet<Vec<u8>>, key: Vec<u8
 async fn existing_row(
     context: &mut Context<'_>,
     layout: &TableLayout,
-    insert: &Insert,
+    clause: &OnConflict,
+    update: &ConflictUpdate,
     row: &Row,
 ) -> Result<Option<Row>> {
-    let arbiter = insert.on_conflict.as_ref().and_then(|on_conflict| arbiter(layout, on_conflict));
+    let arbiter = arbiter(layout, clause);
     for (index, key) in layout.unique_keys(row) {
         if arbiter.is_some_and(|arbiter| arbiter != index) {
             continue;
@@ -148,13 +159,13 @@ async fn existing_row(
         let row_key = match index {
             None => key.key,
             Some(_) => {
-                let Some(suffix) = read_keys(context.txn, std::slice::from_ref(&key)).await?.pop().flatten() else {
+                let Some(entry) = read_keys(context.txn, std::slice::from_ref(&key)).await?.pop().flatten() else {
                     continue;
                 };
-                [layout.primary.prefix.as_slice(), &suffix].concat()
+                layout.index(index).row_key_of(&layout.primary.prefix, &entry)?
             }
         };
-        let found = context.txn.get(&row_key, Some((LockMode::Update, LockWait::Wait))).await?;
+        let found = context.txn.get(&row_key, Some((update.lock, LockWait::Wait))).await?;
         if let Some(value) = found {
             return layout.decode(&value).map(Some);
         }

@@ -1,24 +1,23 @@
-//! DELETE: removes rows with their index entries, then applies the foreign keys that refer to them.
+//! DELETE: removes the rows of its source, page by page where that is a plain scan.
 
 use super::super::run::Context;
 use super::changed_rows::ChangedRows;
-use super::{Row, foreign_key, layout, returning};
+use super::writer::{Change, TableWriter};
+use super::{Row, layout, return_changed};
 use quorate_planner::plan::Delete;
 use quorate_types::error::Result;
 
 /// Runs a DELETE.
 pub async fn run(context: &mut Context<'_>, delete: &Delete) -> Result<(u64, Option<Vec<Row>>)> {
-    let layout = layout(context)?;
-    let mut source = ChangedRows::new(context, |_| delete.referenced_by.is_empty())?;
+    let mut writer = TableWriter::new(layout(context)?, &delete.rules);
+    let mut source = ChangedRows::new(context, |_| true)?;
     let (mut count, mut out) = (0, Vec::new());
-    while let Some(rows) = source.next(context).await? {
-        layout.delete(context.txn, &rows).await?;
-        foreign_key::parents_gone(context, &layout.table, &delete.referenced_by, &rows).await?;
-        context.env.facts.job.wrote(rows.len());
-        count += rows.len() as u64;
-        for row in &rows {
-            returning(context, delete.returning.as_deref(), row, &mut out).await?;
-        }
+    while let Some(mut rows) = source.next(context).await? {
+        let extras: Vec<Row> = rows.iter_mut().map(|row| row.split_off(delete.table.columns.len())).collect();
+        let mut changes: Vec<Change> = rows.into_iter().map(Change::Delete).collect();
+        writer.apply(context, &mut changes).await?;
+        count += changes.len() as u64;
+        return_changed(context, delete.returning.as_deref(), changes, extras, &mut out).await?;
     }
     Ok((count, delete.returning.is_some().then_some(out)))
 }

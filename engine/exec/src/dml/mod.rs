@@ -1,10 +1,9 @@
 //! INSERT, UPDATE, DELETE: rows to keys and values, with every constraint held.
 //!
 //! ```text
-//!   source rows ─► NOT NULL, CHECK ─► keys that must be unique: read ─► writes ─► foreign keys (see the writes)
-//!                                                                         │
-//!                                            row            key ─► value  │  put / delete in the transaction's buffer
-//!                                            index entries  key ─► suffix ┘
+//!   statement ─► changes of rows ─► TableWriter ─► the transaction's buffer: rows and index entries
+//!                      ▲                 │
+//!                      └─── cascades ─ events ─► checks of constraints, at the end of the statement
 //! ```
 //! * Rows go in batches, one index after the other. UPDATE and DELETE read their whole source first where their writes could disturb
 //!   it (`changed_rows.rs`); INSERT does if it reads what it writes.
@@ -12,19 +11,26 @@
 //!
 //! Invariant: an error leaves the session to undo the statement's writes; nothing is undone here.
 
+mod cascade;
 mod changed_rows;
 mod conflict;
 mod delete;
+mod events;
 mod foreign_key;
 mod insert;
+mod layout;
+mod unique;
 mod update;
 mod violation;
-mod write;
+mod writer;
 
-pub use foreign_key::{check_children, parents_changed};
+pub use events::{Events, finish_statement};
+pub use foreign_key::{check_children, check_parents};
 pub use insert::Inserter;
-pub use violation::key_detail;
-pub use write::{TableLayout, are_new, find_keys};
+pub use layout::TableLayout;
+pub use unique::{are_new, find_keys};
+pub use violation::duplicated_key;
+pub use writer::{Change, TableWriter};
 
 use super::Row;
 use super::run::Context;
@@ -34,13 +40,15 @@ use quorate_types::error::{Error, Result};
 /// Runs the statement; the number of rows changed, and the rows of RETURNING.
 pub async fn run(context: &mut Context<'_>) -> Result<(u64, Option<Vec<Row>>)> {
     let program = context.program;
-    match &program.plan.body {
+    let done = match &program.plan.body {
         PlanBody::Insert(insert) => insert::run(context, insert).await,
         PlanBody::Update(update) => update::run(context, update).await,
         PlanBody::Delete(delete) => delete::run(context, delete).await,
         PlanBody::Nothing => Ok((0, None)),
         _ => Err(Error::internal("this statement changes no rows")),
-    }
+    }?;
+    finish_statement(context).await?;
+    Ok(done)
 }
 
 /// Appends the row of RETURNING.
@@ -54,6 +62,25 @@ async fn returning(
         let row = context.evaluate(exprs, row).await?;
         context.env.memory.charge(&row, super::memory::LISTED)?;
         out.push(row);
+    }
+    Ok(())
+}
+
+/// Appends the rows of RETURNING for changed rows, each followed by the values that FROM or USING joined to it.
+async fn return_changed(
+    context: &mut Context<'_>,
+    exprs: Option<&[Expr]>,
+    changes: Vec<Change>,
+    joined: Vec<Row>,
+    out: &mut Vec<Row>,
+) -> Result<()> {
+    if exprs.is_none() {
+        return Ok(());
+    }
+    for (change, joined) in changes.into_iter().zip(joined) {
+        let mut row = change.into_row();
+        row.extend(joined);
+        returning(context, exprs, &row, out).await?;
     }
     Ok(())
 }

@@ -1,9 +1,9 @@
-//! UPDATE: computes and checks the new rows, and replaces the old ones.
+//! UPDATE: computes the new rows, and replaces the old ones.
 
 use super::super::run::Context;
 use super::changed_rows::ChangedRows;
-use super::write::{check_row, replace};
-use super::{Row, foreign_key, layout, returning};
+use super::writer::{Change, TableWriter};
+use super::{Row, layout, return_changed};
 use quorate_planner::plan::{Scan, Update};
 use quorate_types::error::Result;
 
@@ -30,7 +30,7 @@ fn may_page(update: &Update, scan: &Scan) -> bool {
     let table = &update.table;
     let fixed = table.indexes.iter().filter(|index| index.unique || index.id == scan.index).chain([&table.primary]);
     let is_set = |column| update.set.iter().any(|(place, _)| table.columns[*place].id == column);
-    update.referenced_by.is_empty() && !fixed.flat_map(|index| &index.columns).any(|key| is_set(key.column))
+    !fixed.flat_map(|index| &index.columns).any(|key| is_set(key.column))
 }
 
 /// Changes rows until the new ones take `most` bytes, and appends those of RETURNING to `out`.
@@ -41,8 +41,7 @@ async fn change(
     most: usize,
     out: &mut Vec<Row>,
 ) -> Result<()> {
-    let layout = layout(context)?;
-    let width = layout.table.columns.len();
+    let width = update.table.columns.len();
     let mut changes = Vec::with_capacity(rows.len());
     let mut extras = Vec::new();
     let mut memory = context.reserve("the rows of an UPDATE");
@@ -53,19 +52,10 @@ async fn change(
         for (place, expr) in &update.set {
             new[*place] = context.evaluate(std::slice::from_ref(expr), &row).await?.pop().unwrap_or_default();
         }
-        check_row(context, &layout.table, &update.checks, &new).await?;
         memory.charge(update.set.iter().map(|(place, _)| &new[*place]), size_of_val(&*new))?;
         extras.push(row.split_off(width));
-        changes.push((row, new));
+        changes.push(Change::Update { old: row, new });
     }
-    replace(context, &layout, &changes).await?;
-    context.env.facts.job.wrote(changes.len());
-    foreign_key::check_changed_children(context, &layout.table, &update.foreign_keys, &changes, None).await?;
-    foreign_key::parents_changed(context, &layout.table, &update.referenced_by, &changes).await?;
-    let Some(exprs) = update.returning.as_deref() else { return Ok(()) };
-    for ((_, mut new), extra) in changes.into_iter().zip(extras) {
-        new.extend(extra);
-        returning(context, Some(exprs), &new, out).await?;
-    }
-    Ok(())
+    TableWriter::new(layout(context)?, &update.rules).apply(context, &mut changes).await?;
+    return_changed(context, update.returning.as_deref(), changes, extras, out).await
 }

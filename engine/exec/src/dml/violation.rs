@@ -1,10 +1,15 @@
 //! Constraint violations in PostgreSQL's words.
+//!
+//! Invariant: a DETAIL shows only values of columns that the current role may read.
 
-use super::write::TableLayout;
+use super::layout::TableLayout;
 use crate::Env;
-use quorate_planner::catalog::{ColumnId, Table};
-use quorate_types::Value;
+use crate::keys::IndexLayout;
+use quorate_planner::catalog::acl::{ObjectClass, Rights};
+use quorate_planner::catalog::{Column, Table};
+use quorate_planner::plan::ForeignKeyLink;
 use quorate_types::error::{Error, SqlState};
+use quorate_types::{Type, Value};
 
 /// Longest text of one value in a DETAIL; PostgreSQL cuts at 64 bytes.
 const MAX_SHOWN: usize = 64;
@@ -13,17 +18,22 @@ const MAX_SHOWN: usize = 64;
 pub fn not_null(env: &Env, table: &Table, column: &str, row: &[Value]) -> Error {
     let message =
         format!("null value in column \"{column}\" of relation \"{}\" violates not-null constraint", table.name);
-    named(env, table, Error::new(SqlState::NOT_NULL_VIOLATION, message))
-        .with_column(column)
-        .with_detail(failing_row(env, table, row))
+    let error = named(env, table, Error::new(SqlState::NOT_NULL_VIOLATION, message)).with_column(column);
+    with_failing_row(env, table, row, error)
 }
 
 /// `new row ... violates check constraint ...`
 pub fn check(env: &Env, table: &Table, name: &str, row: &[Value]) -> Error {
     let message = format!("new row for relation \"{}\" violates check constraint \"{name}\"", table.name);
-    named(env, table, Error::new(SqlState::CHECK_VIOLATION, message))
-        .with_constraint(name)
-        .with_detail(failing_row(env, table, row))
+    let error = named(env, table, Error::new(SqlState::CHECK_VIOLATION, message)).with_constraint(name);
+    with_failing_row(env, table, row, error)
+}
+
+/// A value that could not be read again as one of its column's type.
+pub fn wrong_type(env: &Env, table: &Table, column: &Column, value: &Value) -> Error {
+    let (wanted, found) = (column.ty.sql_name(), Type::of(value).sql_name());
+    let message = format!("column \"{}\" is of type {wanted} but its value is of type {found}", column.name);
+    named(env, table, Error::new(SqlState::DATATYPE_MISMATCH, message)).with_column(column.name.clone())
 }
 
 /// `duplicate key value violates unique constraint ...`
@@ -31,63 +41,84 @@ pub fn unique(env: &Env, layout: &TableLayout, index: Option<usize>, row: &[Valu
     let table = &layout.table;
     let name = index.map_or(&table.primary.name, |place| &table.indexes[place].name);
     let message = format!("duplicate key value violates unique constraint \"{name}\"");
-    let places = layout.index(index).columns.iter().map(|column| column.place);
-    let key = key_detail(env, places.map(|place| (table.columns[place].name.as_str(), &row[place])));
-    named(env, table, Error::new(SqlState::UNIQUE_VIOLATION, message))
-        .with_constraint(name.clone())
-        .with_detail(format!("{key} already exists."))
+    let error = named(env, table, Error::new(SqlState::UNIQUE_VIOLATION, message)).with_constraint(name.clone());
+    match duplicated_key(env, table, layout.index(index), row) {
+        Some(key) => error.with_detail(format!("{key} already exists.")),
+        None => error,
+    }
+}
+
+/// `Key (a, b)=(1, 2)` of a row in an index, if the role may read it.
+pub fn duplicated_key(env: &Env, table: &Table, index: &IndexLayout, row: &[Value]) -> Option<String> {
+    key_detail(env, table, index.columns.iter().map(|column| (column.place, &row[column.place])))
 }
 
 /// `insert or update on table ... violates foreign key constraint ...`
-pub fn no_parent(env: &Env, child: &Table, name: &str, columns: &[ColumnId], row: &[Value], parent: &str) -> Error {
+pub fn no_parent(env: &Env, link: &ForeignKeyLink, key: &[Value]) -> Error {
+    let key = key_detail(env, &link.child, link.child_columns.iter().copied().zip(key));
+    let detail = format!("{} is not present in table \"{}\".", key.as_deref().unwrap_or("Key"), link.parent.name);
+    bad_child(env, link).with_detail(detail)
+}
+
+fn bad_child(env: &Env, link: &ForeignKeyLink) -> Error {
+    let (child, name) = (&link.child, &link.key.name);
     let message = format!("insert or update on table \"{}\" violates foreign key constraint \"{name}\"", child.name);
-    let places = columns.iter().filter_map(|id| child.place(*id));
-    let key = key_detail(env, places.map(|place| (child.columns[place].name.as_str(), &row[place])));
-    named(env, child, Error::new(SqlState::FOREIGN_KEY_VIOLATION, message))
-        .with_constraint(name)
-        .with_detail(format!("{key} is not present in table \"{parent}\"."))
+    named(env, child, Error::new(SqlState::FOREIGN_KEY_VIOLATION, message)).with_constraint(name.clone())
 }
 
 /// `update or delete on table ... violates foreign key constraint ... on table ...`
-pub fn still_referenced(
-    env: &Env,
-    parent: &Table,
-    places: &[usize],
-    row: &[Value],
-    child: &Table,
-    name: &str,
-) -> Error {
+pub fn still_referenced(env: &Env, link: &ForeignKeyLink, key: &[Value]) -> Error {
+    let (child, name) = (&link.child, &link.key.name);
     let message = format!(
         "update or delete on table \"{}\" violates foreign key constraint \"{name}\" on table \"{}\"",
-        parent.name, child.name
+        link.parent.name, child.name
     );
-    let key = key_detail(env, places.iter().map(|place| (parent.columns[*place].name.as_str(), &row[*place])));
+    let key = key_detail(env, &link.parent, link.parent_columns.iter().copied().zip(key));
+    let detail = format!("{} is still referenced from table \"{}\".", key.as_deref().unwrap_or("Key"), child.name);
     named(env, child, Error::new(SqlState::FOREIGN_KEY_VIOLATION, message))
-        .with_constraint(name)
-        .with_detail(format!("{key} is still referenced from table \"{}\".", child.name))
+        .with_constraint(name.clone())
+        .with_detail(detail)
 }
 
-/// `Key (a, b)=(1, 2)`
-pub fn key_detail<'a>(env: &Env, columns: impl Iterator<Item = (&'a str, &'a Value)>) -> String {
+/// `Key (a, b)=(1, 2)` of places and values, if the role may read all of them.
+fn key_detail<'a>(env: &Env, table: &Table, key: impl Iterator<Item = (usize, &'a Value)>) -> Option<String> {
     let (mut names, mut values) = (Vec::new(), Vec::new());
-    for (name, value) in columns {
-        names.push(name.to_owned());
+    for (place, value) in key {
+        let column = table.columns.get(place).filter(|column| reads_column(env, table, column))?;
+        names.push(column.name.as_str());
         values.push(shown(env, value));
     }
-    format!("Key ({})=({})", names.join(", "), values.join(", "))
+    Some(format!("Key ({})=({})", names.join(", "), values.join(", ")))
 }
 
-fn failing_row(env: &Env, table: &Table, row: &[Value]) -> String {
-    let values = table.visible_columns().map(|(place, _)| {
+fn with_failing_row(env: &Env, table: &Table, row: &[Value], error: Error) -> Error {
+    let (mut names, mut values) = (Vec::new(), Vec::new());
+    for (place, column) in table.visible_columns().filter(|(_, column)| reads_column(env, table, column)) {
         let mut text = shown(env, &row[place]);
         if text.len() > MAX_SHOWN {
-            let end = (0..=MAX_SHOWN).rev().find(|at| text.is_char_boundary(*at)).unwrap_or(0);
-            text.truncate(end);
+            text.truncate(text.floor_char_boundary(MAX_SHOWN));
             text.push_str("...");
         }
-        text
-    });
-    format!("Failing row contains ({}).", values.collect::<Vec<_>>().join(", "))
+        names.push(column.name.as_str());
+        values.push(text);
+    }
+    let (names, values) = (names.join(", "), values.join(", "));
+    if reads_table(env, table) {
+        error.with_detail(format!("Failing row contains ({values})."))
+    } else if names.is_empty() {
+        error
+    } else {
+        error.with_detail(format!("Failing row contains ({names}) = ({values})."))
+    }
+}
+
+fn reads_table(env: &Env, table: &Table) -> bool {
+    env.facts.actor.rights_on(&env.facts.catalog, ObjectClass::Table, table.id.0).has(Rights::SELECT)
+}
+
+fn reads_column(env: &Env, table: &Table, column: &Column) -> bool {
+    reads_table(env, table)
+        || env.facts.actor.rights_on_column(&env.facts.catalog, table.id.0, column.id).has(Rights::SELECT)
 }
 
 fn shown(env: &Env, value: &Value) -> String {

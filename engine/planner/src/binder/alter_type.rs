@@ -1,10 +1,10 @@
 //! ALTER COLUMN ... TYPE: all of a statement together, since their expressions see the row as it was.
 
 use super::Binder;
-use super::constraint::have_equal_keys;
 use super::scope::ident;
-use crate::catalog::{ColumnId, ForeignKeyRule, Table};
+use crate::catalog::{ColumnId, Table};
 use crate::plan::ddl::{AlterAction, Conversion};
+use crate::plan::rules::may_refer;
 use crate::plan::{Expr, TableCheck};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type, can_cast};
@@ -50,23 +50,20 @@ impl Binder<'_> {
             Some((start, end)) => error.with_span(start, end),
             None => error,
         })?;
-        let foreign_keys = self.foreign_key_checks(after, Some(places))?;
-        let mut referenced_by = self.actions_on(after, Some(places))?;
+        let foreign_keys = self.links_from(&std::sync::Arc::new(after.clone()), Some(places))?;
+        let referenced_by = self.links_to(after, Some(places))?;
         let ends = foreign_keys.iter().map(|check| (&check.key, after, &*check.parent));
         for (key, child, parent) in ends.chain(referenced_by.iter().map(|action| (&action.key, &*action.child, after)))
         {
             let pairs = key.columns.iter().zip(&key.parent_columns);
             let types =
                 |(own, other): (&ColumnId, &ColumnId)| Some((&child.column(*own)?.ty, &parent.column(*other)?.ty));
-            if !pairs.filter_map(types).all(|(own, other)| have_equal_keys(own, other)) {
+            if !pairs.filter_map(types).all(|(own, other)| may_refer(own, other)) {
                 let message = format!("foreign key constraint \"{}\" cannot be implemented", key.name);
                 let detail = "Its columns and those that it refers to would be of incompatible types.";
                 let error = Error::new(SqlState::DATATYPE_MISMATCH, message).with_detail(detail);
                 return Err(self.at(error, name.span));
             }
-        }
-        for action in &mut referenced_by {
-            action.key.on_update = ForeignKeyRule::Restrict;
         }
         let validated = |check: &&TableCheck| after.checks.iter().any(|it| it.name == check.name && it.validated);
         let checks = checks.iter().filter(validated).cloned().collect();

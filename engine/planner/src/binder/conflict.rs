@@ -7,6 +7,7 @@ use crate::catalog::{IndexId, Table};
 use crate::plan::Expr;
 use crate::plan::dml::{ConflictUpdate, OnConflict};
 use crate::plan::logical::{Col, ColId};
+use quorate_txn::LockMode;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, Spanned};
 use std::cmp::Reverse;
@@ -117,7 +118,9 @@ impl Binder<'_> {
         if let Some(filter) = &mut filter {
             self.to_slots(filter, &slots)?;
         }
-        Ok(ConflictUpdate { set, filter })
+        let changed: Vec<usize> = set.iter().map(|(place, _)| *place).collect();
+        let lock = if table.has_key_among(&changed) { LockMode::Update } else { LockMode::NoKeyUpdate };
+        Ok(ConflictUpdate { set, filter, lock })
     }
 
     /// SET: places and values, cast to the columns' types.

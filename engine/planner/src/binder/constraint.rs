@@ -5,12 +5,12 @@ use super::conflict::slots;
 use super::key::column_names;
 use super::scope::{Level, Scope, ident, name_span};
 use crate::catalog::acl::Rights;
-use crate::catalog::{ColumnId, ForeignKey, ForeignKeyRule, IndexColumn, Table, quote_ident};
+use crate::catalog::{ColumnId, ForeignKeyRule, IndexColumn, Table, quote_ident};
 use crate::parser::{self, Places};
 use crate::plan::Expr;
 use crate::plan::ddl::{NewCheck, NewForeignKey, NewIndex};
-use crate::plan::dml::{ForeignKeyAction, ForeignKeyCheck, TableCheck};
-use quorate_types::Type;
+use crate::plan::dml::TableCheck;
+use crate::plan::rules::may_refer;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, Spanned};
 use std::sync::Arc;
@@ -84,92 +84,6 @@ impl Binder<'_> {
         let mut bound = bound?;
         self.to_slots(&mut bound, &slots)?;
         Ok(bound)
-    }
-
-    /// The foreign keys of a table that new rows must satisfy; of an update, those with a changed column.
-    pub(super) fn foreign_key_checks(&self, table: &Table, changed: Option<&[usize]>) -> Result<Vec<ForeignKeyCheck>> {
-        let mut checks = Vec::new();
-        for key in &table.foreign_keys {
-            let places: Vec<usize> = key.columns.iter().filter_map(|column| table.place(*column)).collect();
-            if changed.is_some_and(|changed| !places.iter().any(|place| changed.contains(place))) {
-                continue;
-            }
-            let parent = self.context.catalog.table(key.parent).cloned();
-            let parent =
-                parent.ok_or_else(|| Error::internal("a foreign key points to a table that does not exist"))?;
-            let Some(index) = parent.unique_over(&key.parent_columns) else {
-                return Err(Error::internal("a foreign key points to columns without a unique index"));
-            };
-            let child_place = |column: &IndexColumn| {
-                let position = key.parent_columns.iter().position(|parent| *parent == column.column)?;
-                places.get(position).copied()
-            };
-            let child_columns = index.columns.iter().filter_map(child_place).collect();
-            let parent_index = index.id;
-            checks.push(ForeignKeyCheck { key: key.clone(), parent, parent_index, child_columns });
-        }
-        Ok(checks)
-    }
-
-    /// What a change of rows means for tables that point here (of an update, for keys with a changed column), and for those
-    /// that point to rows that follow.
-    pub(super) fn foreign_key_actions(
-        &mut self,
-        table: &Table,
-        changed: Option<&[usize]>,
-    ) -> Result<Vec<ForeignKeyAction>> {
-        let mut actions = self.actions_on(table, changed)?;
-        if !actions.iter().any(|action| moves_rows(&action.key)) {
-            return Ok(actions);
-        }
-        // Rows that follow may belong to the same table, and change in other columns than the statement's.
-        actions = self.actions_on(table, None)?;
-        let mut tables = vec![table.id];
-        let mut place = 0;
-        while let Some(action) = actions.get(place) {
-            let child = action.child.clone();
-            if moves_rows(&action.key) && !tables.contains(&child.id) {
-                tables.push(child.id);
-                actions.extend(self.actions_on(&child, None)?);
-            }
-            place += 1;
-        }
-        Ok(actions)
-    }
-
-    /// The same of the table alone.
-    pub(super) fn actions_on(&mut self, table: &Table, changed: Option<&[usize]>) -> Result<Vec<ForeignKeyAction>> {
-        let mut actions = Vec::new();
-        for reference in &table.referenced_by {
-            let child = self.context.catalog.table(reference.child).cloned();
-            let child = child.ok_or_else(|| Error::internal("a table is referenced by one that does not exist"))?;
-            let Some(key) = child.foreign_keys.iter().find(|key| key.id == reference.foreign_key).cloned() else {
-                return Err(Error::internal("a table is referenced by a foreign key that does not exist"));
-            };
-            let places: Vec<usize> = key.parent_columns.iter().filter_map(|column| table.place(*column)).collect();
-            if changed.is_some_and(|changed| !places.iter().any(|place| changed.contains(place))) {
-                continue;
-            }
-            let leads = |index: &&crate::catalog::Index| {
-                index.ready
-                    && index.columns.len() >= key.columns.len()
-                    && index.columns[..key.columns.len()].iter().all(|column| key.columns.contains(&column.column))
-            };
-            let child_index = child.all_indexes().find(leads).map(|index| index.id);
-            let (checks, foreign_keys) = match moves_rows(&key) {
-                true => (self.checks(&child)?, self.foreign_key_checks(&child, None)?),
-                false => (Vec::new(), Vec::new()),
-            };
-            let mut defaults = Vec::new();
-            if [key.on_delete, key.on_update].contains(&ForeignKeyRule::SetDefault) {
-                for column in key.columns.iter().filter_map(|column| child.column(*column)) {
-                    defaults.push(self.default_of(column)?);
-                }
-            }
-            let parent_columns = places;
-            actions.push(ForeignKeyAction { key, child, child_index, parent_columns, defaults, checks, foreign_keys });
-        }
-        Ok(actions)
     }
 
     pub(super) fn new_check(
@@ -347,7 +261,7 @@ impl Binder<'_> {
         Ok(columns)
     }
 
-    /// Referencing and referenced columns must have one type: keys are compared by their bytes.
+    /// Referencing and referenced columns must have types whose values can be compared in keys.
     fn comparable_keys(
         &self,
         child: &Table,
@@ -358,7 +272,7 @@ impl Binder<'_> {
     ) -> Result<()> {
         for (column, parent_column) in columns.iter().zip(parent_columns) {
             let (Some(own), Some(other)) = (child.column(*column), parent.column(*parent_column)) else { continue };
-            if have_equal_keys(&own.ty, &other.ty) {
+            if may_refer(&own.ty, &other.ty) {
                 continue;
             }
             let name = key.name.as_ref().map_or_else(|| format!("{}_{}_fkey", child.name, own.name), ident);
@@ -379,17 +293,6 @@ impl Binder<'_> {
 
 fn same_columns(index: &[IndexColumn], columns: &[ColumnId]) -> bool {
     index.len() == columns.len() && index.iter().all(|key| columns.contains(&key.column))
-}
-
-/// Whether equal values of the types are equal bytes in keys, as the columns of a foreign key and its parent need.
-pub(super) fn have_equal_keys(own: &Type, other: &Type) -> bool {
-    (own.is_integer() && other.is_integer()) || (own.is_string() && other.is_string()) || own.same_base(other)
-}
-
-/// Whether rows follow their parents by this key, rather than being in their way.
-fn moves_rows(key: &ForeignKey) -> bool {
-    let moves = |rule| !matches!(rule, ForeignKeyRule::NoAction | ForeignKeyRule::Restrict);
-    moves(key.on_delete) || moves(key.on_update)
 }
 
 fn rule(action: Option<&ast::ReferentialAction>) -> ForeignKeyRule {

@@ -1,5 +1,6 @@
 //! COPY: a line of FROM STDIN is a row of parameters for an INSERT; TO STDOUT is a query.
 
+use super::rules::Writes;
 use super::scope::{Level, Scope, ident};
 use super::{Binder, Bound, insert};
 use crate::catalog::acl::Rights;
@@ -43,9 +44,7 @@ impl Binder<'_> {
         let insert = plan::Insert {
             source: insert::no_source(),
             on_conflict: None,
-            checks: self.checks(&table)?,
-            foreign_keys: self.foreign_key_checks(&table, None)?,
-            referenced_by: Vec::new(),
+            rules: self.write_rules(&table, Writes { inserts: true, updates: &[], deletes: false })?,
             returning: None,
             table,
         };

@@ -1,5 +1,6 @@
 //! INSERT: rows for every column of the table, defaults filled in, assignment casts done.
 
+use super::rules::Writes;
 use super::scope::{Level, ident, name_parts, name_span};
 use super::{Binder, Bound};
 use crate::catalog::acl::Rights;
@@ -68,22 +69,10 @@ impl Binder<'_> {
             Some(_) => return Err(Error::unsupported("ON DUPLICATE KEY is not supported", "Use ON CONFLICT.")),
         };
         let returning = self.returning(&table, alias, insert.returning.as_deref())?;
-        let referenced_by = match on_conflict.as_ref().and_then(|conflict| conflict.update.as_ref()) {
-            Some(update) => {
-                let changed: Vec<usize> = update.set.iter().map(|(place, _)| *place).collect();
-                self.foreign_key_actions(&table, Some(&changed))?
-            }
-            None => Vec::new(),
-        };
-        let insert = plan::Insert {
-            source: no_source(),
-            on_conflict,
-            checks: self.checks(&table)?,
-            foreign_keys: self.foreign_key_checks(&table, None)?,
-            referenced_by,
-            returning,
-            table,
-        };
+        let set = on_conflict.iter().flat_map(|conflict| &conflict.update).flat_map(|update| &update.set);
+        let changed: Vec<usize> = set.map(|(place, _)| *place).collect();
+        let rules = self.write_rules(&table, Writes { inserts: true, updates: &changed, deletes: false })?;
+        let insert = plan::Insert { source: no_source(), on_conflict, rules, returning, table };
         Ok(Bound::Insert(Box::new(insert), query))
     }
 

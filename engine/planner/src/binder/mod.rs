@@ -44,6 +44,7 @@ mod operator;
 mod query;
 mod refuse;
 mod row_ops;
+mod rules;
 mod scope;
 mod select;
 mod sequence;

@@ -3,6 +3,7 @@
 use super::conflict::slots;
 use super::group::columns_in;
 use super::query::lock_tables;
+use super::rules::Writes;
 use super::scope::{Level, ident};
 use super::{Binder, Bound};
 use crate::catalog::Table;
@@ -65,8 +66,7 @@ impl Binder<'_> {
         let (set, returning) = returning?;
         let changed: Vec<usize> = set.iter().map(|(place, _)| *place).collect();
         let Target { table, alias, cols, mut rel } = target;
-        let keys = table.key_columns();
-        if !changed.iter().any(|place| keys.contains(&table.columns[*place].id.0)) {
+        if !table.has_key_among(&changed) {
             // This mode does not conflict with locks on the key alone.
             let lock = Lock { mode: LockMode::NoKeyUpdate, wait: LockWait::Wait, must_hold: false };
             lock_tables(&mut rel, Some(&alias), lock);
@@ -75,9 +75,7 @@ impl Binder<'_> {
         let update = plan::Update {
             source: super::insert::no_source(),
             set,
-            checks: self.checks(&table)?,
-            foreign_keys: self.foreign_key_checks(&table, Some(&changed))?,
-            referenced_by: self.foreign_key_actions(&table, Some(&changed))?,
+            rules: self.write_rules(&table, Writes { inserts: false, updates: &changed, deletes: false })?,
             returning,
             table,
         };
@@ -122,7 +120,7 @@ impl Binder<'_> {
         let (query, _, returning) = self.change_query(cols, rel, Vec::new(), returning?)?;
         let delete = plan::Delete {
             source: super::insert::no_source(),
-            referenced_by: self.foreign_key_actions(&table, None)?,
+            rules: self.write_rules(&table, Writes { inserts: false, updates: &[], deletes: true })?,
             returning,
             table,
         };

@@ -173,6 +173,13 @@ pub struct Index {
 
 tagged! { struct Index { 1 id, 2 name, 3 columns, 4 unique, 5 constraint, 6 ready, 7 nulls_equal } }
 
+impl Index {
+    /// Whether its first keys are these columns, in any order.
+    pub fn begins_with(&self, columns: &[ColumnId]) -> bool {
+        self.columns.get(..columns.len()).is_some_and(|first| first.iter().all(|key| columns.contains(&key.column)))
+    }
+}
+
 /// A key column of an index. NULLs are last ascending and first descending.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct IndexColumn {
@@ -356,6 +363,12 @@ impl Table {
         columns.sort_unstable();
         columns.dedup();
         columns
+    }
+
+    /// Whether one of the columns at these places tells rows apart, so that a change of it needs the strongest lock.
+    pub fn has_key_among(&self, places: &[usize]) -> bool {
+        let keys = self.key_columns();
+        places.iter().any(|place| keys.contains(&self.columns[*place].id.0))
     }
 
     /// The column with this id.

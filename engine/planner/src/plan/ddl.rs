@@ -2,9 +2,10 @@
 //!
 //! `IF [NOT] EXISTS` is decided by the binder: what is not to be done is left out and told in `Plan::notices`.
 
-use super::dml::{ForeignKeyAction, ForeignKeyCheck, TableCheck};
+use super::dml::TableCheck;
 use super::expr::Expr;
 use super::node::Node;
+use super::rules::ForeignKeyLink;
 use crate::catalog::acl::ObjectClass;
 use crate::catalog::{
     Column, ColumnId, Database, DatabaseId, ForeignKeyRule, Identity, IndexColumn, IndexId, Relation, Schema, SchemaId,
@@ -241,9 +242,9 @@ pub struct Conversion {
     /// CHECK constraints, over the new row.
     pub checks: Vec<TableCheck>,
     /// Foreign keys with one of the columns.
-    pub foreign_keys: Vec<ForeignKeyCheck>,
+    pub foreign_keys: Vec<ForeignKeyLink>,
     /// Foreign keys that point to one of the columns: a value with children may not change.
-    pub referenced_by: Vec<ForeignKeyAction>,
+    pub referenced_by: Vec<ForeignKeyLink>,
 }
 
 /// One action of ALTER TABLE.

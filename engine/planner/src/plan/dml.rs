@@ -12,7 +12,9 @@
 
 use super::expr::Expr;
 use super::node::Node;
-use crate::catalog::{ForeignKey, IndexId, Table};
+use super::rules::WriteRules;
+use crate::catalog::{IndexId, Table};
+use quorate_txn::LockMode;
 use std::sync::Arc;
 
 #[derive(Clone, Debug)]
@@ -23,12 +25,8 @@ pub struct Insert {
     pub source: Node,
     /// ON CONFLICT.
     pub on_conflict: Option<OnConflict>,
-    /// CHECK constraints, over the new row.
-    pub checks: Vec<TableCheck>,
-    /// Foreign keys of this table.
-    pub foreign_keys: Vec<ForeignKeyCheck>,
-    /// What ON CONFLICT DO UPDATE may change for others, as in [`Update`].
-    pub referenced_by: Vec<ForeignKeyAction>,
+    /// The constraints of the table, also for ON CONFLICT DO UPDATE.
+    pub rules: Arc<WriteRules>,
     /// RETURNING, over the new row.
     pub returning: Option<Vec<Expr>>,
 }
@@ -49,6 +47,8 @@ pub struct ConflictUpdate {
     pub set: Vec<(usize, Expr)>,
     /// WHERE: rows for which it is not true are left alone.
     pub filter: Option<Expr>,
+    /// The lock on the existing row.
+    pub lock: LockMode,
 }
 
 #[derive(Clone, Debug)]
@@ -59,13 +59,8 @@ pub struct Update {
     pub source: Node,
     /// Places in `table.columns` and their new values over the source row.
     pub set: Vec<(usize, Expr)>,
-    /// CHECK constraints, over the new row.
-    pub checks: Vec<TableCheck>,
-    /// Foreign keys of this table that have a changed column.
-    pub foreign_keys: Vec<ForeignKeyCheck>,
-    /// Foreign keys of others that point to a changed column; if they make rows follow, then also those that point to
-    /// these rows, and so on.
-    pub referenced_by: Vec<ForeignKeyAction>,
+    /// The constraints that the changed columns are part of.
+    pub rules: Arc<WriteRules>,
     /// RETURNING, over the new row followed by the values of FROM.
     pub returning: Option<Vec<Expr>>,
 }
@@ -76,8 +71,8 @@ pub struct Delete {
     pub table: Arc<Table>,
     /// Old rows, locked, followed by values of USING. A row may come more than once; the first counts.
     pub source: Node,
-    /// Foreign keys of others that point to this table, or to rows that follow, as in [`Update`].
-    pub referenced_by: Vec<ForeignKeyAction>,
+    /// The foreign keys that point to the table.
+    pub rules: Arc<WriteRules>,
     /// RETURNING, over the source row.
     pub returning: Option<Vec<Expr>>,
 }
@@ -89,36 +84,4 @@ pub struct TableCheck {
     pub name: String,
     /// Over a row of the table; fails if false (not if NULL).
     pub condition: Expr,
-}
-
-/// A foreign key to be checked for new rows of the child table.
-#[derive(Clone, Debug)]
-pub struct ForeignKeyCheck {
-    /// The constraint.
-    pub key: ForeignKey,
-    /// The table it points to.
-    pub parent: Arc<Table>,
-    /// The primary or unique index of the parent over the referenced columns.
-    pub parent_index: IndexId,
-    /// For each key column of that index, the place in the child's `columns` of the value.
-    pub child_columns: Vec<usize>,
-}
-
-/// What a change of a parent's row (`key.parent`) means for a child table.
-#[derive(Clone, Debug)]
-pub struct ForeignKeyAction {
-    /// The constraint, of the child table.
-    pub key: ForeignKey,
-    /// The table that points to the changed one.
-    pub child: Arc<Table>,
-    /// An index of the child whose first columns are the referencing columns (in some order); `None`: scan.
-    pub child_index: Option<IndexId>,
-    /// Places in the parent's `columns` of the referenced values, in the order of `key.columns`.
-    pub parent_columns: Vec<usize>,
-    /// What SET DEFAULT puts into the columns of `key`, in their order; empty unless the key has such a rule.
-    pub defaults: Vec<Expr>,
-    /// CHECK constraints of the child, if its rows may follow.
-    pub checks: Vec<TableCheck>,
-    /// All foreign keys of the child, if its rows may follow.
-    pub foreign_keys: Vec<ForeignKeyCheck>,
 }

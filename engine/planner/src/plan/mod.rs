@@ -28,18 +28,20 @@ pub mod function;
 pub mod logical;
 pub mod needs;
 pub mod node;
+pub mod rules;
 mod set_function;
 mod show;
 mod volatility;
 
 pub use ddl::Ddl;
-pub use dml::{Delete, ForeignKeyAction, ForeignKeyCheck, Insert, OnConflict, TableCheck, Update};
+pub use dml::{Delete, Insert, OnConflict, TableCheck, Update};
 pub use expr::{AggregateCall, CompareOp, Expr, Operator, SortKey};
 pub use function::{
     AggregateFunction, ArrayMatch, CatalogFn, Function, PrivilegeFn, SessionFn, TableFunction, Volatility,
 };
 pub use needs::{Need, Needs};
 pub use node::{ApplyKind, Bound, CteId, IndexSpan, JoinKind, Lock, Node, NodeKind, Scan, SetOperation};
+pub use rules::{ForeignKeyAction, ForeignKeyLink, WriteRules};
 
 use crate::catalog::ColumnId;
 use crate::catalog::TableId;

@@ -85,6 +85,43 @@ pub fn encode_row<'a>(columns: impl IntoIterator<Item = (u32, &'a Value)>, out: 
     }
 }
 
+/// Whether a value, once it is written to a column of this type, is read again as the same.
+#[inline]
+pub fn is_readable_as(value: &Value, ty: &Type) -> bool {
+    if let Type::Named(_) = ty {
+        return is_readable_as(value, &ty.stored());
+    }
+    match value {
+        Value::Null => true,
+        Value::Int2(_) | Value::Int4(_) | Value::Int8(_) | Value::Oid(_) => {
+            (ty.is_integer() || ty.is_oid()) && value.as_i64().is_some_and(|number| read_int(number, ty).is_ok())
+        }
+        Value::Text(_) => matches!(
+            ty,
+            Type::Text | Type::Varchar(_) | Type::Name | Type::InternalChar | Type::Jsonpath | Type::Unknown
+        ),
+        Value::Bool(_) => matches!(ty, Type::Bool),
+        Value::Float4(_) => matches!(ty, Type::Float4),
+        Value::Float8(_) => matches!(ty, Type::Float8),
+        Value::Numeric(_) => matches!(ty, Type::Numeric(_)),
+        Value::Bpchar(_) => matches!(ty, Type::Char(_)),
+        Value::Bytea(_) => matches!(ty, Type::Bytea),
+        Value::Date(_) => matches!(ty, Type::Date),
+        Value::Time(_) => matches!(ty, Type::Time(_)),
+        Value::Timestamp(_) => matches!(ty, Type::Timestamp(_)),
+        Value::Timestamptz(_) => matches!(ty, Type::Timestamptz(_)),
+        Value::Interval(_) => matches!(ty, Type::Interval(_)),
+        Value::Uuid(_) => matches!(ty, Type::Uuid),
+        Value::Json(_) => matches!(ty, Type::Json),
+        Value::Jsonb(_) => matches!(ty, Type::Jsonb),
+        Value::Record(_) => matches!(ty, Type::Record | Type::Row(_)),
+        Value::Array(array) => match ty {
+            Type::Array(element) => array.values().iter().all(|value| is_readable_as(value, element)),
+            other => matches!(other, Type::Int2vector | Type::Oidvector),
+        },
+    }
+}
+
 fn class_of(value: &Value) -> u8 {
     match value {
         Value::Null => NULL,

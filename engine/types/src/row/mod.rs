@@ -19,7 +19,7 @@ mod key;
 mod key_number;
 mod table_key;
 
-pub use codec::{RowWriter, decode_row, encode_row, same_columns};
+pub use codec::{RowWriter, decode_row, encode_row, is_readable_as, same_columns};
 pub use compare::RowCompare;
 pub use key::{decode_key, encode_key, is_exact_in_key, skip_key};
 pub use table_key::TableKey;

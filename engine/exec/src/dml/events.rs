@@ -1,0 +1,100 @@
+//! The queue of events: work that written rows leave for the end of their statement.
+//!
+//! ```text
+//!   1  cascades   children follow their parents; they are written like all rows, and may queue more
+//!   2  checks     keys at which a constraint may be broken are looked at, now that nothing changes any more
+//! ```
+//! A check names a constraint and a key, not a row: whatever has happened to the rows since, it asks whether the constraint
+//! holds for that key now.
+
+use super::super::Env;
+use super::super::memory::LISTED;
+use super::super::run::Context;
+use super::cascade::{self, Cascade};
+use super::{Row, foreign_key};
+use quorate_net::runtime::boxed;
+use quorate_planner::catalog::TableId;
+use quorate_planner::plan::ForeignKeyLink;
+use quorate_txn::Transaction;
+use quorate_types::error::Result;
+use std::collections::{BTreeMap, VecDeque};
+
+/// Keys of one constraint that are looked up at a time.
+const CHECKED_AT_ONCE: usize = 2_048;
+
+/// The events of one statement.
+#[derive(Default)]
+pub struct Events {
+    pub(super) cascades: VecDeque<Cascade>,
+    checks: Vec<Check>,
+}
+
+/// A key at which a constraint may be broken.
+#[derive(Clone, Debug)]
+pub(super) struct Check {
+    /// The table that has the constraint.
+    pub table: TableId,
+    /// The id of the constraint.
+    pub constraint: u32,
+    /// The key, in the types of the table that was written.
+    pub values: Row,
+    pub cause: Cause,
+}
+
+/// The write that made a check necessary.
+#[derive(Clone, Debug)]
+pub(super) enum Cause {
+    /// The row with this primary key refers to the key.
+    Child(Vec<u8>),
+    /// A parent has lost the key.
+    Parent,
+}
+
+impl Check {
+    /// Bytes that it takes besides its values.
+    fn overhead(&self) -> usize {
+        let row_key = if let Cause::Child(key) = &self.cause { key.len() } else { 0 };
+        size_of::<Check>() + LISTED + row_key
+    }
+}
+
+/// Queues a check.
+pub(super) fn check_later(env: &mut Env, check: Check) -> Result<()> {
+    env.memory.charge(&check.values, check.overhead())?;
+    env.events.checks.push(check);
+    Ok(())
+}
+
+/// Ends a statement that has written rows: runs its events.
+pub async fn finish_statement(context: &mut Context<'_>) -> Result<()> {
+    while let Some(cascade) = context.env.events.cascades.pop_front() {
+        boxed(|| cascade::run(context, cascade)).await?;
+    }
+    let checks = std::mem::take(&mut context.env.events.checks);
+    if checks.is_empty() {
+        return Ok(());
+    }
+    boxed(|| verify(context.txn, context.env, &checks)).await
+}
+
+/// Fails if a constraint is broken at one of the keys. Constraints take turns in the order of their first checks.
+pub(super) async fn verify(txn: &mut Transaction, env: &mut Env, checks: &[Check]) -> Result<()> {
+    let (mut places, mut groups) = (BTreeMap::new(), Vec::<Vec<&Check>>::new());
+    for check in checks {
+        let place = *places.entry(check.constraint).or_insert(groups.len());
+        groups.resize_with(groups.len().max(place + 1), Vec::new);
+        groups[place].push(check);
+    }
+    let catalog = env.facts.catalog.clone();
+    for group in groups {
+        let (id, table) = (group[0].constraint, group[0].table);
+        let Some(table) = catalog.table(table) else { continue };
+        if let Some(key) = table.foreign_keys.iter().find(|key| key.id == id) {
+            let link = ForeignKeyLink::of_child(&catalog, table, key)?;
+            for checks in group.chunks(CHECKED_AT_ONCE) {
+                foreign_key::verify(txn, env, &link, checks).await?;
+            }
+        }
+    }
+    Ok(())
+}

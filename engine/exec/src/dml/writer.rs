@@ -1,0 +1,226 @@
+//! `TableWriter`: the one way in which statements and foreign keys change the rows of a table.
+//!
+//! ```text
+//!   new rows     row id ─► types, NOT NULL, CHECK
+//!   all rows     old entries go ─► unique keys must be free ─► rows and new entries ─► events
+//! ```
+//! A batch is written one index after the other. Its unique keys are checked when all its old ones are gone, so rows of one
+//! batch may exchange keys.
+
+use super::super::keys::UniqueKey;
+use super::super::run::Context;
+use super::layout::{Pair, TableLayout, spare_pair};
+use super::unique::{MANY, are_free, read_keys, waits};
+use super::{Row, cascade, foreign_key, violation};
+use quorate_planner::plan::{ForeignKeyAction, WriteRules};
+use quorate_txn::{Transaction, WriteBatch};
+use quorate_types::error::Result;
+use quorate_types::{Value, interrupt, row};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// Size at which a batch of writes is handed to the transaction.
+const BATCH_BYTES: usize = 1 << 20;
+
+/// A change of one row. Rows have one value for each column of the table; old ones are locked.
+#[derive(Debug)]
+pub enum Change {
+    Insert(Row),
+    Update { old: Row, new: Row },
+    Delete(Row),
+}
+
+impl Change {
+    /// The row as it was.
+    pub fn before(&self) -> Option<&Row> {
+        match self {
+            Change::Insert(_) => None,
+            Change::Update { old, .. } | Change::Delete(old) => Some(old),
+        }
+    }
+
+    /// The row as it will be.
+    pub fn after(&self) -> Option<&Row> {
+        match self {
+            Change::Insert(new) | Change::Update { new, .. } => Some(new),
+            Change::Delete(_) => None,
+        }
+    }
+
+    /// The row that RETURNING sees: the new one, or the one that is deleted.
+    pub fn row(&self) -> &Row {
+        let (Change::Insert(row) | Change::Update { new: row, .. } | Change::Delete(row)) = self;
+        row
+    }
+
+    /// As [`Change::row`].
+    pub fn into_row(self) -> Row {
+        let (Change::Insert(row) | Change::Update { new: row, .. } | Change::Delete(row)) = self;
+        row
+    }
+
+    /// Whether it leaves the values at these places as they are.
+    pub(super) fn keeps(&self, places: &[usize]) -> bool {
+        matches!(self, Change::Update { old, new } if places.iter().all(|place| old[*place] == new[*place]))
+    }
+}
+
+/// A unique key that a change gives to its row.
+struct Claim {
+    change: usize,
+    /// `None` is the primary index.
+    index: Option<usize>,
+}
+
+/// Writes changes of one table.
+pub struct TableWriter<'r> {
+    pub(super) layout: Arc<TableLayout>,
+    rules: &'r WriteRules,
+    /// The actions of the whole statement, those of other tables among them.
+    actions: &'r Arc<[ForeignKeyAction]>,
+    /// The change of the last batch that is to blame for an error.
+    pub(super) place: usize,
+}
+
+impl<'r> TableWriter<'r> {
+    /// A writer for the table that a statement names.
+    pub fn new(layout: Arc<TableLayout>, rules: &'r WriteRules) -> TableWriter<'r> {
+        TableWriter { layout, rules, actions: &rules.referenced_by, place: 0 }
+    }
+
+    /// A writer for rows that follow their parents.
+    pub(super) fn following(
+        layout: Arc<TableLayout>,
+        rules: &'r WriteRules,
+        actions: &'r Arc<[ForeignKeyAction]>,
+    ) -> TableWriter<'r> {
+        TableWriter { layout, rules, actions, place: 0 }
+    }
+
+    /// Checks and writes a batch in which no row occurs twice. Afterwards it holds the rows as they were written. The
+    /// statement must end with [`finish_statement`](super::finish_statement).
+    pub async fn apply(&mut self, context: &mut Context<'_>, changes: &mut [Change]) -> Result<()> {
+        self.prepare(context, changes)?;
+        self.write(context, changes).await
+    }
+
+    /// Completes the new rows, and checks the constraints that a row holds by itself.
+    pub(super) fn prepare(&mut self, context: &Context<'_>, changes: &mut [Change]) -> Result<()> {
+        for (place, change) in changes.iter_mut().enumerate() {
+            let (Change::Insert(row) | Change::Update { new: row, .. }) = change else { continue };
+            self.place = place;
+            if let Some(rowid) = self.layout.rowid.filter(|rowid| row[*rowid].is_null()) {
+                let facts = &context.env.facts;
+                row[rowid] = Value::Int8(facts.sequences.rowid(&facts.runtime));
+            }
+            self.check(context, row)?;
+        }
+        Ok(())
+    }
+
+    fn check(&self, context: &Context<'_>, row: &[Value]) -> Result<()> {
+        let table = &self.layout.table;
+        for (column, value) in table.columns.iter().zip(row) {
+            if value.is_null() && !column.nullable {
+                return Err(violation::not_null(context.env, table, &column.name, row));
+            }
+            if !row::is_readable_as(value, &column.ty) {
+                return Err(violation::wrong_type(context.env, table, column, value));
+            }
+        }
+        for check in &self.rules.checks {
+            if context.env.eval(&check.condition, row)?.as_bool() == Some(false) {
+                return Err(violation::check(context.env, table, &check.name, row));
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes changes that are prepared.
+    pub(super) async fn write(&mut self, context: &mut Context<'_>, changes: &mut [Change]) -> Result<()> {
+        let claims = self.remove_old(context.txn, changes).await?;
+        if let Some(Claim { change, index }) = first_taken(context.txn, claims).await? {
+            self.place = change;
+            return Err(violation::unique(context.env, &self.layout, index, changes[change].row()));
+        }
+        self.add_new(context.txn, changes).await?;
+        context.env.facts.job.wrote(changes.len());
+        for link in &self.rules.foreign_keys {
+            foreign_key::children_written(context, &self.layout, link, changes).await?;
+        }
+        cascade::parents_written(context.env, self.layout.table.id, self.actions, changes)
+    }
+
+    /// Deletes the entries that no longer belong to their rows; returns the new unique keys that have to be looked up.
+    async fn remove_old(&self, txn: &mut Transaction, changes: &[Change]) -> Result<Vec<(Claim, UniqueKey)>> {
+        let layout = &self.layout;
+        let (mut batch, mut claims) = (WriteBatch::default(), Vec::new());
+        let (mut before, mut after) = (Pair::default(), Pair::default());
+        for index in layout.indexes() {
+            let (first, is_checked) = (claims.len(), layout.checks_keys(index));
+            for (place, change) in changes.iter().enumerate() {
+                if let Some(old) = change.before() {
+                    interrupt::turn(8).await?;
+                    if layout.set_keys(&mut before, index, old) {
+                        let has_entry = change.after().is_some_and(|new| layout.set_keys(&mut after, index, new));
+                        if has_entry && before.0 == after.0 {
+                            continue;
+                        }
+                        batch.push(&before.0, None);
+                        flush(txn, &mut batch, BATCH_BYTES).await?;
+                    }
+                }
+                let key = change.after().filter(|_| is_checked).and_then(|new| layout.index(index).unique_key(new));
+                claims.extend(key.map(|key| (Claim { change: place, index }, key)));
+            }
+            flush(txn, &mut batch, 0).await?;
+            if claims.len() - first >= MANY && !waits(txn) {
+                let keys: Vec<&UniqueKey> = claims[first..].iter().map(|(_, key)| key).collect();
+                if are_free(txn, &keys).await? {
+                    claims.truncate(first);
+                }
+            }
+        }
+        Ok(claims)
+    }
+
+    /// Writes the new rows, and those of their entries that are not there yet.
+    async fn add_new(&self, txn: &mut Transaction, changes: &[Change]) -> Result<()> {
+        let layout = &self.layout;
+        let (mut batch, mut before, mut after) = (WriteBatch::default(), Pair::default(), spare_pair());
+        for index in layout.indexes() {
+            for change in changes {
+                let Some(new) = change.after() else { continue };
+                interrupt::turn(8).await?;
+                if !layout.set_pair(&mut after, index, new) {
+                    continue;
+                }
+                let old = change.before().filter(|_| index.is_some());
+                if !(old.is_some_and(|old| layout.set_keys(&mut before, index, old)) && before == after) {
+                    batch.push(&after.0, Some(&after.1));
+                    flush(txn, &mut batch, BATCH_BYTES).await?;
+                }
+            }
+            flush(txn, &mut batch, 0).await?;
+        }
+        Ok(())
+    }
+}
+
+/// Hands the batch to the transaction if it has more than `kept` bytes.
+async fn flush(txn: &mut Transaction, batch: &mut WriteBatch, kept: usize) -> Result<()> {
+    if batch.size() > kept {
+        txn.write_all(batch).await?;
+    }
+    Ok(())
+}
+
+/// The first claim, in the order of the rows, whose key is in the table or belongs to an earlier row.
+async fn first_taken(txn: &mut Transaction, mut claims: Vec<(Claim, UniqueKey)>) -> Result<Option<Claim>> {
+    claims.sort_by_key(|(claim, _)| claim.change);
+    let (claims, keys): (Vec<Claim>, Vec<UniqueKey>) = claims.into_iter().unzip();
+    let present = read_keys(txn, &keys).await?;
+    let (mut seen, several) = (BTreeSet::new(), keys.len() > 1);
+    let taken = keys.iter().zip(present).position(|(key, present)| present.is_some() || several && !seen.insert(key));
+    Ok(taken.and_then(|at| claims.into_iter().nth(at)))
+}

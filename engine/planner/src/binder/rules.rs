@@ -1,0 +1,99 @@
+//! The [`WriteRules`] of a statement: the constraints that its writes can break.
+
+use super::Binder;
+use crate::catalog::{ForeignKey, ForeignKeyRule, Table};
+use crate::plan::{ForeignKeyAction, ForeignKeyLink, WriteRules};
+use quorate_types::error::{Error, Result};
+use std::sync::Arc;
+
+/// The kinds of changes that a statement may make.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Writes<'w> {
+    pub inserts: bool,
+    /// Places of the columns that it sets.
+    pub updates: &'w [usize],
+    pub deletes: bool,
+}
+
+impl Binder<'_> {
+    /// The rules for the table that a statement names.
+    pub(super) fn write_rules(&mut self, table: &Arc<Table>, writes: Writes<'_>) -> Result<Arc<WriteRules>> {
+        let mut rules = self.own_rules(table, writes)?;
+        rules.referenced_by = self.actions(table, (!writes.deletes).then_some(writes.updates))?.into();
+        Ok(Arc::new(rules))
+    }
+
+    /// The rules that concern the written rows themselves.
+    fn own_rules(&mut self, table: &Arc<Table>, writes: Writes<'_>) -> Result<WriteRules> {
+        let mut rules = WriteRules::of_plain(table.clone());
+        if writes.inserts || !writes.updates.is_empty() {
+            rules.checks = self.checks(table)?;
+            rules.foreign_keys = self.links_from(table, (!writes.inserts).then_some(writes.updates))?;
+        }
+        Ok(rules)
+    }
+
+    /// The foreign keys of a table; with `changed`, those that have one of these columns.
+    pub(super) fn links_from(&self, table: &Arc<Table>, changed: Option<&[usize]>) -> Result<Vec<ForeignKeyLink>> {
+        let links = table.foreign_keys.iter().map(|key| ForeignKeyLink::of_child(self.context.catalog, table, key));
+        let mut links = links.collect::<Result<Vec<_>>>()?;
+        links.retain(|link| is_touched(&link.child_columns, changed));
+        Ok(links)
+    }
+
+    /// The foreign keys that point to a table; with `changed`, to one of these columns.
+    pub(super) fn links_to(&self, table: &Table, changed: Option<&[usize]>) -> Result<Vec<ForeignKeyLink>> {
+        let missing = || Error::internal("a table is referenced by a foreign key that does not exist");
+        let mut links = Vec::new();
+        for reference in &table.referenced_by {
+            let child = self.context.catalog.table(reference.child).ok_or_else(missing)?;
+            let key = child.foreign_keys.iter().find(|key| key.id == reference.foreign_key).ok_or_else(missing)?;
+            let places: Vec<usize> = key.parent_columns.iter().filter_map(|column| table.place(*column)).collect();
+            if is_touched(&places, changed) {
+                links.push(ForeignKeyLink::of_child(self.context.catalog, child, key)?);
+            }
+        }
+        Ok(links)
+    }
+
+    /// The actions for the keys that rows of a table may lose, and for those of the rows that follow them.
+    fn actions(&mut self, table: &Table, changed: Option<&[usize]>) -> Result<Vec<ForeignKeyAction>> {
+        let mut links = self.links_to(table, changed)?;
+        if links.iter().any(|link| moves_rows(&link.key)) {
+            // Rows that follow may belong to the same table, and change in other columns than the statement's.
+            links = self.links_to(table, None)?;
+        }
+        let (mut tables, mut place) = (vec![table.id], 0);
+        while let Some(link) = links.get(place) {
+            let child = link.child.clone();
+            if moves_rows(&link.key) && !tables.contains(&child.id) {
+                tables.push(child.id);
+                links.extend(self.links_to(&child, None)?);
+            }
+            place += 1;
+        }
+        links.into_iter().map(|link| self.action_of(link)).collect()
+    }
+
+    fn action_of(&mut self, link: ForeignKeyLink) -> Result<ForeignKeyAction> {
+        let writes = Writes { inserts: false, updates: &link.child_columns, deletes: true };
+        let rules = moves_rows(&link.key).then(|| self.own_rules(&link.child, writes)).transpose()?;
+        let mut defaults = Vec::new();
+        if [link.key.on_delete, link.key.on_update].contains(&ForeignKeyRule::SetDefault) {
+            for place in &link.child_columns {
+                defaults.push(self.default_of(&link.child.columns[*place])?);
+            }
+        }
+        Ok(ForeignKeyAction { link, defaults, rules })
+    }
+}
+
+fn is_touched(places: &[usize], changed: Option<&[usize]>) -> bool {
+    changed.is_none_or(|changed| places.iter().any(|place| changed.contains(place)))
+}
+
+/// Whether rows follow their parents by this key, rather than being in their way.
+fn moves_rows(key: &ForeignKey) -> bool {
+    let moves = |rule| !matches!(rule, ForeignKeyRule::NoAction | ForeignKeyRule::Restrict);
+    moves(key.on_delete) || moves(key.on_update)
+}

@@ -1,0 +1,102 @@
+//! The rules by which rows of a table are written: its constraints, bound, and where its foreign keys lead.
+
+use super::dml::TableCheck;
+use super::expr::Expr;
+use crate::catalog::{CatalogView, ForeignKey, Index, Table};
+use quorate_types::Type;
+use quorate_types::error::{Error, Result};
+use std::sync::Arc;
+
+/// All that a statement has to do for the rows that it writes to one table.
+#[derive(Clone, Debug)]
+pub struct WriteRules {
+    pub table: Arc<Table>,
+    /// CHECK constraints, over the new row.
+    pub checks: Vec<TableCheck>,
+    /// Foreign keys of the table whose columns may get new values.
+    pub foreign_keys: Vec<ForeignKeyLink>,
+    /// Foreign keys that point to keys which may be lost; if they make rows follow, then also those that point to these rows,
+    /// and so on.
+    pub referenced_by: Arc<[ForeignKeyAction]>,
+}
+
+impl WriteRules {
+    /// The rules of a table without checks and foreign keys.
+    pub fn of_plain(table: Arc<Table>) -> WriteRules {
+        WriteRules { table, checks: Vec::new(), foreign_keys: Vec::new(), referenced_by: Arc::new([]) }
+    }
+}
+
+/// A foreign key from the parent's side.
+#[derive(Clone, Debug)]
+pub struct ForeignKeyAction {
+    pub link: ForeignKeyLink,
+    /// The values of SET DEFAULT, in the order of the key's columns; empty unless the key has such a rule.
+    pub defaults: Vec<Expr>,
+    /// The rules of the child, if its rows may follow. Their `referenced_by` is empty: the statement's has all.
+    pub rules: Option<WriteRules>,
+}
+
+/// A foreign key with its two tables, and the indexes that lead from one to the other.
+#[derive(Clone, Debug)]
+pub struct ForeignKeyLink {
+    pub key: ForeignKey,
+    pub child: Arc<Table>,
+    pub parent: Arc<Table>,
+    /// Places of the referencing columns, in the order of `key.columns`.
+    pub child_columns: Vec<usize>,
+    /// Places of the referenced columns, in the same order.
+    pub parent_columns: Vec<usize>,
+    /// The place in `child.indexes` of one that begins with the referencing columns; `None`: the primary index is searched.
+    pub child_index: Option<usize>,
+    /// The unique index over the referenced columns.
+    pub parent_index: Index,
+    /// Equal values of the two sides differ in their keys, so they are cast to be looked for.
+    pub converts: bool,
+}
+
+impl ForeignKeyLink {
+    /// The link of a foreign key of `child` to its parent in the catalog.
+    pub fn of_child(catalog: &CatalogView, child: &Arc<Table>, key: &ForeignKey) -> Result<ForeignKeyLink> {
+        let missing = || Error::internal("a foreign key points to a table or key that does not exist");
+        let parent = catalog.table(key.parent).ok_or_else(missing)?;
+        let leads = |index: &Index| index.ready && index.begins_with(&key.columns);
+        let mut link = ForeignKeyLink {
+            child_columns: key.columns.iter().filter_map(|column| child.place(*column)).collect(),
+            parent_columns: key.parent_columns.iter().filter_map(|column| parent.place(*column)).collect(),
+            child_index: child.indexes.iter().position(leads).filter(|_| !leads(&child.primary)),
+            parent_index: parent.unique_over(&key.parent_columns).ok_or_else(missing)?.clone(),
+            converts: false,
+            key: key.clone(),
+            child: child.clone(),
+            parent: parent.clone(),
+        };
+        let converts = link.types().any(|(own, other)| !have_equal_keys(own, other));
+        link.converts = converts;
+        Ok(link)
+    }
+
+    /// The types of each referencing column and of the column that it refers to.
+    pub fn types(&self) -> impl Iterator<Item = (&Type, &Type)> {
+        let pairs = self.child_columns.iter().zip(&self.parent_columns);
+        pairs.map(|(own, other)| (&self.child.columns[*own].ty, &self.parent.columns[*other].ty))
+    }
+}
+
+/// Whether equal values of the types are equal bytes in keys.
+fn have_equal_keys(own: &Type, other: &Type) -> bool {
+    (own.is_integer() && other.is_integer()) || (own.is_string() && other.is_string()) || own.same_base(other)
+}
+
+/// Whether a column of one type may refer to one of another: its values are equal there in keys, or after a cast that loses
+/// nothing.
+pub fn may_refer(own: &Type, other: &Type) -> bool {
+    have_equal_keys(own, other)
+        || matches!(
+            (own, other),
+            (Type::Int2 | Type::Int4 | Type::Int8, Type::Numeric(_))
+                | (Type::Int2 | Type::Int4 | Type::Float4, Type::Float8)
+                | (Type::Int2, Type::Float4)
+                | (Type::Date, Type::Timestamp(_))
+        )
+}
