@@ -63,7 +63,7 @@ pub async fn alter_table(writer: &mut Writer<'_, '_>, table: &Arc<Table>, action
                 }
             }
             AlterAction::SetDefault { column, default: Some(default) } => {
-                let default = definition::settled_text(writer, default).await?;
+                let default = definition::settled(writer, default).await?;
                 let mut table = writer.table(id)?.as_ref().clone();
                 column_mut(&mut table, *column)?.default = Some(default);
                 writer.put_table(table).await?;
@@ -91,7 +91,7 @@ async fn change(writer: &mut Writer<'_, '_>, id: TableId, action: &AlterAction) 
         }
         AlterAction::RenameColumn { column, name, checks } => {
             column_mut(&mut table, *column)?.name = name.clone();
-            rewrite_checks(&mut table, checks);
+            table.rewrite_checks(checks);
         }
         AlterAction::RenameConstraint { from, to } => rename_constraint(&mut table, from, to)?,
         other => return Err(Error::internal(format!("{other:?} is more than a change of the descriptor"))),
@@ -102,14 +102,6 @@ async fn change(writer: &mut Writer<'_, '_>, id: TableId, action: &AlterAction) 
 fn column_mut(table: &mut Table, id: ColumnId) -> Result<&mut Column> {
     let place = table.place(id).ok_or_else(|| Error::internal("a plan names a column that is gone"))?;
     Ok(&mut table.columns[place])
-}
-
-fn rewrite_checks(table: &mut Table, conditions: &[(String, String)]) {
-    for check in &mut table.checks {
-        if let Some((_, condition)) = conditions.iter().find(|(name, _)| *name == check.name) {
-            check.expression.clone_from(condition);
-        }
-    }
 }
 
 fn rename_constraint(table: &mut Table, from: &str, to: &str) -> Result<()> {
@@ -145,7 +137,7 @@ pub async fn rename_relation(
         Relation::Table(table) => {
             let mut table = writer.table(table.id)?.as_ref().clone();
             name.clone_into(&mut table.name);
-            rewrite_checks(&mut table, checks);
+            table.rewrite_checks(checks);
             writer.put_table(table).await
         }
         Relation::Index(table, index) => {

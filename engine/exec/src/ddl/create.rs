@@ -5,9 +5,11 @@ use super::super::operator::Operator;
 use super::super::sequence::SequenceState;
 use super::writer::Writer;
 use super::{build, constraint, definition};
+use quorate_planner::catalog::definition::for_all;
 use quorate_planner::catalog::quote_ident;
 use quorate_planner::catalog::{
-    ColumnId, Index, IndexColumn, IndexId, ROWID, SchemaId, Sequence, SequenceId, SequenceOptions, Table, TableId,
+    ColumnId, Index, IndexColumn, IndexId, ROWID, SchemaId, Sequence, SequenceId, SequenceOptions, Stored, Table,
+    TableId,
 };
 use quorate_planner::plan::WriteRules;
 use quorate_planner::plan::ddl::{CreateTable, NewIndex, sequence_default};
@@ -32,7 +34,7 @@ pub async fn create_table(writer: &mut Writer<'_, '_>, create: &CreateTable) -> 
         checks: Vec::new(),
         foreign_keys: Vec::new(),
         referenced_by: Vec::new(),
-        closed: false,
+        ..Table::default()
     };
     table.primary = match &create.primary_key {
         Some(key) => new_index(writer, key).await?,
@@ -68,7 +70,7 @@ pub async fn create_serial(
     name: &str,
     options: &SequenceOptions,
     owner: (TableId, ColumnId),
-) -> Result<(Sequence, String)> {
+) -> Result<(Sequence, Stored)> {
     let id = SequenceId(writer.id().await?);
     let sequence = Sequence { id, schema, name: name.to_owned(), options: options.clone(), owned_by: Some(owner) };
     writer.start_sequence(id, SequenceState::start(options)).await?;
@@ -76,7 +78,10 @@ pub async fn create_serial(
     let schema = writer.view.schema_name(schema).unwrap_or_default();
     // The inserting session may have another search path.
     let default = sequence_default(&format!("{}.{}", quote_ident(schema), quote_ident(name)));
-    Ok((sequence, default))
+    // The session's names do not know the sequence yet.
+    let names = for_all(&writer.view, writer.database());
+    let default = default.settled(&names, &names)?;
+    Ok((sequence, definition::for_cluster(writer, default)))
 }
 
 /// An index with a new id.

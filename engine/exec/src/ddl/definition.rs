@@ -2,29 +2,18 @@
 //! See `catalog::definition` for the texts.
 
 use super::writer::Writer;
-use quorate_planner::catalog::definition::{for_all, relations, retold, retold_where_known};
+use quorate_planner::catalog::definition::{for_all, retold_where_known};
 use quorate_planner::catalog::stored::Used;
 use quorate_planner::catalog::{CatalogView, Check, Column, ColumnId, DatabaseId, Stored, Table, TableId};
 use quorate_planner::plan::ddl::NewCheck;
+use quorate_storage::Feature;
 use quorate_types::TypeContext;
 use quorate_types::error::Result;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// The text as the catalog keeps it: constants as this session reads them, written for all. What it names cannot be dropped or
-/// renamed by a concurrent transaction.
-pub async fn settled_text(writer: &mut Writer<'_, '_>, text: &str) -> Result<String> {
-    let for_all = for_all(&writer.view, writer.context.env.facts.database_id);
-    let text = retold(text, &writer.context.env.types, &for_all)?;
-    for relation in relations(&text, &for_all) {
-        writer.rely_on(relation).await?;
-    }
-    Ok(text)
-}
-
 /// The text as the catalog keeps it: constants as this session reads them, written for all. The objects that it names cannot be
 /// dropped by a concurrent transaction.
-#[allow(dead_code, reason = "no expressions in indexes yet")]
 pub async fn settled(writer: &mut Writer<'_, '_>, stored: &Stored) -> Result<Stored> {
     let for_all = for_all(&writer.view, writer.context.env.facts.database_id);
     let stored = stored.settled(&writer.context.env.types, &for_all)?;
@@ -33,13 +22,22 @@ pub async fn settled(writer: &mut Writer<'_, '_>, stored: &Stored) -> Result<Sto
     for id in used {
         writer.rely_on(id).await?;
     }
-    Ok(stored)
+    Ok(for_cluster(writer, stored))
+}
+
+/// The text in a form that every node reads: those of 0.2.0 know bare text only.
+pub fn for_cluster(writer: &Writer<'_, '_>, stored: Stored) -> Stored {
+    if writer.context.client.version().has(Feature::TaggedDescriptors) {
+        stored
+    } else {
+        Stored::bare(stored.written())
+    }
 }
 
 /// The column with its default as it is kept.
 pub async fn settled_column(writer: &mut Writer<'_, '_>, column: &Column) -> Result<Column> {
     let default = match &column.default {
-        Some(default) => Some(settled_text(writer, default).await?),
+        Some(default) => Some(settled(writer, default).await?),
         None => None,
     };
     Ok(Column { default, ..column.clone() })
@@ -47,11 +45,11 @@ pub async fn settled_column(writer: &mut Writer<'_, '_>, column: &Column) -> Res
 
 /// A new CHECK constraint as it is kept.
 pub async fn settled_check(writer: &mut Writer<'_, '_>, check: &NewCheck, validated: bool) -> Result<Check> {
-    let expression = settled_text(writer, &check.expression).await?;
+    let expression = settled(writer, &check.expression).await?;
     Ok(Check { id: writer.id().await?, name: check.name.clone(), expression, validated })
 }
 
-/// Tells all definitions of a database the names that objects have now and had in `before`.
+/// Tells the bare texts of a database the names that objects have now and had in `before`.
 pub async fn rename(writer: &mut Writer<'_, '_>, before: &Arc<CatalogView>, database: DatabaseId) -> Result<()> {
     let (from, to) = (for_all(before, database), for_all(&writer.view, database));
     let tables: Vec<Arc<Table>> = writer.view.tables_of(database).cloned().collect();
@@ -59,8 +57,8 @@ pub async fn rename(writer: &mut Writer<'_, '_>, before: &Arc<CatalogView>, data
         let mut renamed = Table::clone(&table);
         let defaults = renamed.columns.iter_mut().filter_map(|column| column.default.as_mut());
         let checks = renamed.checks.iter_mut().map(|check| &mut check.expression);
-        for text in defaults.chain(checks) {
-            *text = retold_where_known(text, &from, &to);
+        for text in defaults.chain(checks).filter(|text| text.is_bare()) {
+            *text = Stored::bare(retold_where_known(text.written(), &from, &to));
         }
         if renamed != *table {
             writer.put_table(renamed).await?;
@@ -98,9 +96,9 @@ pub fn dependents(writer: &Writer<'_, '_>, gone: &BTreeSet<u32>) -> Vec<(Depende
 }
 
 fn find_in(table: &Table, gone: &BTreeSet<u32>, context: &TypeContext, found: &mut Vec<(Dependent, u32)>) {
-    let needed = |text: &str| relations(text, context).into_iter().find(|relation| gone.contains(relation));
+    let needed = |text: &Stored| text.relations(context).into_iter().find(|relation| gone.contains(relation));
     for column in &table.columns {
-        let relation = column.default.as_deref().and_then(needed);
+        let relation = column.default.as_ref().and_then(needed);
         found.extend(relation.map(|relation| (Dependent::Default(table.id, column.id), relation)));
     }
     for check in &table.checks {

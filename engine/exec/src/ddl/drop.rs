@@ -5,7 +5,7 @@ use super::writer::Writer;
 use super::{build, constraint, object};
 use crate::Notice;
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
-use quorate_planner::catalog::definition::{for_all, relations};
+use quorate_planner::catalog::definition::for_all;
 use quorate_planner::catalog::{IndexId, Schema, Sequence, SequenceId, Table, TableId};
 use quorate_planner::plan::needs::denied_object;
 use quorate_types::error::{Error, Result, SqlState};
@@ -120,8 +120,7 @@ fn refuse_identity(writer: &Writer<'_, '_>, sequence: &Sequence) -> Result<()> {
     let owner = sequence.owned_by.and_then(|(table, column)| Some((table, writer.view.table(table)?.column(column)?)));
     let Some((table, column)) = owner.filter(|(_, column)| column.identity.is_some()) else { return Ok(()) };
     let context = for_all(&writer.view, writer.context.env.facts.database_id);
-    let default = column.default.as_deref().unwrap_or_default();
-    if !relations(default, &context).contains(&sequence.id.0) {
+    if !column.default.as_ref().is_some_and(|default| default.relations(&context).contains(&sequence.id.0)) {
         return Ok(());
     }
     let (what, owner) =

@@ -56,36 +56,41 @@ pub fn shown_expression(env: &Env, expression: ShownExpression<'_>) -> String {
 
 /// The default of a column, unless it goes without saying.
 pub fn shown_default(env: &Env, column: &Column) -> Option<String> {
-    let text = column.shown_default()?;
+    let text = &column.shown_default()?.sql(&env.facts.catalog, None);
     Some(shown_expression(env, ShownExpression { text, table: None, target: Some(&column.ty), pretty: false }))
 }
 
 /// The default of a column as `pg_attrdef.adbin` has it: what `pg_get_expr` needs to show it. Only a literal depends on the
 /// column's type.
 pub fn kept_default(env: &Env, column: &Column) -> Option<String> {
-    let text = column.shown_default()?;
+    let text = &column.shown_default()?.sql(&env.facts.catalog, None);
     let quoted = text.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\''));
     if quoted.is_some_and(|inner| !inner.replace("''", "").contains('\'')) {
         return Some(format!("{text}::{}", column.ty.without_modifiers()));
     }
-    if text.contains('\'') && !text.ends_with("::regclass)") { shown_default(env, column) } else { Some(text.clone()) }
+    if text.contains('\'') && !text.ends_with("::regclass)") {
+        shown_default(env, column)
+    } else {
+        Some(text.to_string())
+    }
 }
 
 /// The condition of a check.
 pub fn shown_check(env: &Env, table: &Table, check: &Check, pretty: bool) -> String {
-    let text = &check.expression;
+    let text = &check.expression.sql(&env.facts.catalog, Some(table));
     shown_expression(env, ShownExpression { text, table: Some(table), target: Some(&Type::Bool), pretty })
 }
 
 /// The columns that a check looks at, in the order in which it names them.
 pub fn check_columns(env: &Env, table: &Table, check: &Check) -> Vec<ColumnId> {
-    let text = &check.expression;
+    let text = &check.expression.sql(&env.facts.catalog, Some(table));
     let expression = ShownExpression { text, table: Some(table), target: None, pretty: false };
     expression.columns(&env.facts.catalog, &env.facts.search_path)
 }
 
 /// The sequences whose values a default takes.
-pub fn named_sequences(env: &Env, text: &str) -> Vec<u32> {
+pub fn named_sequences(env: &Env, default: &quorate_planner::catalog::Stored) -> Vec<u32> {
+    let text = &default.sql(&env.facts.catalog, None);
     let expression = ShownExpression { text, table: None, target: None, pretty: false };
     expression.relations(&env.facts.catalog, &env.facts.search_path, &env.types)
 }

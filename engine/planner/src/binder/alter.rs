@@ -10,7 +10,6 @@
 use super::Binder;
 use super::access::owner_spec;
 use super::alter_type::NewType;
-use super::constraint::parse_expr;
 use super::create::index_of;
 use super::key::has_constraint;
 use super::scope::{ident, name_parts, name_span};
@@ -195,7 +194,11 @@ impl Binder<'_> {
         let column = table.columns[place].id;
         let mut checks = Vec::new();
         for check in &table.checks {
-            if self.named_in(table, &check.expression)?.iter().any(|(named, _)| *named == column) {
+            if self
+                .named_in(table, &check.expression.sql(self.context.catalog, Some(table)))?
+                .iter()
+                .any(|(named, _)| *named == column)
+            {
                 checks.push(check.name.clone());
             }
         }
@@ -218,7 +221,7 @@ impl Binder<'_> {
     fn validate(&mut self, table: &Table, name: &ast::Ident) -> Result<Option<AlterAction>> {
         let wanted = ident(name);
         if let Some(check) = table.checks.iter().find(|check| check.name == wanted) {
-            let condition = self.row_condition(table, &parse_expr(&check.expression)?)?;
+            let condition = self.stored_condition(table, &check.expression)?;
             let condition = Some(condition);
             return Ok((!check.validated).then_some(AlterAction::Validate { name: wanted, condition }));
         }
@@ -509,9 +512,7 @@ fn foresee(table: &mut Table, action: &AlterAction) {
         }
         AlterAction::RenameColumn { column, name, checks } => {
             change(table, column, &|column| column.name.clone_from(name));
-            for (check, (_, condition)) in table.checks.iter_mut().zip(checks) {
-                check.expression.clone_from(condition);
-            }
+            table.rewrite_checks(checks);
         }
         AlterAction::RenameConstraint { from: _, to: _ }
         | AlterAction::SetOwner(_)

@@ -28,8 +28,10 @@ impl Binder<'_> {
     pub(super) fn checks(&mut self, table: &Table) -> Result<Vec<TableCheck>> {
         let mut checks = Vec::with_capacity(table.checks.len());
         for check in &table.checks {
-            let tree = parse_expr(&check.expression)?;
-            checks.push(TableCheck { name: check.name.clone(), condition: self.row_condition(table, &tree)? });
+            checks.push(TableCheck {
+                name: check.name.clone(),
+                condition: self.stored_condition(table, &check.expression)?,
+            });
         }
         Ok(checks)
     }
@@ -50,11 +52,11 @@ impl Binder<'_> {
         Ok(named)
     }
 
-    /// Names and texts of the CHECK constraints of a table, with its columns called as in `renamed`.
+    /// Names and texts of the CHECK constraints of a table that are bare text, with its columns called as in `renamed`.
     pub(super) fn renamed_checks(&mut self, table: &Table, renamed: &Table) -> Result<Vec<(String, String)>> {
         let mut checks = Vec::with_capacity(table.checks.len());
-        for check in &table.checks {
-            let mut text = check.expression.clone();
+        for check in table.checks.iter().filter(|check| check.expression.is_bare()) {
+            let mut text = check.expression.written().to_owned();
             for (column, (start, end)) in self.named_in(table, &text)?.into_iter().rev() {
                 let column = renamed.column(column).ok_or_else(|| Error::internal("a check names no column"))?;
                 text.replace_range(start..end, &quote_ident(&column.name));
@@ -97,7 +99,6 @@ impl Binder<'_> {
         let ast::CheckConstraint { name, expr: tree, no_inherit: _, enforced } = check;
         self.refuse(*enforced == Some(false), "NOT ENFORCED", "Leave the constraint out.", tree.span())?;
         let (expression, condition) = self.store_condition(table, tree, "CHECK")?;
-        let expression = expression.written().to_owned();
         let mut places = Vec::new();
         condition.walk(&mut |part| {
             if let Expr::Column { slot, .. } = part

@@ -6,7 +6,7 @@
 use super::key::{Key, KeyKind};
 use super::scope::{ident, name_span};
 use super::{Binder, Bound, data_type};
-use crate::catalog::{Column, ColumnId, Identity, Index, SequenceOptions, Table, TableId};
+use crate::catalog::{Column, ColumnId, Identity, Index, SequenceOptions, Stored, Table, TableId};
 use crate::plan::Ddl;
 use crate::plan::ddl::{CreateTable, NewIndex};
 use crate::plan::logical::Query;
@@ -264,7 +264,7 @@ impl Binder<'_> {
         }
         self.need_type(&ty);
         let id = ColumnId(table.next_column);
-        let mut column = Column { id, name, ty, nullable: true, default: None, identity: None, hidden: false };
+        let mut column = Column { id, ..Column::new(&name, ty) };
         let mut declared = Declared { nullable: serial.as_ref().map(|_| false), has_default: serial.is_some() };
         let mut sequence = serial.map(SequenceOptions::ascending);
         for ast::ColumnOptionDef { name: _, option } in options {
@@ -354,10 +354,10 @@ impl Binder<'_> {
     }
 
     /// The text under which the catalog keeps a default; fails if it does not fit the column.
-    pub(super) fn default_text(&mut self, column: &Column, expr: &ast::Expr) -> Result<String> {
+    pub(super) fn default_text(&mut self, column: &Column, expr: &ast::Expr) -> Result<Stored> {
         self.check_default(column, expr)?;
-        self.with_types(expr.to_string(), &mut |binder, text| {
-            binder.default_of(&Column { default: Some(text.to_owned()), ..column.clone() })
+        self.store(expr, &mut |binder, text| {
+            binder.default_of(&Column { default: Some(Stored::bare(text)), ..column.clone() })
         })
     }
 
@@ -524,7 +524,7 @@ impl Binder<'_> {
             }
             let id = ColumnId(table.columns.len() as u32 + 1);
             let ty = col.ty.clone();
-            table.columns.push(Column { id, name, ty, nullable: true, default: None, identity: None, hidden: false });
+            table.columns.push(Column { id, ..Column::new(&name, ty) });
         }
         let made = CreateTable {
             schema: table.schema,
@@ -569,7 +569,7 @@ fn empty_table(schema: crate::catalog::SchemaId, name: String) -> Table {
         checks: Vec::new(),
         foreign_keys: Vec::new(),
         referenced_by: Vec::new(),
-        closed: false,
+        ..Table::default()
     }
 }
 

@@ -307,11 +307,11 @@ impl Binder<'_> {
     }
 
     pub(super) fn default_of(&mut self, column: &Column) -> Result<Expr> {
-        let Some(text) = &column.default else { return Ok(Expr::null(column.ty.clone())) };
-        let tree = super::constraint::parse_expr(text)?;
-        let of_catalog = std::mem::replace(&mut self.of_catalog, true);
-        let expr = self.expr_without_columns(&tree, "DEFAULT expressions");
-        self.of_catalog = of_catalog;
+        let Some(default) = column.default.as_ref().filter(|_| !column.generated) else {
+            return Ok(Expr::null(column.ty.clone()));
+        };
+        let tree = super::constraint::parse_expr(&default.sql(self.context.catalog, None))?;
+        let expr = self.over(None, &tree, "DEFAULT expressions");
         self.assign_named(expr?, &column.ty, Some(&column.name), Span::empty())
     }
 }

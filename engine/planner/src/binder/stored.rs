@@ -147,20 +147,19 @@ impl<'a> Binder<'a> {
     }
 
     /// Binds an expression of the catalog, with the places of the columns of `table` as slots.
-    #[allow(dead_code, reason = "no expressions in indexes yet")]
     pub(super) fn stored_expr(&mut self, table: Option<&Table>, stored: &Stored) -> Result<Expr> {
         let tree = parse_expr(&stored.sql(self.context.catalog, table))?;
         self.apart(|binder| binder.over(table, &tree, "expressions of the catalog"))
     }
 
     /// The same of a condition.
-    #[allow(dead_code, reason = "no partial indexes yet")]
     pub(super) fn stored_condition(&mut self, table: &Table, stored: &Stored) -> Result<Expr> {
         let bound = self.stored_expr(Some(table), stored)?;
         self.condition(bound, "CHECK", Span::empty())
     }
 
-    fn over(&mut self, table: Option<&Table>, tree: &ast::Expr, clause: &'static str) -> Result<Expr> {
+    /// An expression over a row of `table`, or over no columns. It needs no rights: it is the owner's.
+    pub(super) fn over(&mut self, table: Option<&Table>, tree: &ast::Expr, clause: &'static str) -> Result<Expr> {
         if let Some(table) = table {
             return self.row_expr(table, tree, clause);
         }

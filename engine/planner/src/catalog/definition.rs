@@ -1,18 +1,17 @@
-//! Texts of definitions: defaults and CHECK conditions, whose meaning is fixed when they are written.
+//! Constants in the texts of definitions, whose meaning is fixed when they are written.
 //!
 //! ```text
 //!   written     nextval('numbers')                              with a search path, a time zone, a date order
 //!   kept        nextval('tenant_a.numbers'::regclass)           the same for every session, at all times
 //!   shown       nextval('numbers'::regclass)                    as the session that asks would write it
 //! ```
-//! The binder puts the type behind each constant whose meaning depends on the session; [`retold`] reads these constants
-//! with one session's eyes and writes them for another's. So a rename is told to the texts that name the object, and a
-//! search for names finds what an object is needed for. A text of an earlier release may hold names without schema: these
-//! are still resolved in the search path of the inserting session.
+//! The binder puts the type behind each constant whose meaning depends on the session, and [`super::Stored::settled`] fixes them.
+//!
+//! Bare text has no places. It is searched for the relations that it names, and [`retold_where_known`] tells it of a rename.
+//! A text of 0.1.0 may hold names without schema: these are still resolved in the search path of the inserting session.
 
 use super::names::CatalogNames;
 use super::{CatalogView, DatabaseId, SearchPath};
-use quorate_types::error::Result;
 use quorate_types::{Type, TypeContext, Value};
 use std::ops::Range;
 use std::sync::Arc;
@@ -123,20 +122,7 @@ pub fn for_all(view: &Arc<CatalogView>, database: DatabaseId) -> TypeContext {
     TypeContext { names: Some(Arc::new(names)), ..TypeContext::default() }
 }
 
-/// The expression with its constants read in `from` and written for `to`.
-///
-/// # Errors
-/// A constant means nothing in `from`, such as the name of a relation that does not exist.
-pub fn retold(text: &str, from: &TypeContext, to: &TypeContext) -> Result<String> {
-    let mut retold = text.to_owned();
-    for constant in constants(text).into_iter().rev() {
-        let value = Value::parse(&constant.text, &constant.ty, from)?;
-        replace(&mut retold, &constant, &value, to);
-    }
-    Ok(retold)
-}
-
-/// The same, leaving constants as they are that mean nothing in `from`.
+/// A bare text with its constants read in `from` and written for `to`. Those that mean nothing in `from` stay as they are.
 pub fn retold_where_known(text: &str, from: &TypeContext, to: &TypeContext) -> String {
     let mut retold = text.to_owned();
     for constant in constants(text).into_iter().rev() {
@@ -158,6 +144,17 @@ pub fn relations(text: &str, context: &TypeContext) -> Vec<u32> {
     let named = constants(text).into_iter().filter(|constant| constant.ty == Type::Regclass);
     let oid = |constant: Constant| Value::parse(&constant.text, &constant.ty, context).ok()?.as_i64();
     named.filter_map(oid).filter_map(|oid| u32::try_from(oid).ok()).collect()
+}
+
+impl super::Table {
+    /// Gives CHECK constraints that are bare text, by name, the conditions that they have after a rename.
+    pub fn rewrite_checks(&mut self, conditions: &[(String, String)]) {
+        for check in &mut self.checks {
+            if let Some((_, condition)) = conditions.iter().find(|(name, _)| *name == check.name) {
+                check.expression = super::Stored::bare(condition);
+            }
+        }
+    }
 }
 
 #[cfg(test)]
@@ -182,10 +179,8 @@ mod tests {
     fn constants_are_written_so_that_every_session_reads_the_same() {
         let session = TypeContext { now: 3_600_000_000, ..TypeContext::default() };
         let all = TypeContext::default();
-        let kept = retold("a < 'now'::timestamp with time zone", &session, &all).unwrap();
+        let kept = retold_where_known("a < 'now'::timestamp with time zone", &session, &all);
         assert_eq!(kept, "a < '2000-01-01 01:00:00+00'::timestamp with time zone");
-        assert_eq!(retold(&kept, &all, &all).unwrap(), kept);
-        assert!(retold("'nothing'::regclass", &session, &all).is_err());
         assert_eq!(retold_where_known("'nothing'::regclass", &session, &all), "'nothing'::regclass");
     }
 }

@@ -8,8 +8,10 @@
 //! Invariant: a foreign key is in its table's `foreign_keys` and in the parent's `referenced_by`, or in neither.
 
 use super::codec::tagged;
+use super::{Stored, View};
 use bincode::{Decode, Encode};
 use quorate_types::Type;
+use std::sync::Arc;
 
 /// The first id given to objects of users.
 pub const FIRST_USER_OID: u32 = 16_384;
@@ -102,12 +104,15 @@ pub struct Table {
     pub referenced_by: Vec<Reference>,
     /// Writes wait while a schema change scans all rows.
     pub closed: bool,
+    /// Set for a view or materialized view.
+    pub view: Option<Arc<View>>,
 }
 
 tagged! {
     struct Table {
         1 id, 2 schema, 3 name, 4 columns, 5 next_column, 6 primary,
         7 indexes, 8 checks, 9 foreign_keys, 10 referenced_by, 11 closed,
+        20 view,
     }
 }
 
@@ -120,26 +125,37 @@ pub struct Column {
     pub ty: Type,
     /// May be NULL.
     pub nullable: bool,
-    /// The default as SQL text; see `definition` for what is special about it.
-    pub default: Option<String>,
+    /// The default, or the expression of a generated column.
+    pub default: Option<Stored>,
     /// GENERATED ... AS IDENTITY.
     pub identity: Option<Identity>,
     /// Not shown by `*`, not writable: the row id of a table without primary key.
     pub hidden: bool,
+    /// GENERATED ALWAYS AS (...) STORED: each write of a row computes `default` over it.
+    pub generated: bool,
 }
 
-tagged! { struct Column { 1 id, 2 name, 3 ty, 4 nullable, 5 default, 6 identity, 7 hidden } }
+tagged! { struct Column { 1 id, 2 name, 3 ty, 4 nullable, 5 default, 6 identity, 7 hidden, 20 generated } }
 
 impl Column {
     /// A plain column that may be NULL. [`Table::add_column`] gives it its id.
     pub fn new(name: &str, ty: Type) -> Column {
         let name = name.to_owned();
-        Column { id: ColumnId(0), name, ty, nullable: true, default: None, identity: None, hidden: false }
+        Column {
+            id: ColumnId(0),
+            name,
+            ty,
+            nullable: true,
+            default: None,
+            identity: None,
+            hidden: false,
+            generated: false,
+        }
     }
 
     /// The default that PostgreSQL's catalog shows: that of an identity column goes without saying, and so does NULL.
-    pub fn shown_default(&self) -> Option<&String> {
-        self.default.as_ref().filter(|text| self.identity.is_none() && !text.eq_ignore_ascii_case("null"))
+    pub fn shown_default(&self) -> Option<&Stored> {
+        self.default.as_ref().filter(|text| self.identity.is_none() && !text.written().eq_ignore_ascii_case("null"))
     }
 }
 
@@ -203,8 +219,8 @@ impl IndexColumn {
 pub struct Check {
     pub id: u32,
     pub name: String,
-    /// The condition as SQL text, in which all names are the table's columns or constants (see `definition`).
-    pub expression: String,
+    /// The condition.
+    pub expression: Stored,
     /// Rows that existed were checked.
     pub validated: bool,
 }

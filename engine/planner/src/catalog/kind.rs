@@ -232,7 +232,7 @@ impl Described for Table {
     }
 
     fn noun(&self) -> &'static str {
-        "table"
+        self.kind()
     }
 
     fn class(&self) -> Option<ObjectClass> {
@@ -257,8 +257,8 @@ impl Described for Table {
     }
 
     fn texts(&self) -> Vec<&str> {
-        let defaults = self.columns.iter().filter_map(|column| column.default.as_deref());
-        defaults.chain(self.checks.iter().map(|check| check.expression.as_str())).collect()
+        let defaults = self.columns.iter().filter_map(|column| column.default.as_ref());
+        defaults.chain(self.checks.iter().map(|check| &check.expression)).map(super::Stored::written).collect()
     }
 }
 

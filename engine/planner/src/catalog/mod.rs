@@ -22,6 +22,7 @@ mod role;
 pub mod stored;
 pub mod system;
 mod view;
+pub mod view_definition;
 
 pub use codec::Record;
 pub use descriptor::{
@@ -38,3 +39,4 @@ pub use role::{DefaultAcl, Membership, Ownership, Role, RoleRecord, Settings};
 pub use stored::Stored;
 pub use system::VirtualTable;
 pub use view::{CatalogView, Relation, SearchPath};
+pub use view_definition::{CheckOption, View};

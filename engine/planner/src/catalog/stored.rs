@@ -14,25 +14,43 @@
 //!
 //! Invariant: places are in order and do not overlap.
 
+use super::codec::{Field, Unreadable, tagged};
 use super::definition::{self, Constant};
 use super::names::spelled_name;
 use super::{CatalogView, ColumnId, Table, quote_ident};
-use bincode::{Decode, Encode};
-use quorate_types::error::Result;
+use quorate_types::error::Error;
 use quorate_types::{ObjectKind, Type, TypeContext, Value};
 use std::borrow::Cow;
 use std::ops::Range;
 
 /// An expression or query of the catalog.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Stored {
     sql: String,
     /// `None`: bare text.
     places: Option<Vec<Place>>,
 }
 
+/// The first byte of a stored text with places. Bare text is stored as a string, and no UTF-8 begins so.
+const PLACED: u8 = 0xff;
+
+impl Field for Stored {
+    fn write(&self, out: &mut Vec<u8>) {
+        let Some(places) = &self.places else { return self.sql.write(out) };
+        out.push(PLACED);
+        (self.sql.clone(), places.clone()).write(out);
+    }
+
+    fn read(bytes: &[u8]) -> Result<Stored, Unreadable> {
+        let [PLACED, rest @ ..] = bytes else { return String::read(bytes).map(Stored::bare) };
+        let (sql, places): (String, Vec<Place>) = Field::read(rest)?;
+        let are_within = places.iter().all(|place| sql.get(place.bytes.clone()).is_some());
+        if are_within { Ok(Stored::new(sql, places)) } else { Err(Unreadable) }
+    }
+}
+
 /// A name in the text.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Place {
     /// Its bytes.
     pub bytes: Range<usize>,
@@ -40,8 +58,10 @@ pub struct Place {
     pub name: Name,
 }
 
+tagged! { struct Place { 1 bytes, 2 name } }
+
 /// The meaning of a name.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Name {
     /// A column of the table that keeps the expression.
     Column(ColumnId),
@@ -49,14 +69,16 @@ pub enum Name {
     Constant(u32),
     /// A type that a user made.
     Type(u32),
-    /// A relation in FROM, with its alias.
+    /// A relation in FROM, without its alias.
     Source(Source),
     /// A column of a [`Source`]: the number of that among the sources of the text, and the column.
     Field(usize, ColumnId),
 }
 
+tagged! { enum Name { 0 Column(id), 1 Constant(id), 2 Type(id), 3 Source(source), 4 Field(source, id) } }
+
 /// A relation in FROM as the query saw it.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Source {
     /// Its id in `pg_class`.
     pub relation: u32,
@@ -69,6 +91,8 @@ pub struct Source {
     /// The columns that the query reads.
     pub read: Vec<ColumnId>,
 }
+
+tagged! { struct Source { 1 relation, 2 alias, 3 schema, 4 columns, 5 read } }
 
 /// Another object that a text cannot do without.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -162,7 +186,7 @@ impl Stored {
     ///
     /// # Errors
     /// A constant means nothing in the session, such as the name of a relation that does not exist.
-    pub fn settled(&self, session: &TypeContext, for_all: &TypeContext) -> Result<Stored> {
+    pub fn settled(&self, session: &TypeContext, for_all: &TypeContext) -> Result<Stored, Error> {
         let is_placed = |at: usize| self.places().iter().any(|place| place.bytes.start == at);
         let (mut places, mut edits) = (self.places().to_vec(), Vec::new());
         for Constant { string, text, ty, .. } in definition::constants(&self.sql) {
@@ -194,6 +218,30 @@ impl Stored {
             }
         }
         columns
+    }
+
+    /// The relations that its `regclass` constants name; those of bare text are looked up in `context`.
+    pub fn relations(&self, context: &TypeContext) -> Vec<u32> {
+        let Some(places) = &self.places else { return definition::relations(&self.sql, context) };
+        let constant = |place: &Place| if let Name::Constant(oid) = place.name { Some(oid) } else { None };
+        places.iter().filter_map(constant).collect()
+    }
+
+    /// The text as the value of a cast.
+    pub fn cast(&self, ty: &Type) -> Stored {
+        let end = self.sql.len();
+        self.edited([(0..0, "(".to_owned()), (end..end, format!(")::{ty}"))])
+    }
+
+    /// The text for a table that has the same columns under other ids.
+    pub fn with_columns(&self, id_of: &dyn Fn(ColumnId) -> ColumnId) -> Stored {
+        let mut moved = self.clone();
+        for place in moved.places.iter_mut().flatten() {
+            if let Name::Column(id) = &mut place.name {
+                *id = id_of(*id);
+            }
+        }
+        moved
     }
 
     /// The relations in its FROM clauses, in order.

@@ -61,7 +61,7 @@ impl Relation {
     /// What messages call it: `table`, `index` or `sequence`.
     pub fn kind(&self) -> &'static str {
         match self {
-            Relation::Table(_) => "table",
+            Relation::Table(table) => table.kind(),
             Relation::Index(..) => "index",
             Relation::Sequence(_) => "sequence",
             Relation::Virtual(_) => "view",

@@ -9,7 +9,7 @@ use super::rules::ForeignKeyLink;
 use crate::catalog::acl::ObjectClass;
 use crate::catalog::{
     Column, ColumnId, Database, DatabaseId, ForeignKeyRule, Identity, IndexColumn, IndexId, Relation, Schema, SchemaId,
-    Sequence, SequenceId, SequenceOptions, Table, TableId,
+    Sequence, SequenceId, SequenceOptions, Stored, Table, TableId,
 };
 use crate::parser::{Access, RoleSpec};
 use quorate_types::Type;
@@ -70,7 +70,7 @@ pub enum Ddl {
         relation: Relation,
         /// The new name.
         name: String,
-        /// CHECK constraints of a table by name, and their conditions as they read from then on.
+        /// CHECK constraints of a table that are bare text, by name, and their conditions as they read from then on.
         checks: Vec<(String, String)>,
     },
     /// ALTER TABLE, SEQUENCE ... SET SCHEMA: with indexes and with the sequences of columns.
@@ -185,8 +185,8 @@ pub struct SequenceChange {
 }
 
 /// The default expression of a serial column, as PostgreSQL shows it.
-pub fn sequence_default(quoted_name: &str) -> String {
-    format!("nextval('{}'::regclass)", quoted_name.replace('\'', "''"))
+pub fn sequence_default(quoted_name: &str) -> Stored {
+    Stored::new(format!("nextval({}::regclass)", crate::catalog::stored::quoted(quoted_name)), Vec::new())
 }
 
 /// An index to be made.
@@ -209,8 +209,8 @@ pub struct NewIndex {
 pub struct NewCheck {
     /// Its name.
     pub name: String,
-    /// The condition as SQL text.
-    pub expression: String,
+    /// The condition.
+    pub expression: Stored,
     /// Bound over a row of the table, to check the rows that exist (ALTER TABLE).
     pub condition: Expr,
 }
@@ -288,8 +288,7 @@ pub enum AlterAction {
     SetDefault {
         /// Which column.
         column: ColumnId,
-        /// The expression as SQL text.
-        default: Option<String>,
+        default: Option<Stored>,
     },
     /// SET NOT NULL (rows that exist are checked), DROP NOT NULL.
     SetNullable {
@@ -343,7 +342,7 @@ pub enum AlterAction {
         column: ColumnId,
         /// The new name.
         name: String,
-        /// CHECK constraints by name, and their conditions as they read from then on.
+        /// CHECK constraints that are bare text, by name, and their conditions as they read from then on.
         checks: Vec<(String, String)>,
     },
     /// RENAME CONSTRAINT.
