@@ -12,6 +12,7 @@ use quorate_function::regexes::Regexes;
 use quorate_net::runtime::Runtime;
 use quorate_planner::catalog::{Actor, CatalogView, DatabaseId, RoleId, SearchPath, SequenceId};
 use quorate_txn::jobs::Running;
+use quorate_types::error::SqlState;
 use quorate_types::{TypeContext, Value};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -69,8 +70,8 @@ pub struct SessionSequences {
 pub struct Env {
     /// `$1`, `$2`, ...
     pub params: Vec<Value>,
-    /// Values of subqueries that ran before the body.
-    pub init: Vec<Value>,
+    /// Values of subqueries that ran before the body, or the errors that reading them raises.
+    pub init: Vec<Result<Value, (SqlState, String)>>,
     /// Rows of enclosing Applies, the nearest last.
     pub outer: Vec<Row>,
     /// Time zone, time of the transaction, names for `regclass`.

@@ -48,9 +48,10 @@ impl Env {
             Expr::Parameter { index, .. } => {
                 self.params.get(*index).map(Cow::Borrowed).ok_or_else(|| missing("parameter", *index))
             }
-            Expr::Init { index, .. } => {
-                self.init.get(*index).map(Cow::Borrowed).ok_or_else(|| missing("init plan", *index))
-            }
+            Expr::Init { index, .. } => match self.init.get(*index).ok_or_else(|| missing("init plan", *index))? {
+                Ok(value) => Ok(Cow::Borrowed(value)),
+                Err((state, message)) => Err(Error::new(*state, message.clone())),
+            },
             Expr::Outer { depth, slot, .. } => {
                 let outer = self.outer.len().checked_sub(*depth).and_then(|at| self.outer.get(at));
                 outer.and_then(|row| row.get(*slot)).map(Cow::Borrowed).ok_or_else(|| missing("outer column", *slot))
@@ -197,7 +198,7 @@ impl Env {
         match expr {
             Expr::Literal { value, .. } => Some(value),
             Expr::Parameter { index, .. } => self.params.get(*index),
-            Expr::Init { index, .. } => self.init.get(*index),
+            Expr::Init { index, .. } => self.init.get(*index)?.as_ref().ok(),
             _ => None,
         }
     }

@@ -8,7 +8,7 @@
 //! The first use goes through the list, the second makes a set of it: most lists are asked once.
 
 use super::eval::compare_rows;
-use super::operator::{Table, table};
+use super::operator::{Hashed, Table, table};
 use super::{MemoryCharge, Row};
 use quorate_planner::plan::CompareOp;
 use quorate_types::Value;
@@ -21,6 +21,8 @@ use std::sync::Arc;
 pub struct Kept {
     members: Uses<Members>,
     relations: Uses<ByKey>,
+    /// Hashed sides of joins between two runs of them.
+    pub hashed: BTreeMap<usize, Hashed>,
 }
 
 type Uses<T> = RefCell<BTreeMap<usize, Use<T>>>;

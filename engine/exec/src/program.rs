@@ -85,6 +85,8 @@ pub enum Step {
         right_keys: Vec<Expr>,
         /// Over both.
         filter: Option<Expr>,
+        /// The hashed side serves later runs of the join too.
+        reuse: bool,
     },
     /// Join by trying pairs.
     NestedLoop {
@@ -123,8 +125,12 @@ pub enum Step {
     Append,
     /// UNION, EXCEPT, INTERSECT.
     SetOp(SetOperation, bool),
-    /// A subquery per row; inputs are the rows and the subquery.
-    Apply(ApplyKind, bool),
+    /// A subquery per row; inputs are the rows and the subquery. With whether it is correlated, and its guard.
+    Apply(ApplyKind, bool, Option<Expr>),
+    /// WITH RECURSIVE, and whether it keeps rows that came before; inputs are the two terms.
+    Recursive(bool),
+    /// The rows of the last round of a recursion, which this value holds.
+    WorkTableScan(Expr),
 }
 
 impl Program {
@@ -231,6 +237,7 @@ fn children(kind: &NodeKind) -> Vec<&Node> {
         | NodeKind::VirtualScan { .. }
         | NodeKind::CteScan { .. }
         | NodeKind::FunctionScan { .. }
+        | NodeKind::WorkTableScan { .. }
         | NodeKind::Values { .. } => Vec::new(),
         NodeKind::Filter { input, .. }
         | NodeKind::Project { input, .. }
@@ -243,6 +250,7 @@ fn children(kind: &NodeKind) -> Vec<&Node> {
         NodeKind::LookupJoin { left, .. } => vec![left],
         NodeKind::HashJoin { left, right, .. }
         | NodeKind::NestedLoop { left, right, .. }
+        | NodeKind::Recursive { start: left, step: right, .. }
         | NodeKind::SetOp { left, right, .. } => vec![left, right],
         NodeKind::Append { inputs } => inputs.iter().collect(),
         NodeKind::Apply { input, subquery, .. } => vec![input, subquery],
@@ -272,7 +280,8 @@ fn step(kind: &NodeKind) -> Result<Step> {
         },
         NodeKind::Project { exprs, .. } => Step::Project(exprs.clone()),
         NodeKind::ProjectSet { functions, .. } => Step::ProjectSet(functions.clone()),
-        NodeKind::HashJoin { kind, left_keys, right_keys, filter, .. } => Step::HashJoin {
+        NodeKind::HashJoin { kind, left_keys, right_keys, filter, reuse, .. } => Step::HashJoin {
+            reuse: *reuse,
             kind: *kind,
             left_keys: left_keys.clone(),
             right_keys: right_keys.clone(),
@@ -294,6 +303,8 @@ fn step(kind: &NodeKind) -> Result<Step> {
         NodeKind::Distinct { on, .. } => Step::Distinct(on.clone()),
         NodeKind::Append { .. } => Step::Append,
         NodeKind::SetOp { operation, all, .. } => Step::SetOp(*operation, *all),
-        NodeKind::Apply { kind, correlated, .. } => Step::Apply(kind.clone(), *correlated),
+        NodeKind::Apply { kind, correlated, guard, .. } => Step::Apply(kind.clone(), *correlated, guard.clone()),
+        NodeKind::Recursive { all, .. } => Step::Recursive(*all),
+        NodeKind::WorkTableScan { rows, .. } => Step::WorkTableScan(rows.clone()),
     })
 }

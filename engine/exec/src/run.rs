@@ -5,7 +5,7 @@ use super::dml;
 use super::env::Env;
 use super::kept::Kept;
 use super::memory::MemoryCharge;
-use super::operator::Operator;
+use super::operator::{Operator, Spool};
 use super::program::Program;
 use super::sequence;
 use quorate_net::runtime::boxed;
@@ -24,8 +24,8 @@ pub struct Context<'a> {
     pub client: &'a Client,
     /// What expressions see.
     pub env: &'a mut Env,
-    /// Rows of WITH queries that have run.
-    pub ctes: &'a mut Vec<Option<Arc<Vec<Row>>>>,
+    /// Rows of WITH queries as far as they have run.
+    pub ctes: &'a mut Vec<Spool>,
     /// The program.
     pub program: &'a Program,
 }
@@ -126,7 +126,7 @@ pub enum Outcome {
 pub struct Run {
     program: Arc<Program>,
     env: Env,
-    ctes: Vec<Option<Arc<Vec<Row>>>>,
+    ctes: Vec<Spool>,
     operator: Option<Operator>,
     started: bool,
     changed: u64,
@@ -136,7 +136,7 @@ pub struct Run {
 impl Run {
     /// An execution that has not begun.
     pub fn new(program: Arc<Program>, env: Env) -> Run {
-        let ctes = vec![None; program.ctes.len()];
+        let ctes = program.ctes.iter().map(|_| Spool::default()).collect();
         Run { program, env, ctes, operator: None, started: false, changed: 0, returned: 0 }
     }
 
@@ -205,11 +205,26 @@ impl Run {
 /// Runs the subqueries that the rest reads the values of.
 pub async fn run_init(context: &mut Context<'_>) -> Result<()> {
     for (kind, tree) in &context.program.init {
-        let value = subquery_value(context, kind, tree, &[]).await?;
-        context.env.memory.grow(value.heap_size())?;
+        let value = match subquery_value(context, kind, tree, &[]).await {
+            Ok(value) => Ok(value),
+            Err(error) => match error.sqlstate().filter(|state| is_about_data(*state)) {
+                Some(state) => {
+                    // A WITH query that failed on the way begins anew for its next reader.
+                    context.ctes.iter_mut().for_each(Spool::forget_if_broken);
+                    Err((state, error.message().to_owned()))
+                }
+                None => return Err(error),
+            },
+        };
+        context.env.memory.grow(value.as_ref().map_or(0, Value::heap_size))?;
         context.env.init.push(value);
     }
     Ok(())
+}
+
+/// Whether an error lies in the values that a subquery met. It counts only if the value of the subquery is read.
+fn is_about_data(state: SqlState) -> bool {
+    state == SqlState::CARDINALITY_VIOLATION || state.as_str().starts_with("22")
 }
 
 /// Runs a subquery and makes its one value.
@@ -275,6 +290,7 @@ impl Drop for Run {
     fn drop(&mut self) {
         self.operator = None;
         self.env.events = dml::Events::default();
+        self.ctes.clear();
     }
 }
 

@@ -38,11 +38,17 @@ impl Apply {
     /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let tree = self.tree.clone();
-        let Step::Apply(kind, correlated) = &tree.step else { return Ok(None) };
+        let Step::Apply(kind, correlated, guard) = &tree.step else { return Ok(None) };
         let Some(mut batch) = self.input.next(context).await? else { return Ok(None) };
         let mut memory = context.reserve("a subquery");
         for row in &mut batch {
-            let value = if *correlated {
+            let is_reached = match guard {
+                Some(guard) => context.holds(guard, row).await?,
+                None => true,
+            };
+            let value = if !is_reached {
+                Value::Null
+            } else if *correlated {
                 context.env.outer.push(row.clone());
                 let value = correlated_value(context, kind, &tree.inputs[1], row).await;
                 context.env.outer.pop();

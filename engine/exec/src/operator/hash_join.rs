@@ -33,7 +33,8 @@ pub struct HashJoin {
     left_done: bool,
 }
 
-struct Hashed {
+/// The right side of a join.
+pub struct Hashed {
     rows: Vec<Row>,
     matched: Vec<bool>,
     places: Table<Vec<usize>>,
@@ -59,8 +60,16 @@ impl HashJoin {
     /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let tree = self.tree.clone();
-        let Step::HashJoin { kind, left_keys, right_keys, filter } = &tree.step else { return Ok(None) };
+        let Step::HashJoin { kind, left_keys, right_keys, filter, reuse } = &tree.step else { return Ok(None) };
         let pairing = Pairing { kind: *kind, filter: filter.as_ref(), right_width: tree.inputs[1].types.len() };
+        // Of a system table, only the partners of one run are hashed.
+        let part = (*reuse && !reads_system_table(&tree.inputs[1])).then(|| Arc::as_ptr(&tree).addr());
+        if self.left_done {
+            return Ok(None);
+        }
+        if self.hashed.is_none() {
+            self.hashed = part.and_then(|part| context.env.kept.hashed.remove(&part));
+        }
         if self.hashed.is_none() {
             let mut right = Operator::new(&tree.inputs[1]);
             if reads_system_table(&tree.inputs[1]) && !matches!(kind, JoinKind::Right | JoinKind::Full) {
@@ -88,6 +97,10 @@ impl HashJoin {
                 self.rows = batch.into_iter();
             } else {
                 self.left_done = true;
+                if let Some(part) = part {
+                    context.env.kept.hashed.extend(self.hashed.take().map(|hashed| (part, hashed)));
+                    break;
+                }
                 for (row, matched) in hashed.rows.iter().zip(&hashed.matched) {
                     if !matched {
                         pairing.lonely_right(tree.inputs[0].types.len(), row, &mut out);

@@ -4,8 +4,8 @@ use super::super::function::sets::{Returned, set_returning};
 use super::super::program::{Step, Tree};
 use super::super::system::{self, Asked, Key};
 use super::super::{Context, Row};
-use super::{BATCH, Operator, some_rows};
-use quorate_planner::plan::{CteId, Expr, TableFunction};
+use super::{BATCH, recursive, some_rows, spool};
+use quorate_planner::plan::{Expr, TableFunction};
 use quorate_types::Value;
 use quorate_types::error::Result;
 use std::sync::Arc;
@@ -43,8 +43,12 @@ impl Leaf {
                 self.function(*function, args, *ordinality, context).await
             }
             Step::CteScan(cte) => {
-                let rows = cte_rows(*cte, context).await?;
-                let batch = rows.iter().skip(self.place).take(BATCH).cloned().collect::<Vec<_>>();
+                let batch = spool::read(*cte, self.place, context).await?;
+                self.place += batch.as_ref().map_or(0, Vec::len);
+                Ok(batch)
+            }
+            Step::WorkTableScan(round) => {
+                let batch = recursive::round_rows(&*context.env.look(round, &[])?, self.place);
                 self.place += batch.len();
                 Ok(some_rows(batch))
             }
@@ -98,17 +102,4 @@ impl Leaf {
         }
         Ok(some_rows(out))
     }
-}
-
-/// Rows of a WITH query, which runs at its first use.
-async fn cte_rows(cte: CteId, context: &mut Context<'_>) -> Result<Arc<Vec<Row>>> {
-    if let Some(Some(rows)) = context.ctes.get(cte.0) {
-        return Ok(rows.clone());
-    }
-    let tree = context.program.ctes.get(cte.0).cloned();
-    let tree =
-        tree.ok_or_else(|| quorate_types::error::Error::internal("a plan names a WITH query that it has not"))?;
-    let rows = Arc::new(Operator::new(&tree).collect(context).await?);
-    context.ctes[cte.0] = Some(rows.clone());
-    Ok(rows)
 }

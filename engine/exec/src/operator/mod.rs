@@ -5,6 +5,7 @@
 //!   row-wise   rowwise.rs (filter, project, limit), project_set.rs (set-returning functions)
 //!   joins      join.rs (nested loop), hash_join.rs, lookup.rs, probe.rs (for subqueries)
 //!   whole      sort.rs, aggregate.rs, set.rs (distinct, append, set operations), apply.rs
+//!   WITH       spool.rs (rows that several scans read), recursive.rs
 //! ```
 //! The call between them is in pull.rs.
 //!
@@ -19,11 +20,13 @@ mod lookup;
 mod probe;
 mod project_set;
 mod pull;
+mod recursive;
 mod reduced;
 mod rowwise;
 mod scan;
 mod set;
 mod sort;
+mod spool;
 
 use super::program::{Step, Tree};
 use super::{Context, MemoryCharge, Row};
@@ -34,8 +37,9 @@ use quorate_types::error::Result;
 use quorate_types::stack;
 use std::sync::Arc;
 
-pub use hash_join::{Table, table};
+pub use hash_join::{Hashed, Table, table};
 pub use sort::{SORTED, compare_keys, sorted};
+pub use spool::Spool;
 
 /// Rows that are made at a time, where an operator has the choice.
 const BATCH: usize = 1_024;
@@ -59,6 +63,7 @@ enum State {
     Sort(Box<sort::Sort>),
     Set(Box<set::Set>),
     Apply(Box<apply::Apply>),
+    Recursive(Box<recursive::Recursive>),
     /// It is being dropped.
     Gone,
 }
@@ -97,6 +102,7 @@ impl Operator {
             State::Sort(operator) => boxed(|| operator.next(context)),
             State::Set(operator) => boxed(|| operator.next(context)),
             State::Apply(operator) => boxed(|| operator.next(context)),
+            State::Recursive(operator) => boxed(|| operator.next(context)),
             State::Gone => Box::pin(std::future::ready(Ok(None))),
         })
     }
@@ -138,9 +144,11 @@ impl State {
         let own = tree.clone();
         match &tree.step {
             Step::Scan(..) => State::Scan(Box::new(scan::ScanOperator::new(own))),
-            Step::VirtualScan { .. } | Step::CteScan(_) | Step::FunctionScan { .. } | Step::Values(_) => {
-                State::Leaf(Box::new(leaf::Leaf::new(own)))
-            }
+            Step::VirtualScan { .. }
+            | Step::CteScan(_)
+            | Step::FunctionScan { .. }
+            | Step::Values(_)
+            | Step::WorkTableScan(_) => State::Leaf(Box::new(leaf::Leaf::new(own))),
             Step::Filter(_) | Step::Project(_) => State::Rowwise(Box::new(rowwise::Rowwise::new(own))),
             Step::Gate(_) => State::Gate(Box::new(rowwise::Gate::new(own))),
             Step::ProjectSet(_) => State::ProjectSet(Box::new(project_set::ProjectSet::new(own))),
@@ -152,6 +160,7 @@ impl State {
             Step::Aggregate { .. } => State::Aggregate(Box::new(aggregate::Aggregate::new(own))),
             Step::Sort(..) => State::Sort(Box::new(sort::Sort::new(own))),
             Step::Distinct(_) | Step::Append | Step::SetOp(..) => State::Set(Box::new(set::Set::new(own))),
+            Step::Recursive(_) => State::Recursive(Box::new(recursive::Recursive::new(own))),
             Step::Apply(..) => State::Apply(Box::new(apply::Apply::new(own))),
         }
     }

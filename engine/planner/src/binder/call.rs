@@ -319,6 +319,12 @@ impl Binder<'_> {
             }
             _ => Type::Row(Arc::new(RowType { table: None, oids: None, fields: columns })),
         };
+        let mut known = self.levels.last().into_iter().flat_map(|level| level.sets.iter().flatten());
+        if let Some((col, ..)) = known.find(|known| known.1 == function && known.2 == args)
+            && !args.iter().any(Expr::is_volatile)
+        {
+            return Ok(col.expr());
+        }
         let col = self.new_col(ty);
         if let Some(sets) = self.levels.last_mut().and_then(|level| level.sets.as_mut()) {
             sets.push((col.clone(), function, args));

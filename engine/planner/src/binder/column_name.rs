@@ -26,7 +26,13 @@ pub(super) fn name_of(expr: &ast::Expr) -> Option<String> {
         E::Tuple(_) => "row",
         E::Extract { field: _, syntax: _, expr: _ } => "extract",
         E::Position { expr: _, r#in: _ } => "position",
-        E::Substring { expr: _, substring_from: _, substring_for: _, special: _, shorthand: _ } => "substring",
+        E::Substring { expr: _, substring_from: _, substring_for: _, special: _, shorthand } => {
+            if *shorthand {
+                "substr"
+            } else {
+                "substring"
+            }
+        }
         E::Overlay { expr: _, overlay_what: _, overlay_from: _, overlay_for: _ } => "overlay",
         E::AtTimeZone { timestamp: _, time_zone: _ } => "timezone",
         E::Ceil { expr: _, field: _ } => "ceil",
@@ -67,7 +73,16 @@ fn field_of(chain: &[ast::AccessExpr]) -> Option<String> {
 
 /// A subquery is called like its column.
 fn name_of_query(query: &ast::Query) -> Option<String> {
-    let ast::SetExpr::Select(select) = &*query.body else { return None };
+    let mut body = &*query.body;
+    let select = loop {
+        body = match body {
+            ast::SetExpr::Select(select) => break select,
+            ast::SetExpr::Query(inner) => &inner.body,
+            ast::SetExpr::SetOperation { left, op: _, set_quantifier: _, right: _ } => left,
+            ast::SetExpr::Values(_) => return Some("column1".to_string()),
+            _ => return None,
+        };
+    };
     match select.projection.first()? {
         SelectItem::UnnamedExpr(expr) => name_of(expr),
         SelectItem::ExprWithAlias { expr: _, alias } => Some(ident(alias)),
@@ -77,7 +92,7 @@ fn name_of_query(query: &ast::Query) -> Option<String> {
 
 fn type_name(data_type: &ast::DataType) -> Option<String> {
     let shown = data_type.to_string().to_lowercase();
-    let bare = shown.split('(').next().unwrap_or("").trim();
+    let bare = shown.trim_end_matches(" array").split(['(', '[']).next().unwrap_or("").trim();
     let bare = bare.rsplit('.').next().unwrap_or(bare);
     Type::by_name(bare).map(|ty| ty.internal_name())
 }

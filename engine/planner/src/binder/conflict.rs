@@ -30,6 +30,12 @@ impl Binder<'_> {
         RowScope { cols, table: ScopeTable { schema, alias: alias.to_string(), columns } }
     }
 
+    /// The row of the table that a statement writes. Without an alias, its schema may stand before its name.
+    fn written_row(&mut self, table: &Table, alias: &str) -> RowScope {
+        let schema = self.context.catalog.schema_name(table.schema).filter(|_| alias == table.name);
+        self.row_scope(table, alias, schema.map(str::to_string))
+    }
+
     pub(super) fn on_conflict(&mut self, table: &Table, alias: &str, conflict: &ast::OnConflict) -> Result<OnConflict> {
         let ast::OnConflict { conflict_target, action } = conflict;
         let arbiter = match conflict_target {
@@ -95,7 +101,7 @@ impl Binder<'_> {
 
     fn conflict_update(&mut self, table: &Table, alias: &str, update: &ast::DoUpdate) -> Result<ConflictUpdate> {
         let ast::DoUpdate { assignments, selection } = update;
-        let old = self.row_scope(table, alias, None);
+        let old = self.written_row(table, alias);
         let excluded = self.row_scope(table, "excluded", None);
         // Bare names mean the row that exists.
         let columns = old.table.columns.clone();
@@ -224,7 +230,7 @@ impl Binder<'_> {
         list: Option<&[ast::SelectItem]>,
     ) -> Result<Option<Vec<Expr>>> {
         let Some(list) = list else { return Ok(None) };
-        let row = self.row_scope(table, alias, None);
+        let row = self.written_row(table, alias);
         let slots = slots(row.cols.iter());
         self.levels.push(Level::with_scope("RETURNING", Scope::of_table(row.table)));
         let bound = self.returning_items(list);

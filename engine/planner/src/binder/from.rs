@@ -48,9 +48,13 @@ impl Binder<'_> {
         (rel, left.1.join(right.1))
     }
 
-    fn unique_aliases(&self, left: &Scope, right: &Scope, span: Span) -> Result<()> {
+    pub(super) fn unique_aliases(&self, left: &Scope, right: &Scope, span: Span) -> Result<()> {
         for table in &right.tables {
-            let twice = |other: &ScopeTable| other.alias == table.alias && other.schema == table.schema;
+            // Tables of two schemas may share a name.
+            let twice = |other: &ScopeTable| {
+                other.alias == table.alias
+                    && other.schema.as_ref().zip(table.schema.as_ref()).is_none_or(|(a, b)| a == b)
+            };
             if !table.alias.is_empty() && left.tables.iter().any(twice) {
                 let message = format!("table name \"{}\" specified more than once", table.alias);
                 return self.fail(SqlState::DUPLICATE_ALIAS, message, span);
@@ -188,6 +192,7 @@ impl Binder<'_> {
                         _ => args.into_iter().next().unwrap_or(Expr::null(ty.clone())),
                     };
                     let col = self.new_col(ty);
+                    self.merged.insert(col.id, expr.clone());
                     computed.push((col.clone(), expr));
                     col
                 }

@@ -6,14 +6,14 @@
 
 use super::Binder;
 use super::grouping::Grouping;
-use crate::plan::logical::{Col, Rel, SubqueryKind};
+use crate::plan::logical::{Col, Rel, SubqueryKind, columns_of};
 use crate::plan::{AggregateCall, AggregateFunction, Expr};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 impl Binder<'_> {
-    /// Groups `rel`, and rewrites the expressions that come after.
+    /// Groups `rel`, and rewrites the expressions that come after, which begin with the select list.
     pub(super) fn grouped(
         &mut self,
         rel: Rel,
@@ -21,23 +21,37 @@ impl Binder<'_> {
         mut aggregates: Vec<(Col, AggregateCall)>,
         mut over: Vec<&mut Expr>,
     ) -> Result<Rel> {
-        let Grouping { keys, sets } = grouping;
+        let Grouping { keys, mut sets, items } = grouping;
         let mut groups: Vec<(Col, Expr)> = Vec::with_capacity(keys.len());
         for key in keys {
             let col = match &key {
-                Expr::Column { slot, ty } if !self.is_outside(*slot) => Col { id: *slot, ty: ty.clone() },
+                Expr::Column { slot, ty }
+                    if !self.is_outside(*slot) && groups.iter().all(|(col, _)| col.id != *slot) =>
+                {
+                    Col { id: *slot, ty: ty.clone() }
+                }
                 other => self.new_col(other.ty().clone()),
             };
             groups.push((col, key));
         }
         self.place_grouping_args(&mut aggregates, &groups)?;
         let inside: BTreeSet<usize> = self.scope_columns();
-        // Where a key may be missing, it tells nothing.
-        let determined = if sets.is_empty() { self.determined(&groups) } else { BTreeSet::new() };
+        // A key that some set lacks tells nothing.
+        let in_all = groups.iter().enumerate().filter(|(place, _)| sets.iter().all(|set| set.contains(place)));
+        let determined = self.determined(&in_all.map(|(_, key)| key.clone()).collect::<Vec<_>>());
+        for ((col, _), item) in groups.iter().zip(items) {
+            if let Some(expr) = item.and_then(|place| over.get_mut(place)) {
+                **expr = col.expr();
+            }
+        }
+        // Only those of this FROM: a subquery there hides the columns that they are made of.
+        let is_own = |id: &usize, value: &Expr| inside.contains(id) && columns_of(value).is_subset(&inside);
+        let merged = self.merged.iter().filter(|(id, value)| is_own(id, value));
+        let merged: BTreeMap<usize, Expr> = merged.map(|(id, value)| (*id, value.clone())).collect();
         let mut extra: Vec<(Col, Expr)> = Vec::new();
         for expr in &mut over {
             let mut wrong = None;
-            replace(expr, &groups);
+            replace(expr, &groups, &merged);
             let fine = |id: usize| !inside.contains(&id) || groups.iter().any(|(col, _)| col.id == id);
             columns_in(expr, &mut |id, ty| {
                 if !fine(id) {
@@ -55,6 +69,7 @@ impl Binder<'_> {
         }
         for (col, expr) in extra {
             if groups.iter().all(|(known, _)| known.id != col.id) {
+                sets.iter_mut().for_each(|set| set.push(groups.len()));
                 groups.push((col, expr));
             }
         }
@@ -129,18 +144,25 @@ impl Binder<'_> {
 
 /// Puts the columns of keys in the place of expressions equal to keys; not inside subqueries, whose references to a
 /// key that is a plain column stay right.
-fn replace(expr: &mut Expr, groups: &[(Col, Expr)]) {
+fn replace(expr: &mut Expr, groups: &[(Col, Expr)], merged: &BTreeMap<usize, Expr>) {
     if let Some((col, _)) = groups.iter().find(|(_, key)| key == expr) {
         *expr = col.expr();
         return;
+    }
+    // A column of JOIN ... USING is grouped if the columns that it is made of are.
+    if let Expr::Column { slot, .. } = expr
+        && let Some(value) = merged.get(slot)
+    {
+        *expr = value.clone();
+        return replace(expr, groups, merged);
     }
     // What is compared with a subquery stands outside of it.
     if let Expr::Subquery(subquery) = expr
         && let SubqueryKind::Quantified { left, .. } = &mut subquery.kind
     {
-        left.iter_mut().for_each(|left| replace(left, groups));
+        left.iter_mut().for_each(|left| replace(left, groups, merged));
     }
-    expr.children_mut(&mut |child| replace(child, groups));
+    expr.children_mut(&mut |child| replace(child, groups, merged));
 }
 
 /// Visits the columns that an expression reads, those of subqueries included.

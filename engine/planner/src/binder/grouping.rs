@@ -7,7 +7,7 @@
 
 use super::Binder;
 use super::group::columns_in;
-use super::select::Item;
+use super::select::{Item, holds_constant};
 use crate::plan::logical::Col;
 use crate::plan::{AggregateCall, Expr};
 use quorate_types::error::{Result, SqlState};
@@ -20,10 +20,12 @@ const MAX_SETS: usize = 4_096;
 /// What GROUP BY groups by.
 #[derive(Default)]
 pub(super) struct Grouping {
-    /// All keys, each once.
+    /// All keys.
     pub(super) keys: Vec<Expr>,
     /// Places of the keys of each grouping set; none means one set of all keys.
     pub(super) sets: Vec<Vec<usize>>,
+    /// For each key, the output column that it is. Two columns of the same expression are two keys: a set may lack one of them.
+    pub(super) items: Vec<Option<usize>>,
 }
 
 /// What keys are bound in: the select list, and the aggregates of the other clauses, which keys may not hold.
@@ -41,23 +43,7 @@ impl Binder<'_> {
         let mut grouping = Grouping::default();
         let (mut sets, mut is_plain) = (vec![Vec::new()], true);
         for expr in exprs {
-            let choices = match expr {
-                ast::Expr::GroupingSets(parts) => self.parts(parts, shown, &mut grouping)?,
-                ast::Expr::Rollup(parts) => {
-                    let parts = self.parts(parts, shown, &mut grouping)?;
-                    (0..=parts.len()).rev().map(|count| parts[..count].concat()).collect()
-                }
-                ast::Expr::Cube(parts) => {
-                    if parts.len() > MAX_CUBE {
-                        let message = format!("CUBE is limited to {MAX_CUBE} elements");
-                        return self.fail(SqlState::TOO_MANY_COLUMNS, message, expr.span());
-                    }
-                    cube(&self.parts(parts, shown, &mut grouping)?)
-                }
-                // `(a, b)` are two keys, and `()` is none.
-                ast::Expr::Tuple(parts) => vec![self.places(parts, shown, &mut grouping)?],
-                expr => vec![self.places(std::slice::from_ref(expr), shown, &mut grouping)?],
-            };
+            let choices = self.choices(expr, shown, &mut grouping)?;
             is_plain &= !matches!(expr, ast::Expr::GroupingSets(_) | ast::Expr::Rollup(_) | ast::Expr::Cube(_));
             if sets.len() * choices.len() > MAX_SETS {
                 let message = format!("too many grouping sets present (maximum {MAX_SETS})");
@@ -65,10 +51,43 @@ impl Binder<'_> {
             }
             sets = sets.iter().flat_map(|set| choices.iter().map(|more| joined(set, more))).collect();
         }
+        // Where a set may lack a key, it matters whether an expression is that key or merely has its value.
+        self.needs_literals(grouping.keys.iter().any(|key| (!is_plain || key.is_volatile()) && holds_constant(key)))?;
         if !is_plain {
             grouping.sets = sets;
         }
         Ok(Some(grouping))
+    }
+
+    /// The sets of keys that one element of GROUP BY stands for.
+    fn choices(&mut self, expr: &ast::Expr, shown: &Shown<'_>, grouping: &mut Grouping) -> Result<Vec<Vec<usize>>> {
+        Ok(match expr {
+            ast::Expr::GroupingSets(parts) => {
+                let mut sets = Vec::with_capacity(parts.len());
+                for part in parts {
+                    match nested(part) {
+                        Some(inner) => sets.extend(self.choices(&inner, shown, grouping)?),
+                        None => sets.push(self.places(part, shown, grouping)?),
+                    }
+                    if sets.len() > MAX_SETS {
+                        break;
+                    }
+                }
+                sets
+            }
+            ast::Expr::Rollup(parts) => {
+                let parts = self.parts(parts, shown, grouping)?;
+                (0..=parts.len()).rev().take(MAX_SETS + 1).map(|count| parts[..count].concat()).collect()
+            }
+            ast::Expr::Cube(parts) if parts.len() > MAX_CUBE => {
+                let message = format!("CUBE is limited to {MAX_CUBE} elements");
+                return self.fail(SqlState::TOO_MANY_COLUMNS, message, expr.span());
+            }
+            ast::Expr::Cube(parts) => cube(&self.parts(parts, shown, grouping)?),
+            // `(a, b)` are two keys, and `()` is none.
+            ast::Expr::Tuple(parts) => vec![self.places(parts, shown, grouping)?],
+            expr => vec![self.places(std::slice::from_ref(expr), shown, grouping)?],
+        })
     }
 
     fn parts(
@@ -84,10 +103,13 @@ impl Binder<'_> {
     fn places(&mut self, exprs: &[ast::Expr], shown: &Shown<'_>, grouping: &mut Grouping) -> Result<Vec<usize>> {
         let mut places = Vec::with_capacity(exprs.len());
         for expr in exprs {
-            let key = match self.ordinal(expr, shown.items.len(), "GROUP BY")? {
+            let named =
+                self.ordinal(expr, shown.items.len(), "GROUP BY")?.or_else(|| self.item_named(expr, shown.items));
+            let key = match named {
                 Some(place) => shown.items[place].expr.clone(),
-                None => self.group_key(expr, shown.items)?,
+                None => self.expr(expr)?,
             };
+            let item = named.or_else(|| shown.items.iter().position(|item| item.expr == key));
             let key = self.decided(key)?;
             let mut holds_aggregate = false;
             columns_in(&key, &mut |id, _| holds_aggregate |= shown.aggregates.iter().any(|(col, _)| col.id == id));
@@ -95,10 +117,11 @@ impl Binder<'_> {
                 let message = "aggregate functions are not allowed in GROUP BY".to_string();
                 return self.fail(SqlState::GROUPING_ERROR, message, expr.span());
             }
-            places.push(match grouping.keys.iter().position(|known| *known == key) {
+            places.push(match grouping.keys.iter().zip(&grouping.items).position(|known| known == (&key, &item)) {
                 Some(place) => place,
                 None => {
                     grouping.keys.push(key);
+                    grouping.items.push(item);
                     grouping.keys.len() - 1
                 }
             });
@@ -106,16 +129,28 @@ impl Binder<'_> {
         Ok(places)
     }
 
-    /// A bare name is a column of FROM before it is an output column.
-    fn group_key(&mut self, expr: &ast::Expr, items: &[Item]) -> Result<Expr> {
-        if let ast::Expr::Identifier(name) = expr {
-            let wanted = super::scope::ident(name);
-            let is_column = self.levels.last().is_some_and(|level| level.scope.names_column(&wanted));
-            if let (false, Some(item)) = (is_column, items.iter().find(|item| item.name == wanted)) {
-                return Ok(item.expr.clone());
-            }
-        }
-        self.expr(expr)
+    /// The output column that a bare name means, unless it is a column of FROM.
+    fn item_named(&self, expr: &ast::Expr, items: &[Item]) -> Option<usize> {
+        let ast::Expr::Identifier(name) = expr else { return None };
+        let wanted = super::scope::ident(name);
+        let is_column = self.levels.last().is_some_and(|level| level.scope.names_column(&wanted));
+        items.iter().position(|item| !is_column && item.name == wanted)
+    }
+}
+
+/// ROLLUP or CUBE inside of GROUPING SETS, which sqlparser reads as a call.
+fn nested(part: &[ast::Expr]) -> Option<ast::Expr> {
+    let [ast::Expr::Function(call)] = part else { return None };
+    let ast::FunctionArguments::List(list) = &call.args else { return None };
+    let keys = list.args.iter().map(|arg| match arg {
+        ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(ast::Expr::Tuple(keys))) => Some(keys.clone()),
+        ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(key)) => Some(vec![key.clone()]),
+        _ => None,
+    });
+    match call.name.to_string().to_ascii_lowercase().as_str() {
+        "rollup" => keys.collect::<Option<_>>().map(ast::Expr::Rollup),
+        "cube" => keys.collect::<Option<_>>().map(ast::Expr::Cube),
+        _ => None,
     }
 }
 

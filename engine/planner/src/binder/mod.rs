@@ -5,7 +5,8 @@
 //!     scope      which names mean which columns, from the innermost query outwards
 //!     expr       expressions: operator, call (functions, aggregates), subquery, literal, coerce (casts)
 //!     refuse     the clauses of a query: those that we carry out, an error for the others
-//!     from, from_function, select, group, query   FROM, the select list, GROUP BY, ORDER BY, set operations, WITH
+//!     from, from_function, select, group, query   FROM, the select list, GROUP BY, ORDER BY, set operations
+//!     with, recursion   WITH queries;  set_calls  set-returning functions in the select list
 //!     insert, update, conflict   rows to change;  ddl  changes of the catalog (see there)
 //!     access   what a role must be allowed: noted with each name that is found
 //! ```
@@ -42,12 +43,14 @@ mod key;
 mod literal;
 mod operator;
 mod query;
+mod recursion;
 mod refuse;
 mod row_ops;
 mod rules;
 mod scope;
 mod select;
 mod sequence;
+mod set_calls;
 mod shown;
 mod signatures;
 mod special;
@@ -57,6 +60,7 @@ mod subscript;
 mod system_column;
 mod update;
 mod whole_row;
+mod with;
 
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::system;
@@ -75,6 +79,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub use shown::ShownExpression;
+
+/// The protocol counts the columns of a result in 16 bits.
+const MAX_RESULT_COLUMNS: usize = u16::MAX as usize;
 
 /// What a statement is bound in.
 #[derive(Clone, Copy, Debug)]
@@ -141,8 +148,12 @@ struct Binder<'a> {
     /// Parameters whose type must not change any more.
     pinned: std::collections::BTreeSet<usize>,
     /// WITH queries in sight, the nearest last.
-    ctes: Vec<query::CteName>,
+    ctes: Vec<with::CteName>,
     cte_queries: Vec<Query>,
+    /// The place in `ctes` of a query that was named before it was bound, as WITH RECURSIVE allows.
+    named_early: Option<usize>,
+    /// Columns that JOIN ... USING computes, with their values.
+    merged: BTreeMap<ColId, Expr>,
     next_col: ColId,
     facts: BTreeMap<ColId, ColumnFacts>,
     /// Columns and where they were named, in order.
@@ -171,6 +182,8 @@ impl<'a> Binder<'a> {
             pinned: std::collections::BTreeSet::new(),
             ctes: Vec::new(),
             cte_queries: Vec::new(),
+            named_early: None,
+            merged: BTreeMap::new(),
             next_col: 0,
             facts: BTreeMap::new(),
             seen: Vec::new(),
@@ -191,6 +204,10 @@ impl<'a> Binder<'a> {
         if let Some(index) = self.parameters.iter().enumerate().position(undecided) {
             let message = format!("could not determine data type of parameter ${}", index + 1);
             return Err(Error::new(SqlState::INDETERMINATE_DATATYPE, message));
+        }
+        if self.result.as_ref().is_some_and(|columns| columns.len() > MAX_RESULT_COLUMNS) {
+            let message = format!("a result can have at most {MAX_RESULT_COLUMNS} columns");
+            return Err(Error::new(SqlState::TOO_MANY_COLUMNS, message));
         }
         Ok(BoundStatement {
             bound,

@@ -1,26 +1,16 @@
-//! Queries: WITH, set operations, VALUES, TABLE, ORDER BY, LIMIT and locking around SELECT.
+//! Queries: set operations, VALUES, TABLE, ORDER BY, LIMIT and locking around SELECT.
 
 use super::Binder;
-use super::from::Source;
-use super::refuse::{Alias, Limit, QueryClauses, SortBy};
+use super::refuse::{Limit, QueryClauses, SortBy};
 use super::scope::{Level, Scope, ScopeColumn, ScopeTable, name_parts, name_span};
-use crate::parser::{NOTHING, WEAK};
-use crate::plan::logical::{Query, Rel};
+use crate::parser::WEAK;
+use crate::plan::logical::{Col, Query, Rel};
 use crate::plan::{Expr, Lock, SetOperation, SortKey};
 use quorate_txn::{LockMode, LockWait};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type, Value};
 use sqlparser::ast::{self, SetExpr, Spanned};
 use sqlparser::tokenizer::Span;
-
-/// A WITH query in sight.
-#[derive(Clone, Debug)]
-pub(super) struct CteName {
-    name: String,
-    /// Its place among the statement's WITH queries; `None` while it is being bound.
-    index: Option<usize>,
-    columns: Vec<(String, Type)>,
-}
 
 /// The statement of `WITH ... INSERT` and its kin.
 pub(super) fn data_changing(query: &ast::Query) -> Option<&ast::Statement> {
@@ -45,85 +35,26 @@ impl Binder<'_> {
 
     fn query_body(&mut self, clauses: &QueryClauses<'_>, span: Span) -> Result<(Query, Vec<String>)> {
         let is_limited = !matches!(clauses.limit, Limit::All);
-        let (mut bound, names) = match clauses.body {
+        let (bound, names) = match clauses.body {
             SetExpr::Select(select) => self.select(select, &clauses.order_by, is_limited)?,
             body => {
                 let (bound, names) = self.set_body(body)?;
                 (self.sort_output(bound, &names, &clauses.order_by)?, names)
             }
         };
-        bound.rel = self.limited(bound.rel, clauses, span)?;
+        Ok((self.limit_and_lock(bound, clauses, span)?, names))
+    }
+
+    pub(super) fn limit_and_lock(&mut self, mut query: Query, clauses: &QueryClauses<'_>, span: Span) -> Result<Query> {
+        query.rel = self.limited(query.rel, clauses, span)?;
         if !clauses.locks.is_empty() {
-            self.lock(&mut bound.rel, clauses, span)?;
+            self.lock(&mut query.rel, clauses, span)?;
         }
-        Ok((bound, names))
-    }
-
-    pub(super) fn with(&mut self, with: &ast::With) -> Result<()> {
-        let ast::With { with_token: _, recursive, cte_tables } = with;
-        let first = self.ctes.len();
-        for cte in cte_tables {
-            let ast::Cte { alias, query, from, materialized, closing_paren_token: _ } = cte;
-            if alias.name.value == NOTHING {
-                continue;
-            }
-            let alias = self.alias(alias)?;
-            self.refuse_types(&alias)?;
-            let Alias { name, columns: renamed, types: _, span } = alias;
-            self.refuse(from.is_some(), "FROM after a WITH query", "Leave it out.", span)?;
-            if self.ctes[first..].iter().any(|other| other.name == name) {
-                let message = format!("WITH query name \"{name}\" specified more than once");
-                return self.fail(SqlState::DUPLICATE_ALIAS, message, span);
-            }
-            if *recursive {
-                self.ctes.push(CteName { name: name.clone(), index: None, columns: Vec::new() });
-            }
-            let bound = self.subquery(query);
-            if *recursive {
-                self.ctes.pop();
-            }
-            let (mut bound, mut names) = bound?;
-            if renamed.len() > names.len() {
-                let message = format!(
-                    "WITH query \"{name}\" has {} columns available but {} columns specified",
-                    names.len(),
-                    renamed.len()
-                );
-                return self.fail(SqlState::INVALID_COLUMN_REFERENCE, message, span);
-            }
-            names.iter_mut().zip(renamed).for_each(|(name, renamed)| *name = renamed);
-            // NOT MATERIALIZED changes no answer, and a query that is used once becomes a part of the whole anyway.
-            let apart = *materialized == Some(ast::CteAsMaterialized::Materialized) || bound.rel.is_volatile();
-            if apart {
-                bound.rel = Rel::fence(bound.rel);
-            }
-            let columns = names.into_iter().zip(bound.columns.iter().map(|col| col.ty.clone())).collect();
-            self.cte_queries.push(bound);
-            self.ctes.push(CteName { name, index: Some(self.cte_queries.len() - 1), columns });
-        }
-        Ok(())
-    }
-
-    /// A reference to a WITH query, if the name is one.
-    pub(super) fn cte_source(&mut self, name: &str, alias: Option<&Alias>, span: Span) -> Result<Option<Source>> {
-        let Some(cte) = self.ctes.iter().rev().find(|cte| cte.name == name).cloned() else { return Ok(None) };
-        let Some(index) = cte.index else {
-            let hint = "WITH RECURSIVE may not refer to itself in this release.";
-            return Err(self.at(Error::unsupported("recursive queries are not supported", hint), span));
-        };
-        let shown = alias.map_or(cte.name.clone(), |alias| alias.name.clone());
-        let mut columns = Vec::with_capacity(cte.columns.len());
-        for (name, ty) in cte.columns {
-            let col = self.table_col(&shown, &name, ty, None);
-            columns.push(ScopeColumn { name, col, hidden: false });
-        }
-        let cols = columns.iter().map(|column| column.col.clone()).collect();
-        let scope = self.aliased(None, &cte.name, columns, alias)?;
-        Ok(Some((Rel::Cte { index, name: cte.name, columns: cols }, scope)))
+        Ok(query)
     }
 
     /// Everything but SELECT: set operations, VALUES, parentheses, TABLE.
-    fn set_body(&mut self, body: &SetExpr) -> Result<(Query, Vec<String>)> {
+    pub(super) fn set_body(&mut self, body: &SetExpr) -> Result<(Query, Vec<String>)> {
         match body {
             SetExpr::Select(select) => self.select(select, &[], false),
             SetExpr::Query(query) => self.query(query),
@@ -145,8 +76,10 @@ impl Binder<'_> {
                     ast::SetOperator::Intersect => SetOperation::Intersect,
                 };
                 let (left, names) = self.set_body(left)?;
+                // The place of the whole would take a walk through all branches, at each of them.
+                let span = right.span();
                 let (right, _) = self.set_body(right)?;
-                let query = self.set_operation(operation, all, left, right, body.span())?;
+                let query = self.set_operation(operation, all, left, right, span)?;
                 Ok((query, names))
             }
             SetExpr::Table(table) => self.table_query(table),
@@ -168,7 +101,7 @@ impl Binder<'_> {
         Ok((Query { rel, columns }, names))
     }
 
-    fn set_operation(
+    pub(super) fn set_operation(
         &mut self,
         operation: SetOperation,
         all: bool,
@@ -181,6 +114,19 @@ impl Binder<'_> {
             SetOperation::Except => "EXCEPT",
             SetOperation::Intersect => "INTERSECT",
         };
+        let (left, right, columns) = self.in_common_types(name, left, right, span)?;
+        let rel = Rel::SetOp { operation, all, left: Box::new(left), right: Box::new(right), columns: columns.clone() };
+        Ok(Query { rel, columns })
+    }
+
+    /// Both sides of a set operation with their columns cast to common types, and new columns of those types.
+    pub(super) fn in_common_types(
+        &mut self,
+        name: &str,
+        left: Query,
+        right: Query,
+        span: Span,
+    ) -> Result<(Query, Query, Vec<Col>)> {
         if left.columns.len() != right.columns.len() {
             let message = format!("each {name} query must have the same number of columns");
             return self.fail(SqlState::SYNTAX_ERROR, message, span);
@@ -194,9 +140,7 @@ impl Binder<'_> {
             lefts.extend(both.pop());
             columns.push(self.new_col(ty));
         }
-        let left = Box::new(self.extend_query(left, lefts));
-        let right = Box::new(self.extend_query(right, rights));
-        Ok(Query { rel: Rel::SetOp { operation, all, left, right, columns: columns.clone() }, columns })
+        Ok((self.extend_query(left, lefts), self.extend_query(right, rights), columns))
     }
 
     fn values(&mut self, values: &ast::Values) -> Result<(Query, Vec<String>)> {
@@ -235,7 +179,7 @@ impl Binder<'_> {
     }
 
     /// ORDER BY over the result of a set operation: ordinals and names of its columns.
-    fn sort_output(&mut self, query: Query, names: &[String], keys: &[SortBy<'_>]) -> Result<Query> {
+    pub(super) fn sort_output(&mut self, query: Query, names: &[String], keys: &[SortBy<'_>]) -> Result<Query> {
         if keys.is_empty() {
             return Ok(query);
         }
@@ -306,8 +250,10 @@ impl Binder<'_> {
     }
 
     fn count(&mut self, expr: &ast::Expr, clause: &'static str) -> Result<Expr> {
-        let bound = self.expr_without_columns(expr, clause)?;
-        self.coerce(bound, &Type::Int8, CastKind::Assignment, expr.span())
+        self.levels.push(Level::new(clause));
+        let bound = self.expr(expr);
+        self.levels.pop();
+        self.coerce(bound?, &Type::Int8, CastKind::Assignment, expr.span())
     }
 
     fn lock(&mut self, rel: &mut Rel, clauses: &QueryClauses<'_>, span: Span) -> Result<()> {

@@ -2,7 +2,7 @@
 
 use super::Binder;
 use super::expr::{compare_op, row_fields};
-use crate::plan::logical::{Query, Subquery, SubqueryKind};
+use crate::plan::logical::{Query, Subquery, SubqueryKind, columns_of};
 use crate::plan::{ArrayMatch, CompareOp, Expr};
 use quorate_function::syntax;
 use quorate_types::error::{Error, Result, SqlState};
@@ -100,7 +100,7 @@ impl Binder<'_> {
 
     pub(super) fn in_target(&mut self, input: &ast::Expr, target: &ast::InTarget, negated: bool) -> Result<Expr> {
         match target {
-            ast::InTarget::List(list) => self.in_list(input, list, negated),
+            ast::InTarget::List(list) => self.in_list(input, list, negated, true),
             ast::InTarget::Subquery(query) => {
                 let op = if negated { CompareOp::Ne } else { CompareOp::Eq };
                 self.quantified_subquery(input, op, negated, query)
@@ -109,7 +109,8 @@ impl Binder<'_> {
         }
     }
 
-    fn in_list(&mut self, input: &ast::Expr, list: &[ast::Expr], negated: bool) -> Result<Expr> {
+    /// `is_in`: it was written as IN, where two or more constants take the type of a `real` on the left.
+    fn in_list(&mut self, input: &ast::Expr, list: &[ast::Expr], negated: bool, is_in: bool) -> Result<Expr> {
         let span = input.span();
         if let Some(fields) = row_fields(input) {
             return self.in_rows(&fields, list, negated, span);
@@ -119,6 +120,15 @@ impl Binder<'_> {
         if candidates.len() == 1 {
             let op = if negated { CompareOp::Ne } else { CompareOp::Eq };
             return self.compare(op, bound, candidates.remove(0), span);
+        }
+        let is_constant = |expr: &Expr| expr.ty().is_number() && columns_of(expr).is_empty();
+        if is_in && *bound.ty() == Type::Float4 {
+            let constants: Vec<&mut Expr> = candidates.iter_mut().filter(|expr| is_constant(expr)).collect();
+            if constants.len() > 1 && constants.iter().all(|expr| *expr.ty() != Type::Float8) {
+                for expr in constants {
+                    *expr = self.coerce(expr.clone(), &Type::Float4, CastKind::Implicit, span)?;
+                }
+            }
         }
         let types: Vec<Type> = candidates.iter().map(|expr| expr.ty().clone()).collect();
         let common = common_type(&types, "IN").ok().filter(|_| types.iter().any(|ty| *ty != Type::Unknown));
@@ -173,7 +183,7 @@ impl Binder<'_> {
             && !list.elem.is_empty()
             && !list.elem.iter().any(|elem| matches!(elem, ast::Expr::Array(_)))
         {
-            return self.in_list(left, &list.elem, false);
+            return self.in_list(left, &list.elem, false, false);
         }
         let left = self.expr(left)?;
         let array = self.expr(unnest(right))?;

@@ -10,8 +10,9 @@ use super::column_name::name_of;
 use super::grouping::Shown;
 use super::refuse::{SelectClauses, SortBy};
 use super::scope::{Level, ident, name_parts, name_span};
+use super::set_calls::{SetCall, multiplied, reads_set, take_needed};
 use crate::plan::logical::{Col, Query, Rel};
-use crate::plan::{Expr, SortKey};
+use crate::plan::{AggregateCall, Expr, SortKey};
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, SelectItem, Spanned};
 
@@ -19,6 +20,13 @@ use sqlparser::ast::{self, SelectItem, Spanned};
 pub(super) struct Item {
     pub(super) expr: Expr,
     pub(super) name: String,
+}
+
+/// The calls in the clauses of a SELECT that operators of their own compute.
+#[derive(Default)]
+struct Calls {
+    aggregates: Vec<(Col, AggregateCall)>,
+    sets: Vec<SetCall>,
 }
 
 /// What ORDER BY or DISTINCT ON sorts by.
@@ -56,14 +64,31 @@ impl Binder<'_> {
         bound
     }
 
-    fn in_clause(&mut self, clause: &'static str, grouped: bool) {
+    /// Begins a clause of the current level that takes neither aggregates nor set-returning functions.
+    fn in_clause(&mut self, clause: &'static str) {
+        if let Some(level) = self.levels.last_mut() {
+            (level.clause, level.aggregates, level.sets) = (clause, None, None);
+        }
+    }
+
+    /// Binds a clause that may add to the calls that other clauses have gathered.
+    fn gathering<T>(
+        &mut self,
+        clause: &'static str,
+        calls: &mut Calls,
+        bind: impl FnOnce(&mut Self) -> Result<T>,
+    ) -> Result<T> {
         if let Some(level) = self.levels.last_mut() {
             level.clause = clause;
-            if grouped && level.aggregates.is_none() {
-                level.aggregates = Some(Vec::new());
-            }
-            level.sets = None;
+            level.aggregates = (clause != "GROUP BY").then(|| std::mem::take(&mut calls.aggregates));
+            level.sets = (clause != "HAVING").then(|| std::mem::take(&mut calls.sets));
         }
+        let bound = bind(self);
+        if let Some(level) = self.levels.last_mut() {
+            calls.aggregates.extend(level.aggregates.take().into_iter().flatten());
+            calls.sets.extend(level.sets.take().into_iter().flatten());
+        }
+        bound
     }
 
     fn select_body(
@@ -73,45 +98,32 @@ impl Binder<'_> {
         mut rel: Rel,
         is_limited: bool,
     ) -> Result<(Query, Vec<String>)> {
-        self.in_clause("WHERE", false);
+        self.in_clause("WHERE");
         if let Some(condition) = clauses.selection {
             let bound = self.expr(condition).and_then(|bound| self.condition(bound, "WHERE", condition.span()));
             let predicate = bound.map_err(|error| self.error_of_items(clauses.projection).unwrap_or(error))?;
             rel = Rel::Filter { input: Box::new(rel), predicate };
         }
-        self.in_clause("SELECT", true);
-        if let Some(level) = self.levels.last_mut() {
-            level.sets = Some(Vec::new());
-        }
-        let mut items = self.items(clauses.projection)?;
-        let sets = self.levels.last_mut().and_then(|level| level.sets.take()).unwrap_or_default();
-        self.in_clause("HAVING", true);
-        let mut having = match clauses.having {
-            Some(having) => {
-                let bound = self.expr(having)?;
-                Some(self.condition(bound, "HAVING", having.span())?)
-            }
-            None => None,
-        };
-        self.in_clause("ORDER BY", true);
-        let mut keys = self.keys(order_by.iter().map(|key| key.expr), &items, "ORDER BY")?;
-        let on_exprs: &[ast::Expr] = match clauses.distinct {
+        let mut calls = Calls::default();
+        let mut items = self.gathering("SELECT", &mut calls, |binder| binder.items(clauses.projection))?;
+        let shown_sets = calls.sets.len();
+        let mut having = self.gathering("HAVING", &mut calls, |binder| binder.having(clauses.having))?;
+        let keys = order_by.iter().map(|key| key.expr);
+        let mut keys = self.gathering("ORDER BY", &mut calls, |binder| binder.keys(keys, &items, "ORDER BY"))?;
+        let on: &[ast::Expr] = match clauses.distinct {
             Some(ast::Distinct::On(exprs)) => exprs,
             _ => &[],
         };
-        let mut on = self.keys(on_exprs.iter(), &items, "DISTINCT ON")?;
-        let aggregates = self.levels.last_mut().and_then(|level| level.aggregates.take()).unwrap_or_default();
-        self.in_clause("GROUP BY", false);
-        let grouping = self.grouping(clauses.group_by, &Shown { items: &items, aggregates: &aggregates })?;
-        let is_key = |id: usize| {
-            let mut keys = grouping.iter().flat_map(|grouping| &grouping.keys);
-            keys.any(|key| key.any(&mut |part| matches!(part, Expr::Column { slot, .. } if *slot == id)))
-        };
-        // What is grouped by is there before the groups are.
-        let (before, mut sets): (Vec<_>, Vec<_>) = sets.into_iter().partition(|(col, ..)| is_key(col.id));
-        if !before.is_empty() {
-            rel = Rel::ExtendSet { input: Box::new(rel), functions: before };
-        }
+        let mut on =
+            self.gathering("DISTINCT ON", &mut calls, |binder| binder.keys(on.iter(), &items, "DISTINCT ON"))?;
+        let aggregates = std::mem::take(&mut calls.aggregates);
+        let shown = Shown { items: &items, aggregates: &aggregates };
+        let grouping = self.gathering("GROUP BY", &mut calls, |binder| binder.grouping(clauses.group_by, &shown))?;
+        let Calls { aggregates: _, mut sets } = calls;
+        self.needs_literals(sets.len() > shown_sets)?;
+        self.refuse_guarded_sets(&sets, items.iter().map(|item| &item.expr))?;
+        // Calls that are grouped by come before the groups.
+        rel = multiplied(rel, take_needed(&mut sets, grouping.iter().flat_map(|grouping| &grouping.keys)));
         if grouping.is_some() || !aggregates.is_empty() || having.is_some() {
             let over: Vec<&mut Expr> = items
                 .iter_mut()
@@ -128,26 +140,48 @@ impl Binder<'_> {
         if let Some(predicate) = having {
             rel = Rel::Filter { input: Box::new(rel), predicate };
         }
-        if !sets.is_empty() {
-            rel = Rel::ExtendSet { input: Box::new(rel), functions: sets };
-        }
         let is_distinct = matches!(clauses.distinct, Some(ast::Distinct::Distinct));
         let order = Order { keys, on, order_by, is_distinct, is_limited };
-        self.finish_select(rel, items, order)
+        self.finish_select(rel, items, sets, order)
+    }
+
+    fn having(&mut self, having: Option<&ast::Expr>) -> Result<Option<Expr>> {
+        let Some(having) = having else { return Ok(None) };
+        let bound = self.expr(having)?;
+        self.condition(bound, "HAVING", having.span()).map(Some)
+    }
+
+    /// Fails a statement whose literals were made parameters, if its meaning `depends` on which of them are equal. The session
+    /// then plans the text as it was written.
+    pub(super) fn needs_literals(&self, depends: bool) -> Result<()> {
+        if depends && self.context.literals && !self.context.parameters.is_empty() {
+            return Err(Error::internal("this statement must be planned with its literals"));
+        }
+        Ok(())
     }
 
     /// Of a mistake in WHERE and one in the select list, PostgreSQL tells the latter, which it reads first.
     fn error_of_items(&mut self, projection: &[SelectItem]) -> Option<Error> {
-        self.in_clause("SELECT", true);
-        if let Some(level) = self.levels.last_mut() {
-            level.sets = Some(Vec::new());
-        }
-        self.items(projection).err()
+        self.gathering("SELECT", &mut Calls::default(), |binder| binder.items(projection)).err()
     }
 
     /// What comes after FROM, WHERE and the groups: the output columns, DISTINCT and ORDER BY.
-    fn finish_select(&mut self, mut rel: Rel, items: Vec<Item>, order: Order<'_>) -> Result<(Query, Vec<String>)> {
+    fn finish_select(
+        &mut self,
+        mut rel: Rel,
+        items: Vec<Item>,
+        mut sets: Vec<SetCall>,
+        order: Order<'_>,
+    ) -> Result<(Query, Vec<String>)> {
         let Order { keys, on, order_by, is_distinct, is_limited } = order;
+        let key_reads_set = |key: &Key| match key {
+            Key::Item(place) => reads_set(&items[*place].expr, &sets),
+            Key::Expr(expr) => reads_set(expr, &sets),
+        };
+        // DISTINCT ON chooses among the rows before calls multiply them, unless the order depends on these.
+        if on.is_empty() || order_by.is_empty() || keys.iter().chain(&on).any(key_reads_set) {
+            rel = multiplied(rel, std::mem::take(&mut sets));
+        }
         let (exprs, names): (Vec<Expr>, Vec<String>) = items.into_iter().map(|item| (item.expr, item.name)).unzip();
         let mut columns = Vec::with_capacity(exprs.len());
         let mut computed = Vec::new();
@@ -168,22 +202,19 @@ impl Binder<'_> {
         let waits =
             |expr: &Expr| expr.is_volatile() || is_limited && expr.any(&mut |part| matches!(part, Expr::Subquery(_)));
         let may_wait = !order_by.is_empty() && !is_distinct;
-        let (later, mut computed): (Vec<_>, Vec<_>) =
-            computed.into_iter().partition(|(col, expr)| may_wait && waits(expr) && !is_key(col.id));
+        let (later, mut computed): (Vec<_>, Vec<_>) = computed
+            .into_iter()
+            .partition(|(col, expr)| may_wait && waits(expr) && !is_key(col.id) || reads_set(expr, &sets));
         let mut sort = Vec::with_capacity(keys.len());
         for (key, SortBy { expr: _, descending, nulls_first }) in keys.into_iter().zip(order_by) {
-            let expr = match key.expr(&columns) {
-                // A volatile key has one value for each row, however often rows are compared.
-                expr if expr.is_volatile() => self.computed(expr, &mut computed).expr(),
-                expr => expr,
-            };
+            let expr = self.stable_key(key.expr(&columns), &mut computed);
             sort.push(SortKey { expr, descending: *descending, nulls_first: *nulls_first });
         }
+        let on: Vec<Expr> = on.into_iter().map(|key| self.stable_key(key.expr(&columns), &mut computed)).collect();
         rel = extended(rel, computed);
         if is_distinct {
             rel = Rel::Distinct { input: Box::new(rel), columns: columns.clone(), on: None };
         }
-        let on: Vec<Expr> = on.into_iter().map(|key| key.expr(&columns)).collect();
         if !on.is_empty() {
             self.check_distinct_on(&on, &mut sort, order_by)?;
         }
@@ -191,11 +222,23 @@ impl Binder<'_> {
             rel = Rel::Sort { input: Box::new(rel), keys: sort };
         }
         if !on.is_empty() {
-            let made = |col: &&Col| later.iter().all(|(waiting, _)| waiting.id != col.id);
+            let made =
+                |col: &&Col| later.iter().all(|(waiting, _)| waiting.id != col.id) && !reads_set(&col.expr(), &sets);
             let columns = columns.iter().filter(made).cloned().collect();
             rel = Rel::Distinct { input: Box::new(rel), columns, on: Some(on) };
         }
-        Ok((Query { rel: extended(rel, later), columns }, names))
+        Ok((Query { rel: extended(multiplied(rel, sets), later), columns }, names))
+    }
+
+    /// A key that has one value for each row, however often rows are compared.
+    fn stable_key(&mut self, key: Expr, computed: &mut Vec<(Col, Expr)>) -> Expr {
+        if !key.is_volatile() && !key.any(&mut |part| matches!(part, Expr::Subquery(_))) {
+            return key;
+        }
+        match computed.iter().find(|(_, known)| *known == key) {
+            Some((col, _)) => col.expr(),
+            None => self.computed(key, computed).expr(),
+        }
     }
 
     /// A new column for an expression.
@@ -238,6 +281,7 @@ impl Binder<'_> {
             }
             let bound = self.expr(expr)?;
             let bound = self.decided(bound)?;
+            self.needs_literals(bound.is_volatile() && holds_constant(&bound))?;
             keys.push(match items.iter().position(|item| item.expr == bound) {
                 Some(place) => Key::Item(place),
                 None => Key::Expr(bound),
@@ -342,7 +386,12 @@ impl Binder<'_> {
     }
 }
 
-fn extended(rel: Rel, columns: Vec<(Col, Expr)>) -> Rel {
+/// Whether a literal of the text stands in an expression, as itself or as a parameter.
+pub(super) fn holds_constant(expr: &Expr) -> bool {
+    expr.any(&mut |part| matches!(part, Expr::Literal { .. } | Expr::Parameter { .. } | Expr::Subquery(_)))
+}
+
+pub(super) fn extended(rel: Rel, columns: Vec<(Col, Expr)>) -> Rel {
     if columns.is_empty() { rel } else { Rel::Extend { input: Box::new(rel), columns } }
 }
 

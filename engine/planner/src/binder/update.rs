@@ -184,6 +184,7 @@ impl Binder<'_> {
         let mut scope = super::scope::Scope::of_table(row.table);
         if !from.is_empty() {
             let (other, names) = self.bind_from(from)?;
+            self.unique_aliases(&scope, &names, item.span())?;
             scope = scope.join(names);
             rel = Rel::Join {
                 left: Box::new(rel),

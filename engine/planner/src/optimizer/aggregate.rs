@@ -121,11 +121,9 @@ impl Planner {
         }
         let mut calls = Vec::with_capacity(aggregates.len());
         for (col, mut call) in aggregates {
-            for expr in
-                call.args.iter_mut().chain(&mut call.filter).chain(call.order_by.iter_mut().map(|key| &mut key.expr))
-            {
-                let taken = std::mem::replace(expr, Expr::bool(true));
-                *expr = self.lift(taken, &mut built)?;
+            call.filter = call.filter.map(|filter| self.lift(filter, &mut built)).transpose()?;
+            for expr in call.args.iter_mut().chain(call.order_by.iter_mut().map(|key| &mut key.expr)) {
+                self.lift_under(expr, call.filter.as_slice(), Some(&mut built))?;
             }
             layout.push(col.id);
             types.push(col.ty);

@@ -15,7 +15,7 @@ use super::rewrite::conjuncts_of;
 use super::scan::{TableSource, locking_scan, relaid};
 use crate::plan::logical::{Col, ColId, Query, Rel, collect_columns, columns_of};
 use crate::plan::node::SetOperation;
-use crate::plan::{Expr, InitPlan, Node, NodeKind, SortKey, TableFunction};
+use crate::plan::{Expr, InitPlan, JoinKind, Node, NodeKind, SortKey, TableFunction};
 use quorate_types::error::{Error, Result};
 use quorate_types::interrupt;
 use quorate_types::{Type, Value};
@@ -183,16 +183,29 @@ impl Planner {
                 let built = self.set_op(operation, all, *left, *right, columns)?;
                 self.filter(built, conjuncts)
             }
+            Rel::Recursive { start, step, all, work, columns } => {
+                let built = self.recursive(*start, *step, all, &work, &columns)?;
+                self.filter(built, conjuncts)
+            }
+            Rel::WorkTable { name, work, columns } => {
+                let built = self.work_table(name, &work, &columns)?;
+                self.filter(built, conjuncts)
+            }
             Rel::Virtual { table, columns } => self.virtual_scan(table, &columns, conjuncts, want),
             Rel::Cte { index, name, columns } => {
                 let built = self.cte(index, name, columns)?;
                 self.filter(built, conjuncts)
             }
             Rel::Function { function, args, ordinality, columns } => {
-                let args = self.lifted_without_input(args)?;
+                let (arguments, args) = self.lifted_without_input(args)?;
                 let kind = NodeKind::FunctionScan { function, args, ordinality };
                 let rows = if matches!(function, TableFunction::Scalar(_)) { 1.0 } else { cost::FUNCTION_ROWS };
-                let built = leaf(kind, &columns, rows);
+                let built = match arguments {
+                    Some(arguments) => {
+                        self.nested(arguments, leaf(kind, &columns, rows), JoinKind::Inner, Vec::new(), rows, true)?
+                    }
+                    None => leaf(kind, &columns, rows),
+                };
                 self.filter(built, conjuncts)
             }
             Rel::Values { rows, columns } => {
@@ -207,7 +220,9 @@ impl Planner {
         // What needs no subquery goes first.
         let (later, mut first): (Vec<Expr>, Vec<Expr>) = conjuncts.into_iter().partition(has_subquery);
         cost::cheapest_first(&mut first);
-        for group in [self.probe(&mut built, first)?, later] {
+        // Each of the others sees only the rows that have passed those before it.
+        let groups = std::iter::once(self.probe(&mut built, first)?);
+        for group in groups.chain(later.into_iter().map(|conjunct| vec![conjunct])) {
             if group.is_empty() {
                 continue;
             }
@@ -263,13 +278,11 @@ impl Planner {
         if let Some(query) = self.cte_queries.get_mut(index).and_then(Option::take) {
             if !query.free().is_empty() {
                 return Err(Error::unsupported(
-                    "a WITH query that refers to the query around it cannot be used more than once",
+                    "a volatile or very large WITH query that refers to the query around it cannot be used more than once",
                     "Write it as a subquery at each place.",
                 ));
             }
-            let outer = std::mem::take(&mut self.outer);
-            let built = self.query(query, None);
-            self.outer = outer;
+            let built = self.apart_from_outer(|planner| planner.query(query, None));
             self.cte_nodes[index] = Some(built?.node);
         }
         let rows = self.cte_nodes.get(index).and_then(Option::as_ref).map_or(1.0, |node| node.rows);
@@ -464,6 +477,8 @@ impl Planner {
             let mut inputs = Vec::new();
             for side in [left, right] {
                 match side.kind {
+                    // A long chain is nested to the left: its list is taken over, not copied.
+                    NodeKind::Append { inputs: more } if inputs.is_empty() => inputs = more,
                     NodeKind::Append { inputs: more } => inputs.extend(more),
                     _ => inputs.push(side),
                 }

@@ -8,6 +8,7 @@
 use super::access::{self, Order, Path, Wish};
 use super::build::{Built, Planner, Want, has_subquery};
 use super::cost;
+use super::probe::{is_fixed, is_fixed_value};
 use super::rewrite::{conjuncts_of, rejects_null};
 use super::scan::{TableAccess, TableSource};
 use crate::plan::logical::{ColId, Rel, columns_of};
@@ -318,7 +319,12 @@ impl Planner {
         let filter = (!filter.is_empty()).then(|| Expr::and(filter));
         let (types, layout) = joined_row(&left, &right, kind);
         let order = if matches!(kind, JoinKind::Full | JoinKind::Right) { Order::new() } else { left.order };
+        let reuse = !self.outer.is_empty()
+            && !matches!(kind, JoinKind::Full | JoinKind::Right)
+            && is_fixed(&right.node)
+            && right_keys.iter().all(is_fixed_value);
         let kind = NodeKind::HashJoin {
+            reuse,
             left: Box::new(left.node),
             right: Box::new(right.node),
             kind,
@@ -329,7 +335,7 @@ impl Planner {
         Ok(Built { node: Node { kind, types, rows }, layout, order })
     }
 
-    fn nested(
+    pub(super) fn nested(
         &mut self,
         left: Built,
         right: Built,

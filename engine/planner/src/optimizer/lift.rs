@@ -5,132 +5,254 @@
 //!  x = ANY (subquery)              Apply; run once if it depends on nothing outside
 //!  depends on the row              Apply: run for each row, which it sees as Expr::Outer
 //! ```
+//! The conditions under which CASE, COALESCE, AND and OR reach a subquery are its guard. An Apply runs only for rows that pass
+//! it. An init plan obeys the part of the guard that reads no row; an error of its data is raised where its value is read.
 
-use super::build::{Built, Planner};
-use crate::plan::logical::{Subquery, SubqueryKind};
+use super::build::{Built, Planner, has_subquery, no_row, nothing};
+use crate::plan::logical::{Subquery, SubqueryKind, subqueries_of};
 use crate::plan::{ApplyKind, Expr, InitPlan, Node, NodeKind};
 use quorate_types::error::{Error, Result};
+use quorate_types::{Type, Value, interrupt};
+
+/// A guard of more conditions becomes a column, so that a long CASE does not repeat all of them for each branch.
+const LONG_GUARD: usize = 16;
 
 impl Planner {
-    /// The expression with its subqueries replaced by columns of Apply operators over `built`.
+    /// The expression with its subqueries replaced by init plans, and by columns of Apply operators over `built`.
     pub(super) fn lift(&mut self, mut expr: Expr, built: &mut Built) -> Result<Expr> {
-        if !super::build::has_subquery(&expr) {
-            return Ok(expr);
-        }
-        let mut failed = None;
-        lift_parts(&mut expr, &mut |subquery| match self.lift_one(subquery, built) {
-            Ok(expr) => Some(expr),
-            Err(error) => {
-                failed = Some(error);
-                None
-            }
-        });
-        match failed {
-            Some(error) => Err(error),
-            None => Ok(expr),
-        }
+        self.lift_under(&mut expr, &[], Some(built))?;
+        Ok(expr)
     }
 
     /// Conditions with all subqueries that depend on nothing as init plans: an index can serve their values.
-    pub(super) fn lift_constants(&mut self, conjuncts: Vec<Expr>) -> Result<Vec<Expr>> {
-        let depends = |part: &Expr| match part {
-            Expr::Subquery(subquery) => {
-                matches!(subquery.kind, SubqueryKind::Quantified { .. }) || !subquery.query.free().is_empty()
+    pub(super) fn lift_constants(&mut self, mut conjuncts: Vec<Expr>) -> Result<Vec<Expr>> {
+        for conjunct in &mut conjuncts {
+            let mut guards_effect = false;
+            conjunct.walk(&mut |part| {
+                if matches!(part, Expr::Case { .. } | Expr::Coalesce { .. } | Expr::And(_) | Expr::Or(_)) {
+                    subqueries_of(part, &mut |subquery| guards_effect |= subquery.query.rel.is_volatile());
+                }
+            });
+            if !guards_effect && !needs_apply(conjunct) {
+                self.lift_under(conjunct, &[], None)?;
             }
-            _ => false,
-        };
-        let mut lifted = Vec::with_capacity(conjuncts.len());
-        for conjunct in conjuncts {
-            let is_constant = !conjunct.any(&mut |part| depends(part));
-            lifted.push(if is_constant { self.lift(conjunct, &mut super::build::no_row())? } else { conjunct });
         }
-        Ok(lifted)
+        Ok(conjuncts)
     }
 
-    fn lift_one(&mut self, subquery: Subquery, built: &mut Built) -> Result<Expr> {
+    /// Lifts the subqueries of an expression that is evaluated only where all of `guard` is true. Without `rows`, they must
+    /// depend on nothing.
+    pub(super) fn lift_under(&mut self, expr: &mut Expr, guard: &[Expr], mut rows: Option<&mut Built>) -> Result<()> {
+        if !has_subquery(expr) {
+            return Ok(());
+        }
+        match expr {
+            Expr::Subquery(_) => {
+                if let Expr::Subquery(subquery) = std::mem::replace(expr, Expr::bool(true)) {
+                    *expr = self.lift_one(*subquery, guard, rows)?;
+                }
+                Ok(())
+            }
+            Expr::And(parts) => self.lift_in_turn(alone(parts), |part| is_not(part, false), guard, rows),
+            Expr::Or(parts) => self.lift_in_turn(alone(parts), |part| is_not(part, true), guard, rows),
+            Expr::Coalesce { args, .. } => self.lift_in_turn(alone(args), is_null, guard, rows),
+            Expr::Case { branches, otherwise, .. } => {
+                let branches = branches.iter_mut().map(|(condition, result)| (condition, Some(result)));
+                let steps = branches.chain(otherwise.iter_mut().map(|result| (&mut **result, None))).collect();
+                self.lift_in_turn(steps, |condition| is_not(condition, true), guard, rows)
+            }
+            Expr::Share { value, body } => {
+                self.lift_under(value, guard, rows.as_deref_mut())?;
+                // Guards are evaluated apart from the expression, where the shared value is not at hand.
+                if let Some(built) = rows.as_deref_mut().filter(|_| has_subquery(body)) {
+                    self.make_column(value, guard, built)?;
+                    put_shared(body, value);
+                }
+                self.lift_under(body, guard, rows)
+            }
+            _ => {
+                let mut lifted = Ok(());
+                expr.children_mut(&mut |child| {
+                    if lifted.is_ok() {
+                        lifted = self.lift_under(child, guard, rows.as_deref_mut());
+                    }
+                });
+                lifted
+            }
+        }
+    }
+
+    /// Lifts tests, each of which is reached if `goes_on` held for those before, and the results that they select.
+    fn lift_in_turn(
+        &mut self,
+        mut steps: Vec<(&mut Expr, Option<&mut Expr>)>,
+        goes_on: fn(Expr) -> Expr,
+        guard: &[Expr],
+        mut rows: Option<&mut Built>,
+    ) -> Result<()> {
+        let is_plain = |(test, result): &mut (&mut Expr, Option<&mut Expr>)| {
+            !has_subquery(test) && !result.as_deref().is_some_and(has_subquery)
+        };
+        while steps.pop_if(is_plain).is_some() {}
+        let (mut guard, count) = (guard.to_vec(), steps.len());
+        for (at, (test, result)) in steps.into_iter().enumerate() {
+            interrupt::spend(1 + guard.len())?;
+            self.lift_under(test, &guard, rows.as_deref_mut())?;
+            // The guard and the expression must see the same value.
+            if let Some(built) =
+                rows.as_deref_mut().filter(|_| test.is_volatile() && (at + 1 < count || result.is_some()))
+            {
+                self.make_column(test, &guard, built)?;
+            }
+            if let Some(result) = result {
+                guard.push(Expr::IsTruth { input: Box::new(test.clone()), value: Some(true), negated: false });
+                self.lift_under(result, &guard, rows.as_deref_mut())?;
+                guard.pop();
+            }
+            guard.push(goes_on(test.clone()));
+            if guard.len() > LONG_GUARD {
+                let mut all = Expr::And(std::mem::take(&mut guard));
+                if let Some(built) = rows.as_deref_mut() {
+                    self.make_column(&mut all, &[], built)?;
+                    guard.push(all);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Replaces an expression by a new column of `built`, which is NULL for rows that fail the guard.
+    fn make_column(&mut self, expr: &mut Expr, guard: &[Expr], built: &mut Built) -> Result<()> {
+        let (id, ty) = (self.new_col(), expr.ty().clone());
+        let mut value = std::mem::replace(expr, Expr::column(id, ty.clone()));
+        if !guard.is_empty() {
+            value = Expr::Case { branches: vec![(Expr::and(guard.to_vec()), value)], otherwise: None, ty: ty.clone() };
+        }
+        let kept = built.node.types.iter().enumerate().map(|(slot, ty)| Expr::column(slot, ty.clone()));
+        let exprs = kept.chain([self.slots(value, &built.layout)?]).collect();
+        append(built, id, ty, |input| NodeKind::Project { input, exprs });
+        Ok(())
+    }
+
+    fn lift_one(&mut self, subquery: Subquery, guard: &[Expr], mut rows: Option<&mut Built>) -> Result<Expr> {
         let Subquery { kind, query, ty } = subquery;
         let correlated = !query.free().is_empty();
         let kind = match kind {
             SubqueryKind::Scalar => ApplyKind::Scalar,
             SubqueryKind::Exists => ApplyKind::Exists,
             SubqueryKind::Array => ApplyKind::Array,
-            SubqueryKind::Quantified { left, op, all } => {
-                let mut lifted = Vec::with_capacity(left.len());
-                for expr in left {
-                    lifted.push(self.lift(expr, built)?);
-                }
-                ApplyKind::Quantified { left: self.all_slots(lifted, &built.layout)?, op, all }
+            SubqueryKind::Quantified { mut left, op, all } => {
+                left.iter_mut().try_for_each(|expr| self.lift_under(expr, guard, rows.as_deref_mut()))?;
+                let layout = rows.as_deref().map_or(&[][..], |built| &built.layout);
+                ApplyKind::Quantified { left: self.all_slots(left, layout)?, op, all }
             }
         };
         // Whether there is a row takes no more than one.
-        let limit = match kind {
-            ApplyKind::Exists => Some(Expr::literal(quorate_types::Value::Int8(1), quorate_types::Type::Int8)),
-            _ => None,
-        };
-        if !correlated {
-            let outer = std::mem::take(&mut self.outer);
-            let sub = self.query(query, limit);
-            self.outer = outer;
-            let node = sub?.node;
-            if !matches!(kind, ApplyKind::Quantified { .. }) {
-                self.init.push(InitPlan { kind, node, ty: ty.clone() });
-                return Ok(Expr::Init { index: self.init.len() - 1, ty });
+        let limit = matches!(kind, ApplyKind::Exists).then(|| Expr::literal(Value::Int8(1), Type::Int8));
+        let per_row = correlated || matches!(kind, ApplyKind::Quantified { .. });
+        // Inside of another subquery, an Apply would run anew for each row outside.
+        let is_lazy = self.outer.is_empty() && !guard.iter().all(is_constant);
+        let Some(built) = rows.filter(|_| per_row || is_lazy) else {
+            if per_row {
+                return Err(Error::unsupported("a correlated subquery is not supported here", "Join instead."));
             }
-            return Ok(self.apply(built, node, kind, ty, false));
-        }
-        self.outer.push(built.layout.clone());
-        let sub = self.query(query, limit);
-        self.outer.pop();
-        Ok(self.apply(built, sub?.node, kind, ty, true))
+            let node = self.apart_from_outer(|planner| planner.query(query, limit))?.node;
+            self.init.push(InitPlan { kind, node: gated(node, guard), ty: ty.clone() });
+            return Ok(Expr::Init { index: self.init.len() - 1, ty });
+        };
+        let subquery = if correlated {
+            self.outer.push(built.layout.clone());
+            let subquery = self.query(query, limit);
+            self.outer.pop();
+            subquery
+        } else {
+            self.apart_from_outer(|planner| planner.query(query, limit))
+        };
+        let subquery = Box::new(subquery?.node);
+        let guard = (!guard.is_empty()).then(|| self.slots(Expr::and(guard.to_vec()), &built.layout)).transpose()?;
+        let id = self.new_col();
+        append(built, id, ty.clone(), |input| NodeKind::Apply { input, subquery, kind, correlated, guard });
+        Ok(Expr::column(id, ty))
     }
 
-    fn apply(
-        &mut self,
-        built: &mut Built,
-        subquery: Node,
-        kind: ApplyKind,
-        ty: quorate_types::Type,
-        correlated: bool,
-    ) -> Expr {
-        let id = self.new_col();
-        let mut types = built.node.types.clone();
-        types.push(ty.clone());
-        let rows = built.node.rows;
-        let input = Box::new(std::mem::replace(&mut built.node, super::build::nothing()));
-        let kind = NodeKind::Apply { input, subquery: Box::new(subquery), kind, correlated };
-        built.node = Node { kind, types, rows };
-        built.layout.push(id);
-        Expr::Column { slot: id, ty }
+    /// Plans something that sees no rows outside.
+    pub(super) fn apart_from_outer<T>(&mut self, plan: impl FnOnce(&mut Planner) -> T) -> T {
+        let outer = std::mem::take(&mut self.outer);
+        let planned = plan(self);
+        self.outer = outer;
+        planned
     }
 
     /// An expression that sees no row: its subqueries are init plans.
     pub(super) fn lifted_without_columns(&mut self, expr: Option<Expr>) -> Result<Option<Expr>> {
-        let Some(expr) = expr else { return Ok(None) };
-        let mut nothing = super::build::no_row();
-        let lifted = self.lift(expr, &mut nothing)?;
-        if !nothing.layout.is_empty() {
-            return Err(Error::unsupported("a correlated subquery is not supported here", "Join instead."));
-        }
-        self.slots(lifted, &[]).map(Some)
+        let Some(mut expr) = expr else { return Ok(None) };
+        self.lift_under(&mut expr, &[], None)?;
+        self.slots(expr, &[]).map(Some)
     }
 
-    /// Arguments of a function in FROM.
-    pub(super) fn lifted_without_input(&mut self, args: Vec<Expr>) -> Result<Vec<Expr>> {
-        let mut lifted = Vec::with_capacity(args.len());
-        for arg in args {
-            lifted.extend(self.lifted_without_columns(Some(arg))?);
-        }
-        Ok(lifted)
+    /// Arguments of a function in FROM. If subqueries in them need an Apply, also the one row of it, which they see outside.
+    pub(super) fn lifted_without_input(&mut self, mut args: Vec<Expr>) -> Result<(Option<Built>, Vec<Expr>)> {
+        let mut row = args.iter().any(needs_apply).then(no_row);
+        args.iter_mut().try_for_each(|arg| self.lift_under(arg, &[], row.as_mut()))?;
+        let depth = self.outer.len();
+        self.outer.extend(row.iter().map(|built| built.layout.clone()));
+        let args = self.all_slots(args, &[]);
+        self.outer.truncate(depth);
+        Ok((row, args?))
     }
 }
 
-/// Replaces each subquery of an expression, the innermost parts first; stops replacing after a failure.
-fn lift_parts(expr: &mut Expr, replace: &mut dyn FnMut(Subquery) -> Option<Expr>) {
-    expr.children_mut(&mut |child| lift_parts(child, replace));
-    if matches!(expr, Expr::Subquery(_))
-        && let Expr::Subquery(subquery) = std::mem::replace(expr, Expr::bool(true))
-        && let Some(lifted) = replace(*subquery)
-    {
-        *expr = lifted;
+/// Whether a subquery of the expression cannot be an init plan.
+fn needs_apply(expr: &Expr) -> bool {
+    let mut found = false;
+    subqueries_of(expr, &mut |subquery| {
+        found = found || matches!(subquery.kind, SubqueryKind::Quantified { .. }) || !subquery.query.free().is_empty();
+    });
+    found
+}
+
+/// Puts an operator over `built` that adds one column.
+fn append(built: &mut Built, id: usize, ty: Type, kind: impl FnOnce(Box<Node>) -> NodeKind) {
+    let input = std::mem::replace(&mut built.node, nothing());
+    let (types, rows) = (input.types.iter().cloned().chain([ty]).collect(), input.rows);
+    built.node = Node { kind: kind(Box::new(input)), types, rows };
+    built.layout.push(id);
+}
+
+/// The rows of an init plan, or none if the conditions of the guard fail that are known before the first row.
+fn gated(node: Node, guard: &[Expr]) -> Node {
+    // A later condition may rely on an earlier one to keep it from failing.
+    let known: Vec<Expr> = guard.iter().take_while(|condition| is_constant(condition)).cloned().collect();
+    if known.is_empty() {
+        return node;
+    }
+    let (types, rows) = (node.types.clone(), node.rows);
+    Node { kind: NodeKind::Filter { input: Box::new(node), predicate: Expr::and(known) }, types, rows }
+}
+
+fn is_constant(expr: &Expr) -> bool {
+    !expr.is_volatile() && !expr.any(&mut |part| matches!(part, Expr::Column { .. } | Expr::Shared { .. }))
+}
+
+fn alone(tests: &mut [Expr]) -> Vec<(&mut Expr, Option<&mut Expr>)> {
+    tests.iter_mut().map(|test| (test, None)).collect()
+}
+
+fn is_not(condition: Expr, value: bool) -> Expr {
+    Expr::IsTruth { input: Box::new(condition), value: Some(value), negated: true }
+}
+
+/// Unlike IS NULL, this is false for a row of NULLs.
+fn is_null(value: Expr) -> Expr {
+    let null = Expr::null(value.ty().clone());
+    Expr::Distinct { left: Box::new(value), right: Box::new(null), negated: true }
+}
+
+/// Puts `value` in the places where the body of an [`Expr::Share`] reads it.
+fn put_shared(expr: &mut Expr, value: &Expr) {
+    match expr {
+        Expr::Shared { .. } => *expr = value.clone(),
+        Expr::Share { value: inner, .. } => put_shared(inner, value),
+        _ => expr.children_mut(&mut |child| put_shared(child, value)),
     }
 }

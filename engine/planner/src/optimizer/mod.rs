@@ -6,6 +6,7 @@
 //!             access    tables: which index, which spans of it, in which order
 //!             join      inner joins: which order, lookup or hash or loop
 //!             lift      subqueries: init plans and Apply
+//!             recursion WITH RECURSIVE
 //!             probe     what an Apply reads again and again
 //!             limit     how many rows are needed at all
 //!        ─► Node      columns become slots, unused ones are gone
@@ -27,6 +28,7 @@ mod join;
 mod lift;
 mod limit;
 mod probe;
+mod recursion;
 mod rewrite;
 mod scan;
 mod virtual_scan;

@@ -84,8 +84,8 @@ impl Planner {
 }
 
 /// Whether a relation has the same rows each time that a subquery reads it, and reading them has no effect.
-fn is_fixed(node: &Node) -> bool {
-    let fixed = |expr: &Expr| !expr.is_volatile() && !expr.any(&mut |part| matches!(part, Expr::Outer { .. }));
+pub(super) fn is_fixed(node: &Node) -> bool {
+    let fixed = is_fixed_value;
     match &node.kind {
         NodeKind::Scan(scan) => scan.lock.is_none() && scan.limit.is_none() && exprs_of(scan).all(fixed),
         NodeKind::VirtualScan { keys, .. } => keys.iter().flat_map(|(_, values)| values).all(fixed),
@@ -94,6 +94,10 @@ fn is_fixed(node: &Node) -> bool {
         NodeKind::Project { input, exprs } => exprs.iter().all(fixed) && is_fixed(input),
         _ => false,
     }
+}
+
+pub(super) fn is_fixed_value(expr: &Expr) -> bool {
+    !expr.is_volatile() && !expr.any(&mut |part| matches!(part, Expr::Outer { .. }))
 }
 
 fn exprs_of(scan: &Scan) -> impl Iterator<Item = &Expr> {

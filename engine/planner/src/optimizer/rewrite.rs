@@ -7,9 +7,12 @@
 
 use super::build::Planner;
 use super::fold::{fold, fold_condition};
-use crate::plan::logical::{ColId, Query, Rel, Subquery, SubqueryKind, columns_of};
+use crate::plan::logical::{Col, ColId, Query, Rel, Subquery, SubqueryKind, columns_of};
 use crate::plan::{CompareOp, Expr, JoinKind, Operator};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Columns of a statement beyond which WITH queries are not copied: copies of copies grow exponentially.
+const MOST_COLUMNS: ColId = 100_000;
 
 /// The parts of a conjunction.
 pub(super) fn conjuncts_of(predicate: Expr) -> Vec<Expr> {
@@ -55,9 +58,16 @@ impl Planner {
                 self.replace(input, uses);
                 columns.iter_mut().for_each(|(_, expr)| self.replace_expr(expr, uses));
             }
-            Rel::ExtendSet { input, .. } | Rel::Limit { input, .. } | Rel::Distinct { input, .. } => {
+            Rel::ExtendSet { input, functions } => {
                 self.replace(input, uses);
+                functions.iter_mut().flat_map(|(_, _, args)| args).for_each(|arg| self.replace_expr(arg, uses));
             }
+            Rel::Limit { input, limit, offset, .. } => {
+                self.replace(input, uses);
+                limit.iter_mut().chain(offset).for_each(|count| self.replace_expr(count, uses));
+            }
+            Rel::Distinct { input, .. } => self.replace(input, uses),
+            Rel::Function { args, .. } => args.iter_mut().for_each(|arg| self.replace_expr(arg, uses)),
             Rel::Sort { input, keys } => {
                 self.replace(input, uses);
                 keys.iter_mut().for_each(|key| self.replace_expr(&mut key.expr, uses));
@@ -75,14 +85,14 @@ impl Planner {
                 self.replace_expr(on, uses);
                 fold_condition(on);
             }
-            Rel::SetOp { left, right, .. } => {
+            Rel::SetOp { left, right, .. } | Rel::Recursive { start: left, step: right, .. } => {
                 self.replace(&mut left.rel, uses);
                 self.replace(&mut right.rel, uses);
             }
             Rel::Values { rows, .. } => {
                 rows.iter_mut().flatten().for_each(|expr| self.replace_expr(expr, uses));
             }
-            Rel::Filter { .. } | Rel::Table { .. } | Rel::Virtual { .. } | Rel::Cte { .. } | Rel::Function { .. } => {}
+            Rel::Filter { .. } | Rel::Table { .. } | Rel::Virtual { .. } | Rel::Cte { .. } | Rel::WorkTable { .. } => {}
         }
         rel
     }
@@ -97,6 +107,9 @@ impl Planner {
             if let Expr::Subquery(subquery) = part {
                 let taken = std::mem::replace(&mut subquery.query.rel, nothing());
                 subquery.query.rel = self.rewritten(taken, uses);
+                if let SubqueryKind::Quantified { left, .. } = &mut subquery.kind {
+                    left.iter_mut().for_each(|left| self.replace_expr(left, uses));
+                }
             }
             fold(part);
         });
@@ -108,7 +121,7 @@ impl Planner {
     }
 
     /// A WITH query used once stands where it is used.
-    fn inlined(&mut self, index: usize, name: String, columns: Vec<crate::plan::logical::Col>, uses: &[usize]) -> Rel {
+    fn inlined(&mut self, index: usize, name: String, columns: Vec<Col>, uses: &[usize]) -> Rel {
         let once = uses.get(index) == Some(&1);
         let taken = match self.cte_queries.get_mut(index) {
             Some(query) if once && (self.options.optimizer || is_correlated(query)) => query.take(),
@@ -122,12 +135,32 @@ impl Planner {
                 query.rel = self.rewritten(query.rel, uses);
                 self.cte_queries[index] = Some(query);
             }
-            return Rel::Cte { index, name, columns };
+            return match self.correlated_copy(index) {
+                Some(copy) => renamed(copy, columns),
+                None => Rel::Cte { index, name, columns },
+            };
         };
-        let rel = self.rewritten(query.rel, uses);
-        let renamed = columns.into_iter().zip(query.columns).map(|(col, from)| (col, from.expr())).collect();
-        Rel::Extend { input: Box::new(rel), columns: renamed }
+        renamed(Query { rel: self.rewritten(query.rel, uses), columns: query.columns }, columns)
     }
+
+    /// A copy with new columns of a WITH query that reads rows outside: its rows cannot be kept for the whole statement.
+    fn correlated_copy(&mut self, index: usize) -> Option<Query> {
+        let query = self.cte_queries.get(index).filter(|query| is_correlated(query))?.as_ref()?;
+        if query.rel.is_volatile() || self.next_col > MOST_COLUMNS {
+            return None;
+        }
+        let mut copy = query.clone();
+        let made = copy.rel.made_with_subqueries();
+        let ids: BTreeMap<ColId, ColId> = made.into_iter().map(|id| (id, self.new_col())).collect();
+        copy.renumber(&|id| ids.get(&id).copied().unwrap_or(id));
+        Some(copy)
+    }
+}
+
+/// The rows of a query under the columns of a reference to it.
+fn renamed(query: Query, columns: Vec<Col>) -> Rel {
+    let columns = columns.into_iter().zip(query.columns).map(|(col, from)| (col, from.expr())).collect();
+    Rel::Extend { input: Box::new(query.rel), columns }
 }
 
 fn is_correlated(query: &Option<Query>) -> bool {
@@ -139,22 +172,11 @@ fn nothing() -> Rel {
 }
 
 fn count_ctes(rel: &Rel, uses: &mut [usize]) {
-    if let Rel::Cte { index, .. } = rel
-        && let Some(count) = uses.get_mut(*index)
-    {
-        *count += 1;
-    }
-    rel.own_exprs(&mut |expr| count_in_expr(expr, uses));
-    rel.inputs(&mut |input| count_ctes(input, uses));
-}
-
-fn count_in_expr(expr: &Expr, uses: &mut [usize]) {
-    expr.walk(&mut |part| {
-        if let Expr::Subquery(subquery) = part {
-            count_ctes(&subquery.query.rel, uses);
-            if let SubqueryKind::Quantified { left, .. } = &subquery.kind {
-                left.iter().for_each(|expr| count_in_expr(expr, uses));
-            }
+    rel.walk(&mut |part| {
+        if let Rel::Cte { index, .. } = part
+            && let Some(count) = uses.get_mut(*index)
+        {
+            *count += 1;
         }
     });
 }

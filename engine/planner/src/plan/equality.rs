@@ -3,9 +3,9 @@
 //! It cannot be derived: as values `1.0` equals `1.00`, and a subquery makes columns with new ids wherever it is written.
 
 use super::Expr;
-use super::logical::{ColId, Rel, Subquery};
+use super::logical::{ColId, Subquery};
 use quorate_types::{Type, TypeContext, Value};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// Compares the listed variants field by field, and the others by the arms that follow. No variant or field can be left out.
 macro_rules! match_fields {
@@ -77,7 +77,7 @@ fn is_same_subquery(one: &Subquery, other: &Subquery) -> bool {
     if one.kind != other.kind || one.ty != other.ty {
         return false;
     }
-    let (own, theirs) = (made_in(&one.query.rel), made_in(&other.query.rel));
+    let (own, theirs) = (one.query.rel.made_with_subqueries(), other.query.rel.made_with_subqueries());
     if own == theirs {
         return one.query == other.query;
     }
@@ -86,23 +86,6 @@ fn is_same_subquery(one: &Subquery, other: &Subquery) -> bool {
     let mut renumbered = other.query.clone();
     renumbered.renumber(&|id| ids.get(&id).copied().unwrap_or(id));
     one.query == renumbered
-}
-
-/// The columns that a relation and its subqueries make.
-fn made_in(rel: &Rel) -> BTreeSet<ColId> {
-    fn add_subqueries(rel: &Rel, made: &mut BTreeSet<ColId>) {
-        rel.own_exprs(&mut |expr| {
-            expr.walk(&mut |part| {
-                if let Expr::Subquery(subquery) = part {
-                    made.extend(made_in(&subquery.query.rel));
-                }
-            });
-        });
-        rel.inputs(&mut |input| add_subqueries(input, made));
-    }
-    let mut made = rel.made();
-    add_subqueries(rel, &mut made);
-    made
 }
 
 #[cfg(test)]

@@ -177,7 +177,7 @@ impl Text {
                 }
                 self.node(left, depth + 1, outer);
             }
-            NodeKind::HashJoin { left, right, kind, left_keys, right_keys, filter } => {
+            NodeKind::HashJoin { left, right, kind, left_keys, right_keys, filter, .. } => {
                 self.operator(depth, format!("Hash {}Join", join_word(*kind)), node);
                 self.parts([("Node Type", "Hash Join".into()), ("Join Type", join_name(*kind).into())]);
                 let (lefts, rights) = (Names::of(left), Names::of(right));
@@ -202,14 +202,22 @@ impl Text {
                 }
                 self.node(right, depth + 1, &inside);
             }
-            NodeKind::Apply { input, subquery, correlated, .. } => {
+            NodeKind::Apply { input, subquery, correlated, guard, .. } => {
                 self.operator(depth, if *correlated { "SubPlan per row" } else { "SubPlan" }, node);
+                if let Some(guard) = guard {
+                    self.fact("Run Condition", show(guard, &Names::of(input), outer));
+                }
                 self.node(input, depth + 1, outer);
                 let mut inside = outer.to_vec();
                 if *correlated {
                     inside.push(Names::of(input));
                 }
                 self.node(subquery, depth + 1, &inside);
+            }
+            NodeKind::Recursive { start, step, all } => {
+                self.operator(depth, if *all { "Recursive Union All" } else { "Recursive Union" }, node);
+                self.node(start, depth + 1, outer);
+                self.node(step, depth + 1, &[outer, &[Names::default()]].concat());
             }
             _ => self.plain(node, depth, outer),
         }
@@ -335,6 +343,7 @@ fn plain_name(kind: &NodeKind) -> String {
     use super::SetOperation as S;
     match kind {
         NodeKind::VirtualScan { table, .. } => format!("Virtual Scan on {}", table.name),
+        NodeKind::WorkTableScan { name, .. } => format!("WorkTable Scan on {name}"),
         NodeKind::CteScan { name, .. } => format!("CTE Scan on {name}"),
         NodeKind::FunctionScan { function, .. } => format!("Function Scan on {}", function.name()),
         NodeKind::Values { rows } if rows.len() == 1 => "Result".into(),

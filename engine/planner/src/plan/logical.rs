@@ -158,6 +158,24 @@ pub enum Rel {
         /// What it yields.
         columns: Vec<Col>,
     },
+    /// WITH RECURSIVE: the rows of `start`, then those of `step` for as long as it yields any.
+    Recursive {
+        start: Box<Query>,
+        step: Box<Query>,
+        /// UNION ALL: rows that came before count again.
+        all: bool,
+        /// Holds the rows of the last round. To `step` it is a column from outside, so no part that reads it runs only once.
+        work: Col,
+        columns: Vec<Col>,
+    },
+    /// The rows of the last round of a recursion.
+    WorkTable {
+        /// The name of the WITH query.
+        name: String,
+        /// The column `work` of the recursion.
+        work: Col,
+        columns: Vec<Col>,
+    },
 }
 
 /// A relation with its result columns in order. A column may occur more than once.
@@ -204,7 +222,8 @@ impl Rel {
     /// Visits the expressions of this relation itself, not of its inputs.
     pub fn own_exprs(&self, visit: &mut dyn FnMut(&Expr)) {
         match self {
-            Rel::Table { .. } | Rel::Virtual { .. } | Rel::Cte { .. } | Rel::SetOp { .. } => {}
+            Rel::Table { .. } | Rel::Virtual { .. } | Rel::Cte { .. } | Rel::SetOp { .. } | Rel::Recursive { .. } => {}
+            Rel::WorkTable { work, .. } => visit(&work.expr()),
             Rel::Function { args, .. } => args.iter().for_each(visit),
             Rel::Values { rows, .. } => rows.iter().flatten().for_each(visit),
             Rel::Filter { predicate, .. } => visit(predicate),
@@ -243,11 +262,16 @@ impl Rel {
                 visit(left);
                 visit(right);
             }
-            Rel::SetOp { left, right, .. } => {
+            Rel::SetOp { left, right, .. } | Rel::Recursive { start: left, step: right, .. } => {
                 visit(&left.rel);
                 visit(&right.rel);
             }
-            Rel::Table { .. } | Rel::Virtual { .. } | Rel::Cte { .. } | Rel::Function { .. } | Rel::Values { .. } => {}
+            Rel::Table { .. }
+            | Rel::Virtual { .. }
+            | Rel::Cte { .. }
+            | Rel::Function { .. }
+            | Rel::Values { .. }
+            | Rel::WorkTable { .. } => {}
         }
     }
 
@@ -259,7 +283,9 @@ impl Rel {
             | Rel::Cte { columns, .. }
             | Rel::Function { columns, .. }
             | Rel::Values { columns, .. }
+            | Rel::WorkTable { columns, .. }
             | Rel::SetOp { columns, .. } => columns.iter().for_each(visit),
+            Rel::Recursive { work, columns, .. } => columns.iter().chain([work]).for_each(visit),
             Rel::Extend { columns, .. } => columns.iter().for_each(|(col, _)| visit(col)),
             Rel::ExtendSet { functions, .. } => functions.iter().for_each(|(col, _, _)| visit(col)),
             Rel::Aggregate { groups, aggregates, .. } => {
@@ -336,6 +362,12 @@ impl Rel {
                 columns.iter_mut().for_each(col);
                 on.iter_mut().flatten().for_each(expr);
             }
+            Rel::Recursive { start, step, work, columns, .. } => {
+                start.renumber(new);
+                step.renumber(new);
+                columns.iter_mut().chain([work]).for_each(col);
+            }
+            Rel::WorkTable { work, columns, .. } => columns.iter_mut().chain([work]).for_each(col),
             Rel::SetOp { left, right, columns, .. } => {
                 left.renumber(new);
                 right.renumber(new);
@@ -369,6 +401,24 @@ impl Rel {
         made
     }
 
+    /// All columns made here or below, and by the subqueries there.
+    pub fn made_with_subqueries(&self) -> BTreeSet<ColId> {
+        let mut made = BTreeSet::new();
+        self.walk(&mut |rel| {
+            rel.own_columns(&mut |col| {
+                made.insert(col.id);
+            });
+        });
+        made
+    }
+
+    /// Visits this relation and all below it, those of subqueries too.
+    pub fn walk(&self, visit: &mut dyn FnMut(&Rel)) {
+        visit(self);
+        self.own_exprs(&mut |expr| subqueries_of(expr, &mut |subquery| subquery.query.rel.walk(visit)));
+        self.inputs(&mut |input| input.walk(visit));
+    }
+
     fn collect_made(&self, made: &mut BTreeSet<ColId>) {
         self.own_columns(&mut |col| {
             made.insert(col.id);
@@ -383,7 +433,7 @@ impl Rel {
             visible.insert(col.id);
         });
         match self {
-            Rel::Aggregate { .. } | Rel::SetOp { .. } => {}
+            Rel::Aggregate { .. } | Rel::SetOp { .. } | Rel::Recursive { .. } => {}
             Rel::Distinct { columns, on: None, .. } => visible.extend(columns.iter().map(|col| col.id)),
             Rel::Join { left, kind: JoinKind::Semi | JoinKind::Anti, .. } => visible.extend(left.visible()),
             _ => self.inputs(&mut |input| visible.extend(input.visible())),
@@ -402,7 +452,7 @@ impl Rel {
 
     fn collect_used(&self, used: &mut BTreeSet<ColId>) {
         self.own_exprs(&mut |expr| collect_columns(expr, used));
-        if let Rel::SetOp { left, right, .. } = self {
+        if let Rel::SetOp { left, right, .. } | Rel::Recursive { start: left, step: right, .. } = self {
             used.extend(left.columns.iter().chain(&right.columns).map(|col| col.id));
         }
         self.inputs(&mut |input| input.collect_used(used));
@@ -423,6 +473,17 @@ impl Query {
         free.extend(self.columns.iter().map(|col| col.id).filter(|id| !made.contains(id)));
         free
     }
+}
+
+/// Visits the subqueries of an expression, but not those inside of their queries.
+pub fn subqueries_of(expr: &Expr, visit: &mut dyn FnMut(&Subquery)) {
+    expr.walk(&mut |part| {
+        let Expr::Subquery(subquery) = part else { return };
+        visit(subquery);
+        if let SubqueryKind::Quantified { left, .. } = &subquery.kind {
+            left.iter().for_each(|left| subqueries_of(left, visit));
+        }
+    });
 }
 
 /// Adds the columns that an expression reads; of subqueries, those from outside.

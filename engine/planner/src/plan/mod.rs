@@ -6,7 +6,7 @@
 //!                 ├─ Ddl(Ddl)              a change of the catalog, names resolved
 //!                 └─ Copy, Explain, ShowRanges, ...
 //!       ── init   subqueries that depend on nothing outside: run once, in order, before the body
-//!       ── ctes   materialised WITH queries, run at first use, read by `CteScan`
+//!       ── ctes   materialised WITH queries, run as far as a `CteScan` reads them
 //! ```
 //! A row is a slice of values; an [`Expr`] names a value of its input row by slot. The row of a join is the left row
 //! followed by the right row. Correlated subqueries and lateral sides see the rows outside by `Expr::Outer`: depth 1

@@ -1,9 +1,9 @@
 //! Operators of a plan. Each yields rows of `types.len()` values.
 //!
 //! ```text
-//!  leaf      Scan  VirtualScan  CteScan  FunctionScan  Values
+//!  leaf      Scan  VirtualScan  CteScan  FunctionScan  Values  WorkTableScan
 //!  one input Filter  Project  Sort  Limit  Distinct  Aggregate  Apply  Probe
-//!  two       HashJoin  NestedLoop  LookupJoin(one input and a table)  SetOp     many: Append
+//!  two       HashJoin  NestedLoop  LookupJoin(one input and a table)  SetOp  Recursive     many: Append
 //! ```
 
 use super::expr::{AggregateCall, Expr, SortKey};
@@ -96,6 +96,8 @@ pub enum NodeKind {
         right_keys: Vec<Expr>,
         /// Further condition over both rows.
         filter: Option<Expr>,
+        /// The join may run many times with the same right side, which is then hashed once.
+        reuse: bool,
     },
     /// Join by trying pairs. If `lateral`, the right side is run anew for each left row, which it sees as
     /// `Expr::Outer` of depth 1; otherwise the right side is run once and kept.
@@ -186,6 +188,21 @@ pub enum NodeKind {
         /// Right side.
         right: Box<Node>,
     },
+    /// WITH RECURSIVE: the rows of `start`, then those of `step`, which is run until it yields none.
+    Recursive {
+        start: Box<Node>,
+        /// Sees a row outside whose one value holds the rows of the last round.
+        step: Box<Node>,
+        /// UNION ALL; otherwise rows that came before are dropped.
+        all: bool,
+    },
+    /// The rows of the last round of a recursion.
+    WorkTableScan {
+        /// The name of the WITH query, for EXPLAIN.
+        name: String,
+        /// The value from outside that holds them.
+        rows: Expr,
+    },
     /// Runs a subquery for each row (once for all rows unless `correlated`) and appends its value to the row.
     Apply {
         /// Where rows come from.
@@ -196,6 +213,8 @@ pub enum NodeKind {
         kind: ApplyKind,
         /// Whether it depends on the input row or rows further outside.
         correlated: bool,
+        /// Over the input row: where it is not true, the subquery does not run and its value is NULL.
+        guard: Option<Expr>,
     },
 }
 

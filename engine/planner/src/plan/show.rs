@@ -45,10 +45,10 @@ impl Names {
                 let groups = groups.iter().map(|expr| show(expr, &below, &[]));
                 groups.chain(aggregates.iter().map(|call| show_aggregate(call, &below))).collect()
             }
-            NodeKind::SetOp { left, .. } => return Names::of(left),
+            NodeKind::SetOp { left, .. } | NodeKind::Recursive { start: left, .. } => return Names::of(left),
             NodeKind::Append { inputs } => return inputs.first().map(Names::of).unwrap_or_default(),
             NodeKind::FunctionScan { function, .. } => vec![function.name().to_string(); node.types.len()],
-            NodeKind::CteScan { .. } | NodeKind::Values { .. } => {
+            NodeKind::CteScan { .. } | NodeKind::WorkTableScan { .. } | NodeKind::Values { .. } => {
                 (1..=node.types.len()).map(|number| format!("column{number}")).collect()
             }
         };

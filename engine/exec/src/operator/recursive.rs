@@ -1,0 +1,83 @@
+//! WITH RECURSIVE: rounds of the recursive term, each over the rows of the one before.
+//!
+//! A round runs only when its rows are asked for, so LIMIT ends a recursion that has no end of its own.
+
+use super::super::memory::{HASHED, LISTED, MemoryCharge};
+use super::super::program::{Step, Tree};
+use super::super::{Context, Row};
+use super::{BATCH, Operator, Table, some_rows, table};
+use quorate_types::Value;
+use quorate_types::error::Result;
+use std::sync::Arc;
+
+/// State of a recursion.
+pub struct Recursive {
+    tree: Arc<Tree>,
+    /// The term that is running.
+    term: Operator,
+    /// The rows of the last round as one record of records, and their memory; `None` during the first term.
+    last: Option<(Value, MemoryCharge)>,
+    /// The rows of this round so far.
+    round: Option<(Vec<Value>, MemoryCharge)>,
+    /// Without ALL: the rows of all rounds.
+    seen: Option<(Table<()>, MemoryCharge)>,
+}
+
+impl Recursive {
+    /// An operator at its beginning.
+    pub fn new(tree: Arc<Tree>) -> Recursive {
+        let term = Operator::new(&tree.inputs[0]);
+        Recursive { tree, term, last: None, round: None, seen: None }
+    }
+
+    /// The next rows.
+    pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
+        loop {
+            let depth = context.env.outer.len();
+            context.env.outer.extend(self.last.iter().map(|(rows, _)| vec![rows.clone()]));
+            let batch = self.term.next(context).await;
+            context.env.outer.truncate(depth);
+            if let Some(batch) = batch? {
+                if let Some(rows) = some_rows(self.keep(batch, context)?) {
+                    return Ok(Some(rows));
+                }
+                continue;
+            }
+            let Some((rows, memory)) = self.round.take() else { return Ok(None) };
+            self.last = Some((Value::Record(rows.into()), memory));
+            self.term = Operator::new(&self.tree.inputs[1]);
+        }
+    }
+
+    /// The rows of a batch that count, which are also kept for the next round.
+    fn keep(&mut self, batch: Vec<Row>, context: &Context<'_>) -> Result<Vec<Row>> {
+        let reserve = || context.reserve("a recursive query");
+        let mut kept = Vec::with_capacity(batch.len());
+        for row in batch {
+            if matches!(self.tree.step, Step::Recursive(false)) {
+                let (seen, memory) = self.seen.get_or_insert_with(|| (table(), reserve()));
+                if seen.insert(row.clone(), ()).is_some() {
+                    continue;
+                }
+                memory.charge(&row, HASHED)?;
+            }
+            let (round, memory) = self.round.get_or_insert_with(|| (Vec::new(), reserve()));
+            memory.charge(&row, LISTED)?;
+            round.push(Value::Record(row.as_slice().into()));
+            kept.push(row);
+        }
+        Ok(kept)
+    }
+}
+
+/// The next rows of a round after the first `skip`.
+pub fn round_rows(round: &Value, skip: usize) -> Vec<Row> {
+    fields(round).iter().skip(skip).take(BATCH).map(|row| fields(row).to_vec()).collect()
+}
+
+fn fields(record: &Value) -> &[Value] {
+    match record {
+        Value::Record(fields) => fields,
+        _ => &[],
+    }
+}

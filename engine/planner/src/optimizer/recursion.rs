@@ -1,0 +1,34 @@
+//! WITH RECURSIVE. The recursive term is planned like a subquery whose row outside holds the rows of the last round.
+
+use super::build::{Built, Planner, leaf};
+use crate::plan::NodeKind;
+use crate::plan::logical::{Col, Query};
+use quorate_types::error::Result;
+
+/// Rows that a round is taken to have: few, so that their partners are looked up.
+const ROUND_ROWS: f64 = 10.0;
+/// Rounds that a recursion is taken to have.
+const ROUNDS: f64 = 10.0;
+
+impl Planner {
+    pub(super) fn recursive(
+        &mut self,
+        start: Query,
+        step: Query,
+        all: bool,
+        work: &Col,
+        columns: &[Col],
+    ) -> Result<Built> {
+        let start = self.query(start, None)?.node;
+        self.outer.push(vec![work.id]);
+        let step = self.query(step, None);
+        self.outer.pop();
+        let step = step?.node;
+        let rows = start.rows + ROUNDS * step.rows;
+        Ok(leaf(NodeKind::Recursive { start: Box::new(start), step: Box::new(step), all }, columns, rows))
+    }
+
+    pub(super) fn work_table(&self, name: String, work: &Col, columns: &[Col]) -> Result<Built> {
+        Ok(leaf(NodeKind::WorkTableScan { name, rows: self.slots(work.expr(), &[])? }, columns, ROUND_ROWS))
+    }
+}
