@@ -451,17 +451,10 @@ fn quantified_pattern(pattern: &ast::Expr) -> Option<(&ast::Expr, bool)> {
     }
 }
 
-/// The first bound of `BETWEEN SYMMETRIC (a) AND b`, which arrives as the call of a function: no function can have this name.
+/// The first bound of `BETWEEN SYMMETRIC a AND b`.
 pub(super) fn symmetric_bound(low: &ast::Expr) -> Option<&ast::Expr> {
-    let ast::Expr::Function(call) = low else { return None };
-    let (name, ast::FunctionArguments::List(list)) = (&call.name, &call.args) else { return None };
-    let [ast::ObjectNamePart::Identifier(name)] = name.0.as_slice() else { return None };
-    match list.args.as_slice() {
-        [ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(bound))]
-            if name.quote_style.is_none() && name.value.eq_ignore_ascii_case("symmetric") =>
-        {
-            Some(bound)
-        }
+    match low {
+        ast::Expr::Prefixed { prefix, value } if prefix.value.eq_ignore_ascii_case("symmetric") => Some(value),
         _ => None,
     }
 }

@@ -16,10 +16,10 @@ impl Binder<'_> {
         let span = value.span;
         match &value.value {
             V::Number(digits, _) => self.number(digits, span),
-            V::SingleQuotedString(text)
-            | V::EscapedStringLiteral(text)
-            | V::UnicodeStringLiteral(text)
-            | V::NationalStringLiteral(text) => Ok(Expr::literal(Value::text(text.as_str()), Type::Unknown)),
+            V::SingleQuotedString(text) | V::EscapedStringLiteral(text) | V::UnicodeStringLiteral(text) => {
+                Ok(Expr::literal(Value::text(text.as_str()), Type::Unknown))
+            }
+            V::NationalStringLiteral(text) => Ok(Expr::literal(Value::Bpchar(text.as_str().into()), Type::BPCHAR)),
             V::DollarQuotedString(text) => Ok(Expr::literal(Value::text(text.value.as_str()), Type::Unknown)),
             V::Boolean(value) => Ok(Expr::bool(*value)),
             V::Null => Ok(Expr::null(Type::Unknown)),

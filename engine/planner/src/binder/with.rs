@@ -6,7 +6,6 @@ use super::Binder;
 use super::from::Source;
 use super::refuse::Alias;
 use super::scope::ScopeColumn;
-use crate::parser::NOTHING;
 use crate::plan::logical::{Col, Query, Rel};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, interrupt};
@@ -62,9 +61,6 @@ impl Binder<'_> {
     fn cte_definitions<'c>(&self, ctes: &'c [ast::Cte]) -> Result<Vec<Definition<'c>>> {
         let mut definitions: Vec<Definition<'c>> = Vec::with_capacity(ctes.len());
         for ast::Cte { alias, query, from, materialized, closing_paren_token: _ } in ctes {
-            if alias.name.value == NOTHING {
-                continue;
-            }
             interrupt::spend(definitions.len())?;
             let alias = self.alias(alias)?;
             self.refuse_types(&alias)?;

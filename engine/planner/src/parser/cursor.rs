@@ -1,12 +1,12 @@
 //! A cursor over the tokens of one statement, for the parts of the grammar that we read ourselves.
 
 use super::depth::Depth;
+use super::dialect::Postgres;
 use super::error;
 use super::place::Places;
 use quorate_types::error::Result;
 use quorate_types::stack::Room;
 use sqlparser::ast;
-use sqlparser::dialect::PostgreSqlDialect;
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 
@@ -123,9 +123,8 @@ impl<'a> Cursor<'a> {
 
     /// Reads on with a rule of sqlparser's grammar.
     pub(super) fn parse<T>(&mut self, rule: impl FnOnce(&mut Parser<'_>) -> Result<T, ParserError>) -> Result<T> {
-        let dialect = PostgreSqlDialect {};
         let rest = &self.tokens[self.next..];
-        let parser = Parser::new(&dialect).with_recursion_limit(self.depth.calls());
+        let parser = Parser::new(&Postgres).with_recursion_limit(self.depth.calls());
         let mut parser = parser.with_tokens_with_locations(rest.to_vec());
         let parsed = rule(&mut parser);
         let stopped = parser.peek_token().span;

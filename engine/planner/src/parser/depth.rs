@@ -8,6 +8,7 @@
 //! clause are siblings: their depths do not add up. The counts are bounds, never less than what the tree has; the stack is
 //! provided by them, and sqlparser, which counts its own calls, may nest no deeper than they say.
 
+use super::cursor::is_word;
 use super::error::too_deep;
 use quorate_types::error::Result;
 use quorate_types::stack::Room;
@@ -109,6 +110,7 @@ impl Level {
                 self.end_part();
                 usize::from(self.in_from)
             }
+            Token::Word(_) if is_word(token, "isnull") => self.word(Keyword::IS),
             Token::Word(word) => self.word(word.keyword),
             token => {
                 self.links += usize::from(is_operator(token));
@@ -178,12 +180,11 @@ fn is_operator(token: &Token) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use sqlparser::dialect::PostgreSqlDialect;
-    use sqlparser::tokenizer::Tokenizer;
+    use crate::parser::tokens::tokenize;
 
     #[track_caller]
     fn check(sql: &str, nested: usize, linked: usize) {
-        let tokens = Tokenizer::new(&PostgreSqlDialect {}, sql).tokenize_with_location().unwrap();
+        let tokens = tokenize(sql).unwrap();
         assert_eq!(Depth::of(&tokens).unwrap(), Depth { nested, linked }, "{sql}");
     }
 

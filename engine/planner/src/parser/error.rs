@@ -6,6 +6,8 @@ use quorate_types::error::{Error, SqlState};
 use sqlparser::parser::ParserError;
 use sqlparser::tokenizer::{Location, Token, TokenWithSpan};
 
+const UNREADABLE: &str = "syntax error ";
+
 /// `syntax error at or near "x"`, at this token.
 pub(super) fn at_token(places: &Places<'_>, token: &TokenWithSpan, begins_statement: bool) -> Error {
     let Some((start, end)) = places.span(token.span).filter(|_| token.token != Token::EOF) else {
@@ -31,25 +33,20 @@ fn syntax(message: String) -> Error {
     Error::new(SqlState::SYNTAX_ERROR, message)
 }
 
-/// The error of sqlparser's tokenizer.
-pub(super) fn of_tokenizer(places: &Places<'_>, message: &str, location: Location) -> Error {
-    let start = places.offset(location);
-    let rest = places.text(start, places.offset(Location::new(u64::MAX, 1)));
-    let near: String = rest.chars().take(64).collect();
-    let lower = message.to_lowercase();
-    let what = if lower.contains("unterminated string") || lower.contains("unterminated dollar") {
-        "unterminated quoted string"
-    } else if lower.contains("comment") {
-        "unterminated /* comment"
-    } else if lower.contains("expected close delimiter '\"'") {
-        "unterminated quoted identifier"
-    } else {
-        "syntax error"
-    };
-    if near.is_empty() {
-        return syntax(format!("{what} at end of input")).at(start);
+/// Whether the parser met a token that it did not expect, as opposed to a statement that it understood and rejects.
+pub(super) fn is_unreadable(error: &Error) -> bool {
+    error.sqlstate() == Some(SqlState::SYNTAX_ERROR) && error.message().starts_with(UNREADABLE)
+}
+
+/// The refusal of a valid statement in place of its syntax error.
+pub(super) fn lacking(error: &Error) -> Error {
+    let place = error.message().trim_start_matches(UNREADABLE);
+    let hint = "The statement is valid in PostgreSQL, but Quorate lacks this form of it.";
+    let refusal = Error::unsupported(format!("the syntax {place} is not supported"), hint);
+    match error.span() {
+        Some((start, end)) => refusal.with_span(start, end),
+        None => refusal,
     }
-    syntax(format!("{what} at or near \"{near}\"")).with_span(start, start + near.len())
 }
 
 /// The error of sqlparser's parser over `tokens`, which stopped before `next`.

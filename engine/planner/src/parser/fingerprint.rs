@@ -154,7 +154,7 @@ impl<'a> Writer<'a> {
 
     fn push(&mut self, lexeme: Lexeme) -> Option<()> {
         match lexeme.token {
-            Token::Other | Token::Placeholder => return None,
+            Token::Other(_) | Token::Placeholder => return None,
             Token::Word => self.word(lexeme),
             Token::Quoted => self.copy(lexeme),
             Token::Symbol => self.symbol(lexeme),
@@ -166,7 +166,8 @@ impl<'a> Writer<'a> {
 
     /// A space where the text had one or where two words would run together.
     fn space(&mut self, lexeme: Lexeme) {
-        if self.last.is_some_and(|last| last.end < lexeme.start) {
+        if self.last.is_some_and(|last| last.end < lexeme.start || ![last.token, lexeme.token].contains(&Token::Symbol))
+        {
             self.key.push(' ');
         }
     }
@@ -328,6 +329,7 @@ mod tests {
             "select bal from acc where id=$1 and name = $2 and d < $3|itn",
             &["42", "O'Hara", "12.50"],
         );
+        check("select a like'x'or/* y */b", "select a like $1 or b|t", &["x"]);
         check(
             "update \"T\" set a = a + -5 where b=3000000000",
             "update \"T\" set a = a + -$1 where b=$2|il",
@@ -351,15 +353,8 @@ mod tests {
 
     #[test]
     fn other_texts_have_none() {
-        for sql in [
-            "begin",
-            "select $1",
-            "select 1; select 2",
-            "select E'a'",
-            "select /* x */ 1",
-            "select 'open",
-            "create table t (a int)",
-        ] {
+        for sql in ["begin", "select $1", "select 1; select 2", "select E'a'", "select 'open", "create table t (a int)"]
+        {
             assert_eq!(fingerprint(sql), None, "{sql}");
         }
     }

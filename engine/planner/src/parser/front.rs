@@ -4,16 +4,17 @@ use super::as_of;
 use super::copy::copy;
 use super::cursor::{Cursor, is_word};
 use super::depth::Depth;
+use super::grammar::{self, Valid};
 use super::place::Places;
 use super::rows::Bulk;
 use super::statement::{Discard, ExplainOptions, IsolationLevel, Statement, StatementKind, TransactionModes};
+use super::tokens::tokenize;
 use super::{access, cursor_statement, definition, error, settings, spellings, table};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::stack::Room;
 use sqlparser::ast;
 use sqlparser::ast::helpers::stmt_create_table::CreateTableBuilder;
-use sqlparser::dialect::PostgreSqlDialect;
-use sqlparser::tokenizer::{Token, TokenWithSpan, Tokenizer};
+use sqlparser::tokenizer::{Token, TokenWithSpan};
 
 /// Longest text of one request.
 const MAX_BYTES: usize = 64 << 20;
@@ -30,22 +31,45 @@ pub fn parse(sql: &str) -> Result<Vec<Statement>> {
 /// The same, with all of the text given to sqlparser.
 pub(super) fn parse_all(sql: &str) -> Result<Vec<Statement>> {
     let places = Places::new(sql);
-    let mut tokens = tokenize(&places, sql)?;
+    let mut tokens = tokenize(sql)?;
     respell(&mut tokens);
-    spellings::respell(&mut tokens);
-    let mut statements = Vec::new();
-    for part in tokens.split(|token| token.token == Token::SemiColon) {
-        if part.iter().any(error::is_significant) {
-            statements.push(statement(places, part)?);
-        }
+    let (mut statements, mut written) = (Vec::new(), None);
+    let is_end = |token: &TokenWithSpan| token.token == Token::SemiColon;
+    for (number, part) in tokens.split(is_end).enumerate().filter(|(_, part)| part.iter().any(error::is_significant)) {
+        statements.push(match statement(places, part) {
+            Err(error) if error::is_unreadable(&error) => {
+                let written = match &mut written {
+                    Some(written) => written,
+                    None => written.insert(tokenize(sql)?.split(is_end).map(<[_]>::to_vec).collect::<Vec<_>>()),
+                };
+                read_again(places, &written[number], error)?
+            }
+            read => read?,
+        });
     }
     Ok(statements)
+}
+
+/// Asks PostgreSQL's grammar about a statement, as it was written, that met a syntax error.
+fn read_again(places: Places<'_>, tokens: &[TokenWithSpan], error: Error) -> Result<Statement> {
+    match grammar::recognize(tokens).ok_or(error)? {
+        Valid::Absent(kind) => {
+            let hint = "The manual's page on SQL lists the statements that Quorate has.";
+            let error = Error::unsupported(format!("{kind} is not supported"), hint);
+            Err(error.or_span_of(&Cursor::new(places, tokens, Depth::default())))
+        }
+        Valid::Tokens(mut tokens) => {
+            respell(&mut tokens);
+            statement(places, &tokens)
+                .map_err(|error| if error::is_unreadable(&error) { error::lacking(&error) } else { error })
+        }
+    }
 }
 
 /// An expression that the catalog keeps as text.
 pub fn parse_expr(text: &str) -> Result<ast::Expr> {
     let places = Places::new(text);
-    let tokens = tokenize(&places, text)?;
+    let tokens = tokenize(text)?;
     let depth = Depth::of(&tokens)?;
     depth.room().provide(|| {
         let mut cursor = Cursor::new(places, &tokens, depth);
@@ -56,7 +80,7 @@ pub fn parse_expr(text: &str) -> Result<ast::Expr> {
 
 /// The stack that the tree of such an expression may take; what cannot be read takes none.
 pub fn room_of(text: &str) -> Room {
-    let tokens = tokenize(&Places::new(text), text).unwrap_or_default();
+    let tokens = tokenize(text).unwrap_or_default();
     Depth::of(&tokens).map_or(Room::default(), Depth::room)
 }
 
@@ -64,7 +88,7 @@ pub fn room_of(text: &str) -> Room {
 pub fn no_parameter(sql: &str, (start, end): (usize, usize)) -> Error {
     let error = |name: &str| Error::new(SqlState::UNDEFINED_PARAMETER, format!("there is no parameter {name}"));
     let places = Places::new(sql.get(start..end).unwrap_or_default());
-    let tokens = tokenize(&places, places.text(0, end - start)).unwrap_or_default();
+    let tokens = tokenize(places.text(0, end - start)).unwrap_or_default();
     let first = tokens.iter().find_map(|token| match &token.token {
         Token::Placeholder(name) => Some((name, places.span(token.span)?)),
         _ => None,
@@ -75,15 +99,9 @@ pub fn no_parameter(sql: &str, (start, end): (usize, usize)) -> Error {
     }
 }
 
-fn tokenize(places: &Places<'_>, sql: &str) -> Result<Vec<TokenWithSpan>> {
-    let dialect = PostgreSqlDialect {};
-    Tokenizer::new(&dialect, sql)
-        .tokenize_with_location()
-        .map_err(|error| error::of_tokenizer(places, &error.message, error.location))
-}
-
 /// Spellings that sqlparser does not read, put into words that mean the same here.
-fn respell(tokens: &mut [TokenWithSpan]) {
+fn respell(tokens: &mut Vec<TokenWithSpan>) {
+    spellings::respell(tokens);
     let words: Vec<usize> = (0..tokens.len()).filter(|at| error::is_significant(&tokens[*at])).collect();
     let is = |tokens: &[TokenWithSpan], at: usize, word: &str| {
         words.get(at).is_some_and(|token| is_word(&tokens[*token].token, word))

@@ -1,5 +1,5 @@
-//! A small lexer over the bytes of a statement, made for one purpose: a fast fingerprint. It knows words, numbers,
-//! strings, comments and symbols, and gives up (`Token::Other`) on what it need not understand.
+//! PostgreSQL's lexical rules, in one pass over the bytes of a text. The lexer only finds where tokens end; `tokens` decodes
+//! them for the parser, and `fingerprint` and `rows` read them in place.
 
 /// A token with its place in the text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,11 +23,33 @@ pub(super) enum Token {
     Text,
     /// `$1`.
     Placeholder,
-    /// One byte of punctuation or of an operator; `::` is one symbol.
+    /// An operator or a punctuation mark.
     Symbol,
-    /// Something rare (`E'..'`, `$$..$$`, bytes beyond ASCII outside of strings), or broken.
-    Other,
+    /// A token that the fast paths leave to the parser.
+    Other(Rare),
 }
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Rare {
+    /// A string with a letter in front, such as `E'a'` and `U&'a'`, or one that goes on in another line.
+    String,
+    /// `$tag$text$tag$`.
+    Dollars,
+    /// `U&"name"`.
+    UnicodeName,
+    /// `$name`.
+    NamedPlaceholder,
+    /// A number or parameter that a word follows without a space.
+    Glued,
+    /// A string, name or comment that lasts to the end of the text; its description.
+    Unterminated(&'static str),
+}
+
+/// Operators that end with no plus or minus, unless they also have one of `RARE_IN_OPERATORS`.
+const COMMON_IN_OPERATORS: &[u8] = b"+-*/<>=";
+const RARE_IN_OPERATORS: &[u8] = b"~!@#%^&|`?";
+/// The longest operator, as in PostgreSQL.
+const MAX_OPERATOR: usize = 63;
 
 pub(super) struct Lexer<'a> {
     bytes: &'a [u8],
@@ -43,83 +65,145 @@ impl<'a> Lexer<'a> {
         self.bytes.get(self.at + ahead).copied().unwrap_or(0)
     }
 
-    pub(super) fn next(&mut self) -> Option<Lexeme> {
-        let token = self.skip_space();
-        let start = self.at;
-        if let Some(broken) = token {
-            self.at = self.bytes.len();
-            return Some(Lexeme { token: broken, start, end: self.at });
-        }
-        if start >= self.bytes.len() {
-            return None;
-        }
-        let token = self.scan();
-        Some(Lexeme { token, start, end: self.at })
+    fn skip_while(&mut self, test: impl Fn(u8) -> bool) {
+        self.at += self.bytes[self.at..].iter().take_while(|byte| test(**byte)).count();
     }
 
-    /// Passes over space and comments; an open comment is `Other`.
-    fn skip_space(&mut self) -> Option<Token> {
+    pub(super) fn next(&mut self) -> Option<Lexeme> {
+        loop {
+            self.skip_space();
+            let start = self.at;
+            let token = match (self.bytes.get(start)?, self.byte(1)) {
+                (b'/', b'*') if self.skip_block_comment() => continue,
+                (b'/', b'*') => self.unterminated("/* comment"),
+                _ => self.scan(),
+            };
+            return Some(Lexeme { token, start, end: self.at });
+        }
+    }
+
+    /// Passes over space and `--` comments.
+    fn skip_space(&mut self) {
         loop {
             match self.byte(0) {
-                b' ' | b'\n' | b'\t' | b'\r' | b'\x0c' => self.at += 1,
-                b'-' if self.byte(1) == b'-' => {
-                    while self.at < self.bytes.len() && !matches!(self.byte(0), b'\n' | b'\r') {
-                        self.at += 1;
-                    }
-                }
-                // Hints and nested comments are left to the real tokenizer.
-                b'/' if self.byte(1) == b'*' => return Some(Token::Other),
-                _ => return None,
+                b' ' | b'\t'..=b'\r' => self.at += 1,
+                b'-' if self.byte(1) == b'-' => self.skip_while(|byte| !is_newline(byte)),
+                _ => return,
             }
         }
+    }
+
+    /// Whether the comment ends. Comments nest.
+    fn skip_block_comment(&mut self) -> bool {
+        let mut depth = 0usize;
+        while self.at < self.bytes.len() {
+            match (self.byte(0), self.byte(1)) {
+                (b'/', b'*') => (depth, self.at) = (depth + 1, self.at + 2),
+                (b'*', b'/') => (depth, self.at) = (depth - 1, self.at + 2),
+                _ => self.at += 1,
+            }
+            if depth == 0 {
+                return true;
+            }
+        }
+        false
+    }
+
+    fn unterminated(&mut self, what: &'static str) -> Token {
+        self.at = self.bytes.len();
+        Token::Other(Rare::Unterminated(what))
     }
 
     fn scan(&mut self) -> Token {
-        match self.byte(0) {
-            b'\'' => self.quoted(b'\'', Token::Text),
-            b'"' => self.quoted(b'"', Token::Quoted),
-            b'0'..=b'9' => self.number(),
-            b'.' if self.byte(1).is_ascii_digit() => self.number(),
-            b'$' if self.byte(1).is_ascii_digit() => {
+        match (self.byte(0).to_ascii_lowercase(), self.byte(1), self.byte(2)) {
+            (b'\'', ..) | (b'e' | b'b' | b'x' | b'n', b'\'', _) | (b'u', b'&', b'\'') => self.string(|_| ()),
+            (b'"', ..) => self.name(Token::Quoted),
+            (b'u', b'&', b'"') => {
+                self.at += 2;
+                self.name(Token::Other(Rare::UnicodeName))
+            }
+            (b'0'..=b'9', ..) | (b'.', b'0'..=b'9', _) => self.number(),
+            (b'$', b'0'..=b'9', _) => {
                 self.at += 1;
                 self.digits();
-                Token::Placeholder
+                self.unless_glued(Token::Placeholder)
             }
-            b':' if self.byte(1) == b':' => {
+            (b'$', ..) => self.dollars(),
+            (b':', b':' | b'=', _) => {
                 self.at += 2;
                 Token::Symbol
             }
-            b'a'..=b'z' | b'A'..=b'Z' | b'_' => self.word(),
-            b'$' | 128.. => {
-                self.at += 1;
-                Token::Other
+            (first, ..) if begins_word(first) => {
+                self.skip_while(|byte| begins_word(byte) || byte.is_ascii_digit() || byte == b'$');
+                Token::Word
             }
             _ => {
-                self.at += 1;
+                self.at += operator_length(&self.bytes[self.at..]).max(1);
                 Token::Symbol
             }
         }
     }
 
-    fn quoted(&mut self, quote: u8, token: Token) -> Token {
+    /// Passes over one pair of quotes; whether the second is there.
+    fn quotes(&mut self, quote: u8, has_escapes: bool) -> bool {
         self.at += 1;
         loop {
-            let Some(length) = self.bytes[self.at..].iter().position(|byte| *byte == quote) else {
-                self.at = self.bytes.len();
-                return Token::Other;
-            };
-            self.at += length + 1;
-            if self.byte(0) != quote {
-                return token;
+            self.skip_while(|byte| byte != quote && !(has_escapes && byte == b'\\'));
+            if self.byte(0) == quote && self.byte(1) != quote {
+                self.at += 1;
+                return true;
             }
-            self.at += 1;
+            if self.at + 2 > self.bytes.len() {
+                return false;
+            }
+            self.at += 2;
         }
     }
 
-    fn digits(&mut self) {
-        while self.byte(0).is_ascii_digit() {
-            self.at += 1;
+    fn name(&mut self, token: Token) -> Token {
+        if self.quotes(b'"', false) { token } else { self.unterminated("quoted identifier") }
+    }
+
+    /// Reads a string of any prefix, and shows `piece` the inside of each pair of quotes: a string goes on if a line ends
+    /// between it and the next.
+    pub(super) fn string(&mut self, mut piece: impl FnMut(&'a [u8])) -> Token {
+        let has_escapes = self.byte(0).eq_ignore_ascii_case(&b'e');
+        let mut token = if self.byte(0) == b'\'' { Token::Text } else { Token::Other(Rare::String) };
+        self.skip_while(|byte| byte != b'\'');
+        loop {
+            let start = self.at;
+            if !self.quotes(b'\'', has_escapes) {
+                return self.unterminated("quoted string");
+            }
+            let end = self.at;
+            piece(&self.bytes[start + 1..end - 1]);
+            self.skip_space();
+            if self.byte(0) != b'\'' || !self.bytes[end..self.at].iter().copied().any(is_newline) {
+                self.at = end;
+                return token;
+            }
+            token = Token::Other(Rare::String);
         }
+    }
+
+    fn dollars(&mut self) -> Token {
+        let start = self.at;
+        self.at += 1;
+        self.skip_while(|byte| begins_word(byte) || byte.is_ascii_digit());
+        if self.byte(0) != b'$' {
+            return Token::Other(Rare::NamedPlaceholder);
+        }
+        self.at += 1;
+        let tag = &self.bytes[start..self.at];
+        match self.bytes[self.at..].windows(tag.len()).position(|window| window[0] == b'$' && window == tag) {
+            Some(length) => self.at += length + tag.len(),
+            None => return self.unterminated("dollar-quoted string"),
+        }
+        Token::Other(Rare::Dollars)
+    }
+
+    fn digits(&mut self) {
+        self.skip_while(|byte| byte.is_ascii_digit());
     }
 
     fn number(&mut self) -> Token {
@@ -138,18 +222,48 @@ impl<'a> Lexer<'a> {
                 self.digits();
             }
         }
-        // 0x1f, 1_000, 12abc: the real tokenizer decides.
-        let follower = self.byte(0);
-        if follower.is_ascii_alphanumeric() || follower == b'_' { Token::Other } else { token }
+        self.unless_glued(token)
     }
 
-    fn word(&mut self) -> Token {
-        let start = self.at;
-        while self.byte(0).is_ascii_alphanumeric() || matches!(self.byte(0), b'_' | b'$') {
-            self.at += 1;
+    fn unless_glued(&self, token: Token) -> Token {
+        if begins_word(self.byte(0)) { Token::Other(Rare::Glued) } else { token }
+    }
+}
+
+fn begins_word(byte: u8) -> bool {
+    byte.is_ascii_alphabetic() || byte == b'_' || !byte.is_ascii()
+}
+
+fn is_newline(byte: u8) -> bool {
+    matches!(byte, b'\n' | b'\r')
+}
+
+/// Whether a symbol is an operator rather than punctuation.
+pub(super) fn is_operator(symbol: &str) -> bool {
+    operator_length(symbol.as_bytes()) > 0
+}
+
+/// The length of the operator that `bytes` begin with, or 0.
+fn operator_length(bytes: &[u8]) -> usize {
+    let goes_on = |at: &usize| {
+        let (byte, rest) = (&bytes[*at], &bytes[*at..]);
+        let is_part = COMMON_IN_OPERATORS.contains(byte) || RARE_IN_OPERATORS.contains(byte);
+        is_part && !rest.starts_with(b"--") && !rest.starts_with(b"/*")
+    };
+    let mut run = &bytes[..(0..bytes.len().min(MAX_OPERATOR)).take_while(goes_on).count()];
+    if run.len() <= 1 {
+        return run.len();
+    }
+    if !run.iter().any(|byte| RARE_IN_OPERATORS.contains(byte)) {
+        while let [_, .., b'+' | b'-'] = run {
+            run = &run[..run.len() - 1];
         }
-        let prefix = self.at - start == 1
-            && matches!(self.bytes[start], b'e' | b'E' | b'b' | b'B' | b'x' | b'X' | b'n' | b'N' | b'u' | b'U');
-        if (prefix && matches!(self.byte(0), b'\'' | b'&')) || self.byte(0) >= 128 { Token::Other } else { Token::Word }
+        return run.len();
+    }
+    // PostgreSQL reads `a!=-1`, `2^-1` and `a=~b` as operators that do not exist. Earlier releases read two, and so does this.
+    match run {
+        [b'!', b'=', ..] | [b'^', b'@', ..] | [b'@', b'>' | b'?' | b'@', ..] => 2,
+        [b'=' | b'+' | b'*' | b'/' | b'^', ..] | [b'@', b'+', ..] => 1 + usize::from(run.starts_with(b"=>")),
+        _ => run.len(),
     }
 }

@@ -1,10 +1,11 @@
 //! From text to statements.
 //!
 //! ```text
-//!  text ─► tokens (sqlparser's tokenizer) ─► cut at semicolons ─► front: session statements, COPY, EXPLAIN, ...
-//!                                                               └► sqlparser: queries, DML, DDL
-//!  text ─► lexer (ours, one pass) ─► rows: the many rows of a bulk INSERT, put into sqlparser's tree
-//!                                 ─► fingerprint: the token stream with literals lifted out, key of the plan cache
+//!  text ─► lexer ─┬► tokens ─► cut at semicolons ─► front: session statements, COPY, EXPLAIN, most DDL
+//!                 │                               ├► sqlparser, with our dialect: queries, DML, expressions, types
+//!                 │                               └► grammar, after a syntax error: is it valid in PostgreSQL?
+//!                 ├► rows: the many rows of a bulk INSERT, put into sqlparser's tree
+//!                 └► fingerprint: the token stream with literals lifted out, key of the plan cache
 //! ```
 //! sqlparser's errors are strings; the place of a syntax error and the word that is to blame come from the tokens.
 //!
@@ -18,17 +19,20 @@ mod cursor;
 mod cursor_statement;
 mod definition;
 mod depth;
+mod dialect;
 mod error;
 mod fingerprint;
 mod front;
+mod grammar;
 mod lexer;
-mod operands;
 mod place;
 mod rows;
 mod settings;
 mod spellings;
 mod statement;
+mod strings;
 mod table;
+mod tokens;
 mod words;
 
 pub use access::{Access, Grant, Granted, GrantedOn, RoleOption, RoleSpec, SettingChange};
@@ -37,7 +41,7 @@ pub use fingerprint::{Fingerprint, Literal, LiteralKind, fingerprint};
 pub use front::room_of;
 pub use front::{no_parameter, parse, parse_expr};
 pub use place::Places;
-pub use spellings::{NOTHING, TARGET, WEAK};
+pub use spellings::{TARGET, WEAK};
 pub use statement::{
     AsOf, Copy, CopyFormat, CopySource, Discard, ExplainOptions, IsolationLevel, Statement, StatementKind,
     TransactionModes,

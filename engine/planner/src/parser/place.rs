@@ -41,6 +41,36 @@ impl<'a> Places<'a> {
     }
 }
 
+/// The reverse of [`Places`], for offsets in ascending order.
+pub(super) struct Locations<'a> {
+    sql: &'a str,
+    /// The byte offset that `location` belongs to.
+    counted: usize,
+    location: Location,
+}
+
+impl<'a> Locations<'a> {
+    pub(super) fn new(sql: &'a str) -> Locations<'a> {
+        Locations { sql, counted: 0, location: Location::new(1, 1) }
+    }
+
+    pub(super) fn span(&mut self, start: usize, end: usize) -> Span {
+        Span::new(self.location_of(start), self.location_of(end))
+    }
+
+    fn location_of(&mut self, offset: usize) -> Location {
+        for byte in &self.sql.as_bytes()[self.counted..offset] {
+            match byte {
+                b'\n' => self.location = Location::new(self.location.line + 1, 1),
+                0x80..0xC0 => {} // the rest of a character
+                _ => self.location.column += 1,
+            }
+        }
+        self.counted = offset;
+        self.location
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

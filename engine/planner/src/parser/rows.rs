@@ -11,10 +11,11 @@
 //! the end of the text is left to it.
 
 use super::lexer::{Lexeme, Lexer, Token};
+use super::place::Locations;
 use super::statement::{Statement, StatementKind};
 use sqlparser::ast::helpers::attached_token::AttachedToken;
 use sqlparser::ast::{Expr, Insert, Parens, SetExpr, Statement as Tree, UnaryOperator, Value, ValueWithSpan};
-use sqlparser::tokenizer::{Location, Span, Token as SqlToken, TokenWithSpan};
+use sqlparser::tokenizer::{Span, Token as SqlToken, TokenWithSpan};
 
 /// Shorter texts are not worth a second look.
 const MIN_BYTES: usize = 1 << 10;
@@ -34,7 +35,7 @@ impl<'a> Bulk<'a> {
         if sql.len() < MIN_BYTES {
             return None;
         }
-        let mut reader = Reader { sql, lexer: Lexer::new(sql), counted: 0, location: Location::new(1, 1) };
+        let mut reader = Reader { sql, lexer: Lexer::new(sql), locations: Locations::new(sql) };
         let first = reader.lexer.next()?;
         if !reader.is_word(first, "insert") {
             return None;
@@ -42,7 +43,7 @@ impl<'a> Bulk<'a> {
         loop {
             let lexeme = reader.lexer.next()?;
             match lexeme.token {
-                Token::Other => return None,
+                Token::Other(_) => return None,
                 Token::Word if reader.is_word(lexeme, "values") => break,
                 _ => {}
             }
@@ -77,9 +78,7 @@ impl<'a> Bulk<'a> {
 struct Reader<'a> {
     sql: &'a str,
     lexer: Lexer<'a>,
-    /// The byte offset that `location` belongs to.
-    counted: usize,
-    location: Location,
+    locations: Locations<'a>,
 }
 
 impl Reader<'_> {
@@ -111,7 +110,7 @@ impl Reader<'_> {
 
     fn value(&mut self) -> Option<Expr> {
         let lexeme = self.lexer.next()?;
-        if self.sql.as_bytes()[lexeme.start] == b'-' {
+        if &self.sql[lexeme.start..lexeme.end] == "-" {
             let number = self.lexer.next().filter(|next| matches!(next.token, Token::Integer | Token::Decimal))?;
             let number = Box::new(self.literal(number)?);
             return Some(Expr::UnaryOp { op: UnaryOperator::Minus, expr: number });
@@ -137,20 +136,7 @@ impl Reader<'_> {
     }
 
     fn span(&mut self, lexeme: Lexeme) -> Span {
-        Span::new(self.location_of(lexeme.start), self.location_of(lexeme.end))
-    }
-
-    /// The line and column of a byte offset not before the last one that was asked for.
-    fn location_of(&mut self, offset: usize) -> Location {
-        for byte in &self.sql.as_bytes()[self.counted..offset] {
-            match byte {
-                b'\n' => self.location = Location::new(self.location.line + 1, 1),
-                0x80..0xC0 => {} // the rest of a character
-                _ => self.location.column += 1,
-            }
-        }
-        self.counted = offset;
-        self.location
+        self.locations.span(lexeme.start, lexeme.end)
     }
 }
 

@@ -1,12 +1,9 @@
-//! Forms of PostgreSQL's grammar that sqlparser does not read, put into forms that it does.
+//! Forms of PostgreSQL's grammar that sqlparser does not read, put into forms that it does, where its dialect has no hook.
 //!
 //! ```text
-//!  interval(0) '1 day'                interval '1 day' second(0)
-//!  substring(a SIMILAR b ESCAPE c)    substring(a FROM b FOR c)
 //!  SELECT (row).*                     SELECT (row)."*"                        see `binder::select`
-//!  BETWEEN SYMMETRIC a AND b          BETWEEN SYMMETRIC (a) AND b             see `binder::expr`
+//!  SELECT t.*::text                   SELECT (t.*)::text
 //!  a OPERATOR(pg_catalog.=) ANY (b)   a = ANY (b)
-//!  SELECT (VALUES (1))                SELECT (WITH nothing AS (SELECT) VALUES (1))   see `binder::query`
 //!  UPDATE t SET a[2] = 9              UPDATE t SET a = target[2] = 9          see `binder::subscript`
 //!  FOR NO KEY UPDATE OF t             FOR UPDATE OF weak.t                    see `binder::query`
 //!  FOR KEY SHARE                      FOR SHARE OF weak                       likewise
@@ -15,43 +12,50 @@
 
 use super::cursor::is_word;
 use super::error::is_significant;
-use super::operands;
-use sqlparser::keywords::Keyword;
 use sqlparser::tokenizer::{Span, Token, TokenWithSpan, Whitespace};
 
 /// The name in front of the subscripts of an assignment. No text can hold it, because of its first character.
 pub const TARGET: &str = "\u{0}target";
-
-/// The WITH query that stands before VALUES and TABLE, so that sqlparser sees a query. No text can hold its name.
-pub const NOTHING: &str = "\u{0}nothing";
 
 /// What stands before the table of a lock that leaves keys alone, or in its place. No text can hold it either.
 pub const WEAK: &str = "\u{0}weak";
 
 /// Changes the tokens of a text.
 pub(super) fn respell(tokens: &mut Vec<TokenWithSpan>) {
-    let has_interval = tokens.iter().any(|token| is_word(&token.token, "interval"));
     let has_target = tokens.iter().any(|token| token.token == Token::LBracket)
         && tokens.iter().any(|token| is_word(&token.token, "set"));
-    similar(tokens);
-    symmetric(tokens);
-    operands::respell(tokens);
-    for at in 2..tokens.len() {
-        if tokens[at].token == Token::Mul
-            && tokens[at - 1].token == Token::Period
-            && tokens[at - 2].token == Token::RParen
-        {
-            tokens[at].token = Token::make_word("*", Some('"'));
+    for window in places(tokens).windows(3) {
+        if let [Token::RParen, Token::Period, Token::Mul] = [0, 1, 2].map(|at| &tokens[window[at]].token) {
+            tokens[window[2]].token = Token::make_word("*", Some('"'));
         }
     }
-    if has_interval {
-        intervals(tokens);
-    }
-    queries(tokens);
+    cast_rows(tokens);
     weak_locks(tokens);
     named_operators(tokens);
     if has_target {
         targets(tokens);
+    }
+}
+
+/// A whole row before `::`, in parentheses.
+fn cast_rows(tokens: &mut Vec<TokenWithSpan>) {
+    let places = places(tokens);
+    let token = |at: usize| places.get(at).map(|place| &tokens[*place].token);
+    let mut enclosed = Vec::new();
+    for star in (0..places.len()).filter(|at| token(*at) == Some(&Token::Mul)) {
+        let mut first = star;
+        while first >= 2 && token(first - 1) == Some(&Token::Period) && matches!(token(first - 2), Some(Token::Word(_)))
+        {
+            first -= 2;
+        }
+        if first < star && token(star + 1) == Some(&Token::DoubleColon) {
+            enclosed.push((places[first], places[star]));
+        }
+    }
+    for (first, last) in enclosed.into_iter().rev() {
+        let start = tokens[first].span.start;
+        tokens.insert(last + 1, at_end_of(&tokens[last], Token::RParen));
+        tokens.insert(first, TokenWithSpan::new(Token::LParen, Span::new(start, start)));
     }
 }
 
@@ -90,58 +94,6 @@ pub(super) fn at_end_of(token: &TokenWithSpan, new: Token) -> TokenWithSpan {
     TokenWithSpan { token: new, span: Span::new(token.span.end, token.span.end) }
 }
 
-fn intervals(tokens: &mut Vec<TokenWithSpan>) {
-    let places = places(tokens);
-    for window in places.windows(5).rev() {
-        let [word, open, digits, close, text] = [0, 1, 2, 3, 4].map(|at| tokens[window[at]].clone());
-        let fits = is_word(&word.token, "interval")
-            && open.token == Token::LParen
-            && matches!(digits.token, Token::Number(..))
-            && close.token == Token::RParen
-            && matches!(text.token, Token::SingleQuotedString(_));
-        if !fits {
-            continue;
-        }
-        let moved = [
-            text.clone(),
-            at_end_of(&text, Token::make_keyword("SECOND")),
-            at_end_of(&text, Token::LParen),
-            at_end_of(&text, digits.token),
-            at_end_of(&text, Token::RParen),
-        ];
-        tokens.splice(window[1]..=window[4], moved);
-    }
-}
-
-/// `(VALUES (...` and `(TABLE name` are queries, where sqlparser takes them for calls in expressions.
-fn queries(tokens: &mut Vec<TokenWithSpan>) {
-    if !tokens.iter().any(begins_rows) {
-        return;
-    }
-    for place in places(tokens).windows(3).rev() {
-        let [open, word, next] = [0, 1, 2].map(|at| &tokens[place[at]]);
-        // `values` may be the name of a column, too.
-        let is_query = is_word(&word.token, "table") || next.token == Token::LParen;
-        if open.token != Token::LParen || !begins_rows(word) || !is_query {
-            continue;
-        }
-        let with = [
-            Token::make_keyword("WITH"),
-            Token::make_word(NOTHING, Some('"')),
-            Token::make_keyword("AS"),
-            Token::LParen,
-            Token::make_keyword("SELECT"),
-            Token::RParen,
-        ];
-        let with = with.map(|token| at_end_of(&tokens[place[0]], token));
-        tokens.splice(place[1]..place[1], with);
-    }
-}
-
-fn begins_rows(token: &TokenWithSpan) -> bool {
-    is_word(&token.token, "values") || is_word(&token.token, "table")
-}
-
 /// `OPERATOR(pg_catalog.=)` before ANY, SOME and ALL, where sqlparser wants the bare operator.
 fn named_operators(tokens: &mut [TokenWithSpan]) {
     if !tokens.iter().any(|token| is_word(&token.token, "operator")) {
@@ -167,88 +119,12 @@ fn named_operators(tokens: &mut [TokenWithSpan]) {
     }
 }
 
-/// `substring(text SIMILAR pattern ESCAPE escape)` is `substring(text FROM pattern FOR escape)`.
-fn similar(tokens: &mut [TokenWithSpan]) {
-    if !tokens.iter().any(|token| is_word(&token.token, "similar")) {
-        return;
-    }
-    let places = places(tokens);
-    let mut is_open = false;
-    for (at, place) in places.iter().enumerate() {
-        let is_operator = places.get(at + 1).is_some_and(|next| is_word(&tokens[*next].token, "to"));
-        if is_word(&tokens[*place].token, "similar") && !is_operator {
-            tokens[*place].token = Token::make_keyword("FROM");
-            is_open = true;
-        } else if is_open && is_word(&tokens[*place].token, "escape") {
-            tokens[*place].token = Token::make_keyword("FOR");
-            is_open = false;
-        }
-    }
-}
-
-/// The first bound of `BETWEEN SYMMETRIC a AND b` in parentheses: what looks like a call then is one for sqlparser. Without
-/// SYMMETRIC, BETWEEN is ASYMMETRIC in any case.
-fn symmetric(tokens: &mut Vec<TokenWithSpan>) {
-    let is_either = |token: &TokenWithSpan| matches!(keyword(token), Keyword::SYMMETRIC | Keyword::ASYMMETRIC);
-    if !tokens.iter().any(is_either) {
-        return;
-    }
-    let places = places(tokens);
-    let mut added = Vec::new();
-    // What is open: the keyword that began it, or none for a parenthesis.
-    let mut open = Vec::new();
-    for (at, place) in places.iter().copied().enumerate() {
-        let follows_between = at > 0 && keyword(&tokens[places[at - 1]]) == Keyword::BETWEEN;
-        match (&tokens[place].token, keyword(&tokens[place])) {
-            (_, Keyword::ASYMMETRIC) if follows_between => {
-                tokens[place].token = Token::Whitespace(Whitespace::Space);
-            }
-            (_, Keyword::SYMMETRIC) if follows_between => {
-                open.push(Keyword::SYMMETRIC);
-                added.push((place + 1, at_end_of(&tokens[place], Token::LParen)));
-            }
-            (_, Keyword::AND) if open.last() == Some(&Keyword::SYMMETRIC) => {
-                open.pop();
-                added.push((place, at_end_of(&tokens[places[at - 1]], Token::RParen)));
-            }
-            (_, Keyword::CASE) => open.push(Keyword::CASE),
-            (_, Keyword::END) if open.last() == Some(&Keyword::CASE) => drop(open.pop()),
-            (Token::LParen, _) => open.push(Keyword::NoKeyword),
-            (Token::RParen, _) => drop(open.pop()),
-            _ => {}
-        }
-    }
-    insert(tokens, added);
-}
-
-/// Puts tokens in front of those at places, in ascending order.
-pub(super) fn insert(tokens: &mut Vec<TokenWithSpan>, added: Vec<(usize, TokenWithSpan)>) {
-    let mut all = Vec::with_capacity(tokens.len() + added.len());
-    let mut added = added.into_iter().peekable();
-    for (place, token) in std::mem::take(tokens).into_iter().enumerate() {
-        while let Some((_, new)) = added.next_if(|(at, _)| *at <= place) {
-            all.push(new);
-        }
-        all.push(token);
-    }
-    all.extend(added.map(|(_, token)| token));
-    *tokens = all;
-}
-
-/// The keyword that a token is.
-pub(super) fn keyword(token: &TokenWithSpan) -> Keyword {
-    match &token.token {
-        Token::Word(word) => word.keyword,
-        _ => Keyword::NoKeyword,
-    }
-}
-
 /// Subscripts after a name that SET assigns to.
 fn targets(tokens: &mut Vec<TokenWithSpan>) {
     let places = places(tokens);
     let mut inserts = Vec::new();
     let (mut depth, mut in_set, mut is_start) = (0i32, false, false);
-    let mut at = 0;
+    let (mut at, mut in_update) = (0, false);
     while at < places.len() {
         let token = &tokens[places[at]].token;
         match token {
@@ -257,7 +133,9 @@ fn targets(tokens: &mut Vec<TokenWithSpan>) {
             Token::SemiColon => in_set = false,
             _ => {}
         }
-        let begins_list = is_word(token, "set");
+        // `set` may be the name of a column, too.
+        let begins_list = is_word(token, "set") && std::mem::take(&mut in_update);
+        in_update |= is_word(token, "update");
         if depth == 0 && ["from", "where", "returning"].iter().any(|word| is_word(token, word)) {
             in_set = false;
         }

@@ -1,0 +1,108 @@
+//! The notation of `postgres.ebnf`, read into a tree for each rule.
+
+use std::collections::BTreeMap;
+use std::iter::Peekable;
+use std::sync::LazyLock;
+
+/// A part of a rule.
+#[derive(Clone, Debug)]
+pub(super) enum Node {
+    Keyword(&'static str),
+    Symbol(&'static str),
+    /// `<name>` and its like, without the brackets.
+    Class(&'static str),
+    Rule(&'static str),
+    Sequence(Vec<Node>),
+    Choice(Vec<Node>),
+    /// Any number of times, or never.
+    Repeated(Box<Node>),
+    /// Tokens without meaning here.
+    Noise(Box<Node>),
+}
+
+/// All rules by name.
+pub(super) static RULES: LazyLock<BTreeMap<&'static str, Node>> = LazyLock::new(|| {
+    let lines = include_str!("postgres.ebnf").lines().filter(|line| !line.starts_with('#'));
+    let mut words = lines.flat_map(words).peekable();
+    let mut rules = BTreeMap::new();
+    while let (Some(name), Some("=")) = (words.next(), words.next()) {
+        rules.insert(name, choice(&mut words));
+        words.next();
+    }
+    rules
+});
+
+fn words(mut line: &'static str) -> impl Iterator<Item = &'static str> {
+    std::iter::from_fn(move || {
+        line = line.trim_start();
+        let length = match line.chars().next()? {
+            '\'' => line[1..].find('\'')? + 2,
+            '<' => line.find('>')? + 1,
+            _ => line.find(|c: char| !c.is_ascii_alphabetic() && c != '_').unwrap_or(line.len()).max(1),
+        };
+        let word;
+        (word, line) = line.split_at(length);
+        Some(word)
+    })
+}
+
+fn choice(words: &mut Peekable<impl Iterator<Item = &'static str>>) -> Node {
+    let mut alternatives = Vec::new();
+    loop {
+        let mut items = Vec::new();
+        while let Some(word) = words.next_if(|word| !["|", ")", ";"].contains(word)) {
+            items.push(item(word, words));
+        }
+        alternatives.push(if items.len() == 1 { items.remove(0) } else { Node::Sequence(items) });
+        if words.next_if_eq(&"|").is_none() {
+            return if alternatives.len() == 1 { alternatives.remove(0) } else { Node::Choice(alternatives) };
+        }
+    }
+}
+
+fn item(word: &'static str, words: &mut Peekable<impl Iterator<Item = &'static str>>) -> Node {
+    let mut node = match word.as_bytes()[0] {
+        b'~' => return Node::Noise(Box::new(item(words.next().unwrap_or(word), words))),
+        b'(' => {
+            let inner = choice(words);
+            words.next();
+            inner
+        }
+        b'\'' => Node::Symbol(&word[1..word.len() - 1]),
+        b'<' => Node::Class(&word[1..word.len() - 1]),
+        b'A'..=b'Z' => Node::Keyword(word),
+        _ => Node::Rule(word),
+    };
+    let repeated = |node| Node::Repeated(Box::new(node));
+    while let Some(suffix) = words.next_if(|word| ["?", "*", "+", "%"].contains(word)) {
+        node = match suffix {
+            "?" => Node::Choice(vec![node, Node::Sequence(Vec::new())]),
+            "*" => repeated(node),
+            "+" => Node::Sequence(vec![node.clone(), repeated(node)]),
+            _ => Node::Sequence(vec![node.clone(), repeated(Node::Sequence(vec![Node::Symbol(","), node]))]),
+        };
+    }
+    node
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::collections::BTreeSet;
+
+    fn add_named(node: &Node, named: &mut BTreeSet<&'static str>) {
+        match node {
+            Node::Rule(name) => drop(named.insert(name)),
+            Node::Sequence(nodes) | Node::Choice(nodes) => nodes.iter().for_each(|node| add_named(node, named)),
+            Node::Repeated(node) | Node::Noise(node) => add_named(node, named),
+            Node::Keyword(_) | Node::Symbol(_) | Node::Class(_) => {}
+        }
+    }
+
+    #[test]
+    fn the_rules_that_are_named_are_those_that_are_defined() {
+        let mut named = BTreeSet::from(["statement"]);
+        RULES.values().for_each(|node| add_named(node, &mut named));
+        assert_eq!(named, RULES.keys().copied().collect());
+    }
+}
