@@ -8,7 +8,8 @@
 //!   run       a seed from its scene to what was found;  stage  the checks;  shrink  the smallest case that still differs
 //! ```
 //! Quorate answers without its optimizer on plain tables, with indexes, and with tables in several ranges and constants as
-//! parameters. Where PostgreSQL is installed, it decides what is right. Two checks need no second answer: the rows for which
+//! parameters; and over the wire, where it lifts constants out of the text, with another `spelling` of each statement.
+//! Where PostgreSQL is installed, it decides what is right. Two checks need no second answer: the rows for which
 //! a condition is true, false and NULL are all rows, and a statement that writes touches the rows that a query shows.
 //!
 //! A seed decides everything; a difference is printed with a script that reproduces it:
@@ -27,6 +28,7 @@ pub mod run;
 pub mod scene;
 pub mod shrink;
 pub mod side;
+mod spelling;
 pub mod stage;
 pub mod tree;
 pub mod types;

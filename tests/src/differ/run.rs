@@ -3,6 +3,8 @@
 use super::query::Author;
 use super::scene::{Layout, Scene};
 use super::shrink::{Found, shrink};
+use super::side::Wire;
+use super::spelling::respelled;
 use super::stage::{Case, Check, Stage};
 use quorate::Result;
 use rand::rngs::StdRng;
@@ -125,6 +127,9 @@ fn script(stage: &Stage, (seed, number): (u64, u64), found: &Found) -> String {
             let _ = writeln!(out, "{sql};");
         }
         last = sql;
+        if name == Wire::OWN {
+            let _ = writeln!(out, "{};", respelled(sql));
+        }
         let _ = writeln!(out, "-- {name} ({}): {answer}", stage.about(name));
     }
     out

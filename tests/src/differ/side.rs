@@ -2,9 +2,11 @@
 
 use super::answer::{Answer, Column};
 use super::scene::{Layout, Scene};
+use super::spelling::respelled;
 use super::tree::Text;
 use async_trait::async_trait;
-use quorate::{Database, Error, Result, Row, Session, SqlState};
+use quorate::server::{Listener, ServerOptions};
+use quorate::{Database, Error, Node, Result, Row, Session, SqlState};
 use std::sync::Arc;
 use tokio_postgres::{Client, NoTls, SimpleQueryMessage};
 
@@ -162,36 +164,59 @@ fn rows_of(rows: &[Row]) -> Answer {
     Answer::Rows { columns: columns.collect(), rows: rows.iter().map(text).collect() }
 }
 
-/// A session of PostgreSQL.
-pub struct Postgres(Client);
+/// A session over PostgreSQL's protocol, whose statements go as simple queries.
+pub struct Wire {
+    client: Client,
+    /// The node that answers, unless PostgreSQL does.
+    own: Option<(Node, Listener)>,
+}
 
-impl Postgres {
+impl Wire {
+    /// The name of the side that [`Wire::to_quorate`] opens.
+    pub const OWN: &str = "respelled";
+
     /// Connects as `config` says: `host=... user=... dbname=...`, or an URL. The database should have the collation C and the character type C.UTF-8.
     ///
     /// # Errors
     /// The server is not there, or refuses.
-    pub async fn connect(config: &str) -> Result<Postgres> {
-        let failed = |error: tokio_postgres::Error| Error::new(SqlState::INTERNAL_ERROR, format!("postgres: {error}"));
+    pub async fn to_postgres(config: &str) -> Result<Wire> {
+        Ok(Wire { client: Wire::connect(config).await?, own: None })
+    }
+
+    /// Connects to a node, which gets each statement in another spelling and lifts its constants for the plan cache.
+    ///
+    /// # Errors
+    /// The node cannot listen.
+    pub async fn to_quorate(node: Node) -> Result<Wire> {
+        let listener = Listener::bind(([127, 0, 0, 1], 0).into(), node.gateway(), ServerOptions::default()).await?;
+        let config = format!("host=127.0.0.1 port={} user=root dbname=postgres", listener.local_addr().port());
+        Ok(Wire { client: Wire::connect(&config).await?, own: Some((node, listener)) })
+    }
+
+    async fn connect(config: &str) -> Result<Client> {
+        let failed =
+            |error: tokio_postgres::Error| Error::new(SqlState::INTERNAL_ERROR, format!("connecting: {error}"));
         let (client, connection) = tokio_postgres::connect(config, NoTls).await.map_err(failed)?;
         tokio::spawn(connection);
         let settings = format!("SET TimeZone = 'UTC'; SET client_min_messages = error; {TIMEOUT}");
         client.batch_execute(&settings).await.map_err(failed)?;
-        Ok(Postgres(client))
+        Ok(client)
     }
 
     async fn try_run(&self, text: &Text) -> std::result::Result<Answer, tokio_postgres::Error> {
+        let sql = if self.own.is_some() { respelled(&text.sql) } else { text.sql.clone() };
         if !text.returns_rows() {
-            let messages = self.0.simple_query(&text.sql).await?;
+            let messages = self.client.simple_query(&sql).await?;
             let count = messages.iter().find_map(|message| match message {
                 SimpleQueryMessage::CommandComplete(count) => Some(*count),
                 _ => None,
             });
             return Ok(Answer::Done(count.unwrap_or(0)));
         }
-        let prepared = self.0.prepare(&text.sql).await?;
+        let prepared = self.client.prepare(&sql).await?;
         let columns = prepared.columns().iter();
         let columns = columns.map(|column| Column { name: column.name().to_owned(), ty: column.type_().oid() });
-        let messages = self.0.simple_query(&text.sql).await?;
+        let messages = self.client.simple_query(&sql).await?;
         let rows = messages.iter().filter_map(|message| match message {
             SimpleQueryMessage::Row(row) => Some((0..row.len()).map(|at| row.get(at).map(str::to_owned)).collect()),
             _ => None,
@@ -201,13 +226,13 @@ impl Postgres {
 }
 
 #[async_trait]
-impl Side for Postgres {
+impl Side for Wire {
     fn name(&self) -> &'static str {
-        "postgres"
+        if self.own.is_some() { Wire::OWN } else { "postgres" }
     }
 
     fn about(&self) -> String {
-        "PostgreSQL".into()
+        if self.own.is_some() { "simple queries, constants lifted" } else { "PostgreSQL" }.into()
     }
 
     fn has_parameters(&self) -> bool {
@@ -215,7 +240,7 @@ impl Side for Postgres {
     }
 
     fn layout(&self) -> Layout {
-        Layout::default()
+        Layout { indexes: self.own.is_some(), splits: false }
     }
 
     async fn run(&mut self, text: &Text) -> Answer {

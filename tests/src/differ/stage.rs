@@ -9,9 +9,9 @@
 
 use super::answer::{Answer, Kind};
 use super::scene::Scene;
-use super::side::{Own, Postgres, Side, WAYS};
+use super::side::{Own, Side, WAYS, Wire};
 use super::tree::{Part, Text, Tree};
-use quorate::{Database, Result};
+use quorate::{Node, Result};
 use quorate_net::runtime::Runtime;
 use std::time::Duration;
 
@@ -68,12 +68,16 @@ impl Stage {
     pub async fn open(postgres: Option<&str>) -> Result<Stage> {
         let mut sides: Vec<Box<dyn Side>> = Vec::new();
         if let Some(config) = postgres {
-            sides.push(Box::new(Postgres::connect(config).await?));
+            sides.push(Box::new(Wire::to_postgres(config).await?));
         }
-        let database = Database::in_memory().await?;
+        let node = Node::in_memory().start().await?;
+        let database = node.db();
+        let wire = Wire::to_quorate(node).await?;
         for way in WAYS {
             sides.push(Box::new(Own::open(&database, way).await?));
         }
+        // The checks that need one side take the last.
+        sides.insert(sides.len() - 1, Box::new(wire));
         Ok(Stage::of(sides))
     }
 
