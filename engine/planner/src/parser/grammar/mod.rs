@@ -19,7 +19,7 @@ use quorate_types::identifier::is_reserved_word;
 use quorate_types::stack::deeper;
 use rules::{Node, RULES};
 use sqlparser::keywords::Keyword;
-use sqlparser::tokenizer::{Token, TokenWithSpan, Whitespace};
+use sqlparser::tokenizer::{self, Token, TokenWithSpan};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Attempts to match a part of a rule; a token takes some hundreds.
@@ -42,7 +42,7 @@ const NAMED_OPERATORS: [&str; 13] = ["+", "-", "*", "/", "%", "^", "<", ">", "="
 
 /// A statement that PostgreSQL reads.
 pub(super) enum Valid {
-    /// Its tokens, with no name marked as a keyword and blanks for words without meaning.
+    /// Its tokens, with no name marked as a keyword and without the words that mean nothing here.
     Tokens(Vec<TokenWithSpan>),
     /// It is of a kind that Quorate does not have; the words that name the kind.
     Absent(String),
@@ -67,19 +67,25 @@ pub(super) fn recognize(tokens: &[TokenWithSpan]) -> Option<Valid> {
         let head: Vec<String> = words[..*at].iter().map(|word| word.token.to_string().to_uppercase()).collect();
         return Some(Valid::Absent(head.join(" ").replace(" OR REPLACE", "")));
     }
-    let mut tokens = tokens.to_vec();
-    for (at, token) in tokens.iter_mut().filter(|token| is_significant(token)).enumerate() {
-        match (roles.get(&at), &mut token.token) {
-            (Some(Role::Name), Token::Word(word)) => word.keyword = Keyword::NoKeyword,
+    let mut plain = Vec::with_capacity(end);
+    for (at, TokenWithSpan { token, span }) in tokens.iter().filter(|token| is_significant(token)).enumerate() {
+        let mut put = |token| plain.push(TokenWithSpan::new(token, *span));
+        match (roles.get(&at), token) {
+            (Some(Role::Noise), _) => {}
+            (Some(Role::Name), Token::Word(word)) => {
+                put(Token::Word(tokenizer::Word { keyword: Keyword::NoKeyword, ..word.clone() }));
+            }
+            (Some(Role::Table), _) => {
+                [Token::make_keyword("SELECT"), Token::Mul, Token::make_keyword("FROM")].into_iter().for_each(put);
+            }
             // At the start of a window's bound, sqlparser takes a plain string for a whole interval.
             (_, Token::SingleQuotedString(text)) if words.get(at + 1).is_some_and(|next| next.symbol == "::") => {
-                token.token = Token::EscapedStringLiteral(std::mem::take(text));
+                put(Token::EscapedStringLiteral(text.clone()));
             }
-            (Some(Role::Noise), token) => *token = Token::Whitespace(Whitespace::Space),
-            _ => {}
+            _ => put(token.clone()),
         }
     }
-    Some(Valid::Tokens(tokens))
+    Some(Valid::Tokens(plain))
 }
 
 /// A token, and the classes of the grammar that it belongs to.
@@ -100,6 +106,7 @@ impl<'a> Word<'a> {
                 let (is_name, is_function) = (!is_reserved_word(&word), is_in(FUNCTION_NAMES));
                 let classes = [
                     ("key", true),
+                    ("table", word == "table"),
                     ("label", true),
                     ("bare", !is_in(NEED_AS)),
                     ("name", is_name),
@@ -130,6 +137,8 @@ impl<'a> Word<'a> {
 enum Role {
     Name,
     Noise,
+    /// TABLE at the start of a query, which sqlparser takes for an alias in INSERT.
+    Table,
     /// The first token that the grammar does not look at.
     Rest,
 }
@@ -194,6 +203,7 @@ impl Recognizer<'_> {
     fn trace(&mut self, node: &Node, start: usize, mut end: usize) -> Option<()> {
         match node {
             Node::Class("name" | "label" | "bare") => self.roles.extend([(start, Role::Name)]),
+            Node::Class("table") => self.roles.extend([(start, Role::Table)]),
             Node::Class("rest") => self.roles.extend([(start, Role::Rest)]),
             Node::Noise(_) => self.roles.extend((start..end).map(|at| (at, Role::Noise))),
             Node::Keyword(_) | Node::Symbol(_) | Node::Class(_) => {}
@@ -250,8 +260,8 @@ mod tests {
     #[test]
     fn valid_statements_that_cannot_be_read_are_not_supported() {
         assert_eq!(
-            outcome("create or replace rule r as on insert to t do nothing"),
-            "0A000 CREATE RULE is not supported"
+            outcome("create or replace transform for int language sql ()"),
+            "0A000 CREATE TRANSFORM is not supported"
         );
         assert_eq!(outcome("SELECT xmlelement(name a)"), "0A000 the syntax at or near \"a\" is not supported");
     }
