@@ -122,9 +122,15 @@ impl Sequences {
     }
 }
 
+/// The counter of a sequence. That of one which is being made has the given id.
+pub fn counter_of(facts: &Facts, id: SequenceId) -> SequenceId {
+    facts.catalog.sequence(id).map_or(id, |sequence| sequence.counter())
+}
+
 /// Takes a block for this node, for a statement that has taken `earlier` ones.
 pub async fn refill(client: &Client, facts: &Facts, id: SequenceId, earlier: u32) -> Result<()> {
     let sequence = facts.catalog.sequence(id).cloned().ok_or_else(|| gone(id))?;
+    let id = sequence.counter();
     let size = BLOCK << (earlier / DOUBLING_AFTER).min(MOST_DOUBLINGS);
     let block = retry(client, |txn| {
         let sequence = sequence.clone();
@@ -146,12 +152,13 @@ pub async fn last_states(
     facts: &Facts,
     ids: Vec<SequenceId>,
 ) -> Result<BTreeMap<SequenceId, SequenceState>> {
+    let ids: Vec<(SequenceId, SequenceId)> = ids.into_iter().map(|id| (id, counter_of(facts, id))).collect();
     let stored = retry(client, |txn| {
         let ids = ids.clone();
         Box::pin(async move {
             let mut states = BTreeMap::new();
-            for id in ids {
-                if let Some(bytes) = txn.get(&store::sequence_key(id), None).await? {
+            for (id, counter) in ids {
+                if let Some(bytes) = txn.get(&store::sequence_key(counter), None).await? {
                     states.insert(id, SequenceState::from_bytes(&bytes)?);
                 }
             }
@@ -160,7 +167,7 @@ pub async fn last_states(
     })
     .await?;
     let blocks = facts.sequences.blocks.lock();
-    let given = |(id, state): (SequenceId, SequenceState)| match blocks.get(&id) {
+    let given = |(id, state): (SequenceId, SequenceState)| match blocks.get(&counter_of(facts, id)) {
         Some(block) if block.next.wrapping_add(block.increment.wrapping_mul(block.left - 1)) == state.last => {
             (id, SequenceState { last: block.next.wrapping_sub(block.increment), ..state })
         }
@@ -171,7 +178,7 @@ pub async fn last_states(
 
 /// `setval`
 pub async fn set(client: &Client, facts: &Facts, id: SequenceId, value: i64, called: bool) -> Result<()> {
-    let state = SequenceState { last: value, called };
+    let (id, state) = (counter_of(facts, id), SequenceState { last: value, called });
     retry(client, |txn| {
         Box::pin(async move {
             txn.get(&store::sequence_key(id), None).await?;
@@ -186,7 +193,7 @@ pub async fn set(client: &Client, facts: &Facts, id: SequenceId, value: i64, cal
 
 /// The stored state. Without one the sequence has been dropped, or restarted under another id.
 pub async fn state(txn: &mut Transaction, sequence: &Sequence) -> Result<SequenceState> {
-    match txn.get(&store::sequence_key(sequence.id), None).await? {
+    match txn.get(&store::sequence_key(sequence.counter()), None).await? {
         Some(bytes) => SequenceState::from_bytes(&bytes),
         None => {
             let message = format!("sequence \"{}\" was changed by another transaction", sequence.name);
@@ -202,7 +209,7 @@ async fn take_block(txn: &mut Transaction, sequence: &Sequence, size: i64) -> Re
     let room = (i128::from(end) - i128::from(next)) / i128::from(options.increment);
     let left = i128::from(options.cache.max(size)).min(room + 1).max(1) as i64;
     let last = next + (left - 1) * options.increment;
-    txn.put(store::sequence_key(sequence.id), SequenceState { last, called: true }.to_bytes());
+    txn.put(store::sequence_key(sequence.counter()), SequenceState { last, called: true }.to_bytes());
     Ok(Block { next, increment: options.increment, left })
 }
 

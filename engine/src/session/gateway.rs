@@ -3,7 +3,7 @@
 use super::backends::{Backends, gives_out};
 use super::prepared::PlanCache;
 use crate::error::{Error, SqlState};
-use quorate_exec::catalog::store::CatalogCache;
+use quorate_exec::catalog::CatalogCache;
 pub use quorate_exec::cluster::{ClusterInfo, NodeStatus, RangeStatus};
 use quorate_exec::{QueryMemory, Sequences};
 use quorate_net::runtime::Runtime;

@@ -1,14 +1,14 @@
 //! Prepared statements and cached plans.
 //!
 //! ```text
-//!   text ─► fingerprint ─► PlanCache ─► Prepared ─► Planned { catalog version, search path, program }
+//!   text ─► fingerprint ─► PlanCache ─► Prepared ─► Planned { basis in the catalog, search path, program }
 //!                │ literals become parameters           └ made again when one of these has changed
 //!                └ none: parsed and planned as written
 //! ```
 //! The cache belongs to the node: a plan holds no values, and what it depends on besides the catalog (database, search
 //! path, types of parameters) is part of its key.
 //!
-//! Invariant: a plan runs only with the catalog version that it was made with; uncommitted DDL is planned with afresh.
+//! Invariant: a plan runs only with a catalog in which its [`Basis`] holds; uncommitted DDL is planned with afresh.
 
 use super::cancel::told_why;
 use super::declared::{Declared, declared};
@@ -21,7 +21,7 @@ use parking_lot::Mutex;
 use quorate_exec::Program;
 use quorate_exec::catalog::{closed_table, relied_spans};
 use quorate_planner::binder::BindContext;
-use quorate_planner::catalog::{CatalogView, SearchPath, TableId};
+use quorate_planner::catalog::{Basis, CatalogView, SearchPath, TableId};
 use quorate_planner::parser::{self, Fingerprint, Statement, StatementKind};
 use quorate_planner::plan::{OutputColumn, Plan, PlanBody};
 use quorate_planner::{compile, optimizer};
@@ -55,8 +55,8 @@ pub struct Prepared {
     given: Vec<Option<Type>>,
     /// The parameters stand for literals of a text.
     literals: bool,
-    /// The catalog that types and columns come from, and its version if it was committed.
-    analysed: (Weak<CatalogView>, Option<u64>),
+    /// The catalog that types and columns come from, and their basis in it if it was committed.
+    analysed: (Weak<CatalogView>, Option<Arc<Basis>>),
     /// The newest plan. The lock is held to clone a pointer, inside no other.
     planned: Mutex<Option<Planned>>,
 }
@@ -64,7 +64,7 @@ pub struct Prepared {
 /// A plan with what it was made for.
 #[derive(Clone)]
 pub(super) struct Planned {
-    version: u64,
+    basis: Arc<Basis>,
     path: Arc<SearchPath>,
     options: optimizer::Options,
     /// The plan, ready to run.
@@ -281,16 +281,16 @@ impl Session {
         let view = self.view()?;
         let actor = Some(&*self.identity.actor);
         let context = BindContext { catalog: view, path: &self.path, sql: &sql, parameters: &given, literals, actor };
-        let plan = self.plan(&statement, context)?;
+        let (plan, basis) = self.plan(&statement, context)?;
         plan.needs.check_schemas(view, &self.identity.actor)?;
         let parameters = plan.parameters.clone();
-        let planned = self.planned(plan, view)?;
+        let planned = self.planned(plan, basis)?;
         Ok(Arc::new(Prepared {
             param_types: parameters.iter().map(Type::outward).collect(),
             parameters,
             declared: planned.declared.clone(),
             columns: planned.columns.clone(),
-            analysed: (self.view_seen(), (!self.has_overlay()).then_some(planned.version)),
+            analysed: (self.view_seen(), (!self.has_overlay()).then(|| planned.basis.clone())),
             planned: Mutex::new((!self.has_overlay()).then_some(planned)),
             sql,
             statement,
@@ -300,22 +300,23 @@ impl Session {
     }
 
     /// Plans a statement, unless that is cancelled or takes too long.
-    fn plan(&self, statement: &Statement, context: BindContext<'_>) -> Result<Plan, Error> {
+    fn plan(&self, statement: &Statement, context: BindContext<'_>) -> Result<(Plan, Arc<Basis>), Error> {
         let (runtime, timeout) = (&self.gateway.runtime, self.settings.derived().statement_timeout);
         let deadline = (timeout > 0).then(|| runtime.now() + Duration::from_millis(timeout));
         let interrupt = Interrupt::new(runtime.clone(), self.cancel.signals(), deadline);
-        interrupt
-            .watch_sync(|| compile::plan(statement, context, self.planning()))
-            .map_err(|error| told_why(error, &self.cancel))
+        let (plan, basis) = Basis::of(context.catalog, |catalog| {
+            interrupt.watch_sync(|| compile::plan(statement, BindContext { catalog, ..context }, self.planning()))
+        });
+        Ok((plan.map_err(|error| told_why(error, &self.cancel))?, basis))
     }
 
-    fn planned(&self, plan: Plan, view: &CatalogView) -> Result<Planned, Error> {
+    fn planned(&self, plan: Plan, basis: Arc<Basis>) -> Result<Planned, Error> {
         let (columns, relied, closed) =
             (plan.columns.as_deref().map(describe), relied_spans(&plan), closed_table(&plan.body));
         let declared = declared(plan.columns.as_deref());
         let program = Arc::new(Program::new(Arc::new(plan))?);
-        let (version, path, options) = (view.version(), self.path.clone(), self.planning());
-        Ok(Planned { version, path, options, program, columns, declared, relied, closed })
+        let (path, options) = (self.path.clone(), self.planning());
+        Ok(Planned { basis, path, options, program, columns, declared, relied, closed })
     }
 
     /// The plan of a statement for the catalog of the open transaction.
@@ -323,7 +324,7 @@ impl Session {
         let view = self.view()?;
         if !self.has_overlay()
             && let Some(planned) = prepared.planned.lock().clone()
-            && planned.version == view.version()
+            && planned.basis.holds_in(view)
             && planned.path == self.path
             && planned.options == self.planning()
         {
@@ -342,11 +343,11 @@ impl Session {
             literals: prepared.literals,
             actor: Some(&self.identity.actor),
         };
-        let plan = self.plan(&prepared.statement, context)?;
+        let (plan, basis) = self.plan(&prepared.statement, context)?;
         if plan.parameters != *self.parameter_types(prepared) {
             return Err(replanned());
         }
-        let planned = self.planned(plan, view)?;
+        let planned = self.planned(plan, basis)?;
         if !prepared.literals && !same_columns(planned.columns.as_deref(), prepared.columns.as_deref()) {
             return Err(replanned());
         }
@@ -360,8 +361,8 @@ impl Session {
     /// described.
     #[crate::boxed]
     pub async fn revalidate(&mut self, prepared: &Prepared) -> Result<(), Error> {
-        let version = prepared.planned.lock().as_ref().map(|planned| planned.version);
-        if version.is_none() || version == self.newest_catalog() || !self.may_replan(prepared) {
+        let basis = prepared.planned.lock().as_ref().map(|planned| planned.basis.clone());
+        if basis.is_none_or(|basis| self.holds_in_newest(&basis)) || !self.may_replan(prepared) {
             return Ok(());
         }
         let was_open = self.block.is_some();
@@ -398,19 +399,20 @@ impl Session {
     /// the transaction looks again.
     fn is_fresh(&self, prepared: &Prepared) -> bool {
         let keeping = self.block.as_ref().filter(|block| block.isolation != Isolation::ReadCommitted);
-        let kept = keeping.and_then(|block| block.view.as_ref()).map(|view| view.version());
-        prepared.analysed.1.is_some() && prepared.analysed.1 == kept.or_else(|| self.newest_catalog())
+        let kept = keeping.and_then(|block| block.view.as_ref());
+        let holds = |basis: &Basis| kept.map_or_else(|| self.holds_in_newest(basis), |view| basis.holds_in(view));
+        prepared.analysed.1.as_deref().is_some_and(holds)
     }
 
     /// Shares a statement with other sessions, if it fits the newest catalog.
     fn share(&self, key: String, prepared: &Arc<Prepared>) {
-        if prepared.analysed.1.is_some() && prepared.analysed.1 == self.newest_catalog() {
+        if prepared.analysed.1.as_ref().is_some_and(|basis| self.holds_in_newest(basis)) {
             self.gateway.plans.put(key, prepared.clone());
         }
     }
 
-    fn newest_catalog(&self) -> Option<u64> {
-        self.gateway.catalog.latest().map(|view| view.version())
+    fn holds_in_newest(&self, basis: &Basis) -> bool {
+        self.gateway.catalog.latest().is_some_and(|view| basis.holds_in(&view))
     }
 
     fn view_seen(&self) -> Weak<CatalogView> {

@@ -218,6 +218,12 @@ impl Transaction {
         self.overlay.write(key, Some(Bytes::from(value)), base);
     }
 
+    /// As [`Transaction::put`], whatever others have written there since S.
+    pub fn put_any(&mut self, key: Vec<u8>, value: Vec<u8>) {
+        self.memory.write(key.len(), value.len());
+        self.overlay.write(key, Some(Bytes::from(value)), Base::Any);
+    }
+
     /// Buffers a deletion.
     pub fn delete(&mut self, key: Vec<u8>) {
         let base = self.base();

@@ -16,8 +16,9 @@ impl Compare for ValueCompare {
         }
         match (Descriptor::from_bytes(one), Descriptor::from_bytes(other)) {
             (Ok(Descriptor::Table(before)), Ok(Descriptor::Table(after))) => serves_plans_of(&before, &after),
+            (Ok(Descriptor::Sequence(before)), Ok(Descriptor::Sequence(after))) => before.counter() == after.counter(),
             // A plan needs only that these exist.
-            (Ok(Descriptor::Database(_) | Descriptor::Schema(_) | Descriptor::Sequence(_)), Ok(_)) => true,
+            (Ok(Descriptor::Database(_) | Descriptor::Schema(_)), Ok(_)) => true,
             (Ok(before), Ok(after)) => before == after,
             _ => false,
         }

@@ -1,9 +1,10 @@
-//! The catalog in the map, and the newest version of it that a node has read.
+//! The keys of the catalog in the map, and its first rows.
 //!
 //! ```text
 //!   03 'b' gid                                  a prepared transaction (see `detached`)
 //!   03 'c' 'a'                                  the next id (4, BE)
 //!   03 'c' 'b' sequence id (4, BE)              state of a sequence
+//!   03 'c' 'c' number (4, BE)                   stamp of the last change among some ids (see `cache`)
 //!   03 'c' 'd' id (4, BE)                       descriptor
 //!   03 'c' 'e' id (4, BE) column (4, BE)        comment on an object (column 0) or a column; earlier releases pass it over
 //!   03 'c' 'f' id (4, BE)                       record beside a descriptor (see `role`); earlier releases pass it over
@@ -11,28 +12,26 @@
 //! ```
 //! What changes without a change of the catalog comes first: the reads of a large transaction are merged into wide spans,
 //! from its first catalog key to its last row, and must not meet the counters that it moved itself.
-//!
-//! A node keeps one [`CatalogView`]. The oracle shows every transaction the ID of the newest catalog change; a node whose
-//! view is older reads the descriptors again at the transaction's S, and so meets the intents of a change under way.
-//!
-//! Invariant: a transaction never works with a view older than its own S.
 
+use super::stamp;
 use crate::retry;
-use parking_lot::RwLock;
 pub use quorate_planner::catalog::NameKind;
 use quorate_planner::catalog::{
-    CatalogView, Database, Descriptor, FIRST_USER_OID, POSTGRES_DATABASE, POSTGRES_ROLE, PUBLIC_SCHEMA, ROOT_ROLE,
-    Record, Role, RoleRecord, Schema, SequenceId,
+    Database, Descriptor, FIRST_USER_OID, POSTGRES_DATABASE, POSTGRES_ROLE, PUBLIC_SCHEMA, ROOT_ROLE, Role, RoleRecord,
+    Schema, SequenceId,
 };
+use quorate_storage::Feature;
 use quorate_storage::keys::CATALOG_PREFIX;
-use quorate_storage::{Feature, Span};
-use quorate_txn::{Client, Scan, Transaction};
+use quorate_txn::Client;
 use quorate_types::error::{Error, Result, SqlState};
-use std::sync::Arc;
 
 const CATALOG: u8 = b'c';
+pub(super) const STAMP: u8 = b'c';
+pub(super) const DESCRIPTOR: u8 = b'd';
+pub(super) const COMMENT: u8 = b'e';
+pub(super) const RECORD: u8 = b'f';
 
-fn key(kind: u8, id: u32) -> Vec<u8> {
+pub(super) fn key(kind: u8, id: u32) -> Vec<u8> {
     let mut key = vec![CATALOG_PREFIX, CATALOG, kind];
     key.extend_from_slice(&id.to_be_bytes());
     key
@@ -40,19 +39,19 @@ fn key(kind: u8, id: u32) -> Vec<u8> {
 
 /// The key of a descriptor.
 pub fn descriptor_key(id: u32) -> Vec<u8> {
-    key(b'd', id)
+    key(DESCRIPTOR, id)
 }
 
 /// The key of a comment on an object (`column` 0) or a column.
 pub fn comment_key(id: u32, column: u32) -> Vec<u8> {
-    let mut key = key(b'e', id);
+    let mut key = key(COMMENT, id);
     key.extend_from_slice(&column.to_be_bytes());
     key
 }
 
 /// The key of the record beside a descriptor.
 pub fn record_key(id: u32) -> Vec<u8> {
-    key(b'f', id)
+    key(RECORD, id)
 }
 
 /// The key of the state of a sequence.
@@ -79,37 +78,6 @@ fn next_id_key() -> Vec<u8> {
     vec![CATALOG_PREFIX, CATALOG, b'a']
 }
 
-/// All descriptors, the comments on them and the records beside them.
-pub fn descriptor_span() -> Span {
-    Span::new([CATALOG_PREFIX, CATALOG, b'd'], [CATALOG_PREFIX, CATALOG, b'g'])
-}
-
-/// The catalog at the transaction's S.
-pub async fn load(txn: &mut Transaction) -> Result<CatalogView> {
-    let (mut descriptors, mut comments, mut records) = (Vec::new(), Vec::new(), Vec::new());
-    let mut next = Some(descriptor_span());
-    while let Some(span) = next {
-        let page = txn.scan(Scan::all(span)).await?;
-        for (key, value) in page.pairs {
-            match key.get(2) {
-                Some(b'd') => descriptors.push(Descriptor::from_bytes(&value)?),
-                Some(b'e') => comments.push((key, value)),
-                _ => records.push((key, Record::from_bytes(&value)?)),
-            }
-        }
-        next = page.resume;
-    }
-    let mut view = CatalogView::new(txn.catalog_id().0, descriptors);
-    for (key, record) in records {
-        view.set_record(key.get(3..7).map_or(Ok(0), read_id)?, record);
-    }
-    for (key, value) in comments {
-        let id = |range| key.get(range).map_or(Ok(0), read_id);
-        view.set_comment(id(3..7)?, id(7..11)?, Some(&String::from_utf8_lossy(&value)));
-    }
-    Ok(view)
-}
-
 /// Takes `count` ids that follow each other; the first.
 pub async fn allocate_ids(client: &Client, count: u32) -> Result<u32> {
     retry(client, |txn| {
@@ -125,7 +93,7 @@ pub async fn allocate_ids(client: &Client, count: u32) -> Result<u32> {
     .await
 }
 
-fn read_id(bytes: &[u8]) -> Result<u32> {
+pub(super) fn read_id(bytes: &[u8]) -> Result<u32> {
     let bytes = bytes.try_into().map_err(|_| Error::new(SqlState::DATA_CORRUPTED, "the counter of ids is damaged"))?;
     Ok(u32::from_be_bytes(bytes))
 }
@@ -153,8 +121,8 @@ pub async fn bootstrap(client: &Client) -> Result<()> {
                     txn.put(name_key(kind, parent, &name), descriptor.id().to_be_bytes().to_vec());
                 }
                 txn.put(descriptor_key(descriptor.id()), encode(&client, &descriptor)?);
+                stamp(&client, txn, descriptor.id());
             }
-            txn.changes_catalog();
             Ok(())
         })
     })
@@ -179,39 +147,4 @@ pub fn encode(client: &Client, descriptor: &Descriptor) -> Result<Vec<u8>> {
         let message = format!("this definition of {noun} \"{name}\" needs cluster version {version}");
         Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first.")
     })
-}
-
-/// The newest catalog that a node has read. The lock is held to swap a pointer, inside no other.
-#[derive(Debug, Default)]
-pub struct CatalogCache {
-    current: RwLock<Option<Arc<CatalogView>>>,
-}
-
-impl CatalogCache {
-    /// A cache that has read nothing.
-    pub fn new() -> CatalogCache {
-        CatalogCache::default()
-    }
-
-    /// The newest catalog read, if any was; may be old. For completion and the like.
-    pub fn latest(&self) -> Option<Arc<CatalogView>> {
-        self.current.read().clone()
-    }
-
-    /// The catalog as `txn` must see it.
-    pub async fn at(&self, txn: &Transaction) -> Result<Arc<CatalogView>> {
-        let wanted = txn.catalog_id().0;
-        let known = self.latest();
-        if let Some(view) = known.as_ref().filter(|view| view.version() == wanted) {
-            return Ok(view.clone());
-        }
-        let view = Arc::new(Box::pin(load(&mut txn.reading_catalog())).await?);
-        if known.is_none_or(|known| known.version() < wanted) {
-            let mut current = self.current.write();
-            if current.as_ref().is_none_or(|current| current.version() < wanted) {
-                *current = Some(view.clone());
-            }
-        }
-        Ok(view)
-    }
 }

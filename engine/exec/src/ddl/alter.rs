@@ -7,7 +7,9 @@ use super::build::{self, Rows};
 use super::writer::Writer;
 use super::{constraint, create, definition, drop, object, owner};
 use quorate_planner::catalog::acl::ObjectClass;
-use quorate_planner::catalog::{Column, ColumnId, Relation, SchemaId, Sequence, SequenceOptions, Table, TableId};
+use quorate_planner::catalog::{
+    Column, ColumnId, Described, Object, Part, Relation, Sequence, SequenceOptions, Table, TableId,
+};
 use quorate_planner::plan::Expr;
 use quorate_planner::plan::ddl::{AlterAction, Conversion, NewIndex};
 use quorate_types::error::{Error, Result, SqlState};
@@ -20,6 +22,9 @@ pub async fn alter_table(writer: &mut Writer<'_, '_>, table: &Arc<Table>, action
     // Later actions read the rows that earlier ones wrote.
     writer.in_block |= actions.len() > 1;
     for action in actions {
+        if let AlterAction::SetTypes { types, .. } = action {
+            refuse_viewed(writer, id, types)?;
+        }
         match action {
             AlterAction::AddColumn { column, serial, fill } => {
                 add_column(writer, id, column, serial.as_ref(), fill.as_ref()).await?;
@@ -153,24 +158,6 @@ pub async fn rename_relation(
     }
 }
 
-/// SET SCHEMA of a table, with the sequences of its columns, or of a sequence.
-pub async fn move_relation(writer: &mut Writer<'_, '_>, relation: &Relation, schema: SchemaId) -> Result<()> {
-    let sequences: Vec<Arc<Sequence>> = match relation {
-        Relation::Table(table) => {
-            let id = table.id;
-            writer.put_table(Table { schema, ..writer.table(id)?.as_ref().clone() }).await?;
-            let owned = |it: &&Arc<Sequence>| it.owned_by.is_some_and(|(owner, _)| owner == id);
-            writer.view.sequences().filter(owned).cloned().collect()
-        }
-        Relation::Sequence(sequence) => vec![sequence.clone()],
-        Relation::Index(..) | Relation::Virtual(_) => Vec::new(),
-    };
-    for sequence in sequences {
-        writer.put_sequence(Sequence { schema, ..sequence.as_ref().clone() }).await?;
-    }
-    Ok(())
-}
-
 async fn add_column(
     writer: &mut Writer<'_, '_>,
     id: TableId,
@@ -243,28 +230,20 @@ async fn drop_column(
     checks: &[String],
     cascade: bool,
 ) -> Result<()> {
-    let before = writer.table(id)?;
-    let name = before.column(column).map_or("", |column| &column.name);
-    let what = format!("column {name} of {}", writer.describe(id.0));
-    if before.primary.columns.iter().any(|key| key.column == column) {
-        drop_primary_key(writer, id, &what, &what, cascade).await?;
-    }
-    let table = writer.table(id)?;
-    let uses = |index: &&quorate_planner::catalog::Index| index.columns.iter().any(|key| key.column == column);
-    for index in table.indexes.iter().filter(uses) {
-        drop::free_index(writer, &table, index.id, &what, &what, cascade).await?;
-    }
-    for key in table.foreign_keys.iter().filter(|key| key.columns.contains(&column)) {
-        constraint::drop_foreign_key(writer, id, key.id).await?;
-    }
-    let mut table = writer.table(id)?.as_ref().clone();
-    table.indexes.retain(|index| !uses(&index));
-    table.checks.retain(|check| !checks.contains(&check.name));
-    table.columns.retain(|candidate| candidate.id != column);
-    writer.put_table(table).await?;
-    let owned = writer.view.sequences().filter(|sequence| sequence.owned_by == Some((id, column)));
-    let sequences = owned.map(|sequence| sequence.id).collect();
-    drop::remove(writer, &drop::Removal { what, sequences, ..Default::default() }, cascade).await
+    let (table, column) = (writer.table(id)?, Object::column(id.0, column));
+    let checks = table.checks.iter().filter(|check| checks.contains(&check.name)).map(|check| Object::whole(check.id));
+    let objects: Vec<Object> = checks.chain([column]).collect();
+    drop::drop_as(writer, Some(column), &objects, cascade).await
+}
+
+/// The query of a view is bound to the types of the columns that it reads.
+fn refuse_viewed(writer: &Writer<'_, '_>, id: TableId, types: &[(ColumnId, Type)]) -> Result<()> {
+    let mut edges = types.iter().flat_map(|(column, _)| writer.view.users_of(Object::column(id.0, *column)));
+    let is_view = |user: Object| user.part == Part::Whole && writer.view.table(TableId(user.id)).is_some();
+    let Some(edge) = edges.find(|edge| is_view(edge.user)) else { return Ok(()) };
+    let detail = format!("{} depends on {}", writer.describe_object(edge.user), writer.describe_object(edge.used));
+    let message = "cannot alter type of a column used by a view or rule";
+    Err(Error::unsupported(message, "Drop the view, and create it again afterwards.").with_detail(detail))
 }
 
 async fn add_primary_key(writer: &mut Writer<'_, '_>, id: TableId, index: &NewIndex) -> Result<()> {
@@ -300,15 +279,8 @@ async fn add_primary_key(writer: &mut Writer<'_, '_>, id: TableId, index: &NewIn
     writer.put_table(table).await
 }
 
-async fn drop_primary_key(
-    writer: &mut Writer<'_, '_>,
-    id: TableId,
-    what: &str,
-    needed: &str,
-    cascade: bool,
-) -> Result<()> {
-    let before = writer.table(id)?;
-    drop::free_index(writer, &before, before.primary.id, what, needed, cascade).await?;
+/// Writes the table anew under a hidden row id.
+pub async fn drop_primary_key(writer: &mut Writer<'_, '_>, id: TableId) -> Result<()> {
     let before = writer.table(id)?;
     let mut table = before.as_ref().clone();
     table.primary = create::add_rowid(writer, &mut table).await?;
@@ -323,25 +295,10 @@ async fn drop_primary_key(
 
 async fn drop_constraint(writer: &mut Writer<'_, '_>, id: TableId, name: &str, cascade: bool) -> Result<()> {
     let table = writer.table(id)?;
-    let (what, needed) = (format!("constraint {name} on {}", writer.describe(id.0)), format!("index {name}"));
-    if table.has_primary_key() && table.primary.name == name {
-        return drop_primary_key(writer, id, &what, &needed, cascade).await;
-    }
-    if let Some(key) = table.foreign_keys.iter().find(|key| key.name == name) {
-        return constraint::drop_foreign_key(writer, id, key.id).await;
-    }
-    if let Some(index) = table.indexes.iter().find(|index| index.constraint && index.name == name) {
-        drop::free_index(writer, &table, index.id, &what, &needed, cascade).await?;
-        let mut changed = writer.table(id)?.as_ref().clone();
-        changed.indexes.retain(|candidate| candidate.id != index.id);
-        return writer.put_table(changed).await;
-    }
-    if !table.checks.iter().any(|check| check.name == name) {
-        return Err(no_constraint(&table, name));
-    }
-    let mut table = table.as_ref().clone();
-    table.checks.retain(|check| check.name != name);
-    writer.put_table(table).await
+    let keys = table.all_indexes().filter(|index| index.constraint).map(|index| (index.id.0, index.name.as_str()));
+    let found = keys.chain(table.constraints()).find(|(_, known)| *known == name);
+    let (constraint, _) = found.ok_or_else(|| no_constraint(&table, name))?;
+    drop::drop_objects(writer, &[Object::whole(constraint)], cascade).await
 }
 
 async fn set_not_null(writer: &mut Writer<'_, '_>, id: TableId, column: ColumnId) -> Result<()> {

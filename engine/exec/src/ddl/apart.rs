@@ -1,6 +1,7 @@
 //! Changes of one table's descriptor in transactions of their own: steps of a statement that others have to see before it goes on.
 
 use super::writer::name_taken;
+use crate::catalog::stamp;
 use crate::catalog::store::{NameKind, descriptor_key, encode, name_key, names_of};
 use quorate_planner::catalog::{Descriptor, Table, TableId};
 use quorate_txn::{Client, Error as TxnError, LockMode, LockWait, RetryReason, Transaction, TxnOptions};
@@ -73,6 +74,6 @@ async fn write(
         txn.put(key, id.0.to_be_bytes().to_vec());
     }
     txn.put(key, encode(client, &after)?);
-    txn.changes_catalog();
+    stamp(client, txn, id.0);
     Ok(())
 }

@@ -72,7 +72,8 @@ pub async fn create_serial(
     owner: (TableId, ColumnId),
 ) -> Result<(Sequence, Stored)> {
     let id = SequenceId(writer.id().await?);
-    let sequence = Sequence { id, schema, name: name.to_owned(), options: options.clone(), owned_by: Some(owner) };
+    let sequence =
+        Sequence { id, schema, name: name.to_owned(), options: options.clone(), owned_by: Some(owner), renewed: None };
     writer.start_sequence(id, SequenceState::start(options)).await?;
     writer.put_sequence(sequence.clone()).await?;
     let schema = writer.view.schema_name(schema).unwrap_or_default();

@@ -21,18 +21,20 @@ mod create;
 mod definition;
 mod drop;
 mod grant;
+mod name;
 mod object;
 mod online;
 mod owner;
 pub mod password;
 mod role;
+mod truncate;
 mod writer;
 
 use super::Row;
 use super::run::{Context, run_init};
 pub use closing::open_abandoned;
+use quorate_planner::catalog::CatalogView;
 use quorate_planner::catalog::acl::ObjectClass;
-use quorate_planner::catalog::{CatalogView, Database, Descriptor, Schema};
 use quorate_planner::parser::Access;
 use quorate_planner::plan::Ddl;
 use quorate_types::error::{Error, Result};
@@ -100,37 +102,29 @@ async fn change(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogCh
         Ddl::CreateSchema { database, name, owner } => {
             object::create_schema(&mut writer, *database, name.as_deref(), owner.as_ref()).await?;
         }
-        Ddl::DropSchemas { schemas, cascade } => object::drop_schemas(&mut writer, schemas, *cascade).await?,
+        Ddl::Drop { objects, cascade } => drop::drop_objects(&mut writer, objects, *cascade).await?,
         Ddl::CreateTable(table) => rows = create::create_table(&mut writer, table).await?,
-        Ddl::DropTables { tables, cascade } => drop::drop_tables(&mut writer, tables, *cascade).await?,
         Ddl::AlterTable { table, actions } => alter::alter_table(&mut writer, table, actions).await?,
         Ddl::CreateIndex { table, index } => create::create_index(&mut writer, table.id, index).await?,
-        Ddl::DropIndexes { indexes, cascade } => drop::drop_indexes(&mut writer, indexes, *cascade).await?,
         Ddl::RenameRelation { relation, name, checks } => {
             alter::rename_relation(&mut writer, relation, name, checks).await?;
             definition::rename(&mut writer, &view, database).await?;
         }
-        Ddl::MoveRelation { relation, schema } => {
-            alter::move_relation(&mut writer, relation, *schema).await?;
+        Ddl::SetSchema { id, schema } => {
+            name::set_schema(&mut writer, *id, *schema).await?;
             definition::rename(&mut writer, &view, database).await?;
         }
-        Ddl::RenameSchema { schema, name } => {
-            writer.put(Descriptor::Schema(Schema { name: name.clone(), ..schema.as_ref().clone() })).await?;
+        Ddl::Rename { id, name } => {
+            name::rename(&mut writer, *id, name).await?;
             definition::rename(&mut writer, &view, database).await?;
-        }
-        Ddl::RenameDatabase { database, name } => {
-            writer.put(Descriptor::Database(Database { name: name.clone(), ..database.as_ref().clone() })).await?;
         }
         Ddl::AlterSequence(change) => object::alter_sequence(&mut writer, change).await?,
         Ddl::Comment { object, column, text } => writer.set_comment(*object, *column, text.as_deref()),
         Ddl::CreateSequence { schema, name, options, owned_by } => {
             object::create_sequence(&mut writer, *schema, name, options, *owned_by).await?;
         }
-        Ddl::DropSequences { sequences, cascade } => {
-            drop::drop_sequences(&mut writer, sequences, *cascade).await?;
-        }
         Ddl::Truncate { tables, restart_identity, cascade } => {
-            drop::truncate(&mut writer, tables, *restart_identity, *cascade).await?;
+            truncate::truncate(&mut writer, tables, *restart_identity, *cascade).await?;
         }
         Ddl::SplitAt { table, index, rows } => splits = split_keys(writer.context, table, *index, rows)?,
         Ddl::Access { statement, objects } => Box::pin(access(&mut writer, statement, objects)).await?,

@@ -1,22 +1,22 @@
 //! Databases, schemas and sequences.
 
 use super::super::sequence::{self, SequenceState};
-use super::drop::{self, Removal};
-use super::role::{self, role_of};
+use super::drop;
+use super::role::role_of;
 use super::writer::{Writer, name_taken};
 use crate::catalog::store;
 use crate::catalog::store::NameKind;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::rights::DATABASE_OWNER;
 use quorate_planner::catalog::{
-    ColumnId, Database, DatabaseId, Descriptor, RoleId, Schema, SchemaId, Sequence, SequenceId, SequenceOptions,
-    TableId,
+    ColumnId, Database, DatabaseId, Descriptor, Object, RoleId, Schema, SchemaId, Sequence, SequenceId,
+    SequenceOptions, TableId,
 };
 use quorate_planner::parser::RoleSpec;
 use quorate_planner::plan::ddl::SequenceChange;
 use quorate_planner::plan::needs::must_be_member;
+use quorate_storage::Feature;
 use quorate_types::error::{Error, Result, SqlState};
-use std::sync::Arc;
 
 /// CREATE DATABASE, with its schema `public`.
 pub async fn create_database(writer: &mut Writer<'_, '_>, name: &str, owner: Option<&RoleSpec>) -> Result<()> {
@@ -43,13 +43,7 @@ pub async fn drop_database(writer: &mut Writer<'_, '_>, database: &Database) -> 
     if database.id == writer.context.env.facts.database_id {
         return Err(Error::new(SqlState::OBJECT_IN_USE, "cannot drop the currently open database"));
     }
-    writer.rely_on_names(NameKind::Schema, database.id.0);
-    let schemas: Vec<Arc<Schema>> = writer.view.schemas(database.id).cloned().collect();
-    drop_schemas(writer, &schemas, true).await?;
-    // That a database is not empty goes without saying.
-    writer.cascaded.clear();
-    writer.remove(database.id.0).await?;
-    role::forget_places(writer).await
+    drop::drop_silently(writer, &[Object::whole(database.id.0)]).await
 }
 
 /// CREATE SCHEMA.
@@ -72,23 +66,6 @@ async fn put_schema(writer: &mut Writer<'_, '_>, database: DatabaseId, name: &st
     writer.put(Descriptor::Schema(Schema { id, database, name: name.to_owned() })).await
 }
 
-/// DROP SCHEMA.
-pub async fn drop_schemas(writer: &mut Writer<'_, '_>, schemas: &[Arc<Schema>], cascade: bool) -> Result<()> {
-    schemas.iter().for_each(|schema| writer.rely_on_names(NameKind::Relation, schema.id.0));
-    let is_inside = |id: SchemaId| schemas.iter().any(|schema| schema.id == id);
-    let removal = Removal {
-        what: if let [only] = schemas { format!("schema {}", only.name) } else { String::new() },
-        tables: writer.view.tables().filter(|it| is_inside(it.schema)).map(|it| it.id).collect(),
-        sequences: writer.view.sequences().filter(|it| is_inside(it.schema)).map(|it| it.id).collect(),
-        schemas: schemas.to_vec(),
-    };
-    drop::remove(writer, &removal, cascade).await?;
-    for schema in schemas {
-        writer.remove(schema.id.0).await?;
-    }
-    role::forget_places(writer).await
-}
-
 /// CREATE SEQUENCE.
 pub async fn create_sequence(
     writer: &mut Writer<'_, '_>,
@@ -100,7 +77,7 @@ pub async fn create_sequence(
     let id = SequenceId(writer.id().await?);
     writer.start_sequence(id, SequenceState::start(options)).await?;
     let (name, options) = (name.to_owned(), options.clone());
-    writer.put_sequence(Sequence { id, schema, name, options, owned_by }).await
+    writer.put_sequence(Sequence { id, schema, name, options, owned_by, renewed: None }).await
 }
 
 /// ALTER SEQUENCE.
@@ -138,11 +115,20 @@ pub async fn restart_sequence(writer: &mut Writer<'_, '_>, sequence: &Sequence) 
     renew_sequence(writer, sequence, SequenceState::start(&sequence.options)).await
 }
 
-/// Lets a sequence go on from a state under a new id: nodes that hold values of the old one use them no more, and a
+/// Lets a sequence go on from a state with a new counter: nodes that hold values of the old one use them no more, and a
 /// transaction that is rolled back has changed nothing.
 async fn renew_sequence(writer: &mut Writer<'_, '_>, sequence: &Sequence, state: SequenceState) -> Result<()> {
     let id = SequenceId(writer.id().await?);
     writer.start_sequence(id, state).await?;
+    if !writer.context.client.version().has(Feature::TaggedDescriptors) {
+        return replace_sequence(writer, sequence, id).await;
+    }
+    remove_counter(writer, sequence.counter());
+    writer.put_sequence(Sequence { renewed: Some(id), ..sequence.clone() }).await
+}
+
+/// Nodes of 0.2.0 take the id of a sequence for that of its counter, so beside them the sequence itself gets the new id.
+async fn replace_sequence(writer: &mut Writer<'_, '_>, sequence: &Sequence, id: SequenceId) -> Result<()> {
     {
         let (values, newest) = &mut *writer.context.env.facts.session_sequences.values.lock();
         if let Some(last) = values.get(&sequence.id).copied() {
@@ -154,8 +140,14 @@ async fn renew_sequence(writer: &mut Writer<'_, '_>, sequence: &Sequence, state:
     }
     writer.move_comments(sequence.id.0, Some(id.0));
     let ownership = writer.view.ownership(ObjectClass::Sequence, sequence.id.0).cloned();
+    let users = writer.view.users_of(Object::whole(sequence.id.0)).map(|edge| edge.user.id);
+    let users: Vec<u32> = users.filter_map(|user| Some(writer.view.holder(user)?.id())).collect();
     remove_sequence(writer, sequence.id).await?;
     writer.put_sequence(Sequence { id, ..sequence.clone() }).await?;
+    // Texts name the sequence, so their edges lead to the new id once they are written again.
+    for user in users {
+        writer.change(user, |_| ()).await?;
+    }
     match ownership {
         Some(ownership) => writer.put_ownership(ObjectClass::Sequence, id.0, ownership.as_ref().clone()).await,
         None => Ok(()),
@@ -164,8 +156,12 @@ async fn renew_sequence(writer: &mut Writer<'_, '_>, sequence: &Sequence, state:
 
 /// Removes a sequence and its state.
 pub async fn remove_sequence(writer: &mut Writer<'_, '_>, id: SequenceId) -> Result<()> {
-    writer.context.env.facts.sequences.forget(id);
-    // Its users write it in transactions of their own, perhaps since this one began.
-    writer.context.txn.delete_any(store::sequence_key(id));
+    remove_counter(writer, writer.view.sequence(id).map_or(id, |sequence| sequence.counter()));
     writer.remove(id.0).await
+}
+
+fn remove_counter(writer: &mut Writer<'_, '_>, counter: SequenceId) {
+    writer.context.env.facts.sequences.forget(counter);
+    // Its users write it in transactions of their own, perhaps since this one began.
+    writer.context.txn.delete_any(store::sequence_key(counter));
 }

@@ -1,12 +1,12 @@
 //! Owners: OWNER TO, REASSIGN OWNED, DROP OWNED, and what keeps a role from being dropped.
 
-use super::drop::{self, Removal};
-use super::role::{self, role_of, roles_of};
+use super::drop;
+use super::role::{role_of, roles_of};
 use super::writer::Writer;
 use crate::Notice;
 use quorate_planner::catalog::acl::{Acl, ObjectClass, Rights};
 use quorate_planner::catalog::{
-    Actor, Descriptor, Ownership, POSTGRES_ROLE, Relation, Role, RoleId, Sequence, TableId,
+    Actor, CatalogView, DatabaseId, Descriptor, Object, Ownership, POSTGRES_ROLE, Relation, Role, RoleId, TableId,
 };
 use quorate_planner::parser::RoleSpec;
 use quorate_planner::plan::needs::{denied_object, must_be_member};
@@ -14,10 +14,10 @@ use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
 /// An object that can have an owner.
-type Object = (ObjectClass, u32);
+type Owned = (ObjectClass, u32);
 
 /// OWNER TO.
-pub async fn set(writer: &mut Writer<'_, '_>, (class, id): Object, owner: &RoleSpec) -> Result<()> {
+pub async fn set(writer: &mut Writer<'_, '_>, (class, id): Owned, owner: &RoleSpec) -> Result<()> {
     let new = role_of(writer, owner)?;
     let relation = if class == ObjectClass::Table { writer.view.relation(id) } else { None };
     if let Some(relation @ Relation::Index(..)) = relation {
@@ -33,10 +33,7 @@ pub async fn set(writer: &mut Writer<'_, '_>, (class, id): Object, owner: &RoleS
     refuse_owned(writer, class, id)?;
     let (view, actor) = (writer.view.clone(), writer.actor());
     must_be_member(&view, &actor, new.id, writer.database())?;
-    let schema = match class {
-        ObjectClass::Table | ObjectClass::Sequence => view.relation(id).map(|relation| relation.schema()),
-        _ => None,
-    };
+    let schema = view.descriptor(id).and_then(|descriptor| descriptor.schema());
     if let Some(schema) = schema.filter(|_| !actor.superuser) {
         let owner = Actor::new(&view, writer.database(), new.id);
         if !owner.rights_on(&view, ObjectClass::Schema, schema.0).has(Rights::CREATE) {
@@ -59,11 +56,9 @@ fn refuse_owned(writer: &Writer<'_, '_>, class: ObjectClass, id: u32) -> Result<
 
 /// Gives an object to another owner, with the sequences of its columns; rights that the old one had granted count as
 /// granted by the new one.
-async fn give(writer: &mut Writer<'_, '_>, (class, id): Object, new: RoleId) -> Result<()> {
+async fn give(writer: &mut Writer<'_, '_>, (class, id): Owned, new: RoleId) -> Result<()> {
     let mut objects = vec![(class, id)];
-    if class == ObjectClass::Table {
-        objects.extend(sequences_of(writer, TableId(id)).iter().map(|it| (ObjectClass::Sequence, it.id.0)));
-    }
+    objects.extend(writer.view.sequences_owned_by(id).map(|it| (ObjectClass::Sequence, it.id.0)));
     for (class, id) in objects {
         let mut ownership = writer.ownership(class, id);
         let old = std::mem::replace(&mut ownership.owner, new);
@@ -74,19 +69,16 @@ async fn give(writer: &mut Writer<'_, '_>, (class, id): Object, new: RoleId) -> 
     Ok(())
 }
 
-fn sequences_of(writer: &Writer<'_, '_>, table: TableId) -> Vec<Arc<Sequence>> {
-    let is_owned = |it: &&Arc<Sequence>| it.owned_by.is_some_and(|(owner, _)| owner == table);
-    writer.view.sequences().filter(is_owned).cloned().collect()
+/// The schemas of a database and the objects in them.
+fn objects_in(view: &CatalogView, database: DatabaseId) -> impl Iterator<Item = Owned> {
+    let all = view.contents(database.0).flat_map(|schema| std::iter::once(schema).chain(view.contents(schema.id())));
+    all.filter_map(|it| Some((it.class()?, it.id())))
 }
 
 /// All databases, and everything in the current one, by id.
-fn objects(writer: &Writer<'_, '_>) -> Vec<Object> {
-    let (view, database) = (&writer.view, writer.database());
-    let databases = view.databases().map(|it| (ObjectClass::Database, it.id.0));
-    let schemas = view.schemas(database).map(|it| (ObjectClass::Schema, it.id.0));
-    let tables = view.tables_of(database).map(|it| (ObjectClass::Table, it.id.0));
-    let sequences = view.sequences_of(database).map(|it| (ObjectClass::Sequence, it.id.0));
-    let mut objects: Vec<Object> = databases.chain(schemas).chain(tables).chain(sequences).collect();
+fn objects(writer: &Writer<'_, '_>) -> Vec<Owned> {
+    let databases = writer.view.databases().map(|it| (ObjectClass::Database, it.id.0));
+    let mut objects: Vec<Owned> = databases.chain(objects_in(&writer.view, writer.database())).collect();
     objects.sort_by_key(|(_, id)| *id);
     objects
 }
@@ -125,16 +117,10 @@ pub async fn reassign(writer: &mut Writer<'_, '_>, from: &[RoleSpec], to: &RoleS
 pub async fn drop_owned(writer: &mut Writer<'_, '_>, specs: &[RoleSpec], cascade: bool) -> Result<()> {
     let roles = affected(writer, specs, "drop", "drop objects owned by")?;
     let ids: Vec<RoleId> = roles.iter().map(|role| role.id).collect();
-    let mut removal = Removal::default();
+    let mut owned = Vec::new();
     for (class, id) in objects(writer) {
         if ids.contains(&writer.view.owner(class, id)) && class != ObjectClass::Database {
-            match writer.view.relation(id) {
-                Some(Relation::Table(table)) if class == ObjectClass::Table => removal.tables.push(table.id),
-                Some(Relation::Sequence(sequence)) if sequence.owned_by.is_none() => {
-                    removal.sequences.push(sequence.id)
-                }
-                _ => removal.schemas.extend(writer.view.schemas(writer.database()).find(|it| it.id.0 == id).cloned()),
-            }
+            owned.push(Object::whole(id));
             continue;
         }
         let mut ownership = writer.ownership(class, id);
@@ -146,18 +132,7 @@ pub async fn drop_owned(writer: &mut Writer<'_, '_>, specs: &[RoleSpec], cascade
             writer.put_ownership(class, id, ownership).await?;
         }
     }
-    let is_in = |schema| removal.schemas.iter().any(|it| it.id == schema);
-    let inside = writer.view.tables().filter(|it| is_in(it.schema)).map(|it| it.id);
-    let inside: Vec<TableId> = inside.filter(|id| !removal.tables.contains(id)).collect();
-    let loose = writer.view.sequences().filter(|it| is_in(it.schema) && it.owned_by.is_none()).map(|it| it.id);
-    let loose: Vec<_> = loose.filter(|id| !removal.sequences.contains(id)).collect();
-    removal.tables.extend(inside);
-    removal.sequences.extend(loose);
-    drop::remove(writer, &removal, cascade).await?;
-    for schema in &removal.schemas {
-        writer.remove(schema.id.0).await?;
-    }
-    role::forget_places(writer).await?;
+    drop::drop_objects(writer, &owned, cascade).await?;
     forget_defaults(writer, &ids).await
 }
 
@@ -189,10 +164,7 @@ pub fn refuse_needed(writer: &Writer<'_, '_>, role: &Role) -> Result<()> {
     let mut lines = default_lines(writer, role);
     for (class, id) in objects(writer) {
         let Some(ownership) = writer.view.ownership(class, id) else { continue };
-        let what = match class {
-            ObjectClass::Table | ObjectClass::Sequence => writer.describe(id),
-            _ => format!("{} {}", class.name(), quorate_planner::plan::needs::object_name(&writer.view, class, id)),
-        };
+        let what = writer.describe(id);
         if ownership.owner == role.id {
             lines.push((id, format!("owner of {what}")));
         } else if ownership.acl.as_ref().is_some_and(|acl| acl.names(role.id)) {
@@ -246,10 +218,7 @@ fn elsewhere(writer: &Writer<'_, '_>, role: &Role) -> Vec<String> {
     };
     let mut lines = Vec::new();
     for database in view.databases().filter(|database| database.id != writer.database()) {
-        let schemas = view.schemas(database.id).filter(|it| needs(ObjectClass::Schema, it.id.0)).count();
-        let tables = view.tables_of(database.id).filter(|it| needs(ObjectClass::Table, it.id.0)).count();
-        let sequences = view.sequences_of(database.id).filter(|it| needs(ObjectClass::Sequence, it.id.0)).count();
-        match schemas + tables + sequences {
+        match objects_in(view, database.id).filter(|(class, id)| needs(*class, *id)).count() {
             0 => {}
             1 => lines.push(format!("1 object in database {}", database.name)),
             count => lines.push(format!("{count} objects in database {}", database.name)),

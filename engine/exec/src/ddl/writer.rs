@@ -3,20 +3,20 @@
 use super::super::run::Context;
 use super::super::sequence::{self, SequenceState};
 use super::grant::default_letter;
-use crate::Notice;
+use crate::catalog::stamp;
 use crate::catalog::store::{self, NameKind};
 use quorate_planner::catalog::acl::{Acl, ObjectClass};
 use quorate_planner::catalog::rights::record_id;
 use quorate_planner::catalog::{
-    Actor, CatalogView, DatabaseId, Descriptor, Ownership, POSTGRES_ROLE, Record, Relation, RoleId, SchemaId, Sequence,
+    Actor, CatalogView, DatabaseId, Descriptor, Object, Ownership, POSTGRES_ROLE, Record, RoleId, SchemaId, Sequence,
     SequenceId, Shared, Table, TableId,
 };
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
 use quorate_txn::{LockMode, LockWait, TxnId};
-use quorate_types::ObjectKind;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::row::TableKey;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Changes the catalog.
@@ -27,13 +27,13 @@ pub struct Writer<'w, 'a> {
     pub view: Arc<CatalogView>,
     /// Whether later statements of the same transaction may follow.
     pub in_block: bool,
-    /// What went because something else did (CASCADE).
-    pub cascaded: Vec<String>,
     /// The owner of new objects, if that is not the current role.
     pub owner: Option<RoleId>,
     /// A moment at which nothing was stored under the ids that it gives out.
     pub began: TxnId,
     changed: bool,
+    /// The descriptors that this statement has locked and written.
+    written: BTreeSet<u32>,
     ids: std::ops::Range<u32>,
 }
 
@@ -44,20 +44,11 @@ impl<'w, 'a> Writer<'w, 'a> {
     /// A writer that has changed nothing.
     pub fn new(context: &'w mut Context<'a>, view: Arc<CatalogView>, in_block: bool) -> Writer<'w, 'a> {
         let began = context.txn.read_id();
-        Writer { context, view, in_block, cascaded: Vec::new(), owner: None, began, changed: false, ids: 0..0 }
+        Writer { context, view, in_block, owner: None, began, changed: false, written: BTreeSet::new(), ids: 0..0 }
     }
 
-    /// The view, if it changed. Tells the client what went with CASCADE.
+    /// The view, if it changed.
     pub fn finish(self) -> Option<Arc<CatalogView>> {
-        let lines: Vec<String> = self.cascaded.iter().map(|what| format!("drop cascades to {what}")).collect();
-        match lines.as_slice() {
-            [] => {}
-            [only] => self.context.env.notice(Notice::new(only.clone())),
-            _ => {
-                let message = format!("drop cascades to {} other objects", lines.len());
-                self.context.env.notice(Notice { detail: Some(lines.join("\n")), ..Notice::new(message) });
-            }
-        }
         self.changed.then_some(self.view)
     }
 
@@ -92,7 +83,7 @@ impl<'w, 'a> Writer<'w, 'a> {
         let mut view = self.view.as_ref().clone();
         view.set_record(place, record);
         self.view = Arc::new(view);
-        self.mark_changed();
+        self.mark_changed(place);
         Ok(())
     }
 
@@ -149,20 +140,33 @@ impl<'w, 'a> Writer<'w, 'a> {
             .ok_or_else(|| Error::new(SqlState::UNDEFINED_TABLE, format!("relation with OID {id} does not exist")))
     }
 
-    /// What messages call a relation, such as `table app.t`.
-    pub fn describe(&self, relation: u32) -> String {
-        let kind = self.view.relation(relation).map_or("relation", |relation| relation.kind());
-        let names = self.context.env.types.names.as_ref();
-        let name = names.and_then(|names| names.name_of(ObjectKind::Relation, relation));
-        format!("{kind} {}", name.unwrap_or_else(|| relation.to_string()))
+    /// Keeps an object that a definition uses from being dropped or changed by a concurrent transaction: its descriptor is
+    /// written again, which that transaction's commit notices.
+    pub async fn rely_on(&mut self, object: u32) -> Result<()> {
+        match self.view.holder(object).filter(|holder| !self.written.contains(&holder.id())) {
+            Some(holder) => self.store(&holder.to_descriptor()).await,
+            None => Ok(()),
+        }
     }
 
-    /// Keeps a relation that a definition names from being dropped or renamed by a concurrent transaction.
-    pub async fn rely_on(&mut self, relation: u32) -> Result<()> {
-        match self.view.relation(relation) {
-            Some(Relation::Table(table) | Relation::Index(table, _)) => self.put_table(table.as_ref().clone()).await,
-            Some(Relation::Sequence(sequence)) => self.put_sequence(sequence.as_ref().clone()).await,
-            Some(Relation::Virtual(_)) | None => Ok(()),
+    /// Locks a descriptor and writes its row.
+    async fn store(&mut self, descriptor: &Descriptor) -> Result<()> {
+        let (id, bytes) = (descriptor.id(), store::encode(self.context.client, descriptor)?);
+        if self.written.insert(id) {
+            self.lock(id).await?;
+        }
+        self.context.txn.put(store::descriptor_key(id), bytes);
+        self.mark_changed(id);
+        Ok(())
+    }
+
+    /// Changes a descriptor of any kind. A table is open to all from then on.
+    pub async fn change(&mut self, id: u32, change: impl FnOnce(&mut Descriptor)) -> Result<()> {
+        let mut descriptor = self.current(id).ok_or_else(|| Error::internal("a plan names an object that is gone"))?;
+        change(&mut descriptor);
+        match descriptor {
+            Descriptor::Table(table) => self.put_table(table).await,
+            other => self.put(other).await,
         }
     }
 
@@ -183,20 +187,19 @@ impl<'w, 'a> Writer<'w, 'a> {
         let known = self.current(id);
         let before = known.as_ref().map(store::names_of).unwrap_or_default();
         let after = store::names_of(&descriptor);
-        let bytes = store::encode(self.context.client, &descriptor)?;
-        self.lock(id).await?;
+        self.store(&descriptor).await?;
         for (kind, parent, name) in before.iter().filter(|name| !after.contains(name)) {
             self.context.txn.delete(store::name_key(*kind, *parent, name));
         }
         for (kind, parent, name) in after.iter().filter(|name| !before.contains(name)) {
             self.take_name(*kind, *parent, name, id).await?;
         }
-        self.context.txn.put(store::descriptor_key(id), bytes);
         if let Descriptor::Role(role) = &descriptor {
             self.context.txn.put(store::record_key(id), Record::Role(role.record.clone()).to_bytes()?);
         }
         if let (Some(Descriptor::Table(before)), Descriptor::Table(after)) = (&known, &descriptor) {
             self.keep_comments(before, after);
+            self.forget_dropped_columns(after).await?;
         }
         if let Descriptor::Table(table) = &descriptor {
             let before = self.view.table(table.id);
@@ -207,9 +210,24 @@ impl<'w, 'a> Writer<'w, 'a> {
             }
         }
         let made = known.is_none().then(|| descriptor.clone());
-        self.view = Arc::new(self.view.with(descriptor));
-        self.mark_changed();
+        let used: BTreeSet<Object> = self.view.uses_of(id).iter().map(|edge| edge.used).collect();
+        let view = Arc::new(self.view.with(descriptor));
+        self.view = view.clone();
+        for edge in view.uses_of(id).iter().filter(|edge| !used.contains(&edge.used)) {
+            self.rely_on(edge.used.id).await?;
+        }
         made.map_or(Ok(()), |made| self.own(&made))
+    }
+
+    /// Rights on columns go with the columns.
+    async fn forget_dropped_columns(&mut self, table: &Table) -> Result<()> {
+        let mut ownership = self.ownership(ObjectClass::Table, table.id.0);
+        let granted = ownership.columns.len();
+        ownership.columns.retain(|(column, _)| table.column(*column).is_some());
+        if ownership.columns.len() == granted {
+            return Ok(());
+        }
+        self.put_ownership(ObjectClass::Table, table.id.0, ownership).await
     }
 
     /// Comments follow indexes that go on under another id, and go with the parts of a table that go.
@@ -253,7 +271,7 @@ impl<'w, 'a> Writer<'w, 'a> {
         let mut view = self.view.as_ref().clone();
         view.set_comment(object, column, comment);
         self.view = Arc::new(view);
-        self.mark_changed();
+        self.mark_changed(object);
     }
 
     /// Adds or replaces a table, which is open to all from then on.
@@ -285,9 +303,9 @@ impl<'w, 'a> Writer<'w, 'a> {
             self.context.txn.delete(store::record_key(id));
         }
         self.move_comments(id, None);
-        before.members().into_iter().for_each(|(member, _)| self.move_comments(member, None));
+        before.members().into_iter().for_each(|member| self.move_comments(member, None));
         self.view = Arc::new(self.view.without(id));
-        self.mark_changed();
+        self.mark_changed(id);
         Ok(())
     }
 
@@ -322,11 +340,9 @@ impl<'w, 'a> Writer<'w, 'a> {
         Ok(self.context.txn.get(&key, None).await?.is_some())
     }
 
-    fn mark_changed(&mut self) {
-        if !self.changed {
-            self.changed = true;
-            self.context.txn.changes_catalog();
-        }
+    fn mark_changed(&mut self, id: u32) {
+        self.changed = true;
+        stamp(self.context.client, self.context.txn, id);
     }
 }
 

@@ -88,13 +88,6 @@ pub fn check_columns(env: &Env, table: &Table, check: &Check) -> Vec<ColumnId> {
     expression.columns(&env.facts.catalog, &env.facts.search_path)
 }
 
-/// The sequences whose values a default takes.
-pub fn named_sequences(env: &Env, default: &quorate_planner::catalog::Stored) -> Vec<u32> {
-    let text = &default.sql(&env.facts.catalog, None);
-    let expression = ShownExpression { text, table: None, target: None, pretty: false };
-    expression.relations(&env.facts.catalog, &env.facts.search_path, &env.types)
-}
-
 /// The definition of the constraint with this OID: of an index, a check or a foreign key.
 pub fn constraint_definition(env: &Env, oid: u32, pretty: bool) -> Option<String> {
     let table = env.facts.catalog.table_of_constraint(oid)?;

@@ -109,7 +109,7 @@ fn next_value(call: &Call<'_>) -> Result<Value> {
     check_sequence(call.env, id, Rights::USAGE.and(Rights::UPDATE))?;
     let facts = &call.env.facts;
     let mut effects = call.env.effects.borrow_mut();
-    match effects.next_value(id, || facts.sequences.take(id)) {
+    match effects.next_value(id, || facts.sequences.take(crate::sequence::counter_of(facts, id))) {
         Some(value) => {
             let mut last = facts.session_sequences.values.lock();
             last.0.insert(id, value);

@@ -2,7 +2,7 @@
 //! costs the same whether there are ten others or ten thousand.
 
 use super::Env;
-use quorate_planner::catalog::{Relation, SchemaId, Sequence, Table, VirtualTable, system};
+use quorate_planner::catalog::{Object, Relation, SchemaId, Sequence, Table, VirtualTable, system};
 use quorate_types::Value;
 use std::sync::Arc;
 
@@ -127,15 +127,9 @@ impl Asked<'_> {
             let relation = system::relation_of_type(*oid).map_or(*oid, |(relation, _)| relation);
             let table = catalog.table_of_constraint(relation).cloned().map(Relation::Table);
             let relation = table.or_else(|| catalog.relation(relation))?;
-            if let (None, Relation::Table(table) | Relation::Index(table, _)) = (objects, &relation) {
-                let children = table.referenced_by.iter().filter_map(|reference| catalog.table(reference.child));
-                found.extend(children.cloned().map(Relation::Table));
-                let own = catalog.sequences_of(env.facts.database_id);
-                let own = own.filter(|sequence| sequence.owned_by.is_some_and(|(owner, _)| owner == table.id));
-                found.extend(own.cloned().map(Relation::Sequence));
-            } else if let (None, Relation::Sequence(_)) = (objects, &relation) {
-                // Any default may take its values.
-                return None;
+            if objects.is_none() {
+                let users = catalog.users_of(Object::whole(relation.oid()));
+                found.extend(users.filter_map(|edge| catalog.relation(catalog.holder(edge.user.id)?.id())));
             }
             found.push(relation);
         }

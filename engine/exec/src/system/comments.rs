@@ -3,10 +3,11 @@
 use super::super::Env;
 use super::{Rows, oid, text};
 use quorate_planner::catalog::OF_CONSTRAINT;
-use quorate_planner::catalog::{DatabaseId, SchemaId};
+use quorate_planner::catalog::acl::ObjectClass;
 use quorate_types::Value;
 
 /// OIDs of the catalogs that hold the objects, as in PostgreSQL.
+const PG_TYPE: u32 = 1_247;
 const PG_CLASS: u32 = 1_259;
 const PG_AUTHID: u32 = 1_260;
 const PG_DATABASE: u32 = 1_262;
@@ -34,23 +35,17 @@ pub fn fill(rows: &mut Rows<'_>) {
 
 /// The catalog that holds an object, and the column of it; `None` if it is of another database.
 fn place(env: &Env, id: u32, column: u32) -> Option<(u32, u32)> {
-    let (catalog, own) = (&env.facts.catalog, env.facts.database_id);
-    let is_own = |schema: SchemaId| catalog.schema(schema).is_some_and(|schema| schema.database == own);
-    if let Some(relation) = catalog.relation(id) {
-        let place = if column == OF_CONSTRAINT { (PG_CONSTRAINT, 0) } else { (PG_CLASS, column) };
-        return is_own(relation.schema()).then_some(place);
-    }
-    if catalog.schema(SchemaId(id)).is_some() {
+    let catalog = &env.facts.catalog;
+    let holder = catalog.holder(id)?;
+    if holder.schema().is_some_and(|schema| !catalog.is_in(schema, env.facts.database_id)) {
         return None;
     }
-    if catalog.database(DatabaseId(id)).is_some() {
-        return Some((PG_DATABASE, 0));
+    match holder.class() {
+        _ if column != OF_CONSTRAINT && catalog.relation(id).is_some() => Some((PG_CLASS, column)),
+        _ if holder.id() != id => Some((PG_CONSTRAINT, 0)),
+        Some(ObjectClass::Type) => Some((PG_TYPE, 0)),
+        Some(ObjectClass::Database) => Some((PG_DATABASE, 0)),
+        Some(_) => None,
+        None => Some((PG_AUTHID, 0)),
     }
-    if catalog.roles().any(|role| role.id.0 == id) {
-        return Some((PG_AUTHID, 0));
-    }
-    let mut tables = catalog.tables_of(own);
-    let has_it =
-        tables.any(|it| it.checks.iter().any(|it| it.id == id) || it.foreign_keys.iter().any(|it| it.id == id));
-    has_it.then_some((PG_CONSTRAINT, 0))
 }

@@ -1,17 +1,15 @@
 //! `pg_depend`: which object goes, or cannot go, with which other.
 //!
-//! ```text
-//!   sequence ─a─► column that owns it (i: of an identity)     default ─a─► its column     default ─n─► its sequence
-//!   constraint ─a─► its columns     foreign key ─n─► index and columns of the parent      index ─i─► its constraint
-//!   index without constraint ─a─► its columns                 row type ─i─► table          relation ─n─► schema
-//!   what is Quorate's own ─e─► extension
-//! ```
+//! Its rows are the edges of the catalog's graph, and those that PostgreSQL has for the things that are no objects of their
+//! own here: row types, and the index of a key beside its constraint.
 
-use super::super::function::{check_columns, named_sequences};
+use super::super::function::check_columns;
 use super::classes::{default_oid, number};
 use super::indexes::referenced_index;
 use super::{Rows, letter, named_indexes, oid};
-use quorate_planner::catalog::{ColumnId, Sequence, Table, system};
+use quorate_planner::catalog::{
+    CatalogView, Dependency, IndexId, NameKind, Object, Part, Shared, Table, TableId, Tie, system,
+};
 use quorate_types::Value;
 
 /// OIDs of the catalogs that hold the objects.
@@ -23,9 +21,9 @@ const NAMESPACE: u32 = system::NAMESPACE_CLASS;
 const EXTENSION: u32 = 3_079;
 
 /// A catalog, an OID in it, and of tables a column or 0.
-type Object = (u32, u32, i16);
+type Address = (u32, u32, i16);
 
-fn depends(rows: &mut Rows<'_>, (class, object, part): Object, (of_class, of, of_part): Object, kind: char) {
+fn depends(rows: &mut Rows<'_>, (class, object, part): Address, (of_class, of, of_part): Address, kind: char) {
     rows.push([
         ("classid", oid(class)),
         ("objid", oid(object)),
@@ -45,8 +43,13 @@ pub fn fill(rows: &mut Rows<'_>) {
     for table in relations.system.iter().filter(|table| table.schema == system::QUORATE_ID) {
         depends(rows, (CLASS, table.oid, 0), extension, 'e');
     }
-    relations.sequences.iter().for_each(|sequence| of_sequence(rows, sequence));
-    relations.tables.iter().for_each(|table| of_table(rows, table));
+    let facts = &rows.env.facts;
+    let sequences = relations.sequences.iter().map(|sequence| sequence.id.0);
+    let schemas = facts.catalog.schemas(facts.database_id);
+    let others = schemas.flat_map(|schema| facts.catalog.ids_in(NameKind::Type, schema.id.0));
+    for id in sequences.chain(relations.tables.iter().map(|table| table.id.0)).chain(others) {
+        of_descriptor(rows, &facts.catalog, id);
+    }
 }
 
 /// Whether the query may ask for objects of this catalog.
@@ -55,52 +58,60 @@ fn wants(rows: &Rows<'_>, class: u32) -> bool {
     rows.asked.values_of("classid").is_none_or(|values| values.iter().any(fits))
 }
 
-fn of_sequence(rows: &mut Rows<'_>, sequence: &Sequence) {
-    let own = (CLASS, sequence.id.0, 0);
-    depends(rows, own, (NAMESPACE, sequence.schema.0, 0), 'n');
-    if let Some((table, column)) = sequence.owned_by {
-        let owner = rows.env.facts.catalog.table(table).and_then(|table| table.column(column));
-        let is_identity = owner.is_some_and(|owner| owner.identity.is_some());
-        depends(rows, own, (CLASS, table.0, number(column)), if is_identity { 'i' } else { 'a' });
+/// The place of an object in PostgreSQL's catalogs.
+fn address(catalog: &CatalogView, Object { id, part }: Object) -> Option<Address> {
+    Some(match (part, catalog.holder(id)) {
+        (Part::Column(column), _) => (CLASS, id, number(column)),
+        (Part::Default(column), _) => (ATTRDEF, default_oid(catalog.table(TableId(id))?, column), 0),
+        (_, Some(Shared::Table(table))) if table.index(IndexId(id)).is_some_and(|it| it.constraint) => {
+            (CONSTRAINT, id, 0)
+        }
+        _ if catalog.relation(id).is_some() => (CLASS, id, 0),
+        (_, Some(holder)) if holder.id() != id => (CONSTRAINT, id, 0),
+        _ => (TYPE, id, 0),
+    })
+}
+
+fn of_descriptor(rows: &mut Rows<'_>, catalog: &CatalogView, id: u32) {
+    let Some(descriptor) = catalog.descriptor(id) else { return };
+    if let (Some(own), Some(schema)) = (address(catalog, Object::whole(id)), descriptor.schema()) {
+        depends(rows, own, (NAMESPACE, schema.0, 0), 'n');
+    }
+    for Dependency { used, user, tie } in catalog.uses_of(id) {
+        let (Some(user), Some(used)) = (address(catalog, *user), address(catalog, *used)) else { continue };
+        let kind = match tie {
+            Tie::Normal => 'n',
+            Tie::Auto => 'a',
+            Tie::Internal => 'i',
+        };
+        depends(rows, user, used, kind);
+    }
+    if let Shared::Table(table) = descriptor {
+        of_table(rows, table);
     }
 }
 
 fn of_table(rows: &mut Rows<'_>, table: &Table) {
-    let (defaults, checks) = (wants(rows, ATTRDEF), wants(rows, CONSTRAINT));
-    let own = |column: ColumnId| (CLASS, table.id.0, number(column));
     let (row, array) = (system::row_type(table.id.0), system::row_array_type(table.id.0));
-    depends(rows, (CLASS, table.id.0, 0), (NAMESPACE, table.schema.0, 0), 'n');
     depends(rows, (TYPE, array, 0), (TYPE, row, 0), 'i');
     depends(rows, (TYPE, row, 0), (CLASS, table.id.0, 0), 'i');
-    for (_, column) in table.visible_columns().filter(|_| defaults) {
-        let Some(default) = column.shown_default() else { continue };
-        let object = (ATTRDEF, default_oid(table, column.id), 0);
-        for sequence in named_sequences(rows.env, default) {
-            depends(rows, object, (CLASS, sequence, 0), 'n');
-        }
-        depends(rows, object, own(column.id), 'a');
+    for index in named_indexes(table).filter(|index| index.constraint) {
+        depends(rows, (CLASS, index.id.0, 0), (CONSTRAINT, index.id.0, 0), 'i');
     }
-    for check in table.checks.iter().filter(|_| checks) {
+    if !wants(rows, CONSTRAINT) {
+        return;
+    }
+    for check in &table.checks {
         for column in check_columns(rows.env, table, check) {
-            depends(rows, (CONSTRAINT, check.id, 0), own(column), 'n');
-            depends(rows, (CONSTRAINT, check.id, 0), own(column), 'a');
+            depends(rows, (CONSTRAINT, check.id, 0), (CLASS, table.id.0, number(column)), 'n');
+            if check.expression.is_bare() {
+                depends(rows, (CONSTRAINT, check.id, 0), (CLASS, table.id.0, number(column)), 'a');
+            }
         }
-    }
-    for index in named_indexes(table) {
-        let object = if index.constraint { (CONSTRAINT, index.id.0, 0) } else { (CLASS, index.id.0, 0) };
-        if index.constraint {
-            depends(rows, (CLASS, index.id.0, 0), object, 'i');
-        }
-        index.columns.iter().for_each(|key| depends(rows, object, own(key.column), 'a'));
     }
     for key in &table.foreign_keys {
-        let object = (CONSTRAINT, key.id, 0);
-        for column in &key.parent_columns {
-            depends(rows, object, (CLASS, key.parent.0, number(*column)), 'n');
-        }
         if let Some(index) = referenced_index(rows, key) {
-            depends(rows, object, (CLASS, index.id.0, 0), 'n');
+            depends(rows, (CONSTRAINT, key.id, 0), (CLASS, index.id.0, 0), 'n');
         }
-        key.columns.iter().for_each(|column| depends(rows, object, own(*column), 'a'));
     }
 }

@@ -159,7 +159,7 @@ impl Binder<'_> {
                 self.need_on_schema(schema, Rights::CREATE);
                 self.refuse_taken(schema, relation.name(), name_span(name))?;
                 self.refuse_moving_owned(&relation)?;
-                Ok(Ddl::MoveRelation { relation, schema })
+                Ok(Ddl::SetSchema { id: relation.oid(), schema })
             }
         }
     }
@@ -251,7 +251,7 @@ impl Binder<'_> {
                     let message = format!("database \"{new_name}\" already exists");
                     return self.fail(SqlState::DUPLICATE_DATABASE, message, new.span);
                 }
-                Ok(Ddl::RenameDatabase { database, name: new_name })
+                Ok(Ddl::Rename { id: database.id.0, name: new_name })
             }
             Change::SetSchema(new) => self.fail(SqlState::SYNTAX_ERROR, "a database has no schema".into(), new.span),
         }
@@ -305,7 +305,7 @@ impl Binder<'_> {
                     return self.fail(SqlState::DUPLICATE_SCHEMA, message, name_span(new));
                 }
                 refuse_reserved(&bare)?;
-                Ok(Ddl::RenameSchema { schema, name: bare })
+                Ok(Ddl::Rename { id: schema.id.0, name: bare })
             }
             _ => Err(Error::unsupported("this form of ALTER SCHEMA is not supported", "Use RENAME TO.")),
         }

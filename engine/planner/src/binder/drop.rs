@@ -3,7 +3,7 @@
 use super::Binder;
 use super::scope::{name_parts, name_span};
 use crate::catalog::acl::{ObjectClass, Rights};
-use crate::catalog::{IndexId, Relation, Table, system};
+use crate::catalog::{IndexId, Object, Relation, Table, system};
 use crate::plan::{Ddl, Need};
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast;
@@ -18,69 +18,52 @@ pub(super) struct Drop<'d> {
     pub(super) cascade: bool,
 }
 
+/// The DROP of the objects with these ids.
+pub(super) fn dropping(ids: Vec<u32>, cascade: bool) -> Ddl {
+    if ids.is_empty() {
+        Ddl::Nothing
+    } else {
+        Ddl::Drop { objects: ids.into_iter().map(Object::whole).collect(), cascade }
+    }
+}
+
 impl Binder<'_> {
     pub(super) fn drop(&mut self, drop: &Drop<'_>) -> Result<Ddl> {
         let Drop { kind, if_exists, names, cascade } = *drop;
-        match kind {
-            ast::ObjectType::Table => {
-                self.tag = "DROP TABLE";
-                let tables =
-                    self.each(names, if_exists, "table", |binder, name| match binder.find_relation(name)? {
-                        Some(relation @ Relation::Table(_)) => {
-                            binder.need_relation(&relation, true);
-                            let Relation::Table(table) = relation else { return Ok(None) };
-                            Ok(Some(table))
-                        }
-                        Some(other) => binder.not_a("table", &other, name),
-                        None => Ok(None),
-                    })?;
-                Ok(if tables.is_empty() { Ddl::Nothing } else { Ddl::DropTables { tables, cascade } })
+        let noun;
+        (self.tag, noun) = match kind {
+            ast::ObjectType::Table => ("DROP TABLE", "table"),
+            ast::ObjectType::Index => ("DROP INDEX", "index"),
+            ast::ObjectType::Sequence => ("DROP SEQUENCE", "sequence"),
+            ast::ObjectType::View => ("DROP VIEW", "view"),
+            ast::ObjectType::MaterializedView => ("DROP MATERIALIZED VIEW", "materialized view"),
+            ast::ObjectType::Schema => return self.drop_schemas(if_exists, names, cascade),
+            ast::ObjectType::Database => return self.drop_database(if_exists, names),
+            _ => {
+                return Err(Error::unsupported(
+                    "dropping this kind of object is not supported",
+                    "There are none of it.",
+                ));
             }
-            ast::ObjectType::Index => {
-                self.tag = "DROP INDEX";
-                let indexes = self.each(names, if_exists, "index", |binder, name| binder.index_named(name))?;
-                for (table, id) in &indexes {
-                    self.refuse_constraint_index(table, *id)?;
-                }
-                Ok(if indexes.is_empty() { Ddl::Nothing } else { Ddl::DropIndexes { indexes, cascade } })
-            }
-            ast::ObjectType::Sequence => {
-                self.tag = "DROP SEQUENCE";
-                let sequences =
-                    self.each(names, if_exists, "sequence", |binder, name| match binder.find_relation(name)? {
-                        Some(relation @ Relation::Sequence(_)) => {
-                            binder.need_relation(&relation, true);
-                            let Relation::Sequence(sequence) = relation else { return Ok(None) };
-                            Ok(Some(sequence))
-                        }
-                        Some(other) => binder.not_a("sequence", &other, name),
-                        None => Ok(None),
-                    })?;
-                Ok(if sequences.is_empty() { Ddl::Nothing } else { Ddl::DropSequences { sequences, cascade } })
-            }
-            ast::ObjectType::Schema => self.drop_schemas(if_exists, names, cascade),
-            ast::ObjectType::Database => self.drop_database(if_exists, names),
-            ast::ObjectType::View | ast::ObjectType::MaterializedView => {
-                self.tag = "DROP VIEW";
-                self.each(names, if_exists, "view", |binder, name| match binder.find_relation(name)? {
-                    Some(other) => binder.not_a("view", &other, name),
-                    None => Ok(None::<()>),
-                })?;
-                Ok(Ddl::Nothing)
-            }
-            _ => Err(Error::unsupported("dropping this kind of object is not supported", "There are none of it.")),
-        }
+        };
+        let ids = self.each(names, if_exists, noun, |binder, name| binder.relation_to_drop(noun, name))?;
+        Ok(dropping(ids, cascade))
     }
 
-    fn index_named(&self, name: &ast::ObjectName) -> Result<Option<(Arc<Table>, IndexId)>> {
-        match self.find_relation(name)? {
-            Some(Relation::Index(table, index)) => {
-                self.need_relation(&Relation::Index(table.clone(), index), true);
-                Ok(Some((table, index)))
-            }
-            Some(other) => self.not_a("index", &other, name),
-            None => Ok(None),
+    fn relation_to_drop(&self, kind: &str, name: &ast::ObjectName) -> Result<Option<u32>> {
+        let Some(relation) = self.find_relation(name)? else { return Ok(None) };
+        if let Relation::Virtual(table) = &relation {
+            let message = format!("permission denied: \"{}\" is a system catalog", table.name);
+            return self.fail(SqlState::INSUFFICIENT_PRIVILEGE, message, name_span(name));
         }
+        if relation.kind() != kind {
+            return self.not_a(kind, &relation, name);
+        }
+        self.need_relation(&relation, true);
+        if let Relation::Index(table, index) = &relation {
+            self.refuse_constraint_index(table, *index)?;
+        }
+        Ok(Some(relation.oid()))
     }
 
     fn not_a<T>(&self, kind: &str, found: &Relation, name: &ast::ObjectName) -> Result<T> {
@@ -92,7 +75,7 @@ impl Binder<'_> {
     }
 
     /// Finds each name; what is missing is an error, or a notice with IF EXISTS.
-    fn each<T>(
+    pub(super) fn each<T>(
         &mut self,
         names: &[ast::ObjectName],
         if_exists: bool,
@@ -111,7 +94,7 @@ impl Binder<'_> {
                 continue;
             }
             let state = match kind {
-                "table" | "sequence" | "view" => SqlState::UNDEFINED_TABLE,
+                "table" | "sequence" | "view" | "materialized view" => SqlState::UNDEFINED_TABLE,
                 "schema" => SqlState::INVALID_SCHEMA_NAME,
                 "database" => SqlState::INVALID_CATALOG_NAME,
                 _ => SqlState::UNDEFINED_OBJECT,
@@ -142,9 +125,9 @@ impl Binder<'_> {
             if let Some(id) = id {
                 binder.need(Need::Owner(ObjectClass::Schema, id.0));
             }
-            Ok(id.and_then(|id| binder.context.catalog.schema(id).cloned()))
+            Ok(id.map(|id| id.0))
         })?;
-        Ok(if schemas.is_empty() { Ddl::Nothing } else { Ddl::DropSchemas { schemas, cascade } })
+        Ok(dropping(schemas, cascade))
     }
 
     fn drop_database(&mut self, if_exists: bool, names: &[ast::ObjectName]) -> Result<Ddl> {

@@ -236,7 +236,7 @@ impl Binder<'_> {
             taken.iter().any(|known| known == name)
                 || catalog.relation_in(table.schema, name).is_some()
                 || has_constraint(table, name)
-                || catalog.tables().any(|other| other.schema == table.schema && has_constraint(other, name))
+                || catalog.has_constraint(table.schema, name)
         };
         numbered(&table.name, second, label, &is_taken)
     }

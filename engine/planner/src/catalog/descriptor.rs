@@ -302,9 +302,18 @@ pub struct Sequence {
     pub options: SequenceOptions,
     /// The column that owns it: dropped with it.
     pub owned_by: Option<(TableId, ColumnId)>,
+    /// The id of its counter, once ALTER SEQUENCE or TRUNCATE has replaced the first one.
+    pub renewed: Option<SequenceId>,
 }
 
-tagged! { struct Sequence { 1 id, 2 schema, 3 name, 4 options, 5 owned_by } }
+tagged! { struct Sequence { 1 id, 2 schema, 3 name, 4 options, 5 owned_by, 6 renewed } }
+
+impl Sequence {
+    /// The id under which its state is stored and nodes hold its values.
+    pub fn counter(&self) -> SequenceId {
+        self.renewed.unwrap_or(self.id)
+    }
+}
 
 /// How a sequence counts.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -336,6 +345,17 @@ impl SequenceOptions {
             _ => i64::MAX,
         };
         SequenceOptions { ty, start: 1, increment: 1, min: 1, max, cache: 1, cycle: false }
+    }
+}
+
+impl Index {
+    /// Whether it is complete, and unique over exactly these columns in any order.
+    pub fn is_unique_over(&self, columns: &[ColumnId]) -> bool {
+        self.unique
+            && self.ready
+            && self.columns.len() == columns.len()
+            && self.columns.iter().all(|key| columns.contains(&key.column))
+            && columns.iter().all(|column| self.columns.iter().any(|key| key.column == *column))
     }
 }
 
@@ -414,13 +434,7 @@ impl Table {
 
     /// The unique index over exactly these columns, in any order: what a foreign key to them relies on.
     pub fn unique_over(&self, columns: &[ColumnId]) -> Option<&Index> {
-        self.all_indexes().find(|index| {
-            index.unique
-                && index.ready
-                && index.columns.len() == columns.len()
-                && index.columns.iter().all(|key| columns.contains(&key.column))
-                && columns.iter().all(|column| index.columns.iter().any(|key| key.column == *column))
-        })
+        self.all_indexes().find(|index| index.is_unique_over(columns))
     }
 
     /// Whether the primary index is a declared key rather than the hidden row id.

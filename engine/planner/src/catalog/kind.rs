@@ -2,8 +2,9 @@
 
 use super::acl::ObjectClass;
 use super::codec::tagged;
+use super::depend;
 use super::descriptor::{Database, DatabaseId, Schema, SchemaId, Sequence, Table};
-use super::object::Dependency;
+use super::object::{Dependency, Object, Part};
 use super::role::Role;
 use super::view::CatalogView;
 use std::ops::{Deref, DerefMut};
@@ -21,7 +22,7 @@ macro_rules! kinds {
         tagged! { enum Descriptor { $($tag $variant(it)),+ } }
 
         /// A descriptor in a [`CatalogView`], which shares it with plans.
-        #[derive(Clone, Debug)]
+        #[derive(Clone, Debug, PartialEq, Eq)]
         pub enum Shared {
             $($variant(Arc<$kind>)),+
         }
@@ -121,33 +122,46 @@ pub trait Described: 'static {
     /// Renames it, or moves it to another parent.
     fn set_name(&mut self, name: Name);
 
-    /// The objects that are stored within this descriptor: their ids, and the names of those that are relations.
-    fn members(&self) -> Vec<(u32, Option<Name>)> {
+    /// The indexes that are stored within this descriptor, with their ids.
+    fn indexes(&self) -> Vec<(u32, Name)> {
         Vec::new()
     }
+
+    /// The constraints that are stored within it and are no indexes, with their ids.
+    fn constraints(&self) -> Vec<(u32, &str)> {
+        Vec::new()
+    }
+
+    /// Takes out one of its indexes, constraints, columns or defaults.
+    fn remove(&mut self, _part: Object) {}
 
     /// The SQL that it keeps, which is parsed whenever a statement uses it.
     fn texts(&self) -> Vec<&str> {
         Vec::new()
     }
 
-    /// The objects that it, its members and its columns cannot be without. Its schema or database goes without saying.
+    /// The objects that it and its parts cannot be without. Its schema or database goes without saying.
     fn uses(&self, _catalog: &CatalogView) -> Vec<Dependency> {
         Vec::new()
     }
 }
 
 impl dyn Described {
-    /// The names that it and its members take, each with the id that it stands for.
+    /// The names that it and its indexes take, each with the id that it stands for.
     pub fn names(&self) -> Vec<(Name, u32)> {
-        let members = self.members().into_iter().filter_map(|(id, name)| Some((name?, id)));
-        std::iter::once((self.name(), self.id())).chain(members).collect()
+        std::iter::once((self.id(), self.name())).chain(self.indexes()).map(|(id, name)| (name, id)).collect()
+    }
+
+    /// The ids of its indexes and constraints.
+    pub fn members(&self) -> Vec<u32> {
+        let indexes = self.indexes().into_iter().map(|(id, _)| id);
+        indexes.chain(self.constraints().into_iter().map(|(id, _)| id)).collect()
     }
 
     /// Its schema, if it is in one.
     pub fn schema(&self) -> Option<SchemaId> {
         let name = self.name();
-        matches!(name.kind, NameKind::Relation | NameKind::Type).then_some(SchemaId(name.parent))
+        NameKind::IN_SCHEMA.contains(&name.kind).then_some(SchemaId(name.parent))
     }
 }
 
@@ -164,6 +178,11 @@ pub enum NameKind {
     Type,
     /// Roles; no parent.
     Role,
+}
+
+impl NameKind {
+    /// The kinds whose parent is a schema.
+    pub const IN_SCHEMA: [NameKind; 2] = [NameKind::Relation, NameKind::Type];
 }
 
 /// A name, which is unique among those of its kind and parent.
@@ -247,13 +266,31 @@ impl Described for Table {
         (self.schema, self.name) = (SchemaId(name.parent), name.text);
     }
 
-    fn members(&self) -> Vec<(u32, Option<Name>)> {
+    fn indexes(&self) -> Vec<(u32, Name)> {
         // The index over a hidden row id is no relation.
         let indexes = self.all_indexes().skip(usize::from(!self.has_primary_key()));
-        let indexes =
-            indexes.map(|index| (index.id.0, Some(Name::new(NameKind::Relation, self.schema.0, &index.name))));
-        let constraints = self.checks.iter().map(|check| check.id).chain(self.foreign_keys.iter().map(|key| key.id));
-        indexes.chain(constraints.map(|id| (id, None))).collect()
+        indexes.map(|index| (index.id.0, Name::new(NameKind::Relation, self.schema.0, &index.name))).collect()
+    }
+
+    fn constraints(&self) -> Vec<(u32, &str)> {
+        let checks = self.checks.iter().map(|check| (check.id, check.name.as_str()));
+        checks.chain(self.foreign_keys.iter().map(|key| (key.id, key.name.as_str()))).collect()
+    }
+
+    fn remove(&mut self, Object { id, part }: Object) {
+        match part {
+            Part::Whole => {
+                self.indexes.retain(|index| index.id.0 != id);
+                self.checks.retain(|check| check.id != id);
+                self.foreign_keys.retain(|key| key.id != id);
+            }
+            Part::Column(id) => self.columns.retain(|column| column.id != id),
+            Part::Default(id) => self.columns.iter_mut().filter(|it| it.id == id).for_each(|it| it.default = None),
+        }
+    }
+
+    fn uses(&self, catalog: &CatalogView) -> Vec<Dependency> {
+        depend::of_table(self, catalog)
     }
 
     fn texts(&self) -> Vec<&str> {
@@ -281,6 +318,10 @@ impl Described for Sequence {
 
     fn set_name(&mut self, name: Name) {
         (self.schema, self.name) = (SchemaId(name.parent), name.text);
+    }
+
+    fn uses(&self, catalog: &CatalogView) -> Vec<Dependency> {
+        depend::of_sequence(self, catalog)
     }
 }
 

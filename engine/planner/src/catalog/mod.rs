@@ -11,8 +11,10 @@
 //! Invariant: a `CatalogView` never changes; a plan made with one holds `Arc`s of its descriptors.
 
 pub mod acl;
+mod basis;
 pub mod codec;
 pub mod definition;
+pub mod depend;
 mod descriptor;
 mod kind;
 pub mod names;
@@ -24,6 +26,7 @@ pub mod system;
 mod view;
 pub mod view_definition;
 
+pub use basis::Basis;
 pub use codec::Record;
 pub use descriptor::{
     Check, Column, ColumnId, Database, DatabaseId, FIRST_USER_OID, ForeignKey, ForeignKeyRule, Identity, Index,
@@ -38,5 +41,5 @@ pub use rights::Actor;
 pub use role::{DefaultAcl, Membership, Ownership, Role, RoleRecord, Settings};
 pub use stored::Stored;
 pub use system::VirtualTable;
-pub use view::{CatalogView, Relation, SearchPath};
+pub use view::{CatalogView, Entries, Relation, SearchPath};
 pub use view_definition::{CheckOption, View};

@@ -3,15 +3,19 @@
 //! A name without schema is looked for in `pg_catalog` first (unless the search path names it), then in the schemas of
 //! the path in order. Tables, indexes and sequences of a schema share one set of names.
 
+use super::basis::{Lookup, Trace};
+use super::depend::Graph;
 use super::descriptor::{
     ColumnId, Database, DatabaseId, IndexId, RoleId, Schema, SchemaId, Sequence, SequenceId, Table, TableId,
 };
-use super::kind::{Kind, NameKind, Shared};
+use super::kind::{Described, Kind, NameKind, Shared};
+use super::object::{Dependency, Object, Part};
 use super::role::{Ownership, Role};
 use super::{Descriptor, Record, VirtualTable, system};
 use crate::parser;
-use imbl::OrdMap;
+use imbl::{OrdMap, OrdSet};
 use quorate_types::stack::Room;
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
@@ -88,6 +92,11 @@ pub struct CatalogView {
     names: OrdMap<(NameKind, u32), OrdMap<String, u32>>,
     /// For each index and constraint, the descriptor that holds it.
     holders: OrdMap<u32, u32>,
+    /// The names of constraints that are no indexes, with their schema and id.
+    constraint_names: OrdSet<(SchemaId, String, u32)>,
+    graph: Graph,
+    /// Takes the look-ups while a plan is made (see `basis`).
+    trace: Option<Arc<Trace>>,
     room: Room,
     /// By the object's id and, of columns, their number.
     comments: OrdMap<(u32, u32), Arc<str>>,
@@ -95,22 +104,55 @@ pub struct CatalogView {
     ownerships: OrdMap<u32, Arc<Ownership>>,
 }
 
+/// Stored rows of the catalog.
+#[derive(Debug, Default)]
+pub struct Entries {
+    /// By id.
+    pub descriptors: BTreeMap<u32, Descriptor>,
+    /// With their places.
+    pub records: Vec<(u32, Record)>,
+    /// Object, column or 0, text.
+    pub comments: Vec<(u32, u32, String)>,
+}
+
 impl CatalogView {
     /// The catalog made of these descriptors. `version` is the ID of the newest catalog change.
     pub fn new(version: u64, descriptors: impl IntoIterator<Item = Descriptor>) -> CatalogView {
-        let mut view = CatalogView { version, ..CatalogView::default() };
-        system::roles().for_each(|role| view.put(Descriptor::Role(role)));
-        for descriptor in descriptors {
-            view.put(descriptor);
+        let descriptors = descriptors.into_iter().map(|descriptor| (descriptor.id(), descriptor)).collect();
+        CatalogView::default().updated(version, &[0..=u32::MAX], Entries { descriptors, ..Entries::default() })
+    }
+
+    /// Another version, in which `entries` are all that is stored under the `changed` ids.
+    pub fn updated(&self, version: u64, changed: &[RangeInclusive<u32>], entries: Entries) -> CatalogView {
+        let Entries { mut descriptors, records, comments } = entries;
+        let mut view = CatalogView { version, ..self.clone() };
+        for role in system::roles().filter(|role| changed.iter().any(|ids| ids.contains(&role.id.0))) {
+            descriptors.entry(role.id.0).or_insert(Descriptor::Role(role));
         }
+        for (first, last) in changed.iter().map(|ids| (*ids.start(), *ids.end())) {
+            let known = Shared::TAGS.iter().flat_map(|tag| self.descriptors.range((*tag, first)..=(*tag, last)));
+            known.for_each(|((_, id), _)| view.remove(*id));
+            for (id, _) in self.ownerships.range(first..=last) {
+                view.ownerships.remove(id);
+            }
+            for (key, _) in self.comments.range((first, 0)..=(last, u32::MAX)) {
+                view.comments.remove(key);
+            }
+        }
+        let ids: Vec<u32> = descriptors.keys().copied().collect();
+        descriptors.into_values().for_each(|descriptor| view.put(descriptor));
+        ids.into_iter().for_each(|id| view.link(id));
+        records.into_iter().for_each(|(id, record)| view.set_record(id, record));
+        comments.iter().for_each(|(id, column, text)| view.set_comment(*id, *column, Some(text)));
         view
     }
 
     /// A copy with one object added or changed; for overlays of uncommitted DDL.
     pub fn with(&self, descriptor: Descriptor) -> CatalogView {
-        let mut view = self.clone();
-        view.remove(descriptor.id());
+        let (mut view, id) = (self.clone(), descriptor.id());
+        view.remove(id);
         view.put(descriptor);
+        view.link(id);
         view
     }
 
@@ -120,6 +162,17 @@ impl CatalogView {
         view.remove(id);
         view.ownerships.remove(&id);
         view
+    }
+
+    /// A copy that notes its look-ups.
+    pub(super) fn traced(&self, trace: Arc<Trace>) -> CatalogView {
+        CatalogView { trace: Some(trace), ..self.clone() }
+    }
+
+    fn note(&self, lookup: impl FnOnce() -> Lookup) {
+        if let Some(trace) = &self.trace {
+            trace.note(lookup());
+        }
     }
 
     /// Changes a comment: of an object (`column` 0) or of a column.
@@ -132,16 +185,19 @@ impl CatalogView {
 
     /// The comment on an object (`column` 0) or a column.
     pub fn comment(&self, id: u32, column: u32) -> Option<&str> {
+        self.note(|| Lookup::Everything);
         self.comments.get(&(id, column)).map(|comment| &**comment)
     }
 
     /// The comments on an object and its columns, by column.
     pub fn comments_on(&self, id: u32) -> impl Iterator<Item = (u32, &str)> {
+        self.note(|| Lookup::Everything);
         self.comments.range((id, 0)..=(id, u32::MAX)).map(|((_, column), comment)| (*column, &**comment))
     }
 
     /// All comments: object, column or 0, text.
     pub fn comments(&self) -> impl Iterator<Item = (u32, u32, &str)> {
+        self.note(|| Lookup::Everything);
         self.comments.iter().map(|((id, column), comment)| (*id, *column, &**comment))
     }
 
@@ -161,11 +217,13 @@ impl CatalogView {
 
     /// The record of an object by its [`super::rights::record_id`].
     pub fn ownership_at(&self, id: u32) -> Option<&Arc<Ownership>> {
+        self.note(|| Lookup::Records(id, id));
         self.ownerships.get(&id)
     }
 
     /// The records of objects whose places are in a range.
     pub(super) fn ownerships(&self, places: RangeInclusive<u32>) -> impl Iterator<Item = (u32, &Arc<Ownership>)> {
+        self.note(|| Lookup::Records(*places.start(), *places.end()));
         self.ownerships.range(places).map(|(id, ownership)| (*id, ownership))
     }
 
@@ -180,7 +238,8 @@ impl CatalogView {
         for (name, oid) in descriptor.names() {
             self.names.entry((name.kind, name.parent)).or_default().insert(name.text, oid);
         }
-        self.holders.extend(descriptor.members().into_iter().map(|(member, _)| (member, id)));
+        self.holders.extend(descriptor.members().into_iter().map(|member| (member, id)));
+        self.constraint_names.extend(constraint_names(&*descriptor));
         let shared = Shared::new(descriptor);
         self.descriptors.insert((shared.tag(), id), shared);
     }
@@ -196,10 +255,58 @@ impl CatalogView {
                 self.names.remove(&set);
             }
         }
-        for (member, _) in descriptor.members() {
+        for member in descriptor.members() {
             self.holders.remove(&member);
         }
+        for name in constraint_names(&*descriptor) {
+            self.constraint_names.remove(&name);
+        }
+        self.graph.set(id, Vec::new());
     }
+
+    /// Enters the edges of a descriptor once all that it names is there, and those of its sequences, which depend on its columns.
+    fn link(&mut self, id: u32) {
+        let sequences: Vec<u32> = self.sequences_owned_by(id).map(|sequence| sequence.id.0).collect();
+        for id in std::iter::once(id).chain(sequences) {
+            let edges = self.descriptor(id).map(|descriptor| descriptor.uses(self)).unwrap_or_default();
+            self.graph.set(id, edges);
+        }
+    }
+
+    /// The edges that the descriptor with this id states.
+    pub fn uses_of(&self, id: u32) -> &[Dependency] {
+        self.note(|| Lookup::Everything);
+        self.graph.stated_by(id)
+    }
+
+    /// The edges to an object; to a whole relation, also those to its columns.
+    pub fn users_of(&self, object: Object) -> impl Iterator<Item = Dependency> {
+        self.note(|| Lookup::Everything);
+        self.graph.to(object.id).filter(move |edge| object.part == Part::Whole || edge.used == object)
+    }
+
+    /// The ids that the names of one kind in a database or schema stand for.
+    pub fn ids_in(&self, kind: NameKind, parent: u32) -> impl Iterator<Item = u32> {
+        self.note(|| Lookup::Everything);
+        self.names.get(&(kind, parent)).into_iter().flat_map(|names| names.values().copied())
+    }
+
+    /// The schemas of a database, or the objects of a schema.
+    pub fn contents(&self, parent: u32) -> impl Iterator<Item = &Shared> {
+        let kinds = std::iter::once(NameKind::Schema).chain(NameKind::IN_SCHEMA);
+        kinds.flat_map(move |kind| self.ids_in(kind, parent)).filter_map(|id| self.descriptor(id))
+    }
+
+    /// Whether a check or foreign key in the schema has this name.
+    pub fn has_constraint(&self, schema: SchemaId, name: &str) -> bool {
+        self.note(|| Lookup::Everything);
+        self.constraint_names.range((schema, name.to_owned(), 0)..=(schema, name.to_owned(), u32::MAX)).next().is_some()
+    }
+}
+
+fn constraint_names(descriptor: &dyn Described) -> Vec<(SchemaId, String, u32)> {
+    let schema = descriptor.schema().unwrap_or_default();
+    descriptor.constraints().into_iter().map(|(id, name)| (schema, name.to_owned(), id)).collect()
 }
 
 /// Objects by id, and all of them in id order.
@@ -211,26 +318,31 @@ impl CatalogView {
 
     /// The descriptor with this id, of whatever kind.
     pub fn descriptor(&self, id: u32) -> Option<&Shared> {
+        self.note(|| Lookup::Id(id));
         Shared::TAGS.iter().find_map(|tag| self.descriptors.get(&(*tag, id)))
     }
 
     /// The descriptor with this id, or the one that holds the index or constraint with this id.
     pub fn holder(&self, id: u32) -> Option<&Shared> {
+        self.note(|| Lookup::Id(id));
         self.descriptor(self.holders.get(&id).copied().unwrap_or(id))
     }
 
     /// The descriptor of one kind with this id.
     pub fn get<K: Kind>(&self, id: u32) -> Option<&Arc<K>> {
+        self.note(|| Lookup::Id(id));
         self.descriptors.get(&(K::TAG, id)).and_then(K::within)
     }
 
     /// The descriptors of one kind in all databases.
     pub fn all<K: Kind>(&self) -> impl Iterator<Item = &Arc<K>> {
+        self.note(|| Lookup::Everything);
         self.descriptors.range((K::TAG, 0)..=(K::TAG, u32::MAX)).filter_map(|(_, shared)| K::within(shared))
     }
 
     /// The descriptors of all kinds.
     pub fn descriptors(&self) -> impl Iterator<Item = &Shared> {
+        self.note(|| Lookup::Everything);
         self.descriptors.values()
     }
 
@@ -266,12 +378,13 @@ impl CatalogView {
 
     /// The table of the constraint with this id in `pg_constraint`.
     pub fn table_of_constraint(&self, oid: u32) -> Option<&Arc<Table>> {
+        self.note(|| Lookup::Id(oid));
         self.get(*self.holders.get(&oid)?)
     }
 
     /// The sequence that belongs to a column.
     pub fn sequence_of(&self, owner: (TableId, ColumnId)) -> Option<&Arc<Sequence>> {
-        self.sequences().find(|sequence| sequence.owned_by == Some(owner))
+        self.sequences_owned_by(owner.0.0).find(|sequence| sequence.owned_by == Some(owner))
     }
 
     /// All databases.
@@ -324,6 +437,7 @@ impl CatalogView {
 impl CatalogView {
     /// The id of the object with this name in a schema or database (or 0).
     pub fn id_named(&self, kind: NameKind, parent: u32, name: &str) -> Option<u32> {
+        self.note(|| Lookup::Name(kind, parent, name.to_owned()));
         self.names.get(&(kind, parent))?.get(name).copied()
     }
 

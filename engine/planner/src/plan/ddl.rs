@@ -8,8 +8,8 @@ use super::node::Node;
 use super::rules::ForeignKeyLink;
 use crate::catalog::acl::ObjectClass;
 use crate::catalog::{
-    Column, ColumnId, Database, DatabaseId, ForeignKeyRule, Identity, IndexColumn, IndexId, Relation, Schema, SchemaId,
-    Sequence, SequenceId, SequenceOptions, Stored, Table, TableId,
+    Column, ColumnId, Database, DatabaseId, ForeignKeyRule, Identity, IndexColumn, IndexId, Object, Relation, SchemaId,
+    SequenceId, SequenceOptions, Stored, Table, TableId,
 };
 use crate::parser::{Access, RoleSpec};
 use quorate_types::Type;
@@ -37,20 +37,14 @@ pub enum Ddl {
         name: Option<String>,
         owner: Option<RoleSpec>,
     },
-    /// DROP SCHEMA.
-    DropSchemas {
-        schemas: Vec<Arc<Schema>>,
-        /// CASCADE: with all tables and sequences in them.
+    /// DROP of objects of any kind.
+    Drop {
+        objects: Vec<Object>,
+        /// CASCADE: the objects that need them go too.
         cascade: bool,
     },
     /// CREATE TABLE.
     CreateTable(Box<CreateTable>),
-    /// DROP TABLE.
-    DropTables {
-        tables: Vec<Arc<Table>>,
-        /// CASCADE: foreign keys of other tables that point here go too.
-        cascade: bool,
-    },
     /// ALTER TABLE: all actions, in order.
     AlterTable { table: Arc<Table>, actions: Vec<AlterAction> },
     /// CREATE INDEX.
@@ -58,12 +52,6 @@ pub enum Ddl {
         /// On which table.
         table: Arc<Table>,
         index: NewIndex,
-    },
-    /// DROP INDEX.
-    DropIndexes {
-        /// Table and index.
-        indexes: Vec<(Arc<Table>, IndexId)>,
-        cascade: bool,
     },
     /// ALTER TABLE, INDEX, SEQUENCE ... RENAME TO.
     RenameRelation {
@@ -73,24 +61,10 @@ pub enum Ddl {
         /// CHECK constraints of a table that are bare text, by name, and their conditions as they read from then on.
         checks: Vec<(String, String)>,
     },
-    /// ALTER TABLE, SEQUENCE ... SET SCHEMA: with indexes and with the sequences of columns.
-    MoveRelation {
-        relation: Relation,
-        /// Where to.
-        schema: SchemaId,
-    },
-    /// ALTER SCHEMA ... RENAME TO.
-    RenameSchema {
-        schema: Arc<Schema>,
-        /// The new name.
-        name: String,
-    },
-    /// ALTER DATABASE ... RENAME TO.
-    RenameDatabase {
-        database: Arc<Database>,
-        /// The new name.
-        name: String,
-    },
+    /// RENAME TO of any other object with a descriptor.
+    Rename { id: u32, name: String },
+    /// SET SCHEMA of any object with a descriptor; indexes and the sequences of columns go along.
+    SetSchema { id: u32, schema: SchemaId },
     /// ALTER SEQUENCE with options.
     AlterSequence(SequenceChange),
     /// COMMENT ON.
@@ -113,8 +87,6 @@ pub enum Ddl {
         /// OWNED BY.
         owned_by: Option<(TableId, ColumnId)>,
     },
-    /// DROP SEQUENCE.
-    DropSequences { sequences: Vec<Arc<Sequence>>, cascade: bool },
     Truncate {
         tables: Vec<Arc<Table>>,
         /// RESTART IDENTITY.

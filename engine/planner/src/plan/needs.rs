@@ -8,12 +8,12 @@
 //! ```
 //! Foreign keys and checks need nothing: they are the owner's.
 //!
-//! Invariant: a plan belongs to one version of the catalog, so a role that passed its check once need not be checked again.
+//! Invariant: a role that has passed its check is checked again under each other version of the catalog.
 
-use crate::catalog::acl::{ObjectClass, PUBLIC, Rights};
+use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::{Actor, CatalogView, ColumnId, DatabaseId, Relation, RoleId, SchemaId, VirtualTable};
 use quorate_types::error::{Error, Result, SqlState};
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Mutex, PoisonError};
 
 /// One of the things that a role must be allowed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -60,13 +60,13 @@ pub enum Need {
 pub struct Needs {
     /// In the order in which the statement names things.
     list: Vec<Need>,
-    /// The last role that passed the check; initially [`PUBLIC`], which is no session's role.
-    allowed: AtomicU32,
+    /// The last role that passed the check, and the version of the catalog at which it did.
+    allowed: Mutex<Option<(RoleId, u64)>>,
 }
 
 impl Clone for Needs {
     fn clone(&self) -> Needs {
-        Needs { list: self.list.clone(), allowed: AtomicU32::default() }
+        Needs { list: self.list.clone(), allowed: Mutex::default() }
     }
 }
 
@@ -116,12 +116,13 @@ impl Needs {
     /// # Errors
     /// 42501 as PostgreSQL words it.
     pub fn check(&self, view: &CatalogView, actor: &Actor) -> Result<()> {
-        let is_known = actor.role != PUBLIC && self.allowed.load(Ordering::Relaxed) == actor.role.0;
-        if actor.superuser || self.list.is_empty() || is_known {
+        let allowed = || self.allowed.lock().unwrap_or_else(PoisonError::into_inner);
+        let asking = Some((actor.role, view.version()));
+        if actor.superuser || self.list.is_empty() || *allowed() == asking {
             return Ok(());
         }
         self.list.iter().try_for_each(|need| need.check(view, actor))?;
-        self.allowed.store(actor.role.0, Ordering::Relaxed);
+        *allowed() = asking;
         Ok(())
     }
 
@@ -239,8 +240,10 @@ fn kind_of_system(table: &VirtualTable) -> &'static str {
 
 /// An object's name, without its schema.
 pub fn object_name(view: &CatalogView, class: ObjectClass, id: u32) -> String {
+    if let Some(descriptor) = view.descriptor(id).filter(|descriptor| descriptor.class() == Some(class)) {
+        return descriptor.name().text;
+    }
     let found = match class {
-        ObjectClass::Database => view.database(DatabaseId(id)).map(|database| database.name.clone()),
         ObjectClass::Schema => view.schema_name(SchemaId(id)).map(str::to_owned),
         ObjectClass::Function => crate::catalog::system::function_name(id).map(str::to_owned),
         ObjectClass::Type => quorate_types::Type::from_oid(id, -1).map(|ty| ty.sql_name()),

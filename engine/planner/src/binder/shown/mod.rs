@@ -15,9 +15,8 @@ mod tree;
 use super::scope::{Level, Scope};
 use super::{BindContext, Binder, constraint};
 use crate::catalog::{CatalogView, ColumnId, SearchPath, Table};
-use crate::plan::Expr;
 use quorate_types::error::Result;
-use quorate_types::{Type, TypeContext, Value};
+use quorate_types::{Type, TypeContext};
 
 /// An expression to be shown.
 #[derive(Clone, Copy, Debug)]
@@ -51,23 +50,6 @@ impl ShownExpression<'_> {
             }
         }
         columns
-    }
-
-    /// OIDs of the relations that it names, such as the sequence of `nextval('numbers')`.
-    pub fn relations(&self, catalog: &CatalogView, path: &SearchPath, types: &TypeContext) -> Vec<u32> {
-        let mut binder = Binder::new(self.context(catalog, path));
-        let bound = constraint::parse_expr(self.text).and_then(|tree| binder.expr_without_columns(&tree, "DEFAULT"));
-        let mut relations = Vec::new();
-        let Ok(bound) = bound else { return relations };
-        bound.walk(&mut |part| {
-            if let Expr::Cast { input, to: Type::Regclass, .. } = part
-                && let Some(name) = input.as_literal().and_then(Value::as_str)
-                && let Ok(Value::Oid(oid)) = Value::parse(name, &Type::Regclass, types)
-            {
-                relations.push(oid);
-            }
-        });
-        relations
     }
 
     fn context<'c>(&'c self, catalog: &'c CatalogView, path: &'c SearchPath) -> BindContext<'c> {

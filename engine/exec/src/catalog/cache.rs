@@ -1,0 +1,201 @@
+//! The newest version of the catalog that a node has read, and the way from it to another version.
+//!
+//! The oracle shows every transaction the ID of the newest catalog change. A node whose view has another version reads at the
+//! transaction's S, and so meets the intents of a change under way. Stamps tell it which rows differ:
+//!
+//! ```text
+//!   a writer of any row of the id N     overwrites the coarse stamp N / 4096 and the fine stamp N / 64
+//!   a reader                            compares the coarse stamps, the fine ones below those that differ,
+//!                                       and reads the rows of the 64 ids below each of these
+//! ```
+//! Releases before 0.3.0 write no stamps. A stamp says whether its writer knew that none of them was left, and only snapshots
+//! with such a stamp are compared; all others are read whole.
+//!
+//! Invariant: a transaction never works with a view older than its own S.
+
+use super::store::{self, COMMENT, DESCRIPTOR, RECORD, STAMP, read_id};
+use bytes::Bytes;
+use imbl::OrdMap;
+use parking_lot::RwLock;
+use quorate_net::codec;
+use quorate_planner::catalog::{CatalogView, Descriptor, Entries, Record};
+use quorate_storage::{Feature, Span};
+use quorate_txn::{Client, Scan, Transaction};
+use quorate_types::error::Result;
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+/// Bits of an id that a fine stamp leaves open, and that many more for a coarse one.
+const BITS: u32 = 6;
+/// The number of a coarse stamp has this bit, which puts it behind all fine ones.
+const COARSE: u32 = 1 << 31;
+/// With more separate runs of changed ids, one scan of everything is cheaper.
+const MOST_RUNS: usize = 64;
+const ALL: RangeInclusive<u32> = 0..=u32::MAX;
+
+/// Stamps by their number.
+type Stamps = OrdMap<u32, Bytes>;
+
+/// Notes that the transaction changes a descriptor, comment or record with this id. Stamps are written blindly, so concurrent
+/// changes do not conflict over them.
+pub fn stamp(client: &Client, txn: &mut Transaction, id: u32) {
+    let all_stamp = client.version().has(Feature::TaggedDescriptors);
+    let value = [vec![u8::from(all_stamp)], codec::encode(&txn.attempt())].concat();
+    for number in [id >> BITS, COARSE | (id >> (2 * BITS))] {
+        txn.put_any(store::key(STAMP, number), value.clone());
+    }
+    txn.changes_catalog();
+}
+
+/// Whether every change after this snapshot has left stamps.
+fn is_stamped(stamps: &Stamps) -> bool {
+    stamps.range(COARSE..).any(|(_, stamp)| stamp.first() == Some(&1))
+}
+
+/// A version of the catalog with its stamps.
+#[derive(Clone, Debug, Default)]
+struct Snapshot {
+    view: Arc<CatalogView>,
+    stamps: Stamps,
+}
+
+/// The newest catalog that a node has read. The lock is held to swap a pointer, inside no other.
+#[derive(Debug, Default)]
+pub struct CatalogCache {
+    current: RwLock<Option<Snapshot>>,
+}
+
+impl CatalogCache {
+    /// A cache that has read nothing.
+    pub fn new() -> CatalogCache {
+        CatalogCache::default()
+    }
+
+    /// The newest catalog read, if any was; may be old. For completion and the like.
+    pub fn latest(&self) -> Option<Arc<CatalogView>> {
+        self.current.read().as_ref().map(|current| current.view.clone())
+    }
+
+    /// The catalog as `txn` must see it.
+    pub async fn at(&self, txn: &Transaction) -> Result<Arc<CatalogView>> {
+        let wanted = txn.catalog_id().0;
+        if let Some(view) = self.latest().filter(|view| view.version() == wanted) {
+            return Ok(view);
+        }
+        let known = self.current.read().clone().unwrap_or_default();
+        let loaded = Box::pin(load(&mut txn.reading_catalog(), known)).await?;
+        let view = loaded.view.clone();
+        let mut current = self.current.write();
+        if current.as_ref().is_none_or(|current| current.view.version() < wanted) {
+            *current = Some(loaded);
+        }
+        Ok(view)
+    }
+}
+
+/// The catalog at the transaction's S, made from an older or newer one.
+async fn load(txn: &mut Transaction, known: Snapshot) -> Result<Snapshot> {
+    let Snapshot { view, mut stamps } = known;
+    let changed = match changed_ids(txn, &mut stamps).await? {
+        Some(changed) => changed,
+        None => {
+            read_stamps(txn, &mut stamps, ALL).await?;
+            vec![ALL]
+        }
+    };
+    let mut entries = Entries::default();
+    for ids in &changed {
+        read_entries(txn, ids, &mut entries).await?;
+    }
+    Ok(Snapshot { view: Arc::new(view.updated(txn.catalog_id().0, &changed, entries)), stamps })
+}
+
+/// Updates the stamps and returns the runs of ids whose rows may differ; `None` if all have to be read.
+async fn changed_ids(txn: &mut Transaction, stamps: &mut Stamps) -> Result<Option<Vec<RangeInclusive<u32>>>> {
+    if !is_stamped(stamps) {
+        return Ok(None);
+    }
+    let coarse = read_stamps(txn, stamps, COARSE..=u32::MAX).await?;
+    let fine = runs_below(coarse.into_iter().map(|number| number & !COARSE));
+    if !is_stamped(stamps) || fine.len() > MOST_RUNS {
+        return Ok(None);
+    }
+    let mut changed = BTreeSet::new();
+    for numbers in fine {
+        changed.extend(read_stamps(txn, stamps, numbers).await?);
+    }
+    Ok(Some(runs_below(changed)).filter(|runs| runs.len() <= MOST_RUNS))
+}
+
+/// The numbers one level below these ascending ones, as runs.
+fn runs_below(numbers: impl IntoIterator<Item = u32>) -> Vec<RangeInclusive<u32>> {
+    let mut runs: Vec<RangeInclusive<u32>> = Vec::new();
+    for first in numbers.into_iter().map(|number| number << BITS) {
+        let before = runs.pop_if(|run| run.end().checked_add(1) == Some(first));
+        runs.push(before.map_or(first, |run| *run.start())..=first | ((1 << BITS) - 1));
+    }
+    runs
+}
+
+/// Replaces some stamps by the stored ones; the numbers of those that differed.
+async fn read_stamps(
+    txn: &mut Transaction,
+    stamps: &mut Stamps,
+    numbers: RangeInclusive<u32>,
+) -> Result<BTreeSet<u32>> {
+    let mut changed: BTreeSet<u32> = stamps.range(numbers.clone()).map(|(number, _)| *number).collect();
+    let mut new = Vec::new();
+    for (number, _, stamp) in rows(txn, STAMP, &numbers).await? {
+        if stamps.get(&number) == Some(&stamp) {
+            changed.remove(&number);
+        } else {
+            changed.insert(number);
+            // A copy, since the value may keep a whole block of the engine in memory.
+            new.push((number, Bytes::copy_from_slice(&stamp)));
+        }
+    }
+    for number in &changed {
+        stamps.remove(number);
+    }
+    stamps.extend(new);
+    Ok(changed)
+}
+
+async fn read_entries(txn: &mut Transaction, ids: &RangeInclusive<u32>, entries: &mut Entries) -> Result<()> {
+    for (id, _, value) in rows(txn, DESCRIPTOR, ids).await? {
+        entries.descriptors.insert(id, Descriptor::from_bytes(&value)?);
+    }
+    for (id, column, value) in rows(txn, COMMENT, ids).await? {
+        entries.comments.push((id, column, String::from_utf8_lossy(&value).into_owned()));
+    }
+    for (id, _, value) in rows(txn, RECORD, ids).await? {
+        entries.records.push((id, Record::from_bytes(&value)?));
+    }
+    Ok(())
+}
+
+/// The rows of one kind with these ids: id, column or 0, value.
+async fn rows(txn: &mut Transaction, kind: u8, ids: &RangeInclusive<u32>) -> Result<Vec<(u32, u32, Bytes)>> {
+    let end = Span::prefix(&store::key(kind, *ids.end())).end;
+    let (mut rows, mut next) = (Vec::new(), Some(Span::new(store::key(kind, *ids.start()), end)));
+    while let Some(span) = next {
+        let page = txn.scan(Scan::all(span)).await?;
+        for (key, value) in page.pairs {
+            let number = |bytes| key.get(bytes).map_or(Ok(0), read_id);
+            rows.push((number(3..7)?, number(7..11)?, value));
+        }
+        next = page.resume;
+    }
+    Ok(rows)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn neighbours_become_one_run() {
+        assert_eq!(runs_below([1, 2, 4, u32::MAX >> BITS]), [64..=191, 256..=319, u32::MAX - 63..=u32::MAX]);
+    }
+}

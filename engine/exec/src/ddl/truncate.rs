@@ -1,0 +1,58 @@
+//! TRUNCATE, which costs the same for any number of rows.
+
+use super::writer::Writer;
+use super::{build, object};
+use crate::Notice;
+use quorate_planner::catalog::acl::{ObjectClass, Rights};
+use quorate_planner::catalog::{Sequence, Table, TableId};
+use quorate_planner::plan::needs::denied_object;
+use quorate_types::error::{Error, Result, SqlState};
+use std::sync::Arc;
+
+/// TRUNCATE: the tables go on under new index ids.
+pub async fn truncate(
+    writer: &mut Writer<'_, '_>,
+    tables: &[Arc<Table>],
+    restart_identity: bool,
+    cascade: bool,
+) -> Result<()> {
+    let mut ids: Vec<TableId> = tables.iter().map(|table| table.id).collect();
+    let mut place = 0;
+    while let Some(id) = ids.get(place).copied() {
+        place += 1;
+        let table = writer.table(id)?;
+        for reference in &table.referenced_by {
+            if ids.contains(&reference.child) {
+                continue;
+            }
+            let child = writer.table(reference.child)?;
+            if !cascade {
+                return Err(referenced(&table, &child));
+            }
+            let message = format!("truncate cascades to table \"{}\"", child.name);
+            writer.context.env.notice(Notice::new(message));
+            if !writer.actor().rights_on(&writer.view, ObjectClass::Table, child.id.0).has(Rights::TRUNCATE) {
+                return denied_object(&writer.view, ObjectClass::Table, child.id.0);
+            }
+            ids.push(reference.child);
+        }
+    }
+    for id in ids {
+        let mut table = writer.table(id)?.as_ref().clone();
+        build::renew_index_ids(writer, &mut table).await?;
+        writer.put_table(table).await?;
+        if restart_identity {
+            let sequences: Vec<Arc<Sequence>> = writer.view.sequences_owned_by(id.0).cloned().collect();
+            for sequence in sequences {
+                object::restart_sequence(writer, &sequence).await?;
+            }
+        }
+    }
+    Ok(())
+}
+
+fn referenced(table: &Table, child: &Table) -> Error {
+    Error::new(SqlState::FEATURE_NOT_SUPPORTED, "cannot truncate a table referenced in a foreign key constraint")
+        .with_detail(format!("Table \"{}\" references \"{}\".", child.name, table.name))
+        .with_hint(format!("Truncate table \"{}\" at the same time, or use TRUNCATE ... CASCADE.", child.name))
+}

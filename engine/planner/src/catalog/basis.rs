@@ -1,0 +1,102 @@
+//! The look-ups in the catalog from which a plan was made. The plan serves every version that answers them alike, so a change
+//! of the catalog outdates only the plans that it touches.
+
+use super::{CatalogView, NameKind};
+use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// One question to the catalog.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Lookup {
+    /// The descriptor that holds an id.
+    Id(u32),
+    Name(NameKind, u32, String),
+    /// The owners and rights from one place to another.
+    Records(u32, u32),
+    /// A listing, which any change may affect.
+    Everything,
+}
+
+/// The look-ups so far. The lock is held for one insertion.
+#[derive(Debug, Default)]
+pub(super) struct Trace(Mutex<BTreeSet<Lookup>>);
+
+impl Trace {
+    pub(super) fn note(&self, lookup: Lookup) {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(lookup);
+    }
+}
+
+/// The parts of one version of the catalog that were looked at.
+#[derive(Debug)]
+pub struct Basis {
+    catalog: CatalogView,
+    lookups: BTreeSet<Lookup>,
+    /// The version that last gave the same answers.
+    confirmed: AtomicU64,
+}
+
+impl Basis {
+    /// Runs `work` with the catalog and notes its look-ups.
+    pub fn of<T>(catalog: &CatalogView, work: impl FnOnce(&CatalogView) -> T) -> (T, Arc<Basis>) {
+        let trace = Arc::new(Trace::default());
+        let result = work(&catalog.traced(trace.clone()));
+        let lookups = std::mem::take(&mut *trace.0.lock().unwrap_or_else(PoisonError::into_inner));
+        (result, Arc::new(Basis { catalog: catalog.clone(), lookups, confirmed: catalog.version().into() }))
+    }
+
+    /// Whether a committed version of the catalog gives the same answers.
+    pub fn holds_in(&self, other: &CatalogView) -> bool {
+        if self.confirmed.load(Ordering::Relaxed) == other.version() {
+            return true;
+        }
+        let holds = self.lookups.iter().all(|lookup| self.is_answered_alike(lookup, other));
+        if holds {
+            self.confirmed.store(other.version(), Ordering::Relaxed);
+        }
+        holds
+    }
+
+    fn is_answered_alike(&self, lookup: &Lookup, other: &CatalogView) -> bool {
+        let own = &self.catalog;
+        match lookup {
+            Lookup::Id(id) => own.holder(*id) == other.holder(*id),
+            Lookup::Name(kind, parent, name) => {
+                own.id_named(*kind, *parent, name) == other.id_named(*kind, *parent, name)
+            }
+            Lookup::Records(first, last) => own.ownerships(*first..=*last).eq(other.ownerships(*first..=*last)),
+            Lookup::Everything => false,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::catalog::*;
+
+    fn catalog(version: u64, tables: &[(u32, u32, &str)]) -> CatalogView {
+        let schema =
+            |id, name: &str| Descriptor::Schema(Schema { id: SchemaId(id), name: name.into(), ..Schema::default() });
+        let table = |(id, schema, name): &(u32, u32, &str)| {
+            let (id, schema, name) = (TableId(*id), SchemaId(*schema), (*name).to_owned());
+            Descriptor::Table(Table { id, schema, name, ..Table::default() })
+        };
+        let schemas = [schema(20_001, "first"), schema(20_002, "second")];
+        CatalogView::new(version, schemas.into_iter().chain(tables.iter().map(table)))
+    }
+
+    #[test]
+    fn only_a_change_of_an_answer_outdates_it() {
+        let path = SearchPath { database: DatabaseId(0), schemas: vec!["first".into(), "second".into()] };
+        let t = (20_010, 20_002, "t");
+        let (found, basis) = Basis::of(&catalog(1, &[t]), |catalog| catalog.resolve(&path, None, "t"));
+        assert!(found.is_some());
+        assert!(basis.holds_in(&catalog(2, &[t, (20_011, 20_001, "other")])));
+        assert!(!basis.holds_in(&catalog(3, &[t, (20_011, 20_001, "t")])), "hidden by a new table");
+        assert!(!basis.holds_in(&catalog(4, &[(20_012, 20_002, "t")])), "made anew");
+        let (_, listing) = Basis::of(&catalog(1, &[t]), |catalog| catalog.tables().count());
+        assert!(!listing.holds_in(&catalog(2, &[t])));
+    }
+}

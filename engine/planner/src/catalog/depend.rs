@@ -1,0 +1,153 @@
+//! The graph of dependencies. Each descriptor states its edges ([`Described::uses`](super::Described::uses)); the catalog
+//! indexes them by the object that is used.
+//!
+//! ```text
+//!   index, default, constraint ─auto─► their columns            stored SQL ─normal─► the objects that it names
+//!   sequence ─auto─► its column (internal: of an identity)      foreign key ─normal─► columns of the parent
+//! ```
+//! Containment needs no edges: a database holds its schemas, a schema its objects, a table its indexes and constraints.
+
+use super::descriptor::{ForeignKey, Index, Sequence, Table};
+use super::kind::NameKind;
+use super::object::{Dependency, Object, Part, Tie};
+use super::stored::{Stored, Used};
+use super::{CatalogView, ColumnId, IndexId, Shared, definition, parse_qualified};
+use imbl::{OrdMap, OrdSet};
+use quorate_types::Type;
+use std::sync::Arc;
+
+/// All edges, in both directions.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Graph {
+    by_used: OrdSet<Dependency>,
+    by_descriptor: OrdMap<u32, Arc<[Dependency]>>,
+}
+
+impl Graph {
+    /// Replaces the edges that a descriptor states.
+    pub(super) fn set(&mut self, id: u32, edges: Vec<Dependency>) {
+        if self.stated_by(id) == edges {
+            return;
+        }
+        for edge in self.by_descriptor.remove(&id).as_deref().unwrap_or_default() {
+            self.by_used.remove(edge);
+        }
+        if !edges.is_empty() {
+            self.by_used.extend(edges.iter().copied());
+            self.by_descriptor.insert(id, edges.into());
+        }
+    }
+
+    pub(super) fn stated_by(&self, id: u32) -> &[Dependency] {
+        self.by_descriptor.get(&id).map_or(&[], |edges| edges)
+    }
+
+    pub(super) fn to(&self, id: u32) -> impl Iterator<Item = Dependency> {
+        let first = Object::whole(0).uses(Object::whole(id), Tie::Normal);
+        self.by_used.range(first..).take_while(move |edge| edge.used.id == id).copied()
+    }
+}
+
+/// The edges from an object to those that its stored SQL names.
+pub fn uses_of_sql(user: Object, stored: &Stored) -> impl Iterator<Item = Dependency> {
+    stored.uses().into_iter().map(move |used| match used {
+        Used::Relation(id) | Used::Type(id) => user.uses(Object::whole(id), Tie::Normal),
+        Used::Column(id, column) => user.uses(Object::column(id, column), Tie::Normal),
+    })
+}
+
+/// The relations that the `regclass` constants of a bare text in a table name.
+fn named_in(text: &str, table: &Table, catalog: &CatalogView) -> Vec<Object> {
+    let relation = |name: &str| {
+        let parts = parse_qualified(name)?;
+        let [schema, name] = parts.as_slice() else { return None };
+        let schema = catalog.schema_named(catalog.schema(table.schema)?.database, schema)?;
+        catalog.id_named(NameKind::Relation, schema.0, name).map(Object::whole)
+    };
+    let names = definition::constants(text).into_iter().filter(|constant| constant.ty == Type::Regclass);
+    names.filter_map(|constant| relation(&constant.text)).collect()
+}
+
+pub(super) fn of_table(table: &Table, catalog: &CatalogView) -> Vec<Dependency> {
+    let own = |column: ColumnId| Object::column(table.id.0, column);
+    let of_text = |user: Object, text: &Stored| -> Vec<Dependency> {
+        let named = if text.is_bare() { named_in(text.written(), table, catalog) } else { Vec::new() };
+        uses_of_sql(user, text).chain(named.into_iter().map(|used| user.uses(used, Tie::Normal))).collect()
+    };
+    let mut edges = table.view.as_ref().map(|view| of_text(Object::whole(table.id.0), &view.query)).unwrap_or_default();
+    for (_, column) in table.visible_columns() {
+        let Some(text) = column.shown_default() else { continue };
+        let default = Object::default_of(table.id.0, column.id);
+        // A generated column cannot be without its expression.
+        let user = if column.generated { own(column.id) } else { default };
+        edges.extend(of_text(user, text));
+        edges.extend(text.columns().into_iter().map(|id| user.uses(own(id), Tie::Normal)));
+        edges.push(default.uses(own(column.id), if column.generated { Tie::Internal } else { Tie::Auto }));
+    }
+    for check in &table.checks {
+        let user = Object::whole(check.id);
+        edges.extend(of_text(user, &check.expression));
+        edges.extend(check.expression.columns().into_iter().map(|id| user.uses(own(id), Tie::Auto)));
+    }
+    for index in table.all_indexes().skip(usize::from(!table.has_primary_key())) {
+        let user = Object::whole(index.id.0);
+        edges.extend(index.columns.iter().map(|key| user.uses(own(key.column), Tie::Auto)));
+    }
+    for key in &table.foreign_keys {
+        let (user, parent) = (Object::whole(key.id), key.parent.0);
+        edges.extend(key.parent_columns.iter().map(|id| user.uses(Object::column(parent, *id), Tie::Normal)));
+        edges.extend(key.columns.iter().map(|id| user.uses(own(*id), Tie::Auto)));
+    }
+    edges
+}
+
+pub(super) fn of_sequence(sequence: &Sequence, catalog: &CatalogView) -> Vec<Dependency> {
+    let Some((table, column)) = sequence.owned_by else { return Vec::new() };
+    let owner = catalog.table(table).and_then(|table| table.column(column));
+    let tie = if owner.is_some_and(|owner| owner.identity.is_some()) { Tie::Internal } else { Tie::Auto };
+    vec![Object::whole(sequence.id.0).uses(Object::column(table.0, column), tie)]
+}
+
+impl CatalogView {
+    /// The sequences that belong to the columns of a table.
+    pub fn sequences_owned_by(&self, table: u32) -> impl Iterator<Item = &Arc<Sequence>> {
+        self.users_of(Object::whole(table)).filter_map(|edge| self.get(edge.user.id))
+    }
+
+    /// The edges from the objects that go with this one, or cannot be without it. `is_dropped` tells the indexes that go too.
+    pub fn dependents(&self, object: Object, is_dropped: impl Fn(Object) -> bool) -> Vec<Dependency> {
+        let mut edges: Vec<Dependency> = self.users_of(object).collect();
+        if object.part != Part::Whole {
+            return edges;
+        }
+        let edge = |id, tie| Object::whole(id).uses(object, tie);
+        match self.holder(object.id) {
+            Some(Shared::Table(table)) if table.id.0 != object.id => {
+                let keys = self.keys_relying_on(table, IndexId(object.id), |it| is_dropped(Object::whole(it.id.0)));
+                edges.extend(keys.map(|key| edge(key.id, Tie::Normal)));
+            }
+            Some(holder) if holder.id() == object.id => {
+                edges.extend(holder.members().into_iter().map(|id| edge(id, Tie::Auto)));
+                edges.extend(self.contents(object.id).map(|inner| edge(inner.id(), Tie::Normal)));
+            }
+            _ => {}
+        }
+        edges
+    }
+
+    /// The foreign keys that no other index of their parent serves.
+    fn keys_relying_on<'c>(
+        &'c self,
+        parent: &'c Table,
+        index: IndexId,
+        is_dropped: impl Fn(&Index) -> bool,
+    ) -> impl Iterator<Item = &'c ForeignKey> {
+        let keys = parent.referenced_by.iter().filter_map(|reference| {
+            self.table(reference.child)?.foreign_keys.iter().find(|key| key.id == reference.foreign_key)
+        });
+        keys.filter(move |key| {
+            let serving = || parent.all_indexes().filter(|it| it.is_unique_over(&key.parent_columns));
+            serving().any(|it| it.id == index) && serving().all(|it| it.id == index || is_dropped(it))
+        })
+    }
+}
