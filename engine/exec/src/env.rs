@@ -86,6 +86,8 @@ pub struct Env {
     ///
     /// [`Expr::Share`]: quorate_planner::plan::Expr::Share
     pub shared: RefCell<Vec<Value>>,
+    /// Large values that the expressions under evaluation have computed.
+    pub(crate) operands: super::operands::Operands,
     /// Sets and relations that have been asked more than once.
     pub kept: Kept,
     /// Memory for rows that stay until the statement ends.
@@ -167,6 +169,7 @@ impl Env {
             facts,
             regexes: Regexes::default(),
             shared: RefCell::default(),
+            operands: Default::default(),
             kept: Kept::default(),
             effects: RefCell::default(),
             events: Events::default(),

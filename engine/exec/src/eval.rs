@@ -37,7 +37,7 @@ impl Env {
 
     /// The values of `exprs` over `row`.
     pub fn eval_all(&self, exprs: &[Expr], row: &[Value]) -> Result<Vec<Value>> {
-        exprs.iter().map(|expr| self.eval(expr, row)).collect()
+        self.operands.around(|| exprs.iter().map(|expr| self.eval(expr, row)).collect())
     }
 
     /// The value of `expr`, borrowed where it exists already.
@@ -57,8 +57,8 @@ impl Env {
                 outer.and_then(|row| row.get(*slot)).map(Cow::Borrowed).ok_or_else(|| missing("outer column", *slot))
             }
             computed => {
-                let value = stack::deeper(|| self.compute(computed, row))?;
-                interrupt::spend(1 + quorate_function::value::length(&value) / 64)?;
+                let value = self.operands.around(|| stack::deeper(|| self.compute(computed, row)))?;
+                self.operands.hold(&value)?;
                 Ok(Cow::Owned(value))
             }
         }
@@ -216,6 +216,7 @@ impl Env {
                 return Ok(truth(members.contains(std::slice::from_ref(&*left)).map(|found| found != all)));
             }
         }
+        interrupt::spend(array.values().len())?;
         Ok(quantify(array.values().iter().map(|value| compare(op, &left, value)), all))
     }
 

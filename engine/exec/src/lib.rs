@@ -31,6 +31,7 @@ mod kept;
 mod keys;
 mod memory;
 mod notice;
+mod operands;
 mod operator;
 mod operator_kernel;
 mod program;

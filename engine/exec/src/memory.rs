@@ -12,6 +12,7 @@
 
 use super::Row;
 use quorate_types::Value;
+use quorate_types::budget::Account;
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
@@ -92,6 +93,16 @@ impl SessionMemory {
         if steps > 0 {
             self.node.used.fetch_sub(steps, Relaxed);
         }
+    }
+}
+
+impl Account for SessionMemory {
+    fn charge(&self, bytes: usize) -> Result<()> {
+        self.take(bytes, "computed values")
+    }
+
+    fn refund(&self, bytes: usize) {
+        self.give_back(bytes);
     }
 }
 

@@ -11,9 +11,9 @@ use super::sequence;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::{ApplyKind, Expr, PlanBody};
 use quorate_txn::{Client, Transaction};
+use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::interrupt;
-use quorate_types::{Array, Value};
 use std::sync::Arc;
 
 /// What an operator works with while it is pulled.
@@ -242,12 +242,7 @@ pub async fn subquery_value(
             let rows = context.collect(tree).await?;
             let element = tree.types.first().cloned().unwrap_or(quorate_types::Type::Unknown);
             let values: Vec<Value> = rows.into_iter().filter_map(|row| row.into_iter().next()).collect();
-            // Arrays become the rows of one.
-            Ok(Value::Array(Arc::new(match element {
-                quorate_types::Type::Array(element) if !values.is_empty() => Array::from_rows(*element, &values)?,
-                quorate_types::Type::Array(element) => Array::new(*element, values),
-                element => Array::new(element, values),
-            })))
+            quorate_function::aggregate::array_of_rows(&element, values)
         }
         ApplyKind::Quantified { left, op, all } => {
             let rows = context.collect(tree).await?;

@@ -58,10 +58,7 @@ impl<'a> Call<'a> {
 
     /// Argument `index` as bytes: those of a bytea, or of a text in UTF-8.
     pub fn bytes(&self, index: usize) -> &'a [u8] {
-        match self.arg(index) {
-            Value::Bytea(bytes) => bytes,
-            _ => self.text(index).as_bytes(),
-        }
+        crate::value::bytes(self.arg(index))
     }
 
     /// The type of argument `index`.

@@ -3,10 +3,10 @@
 //! `json` is text: what is taken out of it is a part of that text, with its blanks, its order and its double keys. `jsonb` is a
 //! tree. Writing values as JSON is in `json_write`, changing jsonb in `json_edit`, paths in `json_path`.
 
-use crate::Volatility::{Immutable, Stable};
+use crate::Volatility::Immutable;
 use crate::json_edit::{self, Edit};
 use crate::json_path::{self, Fault};
-use crate::json_write;
+use crate::json_write::document;
 use crate::value::as_array;
 use crate::{Builtin, builtin};
 use crate::{Call, text_value};
@@ -17,24 +17,6 @@ use quorate_types::{Array, Json, Text, Type, TypeContext, Value, jsonpath};
 use std::sync::Arc;
 
 pub(crate) static BUILTINS: &[Builtin] = &[
-    builtin("to_json(any) -> json", Stable, to_json),
-    builtin("to_jsonb(any) -> jsonb", Stable, |c| Ok(as_jsonb(json_write::tree(c.arg(0), c.arg_type(0), c.types)))),
-    builtin("row_to_json(record, bool?) -> json", Stable, to_json),
-    builtin("array_to_json(array, bool?) -> json", Stable, to_json),
-    builtin("json_object(text[], text[]?) -> json", Immutable, object_of_arrays),
-    builtin("jsonb_object(text[], text[]?) -> jsonb", Immutable, object_of_arrays),
-    builtin("json_build_object(any?...) -> json", Stable, build_object).takes_nulls(),
-    builtin("jsonb_build_object(any?...) -> jsonb", Stable, |c| {
-        tree_pairs(c).map(|pairs| as_jsonb(Json::object(pairs)))
-    })
-    .takes_nulls(),
-    builtin("json_build_array(any?...) -> json", Stable, |c| Ok(build_array(c))).takes_nulls(),
-    builtin("jsonb_build_array(any?...) -> jsonb", Stable, |c| {
-        let elements = c.args.iter().enumerate();
-        let elements = elements.map(|(at, value)| json_write::tree(value, c.arg_type(at), c.types));
-        Ok(as_jsonb(Json::Array(elements.collect())))
-    })
-    .takes_nulls(),
     builtin("json_typeof(json) -> text; jsonb_typeof(jsonb) -> text", Immutable, |c| {
         Ok(text_value(match c.arg(0) {
             Value::Jsonb(json) => json.type_name(),
@@ -112,16 +94,10 @@ fn as_jsonb(json: Json) -> Value {
     Value::Jsonb(Arc::new(json))
 }
 
-fn to_json(call: &Call<'_>) -> Result<Value> {
-    let mut out = String::new();
-    json_write::write(call.arg(0), call.arg_type(0), call.types, call.flag(1, false), &mut out);
-    Ok(as_json(out))
-}
-
 /// The first argument, changed at the path in the second with the value in the third.
 fn edited(call: &Call<'_>, edit: Edit) -> Result<Value> {
     let path = as_array(call.arg(1)).map_or(&[][..], Array::values);
-    json_edit::edit(tree(call.arg(0))?.as_ref(), path, tree(call.arg(2))?.as_ref(), edit).map(as_jsonb)
+    json_edit::edit(tree(call.arg(0))?.as_ref(), path, tree(call.arg(2))?.as_ref(), edit).and_then(document)
 }
 
 /// The tree of a json or jsonb value.
@@ -136,89 +112,6 @@ pub fn tree(value: &Value) -> Result<Arc<Json>> {
 
 fn invalid(message: impl Into<std::borrow::Cow<'static, str>>) -> Error {
     Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
-}
-
-/// Keys and the places of their values. `name` is the result type, for the hint.
-fn keys(call: &Call<'_>, name: &str) -> Result<Vec<(String, usize)>> {
-    if !call.args.len().is_multiple_of(2) {
-        let hint = format!("The arguments of {name}_build_object() must consist of alternating keys and values.");
-        return Err(invalid("argument list must have even number of elements").with_hint(hint));
-    }
-    let mut keys = Vec::with_capacity(call.args.len() / 2);
-    for place in (0..call.args.len()).step_by(2) {
-        if call.args[place].is_null() {
-            let message = format!("argument {} cannot be null", place + 1);
-            return Err(invalid(message));
-        }
-        keys.push((call.shown(place), place + 1));
-    }
-    Ok(keys)
-}
-
-fn build_object(call: &Call<'_>) -> Result<Value> {
-    let mut out = String::from("{");
-    for (at, (key, place)) in keys(call, "json")?.into_iter().enumerate() {
-        out.push_str(if at > 0 { ", " } else { "" });
-        write_string(&key, &mut out);
-        out.push_str(" : ");
-        json_write::write(&call.args[place], call.arg_type(place), call.types, false, &mut out);
-    }
-    out.push('}');
-    Ok(as_json(out))
-}
-
-fn tree_pairs(call: &Call<'_>) -> Result<Vec<(Text, Json)>> {
-    let value = |place: usize| json_write::tree(&call.args[place], call.arg_type(place), call.types);
-    Ok(keys(call, "jsonb")?.into_iter().map(|(key, place)| (Text::from(key), value(place))).collect())
-}
-
-fn build_array(call: &Call<'_>) -> Value {
-    let mut out = String::from("[");
-    for (at, value) in call.args.iter().enumerate() {
-        out.push_str(if at > 0 { ", " } else { "" });
-        json_write::write(value, call.arg_type(at), call.types, false, &mut out);
-    }
-    out.push(']');
-    as_json(out)
-}
-
-/// `json_object('{a,1,b,2}')`, `json_object('{a,b}', '{1,2}')`: all values are strings.
-fn object_of_arrays(call: &Call<'_>) -> Result<Value> {
-    let array = |index: usize| call.given(index).and_then(as_array);
-    let text = |value: &Value| value.as_str().map(str::to_owned);
-    let wrong = |message: &'static str| Err(Error::new(SqlState::ARRAY_SUBSCRIPT_ERROR, message));
-    let Some(first) = array(0) else { return Ok(Value::Null) };
-    let pairs: Vec<(&Value, &Value)> = match array(1) {
-        Some(second) if first.dimensions().len() > 1 || second.dimensions().len() > 1 => {
-            return wrong("wrong number of array subscripts");
-        }
-        Some(second) if first.values().len() != second.values().len() => return wrong("mismatched array dimensions"),
-        Some(second) => first.values().iter().zip(second.values()).collect(),
-        None => match first.dimensions() {
-            [] => Vec::new(),
-            [one] if one.length % 2 == 1 => return wrong("array must have even number of elements"),
-            [_, two] if two.length != 2 => return wrong("array must have two columns"),
-            [_] | [_, _] => first.values().chunks_exact(2).map(|pair| (&pair[0], &pair[1])).collect(),
-            _ => return wrong("wrong number of array subscripts"),
-        },
-    };
-    let mut out = String::from("{");
-    let mut tree = Vec::with_capacity(pairs.len());
-    for (at, (key, value)) in pairs.into_iter().enumerate() {
-        let Some(key) = text(key) else {
-            return Err(Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, "null value not allowed for object key"));
-        };
-        out.push_str(if at > 0 { ", " } else { "" });
-        write_string(&key, &mut out);
-        out.push_str(" : ");
-        match text(value) {
-            Some(text) => write_string(&text, &mut out),
-            None => out.push_str("null"),
-        }
-        tree.push((Text::from(key), text(value).map_or(Json::Null, |text| Json::String(text.into()))));
-    }
-    out.push('}');
-    Ok(if *call.ty == Type::Json { as_json(out) } else { as_jsonb(Json::object(tree)) })
 }
 
 fn array_length(value: &Value) -> Result<Value> {
@@ -305,7 +198,7 @@ pub(crate) fn assign(call: &Call<'_>) -> Result<Value> {
     let path = call.given(1).and_then(as_array).map(|path| path.values().to_vec()).unwrap_or_default();
     let old = if call.args[0].is_null() { None } else { Some(tree(&call.args[0])?) };
     let with = call.given(2).map_or_else(|| Ok(Arc::new(Json::Null)), tree)?;
-    json_edit::assign(old.as_deref(), &path, &with).map(as_jsonb)
+    json_edit::assign(old.as_deref(), &path, &with).and_then(document)
 }
 
 /// `->`, `->>` (one step), `#>`, `#>>` (a path).

@@ -5,63 +5,74 @@
 //!  json_agg, json_build_array   [1, 2]                 json_object_agg       { "a" : 1, "b" : 2 }
 //! ```
 
+use quorate_types::budget::{self, Budget, TextBuilder, json_weight, weight};
 use quorate_types::datetime::{write_date, write_timestamp, write_timestamptz};
-use quorate_types::json::write_string;
-use quorate_types::{Json, Numeric, Text, TextStyle, Type, TypeContext, Value};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::json::{check_depth, write_string};
+use quorate_types::{Dimension, Json, Numeric, Text, TextStyle, Type, TypeContext, Value, stack};
+use std::sync::Arc;
+
+/// Appends a quoted string.
+pub fn string(text: &str, out: &mut TextBuilder) -> Result<()> {
+    out.write(text.len(), |out| write_string(text, out))
+}
 
 /// Appends a value of type `ty` as JSON text; `pretty` puts the parts of the outermost level on lines of their own.
-pub fn write(value: &Value, ty: &Type, types: &TypeContext, pretty: bool, out: &mut String) {
+pub fn write(value: &Value, ty: &Type, types: &TypeContext, pretty: bool, out: &mut TextBuilder) -> Result<()> {
     let separator = if pretty { ",\n " } else { "," };
     match value {
-        Value::Null => out.push_str("null"),
-        Value::Bool(value) => out.push_str(if *value { "true" } else { "false" }),
-        Value::Json(text) => out.push_str(text),
-        Value::Jsonb(json) => json.write(out),
-        Value::Int2(_) | Value::Int4(_) | Value::Int8(_) => out.push_str(&value.to_text(types)),
+        Value::Null => out.push("null"),
+        Value::Bool(value) => out.push(if *value { "true" } else { "false" }),
+        Value::Json(_) | Value::Jsonb(_) | Value::Int2(_) | Value::Int4(_) | Value::Int8(_) => {
+            out.push_value(value, ty, types)
+        }
         Value::Numeric(_) | Value::Float4(_) | Value::Float8(_) => {
             let text = value.to_text(types);
             let is_finite = text.bytes().any(|byte| byte.is_ascii_digit());
-            if is_finite { out.push_str(&text) } else { write_string(&text, out) }
+            if is_finite { out.push(&text) } else { string(&text, out) }
         }
         Value::Array(array) => {
-            let lengths: Vec<usize> = array.dimensions().iter().map(|dimension| dimension.length as usize).collect();
-            write_dimension(array.values(), &lengths, &element_of(ty, array), types, separator, out);
+            write_dimension(array.values(), array.dimensions(), &element_of(ty, array), types, separator, out)
         }
         Value::Record(fields) => {
-            out.push('{');
+            out.push("{")?;
             for (at, field) in fields.iter().enumerate() {
-                out.push_str(if at > 0 { separator } else { "" });
+                out.push(if at > 0 { separator } else { "" })?;
                 let (name, ty) = named_field(ty, at, field);
-                write_string(&name, out);
-                out.push(':');
-                write(field, &ty, types, false, out);
+                string(&name, out)?;
+                out.push(":")?;
+                stack::deeper(|| write(field, &ty, types, false, out))?;
             }
-            out.push('}');
+            out.push("}")
         }
-        other => write_string(&text_of(other, ty, types), out),
+        other => string(&text_of(other, ty, types)?, out),
     }
+}
+
+/// The rows of the first dimension, and the dimensions of each.
+fn rows<'a>(values: &'a [Value], dimensions: &'a [Dimension]) -> (std::slice::Chunks<'a, Value>, &'a [Dimension]) {
+    let (length, rest) = dimensions.split_first().map_or((1, dimensions), |(first, rest)| (first.length, rest));
+    (values.chunks((values.len() / length.max(1) as usize).max(1)), rest)
 }
 
 fn write_dimension(
     values: &[Value],
-    lengths: &[usize],
+    dimensions: &[Dimension],
     element: &Type,
     types: &TypeContext,
     separator: &str,
-    out: &mut String,
-) {
-    out.push('[');
-    let (first, rest) = lengths.split_first().map_or((0, lengths), |(first, rest)| (*first, rest));
-    let stride = values.len().checked_div(first).unwrap_or(1).max(1);
-    for (at, part) in values.chunks(stride).enumerate() {
-        out.push_str(if at > 0 { separator } else { "" });
-        if rest.is_empty() {
-            part.iter().for_each(|value| write(value, element, types, false, out));
-        } else {
-            write_dimension(part, rest, element, types, ",", out);
+    out: &mut TextBuilder,
+) -> Result<()> {
+    out.push("[")?;
+    let (rows, rest) = rows(values, dimensions);
+    for (at, row) in rows.enumerate() {
+        out.push(if at > 0 { separator } else { "" })?;
+        match rest {
+            [] => write(&row[0], element, types, false, out)?,
+            _ => write_dimension(row, rest, element, types, ",", out)?,
         }
     }
-    out.push(']');
+    out.push("]")
 }
 
 /// The type of the elements of an array of type `ty`.
@@ -71,14 +82,26 @@ pub fn element_of(ty: &Type, array: &quorate_types::Array) -> Type {
 
 /// The name and type of field `at` of a row; rows without names have `f1`, `f2` and so on.
 pub fn named_field(ty: &Type, at: usize, field: &Value) -> (String, Type) {
-    match ty {
+    match ty.base() {
         Type::Row(row) if at < row.fields.len() => row.fields[at].clone(),
         _ => (format!("f{}", at + 1), Type::of(field)),
     }
 }
 
+/// A value as the key of an object.
+pub fn key(value: &Value, ty: &Type, types: &TypeContext) -> Result<String> {
+    match value {
+        Value::Array(_) | Value::Record(_) | Value::Json(_) | Value::Jsonb(_) => {
+            let message = "key value must be scalar, not array, composite, or json";
+            Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message))
+        }
+        Value::Bool(value) => Ok(value.to_string()),
+        _ => text_of(value, ty, types),
+    }
+}
+
 /// Values that become strings. Times have one form in JSON, whatever the session writes.
-fn text_of(value: &Value, ty: &Type, types: &TypeContext) -> String {
+pub fn text_of(value: &Value, ty: &Type, types: &TypeContext) -> Result<String> {
     let mut out = String::new();
     let style = TextStyle::default();
     match value {
@@ -95,47 +118,78 @@ fn text_of(value: &Value, ty: &Type, types: &TypeContext) -> String {
                 out.push_str(":00");
             }
         }
-        other => other.write_text(ty, types, &mut out),
+        other => return budget::text_of(other, ty, types),
     }
-    out
+    Ok(out)
 }
 
-/// A value of type `ty` as a tree.
-pub fn tree(value: &Value, ty: &Type, types: &TypeContext) -> Json {
-    match value {
-        Value::Null => Json::Null,
-        Value::Bool(value) => Json::Bool(*value),
-        Value::Numeric(number) if number.is_finite() => Json::Number(number.clone()),
-        Value::Float4(_) | Value::Float8(_) => {
-            let text = value.to_text(types);
-            let number = text.parse::<Numeric>().ok().filter(Numeric::is_finite);
-            number.map_or_else(|| Json::String(Text::from(text)), Json::Number)
-        }
-        Value::Jsonb(json) => json.as_ref().clone(),
-        Value::Json(text) => Json::parse(text).unwrap_or_else(|_| Json::String(text.clone())),
-        Value::Array(array) => {
-            let lengths: Vec<usize> = array.dimensions().iter().map(|dimension| dimension.length as usize).collect();
-            dimension_tree(array.values(), &lengths, &element_of(ty, array), types)
-        }
-        Value::Record(fields) => {
-            let named = fields.iter().enumerate().map(|(at, field)| {
-                let (name, ty) = named_field(ty, at, field);
-                (Text::from(name), tree(field, &ty, types))
-            });
-            Json::object(named.collect())
-        }
-        Value::Int2(_) | Value::Int4(_) | Value::Int8(_) => {
-            Json::Number(Numeric::from(value.as_i64().unwrap_or_default()))
-        }
-        other => Json::String(Text::from(text_of(other, ty, types))),
-    }
+/// A jsonb value of a tree that may have become deeper than its parts.
+pub fn document(json: Json) -> Result<Value> {
+    check_depth(&json)?;
+    Ok(Value::Jsonb(Arc::new(json)))
 }
 
-fn dimension_tree(values: &[Value], lengths: &[usize], element: &Type, types: &TypeContext) -> Json {
-    let (first, rest) = lengths.split_first().map_or((0, lengths), |(first, rest)| (*first, rest));
-    if rest.is_empty() {
-        return Json::Array(values.iter().map(|value| tree(value, element, types)).collect());
+/// Makes the parts of one document, on one budget.
+pub struct Trees<'a> {
+    types: &'a TypeContext,
+    budget: Budget,
+}
+
+impl<'a> Trees<'a> {
+    pub fn new(types: &'a TypeContext) -> Trees<'a> {
+        Trees { types, budget: Budget::default() }
     }
-    let stride = values.len().checked_div(first).unwrap_or(1).max(1);
-    Json::Array(values.chunks(stride).map(|part| dimension_tree(part, rest, element, types)).collect())
+
+    pub fn key(&mut self, value: &Value, ty: &Type) -> Result<Text> {
+        let key = key(value, ty, self.types)?;
+        self.budget.grow(size_of::<Text>() + key.len())?;
+        Ok(Text::from(key))
+    }
+
+    /// A value of type `ty` as a tree.
+    pub fn of(&mut self, value: &Value, ty: &Type) -> Result<Json> {
+        let json = match value {
+            Value::Null => Json::Null,
+            Value::Bool(value) => Json::Bool(*value),
+            Value::Numeric(number) if number.is_finite() => Json::Number(number.clone()),
+            Value::Float4(_) | Value::Float8(_) => {
+                let text = value.to_text(self.types);
+                let number = text.parse::<Numeric>().ok().filter(Numeric::is_finite);
+                number.map_or_else(|| Json::String(Text::from(text)), Json::Number)
+            }
+            Value::Int2(_) | Value::Int4(_) | Value::Int8(_) => {
+                Json::Number(Numeric::from(value.as_i64().unwrap_or_default()))
+            }
+            Value::Json(text) => Json::parse(text)?,
+            Value::Jsonb(json) => {
+                return self.budget.grow(size_of::<Json>() + weight(value)?).map(|()| (**json).clone());
+            }
+            Value::Array(array) => {
+                return self.dimension(array.values(), array.dimensions(), &element_of(ty, array));
+            }
+            Value::Record(fields) => return stack::deeper(|| self.record(fields, ty)),
+            other => Json::String(Text::from(text_of(other, ty, self.types)?)),
+        };
+        self.budget.grow(size_of::<Json>() + json_weight(&json)?)?;
+        Ok(json)
+    }
+
+    fn record(&mut self, fields: &[Value], ty: &Type) -> Result<Json> {
+        let mut pairs = Vec::with_capacity(fields.len());
+        for (at, field) in fields.iter().enumerate() {
+            let (name, ty) = named_field(ty, at, field);
+            self.budget.grow(2 * size_of::<Json>() + name.len())?;
+            pairs.push((Text::from(name), self.of(field, &ty)?));
+        }
+        Ok(Json::object(pairs))
+    }
+
+    fn dimension(&mut self, values: &[Value], dimensions: &[Dimension], element: &Type) -> Result<Json> {
+        self.budget.grow(size_of::<Json>())?;
+        let (rows, rest) = rows(values, dimensions);
+        let row = |row: &[Value]| {
+            if rest.is_empty() { self.of(&row[0], element) } else { self.dimension(row, rest, element) }
+        };
+        rows.map(row).collect::<Result<_>>().map(Json::Array)
+    }
 }

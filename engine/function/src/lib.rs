@@ -14,12 +14,14 @@
 //! Invariant: a strict function never sees NULL.
 //! Invariant: work that grows with an argument counts its steps, so that a cancel ends it.
 
+pub mod aggregate;
 pub mod array;
 mod array_parts;
 mod builtin;
 mod call;
 pub mod hosted;
 pub mod json;
+mod json_build;
 mod json_edit;
 mod json_path;
 pub mod json_write;
@@ -54,6 +56,7 @@ pub static FAMILIES: &[(&str, &[Builtin])] = &[
     ("Arrays", array::BUILTINS),
     ("Arrays", array_parts::BUILTINS),
     ("JSON", json::BUILTINS),
+    ("JSON", json_build::BUILTINS),
     ("Session, sequences and cluster", hosted::session::BUILTINS),
     ("Catalog", hosted::catalog::BUILTINS),
     ("Privileges", hosted::privilege::BUILTINS),

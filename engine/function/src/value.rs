@@ -47,3 +47,11 @@ pub fn length(value: &Value) -> usize {
 pub fn text_value(text: impl Into<Text>) -> Value {
     Value::Text(text.into())
 }
+
+/// The bytes of a bytea, or of a text in UTF-8; none of NULL.
+pub fn bytes(value: &Value) -> &[u8] {
+    match value {
+        Value::Bytea(bytes) => bytes,
+        _ => value.as_str().unwrap_or_default().as_bytes(),
+    }
+}

@@ -208,7 +208,7 @@ async fn accept(socket: &TcpListener, shared: &Arc<Shared>) -> Option<JoinHandle
     };
     let shared = shared.clone();
     Some(runtime.spawn(async move {
-        shared.entry.serve(stream).await;
+        quorate_types::interrupt::share_thread(shared.entry.serve(stream)).await;
         drop(permit);
     }))
 }

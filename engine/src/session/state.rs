@@ -103,11 +103,13 @@ impl Session {
         settings.set_fixed("session_authorization", params.user.clone());
         let path = SearchPath { database: DatabaseId::default(), schemas: Vec::new() };
         let cancel = CancelHandle::default();
+        let memory = gateway.memory.session();
+        cancel.signals().charge_to(memory.clone());
         let enters = params.process_id == 0;
         let backend = enters.then(|| gateway.backends.enter(cancel.clone())).flatten();
         Session {
             job: Job::new(0, Arc::default(), Arc::default(), gateway.runtime.now()),
-            memory: gateway.memory.session(),
+            memory,
             gateway,
             user: params.user.into(),
             identity: Identity::default(),

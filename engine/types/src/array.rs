@@ -1,7 +1,9 @@
 //! Arrays: values of one type in up to six dimensions, and their text form `{1,NULL,"a b"}`.
 
 use super::{AsType, Text, Type, TypeContext, Value, stable};
+use crate::budget::{Budget, ListBuilder, weight};
 use crate::error::{Error, Result, SqlState};
+use crate::interrupt;
 
 /// Most dimensions of an array.
 pub(crate) const MAX_DIMENSIONS: usize = 6;
@@ -45,8 +47,9 @@ impl Array {
     /// The array whose outermost dimension runs over `rows`, which are arrays of one shape; SQLSTATE 2202E if they differ.
     pub fn from_rows(element: impl Into<stable::Type>, rows: &[Value]) -> Result<Array> {
         let mut shape: Option<&[Dimension]> = None;
-        let mut values = Vec::new();
+        let (mut values, mut budget) = (Vec::new(), Budget::default());
         for row in rows {
+            budget.grow(weight(row)?)?;
             let (dimensions, elements): (&[Dimension], &[Value]) = match row {
                 Value::Array(array) => (&array.dimensions, &array.values),
                 _ => (&[], &[]),
@@ -113,7 +116,7 @@ impl Array {
 
     /// The array with each element changed by `change`, and the type of the new elements.
     pub fn map(&self, element: impl Into<stable::Type>, change: impl FnMut(&Value) -> Result<Value>) -> Result<Array> {
-        let values = self.values.iter().map(change).collect::<Result<_>>()?;
+        let values = ListBuilder::collect(self.values.iter().map(change))?.into_values();
         Ok(Array { element: element.into(), dimensions: self.dimensions.clone(), values })
     }
 
@@ -150,6 +153,9 @@ impl Array {
         out.push('{');
         let stride = values.len() / (first.length as usize).max(1);
         for (at, part) in values.chunks(stride.max(1)).enumerate() {
+            if interrupt::stopped(4) {
+                return;
+            }
             if at > 0 {
                 out.push(',');
             }
@@ -169,7 +175,7 @@ impl Array {
         }
         let plain = out.split_off(start);
         out.push('"');
-        for character in plain.chars() {
+        for character in plain.chars().take_while(|_| !interrupt::stopped(1)) {
             if matches!(character, '"' | '\\') {
                 out.push('\\');
             }
@@ -182,12 +188,12 @@ impl Array {
     pub fn parse(text: &str, element: &impl AsType, ctx: &TypeContext) -> Result<Array> {
         let element = &*element.as_type();
         let (lowers, body) = parse_bounds(text)?;
-        let mut reader = Reader { text, rest: body, element, ctx, values: Vec::new(), lengths: Vec::new() };
+        let mut reader = Reader { text, rest: body, element, ctx, values: ListBuilder::default(), lengths: Vec::new() };
         reader.braces(0)?;
         if !reader.rest.trim_matches(is_blank).is_empty() {
             return Err(malformed(text, "Junk after closing right brace."));
         }
-        if reader.values.is_empty() {
+        if reader.values.values().is_empty() {
             return Ok(Array::new(element.clone(), Vec::new()));
         }
         if !lowers.is_empty() && lowers.len() != reader.lengths.len() {
@@ -200,7 +206,7 @@ impl Array {
         if lowers.iter().zip(&dimensions).any(|((_, length), dimension)| *length != dimension.length) {
             return Err(malformed(text, "Specified array dimensions do not match array contents."));
         }
-        Array::with_dimensions(element.clone(), dimensions, reader.values)
+        Array::with_dimensions(element.clone(), dimensions, reader.values.into_values())
     }
 }
 
@@ -249,7 +255,7 @@ struct Reader<'a> {
     rest: &'a str,
     element: &'a Type,
     ctx: &'a TypeContext,
-    values: Vec<Value>,
+    values: ListBuilder,
     lengths: Vec<u32>,
 }
 
@@ -319,13 +325,13 @@ impl Reader<'_> {
         if let Some(after) = self.rest.strip_prefix('"') {
             let (text, rest) = quoted(after).ok_or_else(|| malformed(self.text, "Unexpected end of input."))?;
             self.rest = rest;
-            self.values.push(Value::parse(&text, self.element, self.ctx)?);
-            return Ok(());
+            return self.values.push(Value::parse(&text, self.element, self.ctx)?);
         }
         let mut plain = String::new();
         let mut kept = 0;
         let mut characters = self.rest.char_indices();
         let end = loop {
+            interrupt::spend(1)?;
             match characters.next() {
                 None => return Err(malformed(self.text, "Unexpected end of input.")),
                 Some((at, ',' | '}')) => break at,
@@ -350,8 +356,7 @@ impl Reader<'_> {
         let is_null = plain.eq_ignore_ascii_case("null") && !self.rest[..end].contains('\\');
         self.rest = &self.rest[end..];
         let value = if is_null { Value::Null } else { Value::parse(&plain, self.element, self.ctx)? };
-        self.values.push(value);
-        Ok(())
+        self.values.push(value)
     }
 
     fn unexpected(&self, found: &str) -> Error {

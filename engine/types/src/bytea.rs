@@ -1,6 +1,7 @@
 //! Text of bytea: `\x0aff` and the older form with escapes.
 
 use crate::error::{Error, Result, SqlState};
+use crate::interrupt;
 
 /// Reads either form.
 pub(super) fn parse(text: &str) -> Result<Vec<u8>> {
@@ -14,6 +15,7 @@ fn parse_hex(digits: &str) -> Result<Vec<u8>> {
     let mut bytes = Vec::with_capacity(digits.len() / 2);
     let mut high = None;
     for character in digits.chars().filter(|character| !character.is_ascii_whitespace()) {
+        interrupt::spend(1)?;
         let Some(digit) = character.to_digit(16) else {
             let message = format!("invalid hexadecimal digit: \"{character}\"");
             return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
@@ -35,6 +37,7 @@ fn parse_escapes(text: &str) -> Result<Vec<u8>> {
     let mut bytes = Vec::with_capacity(source.len());
     let mut at = 0;
     while let Some(byte) = source.get(at) {
+        interrupt::spend(1)?;
         if *byte != b'\\' {
             bytes.push(*byte);
             at += 1;
@@ -63,7 +66,7 @@ pub(super) fn write(bytes: &[u8], out: &mut String) {
     const DIGITS: &[u8; 16] = b"0123456789abcdef";
     out.reserve(2 + 2 * bytes.len());
     out.push_str("\\x");
-    for byte in bytes {
+    for byte in bytes.chunks(1024).take_while(|piece| !interrupt::stopped(piece.len())).flatten() {
         out.push(char::from(DIGITS[usize::from(byte >> 4)]));
         out.push(char::from(DIGITS[usize::from(byte & 15)]));
     }

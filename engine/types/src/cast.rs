@@ -75,7 +75,7 @@ fn cast_other(value: &Value, from: &Type, to: &Type, ctx: &TypeContext) -> Resul
         (Value::Oid(_), to) if to.is_oid() => Ok(value.clone()),
         (Value::Int2(_) | Value::Int4(_) | Value::Int8(_), to) if to.is_oid() => numbers::to_oid(value),
         (Value::Json(text), Type::Jsonb) => Ok(Value::Jsonb(Arc::new(Json::parse(text)?))),
-        (Value::Jsonb(json), Type::Json) => Ok(Value::Json(Text::from(json.to_text()))),
+        (Value::Jsonb(_), Type::Json) => Ok(Value::Json(Text::from(crate::budget::text_of(value, from, ctx)?))),
         (Value::Jsonb(json), to) => cast_jsonb(json, to, ctx),
         _ => Err(no_cast(from, to)),
     }

@@ -121,7 +121,7 @@ fn write_record(values: &[Value], fields: &[(String, Type)], ctx: &TypeContext, 
             continue;
         }
         out.push('"');
-        for character in text.chars() {
+        for character in text.chars().take_while(|_| !crate::interrupt::stopped(1)) {
             if matches!(character, '"' | '\\') {
                 out.push(character);
             }

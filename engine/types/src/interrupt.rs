@@ -5,36 +5,49 @@
 //! ```text
 //!   spend(steps)?           a cancelled or late statement fails here
 //!   turn(steps).await?      the same, and others run first if the statement has had its thread for long
+//!   stopped(steps)          for code that cannot fail: inside `guarded`, it may leave its work unfinished
 //! ```
 //! Steps are counted where work is done: a node of an expression, a row passed on, a piece of a long text. Only now and then
 //! do they cost a look at the clock, so that a loop may ask for every row. [`Interrupt::watch`] says which statement it is
 //! that a thread works for.
 //!
-//! Invariant: no loop over rows or over the bytes of a value runs without one of the two.
+//! One expression may compute for long without a chance to yield. In the task of a client connection it then passes the thread's
+//! other tasks on to a new thread ([`share_thread`]).
+//!
+//! Invariant: no loop over rows or over the bytes of a value runs without counting steps.
 
+use crate::budget::Account;
 use crate::error::{Error, Result, SqlState};
 use parking_lot::Mutex;
 use quorate_net::runtime::{Instant, Runtime};
 use std::cell::Cell;
 use std::future::Future;
 use std::pin::pin;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll};
 use std::time::Duration;
+use tokio::runtime::{Handle, RuntimeFlavor};
 
 /// Steps between two looks at the clock; a step takes some ten nanoseconds.
 const STEPS: usize = 512;
 /// How long a statement may keep its thread to itself.
 const SLICE: Duration = Duration::from_millis(2);
+/// How long other tasks wait for a statement that cannot yield.
+const PATIENCE: Duration = Duration::from_millis(20);
+/// Time for a new thread to take over the tasks of this one.
+const HANDOVER: Duration = Duration::from_micros(200);
 
 tokio::task_local! {
     static STATEMENT: Interrupt;
+    static SHARES_THREAD: ();
 }
 
 thread_local! {
     /// Steps left before this thread next checks for a cancel.
     static LEFT: Cell<usize> = const { Cell::new(STEPS) };
+    /// Inside [`guarded`]: whether the work has been told to stop.
+    static GUARD: Cell<Option<bool>> = const { Cell::new(None) };
 }
 
 /// What all pieces of work for one statement share: its rows may be fetched in many.
@@ -44,9 +57,15 @@ pub struct Signals {
     pub requested: AtomicBool,
     /// Since when the statement has had its thread, as far as it has looked.
     since: Mutex<Option<Instant>>,
+    account: OnceLock<Arc<dyn Account>>,
 }
 
 impl Signals {
+    /// Charges the values that the session's statements compute to `account`.
+    pub fn charge_to(&self, account: Arc<dyn Account>) {
+        self.account.get_or_init(|| account);
+    }
+
     /// Another statement begins: what was said to the last one does not concern it.
     pub fn reset(&self) {
         self.requested.store(false, Ordering::Release);
@@ -59,12 +78,13 @@ pub struct Interrupt {
     runtime: Runtime,
     signals: Arc<Signals>,
     deadline: Option<Instant>,
+    handed_over: Cell<Option<Instant>>,
 }
 
 impl Interrupt {
     /// Ends a statement when that is requested, or after the deadline.
     pub fn new(runtime: Runtime, signals: Arc<Signals>, deadline: Option<Instant>) -> Interrupt {
-        Interrupt { runtime, signals, deadline }
+        Interrupt { runtime, signals, deadline, handed_over: Cell::new(None) }
     }
 
     /// Watches over work that waits in between.
@@ -87,7 +107,53 @@ impl Interrupt {
             return Err(canceled("statement timeout"));
         }
         let since = *self.signals.since.lock().get_or_insert(now);
+        if now.saturating_duration_since(since.max(self.handed_over.get().unwrap_or(since))) >= PATIENCE {
+            self.handed_over.set(Some(now));
+            hand_over();
+        }
         Ok(now.saturating_duration_since(since) >= SLICE)
+    }
+}
+
+/// Lets the statements of a task hand over their thread. The task must have been spawned on the runtime itself: in a `LocalSet`,
+/// which an embedder may use, tokio forbids that.
+pub fn share_thread<F: Future>(task: F) -> impl Future<Output = F::Output> {
+    SHARES_THREAD.scope((), task)
+}
+
+/// Passes the other tasks of this thread to a new one. This thread goes on with its task up to the next wait.
+#[expect(clippy::disallowed_methods, reason = "the thread itself must pause, or it takes its tasks back at once")]
+fn hand_over() {
+    let has_workers = Handle::try_current().is_ok_and(|handle| handle.runtime_flavor() == RuntimeFlavor::MultiThread);
+    if has_workers && SHARES_THREAD.try_with(|()| ()).is_ok() {
+        tokio::task::block_in_place(|| std::thread::sleep(HANDOVER));
+    }
+}
+
+/// The memory of the running statement's session.
+pub(crate) fn account() -> Option<Arc<dyn Account>> {
+    STATEMENT.try_with(|statement| statement.signals.account.get().cloned()).ok().flatten()
+}
+
+/// Runs code that cannot fail, and fails in its place if [`stopped`] has told it to give up.
+pub fn guarded<T>(work: impl FnOnce() -> T) -> Result<T> {
+    let outer = GUARD.replace(Some(false));
+    let result = work();
+    if GUARD.replace(outer) == Some(true) {
+        return Err(look().err().unwrap_or_else(|| canceled("user request")));
+    }
+    Ok(result)
+}
+
+/// Counts steps of code that cannot fail. If it answers true, the code may return any result: [`guarded`] drops it.
+#[inline]
+pub fn stopped(steps: usize) -> bool {
+    match GUARD.get() {
+        Some(false) if spend(steps).is_err() => {
+            GUARD.set(Some(true));
+            true
+        }
+        guard => guard == Some(true),
     }
 }
 

@@ -5,7 +5,9 @@
 //! greater.
 
 use super::{Numeric, Text};
+use crate::budget::{self, Budget};
 use crate::error::{Error, Result, SqlState};
+use crate::interrupt;
 use std::cmp::Ordering;
 use std::fmt::{self, Write};
 use std::hash::{Hash, Hasher};
@@ -32,12 +34,12 @@ pub enum Json {
 impl Json {
     /// Reads JSON text; SQLSTATE 22P02 otherwise.
     pub fn parse(text: &str) -> Result<Json> {
-        Parser { text, at: 0, check_only: false }.document()
+        Parser { text, at: 0, check_only: false, budget: Budget::default() }.document()
     }
 
     /// Checks JSON text by the looser rules of type json: escapes need not stand for characters that exist.
     pub fn check(text: &str) -> Result<()> {
-        Parser { text, at: 0, check_only: true }.document().map(|_| ())
+        Parser { text, at: 0, check_only: true, budget: Budget::default() }.document().map(|_| ())
     }
 
     /// An object of pairs in any order; of equal keys the last stays.
@@ -91,7 +93,7 @@ impl Json {
             Json::Bool(value) => out.push_str(if *value { "true" } else { "false" }),
             Json::Array(elements) => {
                 out.push('[');
-                for (at, element) in elements.iter().enumerate() {
+                for (at, element) in elements.iter().enumerate().take_while(|_| !interrupt::stopped(4)) {
                     out.push_str(if at > 0 { ", " } else { "" });
                     element.write(out);
                 }
@@ -99,7 +101,7 @@ impl Json {
             }
             Json::Object(pairs) => {
                 out.push('{');
-                for (at, (key, value)) in pairs.iter().enumerate() {
+                for (at, (key, value)) in pairs.iter().enumerate().take_while(|_| !interrupt::stopped(4)) {
                     out.push_str(if at > 0 { ", " } else { "" });
                     write_string(key, out);
                     out.push_str(": ");
@@ -153,6 +155,23 @@ impl Json {
     }
 }
 
+fn too_deep() -> Error {
+    Error::new(SqlState::STATEMENT_TOO_COMPLEX, format!("JSON is nested more than {MAX_DEPTH} levels deep"))
+}
+
+/// Refuses a tree that is nested deeper than a text may be.
+pub fn check_depth(json: &Json) -> Result<()> {
+    fn check(json: &Json, depth: usize) -> Result<()> {
+        match json {
+            _ if depth > MAX_DEPTH => Err(too_deep()),
+            Json::Array(elements) => elements.iter().try_for_each(|json| check(json, depth + 1)),
+            Json::Object(pairs) => pairs.iter().try_for_each(|(_, json)| check(json, depth + 1)),
+            _ => interrupt::spend(1),
+        }
+    }
+    check(json, 0)
+}
+
 fn key_order(a: &str, b: &str) -> Ordering {
     a.len().cmp(&b.len()).then_with(|| a.cmp(b))
 }
@@ -160,7 +179,7 @@ fn key_order(a: &str, b: &str) -> Ordering {
 /// Appends a quoted JSON string.
 pub fn write_string(text: &str, out: &mut String) {
     out.push('"');
-    for character in text.chars() {
+    for character in budget::pieces(text).take_while(|piece| !interrupt::stopped(piece.len())).flat_map(str::chars) {
         match character {
             '"' => out.push_str("\\\""),
             '\\' => out.push_str("\\\\"),
@@ -229,6 +248,7 @@ struct Parser<'a> {
     at: usize,
     /// The tree is not wanted: numbers are not converted, escapes not looked up.
     check_only: bool,
+    budget: Budget,
 }
 
 impl<'a> Parser<'a> {
@@ -269,8 +289,7 @@ impl<'a> Parser<'a> {
 
     fn value(&mut self, depth: usize) -> Result<Json> {
         if depth > MAX_DEPTH {
-            let message = format!("JSON is nested more than {MAX_DEPTH} levels deep");
-            return Err(Error::new(SqlState::STATEMENT_TOO_COMPLEX, message));
+            return Err(too_deep());
         }
         self.blanks();
         match self.peek() {
@@ -283,6 +302,16 @@ impl<'a> Parser<'a> {
             Some(b'n') => self.word("null", Json::Null),
             _ => Err(self.expected("JSON value")),
         }
+    }
+
+    /// Counts a member of an array or object with `more` bytes beside it, and tells whether the tree is wanted.
+    fn keeps(&mut self, more: usize, member: &Json) -> Result<bool> {
+        let own = match member {
+            _ if self.check_only => return interrupt::spend(4).map(|()| false),
+            Json::Array(_) | Json::Object(_) => 0,
+            scalar => budget::json_weight(scalar)?,
+        };
+        self.budget.grow(size_of::<Json>() + more + own).map(|()| true)
     }
 
     fn word(&mut self, word: &str, value: Json) -> Result<Json> {
@@ -304,7 +333,10 @@ impl<'a> Parser<'a> {
             return Ok(Json::Array(elements));
         }
         loop {
-            elements.push(self.value(depth + 1)?);
+            let element = self.value(depth + 1)?;
+            if self.keeps(0, &element)? {
+                elements.push(element);
+            }
             self.blanks();
             match self.peek() {
                 Some(b',') => self.at += 1,
@@ -335,7 +367,10 @@ impl<'a> Parser<'a> {
                 return Err(self.expected("\":\""));
             }
             self.at += 1;
-            pairs.push((key, self.value(depth + 1)?));
+            let value = self.value(depth + 1)?;
+            if self.keeps(size_of::<Text>() + key.len(), &value)? || pairs.is_empty() {
+                pairs.push((key, value));
+            }
             self.blanks();
             match self.peek() {
                 Some(b',') => self.at += 1,
@@ -393,6 +428,7 @@ impl<'a> Parser<'a> {
                 self.at = open;
                 return Err(self.unexpected());
             };
+            interrupt::spend(1 + length / 16)?;
             out.push_str(&rest[..length]);
             self.at += length + 1;
             match rest.as_bytes()[length] {

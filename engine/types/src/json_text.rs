@@ -6,6 +6,7 @@
 //! The text was checked when it became a value, so that a light scan finds where each part ends.
 
 use super::Json;
+use crate::budget::Budget;
 use crate::error::Result;
 
 /// The outermost level of a JSON text; parts are slices of it.
@@ -21,17 +22,22 @@ pub enum Parts<'a> {
 /// The parts of a text.
 pub fn parts(text: &str) -> Result<Parts<'_>> {
     let text = text.trim_matches(is_blank);
-    let mut scan = Scan { text, at: 1 };
+    crate::interrupt::spend(text.len() / 8)?;
+    let (mut scan, mut budget) = (Scan { text, at: 1 }, Budget::default());
     match text.as_bytes().first() {
         Some(b'{') => {
             let mut members = Vec::new();
             while let Some(key) = scan.next() {
                 let value = scan.next().unwrap_or("null");
+                budget.grow(size_of::<(String, &str)>() + key.len())?;
                 members.push((string(key)?, value));
             }
             Ok(Parts::Object(members))
         }
-        Some(b'[') => Ok(Parts::Array(std::iter::from_fn(|| scan.next()).collect())),
+        Some(b'[') => {
+            let elements = std::iter::from_fn(|| scan.next());
+            elements.map(|part| budget.grow(size_of::<&str>()).map(|()| part)).collect::<Result<_>>().map(Parts::Array)
+        }
         _ => Ok(Parts::Scalar(text)),
     }
 }

@@ -21,6 +21,7 @@
 pub mod arith;
 mod array;
 pub mod binary;
+pub mod budget;
 mod bytea;
 pub mod cast;
 mod coerce;

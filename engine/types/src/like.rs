@@ -2,7 +2,9 @@
 //!
 //! Matching goes once over the text and steps back to the last `%` only, so its time is at most pattern times text.
 
+use crate::budget::{Budget, pieces};
 use crate::error::{Error, Result, SqlState};
+use crate::interrupt;
 
 #[derive(Clone, Debug, PartialEq)]
 enum Token {
@@ -30,7 +32,8 @@ pub fn escape_char(text: &str) -> Result<Option<char>> {
 
 /// Whether `text` matches `pattern`; keep a [`LikePattern`] to match one pattern many times.
 pub fn like(text: &str, pattern: &str, escape: Option<char>, ignore_case: bool) -> Result<bool> {
-    Ok(LikePattern::new(pattern, escape, ignore_case)?.matches(text))
+    let pattern = LikePattern::new(pattern, escape, ignore_case)?;
+    interrupt::guarded(|| pattern.matches(text))
 }
 
 impl LikePattern {
@@ -39,7 +42,9 @@ impl LikePattern {
         let mut tokens = Vec::new();
         let mut literal = String::new();
         let mut characters = pattern.chars();
+        let mut budget = Budget::default();
         while let Some(character) = characters.next() {
+            budget.reach(size_of_val(tokens.as_slice()))?;
             let wildcard = match character {
                 _ if Some(character) == escape => {
                     let escaped = characters.next().ok_or_else(|| {
@@ -109,6 +114,13 @@ impl LikePattern {
                 Some(Token::One) => skip_character(rest),
                 Some(Token::Literal(literal)) => rest.strip_prefix(literal.as_str()),
             };
+            let compared = match self.tokens.get(token) {
+                Some(Token::Literal(literal)) => literal.len(),
+                _ => 0,
+            };
+            if interrupt::stopped(1 + compared / 64) {
+                return false;
+            }
             if let Some(after) = stepped {
                 token += 1;
                 rest = after;
@@ -142,7 +154,8 @@ fn push(literal: &mut String, character: char, ignore_case: bool) {
 
 /// Lower case character by character, so that `_` still means one of them wherever the mapping is one to one.
 fn fold(text: &str) -> String {
-    text.chars().flat_map(char::to_lowercase).collect()
+    let pieces = pieces(text).take_while(|piece| !interrupt::stopped(piece.len()));
+    pieces.flat_map(str::chars).flat_map(char::to_lowercase).collect()
 }
 
 fn skip_character(text: &str) -> Option<&str> {

@@ -40,7 +40,9 @@ impl<'a> std::ops::Deref for Call<'a> {
 
 /// Calls a function over a row.
 pub fn call(env: &Env, function: Function, exprs: &[Expr], ty: &Type, row: &[Value]) -> Result<Value> {
-    call_values(env, function, &env.eval_all(exprs, row)?, exprs, ty)
+    // `eval_all` would release the memory of the arguments before the call.
+    let args: Result<Vec<Value>> = exprs.iter().map(|expr| env.eval(expr, row)).collect();
+    call_values(env, function, &args?, exprs, ty)
 }
 
 /// Calls a function with values.

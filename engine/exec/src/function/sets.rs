@@ -85,8 +85,16 @@ fn all_rows(function: TableFunction, call: &Call<'_>) -> Result<Vec<Row>> {
             None => Vec::new(),
         },
         TableFunction::Keywords => Vec::new(),
-        TableFunction::Scalar(function) => vec![vec![call_values(env, function, args, exprs, &Type::Text)?]],
+        TableFunction::Scalar(function) => vec![vec![call_values(env, function, args, exprs, &scalar_type(function))?]],
     })
+}
+
+/// The result type of a scalar function in FROM.
+fn scalar_type(function: quorate_function::Function) -> Type {
+    match function.signatures().next().map(|signature| signature.result) {
+        Some(quorate_function::Param::Fixed(ty)) => ty,
+        _ => Type::Text,
+    }
 }
 
 /// The name by which the function was called, for messages.

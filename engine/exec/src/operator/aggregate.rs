@@ -138,9 +138,8 @@ impl Groups<'_> {
             interrupt::turn(1).await?;
             let (key, partials) = group.split_at(width);
             let place = self.place(key, 0)?;
-            let states = self.states[place].2.iter_mut().zip(self.aggregates);
-            for ((state, call), [rows, value]) in states.zip(partials.as_chunks().0) {
-                state.merge(rows.as_i64().unwrap_or(0), value, call, self.memory)?;
+            for (state, [rows, value]) in self.states[place].2.iter_mut().zip(partials.as_chunks().0) {
+                state.merge(rows.as_i64().unwrap_or(0), value, self.memory)?;
             }
         }
         Ok(())
@@ -154,7 +153,7 @@ impl Groups<'_> {
     }
 
     fn add(&mut self, key: &[Value], set: usize) -> Result<usize> {
-        let states = self.aggregates.len() * size_of::<Accumulator>();
+        let states = self.aggregates.len() * (size_of::<Accumulator>() + LISTED);
         self.memory.charge(key, HASHED + 2 * LISTED + size_of_val(key) + states)?;
         let place = self.states.len();
         self.places[set].insert(key.to_vec(), place);

@@ -225,6 +225,10 @@ impl Binder<'_> {
             let message = "count(*) must be used to call a parameterless aggregate function".to_string();
             return self.fail(SqlState::WRONG_OBJECT_TYPE, message, call.span);
         }
+        if function.is_ordered_set() && call.order_by.is_empty() {
+            let message = format!("WITHIN GROUP is required for ordered-set aggregate {name}");
+            return self.fail(SqlState::WRONG_OBJECT_TYPE, message, call.span);
+        }
         let bound = self.aggregate_call(function, call)?;
         let home = self.home_of(&bound, call.span)?;
         let Some(aggregates) = self.levels.get(home).and_then(|level| level.aggregates.as_ref()) else {
@@ -277,7 +281,7 @@ impl Binder<'_> {
         };
         let function = if call.star { AggregateFunction::CountRows } else { function };
         let types: Vec<Type> = args.iter().map(|arg| arg.ty().clone()).collect();
-        let Some((targets, ty)) = aggregate_types(function, &types) else {
+        let Some((targets, ty)) = function.typing(&types) else {
             return Err(self.no_function(function.name(), &types, call.span));
         };
         let mut cast = Vec::with_capacity(args.len());
@@ -417,64 +421,10 @@ impl Binder<'_> {
     }
 }
 
-/// The types that an aggregate takes and gives.
-fn aggregate_types(function: AggregateFunction, args: &[Type]) -> Option<(Vec<Type>, Type)> {
-    use AggregateFunction as A;
-    let one = |takes: Type, gives: Type| Some((vec![takes], gives));
-    match (function, args) {
-        (A::CountRows, []) => Some((Vec::new(), Type::Int8)),
-        (A::Count, [arg]) => one(decided(arg), Type::Int8),
-        (A::Sum, [arg]) => match arg {
-            Type::Int2 | Type::Int4 => one(arg.clone(), Type::Int8),
-            Type::Int8 | Type::Numeric(_) => one(arg.clone(), Type::NUMERIC),
-            Type::Float4 | Type::Float8 => one(arg.clone(), arg.clone()),
-            Type::Interval(_) => one(arg.clone(), Type::INTERVAL),
-            _ => None,
-        },
-        (A::Avg, [arg]) => match arg {
-            Type::Int2 | Type::Int4 | Type::Int8 | Type::Numeric(_) => one(arg.clone(), Type::NUMERIC),
-            Type::Float4 | Type::Float8 => one(arg.clone(), Type::Float8),
-            Type::Interval(_) => one(arg.clone(), Type::INTERVAL),
-            _ => None,
-        },
-        (A::Min | A::Max, [arg]) => {
-            let arg = decided(arg);
-            let result =
-                if arg == Type::Name || matches!(arg, Type::Varchar(_)) { Type::Text } else { arg.without_modifiers() };
-            (arg.is_orderable() && !matches!(arg, Type::Bool | Type::Uuid | Type::Jsonb | Type::Record | Type::Row(_)))
-                .then(|| (vec![arg], result))
-        }
-        (A::BoolAnd | A::BoolOr, [Type::Bool | Type::Unknown]) => one(Type::Bool, Type::Bool),
-        (A::StringAgg, [text, separator]) if text.is_string() && separator.is_string() => {
-            Some((vec![Type::Text, Type::Text], Type::Text))
-        }
-        (A::ArrayAgg, [arg]) => {
-            let arg = decided(arg);
-            let result = Type::array_of(arg.without_modifiers());
-            one(arg, result)
-        }
-        (A::JsonObjectAgg, [key, value]) => Some((vec![decided(key), decided(value)], Type::Json)),
-        (A::JsonbObjectAgg, [key, value]) => Some((vec![decided(key), decided(value)], Type::Jsonb)),
-        (A::JsonAgg, [arg]) => one(decided(arg), Type::Json),
-        (A::JsonbAgg, [arg]) => one(decided(arg), Type::Jsonb),
-        (A::StddevSamp | A::StddevPop | A::VarSamp | A::VarPop, [arg]) if arg.is_number() => match arg {
-            Type::Float4 | Type::Float8 => one(Type::Float8, Type::Float8),
-            _ => one(Type::NUMERIC, Type::NUMERIC),
-        },
-        (A::Grouping, [_, ..]) => Some((args.iter().map(decided).collect(), Type::Int4)),
-        (A::BitAnd | A::BitOr, [arg]) if arg.is_integer() => one(arg.clone(), arg.clone()),
-        _ => None,
-    }
-}
-
 fn is_float(ty: &Type) -> bool {
     matches!(ty, Type::Float4 | Type::Float8)
 }
 
 fn is_moment(ty: &Type) -> bool {
     matches!(ty, Type::Date | Type::Timestamp(_) | Type::Timestamptz(_))
-}
-
-fn decided(ty: &Type) -> Type {
-    if *ty == Type::Unknown { Type::Text } else { ty.clone() }
 }

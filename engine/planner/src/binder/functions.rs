@@ -2,7 +2,7 @@
 //!
 //! Of several signatures the one with the fewest casts is taken; untyped literals prefer text.
 
-use super::signatures::{AGGREGATES, TABLE_FUNCTIONS};
+use super::signatures::TABLE_FUNCTIONS;
 use crate::plan::{AggregateFunction as A, Function as F, TableFunction as T};
 use quorate_function::{Param, Signature};
 use quorate_types::{CastKind, Category, Type, can_cast, common_type};
@@ -28,11 +28,11 @@ pub(super) fn scalar(name: &str) -> Option<&'static [Signature]> {
 
 /// Names of all scalar and aggregate functions, for hints.
 pub(super) fn names() -> impl Iterator<Item = &'static str> {
-    quorate_function::names().chain(AGGREGATES.iter().map(|(name, _)| *name))
+    quorate_function::names().chain(A::ALL.iter().flat_map(|function| function.names()).copied())
 }
 
 pub(super) fn aggregate(name: &str) -> Option<A> {
-    AGGREGATES.iter().find(|(known, _)| *known == name).map(|(_, function)| *function)
+    A::named(name)
 }
 
 pub(super) fn table_function(name: &str) -> Option<T> {

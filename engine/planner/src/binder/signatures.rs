@@ -1,32 +1,6 @@
-//! Names of aggregates and of functions that return rows.
+//! Names of functions that return rows.
 
-use crate::plan::{AggregateFunction as A, TableFunction as T};
-
-pub(super) const AGGREGATES: &[(&str, A)] = &[
-    ("count", A::Count),
-    ("sum", A::Sum),
-    ("avg", A::Avg),
-    ("min", A::Min),
-    ("max", A::Max),
-    ("bool_and", A::BoolAnd),
-    ("every", A::BoolAnd),
-    ("bool_or", A::BoolOr),
-    ("string_agg", A::StringAgg),
-    ("array_agg", A::ArrayAgg),
-    ("json_agg", A::JsonAgg),
-    ("jsonb_agg", A::JsonbAgg),
-    ("json_object_agg", A::JsonObjectAgg),
-    ("jsonb_object_agg", A::JsonbObjectAgg),
-    ("stddev", A::StddevSamp),
-    ("stddev_samp", A::StddevSamp),
-    ("stddev_pop", A::StddevPop),
-    ("variance", A::VarSamp),
-    ("var_samp", A::VarSamp),
-    ("var_pop", A::VarPop),
-    ("bit_and", A::BitAnd),
-    ("bit_or", A::BitOr),
-    ("grouping", A::Grouping),
-];
+use crate::plan::TableFunction as T;
 
 pub(super) const TABLE_FUNCTIONS: &[(&str, T)] = &[
     ("generate_series", T::GenerateSeries),

@@ -1,6 +1,7 @@
 //! The functions that plans call. They are declared in `quorate_function`.
 
-pub use super::set_function::{AggregateFunction, TableFunction};
+pub use super::set_function::TableFunction;
+pub use quorate_function::aggregate::AggregateFunction;
 pub use quorate_function::hosted::{CatalogFn, PrivilegeFn, SessionFn};
 pub use quorate_function::{Function, Volatility};
 

@@ -34,9 +34,7 @@ pub(super) fn to_string_type(
         }
         Value::Int4(code) if *to == Type::InternalChar => return char_from_code(*code),
         other => {
-            let mut out = String::new();
-            other.write_text(from, ctx, &mut out);
-            rendered = out;
+            rendered = crate::budget::text_of(other, from, ctx)?;
             &rendered
         }
     };

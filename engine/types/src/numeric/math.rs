@@ -12,6 +12,7 @@ use super::arith::{clamp_scale, division_by_zero, is_zero};
 use super::round::div_round;
 use super::{MIN_SIGNIFICANT, Numeric, overflow, pow10};
 use crate::error::{Error, Result, SqlState};
+use crate::interrupt::{guarded, stopped};
 use num_bigint::BigInt;
 use num_traits::{Signed, ToPrimitive};
 
@@ -51,7 +52,7 @@ impl Numeric {
         };
         let weight = (self.to_f64() * LOG10_E).clamp(-2000.0, 2000.0);
         let scale = clamp_scale(MIN_SIGNIFICANT - weight as i64, &[self.scale()]);
-        exp_fixed(&coefficient, u32::from(from), self.to_f64(), scale)
+        guarded(|| exp_fixed(&coefficient, u32::from(from), self.to_f64(), scale))?
     }
 
     /// The natural logarithm; SQLSTATE 2201E for zero and negative numbers.
@@ -65,7 +66,7 @@ impl Numeric {
         }
         let scale = clamp_scale(MIN_SIGNIFICANT - self.ln_weight(), &[self.scale()]);
         let digits = scale + GUARD;
-        Numeric::from_big(div_round(&ln_fixed(self, digits), &pow10(GUARD)), scale)
+        Numeric::from_big(div_round(&guarded(|| ln_fixed(self, digits))?, &pow10(GUARD)), scale)
     }
 
     /// The logarithm of the number to `base`.
@@ -85,11 +86,11 @@ impl Numeric {
         let weight = self.ln_weight() - base.ln_weight();
         let scale = clamp_scale(MIN_SIGNIFICANT - weight, &[self.scale(), base.scale()]);
         let digits = scale + GUARD + weight.unsigned_abs() as u32 + base.ln_weight().unsigned_abs() as u32;
-        let below = ln_fixed(base, digits);
+        let (above, below) = guarded(|| (ln_fixed(self, digits), ln_fixed(base, digits)))?;
         if is_zero(&below) {
             return Err(division_by_zero());
         }
-        Numeric::from_big(div_round(&(ln_fixed(self, digits) * pow10(scale)), &below), scale)
+        Numeric::from_big(div_round(&(above * pow10(scale)), &below), scale)
     }
 
     /// The number to the power of `exponent`.
@@ -106,7 +107,7 @@ impl Numeric {
         }
         match integer.and_then(|value| i32::try_from(value).ok()) {
             Some(integer) => power_integer(self, integer, exponent.scale()),
-            None => power_general(self, exponent),
+            None => guarded(|| power_general(self, exponent))?,
         }
     }
 
@@ -136,6 +137,11 @@ impl Numeric {
     }
 }
 
+/// The steps of a product of two such numbers, roughly.
+fn steps(number: &BigInt) -> usize {
+    (1 + number.bits() as usize / 256).pow(2)
+}
+
 /// `exp(coefficient * 10^-from)` with `scale` digits; `approximate` is the argument as a double.
 fn exp_fixed(coefficient: &BigInt, from: u32, approximate: f64, scale: u32) -> Result<Numeric> {
     if approximate.abs() >= 6000.0 {
@@ -162,13 +168,13 @@ fn exp_reduced(argument: &BigInt, one: &BigInt, digits: u32) -> BigInt {
     let mut sum = one.clone();
     let mut term = one.clone();
     let mut n = 1u32;
-    while !is_zero(&term) && n < 10_000 {
+    while !is_zero(&term) && n < 10_000 && !stopped(steps(&one)) {
         term = term * &small / &one / n;
         // Floor division of a negative term would end at -1, never at 0: cut towards zero, as BigInt does.
         sum += &term;
         n += 1;
     }
-    for _ in 0..halvings {
+    for _ in (0..halvings).take_while(|_| !stopped(steps(&one))) {
         sum = &sum * &sum / &one;
     }
     sum / extra
@@ -213,14 +219,14 @@ fn ln_near_one(value: &BigInt, digits: u32) -> BigInt {
     let mut value = value * &guard;
     let mut doublings = 0u32;
     let near = &one / 64u8;
-    while (&value - &one).abs() > near && doublings < 64 {
+    while (&value - &one).abs() > near && doublings < 64 && !stopped(steps(&one)) {
         value = (&value * &one).sqrt();
         doublings += 1;
     }
     let ratio = (&value - &one) * &one / (&value + &one);
     let square = &ratio * &ratio / &one;
     let (mut power, mut sum, mut n) = (ratio.clone(), ratio, 3u32);
-    while !is_zero(&power) && n < 20_000 {
+    while !is_zero(&power) && n < 20_000 && !stopped(steps(&one)) {
         power = power * &square / &one;
         sum += &power / n;
         n += 2;
@@ -252,7 +258,7 @@ fn power_integer(base: &Numeric, exponent: i32, exponent_scale: u16) -> Result<N
         _ => {}
     }
     let significant = (i64::from(scale) + estimate as i64).max(0) as u32 + GUARD + 16;
-    let (mantissa, tens) = power_float(base, exponent.unsigned_abs(), significant);
+    let (mantissa, tens) = guarded(|| power_float(base, exponent.unsigned_abs(), significant))?;
     let (above, below, shift) = if exponent > 0 {
         (mantissa, BigInt::from(1u8), tens + i64::from(scale))
     } else {
@@ -282,7 +288,7 @@ fn power_float(base: &Numeric, mut exponent: u32, significant: u32) -> (BigInt, 
             result = cut(result.0 * &square.0, result.1 + square.1);
         }
         exponent >>= 1;
-        if exponent == 0 {
+        if exponent == 0 || stopped(steps(&square.0)) {
             return result;
         }
         square = cut(&square.0 * &square.0, 2 * square.1);
@@ -305,7 +311,8 @@ fn power_general(base: &Numeric, exponent: &Numeric) -> Result<Numeric> {
     let Some((factor, factor_scale)) = exponent.finite() else {
         return Ok(Numeric::NAN);
     };
-    let exponent_digits = super::digits_of(&factor) as u32;
+    // An error of the logarithm grows by the integer part of the exponent.
+    let exponent_digits = (super::digits_of(&factor) as u32).saturating_sub(u32::from(factor_scale));
     let digits = (i64::from(scale) + weight.max(0)) as u32 + exponent_digits + GUARD + 8;
     let product = ln_fixed(&base, digits) * factor / pow10(u32::from(factor_scale));
     let result = exp_fixed(&product, digits, estimate, scale)?;

@@ -178,9 +178,12 @@ impl Numeric {
             }
             View::Big(coefficient, scale) if scale > 0 => {
                 let (mut coefficient, mut scale) = (coefficient.clone(), scale);
-                while scale > 0 && (&coefficient % 10u8).is_zero() {
-                    coefficient /= 10u8;
-                    scale -= 1;
+                for digits in [1024, 32, 1] {
+                    let power = pow10(u32::from(digits.min(scale)));
+                    while scale >= digits && (&coefficient % &power).is_zero() {
+                        coefficient /= &power;
+                        scale -= digits;
+                    }
                 }
                 match coefficient.to_i128() {
                     Some(small) => Numeric::new(small, scale),
@@ -234,7 +237,11 @@ fn digits_of(coefficient: &BigInt) -> u64 {
     match coefficient.to_i128() {
         Some(0) => 0,
         Some(small) => u64::from(small.unsigned_abs().ilog10()) + 1,
-        None => coefficient.magnitude().to_string().len() as u64,
+        None => {
+            // The bits leave two candidates. Writing the digits out would take quadratic time.
+            let least = ((coefficient.bits() - 1) as f64 * std::f64::consts::LOG10_2) as u32 + 1;
+            u64::from(least) + u64::from(coefficient.magnitude() >= pow10(least).magnitude())
+        }
     }
 }
 

@@ -1,8 +1,9 @@
 //! Holds the declarations of functions against PostgreSQL's `pg_proc` and against the list in `docs/functions.md`, which
 //! `UPDATE_GOLDEN=1` rewrites.
 
-use super::{AGGREGATES, TABLE_FUNCTIONS};
+use super::TABLE_FUNCTIONS;
 use crate::catalog::system::{fixed_value, functions_named};
+use crate::plan::AggregateFunction;
 use quorate_function::{Builtin, FAMILIES, Param, Signature, Volatility};
 use quorate_types::{Type, Value};
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,8 +11,8 @@ use std::path::Path;
 
 const MARK: &str = "<!-- Generated from the declarations in engine/function. -->\n";
 
-fn names<T>(table: &[(&str, T)]) -> String {
-    let sorted: BTreeSet<String> = table.iter().map(|(name, _)| format!("`{name}`")).collect();
+fn names(names: impl Iterator<Item = &'static str>) -> String {
+    let sorted: BTreeSet<String> = names.map(|name| format!("`{name}`")).collect();
     Vec::from_iter(sorted).chunks(5).map(|line| line.join(", ")).collect::<Vec<_>>().join(",\n")
 }
 
@@ -25,8 +26,8 @@ fn list() -> String {
     }
     let mut text = format!(
         "\n## Aggregates\n\n{}\n\n## Functions that return rows\n\n{}\n",
-        names(AGGREGATES),
-        names(TABLE_FUNCTIONS)
+        names(AggregateFunction::ALL.iter().flat_map(|function| function.names()).copied()),
+        names(TABLE_FUNCTIONS.iter().map(|(name, _)| *name))
     );
     for (heading, functions) in sections {
         text += &format!("\n## {heading}\n\n| Function | Signatures |\n|---|---|\n");

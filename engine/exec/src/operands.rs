@@ -1,0 +1,45 @@
+//! Memory for the values that an expression holds while it computes others.
+//!
+//! A builder returns its memory when its value is done. From then on the value is charged here, until the expression around it
+//! is done in turn, so that many large operands cannot add up unseen.
+
+use quorate_types::Value;
+use quorate_types::budget::{Budget, weight};
+use quorate_types::error::Result;
+use std::cell::{Cell, RefCell};
+
+/// Lighter operands are bounded by the length of the statement.
+const LARGE: usize = 1 << 10;
+
+#[derive(Default)]
+pub(crate) struct Operands {
+    budget: RefCell<Budget>,
+    /// Expressions under evaluation.
+    depth: Cell<usize>,
+}
+
+impl Operands {
+    /// Runs `work`, and releases the values that were computed for it.
+    #[inline]
+    pub fn around<T>(&self, work: impl FnOnce() -> T) -> T {
+        let (depth, before) = (self.depth.get(), self.budget.borrow().used());
+        self.depth.set(depth + 1);
+        let result = work();
+        self.depth.set(depth);
+        let mut budget = self.budget.borrow_mut();
+        if budget.used() > before {
+            budget.shrink_to(before);
+        }
+        result
+    }
+
+    /// Charges a computed value. One that no expression is around must only fit: operators charge the values that they keep.
+    #[inline]
+    pub fn hold(&self, value: &Value) -> Result<()> {
+        match weight(value)? {
+            bytes if bytes < LARGE => quorate_types::interrupt::spend(1 + bytes / 16),
+            bytes if self.depth.get() == 0 => Budget::of(bytes).map(drop),
+            bytes => self.budget.borrow_mut().grow(bytes),
+        }
+    }
+}

@@ -1,0 +1,291 @@
+//! Aggregate functions.
+//!
+//! An aggregate is one row of the table below: its names, the types that it takes and gives, and how it starts. The state
+//! that it starts with steps over rows, merges with the state of later rows, and finishes. Groups and windows use the same
+//! states; DISTINCT, ORDER BY and FILTER are the executor's.
+
+mod collect;
+mod numbers;
+mod ordered;
+mod plain;
+mod statistics;
+mod typing;
+
+pub use collect::array_of_rows;
+pub use plain::keep_best;
+
+use collect::{Elements, Joined, JsonText, JsonTree};
+use numbers::{spread, sum};
+use ordered::{Pick, Sorted};
+use plain::{Best, Combined, Count};
+use quorate_types::error::{Error, Result};
+use quorate_types::{Type, TypeContext, Value, arith};
+use statistics::{Pairs, Statistic};
+use std::any::Any;
+
+/// The types that the arguments are cast to, and the type of the result.
+pub type Typing = Option<(Vec<Type>, Type)>;
+
+/// The types of a call.
+pub struct Shape<'a> {
+    /// Types of the first two arguments; `unknown` for those that are absent.
+    pub args: [&'a Type; 2],
+    pub result: &'a Type,
+}
+
+/// Which rows an aggregate leaves out.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Nulls {
+    /// Those whose first argument is NULL.
+    Skipped,
+    Kept,
+}
+
+macro_rules! aggregates {
+    ($($(#[$doc:meta])* $variant:ident [$($name:literal),*] $nulls:ident, $typing:expr, $start:expr;)+) => {
+        /// The aggregate functions.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+        pub enum AggregateFunction {
+            $($(#[$doc])* $variant,)+
+        }
+
+        impl AggregateFunction {
+            pub const ALL: &[AggregateFunction] = &[$(AggregateFunction::$variant),+];
+
+            /// The names in SQL.
+            pub fn names(self) -> &'static [&'static str] {
+                match self {
+                    $(AggregateFunction::$variant => &[$($name),*],)+
+                }
+            }
+
+            /// Whether a row counts although its first argument is NULL.
+            #[inline]
+            pub fn keeps_nulls(self) -> bool {
+                Nulls::Kept == match self {
+                    $(AggregateFunction::$variant => Nulls::$nulls,)+
+                }
+            }
+
+            /// The types of a call with these arguments; `None` if the aggregate does not take them.
+            pub fn typing(self, args: &[Type]) -> Typing {
+                let typing: fn(&[Type]) -> Typing = match self {
+                    $(AggregateFunction::$variant => $typing,)+
+                };
+                typing(args)
+            }
+
+            /// The state of no rows.
+            pub fn start(self, shape: &Shape<'_>) -> State {
+                let start: fn(&Shape<'_>) -> State = match self {
+                    $(AggregateFunction::$variant => $start,)+
+                };
+                start(shape)
+            }
+        }
+    };
+}
+
+aggregates! {
+    Count ["count"] Skipped, typing::count, |_| State::of(Count(0));
+    /// `count(*)`
+    CountRows ["count"] Kept, typing::count_rows, |_| State::of(Count(0));
+    Sum ["sum"] Skipped, typing::sum, |shape| sum(shape, false);
+    Avg ["avg"] Skipped, typing::avg, |shape| sum(shape, true);
+    Min ["min"] Skipped, typing::best, |_| State::of(Best { value: None, smallest: true });
+    Max ["max"] Skipped, typing::best, |_| State::of(Best { value: None, smallest: false });
+    BoolAnd ["bool_and", "every"] Skipped, typing::truth, |_| Combined::by(|a, b| Ok((a.is_true() && b.is_true()).into()));
+    BoolOr ["bool_or"] Skipped, typing::truth, |_| Combined::by(|a, b| Ok((a.is_true() || b.is_true()).into()));
+    BitAnd ["bit_and"] Skipped, typing::bits, |_| Combined::by(arith::bit_and);
+    BitOr ["bit_or"] Skipped, typing::bits, |_| Combined::by(arith::bit_or);
+    BitXor ["bit_xor"] Skipped, typing::bits, |_| Combined::by(arith::bit_xor);
+    StringAgg ["string_agg"] Skipped, typing::joined, Joined::start;
+    ArrayAgg ["array_agg"] Kept, typing::array, Elements::start;
+    JsonAgg ["json_agg"] Kept, |args| typing::json(args, 1, Type::Json), JsonText::start;
+    JsonbAgg ["jsonb_agg"] Kept, |args| typing::json(args, 1, Type::Jsonb), JsonTree::start;
+    JsonObjectAgg ["json_object_agg"] Kept, |args| typing::json(args, 2, Type::Json), JsonText::start;
+    JsonbObjectAgg ["jsonb_object_agg"] Kept, |args| typing::json(args, 2, Type::Jsonb), JsonTree::start;
+    StddevSamp ["stddev", "stddev_samp"] Skipped, typing::spread, |shape| spread(shape, numbers::STDDEV_SAMP);
+    StddevPop ["stddev_pop"] Skipped, typing::spread, |shape| spread(shape, numbers::STDDEV_POP);
+    VarSamp ["variance", "var_samp"] Skipped, typing::spread, |shape| spread(shape, numbers::VAR_SAMP);
+    VarPop ["var_pop"] Skipped, typing::spread, |shape| spread(shape, numbers::VAR_POP);
+    Corr ["corr"] Skipped, typing::pairs, |_| Pairs::start(Statistic::Correlation);
+    CovarPop ["covar_pop"] Skipped, typing::pairs, |_| Pairs::start(Statistic::CovariancePop);
+    CovarSamp ["covar_samp"] Skipped, typing::pairs, |_| Pairs::start(Statistic::CovarianceSamp);
+    RegrAvgx ["regr_avgx"] Skipped, typing::pairs, |_| Pairs::start(Statistic::MeanX);
+    RegrAvgy ["regr_avgy"] Skipped, typing::pairs, |_| Pairs::start(Statistic::MeanY);
+    RegrCount ["regr_count"] Skipped, typing::pair_count, |_| Pairs::start(Statistic::Count);
+    RegrIntercept ["regr_intercept"] Skipped, typing::pairs, |_| Pairs::start(Statistic::Intercept);
+    RegrR2 ["regr_r2"] Skipped, typing::pairs, |_| Pairs::start(Statistic::Determination);
+    RegrSlope ["regr_slope"] Skipped, typing::pairs, |_| Pairs::start(Statistic::Slope);
+    RegrSxx ["regr_sxx"] Skipped, typing::pairs, |_| Pairs::start(Statistic::SquaresX);
+    RegrSxy ["regr_sxy"] Skipped, typing::pairs, |_| Pairs::start(Statistic::Products);
+    RegrSyy ["regr_syy"] Skipped, typing::pairs, |_| Pairs::start(Statistic::SquaresY);
+    /// Takes the key of WITHIN GROUP and the fraction, in the order of the key.
+    PercentileCont ["percentile_cont"] Skipped, typing::continuous, |shape| Sorted::start(shape, Pick::Continuous);
+    /// Takes the same as `percentile_cont`.
+    PercentileDisc ["percentile_disc"] Skipped, typing::discrete, |shape| Sorted::start(shape, Pick::Discrete);
+    /// Takes the key of WITHIN GROUP, in its order.
+    Mode ["mode"] Skipped, typing::mode, |shape| Sorted::start(shape, Pick::Mode);
+    /// The value depends on the grouping set and not on rows, so the executor computes it.
+    Grouping ["grouping"] Skipped, typing::grouping, |_| State::of(Count(0));
+}
+
+impl AggregateFunction {
+    pub fn named(name: &str) -> Option<AggregateFunction> {
+        AggregateFunction::ALL.iter().copied().find(|function| function.names().contains(&name))
+    }
+
+    /// The name that EXPLAIN shows.
+    pub fn name(self) -> &'static str {
+        self.names().first().copied().unwrap_or_default()
+    }
+
+    /// Whether the function is called with WITHIN GROUP.
+    pub fn is_ordered_set(self) -> bool {
+        matches!(self, AggregateFunction::PercentileCont | AggregateFunction::PercentileDisc | AggregateFunction::Mode)
+    }
+}
+
+/// The state of one kind of aggregate.
+trait Fold: Clone + Send + Sync + 'static {
+    fn step(&mut self, args: &[Value], types: &TypeContext) -> Result<()>;
+    fn merge(&mut self, later: &Self) -> Result<()>;
+    fn finish(&self, types: &TypeContext) -> Result<Value>;
+
+    /// Bytes on the heap.
+    fn size(&self) -> usize {
+        0
+    }
+
+    /// See [`State::add_partial`].
+    fn add_partial(&mut self, _rows: i64, _value: &Value) -> Result<()> {
+        Err(misfit())
+    }
+}
+
+/// [`Fold`] as a trait object.
+trait AnyFold: Any + Send + Sync {
+    fn any_step(&mut self, args: &[Value], types: &TypeContext) -> Result<usize>;
+    fn any_merge(&mut self, later: &dyn Any) -> Result<()>;
+    fn any_finish(&self, types: &TypeContext) -> Result<Value>;
+    fn any_partial(&mut self, rows: i64, value: &Value) -> Result<()>;
+    fn any_size(&self) -> usize;
+    fn any_clone(&self) -> State;
+}
+
+impl<F: Fold> AnyFold for F {
+    fn any_step(&mut self, args: &[Value], types: &TypeContext) -> Result<usize> {
+        let before = self.size();
+        self.step(args, types)?;
+        Ok(self.size().saturating_sub(before))
+    }
+
+    fn any_merge(&mut self, later: &dyn Any) -> Result<()> {
+        self.merge(later.downcast_ref().ok_or_else(misfit)?)
+    }
+
+    fn any_finish(&self, types: &TypeContext) -> Result<Value> {
+        self.finish(types)
+    }
+
+    fn any_partial(&mut self, rows: i64, value: &Value) -> Result<()> {
+        self.add_partial(rows, value)
+    }
+
+    fn any_size(&self) -> usize {
+        size_of::<F>() + self.size()
+    }
+
+    fn any_clone(&self) -> State {
+        State::of(self.clone())
+    }
+}
+
+fn misfit() -> Error {
+    Error::internal("a partial aggregate does not fit its function")
+}
+
+/// An aggregate over the rows so far.
+pub struct State(Box<dyn AnyFold>);
+
+impl State {
+    fn of(fold: impl Fold) -> State {
+        State(Box::new(fold))
+    }
+
+    /// Takes the arguments of a row, and returns the bytes by which the state has grown. The caller leaves out the rows that
+    /// [`AggregateFunction::keeps_nulls`] excludes.
+    #[inline]
+    pub fn step(&mut self, args: &[Value], types: &TypeContext) -> Result<usize> {
+        self.0.any_step(args, types)
+    }
+
+    /// Takes the rows of another state of the same call, as if they came after its own.
+    pub fn merge(&mut self, later: &State) -> Result<()> {
+        self.0.any_merge(&*later.0)
+    }
+
+    /// Takes `rows` values that a leaseholder has reduced to their count, their sum or the best of them.
+    pub fn add_partial(&mut self, rows: i64, value: &Value) -> Result<()> {
+        self.0.any_partial(rows, value)
+    }
+
+    /// The value for the rows so far. More rows may follow.
+    pub fn finish(&self, types: &TypeContext) -> Result<Value> {
+        self.0.any_finish(types)
+    }
+
+    /// Bytes in memory.
+    pub fn size(&self) -> usize {
+        self.0.any_size()
+    }
+}
+
+impl Clone for State {
+    fn clone(&self) -> State {
+        self.0.any_clone()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Small integers, so that sums of floats are exact in any order.
+    fn argument(ty: &Type, row: i32) -> Value {
+        let text = if *ty == Type::Bool { (row % 2).to_string() } else { (row * row % 7).to_string() };
+        Value::parse(&text, ty, &TypeContext::default()).unwrap()
+    }
+
+    #[test]
+    fn merging_two_states_equals_stepping_through_both() {
+        let types = TypeContext::default();
+        let scalars = [Type::Int4, Type::NUMERIC, Type::Float8, Type::Bool, Type::Text, Type::INTERVAL];
+        for function in AggregateFunction::ALL.iter().filter(|function| !function.is_ordered_set()) {
+            let lists = scalars.iter().flat_map(|ty| [0, 1, 2].map(|count| vec![ty.clone(); count]));
+            let typings: Vec<_> = lists.filter_map(|args| function.typing(&args)).collect();
+            assert!(!typings.is_empty(), "{function:?}");
+            for (args, result) in typings {
+                let shape = Shape { args: [0, 1].map(|at| args.get(at).unwrap_or(&Type::Unknown)), result: &result };
+                let over = |rows: std::ops::Range<i32>| {
+                    let mut state = function.start(&shape);
+                    for row in rows {
+                        let values: Vec<_> = args.iter().zip(row..).map(|(ty, row)| argument(ty, row)).collect();
+                        state.step(&values, &types).unwrap();
+                    }
+                    state
+                };
+                for cut in 0..=6 {
+                    let mut merged = over(0..cut);
+                    merged.merge(&over(cut..6)).unwrap();
+                    let shown = |state: State| match state.finish(&types).unwrap() {
+                        Value::Float8(number) => format!("{number:.9}"),
+                        value => value.to_text(&types),
+                    };
+                    assert_eq!(shown(merged), shown(over(0..6)), "{function:?} of {args:?}, cut at {cut}");
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,178 @@
+//! Sums, averages, variances and standard deviations.
+
+use super::statistics::Moments;
+use super::{Fold, Shape, State, misfit};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::numeric::View;
+use quorate_types::{Interval, Numeric, Type, TypeContext, Value};
+
+/// The state of `sum`, or of `avg`.
+pub(super) fn sum(shape: &Shape<'_>, average: bool) -> State {
+    let total = match shape.args[0] {
+        Type::Int2 | Type::Int4 | Type::Int8 => Total::Integers(0),
+        Type::Float4 | Type::Float8 => Total::Floats(0.0),
+        Type::Interval(_) => Total::Intervals(Interval::default()),
+        _ => Total::Numerics(Numeric::ZERO),
+    };
+    State::of(Sum { total, count: 0, average, narrow: matches!(shape.result, Type::Int8 | Type::Float4) })
+}
+
+#[derive(Clone)]
+struct Sum {
+    total: Total,
+    count: i64,
+    average: bool,
+    /// The result is a bigint rather than a numeric, or a real rather than a double.
+    narrow: bool,
+}
+
+#[derive(Clone)]
+enum Total {
+    /// Exact, and never over in any run that ends.
+    Integers(i128),
+    Numerics(Numeric),
+    Floats(f64),
+    Intervals(Interval),
+}
+
+impl Total {
+    fn value(&self) -> Value {
+        match self {
+            Total::Integers(sum) => Value::Numeric(Numeric::new(*sum, 0)),
+            Total::Numerics(sum) => Value::Numeric(sum.clone()),
+            Total::Floats(sum) => Value::Float8(*sum),
+            Total::Intervals(sum) => Value::Interval(*sum),
+        }
+    }
+}
+
+pub(super) fn out_of_range(message: &'static str) -> Error {
+    Error::new(SqlState::NUMERIC_VALUE_OUT_OF_RANGE, message)
+}
+
+impl Fold for Sum {
+    fn step(&mut self, args: &[Value], _: &TypeContext) -> Result<()> {
+        self.add_partial(1, &args[0])
+    }
+
+    fn merge(&mut self, later: &Sum) -> Result<()> {
+        self.add_partial(later.count, &later.total.value())
+    }
+
+    fn finish(&self, _: &TypeContext) -> Result<Value> {
+        Ok(match (&self.total, self.total.value()) {
+            _ if self.count == 0 => Value::Null,
+            (_, Value::Numeric(sum)) if self.average => Value::Numeric(sum.div(&Numeric::from(self.count))?),
+            (Total::Floats(sum), _) if self.average => Value::Float8(sum / self.count as f64),
+            (Total::Intervals(sum), _) if self.average => Value::Interval(sum.checked_div(self.count as f64)?),
+            (Total::Floats(sum), _) if self.narrow => Value::Float4(*sum as f32),
+            (Total::Integers(sum), _) if self.narrow => {
+                Value::Int8(i64::try_from(*sum).map_err(|_| out_of_range("bigint out of range"))?)
+            }
+            (_, sum) => sum,
+        })
+    }
+
+    #[inline]
+    fn add_partial(&mut self, rows: i64, value: &Value) -> Result<()> {
+        match (&mut self.total, value) {
+            (Total::Integers(sum), Value::Numeric(part)) => match part.view() {
+                View::Small(part, 0) => *sum += part,
+                _ => return Err(misfit()),
+            },
+            (Total::Integers(sum), _) => *sum += i128::from(value.as_i64().ok_or_else(misfit)?),
+            (Total::Numerics(sum), Value::Numeric(part)) => *sum = sum.add(part)?,
+            (Total::Intervals(sum), Value::Interval(part)) => *sum = sum.checked_add(*part)?,
+            (Total::Floats(sum), _) => {
+                let (before, part) = (*sum, value.as_f64().ok_or_else(misfit)?);
+                *sum += part;
+                if sum.is_infinite() && before.is_finite() && part.is_finite() {
+                    return Err(out_of_range("value out of range: overflow"));
+                }
+            }
+            _ => return Err(misfit()),
+        }
+        self.count += rows;
+        Ok(())
+    }
+}
+
+/// A measure of how far values lie from their mean.
+#[derive(Clone, Copy)]
+pub(super) struct Measure {
+    /// The values are a sample: the divisor is one less than their number.
+    sample: bool,
+    root: bool,
+}
+
+pub(super) const STDDEV_SAMP: Measure = Measure { sample: true, root: true };
+pub(super) const STDDEV_POP: Measure = Measure { sample: false, root: true };
+pub(super) const VAR_SAMP: Measure = Measure { sample: true, root: false };
+pub(super) const VAR_POP: Measure = Measure { sample: false, root: false };
+
+pub(super) fn spread(shape: &Shape<'_>, measure: Measure) -> State {
+    match shape.result {
+        Type::Float8 => State::of(FloatSpread { moments: Moments::default(), measure }),
+        _ => State::of(ExactSpread { count: 0, sum: Numeric::ZERO, squares: Numeric::ZERO, measure }),
+    }
+}
+
+#[derive(Clone)]
+struct ExactSpread {
+    count: i64,
+    sum: Numeric,
+    squares: Numeric,
+    measure: Measure,
+}
+
+impl Fold for ExactSpread {
+    fn step(&mut self, args: &[Value], _: &TypeContext) -> Result<()> {
+        let Value::Numeric(number) = &args[0] else { return Err(misfit()) };
+        self.merge(&ExactSpread { count: 1, sum: number.clone(), squares: number.mul(number)?, measure: self.measure })
+    }
+
+    fn merge(&mut self, later: &ExactSpread) -> Result<()> {
+        self.count += later.count;
+        self.sum = self.sum.add(&later.sum)?;
+        self.squares = self.squares.add(&later.squares)?;
+        Ok(())
+    }
+
+    fn finish(&self, _: &TypeContext) -> Result<Value> {
+        let divisor = self.count - i64::from(self.measure.sample);
+        if divisor <= 0 {
+            return Ok(Value::Null);
+        }
+        let count = Numeric::from(self.count);
+        let above = count.mul(&self.squares)?.sub(&self.sum.mul(&self.sum)?)?;
+        if above.signum() <= 0 {
+            return Ok(Value::Numeric(Numeric::ZERO));
+        }
+        let variance = above.div(&count.mul(&Numeric::from(divisor))?)?;
+        // PostgreSQL gives the root as many digits as the variance has.
+        Ok(Value::Numeric(if self.measure.root { variance.sqrt()?.round(variance.scale().into())? } else { variance }))
+    }
+}
+
+#[derive(Clone)]
+struct FloatSpread {
+    moments: Moments,
+    measure: Measure,
+}
+
+impl Fold for FloatSpread {
+    fn step(&mut self, args: &[Value], _: &TypeContext) -> Result<()> {
+        self.moments.add(args[0].as_f64().unwrap_or_default()).map(drop)
+    }
+
+    fn merge(&mut self, later: &FloatSpread) -> Result<()> {
+        self.moments.merge(&later.moments);
+        Ok(())
+    }
+
+    fn finish(&self, _: &TypeContext) -> Result<Value> {
+        let divisor = self.moments.count - f64::from(u8::from(self.measure.sample));
+        let variance = (divisor > 0.0).then(|| self.moments.squares / divisor);
+        Ok(variance.map(|variance| if self.measure.root { variance.sqrt() } else { variance }).into())
+    }
+}

@@ -1,0 +1,105 @@
+//! Aggregates whose state is one value: counts, extremes, and operators applied in turn.
+
+use super::{Fold, State};
+use quorate_types::error::Result;
+use quorate_types::{TypeContext, Value};
+
+#[derive(Clone)]
+pub(super) struct Count(pub(super) i64);
+
+impl Fold for Count {
+    fn step(&mut self, _: &[Value], _: &TypeContext) -> Result<()> {
+        self.add_partial(1, &Value::Null)
+    }
+
+    fn merge(&mut self, later: &Count) -> Result<()> {
+        self.add_partial(later.0, &Value::Null)
+    }
+
+    fn finish(&self, _: &TypeContext) -> Result<Value> {
+        Ok(Value::Int8(self.0))
+    }
+
+    fn add_partial(&mut self, rows: i64, _: &Value) -> Result<()> {
+        self.0 += rows;
+        Ok(())
+    }
+}
+
+/// `min` and `max`
+#[derive(Clone)]
+pub(super) struct Best {
+    pub(super) value: Option<Value>,
+    pub(super) smallest: bool,
+}
+
+/// Keeps the first of the smallest, or of the greatest, values.
+pub fn keep_best(best: &mut Option<Value>, value: &Value, smallest: bool) {
+    let better = match best {
+        None => true,
+        Some(best) if smallest => value.compare(best).is_lt(),
+        Some(best) => value.compare(best).is_gt(),
+    };
+    if better {
+        *best = Some(value.clone());
+    }
+}
+
+impl Fold for Best {
+    fn step(&mut self, args: &[Value], _: &TypeContext) -> Result<()> {
+        self.add_partial(1, &args[0])
+    }
+
+    fn merge(&mut self, later: &Best) -> Result<()> {
+        later.value.iter().try_for_each(|value| self.add_partial(1, value))
+    }
+
+    fn finish(&self, _: &TypeContext) -> Result<Value> {
+        Ok(self.value.clone().unwrap_or_default())
+    }
+
+    /// Rounded up, so that values of similar lengths that replace each other do not count as growth.
+    fn size(&self) -> usize {
+        self.value.as_ref().map(crate::value::length).filter(|bytes| *bytes > 0).map_or(0, usize::next_power_of_two)
+    }
+
+    fn add_partial(&mut self, _: i64, value: &Value) -> Result<()> {
+        keep_best(&mut self.value, value, self.smallest);
+        Ok(())
+    }
+}
+
+/// An associative operator over all values.
+#[derive(Clone)]
+pub(super) struct Combined {
+    value: Option<Value>,
+    operator: fn(&Value, &Value) -> Result<Value>,
+}
+
+impl Combined {
+    pub(super) fn by(operator: fn(&Value, &Value) -> Result<Value>) -> State {
+        State::of(Combined { value: None, operator })
+    }
+
+    fn add(&mut self, value: &Value) -> Result<()> {
+        self.value = Some(match &self.value {
+            Some(known) => (self.operator)(known, value)?,
+            None => value.clone(),
+        });
+        Ok(())
+    }
+}
+
+impl Fold for Combined {
+    fn step(&mut self, args: &[Value], _: &TypeContext) -> Result<()> {
+        self.add(&args[0])
+    }
+
+    fn merge(&mut self, later: &Combined) -> Result<()> {
+        later.value.iter().try_for_each(|value| self.add(value))
+    }
+
+    fn finish(&self, _: &TypeContext) -> Result<Value> {
+        Ok(self.value.clone().unwrap_or_default())
+    }
+}

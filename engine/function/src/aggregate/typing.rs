@@ -1,0 +1,120 @@
+//! The types that aggregates take and give.
+
+use super::Typing;
+use quorate_types::{CastKind, Type, can_cast};
+
+fn one(takes: Type, gives: Type) -> Typing {
+    Some((vec![takes], gives))
+}
+
+fn only(args: &[Type]) -> Option<Type> {
+    let [arg] = args else { return None };
+    Some(decided(arg))
+}
+
+fn decided(ty: &Type) -> Type {
+    if *ty == Type::Unknown { Type::Text } else { ty.clone() }
+}
+
+fn is_double(ty: &Type) -> bool {
+    can_cast(ty, &Type::Float8, CastKind::Implicit)
+}
+
+pub(super) fn count_rows(args: &[Type]) -> Typing {
+    args.is_empty().then_some((Vec::new(), Type::Int8))
+}
+
+pub(super) fn count(args: &[Type]) -> Typing {
+    one(only(args)?, Type::Int8)
+}
+
+pub(super) fn sum(args: &[Type]) -> Typing {
+    match only(args)? {
+        arg @ (Type::Int2 | Type::Int4) => one(arg, Type::Int8),
+        Type::Float4 => one(Type::Float4, Type::Float4),
+        _ => avg(args),
+    }
+}
+
+pub(super) fn avg(args: &[Type]) -> Typing {
+    match only(args)? {
+        arg @ (Type::Int2 | Type::Int4 | Type::Int8 | Type::Numeric(_)) => one(arg, Type::NUMERIC),
+        arg @ (Type::Float4 | Type::Float8) => one(arg, Type::Float8),
+        arg @ Type::Interval(_) => one(arg, Type::INTERVAL),
+        _ => None,
+    }
+}
+
+pub(super) fn best(args: &[Type]) -> Typing {
+    match only(args)? {
+        Type::Bool | Type::Uuid | Type::Jsonb | Type::Record | Type::Row(_) => None,
+        arg @ (Type::Name | Type::Varchar(_)) => one(arg, Type::Text),
+        arg => arg.is_orderable().then(|| (vec![arg.clone()], arg.without_modifiers())),
+    }
+}
+
+pub(super) fn truth(args: &[Type]) -> Typing {
+    matches!(args, [Type::Bool | Type::Unknown]).then(|| (vec![Type::Bool], Type::Bool))
+}
+
+pub(super) fn bits(args: &[Type]) -> Typing {
+    let arg = only(args).filter(Type::is_integer)?;
+    one(arg.clone(), arg)
+}
+
+pub(super) fn joined(args: &[Type]) -> Typing {
+    let ty = match args {
+        [text, separator] if text.is_string() && separator.is_string() => Type::Text,
+        [Type::Bytea | Type::Unknown, Type::Bytea | Type::Unknown] => Type::Bytea,
+        _ => return None,
+    };
+    Some((vec![ty.clone(); 2], ty))
+}
+
+pub(super) fn array(args: &[Type]) -> Typing {
+    let arg = only(args)?;
+    one(arg.clone(), Type::array_of(arg.without_modifiers()))
+}
+
+pub(super) fn json(args: &[Type], count: usize, result: Type) -> Typing {
+    (args.len() == count).then(|| (args.iter().map(decided).collect(), result))
+}
+
+pub(super) fn spread(args: &[Type]) -> Typing {
+    match only(args).filter(Type::is_number)? {
+        Type::Float4 | Type::Float8 => one(Type::Float8, Type::Float8),
+        _ => one(Type::NUMERIC, Type::NUMERIC),
+    }
+}
+
+pub(super) fn pairs(args: &[Type]) -> Typing {
+    (args.len() == 2 && args.iter().all(is_double)).then(|| (vec![Type::Float8; 2], Type::Float8))
+}
+
+pub(super) fn pair_count(args: &[Type]) -> Typing {
+    Some((pairs(args)?.0, Type::Int8))
+}
+
+pub(super) fn continuous(args: &[Type]) -> Typing {
+    let [key, fraction] = args else { return None };
+    let key = if matches!(key, Type::Interval(_)) { Type::INTERVAL } else { is_double(key).then_some(Type::Float8)? };
+    discrete(&[key, fraction.clone()])
+}
+
+pub(super) fn discrete(args: &[Type]) -> Typing {
+    let [key, fraction] = args else { return None };
+    let (key, result) = (decided(key), decided(key).without_modifiers());
+    match fraction.element() {
+        Some(element) => is_double(element).then(|| (vec![key, Type::array_of(Type::Float8)], Type::array_of(result))),
+        None => is_double(fraction).then(|| (vec![key, Type::Float8], result)),
+    }
+}
+
+pub(super) fn mode(args: &[Type]) -> Typing {
+    let key = only(args)?;
+    one(key.clone(), key.without_modifiers())
+}
+
+pub(super) fn grouping(args: &[Type]) -> Typing {
+    (!args.is_empty()).then(|| (args.iter().map(decided).collect(), Type::Int4))
+}
