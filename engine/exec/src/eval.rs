@@ -87,6 +87,10 @@ impl Env {
                 self.shared.borrow_mut().pop();
                 result
             }
+            Expr::Checked { input, rules, .. } => {
+                let value = self.eval(input, row)?;
+                self.check_value(&value, rules).map(|()| value)
+            }
             Expr::Shared { .. } => self.shared.borrow().last().cloned().ok_or_else(|| missing("shared value", 0)),
             Expr::Case { branches, otherwise, .. } => self.case(branches, otherwise.as_deref(), row),
             Expr::Coalesce { args, .. } => self.coalesce(args, row),

@@ -24,6 +24,7 @@ pub mod cluster;
 pub mod copy;
 mod ddl;
 mod dml;
+mod domain;
 mod env;
 mod eval;
 mod function;

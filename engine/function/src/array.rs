@@ -106,7 +106,7 @@ fn array_to_string(call: &Call<'_>) -> Value {
             Value::Null => null.map(str::to_owned),
             value => {
                 let mut out = String::new();
-                value.write_text(array.element_type(), call.types, &mut out);
+                value.write_text(&crate::json_write::element_of(call.arg_type(0), array), call.types, &mut out);
                 Some(out)
             }
         })

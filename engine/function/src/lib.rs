@@ -17,8 +17,10 @@
 pub mod aggregate;
 pub mod array;
 mod array_parts;
+pub mod base;
 mod builtin;
 mod call;
+mod enums;
 pub mod hosted;
 pub mod json;
 mod json_build;
@@ -57,6 +59,10 @@ pub static FAMILIES: &[(&str, &[Builtin])] = &[
     ("Arrays", array_parts::BUILTINS),
     ("JSON", json::BUILTINS),
     ("JSON", json_build::BUILTINS),
+    ("Enums", enums::BUILTINS),
+    ("Network addresses", base::inet::BUILTINS),
+    ("Bit strings", base::bit::BUILTINS),
+    ("Times with a zone", base::timetz::BUILTINS),
     ("Session, sequences and cluster", hosted::session::BUILTINS),
     ("Catalog", hosted::catalog::BUILTINS),
     ("Privileges", hosted::privilege::BUILTINS),

@@ -17,6 +17,8 @@ pub enum Param {
     Array,
     /// `same`: the common type of all arguments so marked.
     Same,
+    /// `enum`: as `same`, which must be an enum.
+    Enum,
 }
 
 /// One way to call a function.
@@ -73,6 +75,7 @@ impl Param {
             "any" => Param::Any,
             "elem" => Param::Element,
             "array" => Param::Array,
+            "enum" => Param::Enum,
             "same" => Param::Same,
             other => Param::Fixed(Type::by_name(other).unwrap_or(Type::Unknown)),
         }

@@ -12,6 +12,9 @@ pub static LOCALTIMESTAMP: Builtin =
     builtin("localtimestamp() -> timestamp", Stable, |c| time::local_now(c, &Type::TIMESTAMP));
 pub static CURRENT_DATE: Builtin = builtin("current_date() -> date", Stable, |c| time::local_now(c, &Type::Date));
 pub static LOCALTIME: Builtin = builtin("localtime() -> time", Stable, |c| time::local_now(c, &Type::TIME));
+pub static CURRENT_TIME: Builtin = builtin("current_time() -> timetz", Stable, |c| {
+    Ok(quorate_types::named::base::timetz::TimeTz::at(c.types.now, &c.types.zone).value())
+});
 pub static CURRENT_USER: Builtin = session("current_user() -> name", Stable, SessionFn::CurrentUser);
 pub static SESSION_USER: Builtin = session("session_user() -> name", Stable, SessionFn::SessionUser);
 pub static CURRENT_CATALOG: Builtin = session("current_database() -> name", Stable, SessionFn::CurrentDatabase);

@@ -31,5 +31,6 @@ impl Volatility {
 /// Whether the text form of a type depends on settings or on the catalog.
 fn has_stable_text(ty: &Type) -> bool {
     matches!(ty.category(), Category::Array | Category::DateTime | Category::Timespan | Category::Pseudo)
+        || ty.labels().is_some()
         || ty.is_oid() && !matches!(ty, Type::Oid | Type::Xid)
 }

@@ -115,6 +115,8 @@ fn fit_one(index: usize, value: Value, ty: &Type, context: &TypeContext) -> Resu
         (Value::Int4(value), Type::Int8) => Ok(Value::Int8(value.into())),
         (Value::Int2(value), Type::Int4) => Ok(Value::Int4(value.into())),
         (Value::Int2(value), Type::Int8) => Ok(Value::Int8(value.into())),
+        // The session reads a composite value, whose fields may be of types that only it knows.
+        (value @ (Value::Text(_) | Value::Record(_)), Type::Row(_)) => Ok(value),
         (Value::Text(text), ty) => Value::parse(&text, ty, context),
         (Value::Null, _) => Ok(Value::Null),
         (Value::Array(array), Type::Array(element)) => fit_array(index, &array, element, context),

@@ -53,8 +53,12 @@ impl Connection {
         let statement = if is_blank(sql) {
             Statement::empty()
         } else {
-            let types: Vec<_> = types.into_iter().map(declared_type).collect::<Result<_>>()?;
-            let prepared = self.session.prepare_declared(sql, types).await;
+            let mut declared = Vec::with_capacity(types.len());
+            for oid in types {
+                let is_open = matches!(oid, 0 | oid::UNKNOWN);
+                declared.push(if is_open { None } else { Some(self.session.declared_type(oid).await?) });
+            }
+            let prepared = self.session.prepare_declared(sql, declared).await;
             let prepared = prepared.map_err(|error| Failure { error, sql: Some(sql.into()) })?;
             if !name.is_empty() {
                 self.session.keep_statement(name, prepared.clone())?;
@@ -72,7 +76,14 @@ impl Connection {
         if let Some(prepared) = &statement.prepared {
             self.session.revalidate(prepared).await?;
         }
-        let portal = self.portal(bind.portal, &bind, statement)?;
+        let portal = match self.portal(bind.portal, &bind, statement.clone()) {
+            // The label of an enum may be newer than the catalog that this node has read.
+            Err(_) if statement.prepared.as_ref().is_some_and(|it| it.parameters.iter().any(Type::has_named)) => {
+                self.session.read_catalog().await?;
+                self.portal(bind.portal, &bind, statement)?
+            }
+            other => other?,
+        };
         if let Some(old) = self.names.add_portal(bind.portal, portal)? {
             self.close_portal(old.progress).await;
         }
@@ -356,14 +367,4 @@ struct Rows<'a> {
     formats: &'a Formats,
     max_rows: usize,
     resumed: bool,
-}
-
-fn declared_type(declared: u32) -> Result<Option<Type>> {
-    match declared {
-        0 | oid::UNKNOWN => Ok(None),
-        declared => match Type::from_oid(declared, -1) {
-            Some(ty) => Ok(Some(ty)),
-            None => Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("type with OID {declared} does not exist"))),
-        },
-    }
 }

@@ -107,10 +107,23 @@ impl Session {
                 format!("prepared statement \"{name}\" already exists"),
             ));
         }
-        let types = types.iter().map(|ty| parameter_type(ty).map(Some)).collect::<Result<Vec<_>, _>>()?;
-        let prepared = self.analyse(sql.clone(), statement.clone(), types, false).await?;
+        let mut declared = Vec::with_capacity(types.len());
+        for ty in types {
+            declared.push(Some(self.parameter_type(&ty.to_string()).await?));
+        }
+        let prepared = self.analyse(sql.clone(), statement.clone(), declared, false).await?;
         self.prepared.insert(name.to_owned(), prepared);
         Ok(CommandTag::new("PREPARE"))
+    }
+
+    /// The type of a parameter of PREPARE; modifiers do not count.
+    async fn parameter_type(&mut self, written: &str) -> Result<Type, Error> {
+        if let Some(ty) = Type::by_spelling(written) {
+            return Ok(ty);
+        }
+        self.read_catalog().await?;
+        let oid = Value::parse(written, &Type::Regtype, &self.type_context())?.as_i64();
+        self.declared_type(oid.and_then(|oid| u32::try_from(oid).ok()).unwrap_or_default()).await
     }
 
     fn named(&self, name: &str) -> Result<Arc<Prepared>, Error> {
@@ -226,12 +239,4 @@ impl Session {
 fn plan_columns(options: ExplainOptions) -> Arc<[ColumnDesc]> {
     let ty = if options.json { Type::Json } else { Type::Text };
     describe(&[OutputColumn { name: "QUERY PLAN".into(), ty, origin: None }])
-}
-
-/// The type of a parameter of PREPARE; modifiers do not count.
-fn parameter_type(ty: &sqlparser::ast::DataType) -> Result<Type, Error> {
-    let written = ty.to_string().to_ascii_lowercase();
-    let name = written.split('(').next().unwrap_or_default().trim();
-    let name = name.strip_prefix("pg_catalog.").unwrap_or(name);
-    Type::by_name(name).ok_or_else(|| Error::new(SqlState::UNDEFINED_OBJECT, format!("type \"{name}\" does not exist")))
 }

@@ -4,8 +4,9 @@
 //! program gets and gives a label as text. The listener needs their OIDs and binary forms, so its sessions exchange values as
 //! they are stored, with the declared types beside them.
 
-use super::{Prepared, Row, Session};
-use crate::error::Error;
+use super::{ExecuteMode, Execution, Prepared, Row, Session};
+use crate::error::{Error, SqlState};
+use quorate_planner::catalog::CatalogView;
 use quorate_planner::plan::OutputColumn;
 use quorate_types::{Type, Value};
 use std::borrow::Cow;
@@ -36,20 +37,65 @@ impl Session {
         Ok(())
     }
 
-    /// Turns the caller's parameters of named types into stored values.
-    pub(super) fn import(&self, prepared: &Prepared, params: &mut [Value]) -> Result<(), Error> {
-        if self.stored_values || !prepared.parameters.iter().any(Type::has_named) {
-            return Ok(());
-        }
-        let context = self.type_context();
-        for (value, ty) in params.iter_mut().zip(self.parameter_types(prepared).iter()) {
-            *value = ty.import(value, &context)?;
-        }
-        Ok(())
+    /// Whether the caller gives parameters of named types as text.
+    pub(super) fn imports(&self, prepared: &Prepared) -> bool {
+        !self.stored_values && prepared.parameters.iter().any(Type::has_named)
     }
 
-    /// The types of a statement's parameters.
+    /// Runs a statement with such parameters.
+    pub(super) async fn execute_imported(
+        &mut self,
+        prepared: &Arc<Prepared>,
+        params: Vec<Value>,
+        mode: ExecuteMode,
+    ) -> Result<Execution, Error> {
+        self.refuse_in_failed(&prepared.statement.kind)?;
+        let mut imported = self.import(prepared, &params);
+        if imported.is_err() {
+            imported = self.read_catalog().await.and_then(|()| self.import(prepared, &params));
+        }
+        let params = imported.inspect_err(|_| self.fail())?;
+        self.execute_planned(prepared, params, mode).await
+    }
+
+    fn import(&self, prepared: &Prepared, params: &[Value]) -> Result<Vec<Value>, Error> {
+        let (context, types) = (self.type_context(), self.parameter_types(prepared));
+        let import = |(at, value): (usize, &Value)| types.get(at).unwrap_or(&Type::Unknown).import(value, &context);
+        params.iter().enumerate().map(import).collect()
+    }
+
+    /// The types of a statement's parameters as they are defined now: an enum may have got labels since it was prepared.
     pub(crate) fn parameter_types<'a>(&self, prepared: &'a Prepared) -> Cow<'a, [Type]> {
-        Cow::Borrowed(&prepared.parameters)
+        match prepared.parameters.iter().any(Type::has_named).then(|| self.known_catalog()).flatten() {
+            Some(view) => prepared.parameters.iter().map(|ty| view.current_type(ty)).collect(),
+            None => Cow::Borrowed(&prepared.parameters),
+        }
+    }
+
+    /// The type with this OID, as a client declares a parameter.
+    pub(crate) async fn declared_type(&mut self, oid: u32) -> Result<Type, Error> {
+        let find =
+            |session: &Session| Type::from_oid(oid, -1).or_else(|| session.known_catalog()?.type_by_oid(oid, -1));
+        if let Some(known) = find(self) {
+            return Ok(known);
+        }
+        self.read_catalog().await?;
+        find(self).ok_or_else(|| Error::new(SqlState::UNDEFINED_OBJECT, format!("type with OID {oid} does not exist")))
+    }
+
+    /// Learns of the types and labels that were made since this node last read the catalog.
+    #[crate::boxed]
+    pub(crate) async fn read_catalog(&mut self) -> Result<(), Error> {
+        let was_open = self.block.is_some();
+        let result = self.ensure_transaction().await;
+        if !was_open {
+            self.abandon().await;
+        }
+        result
+    }
+
+    /// The catalog of the open transaction, else the newest that this node has read.
+    fn known_catalog(&self) -> Option<Arc<CatalogView>> {
+        self.block.as_ref().and_then(|block| block.view.clone()).or_else(|| self.gateway.catalog.latest())
     }
 }

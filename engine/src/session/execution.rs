@@ -127,19 +127,20 @@ impl Session {
     pub fn execute<'s>(
         &'s mut self,
         prepared: &'s Arc<Prepared>,
-        mut params: Vec<Value>,
+        params: Vec<Value>,
         mode: ExecuteMode,
     ) -> BoxFuture<'s, Result<Execution, Error>> {
         self.cancel.reset();
-        let imported = self.import(prepared, &mut params);
-        let mode = match imported.and_then(|()| self.standalone_mode(&prepared.statement.kind, mode)) {
+        let mode = match self.standalone_mode(&prepared.statement.kind, mode) {
             Ok(mode) => mode,
             Err(error) => {
                 self.fail();
                 return Box::pin(std::future::ready(Err(error)));
             }
         };
-        if prepared.is_planned() {
+        if self.imports(prepared) {
+            boxed(move || self.execute_imported(prepared, params, mode))
+        } else if prepared.is_planned() {
             boxed(move || self.execute_planned(prepared, params, mode))
         } else {
             boxed(move || self.execute_session(prepared, mode))

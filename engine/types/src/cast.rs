@@ -39,6 +39,11 @@ pub fn cast(value: &Value, from: &Type, to: &Type, kind: CastKind, ctx: &TypeCon
     if value.is_null() || super::is_binary_coercible(from, to) {
         return Ok(value.clone());
     }
+    if (from.base_type().is_some() || to.base_type().is_some())
+        && let Some(cast) = crate::named::base::cast(value, from, to, kind, ctx)?
+    {
+        return Ok(cast);
+    }
     let explicit = kind == CastKind::Explicit;
     match (value, to) {
         (Value::Int2(_) | Value::Int4(_) | Value::Int8(_), _) if to.is_number() => numbers::from_integer(value, to),

@@ -19,7 +19,7 @@ pub fn common_type(types: &[Type], context: &str) -> Result<Type> {
             if *next != common {
                 common = common.without_modifiers();
             }
-        } else if next.category() != common.category() {
+        } else if next.category() != common.category() || next.labels().is_some() != common.labels().is_some() {
             return Err(Error::new(
                 SqlState::DATATYPE_MISMATCH,
                 format!("{context} types {} and {} cannot be matched", common.sql_name(), next.sql_name()),
@@ -60,6 +60,8 @@ pub fn is_binary_coercible(from: &Type, to: &Type) -> bool {
         (Type::Record | Type::Row(_), Type::Record | Type::Row(_)) => !to.is_composite(),
         (Type::Int2vector, Type::Array(to)) => **to == Type::Int2,
         (Type::Oidvector, Type::Array(to)) => **to == Type::Oid,
+        _ if to.base_type().is_some() && from.same_base(to) => to.typmod() < 0,
+        _ if let Some(cast) = crate::named::base::find_cast(from, to) => cast.convert.is_none() && to.typmod() < 0,
         (from, to) => from.is_oid() && to.is_oid() && *from != Type::Xid && *to != Type::Xid,
     }
 }

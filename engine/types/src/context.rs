@@ -90,6 +90,14 @@ pub trait ObjectNames: Send + Sync {
     fn oid_of(&self, kind: ObjectKind, name: &str) -> Option<Oid>;
     /// The shortest name, quoted where needed, by which the session can mean the object.
     fn name_of(&self, kind: ObjectKind, oid: Oid) -> Option<String>;
+    /// The OID of the function with this name and these types of arguments, such as `abs(integer)`.
+    fn oid_of_signature(&self, _signature: &str) -> Option<Oid> {
+        None
+    }
+    /// The name of a function with the types of its arguments.
+    fn signature_of(&self, _oid: Oid) -> Option<String> {
+        None
+    }
 }
 
 /// Settings and facts of a session that the text forms of values depend on.

@@ -11,7 +11,7 @@
 //! ```
 
 use super::datetime::IntervalFields;
-use super::named::NamedType;
+use super::named::{Form, NamedType, base};
 use super::oid::{self, Oid};
 use crate::Value;
 use crate::error::{Error, Result, SqlState};
@@ -273,8 +273,8 @@ impl Type {
         if let Some(scalar) = scalar {
             return Some(scalar.with_typmod(typmod));
         }
-        let element = Type::SCALARS.into_iter().find(|ty| oid != 0 && ty.array_oid() == oid)?;
-        Some(Type::array_of(element.with_typmod(typmod)))
+        let element = Type::SCALARS.into_iter().find(|ty| oid != 0 && ty.array_oid() == oid);
+        element.map(|element| Type::array_of(element.with_typmod(typmod))).or_else(|| base::by_oid(oid, typmod))
     }
 
     /// The modifier as the wire and `pg_attribute.atttypmod` carry it; -1 if there is none.
@@ -287,6 +287,7 @@ impl Type {
             Type::Time(Some(p)) | Type::Timestamp(Some(p)) | Type::Timestamptz(Some(p)) => i32::from(*p),
             Type::Interval(Some(fields)) => fields.typmod(),
             Type::Array(element) => element.typmod(),
+            _ if let Some(Form::Base(_, typmod)) = self.form() => *typmod,
             _ => -1,
         }
     }
@@ -307,7 +308,7 @@ impl Type {
             Type::Timestamptz(_) => Type::Timestamptz(digits),
             Type::Interval(_) => Type::Interval(IntervalFields::from_typmod(typmod)),
             Type::Array(element) => Type::array_of(element.with_typmod(typmod)),
-            other => other,
+            other => other.base_type().map_or(other, |base| base.with_typmod(typmod)),
         }
     }
 
@@ -334,6 +335,9 @@ impl Type {
                 Ok(Type::Interval(Some(IntervalFields::digits_only(second_digits(*digits, "INTERVAL", "")?))))
             }
             (Type::Array(element), modifiers) => Ok(Type::array_of(element.with_modifiers(modifiers)?)),
+            (ty, [written]) if let Some(modified) = ty.base_type().and_then(|base| base.with_modifier(*written)) => {
+                modified
+            }
             (ty, _) => Err(Error::new(
                 SqlState::SYNTAX_ERROR,
                 format!("type modifier is not allowed for type \"{}\"", ty.internal_name()),
@@ -364,6 +368,7 @@ impl Type {
     /// Whether the type is preferred within its category.
     pub fn is_preferred(&self) -> bool {
         matches!(self, Type::Bool | Type::Float8 | Type::Oid | Type::Text | Type::Timestamptz(_) | Type::Interval(_))
+            || self.base_type().is_some_and(|base| base.is_preferred)
     }
 
     /// smallint, integer or bigint.
@@ -386,7 +391,7 @@ impl Type {
         matches!(
             self,
             Type::Oid | Type::Xid | Type::Regclass | Type::Regtype | Type::Regproc | Type::Regnamespace | Type::Regrole
-        )
+        ) || self.base_type().is_some_and(|base| base.stored == Type::Oid)
     }
 
     /// Whether the types are the same apart from modifiers.

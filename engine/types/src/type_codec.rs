@@ -33,6 +33,7 @@ impl Encode for Type {
                 match &named.form {
                     Form::Enum(labels) => (0u32, ENUM, head, labels).encode(encoder),
                     Form::Domain(base) => (0u32, DOMAIN, head, base).encode(encoder),
+                    Form::Base(_, typmod) => (named.oid, typmod).encode(encoder),
                 }
             }
             _ => (self.oid(), self.typmod()).encode(encoder),

@@ -1,6 +1,7 @@
 //! Names of types: `pg_type.typname`, what `format_type` shows, and the spellings that SQL accepts.
 
 use super::Type;
+use super::named::{Form, base};
 use std::fmt;
 
 impl Type {
@@ -9,7 +10,7 @@ impl Type {
         match self {
             Type::Array(element) => format!("_{}", element.internal_name()),
             Type::Named(named) => named.name.clone(),
-            Type::Row(_) if self.is_composite() => self.sql_name(),
+            Type::Row(row) if row.oids.is_some() => row.table.clone().unwrap_or_default(),
             other => other.scalar_name().to_string(),
         }
     }
@@ -71,6 +72,7 @@ impl Type {
             Type::Timestamp(_) => "timestamp without time zone".into(),
             Type::Timestamptz(_) => "timestamp with time zone".into(),
             Type::Array(element) => format!("{}[]", element.sql_name()),
+            Type::Row(_) if self.is_composite() => crate::identifier::quote_ident(&self.internal_name()),
             Type::Row(row) => row.table.clone().unwrap_or_else(|| "record".into()),
             Type::Named(named) => named.sql_name(),
             other => other.scalar_name().into(),
@@ -98,9 +100,32 @@ impl Type {
             "timestamp without time zone" => Type::TIMESTAMP,
             "timestamp with time zone" => Type::TIMESTAMPTZ,
             "array" => return None,
-            other => return Type::by_internal_name(other),
+            other => return Type::by_internal_name(other).or_else(|| base::by_name(other)),
         };
         Some(ty)
+    }
+
+    /// The built-in type that a text means as SQL: in any case, perhaps with the schema `pg_catalog` and with modifiers, which
+    /// do not count.
+    pub fn by_spelling(text: &str) -> Option<Type> {
+        let bare = match (text.split_once('('), text.split_once(')')) {
+            (Some((before, _)), Some((_, after))) => format!("{before} {after}"),
+            _ => text.to_owned(),
+        };
+        let (name, brackets) = bare.split_once('[').map_or((&*bare, false), |(name, _)| (name, true));
+        let name = name.split_whitespace().collect::<Vec<_>>().join(" ");
+        let name = if name.contains('"') { name } else { name.to_ascii_lowercase() };
+        let ty = match (name.strip_prefix("pg_catalog."), &*name) {
+            (None, "char" | "nchar") => Some(Type::BPCHAR),
+            (inner, name) => {
+                let name = inner.unwrap_or(name);
+                name.strip_prefix('"').and_then(|it| it.strip_suffix('"')).map_or_else(
+                    || Type::by_name(name),
+                    |quoted| Type::by_name(quoted).filter(|ty| ty.internal_name() == quoted),
+                )
+            }
+        };
+        if brackets { ty.map(Type::array_of) } else { ty }
     }
 
     fn by_internal_name(name: &str) -> Option<Type> {
@@ -126,6 +151,9 @@ impl fmt::Display for Type {
             Type::Timestamptz(Some(digits)) => write!(f, "timestamp({digits}) with time zone"),
             Type::Interval(Some(fields)) => write!(f, "interval{fields}"),
             Type::Array(element) => write!(f, "{element}[]"),
+            // Without quotes it would mean bit(1).
+            Type::Named(named) if *self == base::bit::BIT.ty() => write!(f, "\"{}\"", named.name),
+            _ if let Some(Form::Base(base, typmod)) = self.form() => f.write_str(&base.spelled(*typmod)),
             other => f.write_str(&other.sql_name()),
         }
     }

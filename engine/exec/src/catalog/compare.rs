@@ -35,7 +35,13 @@ fn serves_plans_of(before: &Table, now: &Table) -> bool {
 
 fn plain(before: &Table) -> Table {
     let mut table = Table { name: String::new(), closed: false, ..before.clone() };
-    table.columns.iter_mut().for_each(|column| column.name.clear());
+    for column in &mut table.columns {
+        column.name.clear();
+        // Labels are names too, and no row that the plan can see has a new one.
+        if column.ty.element().unwrap_or(&column.ty).labels().is_some() {
+            column.ty = quorate_types::stable::Type::from(&column.ty).into();
+        }
+    }
     for index in std::iter::once(&mut table.primary).chain(&mut table.indexes) {
         index.name.clear();
         index.ready = true;

@@ -41,12 +41,14 @@ fn written(rules: &WriteRules) -> impl Iterator<Item = &Table> {
 /// The object that a need is about, if the catalog has a descriptor of it.
 fn named(need: &Need) -> Option<u32> {
     match need {
-        Need::Rows { relation: id, .. } | Need::Relation { id, .. } | Need::Column(id) => Some(*id),
+        Need::Rows { relation: id, .. } | Need::Relation { id, .. } | Need::Column(id) | Need::DropType(id) => {
+            Some(*id)
+        }
         Need::Object { class, id, .. } | Need::Owner(class, id) => {
             let has_descriptor = matches!(
                 class,
                 ObjectClass::Table | ObjectClass::Sequence | ObjectClass::Schema | ObjectClass::Database
-            );
+            ) || *class == ObjectClass::Type && *id >= quorate_planner::catalog::FIRST_USER_OID;
             has_descriptor.then_some(*id)
         }
         Need::CreateDatabases(_) | Need::Comment(_) => None,

@@ -193,7 +193,8 @@ async fn remove_from(writer: &mut Writer<'_, '_>, holder: u32, parts: &[&Object]
     if parts.is_empty() {
         return Ok(());
     }
-    writer.change(holder, |descriptor| parts.iter().for_each(|part| descriptor.remove(**part))).await
+    // From the last, since the attributes of a composite type are numbered by their places.
+    writer.change(holder, |descriptor| parts.iter().rev().for_each(|part| descriptor.remove(**part))).await
 }
 
 async fn remove_whole(writer: &mut Writer<'_, '_>, whole: &Shared) -> Result<()> {

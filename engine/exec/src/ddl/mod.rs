@@ -28,6 +28,7 @@ mod owner;
 pub mod password;
 mod role;
 mod truncate;
+mod user_type;
 mod writer;
 
 use super::Row;
@@ -97,6 +98,7 @@ async fn change(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogCh
     let mut splits = Vec::new();
     match ddl {
         Ddl::Nothing => {}
+        Ddl::Type(change) => user_type::put(&mut writer, change).await?,
         Ddl::CreateDatabase { name, owner } => object::create_database(&mut writer, name, owner.as_ref()).await?,
         Ddl::DropDatabase { database } => object::drop_database(&mut writer, database).await?,
         Ddl::CreateSchema { database, name, owner } => {
@@ -130,6 +132,7 @@ async fn change(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogCh
         Ddl::Access { statement, objects } => Box::pin(access(&mut writer, statement, objects)).await?,
         Ddl::SetOwner { class, id, owner } => owner::set(&mut writer, (*class, *id), owner).await?,
     }
+    user_type::refresh_users(&mut writer, &view).await?;
     Ok(CatalogChange { view: writer.finish(), rows, splits })
 }
 

@@ -57,6 +57,10 @@ impl Writer<'_, '_> {
     }
 
     fn describe_column(&self, id: u32, column: ColumnId) -> String {
+        if let Some(composite) = self.view.user_type(id).and_then(|it| it.as_table()) {
+            let name = composite.column(column).map_or("", |it| &it.name);
+            return format!("column {name} of composite {}", self.describe(id));
+        }
         let name = self.view.table(TableId(id)).and_then(|table| table.column(column));
         format!("column {} of {}", name.map_or_else(|| column.to_string(), |it| it.name.clone()), self.describe(id))
     }

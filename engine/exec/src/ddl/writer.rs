@@ -52,6 +52,11 @@ impl<'w, 'a> Writer<'w, 'a> {
         self.changed.then_some(self.view)
     }
 
+    /// The ids of the descriptors that the statement has written.
+    pub fn written(&self) -> &BTreeSet<u32> {
+        &self.written
+    }
+
     /// The current role.
     pub fn actor(&self) -> Arc<Actor> {
         self.context.env.facts.actor.clone()

@@ -86,7 +86,7 @@ fn key_detail<'a>(env: &Env, table: &Table, key: impl Iterator<Item = (usize, &'
     for (place, value) in key {
         let column = table.columns.get(place).filter(|column| reads_column(env, table, column))?;
         names.push(column.name.as_str());
-        values.push(shown(env, value));
+        values.push(shown(env, value, &column.ty));
     }
     Some(format!("Key ({})=({})", names.join(", "), values.join(", ")))
 }
@@ -94,7 +94,7 @@ fn key_detail<'a>(env: &Env, table: &Table, key: impl Iterator<Item = (usize, &'
 fn with_failing_row(env: &Env, table: &Table, row: &[Value], error: Error) -> Error {
     let (mut names, mut values) = (Vec::new(), Vec::new());
     for (place, column) in table.visible_columns().filter(|(_, column)| reads_column(env, table, column)) {
-        let mut text = shown(env, &row[place]);
+        let mut text = shown(env, &row[place], &column.ty);
         if text.len() > MAX_SHOWN {
             text.truncate(text.floor_char_boundary(MAX_SHOWN));
             text.push_str("...");
@@ -121,8 +121,10 @@ fn reads_column(env: &Env, table: &Table, column: &Column) -> bool {
         || env.facts.actor.rights_on_column(&env.facts.catalog, table.id.0, column.id).has(Rights::SELECT)
 }
 
-fn shown(env: &Env, value: &Value) -> String {
-    if value.is_null() { "null".to_owned() } else { value.to_text(&env.types) }
+fn shown(env: &Env, value: &Value, ty: &Type) -> String {
+    let mut text = if value.is_null() { "null".to_owned() } else { String::new() };
+    value.write_text(ty, &env.types, &mut text);
+    text
 }
 
 fn named(env: &Env, table: &Table, error: Error) -> Error {

@@ -23,7 +23,8 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
         F::GetIndexdef => Ok(get_indexdef(call)),
         F::GetConstraintdef => {
             let pretty = call.given(1).is_some_and(Value::is_true);
-            Ok(constraint_definition(call.env, oid(call, 0), pretty).map_or(Value::Null, text_value))
+            let of_domain = || crate::system::domain_constraint(call.env, oid(call, 0), pretty);
+            Ok(constraint_definition(call.env, oid(call, 0), pretty).or_else(of_domain).map_or(Value::Null, text_value))
         }
         F::GetFunctiondef => Ok(of_function(call, FunctionPart::Definition)),
         F::GetFunctionArguments => Ok(of_function(call, FunctionPart::Arguments)),
@@ -41,9 +42,12 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
         }
         F::TableIsVisible => Ok(match catalog(call).relation(oid(call, 0)) {
             Some(relation) => Value::Bool(catalog(call).is_visible(&call.env.facts.search_path, &relation)),
-            None => Value::Null,
+            None => {
+                catalog(call).composite_of_class(oid(call, 0)).map_or(Value::Null, |it| type_is_visible(call, it.id))
+            }
         }),
-        F::TypeIsVisible | F::FunctionIsVisible | F::ObjectIsVisible => Ok(Value::Bool(true)),
+        F::TypeIsVisible => Ok(type_is_visible(call, oid(call, 0))),
+        F::FunctionIsVisible | F::ObjectIsVisible => Ok(Value::Bool(true)),
         F::EncodingToChar => Ok(text_value(if call.int(0) == 6 { "UTF8" } else { "" })),
         F::CharToEncoding => {
             let utf8 = ["UTF8", "UTF-8", "UNICODE"].iter().any(|name| name.eq_ignore_ascii_case(call.text(0)));
@@ -61,7 +65,11 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
         F::ToRegnamespace => Ok(named(call, ObjectKind::Schema)),
         F::ToRegrole => Ok(named(call, ObjectKind::Role)),
         F::ToRegproc => Ok(named(call, ObjectKind::Function)),
-        F::ToRegtype => Ok(match Type::by_name(call.text(0)) {
+        F::ToRegprocedure => {
+            let found = call.types.names.as_ref().and_then(|names| names.oid_of_signature(call.text(0)));
+            Ok(found.map_or(Value::Null, Value::Oid))
+        }
+        F::ToRegtype => Ok(match Type::by_spelling(call.text(0)) {
             Some(ty) => Value::Oid(ty.oid()),
             None => named(call, ObjectKind::Type),
         }),
@@ -120,6 +128,13 @@ fn object_description(call: &Call<'_>) -> Value {
         None => None,
     };
     super::description(call.env, oid(call, 0), class).map_or(Value::Null, text_value)
+}
+
+fn type_is_visible(call: &Call<'_>, oid: u32) -> Value {
+    match catalog(call).type_by_oid(oid, -1) {
+        Some(ty) => Value::Bool(catalog(call).is_type_visible(&call.env.facts.search_path, &ty)),
+        None => system::pseudo_type_name(oid).map(|_| true).into(),
+    }
 }
 
 fn format_type(call: &Call<'_>) -> Value {

@@ -66,7 +66,10 @@ pub fn kept_default(env: &Env, column: &Column) -> Option<String> {
     let text = &column.shown_default()?.sql(&env.facts.catalog, None);
     let quoted = text.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\''));
     if quoted.is_some_and(|inner| !inner.replace("''", "").contains('\'')) {
-        return Some(format!("{text}::{}", column.ty.without_modifiers()));
+        return Some(format!(
+            "{text}::{}",
+            env.facts.catalog.spelled_type(None, &column.ty.base().without_modifiers())
+        ));
     }
     if text.contains('\'') && !text.ends_with("::regclass)") {
         shown_default(env, column)

@@ -18,7 +18,9 @@ use quorate_types::error::Result;
 use quorate_types::interrupt;
 use quorate_types::{Type, Value};
 
-pub use definition::{check_columns, description, index_definition, kept_default, shown_check, shown_default};
+pub use definition::{
+    check_columns, description, index_definition, kept_default, shown_check, shown_default, shown_expression,
+};
 
 pub use privilege::acl_value;
 

@@ -140,7 +140,7 @@ fn object(call: &Call<'_>, class: ObjectClass, place: usize) -> Result<Option<u3
             let found = system::functions_named(bare.strip_prefix("pg_catalog.").unwrap_or(bare)).first();
             *found.ok_or_else(|| missing(SqlState::UNDEFINED_FUNCTION))?
         }
-        ObjectClass::Type => Type::by_name(name).ok_or_else(|| missing(SqlState::UNDEFINED_OBJECT))?.oid(),
+        ObjectClass::Type => Value::parse(name, &Type::Regtype, call.types)?.as_i64().unwrap_or_default() as u32,
         ObjectClass::Language if name == "internal" || name == "sql" || name == "c" => 0,
         ObjectClass::Tablespace if name.starts_with("pg_") => 0,
         ObjectClass::Language | ObjectClass::Tablespace | ObjectClass::Parameter => {

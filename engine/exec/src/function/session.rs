@@ -253,6 +253,6 @@ fn set_config(call: &Call<'_>) -> Result<Value> {
 }
 
 fn type_of(call: &Call<'_>) -> Value {
-    let ty = call.exprs.first().map_or(Type::Unknown, |expr| expr.ty().clone());
+    let ty = call.exprs.first().map_or(Type::Unknown, |expr| expr.declared_ty().clone());
     Value::Oid(ty.oid())
 }

@@ -30,6 +30,8 @@ struct Class<'a> {
 }
 
 fn class(rows: &mut Rows<'_>, class: Class<'_>) {
+    let composite = rows.env.facts.catalog.composite_of_class(class.id).map(|it| it.id);
+    let class = if composite.is_some() { Class { kind: 'c', ..class } } else { class };
     let method = match class.kind {
         'r' => HEAP_AM,
         'i' => BTREE_AM,
@@ -52,9 +54,9 @@ fn class(rows: &mut Rows<'_>, class: Class<'_>) {
         ("oid", oid(class.id)),
         ("relname", text(class.name)),
         ("relnamespace", oid(class.schema.0)),
-        ("reltype", oid(row_type)),
+        ("reltype", oid(composite.unwrap_or(row_type))),
         ("reloftype", oid(0)),
-        ("relowner", oid(rights::owner(rows, object, class.id).0)),
+        ("relowner", oid(rights::owner(rows, object, composite.unwrap_or(class.id)).0)),
         ("relam", oid(method)),
         ("relfilenode", oid(if class.kind == 'v' { 0 } else { class.id })),
         ("reltablespace", oid(0)),
@@ -83,8 +85,15 @@ fn class(rows: &mut Rows<'_>, class: Class<'_>) {
     ]);
 }
 
+/// The relations that the query asks for, and the composite types.
+fn with_composites(rows: &Rows<'_>) -> super::asked::Relations {
+    let (mut relations, facts) = (rows.asked.relations(rows.env), &rows.env.facts);
+    relations.tables.extend(facts.catalog.user_types(facts.database_id).filter_map(|it| it.as_table().map(Into::into)));
+    relations
+}
+
 fn classes(rows: &mut Rows<'_>) {
-    let relations = rows.asked.relations(rows.env);
+    let relations = with_composites(rows);
     let plain = Class {
         id: 0,
         name: "",
@@ -211,7 +220,7 @@ fn dropped(rows: &mut Rows<'_>, relation: u32, number: i16) {
 }
 
 fn attributes(rows: &mut Rows<'_>) {
-    let relations = rows.asked.relations(rows.env);
+    let relations = with_composites(rows);
     for table in relations.system {
         for ((name, ty), number) in table.columns.iter().zip(1..) {
             attribute(rows, Attribute { relation: table.oid, name, ty, number, column: None, not_null: false });

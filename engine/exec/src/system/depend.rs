@@ -8,7 +8,7 @@ use super::classes::{default_oid, number};
 use super::indexes::referenced_index;
 use super::{Rows, letter, named_indexes, oid};
 use quorate_planner::catalog::{
-    CatalogView, Dependency, IndexId, NameKind, Object, Part, Shared, Table, TableId, Tie, system,
+    CatalogView, Dependency, IndexId, NameKind, Object, Part, Shared, Table, TableId, Tie, UserType, system,
 };
 use quorate_types::Value;
 
@@ -61,6 +61,7 @@ fn wants(rows: &Rows<'_>, class: u32) -> bool {
 /// The place of an object in PostgreSQL's catalogs.
 fn address(catalog: &CatalogView, Object { id, part }: Object) -> Option<Address> {
     Some(match (part, catalog.holder(id)) {
+        (Part::Column(column), Some(Shared::Type(composite))) => (CLASS, composite.class_oid()?, number(column)),
         (Part::Column(column), _) => (CLASS, id, number(column)),
         (Part::Default(column), _) => (ATTRDEF, default_oid(catalog.table(TableId(id))?, column), 0),
         (_, Some(Shared::Table(table))) if table.index(IndexId(id)).is_some_and(|it| it.constraint) => {
@@ -86,9 +87,20 @@ fn of_descriptor(rows: &mut Rows<'_>, catalog: &CatalogView, id: u32) {
         };
         depends(rows, user, used, kind);
     }
-    if let Shared::Table(table) = descriptor {
-        of_table(rows, table);
+    match descriptor {
+        Shared::Table(table) => of_table(rows, table),
+        Shared::Type(known) => of_type(rows, known),
+        _ => {}
     }
+}
+
+fn of_type(rows: &mut Rows<'_>, known: &UserType) {
+    let own = (TYPE, known.id, 0);
+    depends(rows, (TYPE, known.ty.array_oid(), 0), own, 'i');
+    if let Some(class) = known.class_oid() {
+        depends(rows, (CLASS, class, 0), own, 'i');
+    }
+    known.checks.iter().for_each(|check| depends(rows, (CONSTRAINT, check.id, 0), own, 'a'));
 }
 
 fn of_table(rows: &mut Rows<'_>, table: &Table) {

@@ -4,6 +4,7 @@
 //!   asked.rs        which tables, sequences and columns a query asks for: the others are not made
 //!   classes.rs      pg_class, pg_attribute, pg_attrdef            indexes.rs   pg_index, pg_constraint
 //!   depend.rs       pg_depend                                     types.rs     pg_type
+//!   user_types.rs   enums, domains and composite types in pg_type, pg_enum and pg_constraint
 //!   views.rs        pg_tables, pg_indexes, pg_sequences, ...      objects.rs   pg_namespace, pg_database, pg_settings, ...
 //!   information/    information_schema                         rights.rs    pg_authid, pg_auth_members, pg_default_acl, ...
 //! ```
@@ -21,6 +22,7 @@ mod information;
 mod objects;
 mod rights;
 mod types;
+mod user_types;
 mod views;
 
 use super::function::acl_value;
@@ -33,6 +35,7 @@ use quorate_types::{Text, Type, Value};
 use std::collections::BTreeMap;
 
 pub use asked::{Asked, Key};
+pub use user_types::domain_constraint;
 
 /// Rows under way; columns are set by name, and NULL otherwise.
 pub struct Rows<'a> {
@@ -92,6 +95,7 @@ impl<'a> Rows<'a> {
             return views::sequence_itself(self);
         }
         self.fill_fixed();
+        user_types::fill(self);
         if self.asked.table.schema == system::INFORMATION_SCHEMA_ID {
             information::fill(self);
         } else if !classes::fill(self) && !indexes::fill(self) && !views::fill(self) && !rights::fill(self) {

@@ -3,13 +3,14 @@
 use super::{Rows, letter, oid, rights, text};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{Relation, SchemaId, system};
-use quorate_types::Value;
+use quorate_types::{Type, Value};
 
-/// A relation with a row type.
-struct Owner<'a> {
-    id: u32,
-    name: &'a str,
-    schema: SchemaId,
+/// A relation with a row type, or a type that a user made.
+pub struct Owner<'a> {
+    pub id: u32,
+    pub class: ObjectClass,
+    pub name: &'a str,
+    pub schema: SchemaId,
 }
 
 /// Adds the rows of types that tables bring with them.
@@ -24,17 +25,17 @@ pub fn fill(rows: &mut Rows<'_>) {
             let is_table = matches!(relation, Relation::Table(_) | Relation::Virtual(_));
             if is_table {
                 let (id, schema) = (relation.oid(), relation.schema());
-                types_of(rows, &Owner { id, name: relation.name(), schema });
+                types_of(rows, &Owner { class: ObjectClass::Table, id, name: relation.name(), schema });
             }
         }
         return;
     }
     let relations = rows.asked.relations(rows.env);
     for table in relations.system {
-        types_of(rows, &Owner { id: table.oid, name: table.name, schema: table.schema });
+        types_of(rows, &Owner { class: ObjectClass::Table, id: table.oid, name: table.name, schema: table.schema });
     }
     for table in relations.tables {
-        types_of(rows, &Owner { id: table.id.0, name: &table.name, schema: table.schema });
+        types_of(rows, &Owner { class: ObjectClass::Table, id: table.id.0, name: &table.name, schema: table.schema });
     }
 }
 
@@ -44,64 +45,78 @@ fn types_of(rows: &mut Rows<'_>, owner: &Owner<'_>) {
         return;
     }
     let (row, array) = (system::row_type(owner.id), system::row_array_type(owner.id));
-    push(
-        rows,
-        owner,
-        Derived {
-            id: row,
-            name: owner.name.to_owned(),
-            kind: 'c',
-            category: 'C',
-            relation: owner.id,
-            element: 0,
-            array,
-            functions: "record",
-            subscript: "",
-        },
-    );
-    push(
-        rows,
-        owner,
-        Derived {
-            id: array,
-            name: format!("_{}", owner.name),
-            kind: 'b',
-            category: 'A',
-            relation: 0,
-            element: row,
-            array: 0,
-            functions: "array",
-            subscript: "array_subscript_handler",
-        },
-    );
+    let name = owner.name.to_owned();
+    let plain = Derived { kind: 'c', category: 'C', functions: "record", ..Derived::default() };
+    push(rows, owner, Derived { id: row, name, relation: owner.id, array, ..plain });
+    push_array(rows, owner, row, 0);
 }
 
-/// The columns of `pg_type` in which a row type and its array type differ. An OID of 0 means none.
-struct Derived {
-    id: u32,
-    name: String,
-    kind: char,
-    category: char,
-    relation: u32,
-    element: u32,
-    array: u32,
+/// Adds the array over a type of this owner.
+pub fn push_array(rows: &mut Rows<'_>, owner: &Owner<'_>, element: u32, collation: u32) {
+    let (id, name, plain) = (system::row_array_type(owner.id), format!("_{}", owner.name), Derived::default());
+    let form = system::Form { collation, ..plain.form };
+    push(rows, owner, Derived { id, name, kind: 'b', category: 'A', element, functions: "array", form, ..plain });
+}
+
+/// The columns of `pg_type` in which the types that are not built in differ. An OID of 0 means none.
+pub struct Derived<'a> {
+    pub id: u32,
+    pub name: String,
+    pub kind: char,
+    pub category: char,
+    pub relation: u32,
+    pub element: u32,
+    pub array: u32,
     /// Prefix of the names of its input and output functions.
-    functions: &'static str,
-    subscript: &'static str,
+    pub functions: &'static str,
+    pub form: system::Form,
+    /// The type right below a domain.
+    pub base: Option<&'a Type>,
+    pub not_null: bool,
+    pub default: Value,
+    pub acl: Value,
 }
 
-fn push(rows: &mut Rows<'_>, owner: &Owner<'_>, derived: Derived) {
-    let Derived { id, name, kind, category, relation, element, array, functions, subscript } = derived;
+impl Default for Derived<'_> {
+    fn default() -> Self {
+        Derived {
+            id: 0,
+            name: String::new(),
+            kind: ' ',
+            category: ' ',
+            relation: 0,
+            element: 0,
+            array: 0,
+            functions: "",
+            form: system::form(&Type::Record),
+            base: None,
+            not_null: false,
+            default: Value::Null,
+            acl: Value::Null,
+        }
+    }
+}
+
+/// Adds one row.
+pub fn push(rows: &mut Rows<'_>, owner: &Owner<'_>, derived: Derived<'_>) {
+    let Derived { id, name, kind, category, relation, element, array, functions, form, base, not_null, default, acl } =
+        derived;
     let function = |name: &str| oid(system::functions_named(name).first().copied().unwrap_or(0));
     let of = |suffix: &str| function(&format!("{functions}_{suffix}"));
-    let analyze = if element == 0 { oid(0) } else { of("typanalyze") };
+    // A domain is written as its base type is.
+    let output = |column, suffix| {
+        base.and_then(|base| system::fixed_value("pg_type", base.base().oid(), column))
+            .cloned()
+            .unwrap_or_else(|| of(suffix))
+    };
+    let (analyze, subscript) = if element == 0 { (oid(0), "") } else { (of("typanalyze"), "array_subscript_handler") };
     rows.push([
         ("oid", oid(id)),
         ("typname", text(name)),
         ("typnamespace", oid(owner.schema.0)),
-        ("typowner", oid(rights::owner(rows, ObjectClass::Table, owner.id).0)),
-        ("typlen", Value::Int2(-1)),
-        ("typbyval", Value::Bool(false)),
+        ("typowner", oid(rights::owner(rows, owner.class, owner.id).0)),
+        ("typlen", Value::Int2(form.length)),
+        ("typbyval", Value::Bool(form.by_value)),
         ("typtype", letter(kind)),
         ("typcategory", letter(category)),
         ("typispreferred", Value::Bool(false)),
@@ -112,18 +127,21 @@ fn push(rows: &mut Rows<'_>, owner: &Owner<'_>, derived: Derived) {
         ("typelem", oid(element)),
         ("typarray", oid(array)),
         ("typinput", of("in")),
-        ("typoutput", of("out")),
+        ("typoutput", output("typoutput", "out")),
         ("typreceive", of("recv")),
-        ("typsend", of("send")),
+        ("typsend", output("typsend", "send")),
         ("typmodin", oid(0)),
         ("typmodout", oid(0)),
         ("typanalyze", analyze),
-        ("typalign", letter('d')),
-        ("typstorage", letter('x')),
-        ("typnotnull", Value::Bool(false)),
-        ("typbasetype", oid(0)),
-        ("typtypmod", Value::Int4(-1)),
-        ("typndims", Value::Int4(0)),
-        ("typcollation", oid(0)),
+        ("typalign", letter(form.alignment)),
+        ("typstorage", letter(form.storage)),
+        ("typnotnull", Value::Bool(not_null)),
+        ("typbasetype", oid(base.map_or(0, Type::oid))),
+        ("typtypmod", Value::Int4(base.map_or(-1, Type::typmod))),
+        ("typndims", Value::Int4(matches!(base, Some(Type::Array(_))).into())),
+        ("typcollation", oid(form.collation)),
+        ("typdefaultbin", default.clone()),
+        ("typdefault", default),
+        ("typacl", acl),
     ]);
 }

@@ -48,6 +48,7 @@ pub enum CatalogFn {
     ToRegtype,
     ToRegnamespace,
     ToRegproc,
+    ToRegprocedure,
     ToRegrole,
     StatGet,
     IndexColumnHasProperty,
@@ -107,6 +108,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     catalog("to_regtype(text) -> regtype", Stable, F::ToRegtype),
     catalog("to_regnamespace(text) -> regnamespace", Stable, F::ToRegnamespace),
     catalog("to_regproc(text) -> regproc", Stable, F::ToRegproc),
+    catalog("to_regprocedure(text) -> regprocedure", Stable, F::ToRegprocedure),
     catalog("to_regrole(text) -> regrole", Stable, F::ToRegrole),
     catalog(
         "pg_stat_get_numscans(oid) -> int8; pg_stat_get_live_tuples(oid) -> int8; \

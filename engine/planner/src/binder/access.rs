@@ -101,7 +101,8 @@ impl Binder<'_> {
 
     /// Records the use of a type whose default privileges were changed.
     pub(super) fn need_type(&self, ty: &Type) {
-        if self.context.catalog.changed_system_objects(ObjectClass::Type).next().is_some() {
+        let is_of_user = self.context.catalog.user_type(ty.element().unwrap_or(ty).oid()).is_some();
+        if is_of_user || self.context.catalog.changed_system_objects(ObjectClass::Type).next().is_some() {
             let id = ty.element().unwrap_or(ty).oid();
             self.need(Need::Object { class: ObjectClass::Type, id, rights: Rights::USAGE, any: false });
         }

@@ -314,8 +314,8 @@ impl Binder<'_> {
         }
         let (column, serial) = self.column(table, definition, taken)?;
         let fill = match &column.default {
-            Some(_) => Some(self.default_of(&column)?),
-            None => None,
+            None if !column.ty.has_domain() => None,
+            _ => Some(self.default_of(&column)?),
         };
         Ok(Some(AlterAction::AddColumn { column, serial, fill }))
     }

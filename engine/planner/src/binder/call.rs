@@ -180,7 +180,9 @@ impl Binder<'_> {
 
     /// `text(x)`, `int4(x)`: a type's name called like a function is a cast.
     fn cast_call(&mut self, name: &str, args: &[Expr], span: Span) -> Result<Option<Expr>> {
-        let ([arg], Some(ty)) = (args, Type::by_name(name)) else { return Ok(None) };
+        let of_user =
+            || self.context.catalog.resolve_type(self.context.path, None, name).filter(|ty| !ty.is_composite());
+        let ([arg], Some(ty)) = (args, Type::by_name(name).or_else(of_user)) else { return Ok(None) };
         self.coerce(arg.clone(), &ty, CastKind::Explicit, span).map(Some)
     }
 
@@ -203,7 +205,8 @@ impl Binder<'_> {
             "current_timestamp" => (&syntax::CURRENT_TIMESTAMP, Type::TIMESTAMPTZ),
             "localtimestamp" => (&syntax::LOCALTIMESTAMP, Type::TIMESTAMP),
             "current_date" => (&syntax::CURRENT_DATE, Type::Date),
-            "localtime" | "current_time" => (&syntax::LOCALTIME, Type::TIME),
+            "localtime" => (&syntax::LOCALTIME, Type::TIME),
+            "current_time" => (&syntax::CURRENT_TIME, quorate_types::named::base::timetz::TIMETZ.ty()),
             "current_user" | "user" | "current_role" => (&syntax::CURRENT_USER, Type::Name),
             "session_user" => (&syntax::SESSION_USER, Type::Name),
             "current_catalog" => (&syntax::CURRENT_CATALOG, Type::Name),

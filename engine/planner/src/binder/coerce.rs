@@ -14,8 +14,25 @@ use sqlparser::tokenizer::Span;
 impl Binder<'_> {
     /// Casts to `to` by the rules of `kind`; 42846 if there is no such cast.
     pub(super) fn coerce(&mut self, expr: Expr, to: &Type, kind: CastKind, span: Span) -> Result<Expr> {
+        // A parameter comes from the client unchecked, whatever its type.
+        if !to.has_domain() || expr.declared_ty() == to && !matches!(expr, Expr::Parameter { .. }) {
+            return self.coerce_unchecked(expr, to.base(), kind, span);
+        }
+        let value = self.coerce_unchecked(expr, to.base(), kind, span)?;
+        self.checked(value, to)
+    }
+
+    /// The same without the constraints of domains.
+    pub(super) fn coerce_unchecked(&mut self, expr: Expr, to: &Type, kind: CastKind, span: Span) -> Result<Expr> {
         let expr = match expr {
             Expr::Parameter { index, ty } => self.coerce_parameter(index, ty, to),
+            Expr::Row { fields, ty }
+                if let Type::Row(row) = to
+                    && to.is_composite()
+                    && !ty.is_composite() =>
+            {
+                return self.row_as(fields, row, kind, span);
+            }
             other => other,
         };
         if expr.ty() == to || *to == Type::Unknown {
@@ -142,8 +159,11 @@ fn widens(from: &Type, to: &Type) -> bool {
 
 /// Whether the cast of a constant gives the same value in every session and at all times.
 fn is_foldable(value: &Value, from: &Type, to: &Type) -> bool {
+    let to = to.base();
     match to {
-        Type::Timestamptz(_) | Type::Time(_) => false,
+        Type::Timestamptz(_) | Type::Time(_) | Type::Row(_) => false,
+        _ if [from, to].iter().any(|ty| ty.base_type().is_some_and(|base| base.needs_session)) => false,
+        Type::Regtype if from.is_string() => value.as_str().and_then(Type::by_spelling).is_some(),
         Type::Array(element) => is_foldable(value, from, element),
         _ if to.is_oid() && !from.is_number() => *to == Type::Oid || *to == Type::Regtype,
         _ if to.is_oid() => *to == Type::Oid,
@@ -159,7 +179,7 @@ fn is_foldable(value: &Value, from: &Type, to: &Type) -> bool {
 
 /// Whether the text of a value of the type depends on settings of the session.
 fn depends_on_style(ty: &Type) -> bool {
-    match ty {
+    match ty.base() {
         Type::Array(element) => depends_on_style(element),
         Type::Float4 | Type::Float8 | Type::Interval(_) | Type::Record | Type::Row(_) => true,
         Type::Date | Type::Timestamp(_) | Type::Timestamptz(_) | Type::Json => true,

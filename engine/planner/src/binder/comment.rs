@@ -41,6 +41,16 @@ impl Binder<'_> {
                 self.need_relation(&Relation::Table(table.clone()), false);
                 self.constraint_id(&table, name)?
             }
+            Commented::Type(name, is_domain) => {
+                let known = self.user_type(name, *is_domain)?;
+                self.need(Need::Owner(ObjectClass::Type, known.id));
+                (known.id, 0)
+            }
+            Commented::DomainConstraint(name, domain) => {
+                let domain = self.user_type(domain, true)?;
+                self.need(Need::Owner(ObjectClass::Type, domain.id));
+                (domain.checks[super::domain::place_of(&domain, name)?].id, 0)
+            }
             Commented::Schema(name) => {
                 let wanted = ident(name);
                 match catalog.schema_named(self.context.path.database, &wanted) {

@@ -27,7 +27,7 @@ impl Binder<'_> {
         let (mut types, mut names) = (Vec::new(), Vec::new());
         for (field, place) in places.iter().enumerate() {
             let column = &table.columns[*place];
-            row[*place] = Expr::Parameter { index: field, ty: column.ty.clone() };
+            row[*place] = self.checked(Expr::Parameter { index: field, ty: column.ty.clone() }, &column.ty)?;
             types.push(column.ty.clone());
             names.push(column.name.clone());
         }

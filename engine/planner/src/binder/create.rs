@@ -258,10 +258,7 @@ impl Binder<'_> {
             // Types carry no place of their own: the column's name stands for it.
             None => self.data_type(data_type).map_err(|error| self.at(error, span))?,
         };
-        if matches!(ty, Type::Unknown | Type::Record | Type::Void) {
-            let message = format!("column \"{name}\" has pseudo-type {}", ty.sql_name());
-            return self.fail(SqlState::INVALID_TABLE_DEFINITION, message, span);
-        }
+        self.refuse_unstorable(&name, &ty, span)?;
         self.need_type(&ty);
         let id = ColumnId(table.next_column);
         let mut column = Column { id, ..Column::new(&name, ty) };
@@ -544,7 +541,7 @@ impl Binder<'_> {
 fn is_row(ty: &Type) -> bool {
     match ty {
         Type::Array(element) => is_row(element),
-        other => matches!(other, Type::Record | Type::Row(_)),
+        other => matches!(other, Type::Record | Type::Row(_)) && !other.is_composite(),
     }
 }
 

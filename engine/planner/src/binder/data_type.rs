@@ -1,7 +1,9 @@
 //! Types as written in SQL.
 
 use super::{Binder, scope};
+use crate::catalog::acl::Rights;
 use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::named::base::{bit, timetz};
 use quorate_types::{IntervalFields, Type};
 use sqlparser::ast::{self, ArrayElemTypeDef, CharacterLength, DataType, ExactNumberInfo, TimezoneInfo};
 
@@ -25,9 +27,10 @@ impl Binder<'_> {
             DataType::Interval { fields: Some(fields), precision } => return interval_type(fields, *precision),
             other => match builtin(other) {
                 Some(found) => found,
+                // A word that is a type in another dialect may be the name of one here.
                 None => {
-                    let message = format!("type \"{}\" does not exist", other.to_string().to_lowercase());
-                    return Err(Error::new(SqlState::UNDEFINED_OBJECT, message).with_hint(SUPPORTED));
+                    let name = ast::ObjectName::from(vec![ast::Ident::new(other.to_string())]);
+                    return self.custom_type(&name, &[]).map_err(|error| error.with_hint(SUPPORTED));
                 }
             },
         };
@@ -47,7 +50,8 @@ impl Binder<'_> {
         }
     }
 
-    fn custom_type(&self, name: &ast::ObjectName, modifiers: &[ast::TypeModifier]) -> Result<Type> {
+    /// A type by its name: built in, made by a user, or of the rows of a table.
+    pub(super) fn custom_type(&self, name: &ast::ObjectName, modifiers: &[ast::TypeModifier]) -> Result<Type> {
         let parts = scope::name_parts(name)?;
         let bare = match parts.as_slice() {
             [name] => name,
@@ -62,8 +66,12 @@ impl Binder<'_> {
             );
         }
         let found = information_schema_type(bare).or_else(|| Type::by_name(bare));
-        match found {
+        match found.map_or_else(|| self.type_of_catalog(name), |ty| Ok(Some(ty)))? {
             Some(ty) => ty.with_modifiers(&numbers),
+            None if LACKING.split(' ').any(|lacking| lacking == bare.trim_start_matches('_')) => {
+                Err(self
+                    .at(Error::unsupported(format!("type {bare} is not supported"), SUPPORTED), scope::name_span(name)))
+            }
             None => {
                 let message = format!("type \"{}\" does not exist", parts.join("."));
                 let error = Error::new(SqlState::UNDEFINED_OBJECT, message);
@@ -71,9 +79,29 @@ impl Binder<'_> {
             }
         }
     }
+
+    fn type_of_catalog(&self, name: &ast::ObjectName) -> Result<Option<Type>> {
+        let (catalog, path) = (self.context.catalog, self.context.path);
+        let (schema, bare) = self.qualified(name)?;
+        if let Some(schema) = &schema {
+            let Some(id) = catalog.schema_named(path.database, schema) else {
+                let message = format!("schema \"{schema}\" does not exist");
+                return self.fail(SqlState::INVALID_SCHEMA_NAME, message, scope::name_span(name));
+            };
+            self.need_on_schema(id, Rights::USAGE);
+        }
+        let found = catalog.resolve_type(path, schema.as_deref(), &bare);
+        Ok(found.inspect(|ty| self.note_type(scope::name_span(name), ty.oid())))
+    }
 }
 
-const SUPPORTED: &str = "Supported are smallint, integer, bigint, numeric, real, double precision, boolean, text, varchar, char, bytea, date, time, timestamp, timestamptz, interval, uuid, json, jsonb, and arrays of these.";
+/// PostgreSQL's built-in types that Quorate does not have.
+const LACKING: &str = "aclitem box cid circle datemultirange daterange int4multirange int4range int8multirange int8range line lseg \
+    macaddr macaddr8 money nummultirange numrange path pg_lsn pg_node_tree pg_snapshot point polygon refcursor regcollation \
+    regconfig regdictionary regoper regoperator tid tsmultirange tsquery tsrange tstzmultirange tstzrange tsvector txid_snapshot \
+    xid8 xml";
+
+const SUPPORTED: &str = "Supported are smallint, integer, bigint, numeric, real, double precision, boolean, text, varchar, char, bytea, date, time, timestamp, timestamptz, interval, uuid, json, jsonb, inet, cidr, bit, enums, domains, composite types, and arrays of these.";
 
 fn information_schema_type(name: &str) -> Option<Type> {
     match name {
@@ -111,6 +139,9 @@ fn builtin(data_type: &DataType) -> Option<(Type, Vec<i64>)> {
         D::Bytea => plain(Type::Bytea),
         D::Date => plain(Type::Date),
         D::Time(digits, TimezoneInfo::None | TimezoneInfo::WithoutTimeZone) => Some((Type::TIME, digits_of(digits))),
+        D::Time(digits, _) => Some((timetz::TIMETZ.ty(), digits_of(digits))),
+        D::Bit(length) => Some((bit::BIT.ty(), vec![length.unwrap_or(1) as i64])),
+        D::BitVarying(length) | D::VarBit(length) => Some((bit::VARBIT.ty(), digits_of(length))),
         D::Timestamp(digits, TimezoneInfo::None | TimezoneInfo::WithoutTimeZone) => {
             Some((Type::TIMESTAMP, digits_of(digits)))
         }

@@ -69,6 +69,7 @@ impl Binder<'_> {
             Definition::CreateDatabase { name, if_not_exists, options } => {
                 self.create_database(name, *if_not_exists, options)?
             }
+            Definition::Type(statement) => self.type_statement(statement)?,
             Definition::Access(statement) => self.access(statement)?,
             Definition::Comment { object, text } => self.comment(object, text.as_deref())?,
         };
@@ -373,10 +374,6 @@ fn unsupported(statement: &ast::Statement) -> Error {
         | S::CreateTrigger(_)
         | S::CreateProcedure { or_alter: _, name: _, params: _, language: _, body: _ } => {
             ("functions, procedures and triggers are not supported", "Functions and triggers run in the client.")
-        }
-        S::CreateType { name: _, representation: _ } | S::CreateDomain(_) => {
-            let hint = "Use text with a CHECK constraint instead of an enum or domain.";
-            ("user-defined types are not supported", hint)
         }
         _ => ("this statement is not supported", "docs/sql.md lists what is supported."),
     };

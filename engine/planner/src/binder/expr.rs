@@ -186,6 +186,12 @@ impl Binder<'_> {
         if let Some(op) = compare_op(op) {
             return self.compare(op, left, right, span);
         }
+        if left.ty().base_type().is_some() || right.ty().base_type().is_some() {
+            let operands = [left.clone(), right.clone()];
+            if let Some(call) = self.base_operator(&op.to_string(), &operands, span)? {
+                return Ok(call);
+            }
+        }
         let is_json = matches!(op, B::HashMinus | B::QuestionPipe | B::QuestionAnd | B::AtQuestion | B::AtAt);
         if *left.ty() == Type::Jsonb && (is_json || *op == B::Minus) {
             return self.json_operator(op, left, right, span);
@@ -220,6 +226,11 @@ impl Binder<'_> {
         }
         // A minus belongs to the digits, so that the smallest integer can be written.
         let bound = self.expr(input)?;
+        if bound.ty().base_type().is_some()
+            && let Some(call) = self.base_operator(&op.to_string(), std::slice::from_ref(&bound), span)?
+        {
+            return Ok(call);
+        }
         match op {
             U::Minus => self.negate(bound, span),
             U::Plus if bound.ty().is_number() => Ok(bound),
@@ -428,12 +439,18 @@ impl Binder<'_> {
 
     /// Strings are compared by their bytes: the collations that mean this are accepted.
     fn collate(&mut self, input: &ast::Expr, collation: &ast::ObjectName) -> Result<Expr> {
+        self.collation(collation)?;
+        self.expr(input)
+    }
+
+    /// Fails unless the collation compares by bytes.
+    pub(super) fn collation(&self, collation: &ast::ObjectName) -> Result<()> {
         let name = scope::name_parts(collation)?.pop().unwrap_or_default();
         if !matches!(name.as_str(), "default" | "C" | "c" | "POSIX" | "posix" | "ucs_basic") {
             let message = format!("collation \"{name}\" for encoding \"UTF8\" does not exist");
             return self.fail(SqlState::UNDEFINED_OBJECT, message, scope::name_span(collation));
         }
-        self.expr(input)
+        Ok(())
     }
 }
 

@@ -59,13 +59,16 @@ fn fit(signature: &Signature, args: &[Type]) -> Option<(u32, Choice)> {
     }
     let param = |place: usize| signature.params.get(place).or(signature.params.last());
     let element = polymorphic(signature, args)?;
+    if signature.params.contains(&Param::Enum) && element.labels().is_none() {
+        return None;
+    }
     let mut cost = 0;
     let mut casts = Vec::with_capacity(args.len());
     for (place, arg) in args.iter().enumerate() {
         let target = match param(place)? {
             Param::Any => None,
             Param::Fixed(ty) => Some(ty.clone()),
-            Param::Element | Param::Same => Some(element.clone()),
+            Param::Element | Param::Same | Param::Enum => Some(element.clone()),
             Param::Array => Some(Type::array_of(element.clone())),
         };
         if let Some(target) = &target {
@@ -76,7 +79,7 @@ fn fit(signature: &Signature, args: &[Type]) -> Option<(u32, Choice)> {
     let result = match &signature.result {
         Param::Fixed(ty) => ty.clone(),
         Param::Array => Type::array_of(element),
-        Param::Element | Param::Same | Param::Any => element,
+        Param::Element | Param::Same | Param::Enum | Param::Any => element,
     };
     Some((cost, Choice { function: signature.function, args: casts, result }))
 }
@@ -86,7 +89,7 @@ fn polymorphic(signature: &Signature, args: &[Type]) -> Option<Type> {
     let mut types = Vec::new();
     for (place, arg) in args.iter().enumerate() {
         match signature.params.get(place).or(signature.params.last())? {
-            Param::Element | Param::Same => types.push(arg.clone()),
+            Param::Element | Param::Same | Param::Enum => types.push(arg.clone()),
             Param::Array => match (arg, arg.element()) {
                 (_, Some(element)) => types.push(element.clone()),
                 (Type::Unknown, _) => types.push(Type::Unknown),

@@ -308,7 +308,7 @@ impl Binder<'_> {
 
     pub(super) fn default_of(&mut self, column: &Column) -> Result<Expr> {
         let Some(default) = column.default.as_ref().filter(|_| !column.generated) else {
-            return Ok(Expr::null(column.ty.clone()));
+            return if column.generated { Ok(Expr::null(column.ty.clone())) } else { self.type_default(&column.ty) };
         };
         let tree = super::constraint::parse_expr(&default.sql(self.context.catalog, None))?;
         let expr = self.over(None, &tree, "DEFAULT expressions");

@@ -21,6 +21,8 @@ impl Binder<'_> {
             }
             V::NationalStringLiteral(text) => Ok(Expr::literal(Value::Bpchar(text.as_str().into()), Type::BPCHAR)),
             V::DollarQuotedString(text) => Ok(Expr::literal(Value::text(text.value.as_str()), Type::Unknown)),
+            V::SingleQuotedByteStringLiteral(digits) => self.bit_string('b', digits, span),
+            V::HexStringLiteral(digits) => self.bit_string('x', digits, span),
             V::Boolean(value) => Ok(Expr::bool(*value)),
             V::Null => Ok(Expr::null(Type::Unknown)),
             V::Placeholder(name) => self.parameter(name, span),
@@ -29,6 +31,12 @@ impl Binder<'_> {
                 span,
             )),
         }
+    }
+
+    /// `B'101'` and `X'1f'`.
+    fn bit_string(&mut self, prefix: char, digits: &str, span: Span) -> Result<Expr> {
+        let text = Expr::literal(format!("{prefix}{digits}").into(), Type::Unknown);
+        self.coerce(text, &quorate_types::named::base::bit::BIT.ty(), CastKind::Explicit, span)
     }
 
     /// An integer of the smallest of int4, int8, numeric that holds it; with a point or exponent, numeric.
@@ -109,8 +117,9 @@ impl Binder<'_> {
     pub(super) fn explicit_cast(&mut self, expr: &ast::Expr, data_type: &ast::DataType) -> Result<Expr> {
         let ty = self.data_type(data_type)?;
         // The type of `ARRAY[...]::t[]` reaches the elements, so that an empty array has a type.
-        if let (ast::Expr::Array(array), Type::Array(element)) = (expr, &ty) {
-            return self.array_of(array, Some(element));
+        if let (ast::Expr::Array(array), Type::Array(element)) = (expr, ty.base()) {
+            let array = self.array_of(array, Some(element))?;
+            return if *ty.base() == ty { Ok(array) } else { self.checked(array, &ty) };
         }
         let input = self.expr(expr)?;
         self.coerce(input, &ty, CastKind::Explicit, expr.span())

@@ -23,12 +23,14 @@ mod call;
 mod coerce;
 mod column_name;
 mod comment;
+mod composite;
 mod conflict;
 mod constraint;
 mod copy;
 mod create;
 mod data_type;
 mod ddl;
+mod domain;
 mod drop;
 mod expr;
 mod from;
@@ -59,6 +61,7 @@ mod subquery;
 mod subscript;
 mod system_column;
 mod update;
+mod user_type;
 mod whole_row;
 mod with;
 
@@ -166,6 +169,8 @@ struct Binder<'a> {
     needs: RefCell<Needs>,
     /// What is being bound is kept by the catalog.
     of_catalog: bool,
+    /// The domains whose constraints are being bound.
+    domains: Vec<u32>,
     /// Set while a text is bound that the catalog is to keep.
     notes: RefCell<Option<stored::Notes>>,
 }
@@ -193,6 +198,7 @@ impl<'a> Binder<'a> {
             delete_sets: Vec::new(),
             needs: RefCell::default(),
             of_catalog: false,
+            domains: Vec::new(),
             notes: RefCell::default(),
         }
     }

@@ -70,6 +70,15 @@ impl Binder<'_> {
         Ok(Expr::Binary { op, left: Box::new(left), right: Box::new(right), ty })
     }
 
+    /// An operator of the types that have no variant of their own, if one fits.
+    pub(super) fn base_operator(&mut self, written: &str, operands: &[Expr], span: Span) -> Result<Option<Expr>> {
+        let symbol = written.strip_prefix("OPERATOR(pg_catalog.").map_or(written, |rest| rest.trim_end_matches(')'));
+        let signatures: Vec<_> = quorate_function::base::operator_signatures(symbol).cloned().collect();
+        let types: Vec<Type> = operands.iter().map(|operand| operand.ty().clone()).collect();
+        let Some(choice) = super::functions::choose(&signatures, &types) else { return Ok(None) };
+        self.call(choice.function.name(), operands.to_vec(), span).map(Some)
+    }
+
     /// Unary minus; of a constant number, the constant.
     pub(super) fn negate(&mut self, input: Expr, span: Span) -> Result<Expr> {
         let input = match input.ty() {
@@ -118,10 +127,14 @@ fn narrowed(expr: Expr, other: &Type) -> Expr {
 pub(super) fn comparison_type(left: &Type, right: &Type) -> Option<Type> {
     use Type as T;
     let plain = |ty: &Type| ty.without_modifiers();
-    match (left, right) {
+    match (left.base(), right.base()) {
         (T::Unknown, T::Unknown) => Some(T::Text),
         (T::Unknown, known) | (known, T::Unknown) => Some(plain(known)),
         (left, right) if left.same_base(right) => Some(plain(left)),
+        (T::Row(_), T::Row(_)) if left.is_composite() && right.is_composite() => Some(T::Record),
+        (composite @ T::Row(_), T::Row(_)) | (T::Row(_), composite @ T::Row(_)) if composite.is_composite() => {
+            Some(composite.clone())
+        }
         (left, right) if left.is_number() && right.is_number() => Some(number_type(left, right)),
         (left, right) if left.is_oid() && (right.is_oid() || right.is_integer()) => Some(oid_or_int(left, right)),
         (left, right) if right.is_oid() && left.is_integer() => Some(oid_or_int(right, left)),

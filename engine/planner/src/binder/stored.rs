@@ -42,7 +42,6 @@ pub(super) type Bind<'f, 'a, T> = &'f mut dyn FnMut(&mut Binder<'a>, &str) -> Re
 
 impl<'a> Binder<'a> {
     /// Notes that a type that a user made is named at `span`.
-    #[allow(dead_code, reason = "no such types yet")]
     pub(super) fn note_type(&self, span: Span, oid: u32) {
         if let Some(notes) = self.notes.borrow_mut().as_mut() {
             notes.types.push((oid, span));

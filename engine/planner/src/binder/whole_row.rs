@@ -27,12 +27,26 @@ impl Binder<'_> {
             .find(|level| level.scope.tables.iter().any(|table| table.alias == alias))
             .is_some_and(|level| level.scope.optional.iter().any(|optional| optional == alias));
         table.columns.iter().filter(|column| !column.hidden).for_each(|column| self.reads(column.col.id));
-        let row = row_of(table);
+        let row = self.row_of_columns(table);
         if !is_optional {
             return Some(row);
         }
         let (ty, all_null) = (row.ty().clone(), Expr::IsNull { input: Box::new(row.clone()), negated: false });
         Some(Expr::Case { branches: vec![(all_null, Expr::null(ty.clone()))], otherwise: Some(Box::new(row)), ty })
+    }
+
+    /// The row has the type of its table if its columns are that table's, under their own names.
+    fn row_of_columns(&self, table: &ScopeTable) -> Expr {
+        let shown = table.columns.iter().filter(|column| !column.hidden);
+        let (names, fields): (Vec<_>, Vec<_>) =
+            shown.map(|column| ((column.name.clone(), column.col.ty.clone()), column.col.expr())).unzip();
+        let origin = table.columns.first().and_then(|column| self.facts.get(&column.col.id)?.origin);
+        let own = origin
+            .filter(|_| table.schema.is_some())
+            .and_then(|(id, _)| self.context.catalog.relation(id.0)?.row_type());
+        let own = own.filter(|ty| matches!(ty, Type::Row(row) if row.fields == names));
+        let row = RowType { table: table.schema.as_ref().map(|_| table.alias.clone()), oids: None, fields: names };
+        Expr::Row { fields, ty: own.unwrap_or_else(|| Type::Row(Arc::new(row))) }
     }
 
     /// The columns behind `alias.*` as expressions with their names.
@@ -78,14 +92,6 @@ impl Binder<'_> {
             }
         }
     }
-}
-
-fn row_of(table: &ScopeTable) -> Expr {
-    let shown = table.columns.iter().filter(|column| !column.hidden);
-    let (names, fields): (Vec<_>, Vec<_>) =
-        shown.map(|column| ((column.name.clone(), column.col.ty.clone()), column.col.expr())).unzip();
-    let row = RowType { table: table.schema.as_ref().map(|_| table.alias.clone()), oids: None, fields: names };
-    Expr::Row { fields, ty: Type::Row(Arc::new(row)) }
 }
 
 /// The field itself where the row is put together here, otherwise a look into the value.

@@ -3,6 +3,7 @@
 //!
 //! ```text
 //!   index, default, constraint ─auto─► their columns            stored SQL ─normal─► the objects that it names
+//!   column, attribute, domain ─normal─► their type
 //!   sequence ─auto─► its column (internal: of an identity)      foreign key ─normal─► columns of the parent
 //! ```
 //! Containment needs no edges: a database holds its schemas, a schema its objects, a table its indexes and constraints.
@@ -76,6 +77,9 @@ pub(super) fn of_table(table: &Table, catalog: &CatalogView) -> Vec<Dependency> 
     };
     let mut edges = table.view.as_ref().map(|view| of_text(Object::whole(table.id.0), &view.query)).unwrap_or_default();
     for (_, column) in table.visible_columns() {
+        // A view goes as a whole.
+        let holder = if table.view.is_some() { Object::whole(table.id.0) } else { own(column.id) };
+        edges.extend(holder.uses_type(&column.ty));
         let Some(text) = column.shown_default() else { continue };
         let default = Object::default_of(table.id.0, column.id);
         // A generated column cannot be without its expression.

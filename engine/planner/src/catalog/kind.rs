@@ -6,6 +6,7 @@ use super::depend;
 use super::descriptor::{Database, DatabaseId, Schema, SchemaId, Sequence, Table};
 use super::object::{Dependency, Object, Part};
 use super::role::Role;
+use super::user_type::UserType;
 use super::view::CatalogView;
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
@@ -94,6 +95,7 @@ kinds! {
     2 Table(Table),
     3 Sequence(Sequence),
     4 Role(Role),
+    6 Type(UserType),
 }
 
 /// The struct of one kind of descriptor, for [`CatalogView::get`] and [`CatalogView::all`].

@@ -23,6 +23,7 @@ pub mod rights;
 mod role;
 pub mod stored;
 pub mod system;
+pub mod user_type;
 mod view;
 pub mod view_definition;
 
@@ -41,5 +42,6 @@ pub use rights::Actor;
 pub use role::{DefaultAcl, Membership, Ownership, Role, RoleRecord, Settings};
 pub use stored::Stored;
 pub use system::VirtualTable;
+pub use user_type::{DomainCheck, UserType};
 pub use view::{CatalogView, Entries, Relation, SearchPath};
 pub use view_definition::{CheckOption, View};

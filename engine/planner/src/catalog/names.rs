@@ -2,10 +2,10 @@
 
 use super::acl::{ObjectClass, Rights};
 use super::rights::Actor;
-use super::system;
-use super::view::{CatalogView, Relation, SearchPath};
+use super::view::{CatalogView, SearchPath};
+use super::{SchemaId, system};
 use quorate_types::identifier::quote_ident;
-use quorate_types::{ObjectKind, ObjectNames};
+use quorate_types::{ObjectKind, ObjectNames, Type};
 use std::sync::Arc;
 
 /// The parts of a possibly qualified, possibly quoted name in a string; `None` if it is not one.
@@ -46,7 +46,10 @@ fn parse_part(text: &str) -> Option<(String, &str)> {
 
 /// The name of a relation or type as SQL, with its schema unless `path` finds it without.
 pub fn spelled_name(catalog: &CatalogView, path: Option<&SearchPath>, kind: ObjectKind, oid: u32) -> Option<String> {
-    let relation = catalog.relation(if kind == ObjectKind::Type { system::relation_of_type(oid)?.0 } else { oid })?;
+    if kind == ObjectKind::Type {
+        return Some(catalog.spelled_type(path, &catalog.type_by_oid(oid, -1)?));
+    }
+    let relation = catalog.relation(oid)?;
     let name = quote_ident(relation.name());
     if path.is_some_and(|path| catalog.is_visible(path, &relation)) {
         return Some(name);
@@ -67,17 +70,15 @@ pub struct CatalogNames {
 
 impl ObjectNames for CatalogNames {
     fn oid_of(&self, kind: ObjectKind, name: &str) -> Option<u32> {
+        if kind == ObjectKind::Type {
+            return self.type_named(name).map(|ty| ty.oid());
+        }
         let parts = parse_qualified(name)?;
         let parts: Vec<&str> = parts.iter().map(String::as_str).collect();
         match (kind, parts.as_slice()) {
             (ObjectKind::Relation, [name]) => self.view.resolve(&self.path, None, name).map(|found| found.oid()),
             (ObjectKind::Relation, [schema, name]) => {
-                let id = self.view.schema_named(self.path.database, schema)?;
-                let is_usable =
-                    |actor: &Arc<Actor>| actor.rights_on(&self.view, ObjectClass::Schema, id.0).has(Rights::USAGE);
-                if !self.actor.as_ref().is_none_or(is_usable) {
-                    return None;
-                }
+                self.usable_schema(schema)?;
                 self.view.resolve(&self.path, Some(schema), name).map(|found| found.oid())
             }
             (ObjectKind::Schema, [name]) => self.view.schema_named(self.path.database, name).map(|id| id.0),
@@ -86,19 +87,15 @@ impl ObjectNames for CatalogNames {
                 [only] => Some(*only),
                 _ => None,
             },
-            (ObjectKind::Type, _) => {
-                let (name, is_array) = name.strip_suffix("[]").map_or((name, false), |name| (name, true));
-                let relation = self.oid_of(ObjectKind::Relation, name)?;
-                let is_table = matches!(self.view.relation(relation)?, Relation::Table(_) | Relation::Virtual(_));
-                let ty = if is_array { system::row_array_type(relation) } else { system::row_type(relation) };
-                is_table.then_some(ty)
-            }
             _ => None,
         }
     }
 
     fn name_of(&self, kind: ObjectKind, oid: u32) -> Option<String> {
         match kind {
+            ObjectKind::Relation if let Some(composite) = self.view.composite_of_class(oid) => {
+                self.name_of(ObjectKind::Type, composite.id)
+            }
             ObjectKind::Relation => {
                 let relation = self.view.relation(oid)?;
                 let name = quote_ident(relation.name());
@@ -108,7 +105,7 @@ impl ObjectNames for CatalogNames {
                 let schema = self.view.schema_name(relation.schema())?;
                 Some(format!("{}.{name}", quote_ident(schema)))
             }
-            ObjectKind::Schema => self.view.schema_name(super::SchemaId(oid)).map(quote_ident),
+            ObjectKind::Schema => self.view.schema_name(SchemaId(oid)).map(quote_ident),
             ObjectKind::Role => self.view.role(super::RoleId(oid)).map(|role| quote_ident(&role.name)),
             ObjectKind::Function => {
                 let name = system::function_name(oid)?;
@@ -117,13 +114,53 @@ impl ObjectNames for CatalogNames {
                 let is_only = system::functions_named(name).len() == 1;
                 Some(if is_only { shown } else { format!("{}.{shown}", system::PG_CATALOG) })
             }
-            ObjectKind::Type => match system::relation_of_type(oid) {
-                Some((relation, is_array)) => {
-                    let name = self.name_of(ObjectKind::Relation, relation)?;
-                    Some(if is_array { format!("{name}[]") } else { name })
-                }
+            ObjectKind::Type => match self.view.type_by_oid(oid, -1) {
+                Some(ty) => Some(self.view.spelled_type(Some(&self.path), &ty)),
                 None => system::pseudo_type_name(oid).map(quote_ident),
             },
+        }
+    }
+
+    fn oid_of_signature(&self, signature: &str) -> Option<u32> {
+        let (name, list) = signature.trim_end().strip_suffix(')')?.split_once('(')?;
+        let type_oid =
+            |name: &str| Type::by_spelling(name).map(|ty| ty.oid()).or_else(|| system::pseudo_type(name.trim()));
+        let wanted: Vec<u32> =
+            list.split(',').filter(|_| !list.trim().is_empty()).map(type_oid).collect::<Option<_>>()?;
+        let parts = parse_qualified(name)?;
+        let (name, schema) = parts.split_last()?;
+        let mut known =
+            system::functions_named(name).iter().filter(|_| schema.iter().all(|it| it == system::PG_CATALOG));
+        known.find(|oid| system::argument_types(**oid) == wanted).copied()
+    }
+
+    fn signature_of(&self, oid: u32) -> Option<String> {
+        let type_name =
+            |oid| Type::from_oid(oid, -1).map(|ty| ty.sql_name()).or_else(|| self.name_of(ObjectKind::Type, oid));
+        let types: Vec<String> = system::argument_types(oid).into_iter().map(type_name).collect::<Option<_>>()?;
+        Some(format!("{}({})", quote_ident(system::function_name(oid)?), types.join(",")))
+    }
+}
+
+impl CatalogNames {
+    /// The id of a schema, unless the role may not use it.
+    fn usable_schema(&self, name: &str) -> Option<SchemaId> {
+        let id = self.view.schema_named(self.path.database, name)?;
+        let is_usable = |actor: &Arc<Actor>| actor.rights_on(&self.view, ObjectClass::Schema, id.0).has(Rights::USAGE);
+        self.actor.as_ref().is_none_or(is_usable).then_some(id)
+    }
+
+    /// The type that a user made, the row type, or the array of either, that a text names.
+    pub fn type_named(&self, text: &str) -> Option<Type> {
+        if let Some(element) = text.trim_end().strip_suffix("[]") {
+            return self.type_named(element.trim_end_matches("[]")).map(Type::array_of);
+        }
+        match parse_qualified(text)?.as_slice() {
+            [name] => self.view.resolve_type(&self.path, None, name),
+            [schema, name] => {
+                self.usable_schema(schema).and_then(|_| self.view.resolve_type(&self.path, Some(schema), name))
+            }
+            _ => None,
         }
     }
 }

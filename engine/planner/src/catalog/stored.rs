@@ -258,7 +258,7 @@ impl Stored {
         for place in self.places() {
             match &place.name {
                 Name::Constant(oid) => used.push(Used::Relation(*oid)),
-                Name::Type(oid) => used.push(Used::Type(*oid)),
+                Name::Type(oid) => used.extend(super::user_type::definer(*oid).map(Used::Type)),
                 Name::Source(source) if source.read.is_empty() => used.push(Used::Relation(source.relation)),
                 Name::Source(source) => used.extend(source.read.iter().map(|id| Used::Column(source.relation, *id))),
                 Name::Column(_) | Name::Field(..) => {}

@@ -50,6 +50,8 @@ pub enum Definition {
     },
     /// Roles and rights.
     Access(Access),
+    /// Enums, domains and composite types.
+    Type(super::TypeStatement),
     /// COMMENT ON.
     Comment {
         object: Commented,
@@ -84,6 +86,10 @@ pub enum Commented {
     Database(ast::Ident),
     /// A role.
     Role(ast::Ident),
+    /// A type; true after the word DOMAIN.
+    Type(ObjectName, bool),
+    /// A constraint of a domain.
+    DomainConstraint(ast::Ident, ObjectName),
 }
 
 /// One action of ALTER TABLE.
@@ -414,11 +420,14 @@ pub(super) fn comment(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         "constraint" => {
             let name = ident(cursor)?;
             cursor.expect("on")?;
-            Commented::Constraint(name, cursor.object_name()?)
+            let is_domain = cursor.is_word(0, "domain") && !cursor.is_word(1, "is") && cursor.eat("domain");
+            let owner = cursor.object_name()?;
+            if is_domain { Commented::DomainConstraint(name, owner) } else { Commented::Constraint(name, owner) }
         }
         "schema" => Commented::Schema(ident(cursor)?),
         "database" => Commented::Database(ident(cursor)?),
         "role" => Commented::Role(ident(cursor)?),
+        "type" | "domain" => Commented::Type(cursor.object_name()?, kind == "domain"),
         _ => {
             let hint =
                 "Comments are kept for tables, columns, indexes, sequences, constraints, schemas, databases and roles.";

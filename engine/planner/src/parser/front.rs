@@ -184,6 +184,7 @@ fn read(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         "move" => after(cursor, |cursor| cursor_statement::fetch(cursor, true)),
         "close" => after(cursor, cursor_statement::close),
         "unlisten" => after(cursor, unlisten),
+        "create" | "alter" | "drop" if super::user_type::is_about_types(cursor) => super::user_type::statement(cursor),
         "alter" if is_split(cursor) => split(cursor),
         "create" if access::is_about_roles(cursor) => access::create_role(cursor),
         "alter" if access::is_about_roles(cursor) => access::alter_role(cursor),

@@ -33,6 +33,7 @@ mod statement;
 mod strings;
 mod table;
 mod tokens;
+mod user_type;
 mod words;
 
 pub use access::{Access, Grant, Granted, GrantedOn, RoleOption, RoleSpec, SettingChange};
@@ -47,3 +48,4 @@ pub use statement::{
     TransactionModes,
 };
 pub use table::DeleteSets;
+pub use user_type::{Attribute, AttributeAction, DomainClause, TypeAction, TypeStatement};

@@ -20,6 +20,8 @@ use std::sync::Arc;
 pub enum Ddl {
     /// Nothing is to be done (IF EXISTS and the like); `Plan::notices` says why.
     Nothing,
+    /// CREATE or ALTER of a type.
+    Type(Box<super::TypeChange>),
     /// CREATE DATABASE.
     CreateDatabase {
         /// Its name.

@@ -34,6 +34,7 @@ impl PartialEq for Expr {
             Distinct { left, right, negated },
             Binary { op, left, right, ty },
             Negate { input, ty },
+            Checked { input, rules, ty },
             Like { input, pattern, escape, case_insensitive, negated },
             Regex { input, pattern, case_insensitive, negated },
             InList { input, list, negated },

@@ -57,6 +57,12 @@ pub enum Expr {
         /// By which rules; assignment and explicit casts treat excess length differently.
         kind: CastKind,
     },
+    /// A value as one of a type that is or contains a domain, once it has satisfied the rules.
+    Checked {
+        input: Box<Expr>,
+        rules: std::sync::Arc<[super::ValueRule]>,
+        ty: Type,
+    },
     Not(Box<Expr>),
     /// AND of two or more; NULL-aware.
     And(Vec<Expr>),
@@ -435,10 +441,16 @@ impl Expr {
         }
     }
 
-    /// The type of the value.
+    /// The type of the value; of a domain, its base type.
     pub fn ty(&self) -> &Type {
+        self.declared_ty().base()
+    }
+
+    /// The type of the value, which may be a domain.
+    pub fn declared_ty(&self) -> &Type {
         match self {
-            Expr::Literal { ty, .. }
+            Expr::Checked { ty, .. }
+            | Expr::Literal { ty, .. }
             | Expr::Column { ty, .. }
             | Expr::Outer { ty, .. }
             | Expr::Parameter { ty, .. }
@@ -513,6 +525,7 @@ macro_rules! visit_children {
             | Expr::Shared { .. }
             | Expr::Subquery(_) => {}
             Expr::Cast { input, .. }
+            | Expr::Checked { input, .. }
             | Expr::Not(input)
             | Expr::IsNull { input, .. }
             | Expr::IsTruth { input, .. }

@@ -129,12 +129,14 @@ impl Fragment {
 
 /// The code of a type.
 pub fn type_code(ty: &Type) -> TypeCode {
-    (ty.oid(), ty.typmod())
+    // Leaseholders know no catalog, so a named type goes as the one that stores it.
+    let stored = quorate_types::stable::Type::from(ty);
+    (stored.oid(), stored.typmod())
 }
 
 /// Whether fragments compute with values of this type.
 fn is_simple(ty: &Type) -> bool {
-    match ty {
+    match ty.stored() {
         Type::Bool | Type::Text | Type::Varchar(_) | Type::Bytea | Type::Uuid => true,
         Type::Date | Type::Time(_) | Type::Timestamp(_) | Type::Timestamptz(_) | Type::Interval(_) => true,
         Type::Char(length) => length.is_none_or(|length| length <= MOST_PADDED),

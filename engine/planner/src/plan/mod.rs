@@ -19,6 +19,7 @@
 pub mod bound;
 pub mod ddl;
 pub mod dml;
+mod domain;
 mod equality;
 pub mod explain;
 mod explain_json;
@@ -35,6 +36,7 @@ mod volatility;
 
 pub use ddl::Ddl;
 pub use dml::{Delete, Insert, OnConflict, TableCheck, Update};
+pub use domain::{TypeChange, Validation, ValueRule};
 pub use expr::{AggregateCall, CompareOp, Expr, Operator, SortKey};
 pub use function::{
     AggregateFunction, ArrayMatch, CatalogFn, Function, PrivilegeFn, SessionFn, TableFunction, Volatility,

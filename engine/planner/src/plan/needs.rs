@@ -49,6 +49,8 @@ pub enum Need {
     Column(u32),
     /// To be the owner of a schema or database.
     Owner(ObjectClass, u32),
+    /// To be the owner of a type or of its schema.
+    DropType(u32),
     /// To make databases; the message if it may not.
     CreateDatabases(&'static str),
     /// To comment on a role.
@@ -187,6 +189,12 @@ impl Need {
                 let name = object_name(view, ObjectClass::Table, *table);
                 denied(format!("must be owner of relation {name}"))
             }
+            Need::DropType(id)
+                if view.user_type(*id).is_some_and(|it| actor.owns(view, ObjectClass::Schema, it.schema.0)) =>
+            {
+                Ok(())
+            }
+            Need::DropType(id) => Need::Owner(ObjectClass::Type, *id).check(view, actor),
             Need::Owner(class, id) if actor.owns(view, *class, *id) => Ok(()),
             Need::Owner(class, id) => denied_owner(view, *class, *id),
             Need::CreateDatabases(_) if view.role(actor.role).is_some_and(|role| role.record.create_db) => Ok(()),
@@ -246,7 +254,7 @@ pub fn object_name(view: &CatalogView, class: ObjectClass, id: u32) -> String {
     let found = match class {
         ObjectClass::Schema => view.schema_name(SchemaId(id)).map(str::to_owned),
         ObjectClass::Function => crate::catalog::system::function_name(id).map(str::to_owned),
-        ObjectClass::Type => quorate_types::Type::from_oid(id, -1).map(|ty| ty.sql_name()),
+        ObjectClass::Type => view.type_by_oid(id, -1).map(|ty| ty.sql_name()),
         _ => view.relation(id).map(|relation| relation.name().to_owned()),
     };
     found.unwrap_or_else(|| id.to_string())

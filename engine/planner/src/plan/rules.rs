@@ -85,6 +85,7 @@ impl ForeignKeyLink {
 
 /// Whether equal values of the types are equal bytes in keys.
 fn have_equal_keys(own: &Type, other: &Type) -> bool {
+    let (own, other) = (own.base(), other.base());
     (own.is_integer() && other.is_integer()) || (own.is_string() && other.is_string()) || own.same_base(other)
 }
 
@@ -93,7 +94,7 @@ fn have_equal_keys(own: &Type, other: &Type) -> bool {
 pub fn may_refer(own: &Type, other: &Type) -> bool {
     have_equal_keys(own, other)
         || matches!(
-            (own, other),
+            (own.base(), other.base()),
             (Type::Int2 | Type::Int4 | Type::Int8, Type::Numeric(_))
                 | (Type::Int2 | Type::Int4 | Type::Float4, Type::Float8)
                 | (Type::Int2, Type::Float4)

@@ -158,6 +158,7 @@ pub(super) fn show(expr: &Expr, names: &Names, outer: &[Names]) -> String {
             format!("({} IS {}DISTINCT FROM {})", sub(left), not(*negated), sub(right))
         }
         Expr::Binary { op, left, right, .. } => format!("({} {} {})", sub(left), op.symbol(), sub(right)),
+        Expr::Checked { input, ty, .. } => format!("({})::{ty}", sub(input)),
         Expr::Negate { input, .. } => format!("(- {})", sub(input)),
         Expr::Like { input, pattern, case_insensitive, negated, .. } => {
             let star = if *case_insensitive { "*" } else { "" };
@@ -195,6 +196,10 @@ fn show_literal(value: &Value, ty: &Type) -> String {
         Value::Bool(value) => value.to_string(),
         Value::Int2(_) | Value::Int4(_) | Value::Int8(_) => value.to_text(&TypeContext::default()),
         Value::Numeric(_) | Value::Float4(_) | Value::Float8(_) => value.to_text(&TypeContext::default()),
-        other => format!("'{}'::{ty}", other.to_text(&TypeContext::default()).replace('\'', "''")),
+        other => {
+            let mut text = String::new();
+            other.write_text(ty, &TypeContext::default(), &mut text);
+            format!("'{}'::{ty}", text.replace('\'', "''"))
+        }
     }
 }

@@ -15,6 +15,9 @@ fn weakest(from: &Type, to: &Type) -> Option<CastKind> {
     if from.same_base(to) || *from == Type::Unknown {
         return Some(Implicit);
     }
+    if let Some(cast) = crate::named::base::find_cast(from, to) {
+        return Some(cast.kind);
+    }
     if from.is_number() && to.is_number() {
         return Some(if widens(from, to) { Implicit } else { Assignment });
     }
@@ -22,9 +25,11 @@ fn weakest(from: &Type, to: &Type) -> Option<CastKind> {
         (Type::Array(from), Type::Array(to)) => weakest(from, to),
         (Type::Int2vector, Type::Array(to)) => (**to == Type::Int2).then_some(Implicit),
         (Type::Oidvector, Type::Array(to)) => (**to == Type::Oid).then_some(Implicit),
-        (Type::Record | Type::Row(_), Type::Record | Type::Row(_)) => {
-            (!from.is_composite() || !to.is_composite()).then_some(Implicit)
+        (Type::Row(one), Type::Row(other)) if from.is_composite() && to.is_composite() => {
+            let is_alike = one.fields.iter().map(|(_, ty)| ty.oid()).eq(other.fields.iter().map(|(_, ty)| ty.oid()));
+            is_alike.then_some(Implicit)
         }
+        (Type::Record | Type::Row(_), Type::Record | Type::Row(_)) => Some(Implicit),
         (_, Type::Row(_)) if to.is_composite() => by_text(from, to),
         (Type::Void, _) | (_, Type::Void | Type::Record | Type::Row(_) | Type::Unknown) => None,
         (Type::Int4, Type::Bool) | (Type::Bool, Type::Int4) => Some(Explicit),

@@ -120,6 +120,7 @@ codes! {
     "22021" CHARACTER_NOT_IN_REPERTOIRE "character_not_in_repertoire";
     "22023" INVALID_PARAMETER_VALUE "invalid_parameter_value";
     "22025" INVALID_ESCAPE_SEQUENCE "invalid_escape_sequence";
+    "22026" STRING_DATA_LENGTH_MISMATCH "string_data_length_mismatch";
     "2202E" ARRAY_SUBSCRIPT_ERROR "array_subscript_error";
     "22033" INVALID_SQL_JSON_SUBSCRIPT "invalid_sql_json_subscript";
     "22036" NON_NUMERIC_SQL_JSON_ITEM "non_numeric_sql_json_item";

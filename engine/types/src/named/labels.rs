@@ -82,6 +82,11 @@ impl Labels {
         }
     }
 
+    /// The OIDs of the labels, for giving new labels theirs.
+    pub fn oids_mut(&mut self) -> impl Iterator<Item = &mut Oid> {
+        self.0.iter_mut().map(|label| &mut label.oid)
+    }
+
     /// Gives the label at the place `at` another text.
     pub fn rename(&mut self, at: usize, text: String) {
         if let Some(label) = self.0.get_mut(at) {

@@ -4,13 +4,16 @@
 //!  form      stored as              outside the engine
 //!  enum      bytea: the rank        text: the label
 //!  domain    its base type          its base type
+//!  base      as it declares         text: its text form
 //! ```
 //! Values, keys and rows know only the stored type, so comparing, hashing and indexes need nothing from here. Input and output
 //! must go by the [`Type`] of the expression, never by the value alone. A composite type is a [`Type::Row`] with OIDs.
 //!
 //! Invariant: a type carries its whole definition, so that nothing here needs a catalog.
 
+pub mod base;
 mod labels;
+mod nesting;
 mod outward;
 
 pub use labels::{Label, Labels};
@@ -18,6 +21,7 @@ pub use labels::{Label, Labels};
 use crate::error::{Error, Result, SqlState};
 use crate::oid::Oid;
 use crate::{Category, Type, TypeContext, Value, binary};
+use base::BaseType;
 
 /// A type that is represented by another.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -39,6 +43,8 @@ pub enum Form {
     Enum(Labels),
     /// The values of this base type. The catalog holds the constraints, and the binder applies them.
     Domain(Type),
+    /// A built-in type with its modifier, or -1.
+    Base(&'static BaseType, i32),
 }
 
 impl NamedType {
@@ -47,6 +53,7 @@ impl NamedType {
         match &self.form {
             Form::Enum(_) => &Type::Bytea,
             Form::Domain(base) => base.stored(),
+            Form::Base(base, _) => &base.stored,
         }
     }
 
@@ -54,6 +61,11 @@ impl NamedType {
         match &self.form {
             Form::Enum(_) => Category::UserDefined,
             Form::Domain(base) => base.category(),
+            Form::Base(base, _) => match base.category {
+                'D' => Category::DateTime,
+                'N' => Category::Numeric,
+                _ => Category::UserDefined,
+            },
         }
     }
 
@@ -61,17 +73,22 @@ impl NamedType {
         match &self.form {
             Form::Enum(_) => 4,
             Form::Domain(base) => base.type_len(),
+            Form::Base(base, _) => base.length,
         }
     }
 
     pub(crate) fn sql_name(&self) -> String {
-        crate::identifier::quote_ident(&self.name)
+        match &self.form {
+            Form::Base(base, _) => base.spelled(-1),
+            Form::Enum(_) | Form::Domain(_) => crate::identifier::quote_ident(&self.name),
+        }
     }
 
     pub(crate) fn parse(&self, text: &str, ctx: &TypeContext) -> Result<Value> {
         match &self.form {
             Form::Enum(labels) => self.label(labels, text),
             Form::Domain(base) => Value::parse(text, base, ctx),
+            Form::Base(base, typmod) => base.parse(text, *typmod, ctx),
         }
     }
 
@@ -79,6 +96,7 @@ impl NamedType {
         match &self.form {
             Form::Enum(labels) => out.push_str(labels.text_of(value)),
             Form::Domain(base) => value.write_text(base, ctx, out),
+            Form::Base(base, _) => (base.write)(value, ctx, out),
         }
     }
 
@@ -86,6 +104,7 @@ impl NamedType {
         match &self.form {
             Form::Enum(labels) => out.extend_from_slice(labels.text_of(value).as_bytes()),
             Form::Domain(base) => binary::encode(value, base, out),
+            Form::Base(base, _) => (base.send)(value, out),
         }
     }
 
@@ -93,6 +112,7 @@ impl NamedType {
         match &self.form {
             Form::Enum(labels) => self.label(labels, binary::utf8(bytes)?),
             Form::Domain(base) => binary::decode(bytes, base),
+            Form::Base(base, typmod) => base.decode(bytes, *typmod),
         }
     }
 
@@ -129,6 +149,14 @@ impl Type {
         }
     }
 
+    /// The declaration of a built-in type that has no variant of its own.
+    pub fn base_type(&self) -> Option<&'static BaseType> {
+        match self.form() {
+            Some(Form::Base(base, _)) => Some(base),
+            _ => None,
+        }
+    }
+
     /// The labels of an enum, or of a domain over one.
     pub fn labels(&self) -> Option<&Labels> {
         match self.base().form() {
@@ -157,7 +185,7 @@ impl Type {
         match self.base() {
             ty if ty.labels().is_some() => 'E',
             ty if ty.is_composite() => 'C',
-            ty => ty.category().letter(),
+            ty => ty.base_type().map_or_else(|| ty.category().letter(), |base| base.category),
         }
     }
 }

@@ -76,6 +76,7 @@ fn lengths(ty: &Type) -> [Value; 2] {
             [Value::Int4(*length as i32), Value::Int4((*length * 4) as i32)]
         }
         Type::Text | Type::Varchar(None) | Type::Char(None) => [Value::Null, Value::Int4(1_073_741_824)],
+        _ if ty.category_letter() == 'V' && ty.typmod() > 0 => [Value::Int4(ty.typmod()), Value::Null],
         _ => [Value::Null, Value::Null],
     }
 }
@@ -83,6 +84,7 @@ fn lengths(ty: &Type) -> [Value; 2] {
 /// Digits after the second: the modifier of these types in its lowest bits.
 fn digits(ty: &Type) -> Value {
     match ty {
+        Type::Named(_) if ty.category_letter() == 'D' => digits(&Type::TIME.with_typmod(ty.typmod())),
         Type::Date => Value::Int4(0),
         Type::Time(_) | Type::Timestamp(_) | Type::Timestamptz(_) | Type::Interval(_) => {
             let digits = ty.typmod() & 0xffff;
@@ -101,14 +103,67 @@ fn collation(rows: &Rows<'_>, ty: &Type) -> [Value; 3] {
     })
 }
 
+fn data_type(ty: &Type) -> Value {
+    match ty {
+        Type::Array(_) => text("ARRAY"),
+        ty if Type::from_oid(ty.oid(), -1).is_none() => text("USER-DEFINED"),
+        ty => text(ty.sql_name()),
+    }
+}
+
+/// Database, schema and name of a type.
+fn qualified(rows: &Rows<'_>, ty: &Type) -> [Value; 3] {
+    [catalog(rows), text(schema_name(rows.env, rows.env.facts.catalog.schema_of_type(ty))), text(ty.internal_name())]
+}
+
+/// `information_schema.domains` and `user_defined_types`, which lists the composite types.
+pub fn user_types(rows: &mut Rows<'_>) {
+    let facts = &rows.env.facts;
+    let is_usable = |id| !facts.actor.rights_on(&facts.catalog, ObjectClass::Type, id).is_none();
+    for known in facts.catalog.user_types(facts.database_id).filter(|it| is_usable(it.id)) {
+        let [database, schema, name] = qualified(rows, &known.ty);
+        match (rows.name(), known.domain_base()) {
+            ("domains", Some(base)) => {
+                let ([length, octets], [precision, radix, scale]) = (lengths(base), numeric_facts(base));
+                let [udt_catalog, udt_schema, udt_name] = qualified(rows, base);
+                rows.push([
+                    ("domain_catalog", database),
+                    ("domain_schema", schema),
+                    ("domain_name", name),
+                    ("data_type", data_type(base)),
+                    ("character_maximum_length", length),
+                    ("character_octet_length", octets),
+                    ("numeric_precision", precision),
+                    ("numeric_precision_radix", radix),
+                    ("numeric_scale", scale),
+                    ("datetime_precision", digits(base)),
+                    ("domain_default", super::super::user_types::domain_default(rows.env, known).into()),
+                    ("udt_catalog", udt_catalog),
+                    ("udt_schema", udt_schema),
+                    ("udt_name", udt_name),
+                    ("dtd_identifier", text("1")),
+                ]);
+            }
+            ("user_defined_types", _) if known.attributes().is_some() => rows.push([
+                ("user_defined_type_catalog", database),
+                ("user_defined_type_schema", schema),
+                ("user_defined_type_name", name),
+                ("user_defined_type_category", text("STRUCTURED")),
+                ("is_instantiable", yes_no(true)),
+            ]),
+            _ => {}
+        }
+    }
+}
+
 fn column_row(rows: &mut Rows<'_>, own: &Named<'_>, column: Option<(&Table, &Column)>) {
+    let domain = rows.env.facts.catalog.user_type(own.ty.oid()).filter(|it| it.domain_base().is_some());
+    let [domain_catalog, domain_schema, domain_name] = domain.map(|it| qualified(rows, &it.ty)).unwrap_or_default();
+    let own = &Named { ty: domain.and_then(|it| it.domain_base()).unwrap_or(own.ty), ..*own };
+    let [udt_catalog, udt_schema, udt_name] = qualified(rows, own.ty);
     let [length, octets] = lengths(own.ty);
     let [precision, radix, scale] = numeric_facts(own.ty);
     let [collation_catalog, collation_schema, collation_name] = collation(rows, own.ty);
-    let data_type = match own.ty {
-        Type::Array(_) => "ARRAY".to_owned(),
-        ty => ty.without_modifiers().sql_name(),
-    };
     let identity = column.and_then(|(_, column)| column.identity);
     let generation = identity.map_or(Value::Null, |identity| {
         text(match identity {
@@ -133,8 +188,11 @@ fn column_row(rows: &mut Rows<'_>, own: &Named<'_>, column: Option<(&Table, &Col
         ("column_name", text(own.name)),
         ("ordinal_position", Value::Int4(ordinal)),
         ("column_default", default),
-        ("is_nullable", yes_no(column.is_none_or(|(_, column)| column.nullable))),
-        ("data_type", text(data_type)),
+        (
+            "is_nullable",
+            yes_no(column.is_none_or(|(_, column)| column.nullable) && domain.is_none_or(|it| !it.not_null)),
+        ),
+        ("data_type", data_type(own.ty)),
         ("character_maximum_length", length),
         ("character_octet_length", octets),
         ("numeric_precision", precision),
@@ -144,9 +202,12 @@ fn column_row(rows: &mut Rows<'_>, own: &Named<'_>, column: Option<(&Table, &Col
         ("collation_catalog", collation_catalog),
         ("collation_schema", collation_schema),
         ("collation_name", collation_name),
-        ("udt_catalog", catalog(rows)),
-        ("udt_schema", text(system::PG_CATALOG)),
-        ("udt_name", text(own.ty.internal_name())),
+        ("domain_catalog", domain_catalog),
+        ("domain_schema", domain_schema),
+        ("domain_name", domain_name),
+        ("udt_catalog", udt_catalog),
+        ("udt_schema", udt_schema),
+        ("udt_name", udt_name),
         ("dtd_identifier", text(ordinal.to_string())),
         ("is_self_referencing", yes_no(false)),
         ("is_identity", yes_no(identity.is_some())),
@@ -170,9 +231,9 @@ fn element_row(rows: &mut Rows<'_>, own: &Named<'_>) {
         ("object_name", text(own.table)),
         ("object_type", text("TABLE")),
         ("collection_type_identifier", text(&ordinal)),
-        ("data_type", text(element.without_modifiers().sql_name())),
+        ("data_type", data_type(element)),
         ("udt_catalog", catalog(rows)),
-        ("udt_schema", text(system::PG_CATALOG)),
+        ("udt_schema", text(schema_name(rows.env, rows.env.facts.catalog.schema_of_type(element)))),
         ("udt_name", text(element.internal_name())),
         ("dtd_identifier", text(format!("a{ordinal}"))),
     ]);

@@ -22,6 +22,7 @@ use quorate_types::Value;
 pub fn fill(rows: &mut Rows<'_>) {
     match rows.name() {
         "tables" => tables(rows),
+        "domains" | "user_defined_types" => columns::user_types(rows),
         "schemata" => schemata(rows),
         "sequences" => sequences(rows),
         "information_schema_catalog_name" => rows.push([("catalog_name", text(&rows.env.facts.database))]),

@@ -66,7 +66,7 @@ impl ShownExpression<'_> {
         let shown = binder.shown(&parsed)?;
         // A cast to the column's type goes without saying, but a literal has its type from there.
         match self.target.filter(|_| shown.1 == Type::Unknown) {
-            Some(target) => Ok(binder.as_type(shown, target)),
+            Some(target) => Ok(binder.as_type(shown, target.base())),
             None => Ok(binder.as_type(shown, &Type::Unknown)),
         }
     }

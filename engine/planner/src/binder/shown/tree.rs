@@ -141,6 +141,10 @@ impl Binder<'_> {
         let bound = self.expr(expr)?;
         let ty = bound.ty().clone();
         match bound {
+            // The table of a domain's constraints has no name.
+            Expr::Column { .. } if self.facts.values().all(|column| column.table.is_empty()) => {
+                Ok((Tree::Word("VALUE".to_owned()), ty))
+            }
             Expr::Column { .. } => Ok((Tree::Word(quote_ident(&ident(name))), ty)),
             _ => Ok((Tree::Word(name.value.to_uppercase()), ty)),
         }
@@ -155,7 +159,7 @@ impl Binder<'_> {
         value.write_text(&ty, &self.types, &mut text);
         match ty {
             Type::Unknown => Ok((Tree::Constant { text, label: None, ty: Type::Unknown }, Type::Unknown)),
-            ty => Ok((constant(&text, &ty), ty)),
+            ty => Ok((constant(&text, &ty, self.spelled(&ty)), ty)),
         }
     }
 
@@ -166,13 +170,17 @@ impl Binder<'_> {
             Tree::Constant { text, ty: Type::Unknown, .. } => {
                 let to = if to == Type::Unknown { Type::Text } else { to };
                 if text == "NULL" {
-                    return Tree::Constant { text, label: Some(to.to_string()), ty: to };
+                    return Tree::Constant { text, label: Some(self.spelled(&to)), ty: to };
                 }
-                constant(&self.canonical(&text, &to), &to)
+                constant(&self.canonical(&text, &to), &to, self.spelled(&to))
             }
             tree if to == Type::Unknown || from.same_base(&to) => tree,
-            tree => cast(tree, &from, &to),
+            tree => cast(tree, &from, &to, self.spelled(&to)),
         }
+    }
+
+    fn spelled(&self, ty: &Type) -> String {
+        self.context.catalog.spelled_type(Some(self.context.path), ty)
     }
 
     /// The text that a value has once it is read. Words such as `now` stay what they are.
@@ -198,7 +206,7 @@ impl Binder<'_> {
                 read => read,
             };
         }
-        if from.same_base(to) && (*to == plain || from == *to) { tree } else { cast(tree, &from, to) }
+        if from.same_base(to) && (*to == plain || from == *to) { tree } else { cast(tree, &from, to, self.spelled(to)) }
     }
 
     fn shown_cast(&mut self, input: &ast::Expr, data_type: &ast::DataType) -> Result<Typed> {
@@ -206,7 +214,7 @@ impl Binder<'_> {
         if let (ast::Expr::Array(array), Type::Array(_)) = (strip(input), &ty) {
             let tree = self.shown_array(&array.elem, &ty)?;
             return match array.elem.is_empty() {
-                true => Ok((Tree::Word(format!("ARRAY[]::{ty}")), ty)),
+                true => Ok((Tree::Word(format!("ARRAY[]::{}", self.spelled(&ty))), ty)),
                 false => Ok((tree, ty)),
             };
         }
@@ -472,13 +480,13 @@ fn negated((tree, ty): Typed, not: bool) -> Typed {
     if not { (Tree::Not(Box::new(tree)), ty) } else { (tree, ty) }
 }
 
-fn cast(tree: Tree, from: &Type, to: &Type) -> Tree {
+fn cast(tree: Tree, from: &Type, to: &Type, spelled: String) -> Tree {
     let relabels = is_binary_coercible(from, to) || to.is_string() != from.is_string();
-    Tree::Cast { input: Box::new(tree), ty: to.to_string(), relabels }
+    Tree::Cast { input: Box::new(tree), ty: spelled, relabels }
 }
 
 /// A value of a known type as text: quoted and labelled unless it would be read as that type anyway.
-fn constant(text: &str, ty: &Type) -> Tree {
+fn constant(text: &str, ty: &Type, spelled: String) -> Tree {
     let bare = match ty {
         Type::Bool => {
             let text = if text == "t" { "true" } else { "false" };
@@ -492,7 +500,7 @@ fn constant(text: &str, ty: &Type) -> Tree {
         return Tree::Constant { text: text.to_owned(), label: None, ty: ty.clone() };
     }
     let quoted = format!("'{}'", text.replace('\'', "''"));
-    Tree::Constant { text: quoted, label: Some(ty.to_string()), ty: ty.clone() }
+    Tree::Constant { text: quoted, label: Some(spelled), ty: ty.clone() }
 }
 
 /// The types of the operands of the operator that PostgreSQL takes: one for these very types if there is any, else that

@@ -49,11 +49,32 @@ fn stored(format: u8, bytes: &[u8]) -> Result<Vec<u8>> {
 impl Field for Type {
     fn write(&self, out: &mut Vec<u8>) {
         (self.oid(), self.typmod()).write(out);
+        if self.has_named() {
+            fields::write_field(DEFINITION, &Definition(self.clone()), out);
+        }
     }
 
     fn read(bytes: &[u8]) -> Result<Type, Unreadable> {
-        let (oid, typmod) = Field::read(bytes)?;
-        Type::from_oid(oid, typmod).ok_or(Unreadable)
+        match fields::split(bytes, [1, 2, DEFINITION])? {
+            [oid, typmod, []] => Type::from_oid(Field::read(oid)?, Field::read(typmod)?).ok_or(Unreadable),
+            [_, _, definition] => Definition::read(definition).map(|Definition(ty)| ty),
+        }
+    }
+}
+
+/// The tag of the definition that follows the OID and modifier of a named or composite type.
+const DEFINITION: u64 = 3;
+
+struct Definition(Type);
+
+impl Field for Definition {
+    fn write(&self, out: &mut Vec<u8>) {
+        // Encoding a type into a vector cannot fail.
+        out.extend(encode(&self.0).unwrap_or_default());
+    }
+
+    fn read(bytes: &[u8]) -> Result<Definition, Unreadable> {
+        decode(bytes).map(Definition)
     }
 }
 

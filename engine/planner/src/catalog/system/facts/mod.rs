@@ -18,6 +18,7 @@
 mod tests;
 
 use super::{PG_CATALOG_ID, by_name};
+use quorate_types::named::base::inet::{CIDR, INET};
 use quorate_types::{Type, TypeContext, Value};
 use std::collections::BTreeMap;
 use std::sync::{LazyLock, OnceLock};
@@ -136,6 +137,18 @@ pub fn pseudo_type_name(oid: u32) -> Option<&'static str> {
     fixed_value("pg_type", oid, "typname")?.as_str()
 }
 
+/// The OID of such a type.
+pub fn pseudo_type(name: &str) -> Option<u32> {
+    let mut oids = fixed_rows("pg_type").iter().map(|row| oid_at(row, 0));
+    oids.find(|oid| pseudo_type_name(*oid) == Some(name.trim_matches('"')))
+}
+
+/// The OIDs of the types of a built-in function's arguments.
+pub fn argument_types(function: u32) -> Vec<u32> {
+    let Some(Value::Array(types)) = fixed_value("pg_proc", function, "proargtypes") else { return Vec::new() };
+    (0..types.values().len()).map(|place| oid_at(types.values(), place)).collect()
+}
+
 /// Binary operators by symbol and types of their operands, with their OIDs.
 static OPERATORS: LazyLock<BTreeMap<(&'static str, u32, u32), u32>> = LazyLock::new(|| {
     let [name, left, right] = ["oprname", "oprleft", "oprright"].map(|name| column("pg_operator", name));
@@ -187,7 +200,12 @@ static FORMS: LazyLock<BTreeMap<u32, Form>> = LazyLock::new(|| {
 /// The form of a type's values.
 pub fn form(ty: &Type) -> Form {
     let unknown = Form { length: -1, by_value: false, alignment: 'i', storage: 'x', collation: 0 };
-    FORMS.get(&ty.oid()).copied().unwrap_or(unknown)
+    match ty.base() {
+        ty if let Some(form) = FORMS.get(&ty.oid()) => *form,
+        ty if ty.labels().is_some() => Form { length: 4, by_value: true, storage: 'p', ..unknown },
+        Type::Array(element) => Form { collation: form(element).collation, ..unknown },
+        _ => Form { alignment: 'd', ..unknown },
+    }
 }
 
 /// OIDs and names of the collations.
@@ -200,11 +218,16 @@ pub fn collations() -> impl Iterator<Item = (u32, &'static str)> {
 
 /// OID of the type `anyarray`.
 const ANY_ARRAY: u32 = 2_277;
+/// OID of the type `anyenum`.
+const ANY_ENUM: u32 = 3_500;
 
 /// The type whose operators serve values of a type.
 fn operand(ty: &Type) -> u32 {
-    match ty {
+    match ty.base() {
         Type::Array(_) | Type::Int2vector => ANY_ARRAY,
+        Type::Row(_) => Type::Record.oid(),
+        ty if ty.labels().is_some() => ANY_ENUM,
+        ty if *ty == CIDR.ty() => INET.ty().oid(),
         Type::Varchar(_) => Type::Text.oid(),
         ty if ty.is_oid() => Type::Oid.oid(),
         ty => ty.oid(),

@@ -115,10 +115,23 @@ fn is_cast(source: &Source, row: usize) -> bool {
 /// Marks what Quorate has, and what that refers to.
 fn choose(all: &mut BTreeMap<&str, Source>) {
     let known = |oid: u32| Type::from_oid(oid, -1).is_some();
-    let indexed = |oid: u32| oid == ANY_ARRAY || Type::from_oid(oid, -1).is_some_and(|ty| ty.is_orderable());
+    let indexed =
+        |oid: u32| [ANY_ARRAY, ANY_ENUM].contains(&oid) || Type::from_oid(oid, -1).is_some_and(|ty| ty.is_orderable());
     let mut keep = |table: &str, test: &dyn Fn(&Source, usize) -> bool| all.get_mut(table).unwrap().keep(test);
     keep("pg_type", &|it, row| known(it.oid(row, "oid")));
     keep("pg_proc", &is_callable);
+    let of_user_types = [
+        "enum_in",
+        "enum_out",
+        "enum_recv",
+        "enum_send",
+        "enum_first",
+        "enum_last",
+        "enum_range",
+        "domain_in",
+        "domain_recv",
+    ];
+    keep("pg_proc", &|it, row| of_user_types.contains(&it.get(row, "proname")));
     keep("pg_operator", &is_operator);
     keep("pg_cast", &is_cast);
     keep("pg_am", &|it, row| matches!(it.get(row, "amname"), "heap" | "btree"));
@@ -231,7 +244,7 @@ fn the_facts_are_what_there_is() {
             assert!(value(text, ty, &TypeContext::default()).is_some(), "{}.{name}: {text}", source.table);
         }
     }
-    for ty in Type::SCALARS {
+    for ty in Type::SCALARS.into_iter().chain(quorate_types::named::base::ALL.iter().map(|base| base.ty())) {
         assert!(fixed_row("pg_type", ty.oid()).is_some(), "{ty} has no facts; write them anew");
     }
 }

@@ -1,0 +1,285 @@
+//! Enums, domains and composite types, the row types of tables, and how the names and OIDs of types are found.
+//!
+//! Descriptors and plans hold a copy of the whole definition of each [`Type`] that they use.
+//!
+//! Invariant: within one version of the catalog all copies of a type are equal: a change rewrites the descriptors of its users.
+
+use super::acl::ObjectClass;
+use super::codec::tagged;
+use super::{
+    CatalogView, Column, ColumnId, DatabaseId, Dependency, Described, FIRST_USER_OID, IndexColumn, Name, NameKind,
+    Object, Part, Relation, SchemaId, SearchPath, Stored, Table, TableId, Tie, quote_ident, system,
+};
+use quorate_types::named::{Form, NamedType};
+use quorate_types::{RowType, Type};
+use std::sync::Arc;
+
+/// An enum, a domain or a composite type.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UserType {
+    /// Its OID in `pg_type`; 0 until the executor gives it one.
+    pub id: u32,
+    pub schema: SchemaId,
+    pub name: String,
+    /// Its definition, which repeats the id and the name.
+    pub ty: Type,
+    /// NOT NULL of a domain.
+    pub not_null: bool,
+    /// The default of a domain.
+    pub default: Option<Stored>,
+    /// The CHECK constraints of a domain, by name.
+    pub checks: Vec<DomainCheck>,
+}
+
+tagged! { struct UserType { 1 id, 2 schema, 3 name, 4 ty, 5 not_null, 6 default, 7 checks } }
+
+/// A CHECK constraint of a domain.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DomainCheck {
+    /// 0 until the executor gives it one.
+    pub id: u32,
+    pub name: String,
+    /// A condition over a row of [`UserType::value_table`].
+    pub condition: Stored,
+    /// Values that existed were checked.
+    pub validated: bool,
+}
+
+tagged! { struct DomainCheck { 1 id, 2 name, 3 condition, 4 validated } }
+
+/// The OID that a composite type has in `pg_class` is made of its own.
+const COMPOSITE_CLASS: u32 = 0x2000_0000;
+
+impl UserType {
+    /// A type without an id and without constraints.
+    pub fn new(schema: SchemaId, name: String, ty: Type) -> UserType {
+        let mut new = UserType { id: 0, schema, name, ty, not_null: false, default: None, checks: Vec::new() };
+        new.stamp();
+        new
+    }
+
+    /// The definition of an enum or domain that has no name yet.
+    pub fn unnamed(form: Form) -> Type {
+        Type::Named(Arc::new(NamedType { oid: 0, array_oid: 0, name: String::new(), form }))
+    }
+
+    /// The definition of a composite type that has no name yet.
+    pub fn composite(fields: Vec<(String, Type)>) -> Type {
+        Type::Row(Arc::new(RowType { fields, ..RowType::default() }))
+    }
+
+    /// Gives the type another definition under the same name.
+    pub fn redefine(&mut self, ty: Type) {
+        self.ty = ty;
+        self.stamp();
+    }
+
+    /// Copies the id and the name into the definition.
+    pub fn stamp(&mut self) {
+        let (oid, array_oid, name) = (self.id, system::row_array_type(self.id), self.name.clone());
+        match &mut self.ty {
+            Type::Named(named) => *named = Arc::new(NamedType { oid, array_oid, name, form: named.form.clone() }),
+            Type::Row(row) => {
+                *row =
+                    Arc::new(RowType { table: Some(name), oids: Some((oid, array_oid)), fields: row.fields.clone() });
+            }
+            _ => {}
+        }
+    }
+
+    /// The type right below a domain.
+    pub fn domain_base(&self) -> Option<&Type> {
+        match self.ty.form()? {
+            Form::Domain(base) => Some(base),
+            _ => None,
+        }
+    }
+
+    /// The attributes of a composite type.
+    pub fn attributes(&self) -> Option<&[(String, Type)]> {
+        match &self.ty {
+            Type::Row(row) => Some(&row.fields),
+            _ => None,
+        }
+    }
+
+    /// The nameless table whose only column is the VALUE of a domain's constraints.
+    pub fn value_table(&self) -> Table {
+        let mut table = Table { next_column: 1, ..Table::default() };
+        table.add_column(Column::new("value", self.ty.base().clone()));
+        table
+    }
+
+    /// The OID of a composite type in `pg_class`.
+    pub fn class_oid(&self) -> Option<u32> {
+        self.attributes().map(|_| COMPOSITE_CLASS | self.id)
+    }
+
+    /// A composite type as `pg_class` and `pg_attribute` show it.
+    pub fn as_table(&self) -> Option<Table> {
+        let (id, name) = (TableId(self.class_oid()?), self.name.clone());
+        let mut table = Table { id, schema: self.schema, name, next_column: 1, ..Table::default() };
+        for (name, ty) in self.attributes()? {
+            table.add_column(Column::new(name, ty.clone()));
+        }
+        table.primary.columns = vec![IndexColumn::ascending(table.add_rowid())];
+        Some(table)
+    }
+}
+
+impl Described for UserType {
+    fn id(&self) -> u32 {
+        self.id
+    }
+
+    fn noun(&self) -> &'static str {
+        "type"
+    }
+
+    fn class(&self) -> Option<ObjectClass> {
+        Some(ObjectClass::Type)
+    }
+
+    fn name(&self) -> Name {
+        Name::new(NameKind::Type, self.schema.0, &self.name)
+    }
+
+    fn set_name(&mut self, name: Name) {
+        (self.schema, self.name) = (SchemaId(name.parent), name.text);
+        self.stamp();
+    }
+
+    fn constraints(&self) -> Vec<(u32, &str)> {
+        self.checks.iter().map(|check| (check.id, check.name.as_str())).collect()
+    }
+
+    fn remove(&mut self, part: Object) {
+        self.checks.retain(|check| check.id != part.id);
+        if let (Part::Column(ColumnId(number)), Some(attributes)) = (part.part, self.attributes()) {
+            let others = attributes.iter().zip(1..).filter(|(_, own)| *own != number);
+            self.redefine(UserType::composite(others.map(|(attribute, _)| attribute.clone()).collect()));
+        }
+    }
+
+    fn texts(&self) -> Vec<&str> {
+        self.default.iter().chain(self.checks.iter().map(|check| &check.condition)).map(Stored::written).collect()
+    }
+
+    fn uses(&self, _catalog: &CatalogView) -> Vec<Dependency> {
+        let whole = Object::whole(self.id);
+        let mut uses: Vec<Dependency> = self.domain_base().and_then(|base| whole.uses_type(base)).into_iter().collect();
+        for ((_, ty), number) in self.attributes().unwrap_or_default().iter().zip(1..) {
+            uses.extend(Object::column(self.id, ColumnId(number)).uses_type(ty));
+        }
+        let checks = self.checks.iter().map(|check| (Object::whole(check.id), &check.condition));
+        for (user, text) in checks.chain(self.default.iter().map(|default| (whole, default))) {
+            uses.extend(super::depend::uses_of_sql(user, text));
+        }
+        uses
+    }
+}
+
+impl Object {
+    /// The edge to the type or table that defines `ty` or its elements; `None` for a built-in type.
+    pub fn uses_type(self, ty: &Type) -> Option<Dependency> {
+        Some(self.uses(Object::whole(definer(ty.oid())?), Tie::Normal))
+    }
+}
+
+/// The id of the descriptor that defines the type with this OID, or its elements.
+pub fn definer(oid: u32) -> Option<u32> {
+    let id = system::relation_of_type(oid).map_or(oid, |(id, _)| id);
+    (id >= FIRST_USER_OID).then_some(id)
+}
+
+impl Relation {
+    /// The type of the rows of a table or view.
+    pub fn row_type(&self) -> Option<Type> {
+        let fields = match self {
+            Relation::Table(table) => table.visible_columns().map(|(_, it)| (it.name.clone(), it.ty.clone())).collect(),
+            Relation::Virtual(table) => {
+                table.columns.iter().map(|(name, ty)| ((*name).to_owned(), ty.clone())).collect()
+            }
+            Relation::Index(..) | Relation::Sequence(_) => return None,
+        };
+        let oids = Some((system::row_type(self.oid()), system::row_array_type(self.oid())));
+        Some(Type::Row(Arc::new(RowType { table: Some(self.name().to_owned()), oids, fields })))
+    }
+}
+
+impl CatalogView {
+    /// The enum, domain or composite type with this OID.
+    pub fn user_type(&self, oid: u32) -> Option<&Arc<UserType>> {
+        self.get(oid)
+    }
+
+    /// The enums, domains and composite types of a database.
+    pub fn user_types(&self, database: DatabaseId) -> impl Iterator<Item = &Arc<UserType>> {
+        self.all::<UserType>().filter(move |it| self.is_in(it.schema, database))
+    }
+
+    /// The composite type with this OID in `pg_class`.
+    pub fn composite_of_class(&self, oid: u32) -> Option<&Arc<UserType>> {
+        self.user_type(oid ^ COMPOSITE_CLASS).filter(|it| it.class_oid() == Some(oid))
+    }
+
+    /// Any type by its OID and modifier.
+    pub fn type_by_oid(&self, oid: u32, typmod: i32) -> Option<Type> {
+        let of_user = |id| self.user_type(id).map(|it| it.ty.clone());
+        match system::relation_of_type(oid) {
+            Some((id, true)) => of_user(id).or_else(|| self.relation(id)?.row_type()).map(Type::array_of),
+            Some((id, false)) => self.relation(id)?.row_type(),
+            None => of_user(oid).or_else(|| Type::from_oid(oid, typmod)),
+        }
+    }
+
+    /// A type as this version of the catalog defines it; as it is if it was dropped.
+    pub fn current_type(&self, ty: &Type) -> Type {
+        let found = definer(ty.oid()).and_then(|_| self.type_by_oid(ty.oid(), ty.typmod()));
+        found.unwrap_or_else(|| ty.clone())
+    }
+
+    /// The type that a user made, or the row type, that a name means on a search path. `_name` is the array of `name`.
+    pub fn resolve_type(&self, path: &SearchPath, schema: Option<&str>, name: &str) -> Option<Type> {
+        let within = |schema: SchemaId| {
+            self.type_in(schema, name).or_else(|| self.type_in(schema, name.strip_prefix('_')?).map(Type::array_of))
+        };
+        match schema {
+            Some(schema) => within(self.schema_named(path.database, schema)?),
+            None => self.path_schemas(path, true).into_iter().find_map(within),
+        }
+    }
+
+    /// The type that a user made, or the row type, of this name in this schema.
+    pub fn type_in(&self, schema: SchemaId, name: &str) -> Option<Type> {
+        match self.id_named(NameKind::Type, schema.0, name) {
+            Some(id) => self.user_type(id).map(|it| it.ty.clone()),
+            None => self.relation_in(schema, name)?.row_type(),
+        }
+    }
+
+    /// The schema of a type.
+    pub fn schema_of_type(&self, ty: &Type) -> SchemaId {
+        let id = system::relation_of_type(ty.oid()).map_or(ty.oid(), |(id, _)| id);
+        let of_table = || self.relation(id).filter(|_| id != ty.oid()).map(|relation| relation.schema());
+        self.user_type(id).map(|it| it.schema).or_else(of_table).unwrap_or(system::PG_CATALOG_ID)
+    }
+
+    /// Whether the bare name of a type finds it.
+    pub fn is_type_visible(&self, path: &SearchPath, ty: &Type) -> bool {
+        let ty = if let Type::Array(element) = ty { element } else { ty };
+        if Type::from_oid(ty.oid(), -1).is_some() {
+            return true;
+        }
+        let name = ty.internal_name();
+        Type::by_name(&name).is_none() && self.resolve_type(path, None, &name).is_some_and(|found| found.same_base(ty))
+    }
+
+    /// A type as SQL with its modifiers, and with its schema unless `path` finds it without.
+    pub fn spelled_type(&self, path: Option<&SearchPath>, ty: &Type) -> String {
+        if Type::from_oid(ty.oid(), -1).is_some() || path.is_some_and(|path| self.is_type_visible(path, ty)) {
+            return ty.to_string();
+        }
+        format!("{}.{ty}", quote_ident(self.schema_name(self.schema_of_type(ty)).unwrap_or_default()))
+    }
+}

@@ -1,0 +1,36 @@
+//! The constraints of domains, as casts apply them, and the plan of a change of a type.
+
+use super::Expr;
+use crate::catalog::{TableId, UserType};
+use std::sync::Arc;
+
+/// A condition on a value of a type that is or contains a domain.
+#[derive(Clone, Debug, PartialEq)]
+pub enum ValueRule {
+    /// NOT NULL of a domain.
+    NotNull(Arc<UserType>),
+    /// A CHECK constraint of a domain, over a row that holds the value alone.
+    Check { domain: Arc<UserType>, name: String, condition: Expr },
+    /// The rules for each element of an array.
+    Elements(Vec<ValueRule>),
+    /// The rules for one field of a row.
+    Field(usize, Vec<ValueRule>),
+}
+
+/// CREATE or ALTER of a type.
+#[derive(Clone, Debug)]
+pub struct TypeChange {
+    /// The type afterwards. The executor gives ids to the type, labels and constraints that have none.
+    pub after: UserType,
+    /// The stored values that must satisfy a new constraint of a domain.
+    pub validate: Vec<Validation>,
+}
+
+/// A column whose values must satisfy rules.
+#[derive(Clone, Debug)]
+pub struct Validation {
+    pub table: TableId,
+    /// The place of the column in the table.
+    pub place: usize,
+    pub rules: Vec<ValueRule>,
+}

@@ -1,0 +1,174 @@
+//! PostgreSQL's built-in types that have no variant in [`Type`]. Each is one [`BaseType`] in a file of its own.
+//!
+//! Invariant: stored values sort as the type's values do, and are equal exactly if those are.
+
+pub mod bit;
+pub mod inet;
+mod regprocedure;
+pub mod timetz;
+
+use super::{Form, NamedType};
+use crate::error::Result;
+use crate::oid::Oid;
+use crate::{CastKind, Type, TypeContext, Value};
+use std::cmp::Ordering;
+use std::fmt;
+use std::hash::{Hash, Hasher};
+use std::sync::Arc;
+
+/// All base types.
+pub static ALL: &[&BaseType] =
+    &[&inet::INET, &inet::CIDR, &bit::BIT, &bit::VARBIT, &timetz::TIMETZ, &regprocedure::REGPROCEDURE];
+
+/// The declaration of a built-in type. Declarations are equal if their OIDs are.
+pub struct BaseType {
+    oid: Oid,
+    array_oid: Oid,
+    /// The name in `pg_type`.
+    name: &'static str,
+    /// The name in SQL, in two parts between which a modifier stands.
+    spelling: (&'static str, &'static str),
+    /// `pg_type.typcategory`
+    pub(crate) category: char,
+    pub(crate) is_preferred: bool,
+    /// `pg_type.typlen`
+    pub(crate) length: i16,
+    /// Whether the text form depends on settings or on the catalog.
+    pub needs_session: bool,
+    pub(crate) stored: Type,
+    parse: fn(&str, &TypeContext) -> Result<Value>,
+    pub(crate) write: fn(&Value, &TypeContext, &mut String),
+    pub(crate) send: fn(&Value, &mut Vec<u8>),
+    receive: fn(&[u8]) -> Result<Value>,
+    modifier: Option<Modifier>,
+    /// Casts from and to the type, besides those through its text form.
+    casts: &'static [BaseCast],
+}
+
+/// The number in parentheses behind the name of a type.
+struct Modifier {
+    /// The modifier for a number as written.
+    read: fn(i64) -> Result<i32>,
+    /// Fits a value to a modifier; the flag is true in an explicit cast.
+    fit: fn(Value, i32, bool) -> Result<Value>,
+}
+
+/// Gets the value and the modifier of the target.
+type Conversion = fn(&Value, i32, &TypeContext) -> Result<Value>;
+
+/// A row of `pg_cast`.
+pub(crate) struct BaseCast {
+    from: Oid,
+    to: Oid,
+    pub(crate) kind: CastKind,
+    /// `None` if the value stays as it is.
+    pub(crate) convert: Option<Conversion>,
+}
+
+impl BaseType {
+    /// The type without a modifier.
+    pub fn ty(&'static self) -> Type {
+        self.with_typmod(-1)
+    }
+
+    pub(crate) fn with_typmod(&'static self, typmod: i32) -> Type {
+        let form = Form::Base(self, if self.modifier.is_some() { typmod.max(-1) } else { -1 });
+        Type::Named(Arc::new(NamedType { oid: self.oid, array_oid: self.array_oid, name: self.name.to_owned(), form }))
+    }
+
+    /// The type with a modifier as written; `None` if it takes none.
+    pub(crate) fn with_modifier(&'static self, written: i64) -> Option<Result<Type>> {
+        Some((self.modifier.as_ref()?.read)(written).map(|typmod| self.with_typmod(typmod)))
+    }
+
+    /// The name in SQL, with a modifier unless that is -1.
+    pub(crate) fn spelled(&self, typmod: i32) -> String {
+        let (first, last) = self.spelling;
+        if typmod < 0 { format!("{first}{last}") } else { format!("{first}({typmod}){last}") }
+    }
+
+    pub(crate) fn parse(&self, text: &str, typmod: i32, ctx: &TypeContext) -> Result<Value> {
+        self.fit((self.parse)(text, ctx)?, typmod, false)
+    }
+
+    pub(crate) fn decode(&self, bytes: &[u8], typmod: i32) -> Result<Value> {
+        self.fit((self.receive)(bytes)?, typmod, false)
+    }
+
+    fn fit(&self, value: Value, typmod: i32, explicit: bool) -> Result<Value> {
+        match &self.modifier {
+            Some(modifier) if typmod >= 0 => (modifier.fit)(value, typmod, explicit),
+            _ => Ok(value),
+        }
+    }
+}
+
+/// The base type with this OID, or the array of one.
+pub(crate) fn by_oid(oid: Oid, typmod: i32) -> Option<Type> {
+    let base = ALL.iter().find(|base| base.oid == oid || base.array_oid == oid)?;
+    let ty = base.with_typmod(typmod);
+    Some(if base.oid == oid { ty } else { Type::array_of(ty) })
+}
+
+/// The base type with this name in `pg_type` or in SQL, or the array of one.
+pub(crate) fn by_name(name: &str) -> Option<Type> {
+    let is_spelled = |base: &BaseType| name.strip_prefix(base.spelling.0) == Some(base.spelling.1);
+    let scalar = ALL.iter().find(|base| base.name == name || is_spelled(base)).map(|base| base.ty());
+    scalar.or_else(|| {
+        ALL.iter().find(|base| name.strip_prefix('_') == Some(base.name)).map(|base| Type::array_of(base.ty()))
+    })
+}
+
+/// The cast that one of the two types declares.
+pub(crate) fn find_cast(from: &Type, to: &Type) -> Option<&'static BaseCast> {
+    let mut casts = [from, to].into_iter().filter_map(Type::base_type).flat_map(|base| base.casts);
+    casts.find(|cast| cast.from == from.oid() && cast.to == to.oid())
+}
+
+/// Casts from or to a base type; `None` if the general rules do.
+pub(crate) fn cast(value: &Value, from: &Type, to: &Type, kind: CastKind, ctx: &TypeContext) -> Result<Option<Value>> {
+    let converted = match (find_cast(from, to), to.base_type()) {
+        (Some(BaseCast { convert: Some(convert), .. }), _) => convert(value, to.typmod(), ctx)?,
+        (Some(_), _) => value.clone(),
+        (None, Some(_)) if from.same_base(to) => value.clone(),
+        (None, Some(base)) if from.is_string() => (base.parse)(value.as_str().unwrap_or_default().trim_end(), ctx)?,
+        (None, _) => return Ok(None),
+    };
+    match to.base_type() {
+        Some(_) if converted.is_null() => Ok(Some(converted)),
+        Some(base) => base.fit(converted, to.typmod(), kind == CastKind::Explicit).map(Some),
+        None => crate::cast(&converted, &Type::of(&converted), to, kind, ctx).map(Some),
+    }
+}
+
+impl PartialEq for BaseType {
+    fn eq(&self, other: &BaseType) -> bool {
+        self.oid == other.oid
+    }
+}
+
+impl Eq for BaseType {}
+
+impl PartialOrd for BaseType {
+    fn partial_cmp(&self, other: &BaseType) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Ord for BaseType {
+    fn cmp(&self, other: &BaseType) -> Ordering {
+        self.oid.cmp(&other.oid)
+    }
+}
+
+impl Hash for BaseType {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.oid.hash(state);
+    }
+}
+
+impl fmt::Debug for BaseType {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name)
+    }
+}

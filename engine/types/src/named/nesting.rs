@@ -1,0 +1,57 @@
+//! Types within types: elements of arrays, fields of rows and the base types of domains.
+
+use super::Form;
+use crate::Type;
+use crate::error::{Error, Result, SqlState};
+use crate::oid::Oid;
+
+/// Most arrays and rows within each other that a stored value can have.
+const MAX_LEVELS: usize = 8;
+/// Most domains on top of each other.
+const MAX_DOMAINS: usize = 32;
+/// Most types within one, each counted as often as it occurs.
+const MAX_PARTS: usize = 10_000;
+
+impl Type {
+    fn parts(&self) -> impl Iterator<Item = &Type> {
+        let (only, fields) = match (self, self.form()) {
+            (_, Some(Form::Domain(base))) => (Some(base), &[][..]),
+            (Type::Array(element), _) => (Some(&**element), &[][..]),
+            (Type::Row(row), _) => (None, &row.fields[..]),
+            _ => (None, &[][..]),
+        };
+        only.into_iter().chain(fields.iter().map(|(_, ty)| ty))
+    }
+
+    /// Whether the type is or contains a domain.
+    pub fn has_domain(&self) -> bool {
+        matches!(self.form(), Some(Form::Domain(_))) || self.parts().any(Type::has_domain)
+    }
+
+    /// Whether the type is or contains the one with this OID.
+    pub fn contains(&self, oid: Oid) -> bool {
+        self.oid() == oid || self.parts().any(|part| part.contains(oid))
+    }
+
+    /// Fails with 54000 if the type is too large for a column.
+    pub fn check_size(&self) -> Result<()> {
+        let mut left = MAX_PARTS;
+        if self.fits(MAX_LEVELS, MAX_DOMAINS, &mut left) {
+            return Ok(());
+        }
+        let detail = format!(
+            "A type may have {MAX_LEVELS} levels of rows and arrays, {MAX_DOMAINS} of domains, and {MAX_PARTS} parts in all."
+        );
+        Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, format!("type {self} is too complex")).with_detail(detail))
+    }
+
+    fn fits(&self, levels: usize, domains: usize, parts: &mut usize) -> bool {
+        let is_domain = matches!(self, Type::Named(_));
+        let (levels, domains) =
+            (levels.checked_sub(usize::from(!is_domain)), domains.checked_sub(usize::from(is_domain)));
+        self.parts().all(|part| {
+            *parts = parts.saturating_sub(1);
+            *parts > 0 && levels.zip(domains).is_some_and(|(levels, domains)| part.fits(levels, domains, parts))
+        })
+    }
+}
