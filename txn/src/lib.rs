@@ -54,7 +54,7 @@ pub use ids::{Attempt, Ballot, StartId, TxnId};
 pub use token::{CommitToken, TokenError, TxnStatus};
 pub use trace::{CommitPath, CommitTrace, Reason};
 pub use transaction::{
-    Client, CommitProtocol, Committed, Detach, Finish, First, Isolation, Mark, Page, Progress, Scan, Setup,
+    Client, CommitProtocol, Committed, Detach, Finish, First, Frozen, Isolation, Mark, Page, Progress, Scan, Setup,
     Transaction, TxnOptions, WriteBatch,
 };
 pub use usage::Usage;

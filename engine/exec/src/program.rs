@@ -3,12 +3,12 @@
 //! A [`Tree`] is a plan node whose inputs are shared (`Arc`), so that an operator can own its part of the plan, and
 //! with the layout of keys and rows worked out.
 
-use super::dml::TableLayout;
+use super::dml::{PartProgram, TableLayout};
 use super::keys::ScanLayout;
 use quorate_planner::catalog::VirtualTable;
 use quorate_planner::plan::{
     AggregateCall, ApplyKind, CteId, Delete, Expr, Insert, JoinKind, Node, NodeKind, Plan, PlanBody, Scan,
-    SetOperation, SortKey, TableFunction,
+    SetOperation, SortKey, TableFunction, Window,
 };
 use quorate_txn::LockMode;
 use quorate_types::Type;
@@ -26,6 +26,8 @@ pub struct Program {
     pub init: Vec<(ApplyKind, Arc<Tree>)>,
     /// Materialised WITH queries.
     pub ctes: Vec<Arc<Tree>>,
+    /// The parts of a statement whose WITH queries change rows.
+    pub(crate) parts: Vec<PartProgram>,
     /// The table that is changed.
     pub target: Option<Arc<TableLayout>>,
     /// The rows of an INSERT come from what it writes itself.
@@ -116,6 +118,7 @@ pub enum Step {
         /// GROUPING SETS.
         sets: Vec<Vec<usize>>,
     },
+    Window(Window),
     Sort(Vec<SortKey>, Option<Expr>),
     /// LIMIT and OFFSET, and the order of WITH TIES.
     Limit(Option<Expr>, Option<Expr>, Vec<SortKey>),
@@ -145,6 +148,7 @@ impl Program {
             PlanBody::Insert(insert) => Some(&insert.source),
             PlanBody::Update(update) => Some(&update.source),
             PlanBody::Delete(delete) => Some(&delete.source),
+            PlanBody::Merge(merge) => Some(&merge.source),
             PlanBody::CopyFrom(copy) => Some(&copy.insert.source),
             PlanBody::CopyTo(copy) => Some(&copy.source),
             PlanBody::Ddl(ddl) => match ddl.as_ref() {
@@ -168,11 +172,16 @@ impl Program {
             PlanBody::Insert(insert) => Some(&insert.table),
             PlanBody::Update(update) => Some(&update.table),
             PlanBody::Delete(delete) => Some(&delete.table),
+            PlanBody::Merge(merge) => Some(&merge.table),
             PlanBody::CopyFrom(copy) => Some(&copy.insert.table),
             _ => None,
         };
         let target = target.map(|table| Arc::new(TableLayout::new(table.clone())));
-        Ok(Program { source, init, ctes, target, reads_own_writes, plan })
+        let parts = match &plan.body {
+            PlanBody::With(parts) => parts.iter().map(PartProgram::new).collect::<Result<_>>()?,
+            _ => Vec::new(),
+        };
+        Ok(Program { source, init, ctes, parts, target, reads_own_writes, plan })
     }
 
     /// The strongest lock that its reads take.
@@ -185,7 +194,8 @@ impl Program {
 impl Drop for Program {
     fn drop(&mut self) {
         let trees = (self.source.take(), std::mem::take(&mut self.init), std::mem::take(&mut self.ctes));
-        self.plan.room.provide(|| drop(trees));
+        let parts = std::mem::take(&mut self.parts);
+        self.plan.room.provide(|| drop((trees, parts)));
     }
 }
 
@@ -243,6 +253,7 @@ fn children(kind: &NodeKind) -> Vec<&Node> {
         | NodeKind::Project { input, .. }
         | NodeKind::ProjectSet { input, .. }
         | NodeKind::Aggregate { input, .. }
+        | NodeKind::Window { input, .. }
         | NodeKind::Sort { input, .. }
         | NodeKind::Limit { input, .. }
         | NodeKind::Distinct { input, .. }
@@ -298,6 +309,7 @@ fn step(kind: &NodeKind) -> Result<Step> {
         NodeKind::Aggregate { groups, aggregates, sets, .. } => {
             Step::Aggregate { groups: groups.clone(), aggregates: aggregates.clone(), sets: sets.clone() }
         }
+        NodeKind::Window { window, .. } => Step::Window(window.clone()),
         NodeKind::Sort { keys, limit, .. } => Step::Sort(keys.clone(), limit.clone()),
         NodeKind::Limit { limit, offset, ties, .. } => Step::Limit(limit.clone(), offset.clone(), ties.clone()),
         NodeKind::Distinct { on, .. } => Step::Distinct(on.clone()),

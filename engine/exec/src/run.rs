@@ -204,7 +204,14 @@ impl Run {
 
 /// Runs the subqueries that the rest reads the values of.
 pub async fn run_init(context: &mut Context<'_>) -> Result<()> {
-    for (kind, tree) in &context.program.init {
+    // A statement of several parts runs each of them before the first part that needs it.
+    let count = if context.program.parts.is_empty() { context.program.init.len() } else { 0 };
+    run_init_up_to(context, count).await
+}
+
+/// Runs those of the first `count` of them that have not run.
+pub async fn run_init_up_to(context: &mut Context<'_>, count: usize) -> Result<()> {
+    for (kind, tree) in context.program.init.iter().take(count).skip(context.env.init.len()) {
         let value = match subquery_value(context, kind, tree, &[]).await {
             Ok(value) => Ok(value),
             Err(error) => match error.sqlstate().filter(|state| is_about_data(*state)) {

@@ -586,7 +586,9 @@ fn tag_of(run: &Run) -> CommandTag {
     match &plan.body {
         PlanBody::Query(_) => CommandTag::counted("SELECT", run.count()),
         PlanBody::CopyTo(_) => CommandTag::counted("COPY", run.count()),
-        PlanBody::Insert(_) | PlanBody::Update(_) | PlanBody::Delete(_) => CommandTag::counted(plan.tag, run.count()),
+        PlanBody::Insert(_) | PlanBody::Update(_) | PlanBody::Delete(_) | PlanBody::Merge(_) | PlanBody::With(_) => {
+            CommandTag::counted(plan.tag, run.count())
+        }
         _ => CommandTag::new(plan.tag),
     }
 }

@@ -511,6 +511,8 @@ pub(super) fn writes(plan: &Plan) -> Option<&'static str> {
         PlanBody::Insert(_) => Some("INSERT"),
         PlanBody::Update(_) => Some("UPDATE"),
         PlanBody::Delete(_) => Some("DELETE"),
+        PlanBody::Merge(_) => Some("MERGE"),
+        PlanBody::With(parts) => parts.iter().find_map(|part| writes(&part.plan)),
         PlanBody::Ddl(_) => Some(plan.tag),
         PlanBody::CopyFrom(_) => Some("COPY FROM"),
         PlanBody::Explain { options, plan } if options.analyze => writes(plan),

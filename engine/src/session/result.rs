@@ -43,7 +43,7 @@ impl CommandTag {
     /// Rows changed by INSERT, UPDATE, DELETE and COPY; 0 for all others.
     pub fn affected(&self) -> u64 {
         match self.verb.as_ref() {
-            "INSERT" | "UPDATE" | "DELETE" | "COPY" => self.rows.unwrap_or(0),
+            "INSERT" | "UPDATE" | "DELETE" | "MERGE" | "COPY" => self.rows.unwrap_or(0),
             _ => 0,
         }
     }

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!   types     what values there are             query, relation, write    statements that are valid, mostly
+//!                                               window, recursion, merge  more forms of them
 //!   grammar   expressions, as templates         tree      a statement: its forms, and how it becomes smaller
 //!   scene     tables and rows                   side      the systems: Quorate in several ways, PostgreSQL
 //!                                               answer    when two answers differ, and which differences are explained
@@ -22,7 +23,9 @@
 
 pub mod answer;
 pub mod grammar;
+mod merge;
 pub mod query;
+mod recursion;
 mod relation;
 pub mod run;
 pub mod scene;
@@ -32,4 +35,5 @@ mod spelling;
 pub mod stage;
 pub mod tree;
 pub mod types;
+mod window;
 pub mod write;

@@ -23,7 +23,8 @@ impl Author<'_> {
     pub fn write(&mut self) -> Write {
         let scene = self.scene;
         let table = &scene.tables[self.rng.random_range(0..scene.tables.len())];
-        let tree = match self.rng.random_range(0..3) {
+        let tree = match self.rng.random_range(0..4) {
+            3 => self.merge(table),
             0 => self.insert(table),
             1 => self.update(table),
             _ => self.delete(table),
@@ -119,6 +120,6 @@ impl Author<'_> {
     }
 }
 
-fn columns_of(table: &Table, alias: &str) -> Vec<Column> {
+pub(super) fn columns_of(table: &Table, alias: &str) -> Vec<Column> {
     table.columns.iter().map(|column| Column { name: format!("{alias}.{}", column.name), ty: column.ty }).collect()
 }

@@ -60,6 +60,8 @@ pub struct Transaction {
     pub(super) lock_timeout: Option<Duration>,
     pub(super) protocol: CommitProtocol,
     pub(super) overlay: Overlay,
+    /// The earlier overlay that reads see instead.
+    pub(super) frozen: Option<super::Frozen>,
     /// Memory that the overlay takes.
     pub(super) memory: Used,
     /// Rows that came from their ranges.
@@ -118,6 +120,7 @@ impl Transaction {
             lock_timeout: None,
             protocol: CommitProtocol::Auto,
             overlay: Overlay::default(),
+            frozen: None,
             known: Known::default(),
             speculated: None,
             reads: ReadSet::default(),
@@ -356,6 +359,7 @@ impl Transaction {
 
     /// Undoes the writes since `mark`, and nothing need stay valid for them; locks and read set stay.
     pub fn rollback_to(&mut self, mark: Mark) {
+        self.frozen = None;
         let before = self.overlay.writes();
         self.overlay.undo(mark.writes);
         self.reads.undo(mark.writes);

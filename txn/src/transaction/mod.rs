@@ -18,6 +18,8 @@
 //!   snapshot         those that must stay valid             nothing newer than S (the first committer wins)
 //!   READ COMMITTED   those that must stay valid             nothing newer than the S of the statement that wrote
 //! ```
+//! Reads may be told to ignore the newest writes (`frozen`).
+//!
 //! A long scan may be filtered and aggregated by the leaseholders (`reduce`).
 //!
 //! A row that many lock one after the other may be read before it is applied (`speculation`).
@@ -39,6 +41,7 @@ mod client;
 mod commit;
 mod cut;
 mod detached;
+mod frozen;
 mod handle;
 mod known;
 mod large;
@@ -57,6 +60,7 @@ mod spilled;
 pub use batch::WriteBatch;
 pub use client::{Client, Setup, WRITE_MEMORY};
 pub use detached::{Detach, Finish};
+pub use frozen::Frozen;
 pub use handle::Transaction;
 pub use observer::{End, Observed, ObservedRead, Observer};
 pub use options::{CommitProtocol, Committed, First, Isolation, Mark, Page, Scan, TxnOptions};

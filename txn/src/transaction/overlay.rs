@@ -41,7 +41,7 @@ pub struct WriteRef<'a> {
 }
 
 /// Buffered writes by key, with an undo journal.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Overlay {
     writes: BTreeMap<Bytes, Buffered>,
     journal: Vec<(Bytes, Option<Buffered>)>,

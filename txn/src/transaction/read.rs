@@ -51,7 +51,7 @@ impl Transaction {
         check_key(key)?;
         self.make_room().await?;
         self.bound_reads();
-        if let Some(value) = self.overlay.get(key)? {
+        if let Some(value) = self.visible().get(key)? {
             return Ok(value);
         }
         if let Some(value) = self.known(key, lock) {
@@ -165,7 +165,7 @@ impl Transaction {
         let mut missing = Vec::with_capacity(keys.len());
         for (at, key) in keys.iter().enumerate() {
             check_key(key)?;
-            if let Some(value) = self.overlay.get(key)? {
+            if let Some(value) = self.visible().get(key)? {
                 values[at] = value;
             } else if let Some(value) = self.known(key, lock) {
                 if holds {
@@ -270,7 +270,7 @@ impl Transaction {
             let wanted = left.map(|left| left.saturating_add(hidden));
             let Some((covered, stored)) = self.scan_range(&rest, wanted, &scan, columns).await? else { continue };
             let count = stored.len();
-            let (mut merged, covered) = self.overlay.merge(covered, scan.reverse, stored)?;
+            let (mut merged, covered) = self.visible().merge(covered, scan.reverse, stored)?;
             if !self.overlay.spilled.is_empty() {
                 hidden = 2 * count.saturating_sub(merged.len());
             }
@@ -306,7 +306,7 @@ impl Transaction {
         let route =
             if scan.reverse { router.locate_below(&rest.end).await? } else { router.locate(&rest.start).await? };
         let Some(part) = rest.intersect(&route.descriptor.span) else { return Ok(None) };
-        let limit = left.map_or(0, |left| left.saturating_add(self.overlay.deletes_in(&part)) as u64);
+        let limit = left.map_or(0, |left| left.saturating_add(self.visible().deletes_in(&part)) as u64);
         let make = || vec![Read::Scan { span: part.clone(), limit, reverse: scan.reverse }];
         self.note_lock(route.descriptor.id, || part.clone(), scan.lock);
         let Some(rows) = self.send_read(&route, &make, scan.lock, false).await? else { return Ok(None) };

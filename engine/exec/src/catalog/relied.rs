@@ -28,6 +28,8 @@ pub fn closed_table(body: &PlanBody) -> Option<TableId> {
         PlanBody::CopyFrom(copy) => &copy.insert.rules,
         PlanBody::Update(update) => &update.rules,
         PlanBody::Delete(delete) => &delete.rules,
+        PlanBody::Merge(merge) => &merge.rules,
+        PlanBody::With(parts) => return parts.iter().find_map(|part| closed_table(&part.plan.body)),
         PlanBody::Explain { options, plan } if options.analyze => return closed_table(&plan.body),
         _ => return None,
     };
@@ -61,6 +63,8 @@ fn add_body(ids: &mut BTreeSet<u32>, body: &PlanBody) {
         PlanBody::CopyFrom(copy) => add_rules(ids, &copy.insert.rules),
         PlanBody::Update(update) => add_rules(ids, &update.rules),
         PlanBody::Delete(delete) => add_rules(ids, &delete.rules),
+        PlanBody::Merge(merge) => add_rules(ids, &merge.rules),
+        PlanBody::With(parts) => parts.iter().for_each(|part| add_body(ids, &part.plan.body)),
         PlanBody::Explain { plan, .. } | PlanBody::Declare { plan, .. } => add_body(ids, &plan.body),
         PlanBody::LockTables { tables, .. } => ids.extend(tables.iter().map(|table| table.0)),
         PlanBody::Query(_)

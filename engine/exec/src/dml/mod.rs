@@ -1,4 +1,4 @@
-//! INSERT, UPDATE, DELETE: rows to keys and values, with every constraint held.
+//! INSERT, UPDATE, DELETE, MERGE: rows to keys and values, with every constraint held.
 //!
 //! ```text
 //!   statement ─► changes of rows ─► TableWriter ─► the transaction's buffer: rows and index entries
@@ -19,6 +19,8 @@ mod events;
 mod foreign_key;
 mod insert;
 mod layout;
+mod merge;
+mod parts;
 mod unique;
 mod update;
 mod violation;
@@ -28,6 +30,7 @@ pub use events::{Events, finish_statement};
 pub use foreign_key::{check_children, check_parents};
 pub use insert::Inserter;
 pub use layout::TableLayout;
+pub use parts::PartProgram;
 pub use unique::{are_new, find_keys};
 pub use violation::duplicated_key;
 pub use writer::{Change, TableWriter};
@@ -41,14 +44,23 @@ use quorate_types::error::{Error, Result};
 pub async fn run(context: &mut Context<'_>) -> Result<(u64, Option<Vec<Row>>)> {
     let program = context.program;
     let done = match &program.plan.body {
+        PlanBody::With(parts) => Box::pin(parts::run(context, parts)).await?,
+        _ => change_rows(context).await?,
+    };
+    finish_statement(context).await?;
+    Ok(done)
+}
+
+async fn change_rows(context: &mut Context<'_>) -> Result<(u64, Option<Vec<Row>>)> {
+    let program = context.program;
+    match &program.plan.body {
+        PlanBody::Merge(merge) => Box::pin(merge::run(context, merge)).await,
         PlanBody::Insert(insert) => insert::run(context, insert).await,
         PlanBody::Update(update) => update::run(context, update).await,
         PlanBody::Delete(delete) => delete::run(context, delete).await,
         PlanBody::Nothing => Ok((0, None)),
         _ => Err(Error::internal("this statement changes no rows")),
-    }?;
-    finish_statement(context).await?;
-    Ok(done)
+    }
 }
 
 /// Appends the row of RETURNING.

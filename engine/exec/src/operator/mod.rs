@@ -4,7 +4,7 @@
 //!   leaf       scan.rs (tables), reduced.rs (the same at the leaseholders), leaf.rs (values, functions, WITH, system tables)
 //!   row-wise   rowwise.rs (filter, project, limit), project_set.rs (set-returning functions)
 //!   joins      join.rs (nested loop), hash_join.rs, lookup.rs, probe.rs (for subqueries)
-//!   whole      sort.rs, aggregate.rs, set.rs (distinct, append, set operations), apply.rs
+//!   whole      sort.rs, aggregate.rs, set.rs (distinct, append, set operations), apply.rs, window/
 //!   WITH       spool.rs (rows that several scans read), recursive.rs
 //! ```
 //! The call between them is in pull.rs.
@@ -27,6 +27,7 @@ mod scan;
 mod set;
 mod sort;
 mod spool;
+mod window;
 
 use super::program::{Step, Tree};
 use super::{Context, MemoryCharge, Row};
@@ -63,6 +64,7 @@ enum State {
     Sort(Box<sort::Sort>),
     Set(Box<set::Set>),
     Apply(Box<apply::Apply>),
+    Window(Box<window::WindowOperator>),
     Recursive(Box<recursive::Recursive>),
     /// It is being dropped.
     Gone,
@@ -103,6 +105,7 @@ impl Operator {
             State::Set(operator) => boxed(|| operator.next(context)),
             State::Apply(operator) => boxed(|| operator.next(context)),
             State::Recursive(operator) => boxed(|| operator.next(context)),
+            State::Window(operator) => boxed(|| operator.next(context)),
             State::Gone => Box::pin(std::future::ready(Ok(None))),
         })
     }
@@ -161,6 +164,7 @@ impl State {
             Step::Sort(..) => State::Sort(Box::new(sort::Sort::new(own))),
             Step::Distinct(_) | Step::Append | Step::SetOp(..) => State::Set(Box::new(set::Set::new(own))),
             Step::Recursive(_) => State::Recursive(Box::new(recursive::Recursive::new(own))),
+            Step::Window(_) => State::Window(Box::new(window::WindowOperator::new(own))),
             Step::Apply(..) => State::Apply(Box::new(apply::Apply::new(own))),
         }
     }

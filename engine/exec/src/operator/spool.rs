@@ -15,6 +15,11 @@ pub struct Spool {
 }
 
 impl Spool {
+    /// Rows that are all there.
+    pub fn of(rows: Vec<Row>) -> Spool {
+        Spool { rows, source: None, is_complete: true }
+    }
+
     /// Drops the rows of a query that has failed.
     pub fn forget_if_broken(&mut self) {
         if self.source.is_none() && !self.is_complete {
@@ -25,10 +30,10 @@ impl Spool {
 
 /// The next rows of a WITH query after the first `skip`.
 pub async fn read(cte: CteId, skip: usize, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
-    let (Some(spool), Some(tree)) = (context.ctes.get_mut(cte.0), context.program.ctes.get(cte.0)) else {
-        return Err(Error::internal("a plan names a WITH query that it has not"));
-    };
+    let missing = || Error::internal("a plan names a WITH query that it has not");
+    let spool = context.ctes.get_mut(cte.0).ok_or_else(missing)?;
     if skip >= spool.rows.len() && !spool.is_complete {
+        let tree = context.program.ctes.get(cte.0).ok_or_else(missing)?;
         let mut source = spool.source.take().unwrap_or_else(|| Operator::new(tree));
         match source.next(context).await? {
             Some(batch) => {

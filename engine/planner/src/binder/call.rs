@@ -16,19 +16,19 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 /// The parts of a call that we take.
-struct Call<'a> {
-    name: String,
+pub(super) struct Call<'a> {
+    pub(super) name: String,
     /// Without parentheses, as `current_date`.
     bare: bool,
-    args: Vec<Cow<'a, ast::Expr>>,
+    pub(super) args: Vec<Cow<'a, ast::Expr>>,
     /// Names of arguments that were given by name: the last ones.
-    names: Vec<String>,
+    pub(super) names: Vec<String>,
     /// `count(*)`
-    star: bool,
-    distinct: bool,
-    order_by: Vec<SortBy<'a>>,
-    filter: Option<&'a ast::Expr>,
-    span: Span,
+    pub(super) star: bool,
+    pub(super) distinct: bool,
+    pub(super) order_by: Vec<SortBy<'a>>,
+    pub(super) filter: Option<&'a ast::Expr>,
+    pub(super) span: Span,
 }
 
 impl Binder<'_> {
@@ -40,6 +40,9 @@ impl Binder<'_> {
             };
         }
         let call = self.call_parts(function)?;
+        if let Some(value) = self.call_with_clause(function, &call)? {
+            return Ok(value);
+        }
         if let Some(value) = self.time_or_name(&call)? {
             return Ok(value);
         }
@@ -63,7 +66,7 @@ impl Binder<'_> {
         self.call(&call.name, args, call.span)
     }
 
-    fn args(&mut self, call: &Call<'_>) -> Result<Vec<Expr>> {
+    pub(super) fn args(&mut self, call: &Call<'_>) -> Result<Vec<Expr>> {
         let args = self.exprs(call.args.iter().map(|arg| &**arg))?;
         if call.names.is_empty() { Ok(args) } else { self.by_name(call, args) }
     }
@@ -186,7 +189,7 @@ impl Binder<'_> {
         self.coerce(arg.clone(), &ty, CastKind::Explicit, span).map(Some)
     }
 
-    fn no_function(&self, name: &str, types: &[Type], span: Span) -> Error {
+    pub(super) fn no_function(&self, name: &str, types: &[Type], span: Span) -> Error {
         let shown: Vec<String> = types.iter().map(Type::sql_name).collect();
         let message = format!("function {name}({}) does not exist", shown.join(", "));
         let known = functions::scalar(name).is_some() || functions::aggregate(name).is_some();
@@ -219,6 +222,12 @@ impl Binder<'_> {
     /// An aggregate becomes a column of the query that it belongs to: the innermost one whose columns its arguments read,
     /// or the one that it stands in if they read none.
     fn aggregate(&mut self, function: AggregateFunction, call: &Call<'_>) -> Result<Expr> {
+        let bound = self.aggregate_call(function, call)?;
+        self.gather_aggregate(bound, call.span)
+    }
+
+    /// Fails unless `*` stands for the arguments of `count` alone.
+    fn check_star(&self, function: AggregateFunction, call: &Call<'_>) -> Result<()> {
         let name = function.name();
         if call.star && function != AggregateFunction::Count {
             let message = format!("{name}(*) specified, but {name} is not a parameterless aggregate");
@@ -228,16 +237,16 @@ impl Binder<'_> {
             let message = "count(*) must be used to call a parameterless aggregate function".to_string();
             return self.fail(SqlState::WRONG_OBJECT_TYPE, message, call.span);
         }
-        if function.is_ordered_set() && call.order_by.is_empty() {
-            let message = format!("WITHIN GROUP is required for ordered-set aggregate {name}");
-            return self.fail(SqlState::WRONG_OBJECT_TYPE, message, call.span);
-        }
-        let bound = self.aggregate_call(function, call)?;
-        let home = self.home_of(&bound, call.span)?;
+        Ok(())
+    }
+
+    /// The column of a bound aggregate, which is added to those of its query.
+    pub(super) fn gather_aggregate(&mut self, bound: AggregateCall, span: Span) -> Result<Expr> {
+        let home = self.home_of(&bound, span)?;
         let Some(aggregates) = self.levels.get(home).and_then(|level| level.aggregates.as_ref()) else {
             let clause = self.levels.get(home).map_or("FROM", |level| level.clause);
             let message = format!("aggregate functions are not allowed in {clause}");
-            return self.fail(SqlState::GROUPING_ERROR, message, call.span);
+            return self.fail(SqlState::GROUPING_ERROR, message, span);
         };
         if let Some((col, _)) = aggregates.iter().find(|(_, known)| *known == bound) {
             return Ok(col.expr());
@@ -260,6 +269,10 @@ impl Binder<'_> {
         if read.iter().any(|id| level.aggregates_hold(*id)) {
             return self.fail(SqlState::GROUPING_ERROR, "aggregate function calls cannot be nested".into(), span);
         }
+        if read.iter().any(|id| level.windows.makes(*id)) {
+            let message = "aggregate function calls cannot contain window function calls".to_string();
+            return self.fail(SqlState::GROUPING_ERROR, message, span);
+        }
         if read.iter().any(|id| level.sets.iter().flatten().any(|(col, ..)| col.id == *id)) {
             let message = "aggregate function calls cannot contain set-returning function calls".to_string();
             return self.fail(SqlState::FEATURE_NOT_SUPPORTED, message, span);
@@ -267,7 +280,8 @@ impl Binder<'_> {
         Ok(home)
     }
 
-    fn aggregate_call(&mut self, function: AggregateFunction, call: &Call<'_>) -> Result<AggregateCall> {
+    pub(super) fn aggregate_call(&mut self, function: AggregateFunction, call: &Call<'_>) -> Result<AggregateCall> {
+        self.check_star(function, call)?;
         let args = self.args(call)?;
         let mut order_by = Vec::with_capacity(call.order_by.len());
         for SortBy { expr, descending, nulls_first } in &call.order_by {
@@ -345,20 +359,14 @@ impl Binder<'_> {
             uses_odbc_syntax: _, // {fn f(x)} means f(x)
             parameters,
             args,
-            within_group,
+            within_group: _, // bound by the caller, like OVER
             filter,
             null_treatment,
-            over,
+            over: _,
         } = function;
         let span = scope::name_span(name);
         let name = self.function_name(name, span)?;
         let refused = |what: &'static str, hint: &'static str| Err(self.at(Error::unsupported(what, hint), span));
-        if over.is_some() {
-            return refused("window functions are not supported", "Use GROUP BY, or a correlated subquery.");
-        }
-        if !within_group.is_empty() {
-            return refused("WITHIN GROUP is not supported", "Order the rows in a subquery.");
-        }
         const CLAUSE: &str = "this clause is not supported in a function call";
         if null_treatment.is_some() || *parameters != ast::FunctionArguments::None {
             return refused(CLAUSE, "Leave it out.");

@@ -91,8 +91,16 @@ fn name_of_query(query: &ast::Query) -> Option<String> {
 }
 
 fn type_name(data_type: &ast::DataType) -> Option<String> {
-    let shown = data_type.to_string().to_lowercase();
-    let bare = shown.trim_end_matches(" array").split(['(', '[']).next().unwrap_or("").trim();
-    let bare = bare.rsplit('.').next().unwrap_or(bare);
-    Type::by_name(bare).map(|ty| ty.internal_name())
+    use ast::ArrayElemTypeDef as A;
+    match data_type {
+        ast::DataType::Array(A::SquareBracket(element, _) | A::Qualified(element, _)) => return type_name(element),
+        ast::DataType::Custom(name, _) => return name_parts(name).ok()?.pop(),
+        ast::DataType::Float(ast::ExactNumberInfo::Precision(0..=24)) => return Some("float4".to_string()),
+        ast::DataType::Interval { fields: _, precision: _ } => return Some("interval".to_string()),
+        _ => {}
+    }
+    // Modifiers may stand in the middle: `timestamp(3) with time zone`.
+    let shown = data_type.to_string().to_lowercase().replace(|c: char| "(,)".contains(c), " ");
+    let words = shown.split_whitespace().filter(|word| word.parse::<i64>().is_err());
+    Type::by_name(&words.collect::<Vec<_>>().join(" ")).map(|ty| ty.internal_name())
 }

@@ -1,12 +1,13 @@
 //! ON CONFLICT and RETURNING: expressions over the row that exists and the row that was meant to be.
 
+use super::row_assignment::RowValue;
 use super::scope::{Level, Scope, ScopeColumn, ScopeTable, ident, name_parts, name_span};
 use super::{Binder, OutputColumn};
 use crate::catalog::acl::Rights;
 use crate::catalog::{IndexId, Table};
 use crate::plan::Expr;
 use crate::plan::dml::{ConflictUpdate, OnConflict};
-use crate::plan::logical::{Col, ColId};
+use crate::plan::logical::{Col, ColId, Subquery};
 use quorate_txn::LockMode;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, Spanned};
@@ -31,7 +32,7 @@ impl Binder<'_> {
     }
 
     /// The row of the table that a statement writes. Without an alias, its schema may stand before its name.
-    fn written_row(&mut self, table: &Table, alias: &str) -> RowScope {
+    pub(super) fn written_row(&mut self, table: &Table, alias: &str) -> RowScope {
         let schema = self.context.catalog.schema_name(table.schema).filter(|_| alias == table.name);
         self.row_scope(table, alias, schema.map(str::to_string))
     }
@@ -118,11 +119,8 @@ impl Binder<'_> {
         };
         self.levels.pop();
         let (mut set, mut filter) = (set?, filter?);
-        for (_, expr) in &mut set {
-            self.to_slots(expr, &slots)?;
-        }
-        if let Some(filter) = &mut filter {
-            self.to_slots(filter, &slots)?;
+        for expr in set.iter_mut().map(|(_, expr)| expr).chain(&mut filter) {
+            self.to_slots_with(expr, &slots, |subquery| subquery.query.free().is_empty())?;
         }
         let changed: Vec<usize> = set.iter().map(|(place, _)| *place).collect();
         let lock = if table.has_key_among(&changed) { LockMode::Update } else { LockMode::NoKeyUpdate };
@@ -141,23 +139,13 @@ impl Binder<'_> {
             match (target, value) {
                 (ast::AssignmentTarget::ColumnName(name), value) => {
                     let place = self.written_column(table, alias, name)?;
-                    self.assignment(table, place, name, value, &mut set)?;
+                    self.assignment(table, place, name, (value, None), &mut set)?;
                 }
-                (ast::AssignmentTarget::Tuple(names), ast::Expr::Tuple(values)) if names.len() == values.len() => {
-                    for (name, value) in names.iter().zip(values) {
+                (ast::AssignmentTarget::Tuple(names), row) => {
+                    for (name, value) in names.iter().zip(self.assigned_row(row, names.len())?) {
                         let place = self.written_column(table, alias, name)?;
                         self.assignment(table, place, name, value, &mut set)?;
                     }
-                }
-                (ast::AssignmentTarget::Tuple(names), ast::Expr::Tuple(_)) => {
-                    let message = "number of columns does not match number of values".to_string();
-                    let span = names.first().map_or(sqlparser::tokenizer::Span::empty(), name_span);
-                    return self.fail(SqlState::SYNTAX_ERROR, message, span);
-                }
-                (ast::AssignmentTarget::Tuple(_), value) => {
-                    let hint = "Give each column its own value or subquery.";
-                    let error = Error::unsupported("assigning a row from a subquery is not supported", hint);
-                    return Err(self.at(error, value.span()));
                 }
             }
         }
@@ -169,7 +157,7 @@ impl Binder<'_> {
         table: &Table,
         place: usize,
         name: &ast::ObjectName,
-        value: &ast::Expr,
+        (value, bound): RowValue<'_>,
         set: &mut Vec<(usize, Expr)>,
     ) -> Result<()> {
         let column = &table.columns[place];
@@ -190,7 +178,7 @@ impl Binder<'_> {
                 let error = Error::new(SqlState::GENERATED_ALWAYS, message).with_detail(detail);
                 return Err(self.at(error, name_span(name)));
             }
-            let bound = self.expr(value)?;
+            let bound = bound.map_or_else(|| self.expr(value), Ok)?;
             self.assign_named(bound, &column.ty, Some(&column.name), value.span())?
         };
         set.push((place, value));
@@ -257,18 +245,28 @@ impl Binder<'_> {
             exprs.push(expr);
         }
         self.result = Some(columns);
-        Ok(exprs)
+        Ok(self.returned_by_change(exprs))
     }
 
     /// Puts slots in the place of column ids. Subqueries have no place in these expressions.
     pub(super) fn to_slots(&self, expr: &mut Expr, slots: &BTreeMap<ColId, usize>) -> Result<()> {
+        self.to_slots_with(expr, slots, |_| false)
+    }
+
+    /// The same where the subqueries that pass `allows` may stay.
+    fn to_slots_with(
+        &self,
+        expr: &mut Expr,
+        slots: &BTreeMap<ColId, usize>,
+        allows: fn(&Subquery) -> bool,
+    ) -> Result<()> {
         let mut refused = false;
         expr.transform(&mut |part| match part {
             Expr::Column { slot, .. } => match slots.get(slot) {
                 Some(place) => *slot = *place,
                 None => refused = true,
             },
-            Expr::Subquery(_) => refused = true,
+            Expr::Subquery(subquery) => refused |= !allows(subquery),
             _ => {}
         });
         if refused {

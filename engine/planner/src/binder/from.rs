@@ -226,7 +226,7 @@ impl Binder<'_> {
     }
 
     /// An item of FROM, or several in parentheses; `outside` as in [`Binder::joined`].
-    fn factor(&mut self, factor: &TableFactor, outside: Option<&Scope>) -> Result<Source> {
+    pub(super) fn factor(&mut self, factor: &TableFactor, outside: Option<&Scope>) -> Result<Source> {
         self.refuse_factor(factor)?;
         let TableFactor::NestedJoin { table_with_joins, alias } = factor else {
             return self.visible(outside.filter(|_| is_lateral(factor)), |binder| binder.single(factor));

@@ -8,7 +8,7 @@
 use super::Binder;
 use super::group::columns_in;
 use super::select::{Item, holds_constant};
-use crate::plan::logical::Col;
+use crate::plan::logical::{Col, columns_of};
 use crate::plan::{AggregateCall, Expr};
 use quorate_types::error::{Result, SqlState};
 use sqlparser::ast::{self, Spanned};
@@ -113,6 +113,13 @@ impl Binder<'_> {
             let key = self.decided(key)?;
             let mut holds_aggregate = false;
             columns_in(&key, &mut |id, _| holds_aggregate |= shown.aggregates.iter().any(|(col, _)| col.id == id));
+            if self.levels.last().is_some_and(|level| columns_of(&key).into_iter().any(|id| level.windows.makes(id))) {
+                return self.fail(
+                    SqlState::WINDOWING_ERROR,
+                    "window functions are not allowed in GROUP BY".into(),
+                    expr.span(),
+                );
+            }
             if holds_aggregate {
                 let message = "aggregate functions are not allowed in GROUP BY".to_string();
                 return self.fail(SqlState::GROUPING_ERROR, message, expr.span());

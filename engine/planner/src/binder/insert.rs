@@ -61,6 +61,26 @@ impl Binder<'_> {
         self.insert_of(target.table, &alias, insert, query)
     }
 
+    /// The new row of an INSERT action of MERGE, with a value for each column of the table.
+    pub(super) fn merged_row(
+        &mut self,
+        table: &Arc<Table>,
+        named: &[ast::ObjectName],
+        values: &ast::Values,
+    ) -> Result<Vec<Expr>> {
+        self.need_rows(table.id.0, Rights::INSERT);
+        let places = self.insert_places(table, &table.name, named)?;
+        let target = Target { table: table.clone(), places, named, overriding: None };
+        match self.insert_rows(&target, &values.rows)?.rel {
+            Rel::Values { mut rows, columns: _ } if rows.len() == 1 => Ok(rows.remove(0)),
+            _ => self.fail(
+                SqlState::SYNTAX_ERROR,
+                "MERGE inserts one row for each row of its source".into(),
+                values.span(),
+            ),
+        }
+    }
+
     /// What happens to the rows of `query`.
     fn insert_of(&mut self, table: Arc<Table>, alias: &str, insert: &ast::Insert, query: Query) -> Result<Bound> {
         let on_conflict = match &insert.on {

@@ -6,8 +6,9 @@
 //!     expr       expressions: operator, call (functions, aggregates), subquery, literal, coerce (casts)
 //!     refuse     the clauses of a query: those that we carry out, an error for the others
 //!     from, from_function, select, group, query   FROM, the select list, GROUP BY, ORDER BY, set operations
+//!     window, window_frame, within_group   OVER and WITHIN GROUP
 //!     with, recursion   WITH queries;  set_calls  set-returning functions in the select list
-//!     insert, update, conflict   rows to change;  ddl  changes of the catalog (see there)
+//!     insert, update, merge, conflict, changes   rows to change;  ddl  changes of the catalog (see there)
 //!     access   what a role must be allowed: noted with each name that is found
 //! ```
 //! Untyped literals and parameters have the type `unknown` until their place asks for one; a parameter keeps the first
@@ -20,6 +21,7 @@ mod access;
 mod alter;
 mod alter_type;
 mod call;
+mod changes;
 mod coerce;
 mod column_name;
 mod comment;
@@ -43,10 +45,12 @@ mod index;
 mod insert;
 mod key;
 mod literal;
+mod merge;
 mod operator;
 mod query;
 mod recursion;
 mod refuse;
+mod row_assignment;
 mod row_ops;
 mod rules;
 mod scope;
@@ -63,7 +67,10 @@ mod system_column;
 mod update;
 mod user_type;
 mod whole_row;
+mod window;
+mod window_frame;
 mod with;
+mod within_group;
 
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::system;
@@ -155,6 +162,7 @@ struct Binder<'a> {
     cte_queries: Vec<Query>,
     /// The place in `ctes` of a query that was named before it was bound, as WITH RECURSIVE allows.
     named_early: Option<usize>,
+    changes: changes::Changes,
     /// Columns that JOIN ... USING computes, with their values.
     merged: BTreeMap<ColId, Expr>,
     next_col: ColId,
@@ -189,6 +197,7 @@ impl<'a> Binder<'a> {
             cte_queries: Vec::new(),
             named_early: None,
             merged: BTreeMap::new(),
+            changes: changes::Changes::default(),
             next_col: 0,
             facts: BTreeMap::new(),
             seen: Vec::new(),
@@ -249,7 +258,8 @@ impl<'a> Binder<'a> {
         match &statement.kind {
             StatementKind::Sql(sql) => {
                 self.delete_sets.clone_from(&statement.delete_sets);
-                self.sql(sql)
+                let bound = self.sql(sql)?;
+                Ok(self.with_changes(bound))
             }
             StatementKind::Definition(definition) => {
                 self.delete_sets.clone_from(&statement.delete_sets);
@@ -292,17 +302,15 @@ impl<'a> Binder<'a> {
             S::Insert(insert) => self.insert(insert),
             S::Update(update) => self.update(update),
             S::Delete(delete) => self.delete(delete),
+            S::Merge(merge) => self.merge(merge),
             other => self.ddl(other),
         }
     }
 
     fn query_statement(&mut self, query: &ast::Query) -> Result<Bound> {
-        if let Some(statement) = query::data_changing(query) {
-            // The rows of WITH are read before any is changed.
-            if let Some(with) = self.query_clauses(query)?.with {
-                self.with(with)?;
-            }
-            return self.sql(statement);
+        self.changes.allowed = self.query_clauses(query)?.with.is_some();
+        if let Some(statement) = changes::data_changing(query) {
+            return self.change_under_with(query, statement);
         }
         let (query, names) = self.query(query)?;
         let query = self.decide_unknown(query);

@@ -12,14 +12,6 @@ use quorate_types::{CastKind, Type, Value};
 use sqlparser::ast::{self, SetExpr, Spanned};
 use sqlparser::tokenizer::Span;
 
-/// The statement of `WITH ... INSERT` and its kin.
-pub(super) fn data_changing(query: &ast::Query) -> Option<&ast::Statement> {
-    match &*query.body {
-        SetExpr::Insert(statement) | SetExpr::Update(statement) | SetExpr::Delete(statement) => Some(statement),
-        _ => None,
-    }
-}
-
 impl Binder<'_> {
     /// Binds a query; columns may still be of unknown type.
     pub(super) fn query(&mut self, query: &ast::Query) -> Result<(Query, Vec<String>)> {
@@ -84,7 +76,7 @@ impl Binder<'_> {
             }
             SetExpr::Table(table) => self.table_query(table),
             SetExpr::Insert(_) | SetExpr::Update(_) | SetExpr::Delete(_) | SetExpr::Merge(_) => {
-                let hint = "Run the statements one after the other in a transaction.";
+                let hint = "Put the change into a WITH query of the whole statement.";
                 Err(self.at(Error::unsupported("changing rows inside a query is not supported", hint), body.span()))
             }
         }
@@ -260,9 +252,10 @@ impl Binder<'_> {
         if let SetExpr::Select(select) = clauses.body {
             let select = self.select_clauses(select)?;
             let grouped = !select.group_by.is_empty();
-            let what = match (grouped || has_aggregate(rel), select.distinct) {
+            let what = match (grouped || is_below(rel, |rel| matches!(rel, Rel::Aggregate { .. })), select.distinct) {
                 (true, _) => Some(if grouped { "GROUP BY clause" } else { "aggregate functions" }),
                 (_, Some(ast::Distinct::Distinct | ast::Distinct::On(_))) => Some("DISTINCT clause"),
+                _ if is_below(rel, |rel| matches!(rel, Rel::Window { .. })) => Some("window functions"),
                 _ => None,
             };
             if let Some(what) = what {
@@ -316,14 +309,15 @@ fn sort_keys(rel: &Rel) -> &[SortKey] {
     }
 }
 
-fn has_aggregate(rel: &Rel) -> bool {
+/// Whether the rows come from a relation that passes `test`, and from no join.
+fn is_below(rel: &Rel, test: fn(&Rel) -> bool) -> bool {
     match rel {
-        Rel::Aggregate { .. } => true,
+        _ if test(rel) => true,
         Rel::Filter { input, .. }
         | Rel::Extend { input, .. }
         | Rel::ExtendSet { input, .. }
         | Rel::Sort { input, .. }
-        | Rel::Limit { input, .. } => has_aggregate(input),
+        | Rel::Limit { input, .. } => is_below(input, test),
         _ => false,
     }
 }

@@ -20,6 +20,7 @@ pub(super) struct SelectClauses<'a> {
     pub(super) selection: Option<&'a ast::Expr>,
     pub(super) group_by: &'a [ast::Expr],
     pub(super) having: Option<&'a ast::Expr>,
+    pub(super) windows: &'a [ast::NamedWindowDefinition],
 }
 
 /// A query around its SELECT, VALUES or set operation.
@@ -107,7 +108,6 @@ impl Binder<'_> {
         } = select;
         let span = select_token.0.span;
         self.refuse(into.is_some(), "SELECT INTO", "Use CREATE TABLE ... AS SELECT.", span)?;
-        self.refuse(!named_window.is_empty(), "WINDOW", "Window functions are not supported.", span)?;
         self.refuse(qualify.is_some(), "QUALIFY", NOT_POSTGRES, span)?;
         self.refuse(top.is_some(), "TOP", "Use LIMIT.", span)?;
         let foreign = exclude.is_some()
@@ -135,6 +135,7 @@ impl Binder<'_> {
             selection: selection.as_ref(),
             group_by,
             having: having.as_ref(),
+            windows: named_window,
         })
     }
 

@@ -6,6 +6,7 @@
 //! ```
 //! A bare name is looked for among `columns`, a qualified one in `tables`; then one level further out.
 
+use super::window::Windows;
 use super::{Binder, ColumnFacts};
 use crate::catalog::acl::Rights;
 use crate::catalog::{Relation, closest};
@@ -78,11 +79,21 @@ pub(super) struct Level {
     pub(super) aggregates: Option<Vec<(Col, AggregateCall)>>,
     /// Set-returning functions found in the select list; `None` where they may not stand.
     pub(super) sets: Option<Vec<(Col, TableFunction, Vec<Expr>)>>,
+    pub(super) windows: Windows,
+    /// Arguments before WITHIN GROUP, which must have one value for each group.
+    pub(super) per_group: Vec<Expr>,
 }
 
 impl Level {
     pub(super) fn new(clause: &'static str) -> Level {
-        Level { scope: Scope::default(), clause, aggregates: None, sets: None }
+        Level {
+            scope: Scope::default(),
+            clause,
+            aggregates: None,
+            sets: None,
+            windows: Windows::default(),
+            per_group: Vec::new(),
+        }
     }
 
     pub(super) fn with_scope(clause: &'static str, scope: Scope) -> Level {

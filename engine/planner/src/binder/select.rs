@@ -1,7 +1,7 @@
 //! SELECT: from its clauses to a relation.
 //!
 //! ```text
-//!  FROM ─► WHERE ─► GROUP BY + aggregates ─► HAVING ─► set-returning functions ─► select list
+//!  FROM ─► WHERE ─► GROUP BY + aggregates ─► HAVING ─► windows ─► set-returning functions ─► select list
 //!       ─► DISTINCT ─► ORDER BY                                        (LIMIT and locks: query.rs)
 //! ```
 
@@ -81,11 +81,13 @@ impl Binder<'_> {
         if let Some(level) = self.levels.last_mut() {
             level.clause = clause;
             level.aggregates = (clause != "GROUP BY").then(|| std::mem::take(&mut calls.aggregates));
+            level.windows.allowed = matches!(clause, "SELECT" | "ORDER BY" | "DISTINCT ON");
             level.sets = (clause != "HAVING").then(|| std::mem::take(&mut calls.sets));
         }
         let bound = bind(self);
         if let Some(level) = self.levels.last_mut() {
             calls.aggregates.extend(level.aggregates.take().into_iter().flatten());
+            level.windows.allowed = false;
             calls.sets.extend(level.sets.take().into_iter().flatten());
         }
         bound
@@ -101,10 +103,11 @@ impl Binder<'_> {
         self.in_clause("WHERE");
         if let Some(condition) = clauses.selection {
             let bound = self.expr(condition).and_then(|bound| self.condition(bound, "WHERE", condition.span()));
-            let predicate = bound.map_err(|error| self.error_of_items(clauses.projection).unwrap_or(error))?;
+            let predicate = bound.map_err(|error| self.error_of_items(clauses).unwrap_or(error))?;
             rel = Rel::Filter { input: Box::new(rel), predicate };
         }
         let mut calls = Calls::default();
+        self.gathering("WINDOW", &mut calls, |binder| binder.window_clause(clauses.windows))?;
         let mut items = self.gathering("SELECT", &mut calls, |binder| binder.items(clauses.projection))?;
         let shown_sets = calls.sets.len();
         let mut having = self.gathering("HAVING", &mut calls, |binder| binder.having(clauses.having))?;
@@ -122,6 +125,8 @@ impl Binder<'_> {
         let Calls { aggregates: _, mut sets } = calls;
         self.needs_literals(sets.len() > shown_sets)?;
         self.refuse_guarded_sets(&sets, items.iter().map(|item| &item.expr))?;
+        let taken = |level: &mut Level| (std::mem::take(&mut level.windows.used), std::mem::take(&mut level.per_group));
+        let (mut windows, mut per_group) = self.levels.last_mut().map(taken).unwrap_or_default();
         // Calls that are grouped by come before the groups.
         rel = multiplied(rel, take_needed(&mut sets, grouping.iter().flat_map(|grouping| &grouping.keys)));
         if grouping.is_some() || !aggregates.is_empty() || having.is_some() {
@@ -134,12 +139,16 @@ impl Binder<'_> {
                     Key::Item(_) => None,
                 }))
                 .chain(sets.iter_mut().flat_map(|(_, _, args)| args.iter_mut()))
+                .chain(windows.iter_mut().flat_map(|(window, _)| window.exprs_mut()))
+                .chain(&mut per_group)
                 .collect();
             rel = self.grouped(rel, grouping.unwrap_or_default(), aggregates, over)?;
         }
         if let Some(predicate) = having {
             rel = Rel::Filter { input: Box::new(rel), predicate };
         }
+        rel = multiplied(rel, take_needed(&mut sets, windows.iter().flat_map(|(window, _)| window.exprs())));
+        rel = self.windowed(rel, windows)?;
         let is_distinct = matches!(clauses.distinct, Some(ast::Distinct::Distinct));
         let order = Order { keys, on, order_by, is_distinct, is_limited };
         self.finish_select(rel, items, sets, order)
@@ -161,8 +170,10 @@ impl Binder<'_> {
     }
 
     /// Of a mistake in WHERE and one in the select list, PostgreSQL tells the latter, which it reads first.
-    fn error_of_items(&mut self, projection: &[SelectItem]) -> Option<Error> {
-        self.gathering("SELECT", &mut Calls::default(), |binder| binder.items(projection)).err()
+    fn error_of_items(&mut self, clauses: &SelectClauses<'_>) -> Option<Error> {
+        let mut calls = Calls::default();
+        self.gathering("WINDOW", &mut calls, |binder| binder.window_clause(clauses.windows)).ok()?;
+        self.gathering("SELECT", &mut calls, |binder| binder.items(clauses.projection)).err()
     }
 
     /// What comes after FROM, WHERE and the groups: the output columns, DISTINCT and ORDER BY.
@@ -242,7 +253,7 @@ impl Binder<'_> {
     }
 
     /// A new column for an expression.
-    fn computed(&mut self, expr: Expr, computed: &mut Vec<(Col, Expr)>) -> Col {
+    pub(super) fn computed(&mut self, expr: Expr, computed: &mut Vec<(Col, Expr)>) -> Col {
         let col = self.new_col(expr.ty().clone());
         computed.push((col.clone(), expr));
         col

@@ -221,6 +221,7 @@ impl Binder<'_> {
         mut returning: Option<Vec<Expr>>,
     ) -> Result<(Query, Vec<(usize, Expr)>, Option<Vec<Expr>>)> {
         let mut columns = cols;
+        let rel = super::select::extended(rel, self.shared_rows(&mut set));
         let mut computed = Vec::new();
         // The query computes what has subqueries in it.
         let lifted = set.iter_mut().map(|(_, expr)| expr);

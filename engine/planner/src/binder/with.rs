@@ -3,6 +3,7 @@
 //! After RECURSIVE a query may name those that follow it. Binding then stops, and begins again when that one is bound.
 
 use super::Binder;
+use super::changes::data_changing;
 use super::from::Source;
 use super::refuse::Alias;
 use super::scope::ScopeColumn;
@@ -25,6 +26,8 @@ pub(super) struct CteName {
 pub(super) enum Meaning {
     /// The query at this place among those of the statement.
     Query(usize),
+    /// A change of rows without RETURNING.
+    NoRows,
     /// A query of WITH RECURSIVE whose turn has not come.
     Later,
     /// A query that waits for one that it names.
@@ -47,12 +50,22 @@ impl Binder<'_> {
     pub(super) fn with(&mut self, with: &ast::With) -> Result<()> {
         let ast::With { with_token: _, recursive, cte_tables } = with;
         let definitions = self.cte_definitions(cte_tables)?;
+        let may_change = std::mem::take(&mut self.changes.allowed);
+        if let Some(change) = definitions.iter().find(|it| !may_change && data_changing(it.query).is_some()) {
+            let message = "WITH clause containing a data-modifying statement must be at the top level";
+            return Err(
+                self.at(Error::unsupported(message, "Move it to the start of the statement."), change.alias.span)
+            );
+        }
         if *recursive {
             return self.in_order_of_use(&definitions);
         }
         for definition in &definitions {
-            let (query, names) = self.subquery(definition.query)?;
-            let cte = self.define_cte(definition, query, names)?;
+            let rows = match data_changing(definition.query) {
+                Some(statement) => self.changing_cte(definition.query, statement)?,
+                None => Some(self.subquery(definition.query)?),
+            };
+            let cte = self.define_cte(definition, rows)?;
             self.ctes.push(cte);
         }
         Ok(())
@@ -91,7 +104,13 @@ impl Binder<'_> {
             }
             let (definition, levels, queries) =
                 (&definitions[place - first], self.levels.len(), self.cte_queries.len());
-            let bound = self.recursive_query(place, definition);
+            let bound = match data_changing(definition.query) {
+                Some(statement) => {
+                    self.ctes[place].meaning = Meaning::Forbidden("must not appear in a data-modifying statement");
+                    self.changing_cte(definition.query, statement)
+                }
+                None => self.recursive_query(place, definition).map(Some),
+            };
             self.ctes.truncate(own.end);
             if let Some(needed) = self.named_early.take_if(|needed| own.contains(needed)) {
                 self.levels.truncate(levels);
@@ -100,14 +119,16 @@ impl Binder<'_> {
                 pending.extend([place, needed]);
                 continue;
             }
-            let (query, names) = bound?;
-            self.ctes[place] = self.define_cte(definition, query, names)?;
+            self.ctes[place] = self.define_cte(definition, bound?)?;
         }
         Ok(())
     }
 
     /// Adds a bound query to those of the statement.
-    fn define_cte(&mut self, definition: &Definition<'_>, mut query: Query, names: Vec<String>) -> Result<CteName> {
+    fn define_cte(&mut self, definition: &Definition<'_>, rows: Option<(Query, Vec<String>)>) -> Result<CteName> {
+        let Some((mut query, names)) = rows else {
+            return Ok(CteName { name: definition.alias.name.clone(), meaning: Meaning::NoRows, columns: Vec::new() });
+        };
         let columns = self.cte_columns(&definition.alias, &query, names)?;
         if definition.is_materialized || query.rel.is_volatile() {
             query.rel = Rel::fence(query.rel);
@@ -150,6 +171,10 @@ impl Binder<'_> {
             Meaning::WorkTable(work, references) => {
                 self.ctes[place].meaning = Meaning::WorkTable(work.clone(), references + 1);
                 Rel::WorkTable { name: name.clone(), work, columns: cols }
+            }
+            Meaning::NoRows => {
+                let message = format!("WITH query \"{name}\" does not have a RETURNING clause");
+                return Err(self.at(Error::unsupported(message, "Add RETURNING to it."), span));
             }
             Meaning::Forbidden(reason) => return self.bad_recursion(&name, reason, span),
             Meaning::Later | Meaning::Waiting => {

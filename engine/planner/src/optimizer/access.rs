@@ -15,7 +15,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 /// Most spans that IN lists may make.
-const MAX_SPANS: usize = 1_000;
+pub(super) const MAX_SPANS: usize = 1_000;
 
 /// A required or provided order: column and whether it is descending.
 pub(super) type Order = Vec<(ColId, bool)>;

@@ -21,6 +21,12 @@ impl Planner {
         conjuncts: Vec<Expr>,
         want: &Want,
     ) -> Result<Built> {
+        if groups.is_empty()
+            && sets.is_empty()
+            && let Some(apart) = self.extremes_apart(&input, &aggregates)
+        {
+            return self.build(apart, conjuncts, &Want::columns(want.columns.clone()));
+        }
         // A condition on keys that are plain columns holds for whole groups: it goes below. Not so with several grouping
         // sets, where a key may be NULL for all rows.
         let plain: BTreeSet<ColId> = groups

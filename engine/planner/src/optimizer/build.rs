@@ -59,6 +59,8 @@ pub(super) struct Planner {
     pub(super) cte_queries: Vec<Option<Query>>,
     /// Those that stay where they are and have been rewritten.
     pub(super) cte_rewritten: BTreeSet<usize>,
+    /// How often each is named.
+    pub(super) cte_uses: Vec<usize>,
     pub(super) cte_nodes: Vec<Option<Node>>,
 }
 
@@ -72,6 +74,7 @@ impl Planner {
             init: Vec::new(),
             cte_queries: ctes.into_iter().map(Some).collect(),
             cte_rewritten: BTreeSet::new(),
+            cte_uses: Vec::new(),
             cte_nodes,
         }
     }
@@ -176,6 +179,7 @@ impl Planner {
             Rel::Aggregate { input, groups, aggregates, sets } => {
                 self.aggregate(*input, groups, sets, aggregates, conjuncts, want)
             }
+            Rel::Window { input, window, columns } => self.window(*input, window, columns, conjuncts, want),
             Rel::Sort { input, keys } => self.sort(*input, keys, conjuncts, want),
             Rel::Limit { input, limit, offset, ties } => self.limit(*input, limit, offset, ties, conjuncts, want),
             Rel::Distinct { input, columns, on } => self.distinct(*input, columns, on, conjuncts, want),

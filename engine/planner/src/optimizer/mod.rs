@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!  Query ─► rewrite   (fold) what NULL, TRUE and FALSE settle; WITH queries used once go inline; EXISTS and IN become semi joins; outer joins become inner
+//!                     (derive) conditions that follow from OR and LIKE
 //!        ─► build     conditions go down to where their columns are; each relation becomes operators
 //!             access    tables: which index, which spans of it, in which order
 //!             join      inner joins: which order, lookup or hash or loop
@@ -23,15 +24,19 @@ mod access;
 mod aggregate;
 mod build;
 mod cost;
+mod derive;
+mod extremes;
 mod fold;
 mod join;
 mod lift;
 mod limit;
+mod parts;
 mod probe;
 mod recursion;
 mod rewrite;
 mod scan;
 mod virtual_scan;
+mod window;
 
 use crate::plan::bound::{Bound, BoundStatement};
 use crate::plan::logical::Query;
@@ -59,42 +64,57 @@ impl Default for Options {
 pub(crate) fn optimize(statement: BoundStatement, options: Options, room: Room) -> Result<Plan> {
     let BoundStatement { bound, ctes, columns, parameters, tag, notices, next_col, needs } = statement;
     let mut planner = Planner::new(next_col, ctes, options);
-    let body = match bound {
-        Bound::Query(query) => PlanBody::Query(planner.plan(query)?),
-        Bound::Insert(mut insert, query) => {
-            insert.source = planner.plan(query)?;
-            PlanBody::Insert(insert)
-        }
-        Bound::Update(mut update, query) => {
-            update.source = planner.plan(query)?;
-            PlanBody::Update(update)
-        }
-        Bound::Delete(mut delete, query) => {
-            delete.source = planner.plan(query)?;
-            PlanBody::Delete(delete)
-        }
-        Bound::Ddl(mut ddl, source) => {
-            if let (Ddl::CreateTable(create), Some(query)) = (&mut *ddl, source) {
-                create.source = Some(planner.plan(query)?);
-            }
-            PlanBody::Ddl(ddl)
-        }
-        Bound::CopyFrom(mut insert, query, fields, names) => {
-            insert.source = planner.plan(query)?;
-            let format = crate::parser::CopyFormat::text();
-            PlanBody::CopyFrom(Box::new(CopyFrom { insert: *insert, fields, names, format }))
-        }
-        Bound::CopyTo(query, names) => {
-            let format = crate::parser::CopyFormat::text();
-            PlanBody::CopyTo(Box::new(CopyTo { source: planner.plan(query)?, names, format }))
-        }
-        Bound::Body(body) => body,
-    };
+    planner.count_uses(&bound);
+    let body = planner.body(bound, room)?;
     let (init, ctes) = planner.finish();
     Ok(Plan { body, init, ctes, columns, parameters, tag, notices, room, needs })
 }
 
 impl Planner {
+    fn body(&mut self, bound: Bound, room: Room) -> Result<PlanBody> {
+        Ok(match bound {
+            Bound::Query(query) => PlanBody::Query(self.plan(query)?),
+            Bound::Insert(mut insert, query) => {
+                insert.source = self.plan(query)?;
+                if let Some(update) = insert.on_conflict.as_mut().and_then(|conflict| conflict.update.as_mut()) {
+                    for expr in update.set.iter_mut().map(|(_, expr)| expr).chain(&mut update.filter) {
+                        self.lift_unrewritten(expr)?;
+                    }
+                }
+                PlanBody::Insert(insert)
+            }
+            Bound::Update(mut update, query) => {
+                update.source = self.plan(query)?;
+                PlanBody::Update(update)
+            }
+            Bound::Delete(mut delete, query) => {
+                delete.source = self.plan(query)?;
+                PlanBody::Delete(delete)
+            }
+            Bound::Ddl(mut ddl, source) => {
+                if let (Ddl::CreateTable(create), Some(query)) = (&mut *ddl, source) {
+                    create.source = Some(self.plan(query)?);
+                }
+                PlanBody::Ddl(ddl)
+            }
+            Bound::CopyFrom(mut insert, query, fields, names) => {
+                insert.source = self.plan(query)?;
+                let format = crate::parser::CopyFormat::text();
+                PlanBody::CopyFrom(Box::new(CopyFrom { insert: *insert, fields, names, format }))
+            }
+            Bound::CopyTo(query, names) => {
+                let format = crate::parser::CopyFormat::text();
+                PlanBody::CopyTo(Box::new(CopyTo { source: self.plan(query)?, names, format }))
+            }
+            Bound::Merge(mut merge, query) => {
+                merge.source = self.plan(query)?;
+                PlanBody::Merge(merge)
+            }
+            Bound::With(main, changes) => PlanBody::With(self.parts(*main, changes, room)?),
+            Bound::Body(body) => body,
+        })
+    }
+
     /// Plans a whole query: its columns in order, none more.
     fn plan(&mut self, query: Query) -> Result<Node> {
         let query = self.rewrite(query);

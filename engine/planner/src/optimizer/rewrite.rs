@@ -7,6 +7,7 @@
 
 use super::build::Planner;
 use super::fold::{fold, fold_condition};
+use crate::plan::bound::Bound;
 use crate::plan::logical::{Col, ColId, Query, Rel, Subquery, SubqueryKind, columns_of};
 use crate::plan::{CompareOp, Expr, JoinKind, Operator};
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,13 +26,27 @@ pub(super) fn conjuncts_of(predicate: Expr) -> Vec<Expr> {
 
 impl Planner {
     pub(super) fn rewrite(&mut self, query: Query) -> Query {
-        let mut uses = vec![0_usize; self.cte_queries.len()];
-        count_ctes(&query.rel, &mut uses);
-        for query in self.cte_queries.iter().flatten() {
-            count_ctes(&query.rel, &mut uses);
-        }
+        let uses = self.cte_uses.clone();
         let rel = self.rewritten(query.rel, &uses);
         Query { rel, columns: query.columns }
+    }
+
+    /// Counts how often each WITH query is named by the statement and by the other WITH queries.
+    pub(super) fn count_uses(&mut self, bound: &Bound) {
+        let mut uses = vec![0; self.cte_queries.len()];
+        if !uses.is_empty() {
+            bound.queries(&mut |query| count_ctes(&query.rel, &mut uses));
+            self.cte_queries.iter().flatten().for_each(|query| count_ctes(&query.rel, &mut uses));
+        }
+        self.cte_uses = uses;
+    }
+
+    /// Makes init plans of the subqueries in an expression of ON CONFLICT, which stands outside of the statement's query.
+    pub(super) fn lift_unrewritten(&mut self, expr: &mut Expr) -> quorate_types::error::Result<()> {
+        if super::build::has_subquery(expr) {
+            self.replace_expr(expr, &self.cte_uses.clone());
+        }
+        self.lift_under(expr, &[], None)
     }
 
     fn rewritten(&mut self, rel: Rel, uses: &[usize]) -> Rel {
@@ -42,7 +57,7 @@ impl Planner {
                 let mut predicate = self.rewritten_expr(predicate, uses);
                 fold_condition(&mut predicate);
                 return match self.options.optimizer {
-                    true => semi_joins(input, predicate),
+                    true => semi_joins(input, super::derive::with_derived(predicate)),
                     false => Rel::Filter { input: Box::new(input), predicate },
                 };
             }
@@ -66,7 +81,7 @@ impl Planner {
                 self.replace(input, uses);
                 limit.iter_mut().chain(offset).for_each(|count| self.replace_expr(count, uses));
             }
-            Rel::Distinct { input, .. } => self.replace(input, uses),
+            Rel::Distinct { input, .. } | Rel::Window { input, .. } => self.replace(input, uses),
             Rel::Function { args, .. } => args.iter_mut().for_each(|arg| self.replace_expr(arg, uses)),
             Rel::Sort { input, keys } => {
                 self.replace(input, uses);

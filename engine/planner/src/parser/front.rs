@@ -233,7 +233,6 @@ fn unsupported(word: &str) -> Option<Error> {
         "listen" | "notify" => "Notifications are not supported.",
         "security" => "There are no security labels.",
         "do" | "call" => "Procedures are not supported; run the statements from the client.",
-        "merge" => "Use INSERT ... ON CONFLICT.",
         "cluster" | "reindex" | "checkpoint" | "load" | "refresh" | "import" => "Storage takes care of itself.",
         _ => return None,
     };

@@ -1,7 +1,7 @@
 //! Statements between the binder and the optimizer: names are resolved, queries are still logical trees.
 
-use super::logical::{ColId, Query};
-use super::{Ddl, Delete, Insert, Needs, OutputColumn, PlanBody, Update};
+use super::logical::{ColId, Query, subqueries_of};
+use super::{Ddl, Delete, Insert, Merge, Needs, OutputColumn, PlanBody, Update};
 use quorate_types::Type;
 use quorate_types::error::SqlState;
 
@@ -13,6 +13,9 @@ pub enum Bound {
     Insert(Box<Insert>, Query),
     Update(Box<Update>, Query),
     Delete(Box<Delete>, Query),
+    Merge(Box<Merge>, Query),
+    /// The main statement, and the WITH queries that change rows with their places among all.
+    With(Box<Bound>, Vec<(usize, Bound)>),
     /// DDL; with the rows of CREATE TABLE AS.
     Ddl(Box<Ddl>, Option<Query>),
     /// COPY FROM: the insert, its source, types and names of fields.
@@ -42,4 +45,31 @@ pub struct BoundStatement {
     pub next_col: ColId,
     /// What a role must be allowed to run it.
     pub needs: Needs,
+}
+
+impl Bound {
+    /// Visits the queries of the statement, but for its WITH queries.
+    pub fn queries(&self, visit: &mut dyn FnMut(&Query)) {
+        match self {
+            Bound::Insert(insert, query) => {
+                visit(query);
+                for update in insert.on_conflict.iter().flat_map(|conflict| &conflict.update) {
+                    let exprs = update.set.iter().map(|(_, expr)| expr).chain(&update.filter);
+                    exprs.for_each(|expr| subqueries_of(expr, &mut |subquery| visit(&subquery.query)));
+                }
+            }
+            Bound::Query(query)
+            | Bound::Update(_, query)
+            | Bound::Delete(_, query)
+            | Bound::Merge(_, query)
+            | Bound::Ddl(_, Some(query))
+            | Bound::CopyFrom(_, query, ..)
+            | Bound::CopyTo(query, _) => visit(query),
+            Bound::With(main, changes) => {
+                main.queries(visit);
+                changes.iter().for_each(|(_, bound)| bound.queries(visit));
+            }
+            Bound::Ddl(_, None) | Bound::Body(_) => {}
+        }
+    }
 }

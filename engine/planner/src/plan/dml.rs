@@ -10,8 +10,9 @@
 //! `n` is `table.columns.len()`, hidden columns included; the hidden row id of a table without primary key is filled
 //! in by the executor where the source has NULL in it.
 
+use super::Plan;
 use super::expr::Expr;
-use super::node::Node;
+use super::node::{CteId, Node};
 use super::rules::WriteRules;
 use crate::catalog::{IndexId, Table};
 use quorate_txn::LockMode;
@@ -84,4 +85,37 @@ pub struct TableCheck {
     pub name: String,
     /// Over a row of the table; fails if false (not if NULL).
     pub condition: Expr,
+}
+
+/// MERGE. Its source has chosen the action and computed the new values for each row.
+#[derive(Clone, Debug)]
+pub struct Merge {
+    pub table: Arc<Table>,
+    /// The old row, locked, or NULLs; then the place of the action in `actions`, or NULL for none; then new values.
+    pub source: Node,
+    pub actions: Vec<MergeAction>,
+    pub rules: Arc<WriteRules>,
+}
+
+/// The action of one WHEN clause.
+#[derive(Clone, Debug)]
+pub enum MergeAction {
+    /// The new row begins at this slot of the source.
+    Insert(usize),
+    /// Places in `table.columns`, and the slots of their new values.
+    Update(Vec<(usize, usize)>),
+    Delete,
+    Nothing,
+}
+
+/// One part of a statement whose WITH queries change rows. Parts run in turn, and each reads the tables as they were before the
+/// first.
+#[derive(Clone, Debug)]
+pub struct Part {
+    /// It uses the init plans and WITH queries of the whole statement.
+    pub plan: Arc<Plan>,
+    /// The WITH query that its rows are; `None` for the main part, whose rows are the result.
+    pub cte: Option<CteId>,
+    /// The number of init plans that must have run before it.
+    pub init: usize,
 }

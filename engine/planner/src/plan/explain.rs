@@ -69,6 +69,18 @@ fn entries(plan: &Plan, options: ExplainOptions) -> Vec<Entry> {
         PlanBody::Insert(insert) => text.insert(insert),
         PlanBody::Update(update) => text.update(update),
         PlanBody::Delete(delete) => text.delete(delete),
+        PlanBody::Merge(merge) => {
+            text.line(0, format!("Merge on {}", merge.table.name));
+            text.node(&merge.source, 1, &[]);
+        }
+        PlanBody::With(parts) => {
+            let (main, others): (Vec<_>, Vec<_>) = parts.iter().partition(|part| part.cte.is_none());
+            for part in main.into_iter().chain(others) {
+                part.cte.iter().for_each(|cte| text.line(0, format!("CTE {}", cte.0 + 1)));
+                let below = |entry: Entry| Entry { depth: entry.depth + usize::from(part.cte.is_some()), ..entry };
+                text.entries.extend(entries(&part.plan, options).into_iter().map(below));
+            }
+        }
         PlanBody::Ddl(ddl) => text.line(0, ddl_name(ddl)),
         PlanBody::CopyFrom(copy) => text.line(0, format!("Copy from stdin into {}", copy.insert.table.name)),
         PlanBody::CopyTo(copy) => text.node(&copy.source, 0, &[]),
@@ -329,6 +341,7 @@ fn inputs(kind: &NodeKind) -> Vec<&Node> {
         | NodeKind::Project { input, .. }
         | NodeKind::ProjectSet { input, .. }
         | NodeKind::Aggregate { input, .. }
+        | NodeKind::Window { input, .. }
         | NodeKind::Sort { input, .. }
         | NodeKind::Limit { input, .. }
         | NodeKind::Distinct { input, .. }
@@ -353,6 +366,7 @@ fn plain_name(kind: &NodeKind) -> String {
         NodeKind::ProjectSet { .. } => "ProjectSet".into(),
         NodeKind::Aggregate { groups, .. } if groups.is_empty() => "Aggregate".into(),
         NodeKind::Aggregate { .. } => "HashAggregate".into(),
+        NodeKind::Window { .. } => "WindowAgg".into(),
         NodeKind::Sort { limit: Some(_), .. } => "Top-N Sort".into(),
         NodeKind::Sort { .. } => "Sort".into(),
         NodeKind::Limit { .. } => "Limit".into(),

@@ -10,7 +10,7 @@
 //! Invariant: an id is made by exactly one relation (or CTE reference) of a statement.
 
 use crate::catalog::{Table, VirtualTable};
-use crate::plan::{AggregateCall, CompareOp, Expr, JoinKind, Lock, SetOperation, SortKey, TableFunction};
+use crate::plan::{AggregateCall, CompareOp, Expr, JoinKind, Lock, SetOperation, SortKey, TableFunction, Window};
 use quorate_types::Type;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -122,6 +122,13 @@ pub enum Rel {
         /// GROUPING SETS: places of the keys that each set holds; the others are NULL there. None: one set of all.
         sets: Vec<Vec<usize>>,
     },
+    /// Adds one column for each call of a window.
+    Window {
+        /// Rows in the order of the partitions and within them.
+        input: Box<Rel>,
+        window: Window,
+        columns: Vec<Col>,
+    },
     /// Sorted rows.
     Sort {
         /// Where rows come from.
@@ -230,6 +237,7 @@ impl Rel {
             Rel::Extend { columns, .. } => columns.iter().for_each(|(_, expr)| visit(expr)),
             Rel::ExtendSet { functions, .. } => functions.iter().flat_map(|(_, _, args)| args).for_each(visit),
             Rel::Join { on, .. } => visit(on),
+            Rel::Window { window, .. } => window.exprs().into_iter().for_each(visit),
             Rel::Aggregate { groups, aggregates, .. } => {
                 groups.iter().for_each(|(_, expr)| visit(expr));
                 for (_, call) in aggregates {
@@ -255,6 +263,7 @@ impl Rel {
             | Rel::Extend { input, .. }
             | Rel::ExtendSet { input, .. }
             | Rel::Aggregate { input, .. }
+            | Rel::Window { input, .. }
             | Rel::Sort { input, .. }
             | Rel::Limit { input, .. }
             | Rel::Distinct { input, .. } => visit(input),
@@ -284,6 +293,7 @@ impl Rel {
             | Rel::Function { columns, .. }
             | Rel::Values { columns, .. }
             | Rel::WorkTable { columns, .. }
+            | Rel::Window { columns, .. }
             | Rel::SetOp { columns, .. } => columns.iter().for_each(visit),
             Rel::Recursive { work, columns, .. } => columns.iter().chain([work]).for_each(visit),
             Rel::Extend { columns, .. } => columns.iter().for_each(|(col, _)| visit(col)),
@@ -347,6 +357,11 @@ impl Rel {
                     call.args.iter_mut().chain(&mut call.filter).for_each(expr);
                     keys(&mut call.order_by);
                 }
+            }
+            Rel::Window { input, window, columns } => {
+                input.renumber(new);
+                window.exprs_mut().into_iter().for_each(expr);
+                columns.iter_mut().for_each(col);
             }
             Rel::Sort { input, keys: by } => {
                 input.renumber(new);

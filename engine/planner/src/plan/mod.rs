@@ -33,9 +33,10 @@ pub mod rules;
 mod set_function;
 mod show;
 mod volatility;
+pub mod window;
 
 pub use ddl::Ddl;
-pub use dml::{Delete, Insert, OnConflict, TableCheck, Update};
+pub use dml::{Delete, Insert, Merge, MergeAction, OnConflict, Part, TableCheck, Update};
 pub use domain::{TypeChange, Validation, ValueRule};
 pub use expr::{AggregateCall, CompareOp, Expr, Operator, SortKey};
 pub use function::{
@@ -44,6 +45,7 @@ pub use function::{
 pub use needs::{Need, Needs};
 pub use node::{ApplyKind, Bound, CteId, IndexSpan, JoinKind, Lock, Node, NodeKind, Scan, SetOperation};
 pub use rules::{ForeignKeyAction, ForeignKeyLink, WriteRules};
+pub use window::Window;
 
 use crate::catalog::ColumnId;
 use crate::catalog::TableId;
@@ -103,6 +105,9 @@ pub enum PlanBody {
     Insert(Box<Insert>),
     Update(Box<Update>),
     Delete(Box<Delete>),
+    Merge(Box<Merge>),
+    /// A statement with WITH queries that change rows.
+    With(Vec<Part>),
     /// A change of the catalog.
     Ddl(Box<Ddl>),
     /// COPY ... FROM STDIN: each line makes the row that `insert.source` (a one-row `Values` over parameters) yields.

@@ -2,12 +2,13 @@
 //!
 //! ```text
 //!  leaf      Scan  VirtualScan  CteScan  FunctionScan  Values  WorkTableScan
-//!  one input Filter  Project  Sort  Limit  Distinct  Aggregate  Apply  Probe
+//!  one input Filter  Project  Sort  Limit  Distinct  Aggregate  Window  Apply  Probe
 //!  two       HashJoin  NestedLoop  LookupJoin(one input and a table)  SetOp  Recursive     many: Append
 //! ```
 
 use super::expr::{AggregateCall, Expr, SortKey};
 use super::function::TableFunction;
+use super::window::Window;
 use crate::catalog::{IndexId, Table, VirtualTable};
 use quorate_txn::{LockMode, LockWait};
 use quorate_types::Type;
@@ -145,6 +146,12 @@ pub enum NodeKind {
         aggregates: Vec<AggregateCall>,
         /// GROUPING SETS: places of the keys by which each set groups; the others are NULL there. None: one set of all.
         sets: Vec<Vec<usize>>,
+    },
+    /// Appends the value of each call of the window to each row.
+    Window {
+        /// Rows in the order of the partitions and within them.
+        input: Box<Node>,
+        window: Window,
     },
     /// Sorted rows; with `limit`, only the first so many (top N).
     Sort {

@@ -29,6 +29,11 @@ impl Names {
                 names.extend(functions.iter().map(|(function, _)| function.name().to_string()));
                 names
             }
+            NodeKind::Window { input, window } => {
+                let mut names = Names::of(input).0;
+                names.extend(window.calls.iter().map(|call| format!("{}() OVER (?)", call.function.name())));
+                names
+            }
             NodeKind::Apply { input, .. } => {
                 let mut names = Names::of(input).0;
                 names.push("(SubPlan)".into());

@@ -109,6 +109,8 @@ codes! {
     "22011" SUBSTRING_ERROR "substring_error";
     "22012" DIVISION_BY_ZERO "division_by_zero";
     "22013" INVALID_PRECEDING_OR_FOLLOWING_SIZE "invalid_preceding_or_following_size";
+    "22014" INVALID_ARGUMENT_FOR_NTILE_FUNCTION "invalid_argument_for_ntile_function";
+    "22016" INVALID_ARGUMENT_FOR_NTH_VALUE_FUNCTION "invalid_argument_for_nth_value_function";
     "22015" INTERVAL_FIELD_OVERFLOW "interval_field_overflow";
     "2200H" SEQUENCE_GENERATOR_LIMIT_EXCEEDED "sequence_generator_limit_exceeded";
     "2201B" INVALID_REGULAR_EXPRESSION "invalid_regular_expression";

@@ -40,6 +40,12 @@ const STATEMENTS: &[(&str, &str)] = &[
          [ ON CONFLICT [ ( column [, ...] ) ] { DO NOTHING | DO UPDATE SET column = expression [, ...] [ WHERE condition ] } ]\n  \
          [ RETURNING expression [, ...] ]",
     ),
+    (
+        "MERGE",
+        "MERGE INTO table [ [ AS ] alias ] USING source ON condition\n  \
+         { WHEN MATCHED [ AND condition ] THEN { UPDATE SET column = expression [, ...] | DELETE | DO NOTHING }\n  \
+         | WHEN NOT MATCHED [ AND condition ] THEN { INSERT [ ( column [, ...] ) ] VALUES ( value [, ...] ) | DO NOTHING } } [...]",
+    ),
     ("PREPARE TRANSACTION", "PREPARE TRANSACTION 'name'     instead of COMMIT; listed in pg_prepared_xacts"),
     ("ROLLBACK", "ROLLBACK [ WORK | TRANSACTION ] [ TO [ SAVEPOINT ] name ]"),
     ("ROLLBACK PREPARED", "ROLLBACK PREPARED 'name'"),

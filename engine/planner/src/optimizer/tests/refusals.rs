@@ -93,13 +93,11 @@ fn grouping() {
 fn what_is_missing_is_refused() {
     let world = World::new(SCHEMA);
     for sql in [
-        "select row_number() over () from t",
         "create view v as select 1",
         "select * from t tablesample system (10)",
         "create table x (a int) partition by range (a)",
         "create index on t using gin (a)",
         "create temporary table x (a int)",
-        "with recursive r as (select 1 union all select * from r) select * from r",
         "alter table t enable row level security",
         "create table x (a int generated always as (1) stored)",
     ] {

@@ -33,8 +33,6 @@ public | watch | serialNo | 2950 | f | -1 | 16 | -1 | 10 | NULL | NULL | gen_ran
 public | watch | image | 17 | f | -1 | -1 | -1 | 11 | NULL | NULL | NULL | NULL | 0 | b
 public | watch | warranty | 1186 | f | -1 | 16 | -1 | 12 | NULL | NULL | '2 years'::interval | NULL | 0 | b
 public | watch | opens | 1083 | f | -1 | 8 | -1 | 13 | NULL | NULL | NULL | NULL | 0 | b
----- Quorate: window functions are not supported
-ERROR:  0A000
 
 -- The same without window functions
 SELECT n.nspname, c.relname, a.attname, a.atttypid, a.attnotnull, a.atttypmod, a.attlen, t.typtypmod, a.attnum, pg_catalog.pg_get_expr(def.adbin, def.adrelid) AS adsrc, t.typbasetype, t.typtype

@@ -1,0 +1,82 @@
+//! The value of one call for each row of a partition.
+
+use super::frame::Frames;
+use super::sliding::Sliding;
+use super::{Env, Partition};
+use quorate_planner::plan::Window;
+use quorate_planner::plan::window::{WindowCall, WindowFunction};
+use quorate_types::Value;
+use quorate_types::error::{Error, Result, SqlState};
+
+/// A call under way in one partition.
+pub struct Function<'p> {
+    call: &'p WindowCall,
+    frames: Frames,
+    sliding: Option<Sliding<'p>>,
+}
+
+impl<'p> Function<'p> {
+    pub fn new(call: &'p WindowCall, window: &Window, partition: &Partition, env: &Env) -> Result<Function<'p>> {
+        Ok(Function { call, frames: Frames::new(&call.frame, window, partition, env)?, sliding: None })
+    }
+
+    /// The value for a row. Rows are asked for in their order.
+    pub fn value(&mut self, place: usize, partition: &Partition, env: &Env) -> Result<Value> {
+        use WindowFunction as W;
+        let (call, rows) = (self.call, &partition.rows);
+        let arg = |number: usize, place: usize| {
+            call.args.get(number).map_or(Ok(Value::Null), |arg| env.eval(arg, &rows[place]))
+        };
+        let first_arg = |place: Option<usize>| place.map_or(Ok(Value::Null), |place| arg(0, place));
+        let from_one = |count: usize| Value::Int8(count as i64 + 1);
+        Ok(match &call.function {
+            W::RowNumber => from_one(place),
+            W::Rank => from_one(partition.peers(place).start),
+            W::DenseRank => from_one(partition.groups[place]),
+            W::PercentRank => Value::Float8(partition.peers(place).start as f64 / (rows.len() - 1).max(1) as f64),
+            W::CumeDist => Value::Float8(partition.peers(place).end as f64 / rows.len() as f64),
+            W::Ntile => match positive(&arg(0, 0)?, "ntile", SqlState::INVALID_ARGUMENT_FOR_NTILE_FUNCTION)? {
+                Some(buckets) => Value::Int4(bucket(place, rows.len(), buckets) as i32 + 1),
+                None => Value::Null,
+            },
+            W::Lag | W::Lead => {
+                let steps = if call.args.len() > 1 { arg(1, place)?.as_i64() } else { Some(1) };
+                let Some(steps) = steps else { return Ok(Value::Null) };
+                let other = place as i64 + if call.function == W::Lag { -steps } else { steps };
+                match usize::try_from(other) {
+                    Ok(other) if other < rows.len() => arg(0, other)?,
+                    _ => arg(2, place)?,
+                }
+            }
+            W::FirstValue => first_arg(self.frames.of(place, partition, env)?.next())?,
+            W::LastValue => first_arg(self.frames.of(place, partition, env)?.next_back())?,
+            W::NthValue => {
+                match positive(&arg(1, place)?, "nth_value", SqlState::INVALID_ARGUMENT_FOR_NTH_VALUE_FUNCTION)? {
+                    Some(number) => first_arg(self.frames.of(place, partition, env)?.nth(number - 1))?,
+                    None => Value::Null,
+                }
+            }
+            W::Aggregate(aggregate) => {
+                let frame = self.frames.of(place, partition, env)?;
+                self.sliding.get_or_insert_with(|| Sliding::new(aggregate, env)).value(frame, rows, env)?
+            }
+        })
+    }
+}
+
+/// An argument that counts from one; `None` if it is NULL.
+fn positive(value: &Value, function: &str, state: SqlState) -> Result<Option<usize>> {
+    match value.as_i64() {
+        Some(..=0) => Err(Error::new(state, format!("argument of {function} must be greater than zero"))),
+        number => Ok(number.map(|number| number as usize)),
+    }
+}
+
+/// The bucket of a row, from 0. The first buckets take the rows that are left over.
+fn bucket(place: usize, rows: usize, buckets: usize) -> usize {
+    let (size, larger) = (rows / buckets, rows % buckets);
+    match place.checked_sub(larger * (size + 1)) {
+        Some(behind) => larger + behind / size,
+        None => place / (size + 1),
+    }
+}

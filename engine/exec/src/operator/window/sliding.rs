@@ -1,0 +1,96 @@
+//! An aggregate over a frame that moves, in time linear in the rows, for any aggregate.
+//!
+//! ```text
+//!   rows      . . a b c | d e . .      the frame is a..e
+//!   front         abc bc c             one state for each row before the cut, from that row to the cut
+//!   back                  de           one state for the rows behind it
+//! ```
+//! A row enters at the back and leaves from the front; the value merges two states. When the front is used up, the cut moves to
+//! the end of the frame. Nothing is ever subtracted, so sums of floats do not drift.
+
+use super::super::super::aggregate::start;
+use super::{Env, MemoryCharge, Row};
+use quorate_function::aggregate::State;
+use quorate_planner::plan::AggregateCall;
+use quorate_types::error::Result;
+use quorate_types::{Value, interrupt};
+use std::ops::Range;
+
+/// Frames up to this length are aggregated row by row, which rounds floats as a plain aggregate does.
+const SHORT: usize = 16;
+
+pub struct Sliding<'p> {
+    call: &'p AggregateCall,
+    frame: Range<usize>,
+    /// The last is the state from the first row of the frame on.
+    front: Vec<State>,
+    back: State,
+    /// The value for `frame`, which peers often share.
+    value: Option<Value>,
+    memory: MemoryCharge,
+}
+
+impl<'p> Sliding<'p> {
+    pub fn new(call: &'p AggregateCall, env: &Env) -> Sliding<'p> {
+        let memory = env.facts.memory.reserve("a window");
+        Sliding { call, frame: 0..0, front: Vec::new(), back: start(call), value: None, memory }
+    }
+
+    /// The aggregate of these rows.
+    pub fn value(&mut self, frame: Range<usize>, rows: &[Row], env: &Env) -> Result<Value> {
+        if let Some(value) = self.value.as_ref().filter(|_| frame == self.frame) {
+            return Ok(value.clone());
+        }
+        // A month before a later day can be an earlier moment, so a frame may move back.
+        match frame.start.checked_sub(self.frame.start).and_then(|gone| self.front.len().checked_sub(gone)) {
+            Some(kept) if frame.end >= self.frame.end => self.front.truncate(kept),
+            _ => self.restart(&frame, rows, env)?,
+        }
+        for row in &rows[self.frame.end..frame.end] {
+            self.memory.grow(step(&mut self.back, self.call, row, env)?)?;
+        }
+        self.frame = frame;
+        let value = match self.front.last() {
+            None => self.back.finish(&env.types)?,
+            Some(front) => {
+                let mut whole = front.clone();
+                whole.merge(&self.back)?;
+                whole.finish(&env.types)?
+            }
+        };
+        Ok(self.value.insert(value).clone())
+    }
+
+    /// Forgets all states. A long frame goes to the front; a short one is left for the back.
+    fn restart(&mut self, frame: &Range<usize>, rows: &[Row], env: &Env) -> Result<()> {
+        self.front.clear();
+        self.memory.clear();
+        self.back = start(self.call);
+        self.frame = frame.start..if frame.len() > SHORT { frame.end } else { frame.start };
+        for row in rows[self.frame.clone()].iter().rev() {
+            let mut state = start(self.call);
+            step(&mut state, self.call, row, env)?;
+            if let Some(later) = self.front.last() {
+                state.merge(later)?;
+            }
+            self.memory.grow(size_of::<State>() + state.size())?;
+            self.front.push(state);
+        }
+        Ok(())
+    }
+}
+
+/// Adds a row to a state unless the call leaves it out; returns the bytes by which the state has grown.
+fn step(state: &mut State, call: &AggregateCall, row: &[Value], env: &Env) -> Result<usize> {
+    interrupt::spend(1)?;
+    if let Some(filter) = &call.filter
+        && !env.holds(filter, row)?
+    {
+        return Ok(0);
+    }
+    let args = env.eval_all(&call.args, row)?;
+    if args.first().is_some_and(Value::is_null) && !call.function.keeps_nulls() {
+        return Ok(0);
+    }
+    state.step(&args, &env.types)
+}

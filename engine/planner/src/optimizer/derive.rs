@@ -1,0 +1,100 @@
+//! Conditions that follow from those of the text, in forms that an index or a join can serve.
+//!
+//! ```text
+//!   (a = x AND p) OR (a = x AND q)      a = x AND (p OR q)
+//!   (a, b) IN ((1, 2), (3, 4))          ... AND a IN (1, 3) AND b IN (2, 4)
+//!   a LIKE 'ab%'                        ... AND a >= 'ab' AND a < 'ac'
+//! ```
+
+use super::access::MAX_SPANS;
+use super::build::has_subquery;
+use super::rewrite::conjuncts_of;
+use crate::plan::{CompareOp, Expr};
+use quorate_types::{Type, Value};
+
+/// Alternatives with more terms are left alone: comparing the terms takes quadratic time.
+const MOST_TERMS: usize = 32;
+
+/// The condition with those that follow from it.
+pub(super) fn with_derived(condition: Expr) -> Expr {
+    if !condition.any(&mut |part| matches!(part, Expr::Or(_) | Expr::Like { .. })) {
+        return condition;
+    }
+    let mut all = Vec::new();
+    for conjunct in conjuncts_of(condition) {
+        match conjunct {
+            Expr::Or(parts) if parts.iter().any(|part| matches!(part, Expr::And(_))) => all.extend(factored(parts)),
+            other => {
+                all.extend(prefix_bounds(&other).into_iter().flatten());
+                all.push(other);
+            }
+        }
+    }
+    Expr::and(all)
+}
+
+/// The terms that all alternatives have, the lists of values that they allow, and then the rest of them.
+fn factored(parts: Vec<Expr>) -> Vec<Expr> {
+    let mut alternatives: Vec<Vec<Expr>> = parts.into_iter().map(conjuncts_of).collect();
+    let mut found = Vec::new();
+    if alternatives.iter().all(|terms| terms.len() <= MOST_TERMS) {
+        let is_common = |term: &&Expr| {
+            !term.is_volatile() && !has_subquery(term) && alternatives.iter().all(|it| it.contains(term))
+        };
+        found.extend(alternatives.first().into_iter().flatten().filter(is_common).cloned());
+        alternatives.iter_mut().for_each(|terms| terms.retain(|term| !found.contains(term)));
+        found.extend(value_lists(&alternatives));
+    }
+    if alternatives.iter().all(|terms| !terms.is_empty()) {
+        found.push(Expr::Or(alternatives.into_iter().map(Expr::and).collect()));
+    }
+    found
+}
+
+/// `column IN (...)` for the columns that each alternative sets equal to a constant. A scan reads all combinations of the
+/// lists, so they end where those would be too many.
+fn value_lists(alternatives: &[Vec<Expr>]) -> Vec<Expr> {
+    let (mut lists, mut combinations) = (Vec::new(), 1_usize);
+    for (column, _) in alternatives.first().into_iter().flatten().filter_map(fixed) {
+        let value_in = |terms: &Vec<Expr>| {
+            terms.iter().filter_map(fixed).find(|(other, _)| *other == column).map(|(_, value)| value.clone())
+        };
+        let Some(mut list) = alternatives.iter().map(value_in).collect::<Option<Vec<Expr>>>() else { continue };
+        list.dedup();
+        combinations = combinations.saturating_mul(list.len());
+        if combinations > MAX_SPANS && !lists.is_empty() {
+            break;
+        }
+        lists.push(Expr::InList { input: Box::new(column.clone()), list, negated: false });
+    }
+    lists
+}
+
+/// The two sides of `column = constant`.
+pub(super) fn fixed(term: &Expr) -> Option<(&Expr, &Expr)> {
+    let Expr::Compare { op: CompareOp::Eq, left, right } = term else { return None };
+    let is_column = |side: &Expr| match side {
+        Expr::Cast { input, to, .. } => {
+            to.is_integer() && input.ty().is_integer() && matches!(**input, Expr::Column { .. })
+        }
+        side => matches!(side, Expr::Column { .. }),
+    };
+    let is_constant = |side: &Expr| matches!(side, Expr::Literal { .. } | Expr::Parameter { .. });
+    [(&**left, &**right), (&**right, &**left)]
+        .into_iter()
+        .find(|(column, value)| is_column(column) && is_constant(value))
+}
+
+/// The bounds of the texts that begin as a pattern of LIKE does. Texts sort by their bytes, which is by code points.
+fn prefix_bounds(condition: &Expr) -> Option<[Expr; 2]> {
+    let Expr::Like { input, pattern, escape: None, case_insensitive: false, negated: false } = condition else {
+        return None;
+    };
+    let Expr::Column { ty: Type::Text | Type::Varchar(_), .. } = **input else { return None };
+    let prefix = pattern.as_literal()?.as_str()?.split(['%', '_', '\\']).next()?;
+    let mut behind = prefix.to_owned();
+    let next = char::from_u32(u32::from(behind.pop()?) + 1)?;
+    behind.push(next);
+    let bound = |op, text: &str| Expr::compare(op, Expr::clone(input), Expr::literal(Value::text(text), Type::Text));
+    Some([bound(CompareOp::Ge, prefix), bound(CompareOp::Lt, &behind)])
+}
