@@ -1,11 +1,12 @@
 //! Binary operators other than comparisons, over values that are not NULL.
 
 use super::eval::as_array;
-use quorate_function::{array, json, math, string};
+use quorate_function::{array, json, math};
 use quorate_planner::plan::{Expr, Operator};
 use quorate_types::arith::{self, ArithOp};
+use quorate_types::budget::{Budget, TextBuilder};
 use quorate_types::error::{Error, Result};
-use quorate_types::{Text, Type, TypeContext, Value};
+use quorate_types::{Type, TypeContext, Value};
 
 /// The result when a side is NULL: NULL, except for arrays: NULL is an element like others, and a missing array an
 /// empty one.
@@ -43,8 +44,8 @@ pub fn binary(op: Operator, left: &Value, right: &Value, expr: &Expr, types: &Ty
         Operator::JsonGet => json::get_one(left, right, false),
         Operator::JsonGetText => json::get_one(left, right, true),
         Operator::JsonGetPath | Operator::JsonGetPathText => {
-            let path = as_array(right).map(|path| path.values().to_vec()).unwrap_or_default();
-            json::get(left, &path, op == Operator::JsonGetPathText)
+            let path = as_array(right).map(|path| path.values()).unwrap_or_default();
+            json::get(left, path, op == Operator::JsonGetPathText)
         }
         Operator::JsonExists => json::exists(left, right),
     }
@@ -52,34 +53,30 @@ pub fn binary(op: Operator, left: &Value, right: &Value, expr: &Expr, types: &Ty
 
 fn concat(left: &Value, right: &Value, types: &TypeContext) -> Result<Value> {
     match (left, right) {
-        (Value::Bytea(left), Value::Bytea(right)) => Ok(Value::bytea(&[left.as_ref(), right].concat())),
-        (Value::Jsonb(left), Value::Jsonb(right)) => Ok(json::concat(left, right)),
-        (Value::Text(left), Value::Text(right)) => {
-            string::check_size(left.len() + right.len())?;
-            let mut text = String::with_capacity(left.len() + right.len());
-            text.push_str(left);
-            text.push_str(right);
-            Ok(Value::Text(Text::from(text)))
+        (Value::Bytea(left), Value::Bytea(right)) => {
+            let _budget = Budget::of(left.len() + right.len())?;
+            Ok(Value::bytea(&[left.as_ref(), right].concat()))
         }
-        (left, right) => Ok(Value::Text(Text::from(left.to_text(types) + &right.to_text(types)))),
+        (Value::Jsonb(left), Value::Jsonb(right)) => json::concat(left, right),
+        _ => {
+            let mut out = TextBuilder::default();
+            [left, right].into_iter().try_for_each(|side| out.push_value(side, &Type::Unknown, types))?;
+            Ok(out.finish())
+        }
     }
 }
 
 fn contains(whole: &Value, part: &Value) -> Result<Value> {
     match (whole, part) {
-        (Value::Array(whole), Value::Array(part)) => {
-            Ok(Value::Bool(part.values().iter().all(|value| !value.is_null() && whole.values().contains(value))))
-        }
-        (Value::Jsonb(whole), Value::Jsonb(part)) => Ok(Value::Bool(json::contains(whole, part))),
+        (Value::Array(whole), Value::Array(part)) => array::finds(whole, part, true).map(Value::Bool),
+        (Value::Jsonb(whole), Value::Jsonb(part)) => json::contains(whole, part).map(Value::Bool),
         _ => Err(Error::internal("@> of values that are neither arrays nor jsonb")),
     }
 }
 
 fn overlaps(left: &Value, right: &Value) -> Result<Value> {
     match (left, right) {
-        (Value::Array(left), Value::Array(right)) => {
-            Ok(Value::Bool(left.values().iter().any(|value| !value.is_null() && right.values().contains(value))))
-        }
+        (Value::Array(left), Value::Array(right)) => array::finds(left, right, false).map(Value::Bool),
         _ => Err(Error::internal("&& of values that are no arrays")),
     }
 }

@@ -4,8 +4,11 @@ use crate::Call;
 use crate::Volatility::{Immutable, Stable};
 use crate::value::{as_array, same};
 use crate::{Builtin, builtin};
+use quorate_types::budget::{Budget, ListBuilder, TextBuilder, weight};
 use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::interrupt;
 use quorate_types::{Array, Dimension, Type, Value};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 pub(crate) static BUILTINS: &[Builtin] = &[
@@ -41,7 +44,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         changed(c, |value, c| Some(if same(value, &c.args[1]) { c.args[2].clone() } else { value.clone() }))
     })
     .takes_nulls(),
-    builtin("array_to_string(array, text, text?) -> text", Stable, |c| Ok(array_to_string(c))).takes_nulls(),
+    builtin("array_to_string(array, text, text?) -> text", Stable, array_to_string).takes_nulls(),
     builtin("array_append(array, elem) -> array", Immutable, |c| append(c.arg(0), c.arg(1), c.ty)).takes_nulls(),
     builtin("array_prepend(elem, array) -> array", Immutable, |c| prepend(c.arg(0), c.arg(1), c.ty)).takes_nulls(),
     builtin("array_cat(array, array) -> array", Immutable, |c| match (c.arg(0), c.arg(1)) {
@@ -49,7 +52,67 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         (left, right) => concat(left, right),
     })
     .takes_nulls(),
+    builtin("unnest(array) -> setof elem", Immutable, |c| Ok(c.arg(0).clone())),
+    builtin("generate_subscripts(array, int4, bool?) -> setof int4", Immutable, subscripts),
+    builtin("_pg_expandarray(array) -> setof (x elem, n int4)", Immutable, |c| {
+        let rows = elements(c.arg(0)).iter().zip(1..).map(|(value, place)| [value.clone(), Value::Int4(place)]);
+        Ok(ListBuilder::collect(rows.map(|row| Ok(Value::Record(row.into()))))?.finish(Type::Record))
+    }),
+    builtin("pg_options_to_table(text[]) -> setof (option_name text, option_value text)", Stable, options),
 ];
+
+/// Arrays up to this length are searched without being sorted.
+const SHORT: usize = 16;
+
+/// None for NULL.
+fn elements(array: &Value) -> &[Value] {
+    as_array(array).map_or(&[], Array::values)
+}
+
+/// The elements of several arrays side by side, the shorter padded with NULL.
+pub(crate) fn zip(call: &Call<'_>) -> Result<Value> {
+    let longest = call.args.iter().map(|array| elements(array).len()).max().unwrap_or(0);
+    let row = |at| call.args.iter().map(|array| elements(array).get(at).map_or(Value::Null, Value::clone)).collect();
+    Ok(ListBuilder::collect((0..longest).map(|at: usize| Ok(Value::Record(row(at)))))?.finish(Type::Record))
+}
+
+fn subscripts(call: &Call<'_>) -> Result<Value> {
+    let (Some(lower), Some(length)) =
+        (dimension(call, |it| it.lower.into()).as_i64(), dimension(call, |it| it.length.into()).as_i64())
+    else {
+        return Ok(Value::Null);
+    };
+    let subscript = |at: i64| Ok(Value::Int4((lower + if call.flag(2, false) { length - 1 - at } else { at }) as i32));
+    Ok(ListBuilder::collect((0..length).map(subscript))?.finish(Type::Int4))
+}
+
+/// `name=value` pairs as rows.
+fn options(call: &Call<'_>) -> Result<Value> {
+    let rows = elements(call.arg(0)).iter().filter_map(Value::as_str).map(|option| {
+        let (name, value) = option.split_once('=').map_or((option, None), |(name, value)| (name, Some(value)));
+        Ok(Value::Record([name.into(), value.into()].into()))
+    });
+    Ok(ListBuilder::collect(rows)?.finish(Type::Record))
+}
+
+/// Whether all elements of `part` are in `whole`, or any of them. NULL is in no array.
+pub fn finds(whole: &Array, part: &Array, all: bool) -> Result<bool> {
+    let (mut sorted, mut budget) = (BTreeSet::new(), Budget::default());
+    let is_long = whole.values().len().min(part.values().len()) > SHORT;
+    for value in whole.values().iter().take_while(|_| is_long) {
+        budget.grow(2 * size_of::<&Value>())?;
+        interrupt::spend(4 + crate::value::length(value) / 4)?;
+        sorted.insert(value);
+    }
+    for value in part.values() {
+        interrupt::spend(if is_long { 4 + crate::value::length(value) / 4 } else { whole.values().len() })?;
+        let found = !value.is_null() && if is_long { sorted.contains(value) } else { whole.values().contains(value) };
+        if found != all {
+            return Ok(found);
+        }
+    }
+    Ok(all)
+}
 
 fn remove(call: &Call<'_>) -> Result<Value> {
     if as_array(call.arg(0)).is_some_and(|array| array.dimensions().len() > 1) {
@@ -73,17 +136,20 @@ fn positions(call: &Call<'_>) -> Result<Vec<Value>> {
     }
     let lower = array.dimensions().first().map_or(1, |dimension| dimension.lower);
     let from = call.given(2).and_then(Value::as_i64).unwrap_or(i64::MIN);
-    let places = array
-        .values()
-        .iter()
-        .zip(lower..)
-        .filter(|(value, place)| i64::from(*place) >= from && same(value, &call.args[1]));
-    Ok(places.map(|(_, place)| Value::Int4(place)).collect())
+    let mut found = ListBuilder::default();
+    for (value, place) in array.values().iter().zip(i64::from(lower)..) {
+        interrupt::spend(1 + crate::value::length(value) / 64)?;
+        if place >= from && same(value, call.arg(1)) {
+            found.push(Value::Int4(place as i32))?;
+        }
+    }
+    Ok(found.into_values())
 }
 
 fn changed(call: &Call<'_>, change: impl Fn(&Value, &Call<'_>) -> Option<Value>) -> Result<Value> {
     let Some(array) = call.args.first().and_then(as_array) else { return Ok(Value::Null) };
-    let values: Vec<Value> = array.values().iter().filter_map(|value| change(value, call)).collect();
+    let values = array.values().iter().map(|value| interrupt::spend(1).map(|()| change(value, call)));
+    let values = ListBuilder::collect(values.filter_map(Result::transpose))?.into_values();
     if values.len() == array.values().len() {
         let dimensions = array.dimensions().to_vec();
         return Array::with_dimensions(array.element_type().clone(), dimensions, values)
@@ -93,25 +159,14 @@ fn changed(call: &Call<'_>, change: impl Fn(&Value, &Call<'_>) -> Option<Value>)
     Ok(Value::Array(Arc::new(Array::with_lower(array.element_type().clone(), values, lower))))
 }
 
-fn array_to_string(call: &Call<'_>) -> Value {
-    let (Some(array), Some(separator)) = (call.args.first().and_then(as_array), call.given(1).and_then(Value::as_str))
-    else {
-        return Value::Null;
-    };
-    let null = call.given(2).and_then(Value::as_str);
-    let parts: Vec<String> = array
-        .values()
-        .iter()
-        .filter_map(|value| match value {
-            Value::Null => null.map(str::to_owned),
-            value => {
-                let mut out = String::new();
-                value.write_text(&crate::json_write::element_of(call.arg_type(0), array), call.types, &mut out);
-                Some(out)
-            }
-        })
-        .collect();
-    crate::text_value(parts.join(separator))
+fn array_to_string(call: &Call<'_>) -> Result<Value> {
+    let (Some(array), Some(separator)) = (as_array(call.arg(0)), call.arg(1).as_str()) else { return Ok(Value::Null) };
+    let (mut out, element) = (TextBuilder::default(), crate::json_write::element_of(call.arg_type(0), array));
+    for (at, value) in array.values().iter().filter(|value| !value.is_null() || !call.arg(2).is_null()).enumerate() {
+        out.push(if at > 0 { separator } else { "" })?;
+        if value.is_null() { out.push(call.text(2))? } else { out.push_value(value, &element, call.types)? }
+    }
+    Ok(out.finish())
 }
 
 fn element_type(array: Option<&Array>, ty: &Type, element: &Value) -> Type {
@@ -150,6 +205,7 @@ pub fn prepend(element: &Value, array: &Value, ty: &Type) -> Result<Value> {
 
 /// `array || array` of one shape, or of an array and one of its rows.
 pub fn concat(left: &Value, right: &Value) -> Result<Value> {
+    let _budget = Budget::of(weight(left)? + weight(right)?)?;
     let (Some(left), Some(right)) = (as_array(left), as_array(right)) else { return Ok(Value::Null) };
     let values: Vec<Value> = left.values().iter().chain(right.values()).cloned().collect();
     let (a, b) = (left.dimensions(), right.dimensions());

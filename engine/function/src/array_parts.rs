@@ -4,6 +4,7 @@ use crate::Volatility::Immutable;
 use crate::value::as_array;
 use crate::{Builtin, builtin};
 use crate::{Call, text_value};
+use quorate_types::budget::{Budget, ListBuilder};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Dimension, Type, Value};
 use std::sync::Arc;
@@ -105,6 +106,7 @@ fn grown(array: &Array, from: i64, to: i64) -> Result<(Vec<Value>, i64)> {
         let message = format!("array size exceeds the maximum allowed ({MAX_ELEMENTS})");
         return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
     }
+    let _budget = Budget::of(size_of::<Value>() * (values.len() + (to - lower).max(lower - from).max(0) as usize))?;
     if from < lower {
         let missing = (lower - from) as usize;
         values.splice(0..0, std::iter::repeat_n(Value::Null, missing));
@@ -206,14 +208,20 @@ fn fill(call: &Call<'_>) -> Result<Value> {
     }
     let element = call.ty.element().cloned().unwrap_or(Type::Unknown);
     let size = lengths.iter().try_fold(1i64, |size, length| size.checked_mul(*length)).unwrap_or(i64::MAX);
-    if !(0..=MAX_ELEMENTS).contains(&size) {
+    let ends = lengths.iter().zip(lowers.iter().flatten());
+    if !(0..=MAX_ELEMENTS).contains(&size)
+        || lengths.iter().any(|length| *length < 0)
+        || ends.into_iter().any(|(length, lower)| length + lower > i32::MAX.into())
+    {
         let message = format!("array size exceeds the maximum allowed ({MAX_ELEMENTS})");
         return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
     }
     let count = if lengths.is_empty() { 0 } else { size as usize };
     let lower = |at: usize| lowers.as_ref().map_or(1, |lowers| lowers[at] as i32);
     let shape = lengths.iter().enumerate().map(|(at, length)| Dimension { length: *length as u32, lower: lower(at) });
-    Array::with_dimensions(element, shape.collect(), vec![call.args[0].clone(); count]).map(array_value)
+    let mut values = ListBuilder::default();
+    values.repeat(call.arg(0), count)?;
+    Array::with_dimensions(element, shape.collect(), values.into_values()).map(array_value)
 }
 
 /// `trim_array(array, n)`: without the last `n` elements.

@@ -25,6 +25,8 @@ pub enum Body {
     Pure(fn(&Call<'_>) -> Result<Value>),
     /// The executor has the body, since it needs the session or the catalog.
     Hosted(Tag),
+    /// The executor makes the rows one by one, with a [`Series`](crate::series::Series).
+    Series,
 }
 
 /// Declares a strict function of values.
@@ -73,7 +75,7 @@ impl Builtin {
     pub fn tag(&self) -> Option<Tag> {
         match self.body {
             Body::Hosted(tag) => Some(tag),
-            Body::Pure(_) => None,
+            Body::Pure(_) | Body::Series => None,
         }
     }
 }

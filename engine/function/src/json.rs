@@ -1,19 +1,19 @@
 //! Functions and operators of json and jsonb.
 //!
 //! `json` is text: what is taken out of it is a part of that text, with its blanks, its order and its double keys. `jsonb` is a
-//! tree. Writing values as JSON is in `json_write`, changing jsonb in `json_edit`, paths in `json_path`.
+//! tree. Writing values as JSON is in `json_write`, changing jsonb in `json_edit`, paths in `json_path`, rows in `json_rows`.
 
 use crate::Volatility::Immutable;
 use crate::json_edit::{self, Edit};
-use crate::json_path::{self, Fault};
-use crate::json_write::document;
+use crate::json_write::{self, document};
 use crate::value::as_array;
 use crate::{Builtin, builtin};
 use crate::{Call, text_value};
+use quorate_types::budget::{Budget, TextBuilder, json_weight};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::json::write_string;
 use quorate_types::json_text::{self, Parts, parts, shown};
-use quorate_types::{Array, Json, Text, Type, TypeContext, Value, jsonpath};
+use quorate_types::{Array, Json, Text, Value, interrupt, stack};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 pub(crate) static BUILTINS: &[Builtin] = &[
@@ -38,18 +38,22 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         |c| get(c.arg(0), &c.args[1..], true),
     ),
     builtin("jsonb_pretty(jsonb) -> text", Immutable, |c| {
-        tree(c.arg(0)).map(|json| {
-            let mut out = String::new();
-            json_edit::write_pretty(&json, 0, &mut out);
-            text_value(out)
-        })
+        let mut out = TextBuilder::default();
+        json_edit::write_pretty(&*tree(c.arg(0))?, 0, &mut out)?;
+        Ok(out.finish())
     }),
     builtin(
         "jsonb_set(jsonb_in jsonb, path text[], replacement jsonb, create_if_missing bool = true) -> jsonb",
         Immutable,
         |c| edited(c, if c.flag(3, true) { Edit::Set } else { Edit::Replace }),
     ),
-    builtin("jsonb_set_lax(jsonb, text[], jsonb, bool?, text?) -> jsonb", Immutable, set_lax).takes_nulls(),
+    builtin(
+        "jsonb_set_lax(jsonb_in jsonb, path text[], replacement jsonb, create_if_missing bool = true, \
+         null_value_treatment text = use_json_null) -> jsonb",
+        Immutable,
+        set_lax,
+    )
+    .takes_nulls(),
     builtin(
         "jsonb_insert(jsonb_in jsonb, path text[], replacement jsonb, insert_after bool = false) -> jsonb",
         Immutable,
@@ -64,39 +68,28 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("jsonb_delete_path(jsonb, text[]) -> jsonb", Immutable, |c| edited(c, Edit::Delete)),
     builtin("jsonb_exists_any(jsonb, text[]) -> bool", Immutable, |c| exists_all(c, false)),
     builtin("jsonb_exists_all(jsonb, text[]) -> bool", Immutable, |c| exists_all(c, true)),
-    builtin(
-        "jsonb_path_exists(target jsonb, path jsonpath, vars jsonb = {}, silent bool = false) -> bool",
-        Immutable,
-        |c| Ok(path_items(c, true)?.map(|items| !items.is_empty()).into()),
-    ),
-    builtin(
-        "jsonb_path_match(target jsonb, path jsonpath, vars jsonb = {}, silent bool = false) -> bool",
-        Immutable,
-        path_match,
-    ),
-    builtin(
-        "jsonb_path_query_array(target jsonb, path jsonpath, vars jsonb = {}, silent bool = false) -> jsonb",
-        Immutable,
-        |c| Ok(as_jsonb(Json::Array(path_items(c, false)?.unwrap_or_default()))),
-    ),
-    builtin(
-        "jsonb_path_query_first(target jsonb, path jsonpath, vars jsonb = {}, silent bool = false) -> jsonb",
-        Immutable,
-        |c| Ok(path_items(c, true)?.and_then(|items| items.into_iter().next()).map_or(Value::Null, as_jsonb)),
-    ),
+    builtin("jsonb_exists(jsonb, text) -> bool", Immutable, |c| exists(c.arg(0), c.arg(1))),
+    builtin("jsonb_contains(jsonb, jsonb) -> bool", Immutable, |c| {
+        Ok(contains(&*tree(c.arg(0))?, &*tree(c.arg(1))?)?.into())
+    }),
+    builtin("jsonb_contained(jsonb, jsonb) -> bool", Immutable, |c| {
+        Ok(contains(&*tree(c.arg(1))?, &*tree(c.arg(0))?)?.into())
+    }),
+    builtin("jsonb_concat(jsonb, jsonb) -> jsonb", Immutable, |c| concat(&*tree(c.arg(0))?, &*tree(c.arg(1))?)),
 ];
 
-fn as_json(text: impl Into<Text>) -> Value {
+pub(crate) fn as_json(text: impl Into<Text>) -> Value {
     Value::Json(text.into())
 }
 
-fn as_jsonb(json: Json) -> Value {
+pub(crate) fn as_jsonb(json: Json) -> Value {
     Value::Jsonb(Arc::new(json))
 }
 
 /// The first argument, changed at the path in the second with the value in the third.
 fn edited(call: &Call<'_>, edit: Edit) -> Result<Value> {
     let path = as_array(call.arg(1)).map_or(&[][..], Array::values);
+    let _copy = Budget::of(json_weight(&*tree(call.arg(0))?)?)?;
     json_edit::edit(tree(call.arg(0))?.as_ref(), path, tree(call.arg(2))?.as_ref(), edit).and_then(document)
 }
 
@@ -110,7 +103,7 @@ pub fn tree(value: &Value) -> Result<Arc<Json>> {
     }
 }
 
-fn invalid(message: impl Into<std::borrow::Cow<'static, str>>) -> Error {
+pub(crate) fn invalid(message: impl Into<std::borrow::Cow<'static, str>>) -> Error {
     Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
 }
 
@@ -134,38 +127,37 @@ fn strip_nulls(value: &Value) -> Result<Value> {
     match value {
         Value::Jsonb(json) => Ok(as_jsonb(json_edit::without_nulls(json))),
         value => {
-            let mut out = String::new();
+            let mut out = TextBuilder::default();
             strip_text(value.as_str().unwrap_or_default(), &mut out)?;
-            Ok(as_json(out))
+            Ok(as_json(out.into_string()))
         }
     }
 }
 
 /// Keeps the order and the double keys, but no blanks.
-fn strip_text(text: &str, out: &mut String) -> Result<()> {
+fn strip_text(text: &str, out: &mut TextBuilder) -> Result<()> {
     match parts(text)? {
-        Parts::Scalar(text) => out.push_str(text),
+        Parts::Scalar(text) => out.push(text),
         Parts::Array(elements) => {
-            out.push('[');
+            out.push("[")?;
             for (at, element) in elements.into_iter().enumerate() {
-                out.push_str(if at > 0 { "," } else { "" });
-                strip_text(element, out)?;
+                out.push(if at > 0 { "," } else { "" })?;
+                stack::deeper(|| strip_text(element, out))?;
             }
-            out.push(']');
+            out.push("]")
         }
         Parts::Object(members) => {
-            out.push('{');
+            out.push("{")?;
             let kept = members.into_iter().filter(|(_, value)| json_text::type_name(value) != "null");
             for (at, (key, value)) in kept.enumerate() {
-                out.push_str(if at > 0 { "," } else { "" });
-                write_string(&key, out);
-                out.push(':');
-                strip_text(value, out)?;
+                out.push(if at > 0 { "," } else { "" })?;
+                json_write::string(&key, out)?;
+                out.push(":")?;
+                stack::deeper(|| strip_text(value, out))?;
             }
-            out.push('}');
+            out.push("}")
         }
     }
-    Ok(())
 }
 
 /// `jsonb_set_lax(target, path, value, create, treatment of NULL)`
@@ -267,14 +259,15 @@ fn get_tree(root: &Json, path: &[Value], as_text: bool) -> Result<Value> {
             None => return Ok(Value::Null),
         }
     }
-    Ok(if as_text { text_of(json) } else { as_jsonb(json.clone()) })
+    if as_text { text_of(json) } else { Ok(as_jsonb(json.clone())) }
 }
 
-fn text_of(json: &Json) -> Value {
+pub(crate) fn text_of(json: &Json) -> Result<Value> {
+    let mut out = TextBuilder::default();
     match json {
-        Json::Null => Value::Null,
-        Json::String(text) => Value::Text(text.clone()),
-        json => text_value(json.to_text()),
+        Json::Null => Ok(Value::Null),
+        Json::String(text) => Ok(Value::Text(text.clone())),
+        json => out.write(json_weight(json)?, |out| json.write(out)).map(|()| out.finish()),
     }
 }
 
@@ -297,32 +290,54 @@ fn has_key(json: &Json, key: &str) -> bool {
 fn exists_all(call: &Call<'_>, all: bool) -> Result<Value> {
     let json = tree(&call.args[0])?;
     let keys = call.given(1).and_then(as_array).map_or(&[][..], |keys| keys.values());
-    let mut found = keys.iter().filter_map(Value::as_str).map(|key| has_key(&json, key));
-    Ok(Value::Bool(if all { found.all(|found| found) } else { found.any(|found| found) }))
+    let cost = if let Json::Array(elements) = &*json { elements.len() } else { 1 };
+    for key in keys.iter().filter_map(Value::as_str) {
+        interrupt::spend(cost)?;
+        if has_key(&json, key) != all {
+            return Ok(Value::Bool(!all));
+        }
+    }
+    Ok(Value::Bool(all))
 }
 
 /// `@>`. An array contains a scalar of its own only at the top.
-pub fn contains(whole: &Json, part: &Json) -> bool {
-    match (whole, part) {
-        (Json::Array(whole), part) if !matches!(part, Json::Array(_) | Json::Object(_)) => whole.contains(part),
-        _ => contains_below(whole, part),
+pub fn contains(whole: &Json, part: &Json) -> Result<bool> {
+    match whole {
+        Json::Array(whole) if is_scalar(part) => interrupt::spend(whole.len()).map(|()| whole.contains(part)),
+        _ => interrupt::guarded(|| contains_below(whole, part)),
     }
 }
 
+fn is_scalar(json: &Json) -> bool {
+    !matches!(json, Json::Array(_) | Json::Object(_))
+}
+
+/// With up to so many parts, an array is searched without being sorted.
+const FEW: usize = 16;
+
 fn contains_below(whole: &Json, part: &Json) -> bool {
     match (whole, part) {
+        // True ends the search through an array, and the parts that are left then take one step each.
+        _ if interrupt::stopped(1) => true,
         (Json::Object(_), Json::Object(pairs)) => {
             pairs.iter().all(|(key, part)| whole.get(key).is_some_and(|whole| contains_below(whole, part)))
         }
         (Json::Array(whole), Json::Array(parts)) => {
-            parts.iter().all(|part| whole.iter().any(|whole| contains_below(whole, part)))
+            let (is_long, mut scalars) = (parts.len() > FEW, BTreeSet::new());
+            scalars
+                .extend(whole.iter().take_while(|_| is_long && !interrupt::stopped(4)).filter(|json| is_scalar(json)));
+            parts.iter().all(|part| match is_long && is_scalar(part) {
+                true => !interrupt::stopped(4) && scalars.contains(part),
+                false => whole.iter().any(|whole| contains_below(whole, part)),
+            })
         }
         (whole, part) => whole == part,
     }
 }
 
 /// `jsonb || jsonb`
-pub fn concat(left: &Json, right: &Json) -> Value {
+pub fn concat(left: &Json, right: &Json) -> Result<Value> {
+    let _budget = Budget::of(json_weight(left)? + json_weight(right)?)?;
     let joined = match (left, right) {
         (Json::Object(left), Json::Object(right)) => Json::object(left.iter().chain(right).cloned().collect()),
         (left, right) => {
@@ -335,99 +350,5 @@ pub fn concat(left: &Json, right: &Json) -> Value {
             Json::Array(all)
         }
     };
-    as_jsonb(joined)
-}
-
-/// Rows of `json_array_elements` and `json_array_elements_text`.
-pub fn elements(value: &Value, as_text: bool) -> Result<Vec<Value>> {
-    if let Value::Jsonb(json) = value {
-        return match json.as_ref() {
-            Json::Array(elements) if as_text => Ok(elements.iter().map(text_of).collect()),
-            Json::Array(elements) => Ok(elements.iter().map(|json| as_jsonb(json.clone())).collect()),
-            Json::Object(_) => Err(invalid("cannot extract elements from an object")),
-            _ => Err(invalid("cannot extract elements from a scalar")),
-        };
-    }
-    let name = if as_text { "json_array_elements_text" } else { "json_array_elements" };
-    match parts(value.as_str().unwrap_or_default())? {
-        Parts::Array(elements) => elements.into_iter().map(|element| part_value(element, as_text)).collect(),
-        Parts::Object(_) => Err(invalid(format!("cannot call {name} on a non-array"))),
-        Parts::Scalar(_) => Err(invalid(format!("cannot call {name} on a scalar"))),
-    }
-}
-
-fn part_value(part: &str, as_text: bool) -> Result<Value> {
-    if as_text { Ok(shown(part)?.map_or(Value::Null, text_value)) } else { Ok(as_json(part)) }
-}
-
-/// Members of an object in their order, for `json_each` and `json_object_keys`; `function` is named in errors.
-pub fn members(value: &Value, as_text: bool, function: &str) -> Result<Vec<(String, Value)>> {
-    if let Value::Jsonb(json) = value {
-        return match json.as_ref() {
-            Json::Object(pairs) => {
-                let member = |json: &Json| if as_text { text_of(json) } else { as_jsonb(json.clone()) };
-                Ok(pairs.iter().map(|(key, json)| (key.as_str().to_owned(), member(json))).collect())
-            }
-            Json::Array(_) if function.ends_with("keys") => Err(invalid(format!("cannot call {function} on an array"))),
-            _ if function.ends_with("keys") => Err(invalid(format!("cannot call {function} on a scalar"))),
-            _ => Err(invalid(format!("cannot call {function} on a non-object"))),
-        };
-    }
-    match parts(value.as_str().unwrap_or_default())? {
-        Parts::Object(members) => {
-            members.into_iter().map(|(key, part)| Ok((key, part_value(part, as_text)?))).collect()
-        }
-        Parts::Array(_) if function.ends_with("keys") => Err(invalid(format!("cannot call {function} on an array"))),
-        Parts::Scalar(_) if function.ends_with("keys") => Err(invalid(format!("cannot call {function} on a scalar"))),
-        Parts::Array(_) => Err(invalid("cannot deconstruct an array as an object")),
-        Parts::Scalar(_) => Err(invalid("cannot deconstruct a scalar")),
-    }
-}
-
-/// A part of a JSON document as a value of a column, for `json_to_record`.
-pub fn to_column(part: &Value, ty: &Type, types: &TypeContext) -> Result<Value> {
-    match (ty, part) {
-        (_, Value::Null) => Ok(Value::Null),
-        (Type::Json, Value::Jsonb(json)) => Ok(as_json(json.to_text())),
-        (Type::Json, part) => Ok(part.clone()),
-        (Type::Jsonb, part) => tree(part).map(Value::Jsonb),
-        (Type::Array(element), part) if tree(part)?.type_name() == "array" => {
-            let values: Vec<Value> =
-                elements(part, false)?.iter().map(|part| to_column(part, ty, types)).collect::<Result<_>>()?;
-            // Arrays within are further dimensions.
-            let nested = values.iter().any(|value| matches!(value, Value::Array(_)));
-            let array = if nested {
-                Array::from_rows(element.as_ref().clone(), &values)?
-            } else {
-                Array::new(element.as_ref().clone(), values)
-            };
-            Ok(Value::Array(Arc::new(array)))
-        }
-        (Type::Array(element), part) => to_column(part, element, types),
-        (ty, part) => match get(part, &[], true)? {
-            Value::Null => Ok(Value::Null),
-            text => Value::parse(text.as_str().unwrap_or_default(), ty, types),
-        },
-    }
-}
-
-/// The items of a path: arguments are the document, the path, its variables, and whether errors of the data are NULL.
-pub fn path_items(call: &Call<'_>, only_first: bool) -> Result<Option<Vec<Json>>> {
-    let path = jsonpath::parse(call.text(1))?;
-    let variables = call.given(2).map_or_else(|| Ok(Arc::new(Json::Object(Vec::new()))), tree)?;
-    let silent = call.given(3).is_some_and(Value::is_true);
-    match json_path::query(&path, tree(&call.args[0])?.as_ref(), &variables, call.regexes, only_first) {
-        Ok(items) => Ok(Some(items)),
-        Err(Fault::Data(_)) if silent => Ok(None),
-        Err(Fault::Data(error) | Fault::Hard(error)) => Err(error),
-    }
-}
-
-fn path_match(call: &Call<'_>) -> Result<Value> {
-    match path_items(call, false)?.as_deref() {
-        Some([Json::Bool(value)]) => Ok(Value::Bool(*value)),
-        None | Some([Json::Null]) => Ok(Value::Null),
-        _ if call.flag(3, false) => Ok(Value::Null),
-        _ => Err(Error::new(SqlState::SINGLETON_SQL_JSON_ITEM_REQUIRED, "single boolean result is expected")),
-    }
+    document(joined)
 }

@@ -1,7 +1,9 @@
 //! Changes within jsonb: `jsonb_set`, `jsonb_insert`, `-`, `#-`, and assignment to a subscript.
 
+use quorate_types::budget::{Budget, TextBuilder, json_weight};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::{Json, Text, Value};
+use quorate_types::{Json, Text, Value, interrupt};
+use std::collections::BTreeSet;
 
 /// What is done at the end of a path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,102 +26,79 @@ pub fn edit(json: &Json, path: &[Value], with: &Json, edit: Edit) -> Result<Json
         let what = if edit == Edit::Delete { "cannot delete path in scalar" } else { "cannot set path in scalar" };
         return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, what));
     }
-    if path.is_empty() {
-        return Ok(json.clone());
+    let mut json = json.clone();
+    if !path.is_empty() {
+        step(&mut json, path, 0, with, edit)?;
     }
-    step(json, path, 0, with, edit)
+    Ok(json)
 }
 
 fn is_container(json: &Json) -> bool {
     matches!(json, Json::Array(_) | Json::Object(_))
 }
 
-fn step(json: &Json, path: &[Value], depth: usize, with: &Json, edit: Edit) -> Result<Json> {
+fn step(json: &mut Json, path: &[Value], depth: usize, with: &Json, edit: Edit) -> Result<()> {
     let Some(key) = path[depth].as_str() else {
         let message = format!("path element at position {} is null", depth + 1);
         return Err(Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, message));
     };
     let is_last = depth + 1 == path.len();
-    match json {
-        Json::Object(pairs) => {
-            member(pairs, key, is_last, with, edit, |inner| step(inner, path, depth + 1, with, edit))
-        }
+    let below = match json {
+        Json::Object(pairs) if is_last => return member(pairs, key, with, edit),
+        Json::Object(pairs) => pairs.iter_mut().find(|(name, _)| name.as_str() == key).map(|(_, member)| member),
         Json::Array(elements) => {
-            let place = key.trim().parse::<i32>().map_err(|_| {
+            let place = key.trim().parse::<i32>().map(i64::from).map_err(|_| {
                 let message = format!("path element at position {} is not an integer: \"{key}\"", depth + 1);
                 Error::new(SqlState::INVALID_TEXT_REPRESENTATION, message)
             })?;
-            element(elements, place, is_last, with, edit, |inner| step(inner, path, depth + 1, with, edit))
+            let place = if place < 0 { place + elements.len() as i64 } else { place };
+            if is_last {
+                element(elements, place, with, edit);
+                return Ok(());
+            }
+            usize::try_from(place).ok().and_then(|place| elements.get_mut(place))
         }
-        scalar => Ok(scalar.clone()),
-    }
+        _ => None,
+    };
+    below.map_or(Ok(()), |below| step(below, path, depth + 1, with, edit))
 }
 
-fn member(
-    pairs: &[(Text, Json)],
-    key: &str,
-    is_last: bool,
-    with: &Json,
-    edit: Edit,
-    inside: impl FnOnce(&Json) -> Result<Json>,
-) -> Result<Json> {
-    let mut pairs = pairs.to_vec();
-    let place = pairs.iter().position(|(name, _)| name.as_str() == key);
-    match (place, is_last, edit) {
-        (Some(place), false, _) => pairs[place].1 = inside(&pairs[place].1)?,
-        (Some(_), true, Edit::InsertBefore | Edit::InsertAfter) => {
+fn member(pairs: &mut Vec<(Text, Json)>, key: &str, with: &Json, edit: Edit) -> Result<()> {
+    match (pairs.binary_search_by(|(name, _)| (name.len(), name.as_str()).cmp(&(key.len(), key))), edit) {
+        (Ok(_), Edit::InsertBefore | Edit::InsertAfter) => {
             return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "cannot replace existing key")
                 .with_hint("Try using the function jsonb_set to replace key value."));
         }
-        (Some(place), true, Edit::Delete) => {
-            pairs.remove(place);
-        }
-        (Some(place), true, _) => pairs[place].1 = with.clone(),
-        (None, true, Edit::Set | Edit::InsertBefore | Edit::InsertAfter) => {
-            pairs.push((Text::new(key), with.clone()));
-            return Ok(Json::object(pairs));
-        }
-        (None, ..) => {}
+        (Ok(place), Edit::Delete) => drop(pairs.remove(place)),
+        (Ok(place), Edit::Set | Edit::Replace) => pairs[place].1 = with.clone(),
+        (Err(_), Edit::Delete | Edit::Replace) => {}
+        (Err(place), _) => pairs.insert(place, (Text::new(key), with.clone())),
     }
-    Ok(Json::Object(pairs))
+    Ok(())
 }
 
-fn element(
-    elements: &[Json],
-    place: i32,
-    is_last: bool,
-    with: &Json,
-    edit: Edit,
-    inside: impl FnOnce(&Json) -> Result<Json>,
-) -> Result<Json> {
-    let mut elements = elements.to_vec();
-    let length = elements.len() as i64;
-    let place = if place < 0 { i64::from(place) + length } else { i64::from(place) };
-    let known = usize::try_from(place).ok().filter(|place| *place < elements.len());
-    match (known, is_last, edit) {
-        (Some(place), false, _) => elements[place] = inside(&elements[place])?,
-        (Some(place), true, Edit::Delete) => {
-            elements.remove(place);
-        }
-        (Some(place), true, Edit::InsertBefore) => elements.insert(place, with.clone()),
-        (Some(place), true, Edit::InsertAfter) => elements.insert(place + 1, with.clone()),
-        (Some(place), true, _) => elements[place] = with.clone(),
+fn element(elements: &mut Vec<Json>, place: i64, with: &Json, edit: Edit) {
+    match (usize::try_from(place).ok().filter(|place| *place < elements.len()), edit) {
+        (Some(place), Edit::Delete) => drop(elements.remove(place)),
+        (Some(place), Edit::InsertBefore) => elements.insert(place, with.clone()),
+        (Some(place), Edit::InsertAfter) => elements.insert(place + 1, with.clone()),
+        (Some(place), Edit::Set | Edit::Replace) => elements[place] = with.clone(),
+        (None, Edit::Delete | Edit::Replace) => {}
         // Beyond an end means at that end.
-        (None, true, Edit::Set | Edit::InsertBefore | Edit::InsertAfter) => {
-            elements.insert(if place < 0 { 0 } else { elements.len() }, with.clone());
-        }
-        (None, ..) => {}
+        (None, _) => elements.insert(if place < 0 { 0 } else { elements.len() }, with.clone()),
     }
-    Ok(Json::Array(elements))
 }
 
 /// `jsonb - 'key'`, `jsonb - 1`, `jsonb - '{a,b}'`
 pub fn delete(json: &Json, what: &Value) -> Result<Json> {
     let refuse = |message| Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
+    let keys = crate::value::as_array(what).map_or(std::slice::from_ref(what), |keys| keys.values());
+    interrupt::spend(keys.len())?;
+    let keys: BTreeSet<&str> = keys.iter().filter_map(Value::as_str).collect();
     match (json, what) {
         (Json::Object(_), Value::Int4(_)) => refuse("cannot delete from object using integer index"),
-        (Json::Object(pairs), keys) => {
-            let goes = |key: &str| is_among(keys, key);
+        (Json::Object(pairs), _) => {
+            let goes = |key: &str| keys.contains(key);
             Ok(Json::Object(pairs.iter().filter(|(key, _)| !goes(key)).cloned().collect()))
         }
         (Json::Array(elements), Value::Int4(place)) => {
@@ -127,18 +106,11 @@ pub fn delete(json: &Json, what: &Value) -> Result<Json> {
             let kept = elements.iter().enumerate().filter(|(at, _)| *at as i64 != place);
             Ok(Json::Array(kept.map(|(_, element)| element.clone()).collect()))
         }
-        (Json::Array(elements), keys) => {
-            let goes = |element: &Json| matches!(element, Json::String(text) if is_among(keys, text));
+        (Json::Array(elements), _) => {
+            let goes = |element: &Json| matches!(element, Json::String(text) if keys.contains(text.as_str()));
             Ok(Json::Array(elements.iter().filter(|element| !goes(element)).cloned().collect()))
         }
         _ => refuse("cannot delete from scalar"),
-    }
-}
-
-fn is_among(keys: &Value, key: &str) -> bool {
-    match keys {
-        Value::Array(keys) => keys.values().iter().any(|known| known.as_str() == Some(key)),
-        single => single.as_str() == Some(key),
     }
 }
 
@@ -185,6 +157,7 @@ fn assign_element(mut elements: Vec<Json>, place: i64, rest: &[Value], with: &Js
         return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, "jsonb array would be too long"));
     }
     let at = at as usize;
+    let _gap = Budget::of(at.saturating_sub(elements.len()) * size_of::<Json>())?;
     if at >= elements.len() {
         elements.resize(at, Json::Null);
         elements.push(assign(None, rest, with)?);
@@ -207,34 +180,28 @@ pub fn without_nulls(json: &Json) -> Json {
 }
 
 /// `jsonb_pretty`
-pub fn write_pretty(json: &Json, depth: usize, out: &mut String) {
-    let indent = |depth: usize, out: &mut String| {
-        out.push('\n');
-        out.extend(std::iter::repeat_n("    ", depth));
-    };
+pub fn write_pretty(json: &Json, depth: usize, out: &mut TextBuilder) -> Result<()> {
+    let line =
+        |before: &str, depth: usize, out: &mut TextBuilder| out.push(before).and_then(|()| out.repeat("    ", depth));
     match json {
         Json::Object(pairs) => {
-            out.push('{');
+            out.push("{")?;
             for (at, (key, member)) in pairs.iter().enumerate() {
-                out.push_str(if at > 0 { "," } else { "" });
-                indent(depth + 1, out);
-                quorate_types::json::write_string(key, out);
-                out.push_str(": ");
-                write_pretty(member, depth + 1, out);
+                line(if at > 0 { ",\n" } else { "\n" }, depth + 1, out)?;
+                crate::json_write::string(key, out)?;
+                out.push(": ")?;
+                write_pretty(member, depth + 1, out)?;
             }
-            indent(depth, out);
-            out.push('}');
+            line("\n", depth, out).and_then(|()| out.push("}"))
         }
         Json::Array(elements) => {
-            out.push('[');
+            out.push("[")?;
             for (at, element) in elements.iter().enumerate() {
-                out.push_str(if at > 0 { "," } else { "" });
-                indent(depth + 1, out);
-                write_pretty(element, depth + 1, out);
+                line(if at > 0 { ",\n" } else { "\n" }, depth + 1, out)?;
+                write_pretty(element, depth + 1, out)?;
             }
-            indent(depth, out);
-            out.push(']');
+            line("\n", depth, out).and_then(|()| out.push("]"))
         }
-        scalar => scalar.write(out),
+        scalar => out.write(json_weight(scalar)?, |out| scalar.write(out)),
     }
 }

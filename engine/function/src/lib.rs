@@ -3,47 +3,55 @@
 //! A function is one row in the table of its family:
 //!
 //! ```text
-//!   builtin("split_part(text, text, int4) -> text", Immutable, |c| split_part(c.text(0), c.text(1), c.int(2)))
+//!   builtin("starts_with(text, text) -> bool", Immutable, |c| Ok(c.text(0).starts_with(c.text(1)).into()))
 //! ```
 //! The binder takes the name and the [`Signature`] from the row, the optimizer the [`Volatility`] and the handling of NULL,
 //! the executor the body, and the manual its list. A function that needs the session or the catalog has a tag for a body
-//! ([`hosted`]). Functions that only SQL's own syntax calls are in [`syntax`].
+//! ([`hosted`]). Functions that only SQL's own syntax calls are in [`syntax`]. The body of a function that returns rows gives an
+//! array of them, or NULL for none. Aggregates have a table of their own ([`aggregate`]).
 //!
 //! Invariant: nothing in here sees the catalog or a plan.
 //! Invariant: no function waits.
 //! Invariant: a strict function never sees NULL.
-//! Invariant: work that grows with an argument counts its steps, so that a cancel ends it.
+//! Invariant: work that grows with an argument counts its steps, so that a cancel ends it, and a result that may
+//! outgrow the arguments is built through `quorate_types::budget`.
 
 pub mod aggregate;
 pub mod array;
 mod array_parts;
 pub mod base;
 mod builtin;
+mod bytes;
 mod call;
+pub mod encode;
 mod enums;
 pub mod hosted;
 pub mod json;
 mod json_build;
 mod json_edit;
 mod json_path;
+mod json_rows;
 pub mod json_write;
 pub mod math;
-mod md5;
+mod postgres;
+mod quote;
 pub mod regexes;
-pub mod regexp;
+mod regexp;
 pub mod series;
 mod signature;
-pub mod string;
 pub mod syntax;
-pub mod text;
+mod text;
 mod time;
 mod to_char;
+mod trigonometry;
 pub mod value;
 mod volatility;
 
 pub use builtin::{Body, Builtin, Function};
 pub use call::Call;
+pub use postgres::is_in_postgres;
 pub use signature::{Param, Signature, names, signatures};
+pub use time::time_of_day;
 pub use volatility::Volatility;
 
 use builtin::builtin;
@@ -52,8 +60,12 @@ use value::text_value;
 /// The tables of functions, each with its heading in the manual.
 pub static FAMILIES: &[(&str, &[Builtin])] = &[
     ("Text and bytea", text::BUILTINS),
+    ("Text and bytea", bytes::BUILTINS),
+    ("Text and bytea", quote::BUILTINS),
     ("Regular expressions", regexp::BUILTINS),
     ("Numbers and choices", math::BUILTINS),
+    ("Numbers and choices", trigonometry::BUILTINS),
+    ("Numbers and choices", series::BUILTINS),
     ("Dates, times and formatting", time::BUILTINS),
     ("Arrays", array::BUILTINS),
     ("Arrays", array_parts::BUILTINS),
@@ -63,6 +75,9 @@ pub static FAMILIES: &[(&str, &[Builtin])] = &[
     ("Network addresses", base::inet::BUILTINS),
     ("Bit strings", base::bit::BUILTINS),
     ("Times with a zone", base::timetz::BUILTINS),
+    ("JSON", json_rows::BUILTINS),
+    ("JSON", json_path::BUILTINS),
+    ("Catalog", postgres::BUILTINS),
     ("Session, sequences and cluster", hosted::session::BUILTINS),
     ("Catalog", hosted::catalog::BUILTINS),
     ("Privileges", hosted::privilege::BUILTINS),

@@ -4,11 +4,14 @@ use crate::Call;
 use crate::Volatility::Immutable;
 use crate::{Builtin, builtin};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::{Numeric, Value, arith};
+use quorate_types::{CastKind, Numeric, Type, Value, arith, cast, interrupt};
 
-fn out_of_range(what: &'static str) -> Error {
+pub(crate) fn out_of_range(what: &'static str) -> Error {
     Error::new(SqlState::NUMERIC_VALUE_OUT_OF_RANGE, what)
 }
+
+pub(crate) const LEAST: Builtin =
+    builtin("least(same, same?...) -> same", Immutable, |c| Ok(best(c.args, std::cmp::Ordering::is_lt))).takes_nulls();
 
 pub(crate) static BUILTINS: &[Builtin] = &[
     builtin(
@@ -61,28 +64,31 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     }),
     builtin("sign(float8) -> float8; sign(numeric) -> numeric", Immutable, |c| Ok(sign(c.arg(0)))),
     builtin("pi() -> float8", Immutable, |_| Ok(Value::Float8(std::f64::consts::PI))),
-    builtin("degrees(float8) -> float8", Immutable, |c| Ok(Value::Float8(c.float(0).to_degrees()))),
-    builtin("radians(float8) -> float8", Immutable, |c| Ok(Value::Float8(c.float(0).to_radians()))),
-    builtin("sin(float8) -> float8", Immutable, |c| Ok(Value::Float8(c.float(0).sin()))),
-    builtin("cos(float8) -> float8", Immutable, |c| Ok(Value::Float8(c.float(0).cos()))),
-    builtin("tan(float8) -> float8", Immutable, |c| Ok(Value::Float8(c.float(0).tan()))),
-    builtin("asin(float8) -> float8", Immutable, |c| within_one(c, f64::asin)),
-    builtin("acos(float8) -> float8", Immutable, |c| within_one(c, f64::acos)),
-    builtin("atan(float8) -> float8", Immutable, |c| Ok(Value::Float8(c.float(0).atan()))),
-    builtin("atan2(float8, float8) -> float8", Immutable, |c| Ok(Value::Float8(c.float(0).atan2(c.float(1))))),
-    builtin("gcd(int4, int4) -> int4; gcd(int8, int8) -> int8", Immutable, |c| {
-        gcd(c).and_then(|value| sized(value, c))
+    builtin("gcd(int4, int4) -> int4; gcd(int8, int8) -> int8; gcd(numeric, numeric) -> numeric", Immutable, |c| {
+        divisor(c, gcd)
     }),
-    builtin("lcm(int4, int4) -> int4; lcm(int8, int8) -> int8", Immutable, |c| {
-        lcm(c).and_then(|value| sized(value, c))
+    builtin("lcm(int4, int4) -> int4; lcm(int8, int8) -> int8; lcm(numeric, numeric) -> numeric", Immutable, |c| {
+        divisor(c, lcm)
     }),
-    builtin("scale(numeric) -> int4", Immutable, |c| {
-        Ok(Value::Int4(c.number(0).map_or(0, |number| i32::from(number.scale()))))
+    builtin("scale(numeric) -> int4", Immutable, |c| Ok(finite(c).map(|number| i32::from(number.scale())).into())),
+    builtin("min_scale(numeric) -> int4", Immutable, |c| {
+        Ok(finite(c).map(|number| i32::from(number.min_scale())).into())
     }),
+    builtin("trim_scale(numeric) -> numeric", Immutable, |c| {
+        finite(c).map_or(Ok(c.arg(0).clone()), |number| number.trunc(number.min_scale().into()).map(Value::Numeric))
+    }),
+    builtin(
+        "width_bucket(float8, float8, float8, int4) -> int4; width_bucket(numeric, numeric, numeric, int4) -> int4",
+        Immutable,
+        width_bucket,
+    ),
+    builtin("width_bucket(elem, array) -> int4", Immutable, bucket_among),
+    builtin("pg_size_pretty(int8) -> text; pg_size_pretty(numeric) -> text", Immutable, size_pretty),
+    builtin("pg_size_bytes(text) -> int8", Immutable, size_bytes),
     builtin("factorial(int8) -> numeric", Immutable, |c| factorial(c.int(0))),
     builtin("greatest(same, same?...) -> same", Immutable, |c| Ok(best(c.args, std::cmp::Ordering::is_gt)))
         .takes_nulls(),
-    builtin("least(same, same?...) -> same", Immutable, |c| Ok(best(c.args, std::cmp::Ordering::is_lt))).takes_nulls(),
+    LEAST,
     builtin("num_nulls(any?...) -> int4", Immutable, |c| {
         Ok(Value::Int4(c.args.iter().filter(|value| value.is_null()).count() as i32))
     })
@@ -93,7 +99,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     .takes_nulls(),
 ];
 
-pub(crate) fn best(args: &[Value], better: fn(std::cmp::Ordering) -> bool) -> Value {
+fn best(args: &[Value], better: fn(std::cmp::Ordering) -> bool) -> Value {
     let mut values = args.iter().filter(|value| !value.is_null());
     let Some(mut best) = values.next() else { return Value::Null };
     for value in values {
@@ -136,7 +142,8 @@ fn exact_or(value: &Value, exact: fn(&Numeric) -> Result<Numeric>, float: fn(f64
 }
 
 fn positive(value: &Value) -> Option<Result<()>> {
-    let number = value.as_f64()?;
+    // The nearest double of a small numeric is zero.
+    let number = if let Value::Numeric(number) = value { number.signum().into() } else { value.as_f64()? };
     let refuse = |text| Some(Err(Error::new(SqlState::INVALID_ARGUMENT_FOR_LOG, text)));
     match number {
         0.0 => refuse("cannot take logarithm of zero"),
@@ -208,50 +215,107 @@ fn sign(value: &Value) -> Value {
     }
 }
 
-fn within_one(call: &Call<'_>, function: fn(f64) -> f64) -> Result<Value> {
-    let argument = call.float(0);
-    if argument.abs() > 1.0 {
-        return Err(out_of_range("input is out of range"));
-    }
-    Ok(Value::Float8(function(argument)))
+fn finite(call: &Call<'_>) -> Option<Numeric> {
+    call.number(0).filter(Numeric::is_finite)
 }
 
-fn gcd(call: &Call<'_>) -> Result<i128> {
-    let (mut a, mut b) = (i128::from(call.int(0)).abs(), i128::from(call.int(1)).abs());
-    while b != 0 {
-        (a, b) = (b, a % b);
-    }
-    Ok(a)
+/// `gcd` or `lcm`, in the type of the result.
+fn divisor(call: &Call<'_>, of: fn(Numeric, Numeric) -> Result<Numeric>) -> Result<Value> {
+    let (Some(left), Some(right)) = (finite(call), call.number(1).filter(Numeric::is_finite)) else {
+        return Ok(Value::Numeric(Numeric::NAN));
+    };
+    let result = of(left.abs(), right.abs())?.round(left.scale().max(right.scale()).into())?;
+    cast(&Value::Numeric(result), &Type::NUMERIC, call.ty, CastKind::Explicit, call.types)
 }
 
-fn lcm(call: &Call<'_>) -> Result<i128> {
-    let divisor = gcd(call)?;
-    if divisor == 0 {
-        return Ok(0);
+fn gcd(mut left: Numeric, mut right: Numeric) -> Result<Numeric> {
+    while !right.is_zero() {
+        interrupt::spend(1 + left.heap_size())?;
+        (right, left) = (left.rem(&right)?, right);
     }
-    Ok((i128::from(call.int(0)) / divisor * i128::from(call.int(1))).abs())
+    Ok(left)
 }
 
-/// An integer of the result's type.
-fn sized(value: i128, call: &Call<'_>) -> Result<Value> {
-    match call.ty {
-        quorate_types::Type::Int4 => {
-            i32::try_from(value).map(Value::Int4).map_err(|_| out_of_range("integer out of range"))
+fn lcm(left: Numeric, right: Numeric) -> Result<Numeric> {
+    if left.is_zero() { Ok(left) } else { left.div_trunc(&gcd(left.clone(), right.clone())?)?.mul(&right) }
+}
+
+/// `width_bucket(operand, low, high, count)`; the bounds may be given in descending order.
+fn width_bucket(call: &Call<'_>) -> Result<Value> {
+    let refuse = |message| Err(Error::new(SqlState::INVALID_ARGUMENT_FOR_WIDTH_BUCKET_FUNCTION, message));
+    let (operand, low, high, count) = (call.arg(0), call.arg(1), call.arg(2), call.int(3));
+    let is_finite = |at: usize| call.number(at).map_or_else(|| call.float(at).is_finite(), |number| number.is_finite());
+    let direction = high.compare(low);
+    let bucket = match () {
+        () if count <= 0 => return refuse("count must be greater than zero"),
+        () if (0..3).any(|at| call.float(at).is_nan()) => {
+            return refuse("operand, lower bound, and upper bound cannot be NaN");
         }
-        quorate_types::Type::Numeric(_) => Ok(Value::Numeric(Numeric::new(value, 0))),
-        _ => i64::try_from(value).map(Value::Int8).map_err(|_| out_of_range("bigint out of range")),
+        () if !is_finite(1) || !is_finite(2) => return refuse("lower and upper bounds must be finite"),
+        () if direction.is_eq() => return refuse("lower bound cannot equal upper bound"),
+        () if low.compare(operand) == direction => 0,
+        () if high.compare(operand) != direction => count + 1,
+        () => 1 + bucket_inside(call)?.min(count - 1),
+    };
+    i32::try_from(bucket).map(Value::Int4).map_err(|_| out_of_range("integer out of range"))
+}
+
+fn bucket_inside(call: &Call<'_>) -> Result<i64> {
+    let [Some(operand), Some(low), Some(high), Some(count)] = [0, 1, 2, 3].map(|at| call.number(at)) else {
+        // Halves cannot overflow when they are subtracted.
+        let [operand, low, high] = [0, 1, 2].map(|at| call.float(at) / 2.0);
+        return Ok((call.float(3) * ((operand - low) / (high - low))) as i64);
+    };
+    Ok(operand.sub(&low)?.mul(&count)?.div_trunc(&high.sub(&low)?)?.to_i64().unwrap_or_default())
+}
+
+/// `width_bucket(operand, thresholds)`
+fn bucket_among(call: &Call<'_>) -> Result<Value> {
+    let Value::Array(thresholds) = call.arg(1) else { return Ok(Value::Null) };
+    if thresholds.dimensions().len() > 1 {
+        return Err(Error::new(SqlState::ARRAY_SUBSCRIPT_ERROR, "thresholds must be one-dimensional array"));
     }
+    if thresholds.values().iter().any(Value::is_null) {
+        return Err(Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, "thresholds array must not contain NULLs"));
+    }
+    Ok(Value::Int4(thresholds.values().partition_point(|threshold| threshold.compare(call.arg(0)).is_le()) as i32))
+}
+
+const SIZE_UNITS: [&str; 6] = ["bytes", "kB", "MB", "GB", "TB", "PB"];
+
+/// A size in the first unit in which it rounds to less than 10240.
+fn size_pretty(call: &Call<'_>) -> Result<Value> {
+    let bytes = call.number(0).unwrap_or_default();
+    let (mut size, mut unit) = (bytes.clone(), 0);
+    while size.abs() >= Numeric::from(10_240i64) && unit + 1 < SIZE_UNITS.len() {
+        unit += 1;
+        let halves = bytes.div_trunc(&Numeric::from(1i64 << (10 * unit - 1)))?;
+        size = halves.add(&Numeric::from(i64::from(halves.signum())))?.div_trunc(&Numeric::from(2i64))?;
+    }
+    Ok(Value::text(format!("{size} {}", SIZE_UNITS[unit])))
+}
+
+fn size_bytes(call: &Call<'_>) -> Result<Value> {
+    let text = call.text(0).trim_ascii();
+    let (number, unit) = text.split_at(text.trim_end_matches(|c: char| c.is_ascii_alphabetic()).len());
+    let unit = SIZE_UNITS.iter().position(|known| unit.is_empty() || known.eq_ignore_ascii_case(unit));
+    let (Ok(number), Some(unit)) = (number.trim_ascii().parse::<Numeric>(), unit) else {
+        return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("invalid size: \"{}\"", call.text(0))));
+    };
+    let bytes = Value::Numeric(number.mul(&Numeric::from(1i64 << (10 * unit)))?);
+    cast(&bytes, &Type::NUMERIC, &Type::Int8, CastKind::Explicit, call.types)
 }
 
 fn factorial(n: i64) -> Result<Value> {
     if n < 0 {
         return Err(out_of_range("factorial of a negative number is undefined"));
     }
-    if n > 5_000 {
+    if n > 32_177 {
         return Err(out_of_range("value overflows numeric format"));
     }
     let mut product = Numeric::from(1i64);
     for factor in 2..=n {
+        interrupt::spend(1 + product.heap_size() / 16)?;
         product = product.mul(&Numeric::from(factor))?;
     }
     Ok(Value::Numeric(product))

@@ -2,12 +2,12 @@
 
 use crate::Volatility::Immutable;
 use crate::regexes::{Flags, Found, Pattern, similar_to};
-use crate::string::{self, check_size};
 use crate::value::as_array;
 use crate::{Builtin, builtin};
 use crate::{Call, text_value};
+use quorate_types::budget::{ListBuilder, TextBuilder};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::{Value, like};
+use quorate_types::{Type, Value, like};
 use std::sync::Arc;
 
 pub(crate) static BUILTINS: &[Builtin] = &[
@@ -33,9 +33,9 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("regexp_instr(text, text, int4?, int4?, int4?, text?, int4?) -> int4", Immutable, position),
     builtin("regexp_substr(text, text, int4?, int4?, text?, int4?) -> text", Immutable, substr),
     builtin("regexp_match(text, text, text?) -> text[]", Immutable, first_match),
-    builtin("regexp_split_to_array(text, text, text?) -> text[]", Immutable, |c| {
-        split(c, "regexp_split_to_array").map(|parts| crate::text::texts(parts.into_iter().map(Some)))
-    }),
+    builtin("regexp_matches(text, text, text?) -> setof text[]", Immutable, all_matches),
+    builtin("regexp_split_to_array(text, text, text?) -> text[]", Immutable, |c| split(c, "regexp_split_to_array")),
+    builtin("regexp_split_to_table(text, text, text?) -> setof text", Immutable, |c| split(c, "regexp_split_to_table")),
 ];
 
 /// The options in argument `index`; `g` is refused by functions that return one thing.
@@ -74,44 +74,45 @@ fn part<'t>(text: &'t str, found: Option<&Found>, group: usize) -> Option<&'t st
 fn substring(call: &Call<'_>, pattern: &str) -> Result<Value> {
     let found = call.regexes.get(pattern, Flags::default())?.find_at(call.text(0), 0)?;
     let group = found.as_ref().map_or(0, |found| usize::from(found.len() > 1));
-    Ok(string::text_or_null(part(call.text(0), found.as_ref(), group)))
+    Ok(part(call.text(0), found.as_ref(), group).into())
 }
 
 /// The groups of a match, or the whole match if there are none.
-fn groups(text: &str, found: &Found) -> Value {
+fn groups(text: &str, found: &Found) -> Result<Value> {
     let groups = found.iter().skip(usize::from(found.len() > 1));
-    crate::text::texts(groups.map(|group| group.map(|(start, end)| text[start..end].to_owned())))
+    let texts = groups.map(|group| Ok(group.map(|(start, end)| &text[start..end]).into()));
+    Ok(ListBuilder::collect(texts)?.finish(Type::Text))
 }
 
 fn first_match(call: &Call<'_>) -> Result<Value> {
     let found = pattern(call, 2, "regexp_match")?.find_at(call.text(0), 0)?;
-    Ok(found.map_or(Value::Null, |found| groups(call.text(0), &found)))
+    found.map_or(Ok(Value::Null), |found| groups(call.text(0), &found))
 }
 
 /// The rows of `regexp_matches`.
-pub fn all_matches(call: &Call<'_>) -> Result<Vec<Value>> {
+fn all_matches(call: &Call<'_>) -> Result<Value> {
     let flags = Flags::parse(call.text(2))?;
     let pattern = call.regexes.get(call.text(1), Flags { global: false, ..flags })?;
     let limit = if flags.global { usize::MAX } else { 1 };
     let found = pattern.matches(call.text(0), 0).take(limit);
-    found.map(|found| Ok(groups(call.text(0), &found?))).collect()
+    Ok(ListBuilder::collect(found.map(|found| groups(call.text(0), &found?)))?.finish(Type::Unknown))
 }
 
 /// The parts between matches.
-pub fn split(call: &Call<'_>, function: &str) -> Result<Vec<String>> {
+fn split(call: &Call<'_>, function: &str) -> Result<Value> {
     let pattern = pattern(call, 2, function)?;
-    let (text, mut from, mut parts) = (call.text(0), 0, Vec::new());
+    let (text, mut from, mut parts) = (call.text(0), 0, ListBuilder::default());
     for found in pattern.matches(text, 0) {
         // An empty match cuts between two characters, not before the first nor behind the last.
         if let Some((start, end)) =
             found?.first().copied().flatten().filter(|(start, end)| *start < text.len() && *end > from)
         {
-            parts.push(text[from..start].to_owned());
+            parts.push(text_value(&text[from..start]))?;
             from = end;
         }
     }
-    parts.push(text[from..].to_owned());
-    Ok(parts)
+    parts.push(text_value(&text[from..]))?;
+    Ok(parts.finish(Type::Text))
 }
 
 /// An integer argument that counts from `least`; `otherwise` if it is absent.
@@ -144,30 +145,29 @@ fn replace(call: &Call<'_>) -> Result<Value> {
     };
     let pattern = call.regexes.get(call.text(1), Flags { global: false, ..flags })?;
     let Some(start) = byte_of(text, start) else { return Ok(text_value(text)) };
-    let (mut out, mut from) = (String::new(), 0);
+    let (mut out, mut from) = (TextBuilder::default(), 0);
     for (place, found) in pattern.matches(text, start).enumerate() {
         let found = found?;
         if wanted > 0 && place + 1 != wanted {
             continue;
         }
         let Some((begin, end)) = found.first().copied().flatten() else { continue };
-        out.push_str(&text[from..begin]);
-        push_replacement(call.text(2), text, &found, &mut out);
-        check_size(out.len())?;
+        out.push(&text[from..begin])?;
+        push_replacement(call.text(2), text, &found, &mut out)?;
         from = end;
         if wanted > 0 {
             break;
         }
     }
-    out.push_str(&text[from..]);
-    Ok(text_value(out))
+    out.push(&text[from..])?;
+    Ok(out.finish())
 }
 
 /// `\1` is a group, `\&` the whole match, `\\` a backslash.
-fn push_replacement(with: &str, text: &str, found: &Found, out: &mut String) {
+fn push_replacement(with: &str, text: &str, found: &Found, out: &mut TextBuilder) -> Result<()> {
     let mut rest = with;
     while let Some((plain, after)) = rest.split_once('\\') {
-        out.push_str(plain);
+        out.push(plain)?;
         let next = after.chars().next();
         let group = match next {
             Some(digit @ '1'..='9') => Some(digit as usize - '0' as usize),
@@ -176,16 +176,16 @@ fn push_replacement(with: &str, text: &str, found: &Found, out: &mut String) {
         };
         rest = after;
         match (group, next) {
-            (Some(group), _) => out.push_str(part(text, Some(found), group).unwrap_or_default()),
-            (None, Some('\\')) => out.push('\\'),
+            (Some(group), _) => out.push(part(text, Some(found), group).unwrap_or_default())?,
+            (None, Some('\\')) => out.push("\\")?,
             (None, _) => {
-                out.push('\\');
+                out.push("\\")?;
                 continue;
             }
         }
         rest = &after[1..];
     }
-    out.push_str(rest);
+    out.push(rest)
 }
 
 fn count(call: &Call<'_>) -> Result<Value> {
@@ -233,7 +233,7 @@ fn substr(call: &Call<'_>) -> Result<Value> {
     let pattern = pattern(call, 4, "regexp_substr")?;
     let group = counting(call, 5, "subexpr", 0, 0)?;
     let found = nth_match(call, &pattern, start, n)?;
-    Ok(string::text_or_null(part(call.text(0), found.as_ref(), group)))
+    Ok(part(call.text(0), found.as_ref(), group).into())
 }
 
 /// See [`MATCH_ARRAY`](crate::syntax::MATCH_ARRAY).
@@ -242,6 +242,7 @@ pub(crate) fn match_array(call: &Call<'_>) -> Result<Value> {
     let (Some(text), Some(array)) = (call.args[0].as_str(), as_array(&call.args[1])) else { return Ok(Value::Null) };
     let mut truths = Vec::with_capacity(array.values().len());
     for pattern in array.values() {
+        quorate_types::interrupt::spend(1 + text.len() / 64)?;
         let found = match pattern.as_str() {
             None => None,
             Some(pattern) if regex => Some(call.regexes.is_match(pattern, Flags::folding(fold), text)?),

@@ -1,7 +1,20 @@
 //! `generate_series`, value by value, so that a long series takes no memory.
 
+use crate::Volatility::{Immutable, Stable};
+use crate::{Body, Builtin};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Interval, Numeric, TypeContext, Value, arith};
+
+pub(crate) static BUILTINS: &[Builtin] = &[
+    Builtin::new(
+        "generate_series(int4, int4, int4?) -> setof int4; generate_series(int8, int8, int8?) -> setof int8; \
+         generate_series(numeric, numeric, numeric?) -> setof numeric; \
+         generate_series(timestamp, timestamp, interval) -> setof timestamp",
+        Immutable,
+        Body::Series,
+    ),
+    Builtin::new("generate_series(timestamptz, timestamptz, interval) -> setof timestamptz", Stable, Body::Series),
+];
 
 /// A series under way.
 #[derive(Debug)]
@@ -14,7 +27,7 @@ pub struct Series {
 
 impl Series {
     /// The series of `generate_series(start, stop [, step])`; empty if one is NULL.
-    pub fn new(args: &[Value], types: &TypeContext) -> Result<Series> {
+    pub fn new(args: &[Value]) -> Result<Series> {
         let (Some(start), Some(stop)) = (args.first(), args.get(1)) else {
             return Err(Error::internal("generate_series takes two or three arguments"));
         };
@@ -22,14 +35,6 @@ impl Series {
             check_finite(what, value)?;
         }
         let step = args.get(2).cloned().unwrap_or_else(|| one(start));
-        for (value, what) in [(start, "start value"), (stop, "stop value"), (&step, "step size")] {
-            if let Value::Numeric(number) = value
-                && !number.is_finite()
-            {
-                let is = if number.is_nan() { "NaN" } else { "infinity" };
-                return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("{what} cannot be {is}")));
-            }
-        }
         let sign = sign(&step);
         if sign == 0 && !step.is_null() {
             return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "step size cannot equal zero"));
@@ -37,7 +42,7 @@ impl Series {
         let any_null = start.is_null() || stop.is_null() || step.is_null();
         let mut series =
             Series { next: (!any_null).then(|| start.clone()), stop: stop.clone(), step, descending: sign < 0 };
-        series.check(types);
+        series.check();
         Ok(series)
     }
 
@@ -50,11 +55,11 @@ impl Series {
             Err(error) if error.is(SqlState::NUMERIC_VALUE_OUT_OF_RANGE) => None,
             Err(error) => return Err(error),
         };
-        self.check(types);
+        self.check();
         Ok(Some(value))
     }
 
-    fn check(&mut self, _types: &TypeContext) {
+    fn check(&mut self) {
         let ordering = self.next.as_ref().map(|next| next.compare(&self.stop));
         if ordering.is_some_and(|ordering| if self.descending { ordering.is_lt() } else { ordering.is_gt() }) {
             self.next = None;
@@ -96,7 +101,7 @@ mod tests {
 
     fn all(args: &[Value]) -> Vec<i64> {
         let types = TypeContext::default();
-        let mut series = Series::new(args, &types).unwrap();
+        let mut series = Series::new(args).unwrap();
         let mut out = Vec::new();
         while let Some(value) = series.next(&types).unwrap() {
             out.push(value.as_i64().unwrap());

@@ -28,6 +28,8 @@ pub enum Param {
 ///   concat(any?...) -> text                      `...`: any number more of the last
 ///   make_date(year int4, month int4, day int4)   parameters that may be given by name
 ///   jsonb_path_match(..., silent bool = false)   the default is passed if a later argument is given by name
+///   unnest(array) -> setof elem                  a function that returns rows
+///   json_each(json) -> setof (key text, value json)
 /// ```
 #[derive(Clone, Debug)]
 pub struct Signature {
@@ -40,7 +42,11 @@ pub struct Signature {
     /// The least number of arguments.
     pub required: usize,
     pub variadic: bool,
+    /// The type of the value, or of each row.
     pub result: Param,
+    pub returns_rows: bool,
+    /// The columns of the rows, if they have names.
+    pub columns: Vec<(&'static str, Param)>,
     pub function: Function,
 }
 
@@ -63,8 +69,16 @@ impl Signature {
             required += usize::from(default.is_none() && !ty.ends_with('?'));
             params.push(Param::read(ty.trim_end_matches('?')));
         }
-        let (variadic, result) = (list.ends_with("..."), Param::read(result));
-        Signature { text, name, params, names, required, variadic, result, function }
+        let (returns_rows, result) = result.strip_prefix("setof ").map_or((false, result), |result| (true, result));
+        let columns = result.trim_matches(['(', ')']).split(", ").filter_map(|column| column.split_once(' '));
+        let columns: Vec<_> = columns.map(|(name, ty)| (name, Param::read(ty))).collect();
+        let result = match columns.as_slice() {
+            [] => Param::read(result),
+            [(_, only)] => only.clone(),
+            _ => Param::Fixed(Type::Record),
+        };
+        let variadic = list.ends_with("...");
+        Signature { text, name, params, names, required, variadic, result, returns_rows, columns, function }
     }
 }
 

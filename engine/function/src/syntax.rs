@@ -2,12 +2,10 @@
 
 use crate::Volatility::{Immutable, Stable};
 use crate::hosted::{SessionFn, session};
-use crate::{Builtin, array_parts, builtin, json, math, regexp, time};
+use crate::{Builtin, array, array_parts, builtin, json, math, regexp, time};
 use quorate_types::{Type, Value};
-use std::cmp::Ordering;
 
-pub static CURRENT_TIMESTAMP: Builtin =
-    builtin("now() -> timestamptz; transaction_timestamp() -> timestamptz", Stable, time::now);
+pub static CURRENT_TIMESTAMP: Builtin = time::NOW;
 pub static LOCALTIMESTAMP: Builtin =
     builtin("localtimestamp() -> timestamp", Stable, |c| time::local_now(c, &Type::TIMESTAMP));
 pub static CURRENT_DATE: Builtin = builtin("current_date() -> date", Stable, |c| time::local_now(c, &Type::Date));
@@ -20,8 +18,13 @@ pub static SESSION_USER: Builtin = session("session_user() -> name", Stable, Ses
 pub static CURRENT_CATALOG: Builtin = session("current_database() -> name", Stable, SessionFn::CurrentDatabase);
 pub static CURRENT_SCHEMA: Builtin = session("current_schema() -> name", Stable, SessionFn::CurrentSchema);
 
-pub static LEAST: Builtin =
-    builtin("least(same, same?...) -> same", Immutable, |c| Ok(math::best(c.args, Ordering::is_lt))).takes_nulls();
+pub static LEAST: Builtin = math::LEAST;
+
+/// Marks the array of `f(VARIADIC array)`. The executor passes its elements in its place.
+pub static VARIADIC: Builtin = builtin("variadic(array) -> array", Immutable, |c| Ok(c.arg(0).clone())).takes_nulls();
+
+/// `unnest` of several arrays in FROM.
+pub static UNNEST_ALL: Builtin = builtin("unnest(any, any...) -> setof record", Immutable, array::zip).takes_nulls();
 
 pub static NULLIF: Builtin = builtin("nullif(same, same) -> same", Immutable, |c| {
     let (left, right) = (c.arg(0), c.arg(1));

@@ -1,179 +1,244 @@
-//! Calls of functions of texts; the work is done in [`string`].
+//! Functions of texts. Positions and lengths count characters.
 
 use crate::Volatility::{Immutable, Stable};
-use crate::string::{self, Ends};
-use crate::{Builtin, builtin};
-use crate::{Call, md5, text_value};
-use quorate_types::error::Result;
-use quorate_types::{Array, Type, Value};
-use std::sync::Arc;
+use crate::{Builtin, Call, builtin, text_value};
+use quorate_types::budget::{Budget, ListBuilder, TextBuilder, pieces};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Type, Value, interrupt};
+use std::collections::BTreeMap;
 
 pub(crate) static BUILTINS: &[Builtin] = &[
     builtin(
-        "length(text) -> int4; length(bytea) -> int4; length(bpchar) -> int4; char_length(text) -> int4; \
-         char_length(bpchar) -> int4; character_length(text) -> int4; character_length(bpchar) -> int4",
+        "length(text) -> int4; length(bpchar) -> int4; char_length(text) -> int4; char_length(bpchar) -> int4; \
+         character_length(text) -> int4; character_length(bpchar) -> int4",
         Immutable,
-        |c| Ok(Value::Int4(length(c))),
+        length,
     ),
-    builtin("octet_length(text) -> int4; octet_length(bytea) -> int4; octet_length(bpchar) -> int4", Immutable, |c| {
-        Ok(Value::Int4(bytes(c)))
+    builtin("lower(text) -> text", Immutable, |c| changed(c, |piece, out| out.push_str(&piece.to_lowercase()))),
+    builtin("upper(text) -> text", Immutable, |c| changed(c, |piece, out| out.extend(piece.chars().map(upper)))),
+    builtin("initcap(text) -> text", Immutable, initcap),
+    builtin("btrim(text, text?) -> text", Immutable, |c| trim(c, true, true)),
+    builtin("ltrim(text, text?) -> text", Immutable, |c| trim(c, true, false)),
+    builtin("rtrim(text, text?) -> text", Immutable, |c| trim(c, false, true)),
+    builtin("substring(text, int4, int4?) -> text; substr(text, int4, int4?) -> text", Immutable, |c| {
+        let (skip, take) = span(c.int(1), c.given(2).and_then(Value::as_i64))?;
+        Ok(text_value(split_at(split_at(c.text(0), skip).1, take).0))
     }),
-    builtin("bit_length(text) -> int4; bit_length(bytea) -> int4", Immutable, |c| Ok(Value::Int4(bytes(c) * 8))),
-    builtin("lower(text) -> text", Immutable, |c| Ok(text_value(c.text(0).to_lowercase()))),
-    builtin("upper(text) -> text", Immutable, |c| Ok(text_value(string::upper(c.text(0))))),
-    builtin("initcap(text) -> text", Immutable, |c| Ok(text_value(string::initcap(c.text(0))))),
-    builtin("btrim(text, text?) -> text", Immutable, |c| Ok(trim(c, Ends::Both))),
-    builtin("ltrim(text, text?) -> text", Immutable, |c| Ok(trim(c, Ends::Left))),
-    builtin("rtrim(text, text?) -> text", Immutable, |c| Ok(trim(c, Ends::Right))),
-    builtin(
-        "substring(text, int4, int4?) -> text; substring(bytea, int4, int4?) -> bytea; \
-         substr(text, int4, int4?) -> text; substr(bytea, int4, int4?) -> bytea",
-        Immutable,
-        substring,
-    ),
     builtin("strpos(text, text) -> int4; position(text, text) -> int4", Immutable, |c| {
-        Ok(Value::Int4(string::position(c.text(0), c.text(1))))
+        Ok(Value::Int4(c.text(0).find(c.text(1)).map_or(0, |at| c.text(0)[..at].chars().count() as i32 + 1)))
     }),
-    builtin("replace(text, text, text) -> text", Immutable, |c| {
-        string::replace(c.text(0), c.text(1), c.text(2)).map(text_value)
-    }),
-    builtin("translate(text, text, text) -> text", Immutable, |c| {
-        Ok(text_value(string::translate(c.text(0), c.text(1), c.text(2))))
-    }),
+    builtin("replace(text, text, text) -> text", Immutable, replace),
+    builtin("translate(text, text, text) -> text", Immutable, translate),
     builtin("overlay(text, text, int4, int4?) -> text", Immutable, overlay),
-    builtin("concat(any?...) -> text", Stable, |c| Ok(text_value(shown(c, 0).concat()))).takes_nulls(),
+    builtin("concat(any?...) -> text", Stable, |c| join(c, 0, "")).takes_nulls(),
     builtin("concat_ws(text, any?...) -> text", Stable, |c| {
-        Ok(match c.args.first() {
-            Some(Value::Null) | None => Value::Null,
-            Some(_) => text_value(shown(c, 1).join(c.text(0))),
-        })
+        c.arg(0).as_str().map_or(Ok(Value::Null), |by| join(c, 1, by))
     })
     .takes_nulls(),
-    builtin("left(text, int4) -> text", Immutable, |c| Ok(text_value(string::left(c.text(0), c.int(1))))),
-    builtin("right(text, int4) -> text", Immutable, |c| Ok(text_value(string::right(c.text(0), c.int(1))))),
+    builtin("left(text, int4) -> text", Immutable, |c| Ok(text_value(split_at(c.text(0), wanted(c)).0))),
+    builtin("right(text, int4) -> text", Immutable, right),
     builtin("lpad(text, int4, text?) -> text", Immutable, |c| pad(c, true)),
     builtin("rpad(text, int4, text?) -> text", Immutable, |c| pad(c, false)),
-    builtin("repeat(text, int4) -> text", Immutable, |c| string::repeat(c.text(0), c.int(1)).map(text_value)),
-    builtin("reverse(text) -> text", Immutable, |c| Ok(text_value(c.text(0).chars().rev().collect::<String>()))),
-    builtin("split_part(text, text, int4) -> text", Immutable, |c| {
-        string::split_part(c.text(0), c.text(1), c.int(2)).map(text_value)
+    builtin("repeat(text, int4) -> text", Immutable, |c| {
+        let mut out = TextBuilder::default();
+        out.repeat(c.text(0), usize::try_from(c.int(1)).unwrap_or(0))?;
+        Ok(out.finish())
     }),
-    builtin("starts_with(text, text) -> bool", Immutable, |c| Ok(Value::Bool(c.text(0).starts_with(c.text(1))))),
-    builtin("ascii(text) -> int4", Immutable, |c| {
-        Ok(Value::Int4(c.text(0).chars().next().map_or(0, |first| first as i32)))
-    }),
-    builtin("chr(int4) -> text", Immutable, |c| string::chr(c.int(0)).map(text_value)),
-    builtin("md5(text) -> text; md5(bytea) -> text", Immutable, |c| {
-        Ok(text_value(md5::md5_hex(match c.args.first() {
-            Some(Value::Bytea(bytes)) => bytes,
-            _ => c.text(0).as_bytes(),
-        })))
-    }),
-    builtin("quote_ident(text) -> text", Immutable, |c| {
-        Ok(text_value(quorate_types::identifier::quote_ident(c.text(0))))
-    }),
-    builtin("quote_literal(text) -> text", Immutable, |c| Ok(text_value(string::quote_literal(&c.shown(0))))),
-    builtin("quote_nullable(text) -> text", Immutable, |c| {
-        Ok(match c.args.first() {
-            Some(Value::Null) | None => text_value("NULL"),
-            Some(_) => text_value(string::quote_literal(&c.shown(0))),
-        })
-    })
+    builtin("reverse(text) -> text", Immutable, reverse),
+    builtin("split_part(text, text, int4) -> text", Immutable, split_part),
+    builtin("starts_with(text, text) -> bool", Immutable, |c| Ok(c.text(0).starts_with(c.text(1)).into())),
+    builtin("ascii(text) -> int4", Immutable, |c| Ok(c.text(0).chars().next().map_or(0, |first| first as i32).into())),
+    builtin("chr(int4) -> text", Immutable, |c| chr(c.int(0))),
+    builtin("to_hex(int4) -> text", Immutable, |c| Ok(text_value(format!("{:x}", c.int(0) as i32)))),
+    builtin("to_hex(int8) -> text", Immutable, |c| Ok(text_value(format!("{:x}", c.int(0))))),
+    builtin(
+        "string_to_array(text, text, text?) -> text[]; string_to_table(text, text, text?) -> setof text",
+        Immutable,
+        split,
+    )
     .takes_nulls(),
-    builtin("format(text, any?...) -> text", Stable, format).takes_nulls(),
-    builtin("to_hex(int4) -> text; to_hex(int8) -> text", Immutable, |c| {
-        Ok(text_value(match c.args.first() {
-            Some(Value::Int4(number)) => format!("{number:x}"),
-            _ => format!("{:x}", c.int(0)),
-        }))
-    }),
-    builtin("encode(bytea, text) -> text", Immutable, |c| match c.args.first() {
-        Some(Value::Bytea(bytes)) => string::encode(bytes, c.text(1)).map(text_value),
-        _ => Ok(Value::Null),
-    }),
-    builtin("decode(text, text) -> bytea", Immutable, |c| {
-        string::decode(c.text(0), c.text(1)).map(|bytes| Value::bytea(&bytes))
-    }),
-    builtin("string_to_array(text, text, text?) -> text[]", Immutable, |c| Ok(string_to_array(c))).takes_nulls(),
 ];
 
-/// `text[]`
-pub fn texts(parts: impl Iterator<Item = Option<String>>) -> Value {
-    let values = parts.map(|part| part.map_or(Value::Null, text_value)).collect();
-    Value::Array(Arc::new(Array::new(Type::Text, values)))
-}
-
 /// char(n) is measured without its padding.
-fn length(call: &Call<'_>) -> i32 {
-    match call.args.first() {
-        Some(Value::Bytea(bytes)) => bytes.len() as i32,
-        Some(Value::Bpchar(text)) => text.trim_end_matches(' ').chars().count() as i32,
-        _ => call.text(0).chars().count() as i32,
+fn length(call: &Call<'_>) -> Result<Value> {
+    let text = if matches!(call.arg(0), Value::Bpchar(_)) { call.text(0).trim_end_matches(' ') } else { call.text(0) };
+    Ok(Value::Int4(text.chars().count() as i32))
+}
+
+/// The first argument, rewritten piece by piece.
+fn changed(call: &Call<'_>, change: impl FnMut(&str, &mut String)) -> Result<Value> {
+    let mut out = TextBuilder::default();
+    out.push_changed(call.text(0), change)?;
+    Ok(out.finish())
+}
+
+/// As in the C library, a character without one capital stays.
+fn upper(character: char) -> char {
+    let mut upper = character.to_uppercase();
+    upper.next().filter(|_| upper.next().is_none()).unwrap_or(character)
+}
+
+fn initcap(call: &Call<'_>) -> Result<Value> {
+    let mut inside = false;
+    changed(call, |piece, out| {
+        for character in piece.chars() {
+            if inside {
+                out.extend(character.to_lowercase())
+            } else {
+                out.push(upper(character))
+            }
+            inside = character.is_alphanumeric();
+        }
+    })
+}
+
+/// A text cut behind `count` characters.
+fn split_at(text: &str, count: usize) -> (&str, &str) {
+    let (mut left, mut at) = (count, 0);
+    for piece in pieces(text).take_while(|_| count < text.len()) {
+        match piece.chars().count() {
+            all if all <= left => (left, at) = (left - all, at + piece.len()),
+            _ => return text.split_at(at + piece.char_indices().nth(left).map_or(0, |(at, _)| at)),
+        }
     }
+    (text, "")
 }
 
-fn bytes(call: &Call<'_>) -> i32 {
-    match call.args.first() {
-        Some(Value::Bytea(bytes)) => bytes.len() as i32,
-        _ => call.text(0).len() as i32,
+/// The units to skip and to take for `FROM start FOR length`. Positions count from 1 and may lie outside.
+pub(crate) fn span(start: i64, length: Option<i64>) -> Result<(usize, usize)> {
+    if length.is_some_and(|length| length < 0) {
+        return Err(Error::new(SqlState::SUBSTRING_ERROR, "negative substring length not allowed"));
     }
+    let (first, end) = (start.max(1), length.map_or(i64::MAX, |length| start.saturating_add(length)));
+    Ok(((first - 1) as usize, usize::try_from(end - first).unwrap_or(0)))
 }
 
-fn trim(call: &Call<'_>, ends: Ends) -> Value {
-    let set = if call.args.len() > 1 { call.text(1) } else { " " };
-    text_value(string::trim(call.text(0), set, ends))
+/// The characters that `left` and `right` keep: all but |n| for a negative n.
+fn wanted(call: &Call<'_>) -> usize {
+    usize::try_from(call.int(1))
+        .unwrap_or_else(|_| call.text(0).chars().count().saturating_sub(call.int(1).unsigned_abs() as usize))
 }
 
-fn substring(call: &Call<'_>) -> Result<Value> {
-    let length = call.given(2).and_then(Value::as_i64);
-    if let Some(Value::Bytea(bytes)) = call.args.first() {
-        let end = length.map_or(i64::MAX, |length| call.int(1).saturating_add(length));
-        let first = call.int(1).max(1) - 1;
-        let take = (end - 1 - first).max(0);
-        let part: Vec<u8> = bytes.iter().copied().skip(first as usize).take(take as usize).collect();
-        return Ok(Value::bytea(&part));
-    }
-    string::substring(call.text(0), call.int(1), length).map(text_value)
-}
-
-fn overlay(call: &Call<'_>) -> Result<Value> {
-    let with = call.text(1);
-    let length = call.given(3).and_then(Value::as_i64).unwrap_or(with.chars().count() as i64);
-    string::overlay(call.text(0), with, call.int(2), length).map(text_value)
+fn right(call: &Call<'_>) -> Result<Value> {
+    // In PostgreSQL, the least integer is its own opposite.
+    let kept = if call.int(1) == i64::from(i32::MIN) { usize::MAX } else { wanted(call) };
+    Ok(text_value(split_at(call.text(0), call.text(0).chars().count().saturating_sub(kept)).1))
 }
 
 fn pad(call: &Call<'_>, on_left: bool) -> Result<Value> {
-    let fill = if call.args.len() > 2 { call.text(2) } else { " " };
-    string::pad(call.text(0), call.int(1), fill, on_left).map(text_value)
+    let (length, fill) = (usize::try_from(call.int(1)).unwrap_or(0), call.given(2).map_or(" ", |_| call.text(2)));
+    let text = split_at(call.text(0), length).0;
+    let (missing, each) = (length - text.chars().count(), fill.chars().count().max(1));
+    let mut out = TextBuilder::default();
+    out.push(if on_left { "" } else { text })?;
+    out.repeat(fill, missing / each)?;
+    out.push(split_at(fill, missing % each).0)?;
+    out.push(if on_left { text } else { "" })?;
+    Ok(out.finish())
 }
 
-fn shown(call: &Call<'_>, from: usize) -> Vec<String> {
-    let args = call.args.iter().enumerate().skip(from).filter(|(_, value)| !value.is_null());
-    args.map(|(index, _)| call.shown(index)).collect()
-}
-
-fn format(call: &Call<'_>) -> Result<Value> {
-    if call.args.first().is_none_or(Value::is_null) {
-        return Ok(Value::Null);
+/// Each character of `from` with its counterpart in `to`, if there is one. Of equal characters the first counts.
+fn counterparts(from: &str, to: &str) -> Result<BTreeMap<char, Option<char>>> {
+    let (mut pairs, mut to) = (BTreeMap::new(), to.chars());
+    for character in from.chars() {
+        interrupt::spend(2)?;
+        pairs.entry(character).or_insert(to.next());
     }
-    let args: Vec<Option<String>> =
-        (1..call.args.len()).map(|index| (!call.args[index].is_null()).then(|| call.shown(index))).collect();
-    string::format(call.text(0), &args).map(text_value)
+    Ok(pairs)
 }
 
-/// Parts of a text between separators; a NULL separator cuts between all characters.
-pub fn split(call: &Call<'_>) -> Option<Vec<Option<String>>> {
-    let text = call.args.first()?.as_str()?;
-    let null = call.given(2).and_then(Value::as_str);
-    let parts: Vec<String> = match call.given(1).and_then(Value::as_str) {
-        _ if text.is_empty() => Vec::new(),
-        None => text.chars().map(String::from).collect(),
-        Some("") => vec![text.to_owned()],
-        Some(separator) => text.split(separator).map(str::to_owned).collect(),
+fn trim(call: &Call<'_>, left: bool, right: bool) -> Result<Value> {
+    let set = counterparts(call.given(1).map_or(" ", |_| call.text(1)), "")?;
+    let goes = |character: char| set.contains_key(&character) && !interrupt::stopped(1);
+    interrupt::guarded(|| {
+        let text = if left { call.text(0).trim_start_matches(goes) } else { call.text(0) };
+        text_value(if right { text.trim_end_matches(goes) } else { text })
+    })
+}
+
+fn translate(call: &Call<'_>) -> Result<Value> {
+    let pairs = counterparts(call.text(1), call.text(2))?;
+    changed(call, |piece, out| out.extend(piece.chars().filter_map(|c| pairs.get(&c).copied().unwrap_or(Some(c)))))
+}
+
+fn replace(call: &Call<'_>) -> Result<Value> {
+    if call.text(1).is_empty() {
+        return Ok(call.arg(0).clone());
+    }
+    let mut out = TextBuilder::default();
+    for (at, part) in call.text(0).split(call.text(1)).enumerate() {
+        out.push(if at > 0 { call.text(2) } else { "" })?;
+        out.push(part)?;
+    }
+    Ok(out.finish())
+}
+
+fn reverse(call: &Call<'_>) -> Result<Value> {
+    let mut out = TextBuilder::default();
+    for piece in Vec::from_iter(pieces(call.text(0))).into_iter().rev() {
+        out.write(piece.len(), |out| out.extend(piece.chars().rev()))?;
+    }
+    Ok(out.finish())
+}
+
+/// `overlay(text placing with from start for length)`
+fn overlay(call: &Call<'_>) -> Result<Value> {
+    let length = call.given(3).and_then(Value::as_i64).unwrap_or_else(|| call.text(1).chars().count() as i64);
+    let (head, tail) = (span(1, Some(call.int(2) - 1))?.1, span(call.int(2) + length, None)?.0);
+    let mut out = TextBuilder::default();
+    [split_at(call.text(0), head).0, call.text(1), split_at(call.text(0), tail).1]
+        .iter()
+        .try_for_each(|part| out.push(part))?;
+    Ok(out.finish())
+}
+
+/// The text forms of the arguments from `from` on that are not NULL.
+fn join(call: &Call<'_>, from: usize, separator: &str) -> Result<Value> {
+    let mut out = TextBuilder::default();
+    for (count, at) in (from..call.args.len()).filter(|at| !call.arg(*at).is_null()).enumerate() {
+        out.push(if count > 0 { separator } else { "" })?;
+        out.push_value(call.arg(at), call.arg_type(at), call.types)?;
+    }
+    Ok(out.finish())
+}
+
+/// Field n from 1, or from the end for a negative n.
+fn split_part(call: &Call<'_>) -> Result<Value> {
+    let (text, delimiter, place) = (call.text(0), call.text(1), call.int(2));
+    if place == 0 {
+        return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "field position must not be zero"));
+    }
+    let most = if delimiter.is_empty() { 1 } else { usize::MAX };
+    let fields = || text.splitn(most, delimiter).take_while(|_| !interrupt::stopped(2));
+    interrupt::guarded(|| {
+        let place = if place > 0 { place - 1 } else { fields().count() as i64 + place };
+        text_value(usize::try_from(place).ok().and_then(|place| fields().nth(place)).unwrap_or_default())
+    })
+}
+
+fn chr(code: i64) -> Result<Value> {
+    let (state, message) = match u32::try_from(code).map(char::from_u32) {
+        Ok(Some('\0')) => (SqlState::PROGRAM_LIMIT_EXCEEDED, "null character not permitted".to_owned()),
+        Ok(Some(character)) => return Ok(text_value(character.to_string())),
+        Ok(None) => (SqlState::PROGRAM_LIMIT_EXCEEDED, format!("requested character too large for encoding: {code}")),
+        Err(_) => (SqlState::INVALID_PARAMETER_VALUE, "character number must be positive".to_owned()),
     };
-    Some(parts.into_iter().map(|part| (Some(part.as_str()) != null).then_some(part)).collect())
+    Err(Error::new(state, message))
 }
 
-fn string_to_array(call: &Call<'_>) -> Value {
-    split(call).map_or(Value::Null, |parts| texts(parts.into_iter()))
+/// The parts between separators; a NULL separator cuts between all characters. The third argument stands for NULL.
+fn split(call: &Call<'_>) -> Result<Value> {
+    let Some(text) = call.arg(0).as_str() else { return Ok(Value::Null) };
+    let value = |part: &str| Ok(Value::from(Some(part).filter(|part| Some(*part) != call.arg(2).as_str())));
+    let parts = match call.arg(1).as_str() {
+        _ if text.is_empty() => ListBuilder::default(),
+        Some("") => ListBuilder::collect([value(text)])?,
+        Some(separator) => ListBuilder::collect(text.split(separator).map(value))?,
+        None => {
+            // The size is known, so a result that cannot fit is refused before it is begun.
+            drop(Budget::of(text.chars().count() * size_of::<Value>())?);
+            ListBuilder::collect(text.split_inclusive(|_| true).map(value))?
+        }
+    };
+    Ok(parts.finish(Type::Text))
 }

@@ -12,6 +12,10 @@ use quorate_types::datetime::{
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Interval, Type, Value, Zone, cast};
 
+pub(crate) const NOW: Builtin = builtin("now() -> timestamptz; transaction_timestamp() -> timestamptz", Stable, |c| {
+    Ok(Value::Timestamptz(c.types.now))
+});
+
 pub(crate) static BUILTINS: &[Builtin] = &[
     builtin(
         "to_char(timestamp, text) -> text; to_char(timestamptz, text) -> text; to_char(interval, text) -> text; \
@@ -30,7 +34,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     }),
     builtin("to_timestamp(text, text) -> timestamptz", Stable, to_timestamp),
     builtin("to_timestamp(float8) -> timestamptz", Immutable, to_timestamp),
-    builtin("now() -> timestamptz; transaction_timestamp() -> timestamptz", Stable, now),
+    NOW,
     builtin(
         "date_part(text, timestamp) -> float8; date_part(text, date) -> float8; date_part(text, time) -> float8; \
          date_part(text, interval) -> float8",
@@ -72,7 +76,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         "make_interval(years int4 = 0, months int4 = 0, weeks int4 = 0, days int4 = 0, hours int4 = 0, \
          mins int4 = 0, secs float8 = 0) -> interval",
         Immutable,
-        |c| Ok(make_interval(c)),
+        make_interval,
     ),
     builtin(
         "timezone(text, timestamp) -> timestamptz; timezone(text, timestamptz) -> timestamp; \
@@ -122,10 +126,6 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("justify_hours(interval) -> interval", Immutable, |c| interval(c, Interval::justify_hours)),
     builtin("justify_interval(interval) -> interval", Immutable, |c| interval(c, Interval::justify_interval)),
 ];
-
-pub(crate) fn now(call: &Call<'_>) -> Result<Value> {
-    Ok(Value::Timestamptz(call.types.now))
-}
 
 /// Now, in the session's zone, as a value of another type.
 pub(crate) fn local_now(call: &Call<'_>, ty: &Type) -> Result<Value> {
@@ -180,27 +180,35 @@ fn age(call: &Call<'_>) -> Result<Value> {
 }
 
 fn make_time(hour: i64, minute: i64, second: f64) -> Result<i64> {
-    if !(0..=24).contains(&hour) || !(0..60).contains(&minute) || !(0.0..=60.0).contains(&second) {
+    let time = || (hour * 3_600 + minute * 60) * 1_000_000 + (second * 1e6).round() as i64;
+    if !(0..=24).contains(&hour)
+        || !(0..60).contains(&minute)
+        || !(0.0..=60.0).contains(&second)
+        || time() > datetime::DAY
+    {
         return Err(Error::new(
             SqlState::DATETIME_FIELD_OVERFLOW,
             format!("time field value out of range: {hour}:{minute:02}:{second:02}"),
         ));
     }
-    Ok((hour * 3_600 + minute * 60) * 1_000_000 + (second * 1e6).round() as i64)
+    Ok(time())
 }
 
 fn make_timestamp(call: &Call<'_>) -> Result<Value> {
     let days = datetime::make_date(call.int(0) as i32, call.int(1) as i32, call.int(2) as i32)?;
     let time = make_time(call.int(3), call.int(4), call.float(5))?;
-    Ok(Value::Timestamp(datetime::date_to_timestamp(days)? + time))
+    let local = datetime::date_to_timestamp(days)?.checked_add(time).and_then(datetime::check_timestamp);
+    local.map(Value::Timestamp).ok_or_else(datetime::timestamp_out_of_range)
 }
 
-fn make_interval(call: &Call<'_>) -> Value {
-    let part = |index: usize| call.int(index).clamp(i64::from(i32::MIN) / 12, i64::from(i32::MAX) / 12);
-    let months = part(0) * 12 + part(1);
-    let days = part(2) * 7 + part(3);
-    let micros = (part(4) * 3_600 + part(5) * 60) * 1_000_000 + (call.float(6) * 1e6).round() as i64;
-    Value::Interval(Interval::new(months as i32, days as i32, micros))
+fn make_interval(call: &Call<'_>) -> Result<Value> {
+    let (months, days) = (call.int(0) * 12 + call.int(1), call.int(2) * 7 + call.int(3));
+    let fraction = (call.float(6) * 1e6).round_ties_even();
+    let micros = (i128::from(call.int(4) * 3_600 + call.int(5) * 60) * 1_000_000).saturating_add(fraction as i128);
+    match (months.try_into(), days.try_into(), micros.try_into()) {
+        (Ok(months), Ok(days), Ok(micros)) if !fraction.is_nan() => Ok(Interval::new(months, days, micros).into()),
+        _ => Err(datetime::interval_out_of_range()),
+    }
 }
 
 /// `value AT TIME ZONE zone`; the zone is the first argument.
@@ -252,7 +260,9 @@ fn to_timestamp(call: &Call<'_>) -> Result<Value> {
         if !micros.is_finite() || micros.abs() > 9e18 {
             return Err(datetime::timestamp_out_of_range());
         }
-        return Ok(Value::Timestamptz(micros.round() as i64));
+        return datetime::check_timestamp(micros.round() as i64)
+            .map(Value::Timestamptz)
+            .ok_or_else(datetime::timestamp_out_of_range);
     }
     let moment = to_char::read_moment(call.text(0), call.text(1))?;
     match moment.offset {
@@ -285,7 +295,6 @@ fn to_char(call: &Call<'_>) -> Result<Value> {
     to_char::number_to_char(&number, format).map(text_value)
 }
 
-/// `date_bin(stride, source, origin)`: the beginning of the bin that holds the source.
 /// Whether two periods have a moment in common. Each holds its start and not its end, unless both are one moment; a NULL
 /// may be either end, and matters only where the answer depends on it.
 fn overlaps(call: &Call<'_>) -> Result<Value> {
@@ -317,6 +326,7 @@ fn overlaps(call: &Call<'_>) -> Result<Value> {
     Ok(known.map_or(Value::Null, Value::Bool))
 }
 
+/// `date_bin(stride, source, origin)`: the beginning of the bin that holds the source.
 fn date_bin(call: &Call<'_>) -> Result<Value> {
     let (Value::Interval(stride), source, origin) = (&call.args[0], &call.args[1], &call.args[2]) else {
         return Ok(Value::Null);
@@ -342,7 +352,10 @@ fn date_bin(call: &Call<'_>) -> Result<Value> {
         return Err(Error::new(SqlState::DATETIME_FIELD_OVERFLOW, "stride must be greater than zero"));
     }
     let since = at.checked_sub(start).ok_or_else(datetime::timestamp_out_of_range)?;
-    let bin = start + since.div_euclid(length) * length;
+    let bin = at
+        .checked_sub(since.rem_euclid(length))
+        .and_then(datetime::check_timestamp)
+        .ok_or_else(datetime::timestamp_out_of_range)?;
     Ok(if matches!(source, Value::Timestamp(_)) { Value::Timestamp(bin) } else { Value::Timestamptz(bin) })
 }
 
@@ -350,8 +363,14 @@ fn date_bin(call: &Call<'_>) -> Result<Value> {
 fn make_timestamptz(call: &Call<'_>) -> Result<Value> {
     let Value::Timestamp(local) = make_timestamp(call)? else { return Ok(Value::Null) };
     let zone = match call.given(6).and_then(Value::as_str) {
-        Some(zone) => Zone::by_name(zone)?,
+        Some(zone) => Zone::of_timestamp(zone)?,
         None => call.types.zone.clone(),
     };
     local_to_utc(local, &zone).map(Value::Timestamptz)
+}
+
+/// An instant as `timeofday` writes it.
+pub fn time_of_day(micros: i64, zone: &Zone) -> Result<Value> {
+    to_char::moment_to_char(utc_to_local(micros, zone), Some((zone, micros)), "Dy Mon DD HH24:MI:SS.US YYYY TZ")
+        .map(text_value)
 }

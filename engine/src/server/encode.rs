@@ -86,7 +86,6 @@ pub(super) fn needs_context(ty: &Type) -> bool {
             | Type::Varchar(_)
             | Type::Char(_)
             | Type::Name
-            | Type::Bytea
             | Type::Uuid
             | Type::Timestamp(None)
     )

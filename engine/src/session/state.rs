@@ -304,19 +304,21 @@ impl Session {
             style: derived.style,
             names: view.map(|view| {
                 let (path, actor) = (self.path.as_ref().clone(), Some(self.identity.actor.clone()));
-                Arc::new(CatalogNames { view, path, actor }) as _
+                Arc::new(CatalogNames { view, path, actor, escapes_bytea: derived.escapes_bytea }) as _
             }),
         }
     }
 
     fn names_for(&mut self, view: Arc<CatalogView>) -> Arc<CatalogNames> {
+        let escapes_bytea = self.settings.derived().escapes_bytea;
         if let Some((names, path)) = &self.names
+            && names.escapes_bytea == escapes_bytea
             && Arc::ptr_eq(&names.view, &view)
             && Arc::ptr_eq(path, &self.path)
         {
             return names.clone();
         }
-        let names = Arc::new(CatalogNames { view, path: self.path.as_ref().clone(), actor: None });
+        let names = Arc::new(CatalogNames { view, path: self.path.as_ref().clone(), actor: None, escapes_bytea });
         self.names = Some((names.clone(), self.path.clone()));
         names
     }

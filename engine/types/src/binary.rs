@@ -123,7 +123,9 @@ pub fn decode(bytes: &[u8], ty: &Type) -> Result<Value> {
             Value::Json(Text::new(text))
         }
         Type::Jsonb => Value::Jsonb(Arc::new(decode_jsonb(bytes)?)),
-        Type::Jsonpath => Value::text(jsonpath::parse(utf8(bytes.strip_prefix(&[1]).unwrap_or(bytes))?)?.to_string()),
+        Type::Jsonpath => {
+            Value::text(jsonpath::parse_whole(utf8(bytes.strip_prefix(&[1]).unwrap_or(bytes))?)?.to_string())
+        }
         Type::Oid | Type::Xid | Type::Regclass | Type::Regtype | Type::Regproc | Type::Regnamespace | Type::Regrole => {
             Value::Oid(u32::from_be_bytes(fixed(bytes)?))
         }

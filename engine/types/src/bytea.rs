@@ -11,7 +11,8 @@ pub(super) fn parse(text: &str) -> Result<Vec<u8>> {
     }
 }
 
-fn parse_hex(digits: &str) -> Result<Vec<u8>> {
+/// Reads pairs of hexadecimal digits.
+pub fn parse_hex(digits: &str) -> Result<Vec<u8>> {
     let mut bytes = Vec::with_capacity(digits.len() / 2);
     let mut high = None;
     for character in digits.chars().filter(|character| !character.is_ascii_whitespace()) {
@@ -32,7 +33,8 @@ fn parse_hex(digits: &str) -> Result<Vec<u8>> {
     Ok(bytes)
 }
 
-fn parse_escapes(text: &str) -> Result<Vec<u8>> {
+/// Reads the form with escapes.
+pub fn parse_escapes(text: &str) -> Result<Vec<u8>> {
     let source = text.as_bytes();
     let mut bytes = Vec::with_capacity(source.len());
     let mut at = 0;
@@ -61,13 +63,32 @@ fn parse_escapes(text: &str) -> Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Appends the hexadecimal form.
-pub(super) fn write(bytes: &[u8], out: &mut String) {
+/// Appends the form that the session has chosen.
+pub(super) fn write(bytes: &[u8], ctx: &crate::TypeContext, out: &mut String) {
+    let escapes = ctx.names.as_ref().is_some_and(|session| session.escapes_bytea());
+    out.push_str(if escapes { "" } else { "\\x" });
+    for piece in bytes.chunks(1024).take_while(|piece| !interrupt::stopped(piece.len())) {
+        if escapes { write_escaped(piece, |byte| (b' '..=b'~').contains(&byte), out) } else { write_digits(piece, out) }
+    }
+}
+
+/// Appends two hexadecimal digits for each byte.
+pub fn write_digits(bytes: &[u8], out: &mut String) {
     const DIGITS: &[u8; 16] = b"0123456789abcdef";
-    out.reserve(2 + 2 * bytes.len());
-    out.push_str("\\x");
-    for byte in bytes.chunks(1024).take_while(|piece| !interrupt::stopped(piece.len())).flatten() {
+    out.reserve(2 * bytes.len());
+    for byte in bytes {
         out.push(char::from(DIGITS[usize::from(byte >> 4)]));
         out.push(char::from(DIGITS[usize::from(byte & 15)]));
+    }
+}
+
+/// Appends the bytes that are plain as characters, and the others in octal.
+pub fn write_escaped(bytes: &[u8], is_plain: impl Fn(u8) -> bool, out: &mut String) {
+    for byte in bytes.iter().copied() {
+        match byte {
+            b'\\' => out.push_str("\\\\"),
+            _ if is_plain(byte) => out.push(char::from(byte)),
+            _ => out.extend([b'\\', b'0' + (byte >> 6), b'0' + (byte >> 3 & 7), b'0' + (byte & 7)].map(char::from)),
+        }
     }
 }

@@ -90,6 +90,11 @@ pub trait ObjectNames: Send + Sync {
     fn oid_of(&self, kind: ObjectKind, name: &str) -> Option<Oid>;
     /// The shortest name, quoted where needed, by which the session can mean the object.
     fn name_of(&self, kind: ObjectKind, oid: Oid) -> Option<String>;
+    /// Whether the session has `bytea_output = escape`. [`TextStyle`] would be its place, but cannot get another field.
+    #[doc(hidden)]
+    fn escapes_bytea(&self) -> bool {
+        false
+    }
     /// The OID of the function with this name and these types of arguments, such as `abs(integer)`.
     fn oid_of_signature(&self, _signature: &str) -> Option<Oid> {
         None

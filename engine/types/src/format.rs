@@ -49,7 +49,7 @@ impl Value {
                 assert!(written.is_ok(), "writing to a String never fails");
             }
             Value::Text(text) | Value::Bpchar(text) | Value::Json(text) => out.push_str(text),
-            Value::Bytea(bytes) => bytea::write(bytes, out),
+            Value::Bytea(bytes) => bytea::write(bytes, ctx, out),
             Value::Date(days) => datetime::write_date(*days, ctx.style, out),
             Value::Time(micros) => datetime::write_time(*micros, out),
             Value::Timestamp(micros) => datetime::write_timestamp(*micros, ctx.style, out),

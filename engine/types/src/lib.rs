@@ -22,7 +22,7 @@ pub mod arith;
 mod array;
 pub mod binary;
 pub mod budget;
-mod bytea;
+pub mod bytea;
 pub mod cast;
 mod coerce;
 mod compare;

@@ -43,7 +43,7 @@ impl Value {
                 Value::Json(Text::new(text))
             }
             Type::Jsonb => Value::Jsonb(Arc::new(Json::parse(text)?)),
-            Type::Jsonpath => Value::text(jsonpath::parse(text)?.to_string()),
+            Type::Jsonpath => Value::text(jsonpath::parse_whole(text)?.to_string()),
             Type::Oid | Type::Xid => Value::Oid(parse_oid(text, ty)?),
             Type::Regclass | Type::Regtype | Type::Regproc | Type::Regnamespace | Type::Regrole => {
                 Value::Oid(parse_object(text, ty, ctx)?)

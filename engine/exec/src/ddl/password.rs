@@ -6,7 +6,7 @@
 //! Clients may hash by themselves (`\password` of psql does) and give the verifier in place of the password.
 
 use pgwire::api::auth::sasl::scram::{SCRAM_ITERATIONS, ScramSecret, gen_salted_password};
-use quorate_function::string::{base64_decode, base64_encode};
+use quorate_function::encode::{base64_decode, base64_encode};
 use quorate_types::error::{Error, Result};
 
 /// Bytes of the two keys.

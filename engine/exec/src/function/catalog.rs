@@ -48,18 +48,12 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
         }),
         F::TypeIsVisible => Ok(type_is_visible(call, oid(call, 0))),
         F::FunctionIsVisible | F::ObjectIsVisible => Ok(Value::Bool(true)),
-        F::EncodingToChar => Ok(text_value(if call.int(0) == 6 { "UTF8" } else { "" })),
-        F::CharToEncoding => {
-            let utf8 = ["UTF8", "UTF-8", "UNICODE"].iter().any(|name| name.eq_ignore_ascii_case(call.text(0)));
-            Ok(Value::Int4(if utf8 { 6 } else { -1 }))
-        }
         F::IsOtherTempSchema => Ok(Value::Bool(false)),
         F::MyTempSchema => Ok(Value::Oid(0)),
         F::RelationIsPublishable => Ok(Value::Bool(false)),
         F::RelationSize | F::TableSize | F::IndexesSize | F::TotalRelationSize | F::DatabaseSize => Ok(Value::Int8(0)),
         F::TablespaceSize => Ok(Value::Int8(0)),
         F::TablespaceLocation => Ok(text_value("")),
-        F::SizePretty => Ok(text_value(size_pretty(call.float(0)))),
         F::ColumnSize => Ok(Value::Int4(call.arg(0).size() as i32)),
         F::ToRegclass => Ok(named(call, ObjectKind::Relation)),
         F::ToRegnamespace => Ok(named(call, ObjectKind::Schema)),
@@ -209,23 +203,12 @@ fn serial_sequence(call: &Call<'_>) -> Result<Value> {
     }))
 }
 
-/// A size with a unit, as `pg_size_pretty` writes it.
-fn size_pretty(bytes: f64) -> String {
-    const UNITS: [&str; 5] = ["bytes", "kB", "MB", "GB", "TB"];
-    let mut size = bytes;
-    let mut unit = 0;
-    while size.abs() >= 10_240.0 && unit + 1 < UNITS.len() {
-        size /= 1_024.0;
-        unit += 1;
-    }
-    format!("{} {}", size.round(), UNITS[unit])
-}
-
 fn named(call: &Call<'_>, kind: ObjectKind) -> Value {
     let names = quorate_planner::catalog::names::CatalogNames {
         view: catalog(call).clone(),
         path: call.env.facts.search_path.as_ref().clone(),
         actor: Some(call.env.facts.actor.clone()),
+        escapes_bytea: false,
     };
     names.oid_of(kind, call.text(0)).map_or(Value::Null, Value::Oid)
 }

@@ -1,7 +1,7 @@
 //! Calls of functions, and the bodies of those that need the session or the catalog.
 //!
 //! Every function is declared in `quorate_function`. One that works on values alone has its body there; the others have a
-//! tag, which `session`, `catalog` and `privilege` match. `sets` calls the functions that return rows.
+//! tag, which `session`, `catalog` and `privilege` match. `sets` hands out the rows of functions that return them.
 
 mod catalog;
 mod definition;
@@ -10,11 +10,11 @@ mod session;
 pub mod sets;
 
 use super::Env;
+use quorate_function::Body;
 use quorate_function::hosted::Tag;
 use quorate_function::value::{length, text_value};
-use quorate_function::{Body, text};
 use quorate_planner::plan::{Expr, Function};
-use quorate_types::error::Result;
+use quorate_types::error::{Error, Result};
 use quorate_types::interrupt;
 use quorate_types::{Type, Value};
 
@@ -43,26 +43,32 @@ impl<'a> std::ops::Deref for Call<'a> {
 /// Calls a function over a row.
 pub fn call(env: &Env, function: Function, exprs: &[Expr], ty: &Type, row: &[Value]) -> Result<Value> {
     // `eval_all` would release the memory of the arguments before the call.
-    let args: Result<Vec<Value>> = exprs.iter().map(|expr| env.eval(expr, row)).collect();
-    call_values(env, function, &args?, exprs, ty)
-}
-
-/// Calls a function with values.
-pub fn call_values(env: &Env, function: Function, args: &[Value], exprs: &[Expr], ty: &Type) -> Result<Value> {
+    let mut args = Vec::with_capacity(exprs.len());
+    for expr in exprs {
+        args.push(env.eval(expr, row)?);
+    }
+    let (fixed, spread) = match exprs.split_last() {
+        Some((last, fixed)) if last.is_variadic() => (fixed, last.ty().element()),
+        _ => (exprs, None),
+    };
     if function.is_strict() && args.iter().any(Value::is_null) {
         return Ok(Value::Null);
     }
+    match spread.and_then(|_| args.pop()) {
+        Some(Value::Array(array)) => args.extend_from_slice(array.values()),
+        // To `format`, a NULL array is an empty one.
+        Some(_) if function.name() != "format" => return Ok(Value::Null),
+        _ => {}
+    }
     interrupt::spend(args.iter().map(length).sum::<usize>() / 64)?;
-    with_call(env, args, exprs, ty, |call| match function.body() {
+    let arg_types = &|index: usize| fixed.get(index).map(Expr::ty).or(spread);
+    let values = quorate_function::Call { args: &args, arg_types, ty, types: &env.types, regexes: &env.regexes };
+    let call = &Call { values, exprs, env };
+    match function.body() {
         Body::Pure(body) => body(call),
+        Body::Series => Err(Error::internal("a series is called like a function of one value")),
         Body::Hosted(Tag::Session(function)) => session::call(function, call),
         Body::Hosted(Tag::Catalog(function)) => catalog::call(function, call),
         Body::Hosted(Tag::Privilege(function)) => privilege::call(function, call),
-    })
-}
-
-fn with_call<T>(env: &Env, args: &[Value], exprs: &[Expr], ty: &Type, body: impl FnOnce(&Call<'_>) -> T) -> T {
-    let arg_types = &|index: usize| exprs.get(index).map(Expr::ty);
-    let values = quorate_function::Call { args, arg_types, ty, types: &env.types, regexes: &env.regexes };
-    body(&Call { values, exprs, env })
+    }
 }

@@ -3,12 +3,13 @@
 //! Roles and objects are given by name or by OID; an OID that is nothing gives NULL.
 
 use super::{Call, text_value};
-use crate::{Env, Row};
+use crate::Env;
 use quorate_planner::catalog::acl::{Acl, AclItem, ObjectClass, Rights};
 use quorate_planner::catalog::names::parse_qualified;
 use quorate_planner::catalog::{Actor, CatalogView, ColumnId, Relation, RoleId, SequenceId, system};
 use quorate_planner::plan::PrivilegeFn;
 use quorate_planner::plan::needs::class_of;
+use quorate_types::budget::ListBuilder;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Type, Value};
 use std::borrow::Cow;
@@ -29,6 +30,7 @@ pub fn call(function: PrivilegeFn, call: &Call<'_>) -> Result<Value> {
         F::HasAnyColumnPrivilege => has_any_column_privilege(call),
         F::HasRole => has_role(call),
         F::AclDefault => Ok(default_access(call)),
+        F::AclExplode => explode(call),
         F::MakeAclItem => make_item(call),
     }
 }
@@ -264,23 +266,24 @@ fn make_item(call: &Call<'_>) -> Result<Value> {
 }
 
 /// `aclexplode(acl)`: grantor, grantee, privilege, grantable, of each right in the list.
-pub fn explode(env: &Env, acl: &Array) -> Result<Vec<Row>> {
-    let view = &env.facts.catalog;
+fn explode(call: &Call<'_>) -> Result<Value> {
+    let (view, Value::Array(acl)) = (view(call), call.arg(0)) else { return Ok(Value::Null) };
     let role = |name: &str| {
         let by_number = || name.parse().ok().map(RoleId);
         view.role_named(name).map(|role| role.id).or_else(by_number)
     };
-    let mut rows = Vec::new();
+    let mut rows = ListBuilder::default();
     for text in acl.values().iter().filter_map(Value::as_str) {
         let item = AclItem::parse(text, role).ok_or_else(|| {
             Error::new(SqlState::INVALID_TEXT_REPRESENTATION, format!("invalid access list item: \"{text}\""))
         })?;
         for (right, name) in item.rights.each() {
             let grantable = Value::Bool(item.grantable.has(right));
-            rows.push(vec![Value::Oid(item.grantor.0), Value::Oid(item.grantee.0), text_value(name), grantable]);
+            let row = [Value::Oid(item.grantor.0), Value::Oid(item.grantee.0), text_value(name), grantable];
+            rows.push(Value::Record(row.into()))?;
         }
     }
-    Ok(rows)
+    Ok(rows.finish(Type::Record))
 }
 
 /// Fails unless the current role may use a sequence in one of these ways. The sequence of an identity column is covered by

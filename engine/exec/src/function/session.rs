@@ -1,7 +1,7 @@
 //! Functions of the session: roles, database, settings, sequences.
 
 use super::privilege::check_sequence;
-use super::{Call, text, text_value};
+use super::{Call, text_value};
 use crate::cluster::{ClusterCall, call_is_misplaced};
 use crate::settings::table::SERVER_VERSION;
 use crate::settings::unknown_setting;
@@ -25,7 +25,7 @@ pub fn call(function: SessionFn, call: &Call<'_>) -> Result<Value> {
         F::Random => Ok(Value::Float8((facts.runtime.random_u64() >> 11) as f64 / (1u64 << 53) as f64)),
         F::StatementTimestamp => Ok(Value::Timestamptz(call.env.statement_time)),
         F::ClockTimestamp => Ok(Value::Timestamptz(call.env.clock())),
-        F::TimeOfDay => Ok(text_value(Value::Timestamptz(call.env.clock()).to_text(call.types))),
+        F::TimeOfDay => quorate_function::time_of_day(call.env.clock(), &call.types.zone),
         F::GenRandomUuid => Ok(random_uuid(call)),
         F::NextVal => next_value(call),
         F::CurrVal => current_value(call),
@@ -216,10 +216,7 @@ fn current_schemas(call: &Call<'_>) -> Value {
     let implicit = call.args.first().is_some_and(Value::is_true);
     let ids = facts.catalog.path_schemas(&facts.search_path, implicit);
     let names = ids.into_iter().filter_map(|id| facts.catalog.schema_name(id).map(str::to_owned));
-    match text::texts(names.map(Some)) {
-        Value::Array(array) => Value::Array(Arc::new(Array::new(Type::Name, array.values().to_vec()))),
-        other => other,
-    }
+    Value::Array(Arc::new(Array::new(Type::Name, names.map(text_value).collect())))
 }
 
 fn current_setting(call: &Call<'_>) -> Result<Value> {

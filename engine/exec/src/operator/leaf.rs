@@ -87,7 +87,7 @@ impl Leaf {
             Some(returned) => returned,
             none => {
                 let values = context.evaluate(args, &[]).await?;
-                none.insert(set_returning(context.env, function, values, args)?)
+                none.insert(set_returning(function, values)?)
             }
         };
         let mut out = Vec::new();

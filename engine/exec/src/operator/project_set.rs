@@ -4,7 +4,6 @@ use super::super::function::sets::{Returned, set_returning};
 use super::super::program::{Step, Tree};
 use super::super::{Context, Row};
 use super::{BATCH, Operator, some_rows};
-use quorate_types::Value;
 use quorate_types::error::Result;
 use quorate_types::interrupt;
 use std::sync::Arc;
@@ -41,7 +40,7 @@ impl ProjectSet {
                 let mut returned = Vec::with_capacity(functions.len());
                 for (function, args) in functions {
                     let values = context.evaluate(args, &row).await?;
-                    returned.push(set_returning(context.env, *function, values, args)?);
+                    returned.push(set_returning(*function, values)?);
                 }
                 self.current = Some((row, returned));
             } else if !out.is_empty() {
@@ -63,12 +62,7 @@ fn side_by_side(row: &Row, returned: &mut [Returned], context: &Context<'_>) -> 
     for rows in returned {
         let next = rows.next(&context.env.types)?;
         any |= next.is_some();
-        values.push(match next {
-            // Several columns are one value here: a row.
-            Some(row) if row.len() > 1 => Value::Record(row.into()),
-            Some(row) => row.into_iter().next().unwrap_or(Value::Null),
-            None => Value::Null,
-        });
+        values.push(next.into_iter().flatten().next().unwrap_or_default());
     }
     Ok(any.then_some(values))
 }

@@ -35,6 +35,8 @@ pub struct Derived {
     pub zone: Zone,
     /// `DateStyle`, `IntervalStyle` and `extra_float_digits`
     pub style: TextStyle,
+    /// `bytea_output`
+    pub escapes_bytea: bool,
     /// `statement_timeout` in milliseconds; 0 is none.
     pub statement_timeout: u64,
     /// `lock_timeout` in milliseconds; 0 is none.
@@ -101,6 +103,7 @@ impl Settings {
             derived: Derived {
                 zone: Zone::utc(),
                 style: TextStyle::default(),
+                escapes_bytea: false,
                 statement_timeout: 0,
                 lock_timeout: 0,
                 idle_in_transaction_timeout: 0,
@@ -282,6 +285,7 @@ impl Settings {
             "TimeZone" => self.derived.zone = zone(&value)?,
             "DateStyle" => (self.derived.style.dates, self.derived.style.date_order) = date_style(&value),
             "IntervalStyle" => self.derived.style.intervals = interval_style(&value),
+            "bytea_output" => self.derived.escapes_bytea = value == "escape",
             "extra_float_digits" => self.derived.style.float_digits = value.parse().unwrap_or(1),
             "statement_timeout" => self.derived.statement_timeout = milliseconds(&value),
             "lock_timeout" => self.derived.lock_timeout = milliseconds(&value),

@@ -183,7 +183,7 @@ pub const DEFINITIONS: &[Definition] = &[
     )
     .only(&["safe_encoding"]),
     define("block_size", "8192", Kind::Fixed, "Shows the size of a disk block."),
-    define("bytea_output", "hex", Kind::Choice(&["escape", "hex"]), "Sets the output format for bytea.").only(&["hex"]),
+    define("bytea_output", "hex", Kind::Choice(&["escape", "hex"]), "Sets the output format for bytea."),
     define("check_function_bodies", "on", Kind::Bool, "Checks routine bodies during creation."),
     size(
         "client_connection_check_interval",

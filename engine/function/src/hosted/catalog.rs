@@ -1,9 +1,10 @@
 //! Functions that describe objects of the catalog.
 
 use super::catalog;
-use crate::Builtin;
 use crate::Volatility::{Immutable, Stable, Volatile};
+use crate::{Builtin, builtin};
 use CatalogFn as F;
+use quorate_types::Value;
 
 /// The executor has one `match` arm for each of these.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -30,8 +31,6 @@ pub enum CatalogFn {
     TypeIsVisible,
     FunctionIsVisible,
     ObjectIsVisible,
-    EncodingToChar,
-    CharToEncoding,
     IsOtherTempSchema,
     MyTempSchema,
     RelationIsPublishable,
@@ -42,7 +41,6 @@ pub enum CatalogFn {
     DatabaseSize,
     TablespaceSize,
     TablespaceLocation,
-    SizePretty,
     ColumnSize,
     ToRegclass,
     ToRegtype,
@@ -90,8 +88,6 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         Stable,
         F::ObjectIsVisible,
     ),
-    catalog("pg_encoding_to_char(int4) -> name", Stable, F::EncodingToChar),
-    catalog("pg_char_to_encoding(name) -> int4", Stable, F::CharToEncoding),
     catalog("pg_is_other_temp_schema(oid) -> bool", Stable, F::IsOtherTempSchema),
     catalog("pg_my_temp_schema() -> oid", Stable, F::MyTempSchema),
     catalog("pg_relation_is_publishable(regclass) -> bool", Stable, F::RelationIsPublishable),
@@ -102,7 +98,6 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     catalog("pg_database_size(name) -> int8; pg_database_size(oid) -> int8", Volatile, F::DatabaseSize),
     catalog("pg_tablespace_size(name) -> int8; pg_tablespace_size(oid) -> int8", Volatile, F::TablespaceSize),
     catalog("pg_tablespace_location(oid) -> text", Stable, F::TablespaceLocation),
-    catalog("pg_size_pretty(int8) -> text; pg_size_pretty(numeric) -> text", Immutable, F::SizePretty),
     catalog("pg_column_size(any) -> int4", Stable, F::ColumnSize),
     catalog("to_regclass(text) -> regclass", Stable, F::ToRegclass),
     catalog("to_regtype(text) -> regtype", Stable, F::ToRegtype),
@@ -124,4 +119,6 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     catalog("pg_sequence_last_value(regclass) -> int8", Volatile, F::SequenceLastValue),
     catalog("pg_relation_is_updatable(regclass, bool) -> int4", Stable, F::IsUpdatable),
     catalog("_pg_char_max_length(oid, int4) -> int4", Immutable, F::CharMaxLength),
+    // No table has partitions.
+    builtin("pg_partition_ancestors(regclass) -> setof (relid regclass)", Volatile, |_| Ok(Value::Null)),
 ];

@@ -21,6 +21,7 @@ pub enum PrivilegeFn {
     HasRole,
     AclDefault,
     MakeAclItem,
+    AclExplode,
 }
 
 pub(crate) static BUILTINS: &[Builtin] = &[
@@ -37,4 +38,9 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     privilege("pg_has_role(any, any, text?) -> bool", Stable, F::HasRole),
     privilege("acldefault(\"char\", oid) -> text[]", Immutable, F::AclDefault),
     privilege("makeaclitem(oid, oid, text, bool) -> text", Immutable, F::MakeAclItem),
+    privilege(
+        "aclexplode(text[]) -> setof (grantor oid, grantee oid, privilege_type text, is_grantable bool)",
+        Stable,
+        F::AclExplode,
+    ),
 ];

@@ -52,6 +52,7 @@ impl Flags {
     pub fn parse(letters: &str) -> Result<Flags> {
         let mut flags = Flags::default();
         for letter in letters.chars() {
+            quorate_types::interrupt::spend(1)?;
             if letter == 'g' {
                 flags.global = true;
             } else if !flags.set(letter)? {

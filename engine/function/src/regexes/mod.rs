@@ -5,11 +5,12 @@
 //!  search         1. where the first match begins       2. the longest (or shortest) end from there
 //!                 3. the groups of a match that ends exactly so
 //! ```
-//! The library finds matches in time linear in the text. Patterns with back references or look-around go to one that tries
-//! alternatives instead, with a bound on its steps.
+//! The library finds matches in time linear in the text. It cannot be interrupted, so a search that might take long goes
+//! to `simulate`, as do patterns with back references or look-around.
 
 mod flags;
 mod similar;
+mod simulate;
 mod translate;
 
 pub use flags::Flags;
@@ -20,6 +21,7 @@ use quorate_types::interrupt;
 use regex_automata::meta::Regex;
 use regex_automata::util::captures::Captures;
 use regex_automata::{Anchored, Input, MatchKind};
+use simulate::Automaton;
 use std::cell::RefCell;
 use std::sync::{Arc, OnceLock};
 use translate::{Translated, translate};
@@ -28,8 +30,8 @@ use translate::{Translated, translate};
 const KEPT: usize = 16;
 /// Bound on the memory of one compiled pattern.
 const SIZE_LIMIT: usize = 10 << 20;
-/// Bound on the steps of a pattern with back references.
-const STEP_LIMIT: usize = 1_000_000;
+/// The largest product of the bytes of a text and the width of a pattern that the library is given.
+const LIBRARY_WORK: usize = 1 << 24;
 
 /// A few compiled patterns, the newest last.
 #[derive(Debug, Default)]
@@ -66,13 +68,9 @@ pub type Found = Vec<Option<(usize, usize)>>;
 #[derive(Debug)]
 pub struct Pattern {
     source: Translated,
-    engine: Engine,
-}
-
-#[derive(Debug)]
-enum Engine {
-    Linear(Box<Linear>),
-    Backtracking(Box<fancy_regex::Regex>),
+    /// `None` if the library cannot match the pattern.
+    linear: Option<Linear>,
+    automaton: OnceLock<Automaton>,
 }
 
 /// The pattern in the forms that the steps of a search need; the later ones are rarely made.
@@ -97,39 +95,48 @@ fn invalid(reason: impl std::fmt::Display) -> Error {
     Error::new(SqlState::INVALID_REGULAR_EXPRESSION, format!("invalid regular expression: {reason}"))
 }
 
+fn too_complex() -> Error {
+    invalid("regular expression is too complex")
+}
+
 impl Pattern {
     fn compile(pattern: &str, flags: Flags) -> Result<Pattern> {
         let source = translate(pattern, flags)?;
-        let engine = if source.backtracks {
-            let built = fancy_regex::RegexBuilder::new(&source.text).backtrack_limit(STEP_LIMIT).build();
-            Engine::Backtracking(Box::new(built.map_err(invalid)?))
-        } else {
-            let first = build(&source.text, MatchKind::LeftmostFirst)
-                .map_err(|reason| invalid(reason.lines().last().unwrap_or_default().trim_start_matches("error: ")))?;
-            Engine::Linear(Box::new(Linear { first, longest: OnceLock::new(), exact: OnceLock::new() }))
-        };
-        Ok(Pattern { source, engine })
+        interrupt::spend(1_000 + source.text.len())?;
+        let first = (!source.has_markers()).then(|| build(&source.text, MatchKind::LeftmostFirst)).transpose();
+        let first =
+            first.map_err(|reason| invalid(reason.lines().last().unwrap_or_default().trim_start_matches("error: ")))?;
+        let linear = first.map(|first| Linear { first, longest: OnceLock::new(), exact: OnceLock::new() });
+        Ok(Pattern { source, linear, automaton: OnceLock::new() })
+    }
+
+    /// The library's forms of the pattern, if a search through so many bytes is sure to end soon.
+    fn library(&self, bytes: usize) -> Result<Option<&Linear>> {
+        let work = bytes.saturating_mul(self.source.width);
+        let linear = self.linear.as_ref().filter(|_| work <= LIBRARY_WORK);
+        interrupt::spend(linear.map_or(0, |_| work / 64)).map(|()| linear)
+    }
+
+    fn automaton(&self) -> Result<&Automaton> {
+        match self.automaton.get() {
+            Some(automaton) => Ok(automaton),
+            None => Automaton::new(&self.source).map(|automaton| self.automaton.get_or_init(|| automaton)),
+        }
     }
 
     /// Whether the pattern matches somewhere in `text`.
     pub fn is_match(&self, text: &str) -> Result<bool> {
-        interrupt::spend(text.len() / 16)?;
-        match &self.engine {
-            Engine::Linear(linear) => Ok(linear.first.is_match(text)),
-            Engine::Backtracking(regex) => regex.is_match(text).map_err(too_many_steps),
+        match self.library(text.len())? {
+            Some(linear) => Ok(linear.first.is_match(text)),
+            None => self.automaton()?.is_match(text),
         }
     }
 
     /// The first match that begins at `start` or later.
     pub fn find_at(&self, text: &str, start: usize) -> Result<Option<Found>> {
-        interrupt::spend(text.len().saturating_sub(start) / 16)?;
-        match &self.engine {
-            Engine::Backtracking(regex) => {
-                let found = regex.captures_from_pos(text, start).map_err(too_many_steps)?;
-                let group = |group: Option<fancy_regex::Match<'_>>| group.map(|group| (group.start(), group.end()));
-                Ok(found.map(|found| found.iter().map(group).collect()))
-            }
-            Engine::Linear(linear) => Ok(linear.find_at(text, start, &self.source)),
+        match self.library(text.len().saturating_sub(start))? {
+            Some(linear) => Ok(linear.find_at(text, start, &self.source)),
+            None => self.automaton()?.find_at(text, start),
         }
     }
 
@@ -137,12 +144,6 @@ impl Pattern {
     pub fn matches<'p>(&'p self, text: &'p str, start: usize) -> Matches<'p> {
         Matches { pattern: self, text, next: Some(start) }
     }
-}
-
-fn too_many_steps(error: fancy_regex::Error) -> Error {
-    let message = format!("regular expression failed: {error}");
-    Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message)
-        .with_hint("Patterns with back references or look-around are tried in a bounded number of steps.")
 }
 
 /// See [`Pattern::matches`].

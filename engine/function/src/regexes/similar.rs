@@ -9,11 +9,12 @@ use quorate_types::error::{Error, Result, SqlState};
 /// The regular expression of a pattern; `escape` is `None` for no escape character.
 pub fn similar_to(pattern: &str, escape: Option<char>) -> Result<String> {
     let mut out = String::from("^(?:");
-    let mut separators = 0;
+    let (mut separators, mut budget) = (0, quorate_types::budget::Budget::default());
     // Inside of brackets, all characters but the escape stand for themselves.
     let mut in_class = false;
     let mut chars = pattern.chars();
     while let Some(c) = chars.next() {
+        budget.reach(out.len())?;
         if Some(c) == escape {
             match chars.next() {
                 Some('"') if !in_class => {
@@ -30,8 +31,8 @@ pub fn similar_to(pattern: &str, escape: Option<char>) -> Result<String> {
                     separators += 1;
                 }
                 Some(escaped) => {
-                    // A letter would get a meaning from the backslash.
-                    if !escaped.is_alphanumeric() {
+                    // As in PostgreSQL, an escaped letter such as `\d` has its meaning in regular expressions.
+                    if escaped.is_ascii() {
                         out.push('\\');
                     }
                     out.push(escaped);

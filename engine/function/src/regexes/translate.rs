@@ -4,11 +4,14 @@
 //! brackets keep their names. While reading, the translator notes whether the whole expression prefers the longest or the
 //! shortest match, which its first quantifier decides, as PostgreSQL's manual has it in "Regular Expression Matching Rules".
 
-use super::{Flags, invalid};
+use super::{Flags, invalid, too_complex};
 use quorate_types::error::Result;
 
 /// Deepest nesting of groups.
 const MAX_DEPTH: usize = 100;
+/// The library cannot be interrupted while it compiles a pattern, so these two bound its time and memory.
+const MAX_BYTES: usize = 256 << 10;
+const MAX_CLASSES: usize = 2_048;
 /// Highest count of a repetition.
 const MAX_REPEAT: u32 = 255;
 
@@ -20,8 +23,35 @@ pub(super) struct Translated {
     pub(super) prefers_shortest: bool,
     /// Every way to match ends at the same place, so that no preference counts.
     pub(super) is_unambiguous: bool,
-    /// It has back references or look-around.
-    pub(super) backtracks: bool,
+    /// Letters of the library's options.
+    pub(super) options: String,
+    /// By the numbers in the names of their groups.
+    markers: Vec<Marker>,
+    /// A bound on the places in the pattern that a search may be in at once.
+    pub(super) width: usize,
+}
+
+/// A test that the library cannot make. It stands in the pattern as an empty group with a name.
+#[derive(Clone, Debug)]
+pub(super) enum Marker {
+    /// A back reference to the group with this number.
+    Reference(usize),
+    /// Look-around, with the characters that it matches if their number is fixed.
+    Look { text: String, behind: bool, negated: bool, length: Option<usize> },
+}
+
+impl Translated {
+    pub(super) fn has_markers(&self) -> bool {
+        !self.markers.is_empty()
+    }
+
+    pub(super) fn marker(&self, name: &str) -> Option<&Marker> {
+        self.markers.get(name.strip_prefix('m')?.parse::<usize>().ok()?)
+    }
+
+    pub(super) fn with_options(&self, text: &str) -> String {
+        format!("(?{}:{text})", self.options)
+    }
 }
 
 /// A part of the translation.
@@ -41,7 +71,11 @@ struct Translator<'a> {
     /// Groups opened and closed so far.
     opened: usize,
     closed: Vec<usize>,
-    backtracks: bool,
+    markers: Vec<Marker>,
+    /// Inside of look-around, where parentheses do not capture.
+    looks: usize,
+    /// The product of the counts of all repetitions.
+    repeats: usize,
     /// Inside of `(...){1,1}?`, which wants the shortest whatever its parts say.
     shortest: bool,
 }
@@ -51,6 +85,9 @@ type Start<'a> = (&'a str, usize, usize);
 
 /// Reads a pattern; SQLSTATE 2201B.
 pub(super) fn translate(pattern: &str, mut flags: Flags) -> Result<Translated> {
+    if pattern.len() > MAX_BYTES {
+        return Err(too_complex());
+    }
     let mut rest = pattern;
     if let Some(plain) = pattern.strip_prefix("***=") {
         flags.literal = true;
@@ -59,10 +96,17 @@ pub(super) fn translate(pattern: &str, mut flags: Flags) -> Result<Translated> {
         rest = pattern.strip_prefix("***:").unwrap_or(pattern);
         rest = embedded_options(rest, &mut flags)?;
     }
-    let mut translator =
-        Translator { rest, flags, depth: 0, opened: 0, closed: Vec::new(), backtracks: false, shortest: false };
-    // Word borders are written differently for the other library, so that it must be known before.
-    translator.backtracks = !flags.literal && needs_backtracking(rest);
+    let mut translator = Translator {
+        rest,
+        flags,
+        depth: 0,
+        opened: 0,
+        closed: Vec::new(),
+        markers: Vec::new(),
+        looks: 0,
+        repeats: 1,
+        shortest: false,
+    };
     let piece = if flags.literal {
         Piece { text: escaped(rest), greedy: None, length: Some(rest.chars().count()) }
     } else {
@@ -77,12 +121,17 @@ pub(super) fn translate(pattern: &str, mut flags: Flags) -> Result<Translated> {
     for (is_on, letter) in [(flags.fold, 'i'), (!flags.stops_at_newline, 's'), (flags.anchors_at_newline, 'm')] {
         options.extend(is_on.then_some(letter));
     }
-    let text = if options.is_empty() { piece.text } else { format!("(?{options}:{})", piece.text) };
+    let text = format!("(?{options}:{})", piece.text);
+    if [r"\w", r"\W", r"\p"].iter().map(|class| text.matches(class).count()).sum::<usize>() > MAX_CLASSES {
+        return Err(too_complex());
+    }
     Ok(Translated {
         text,
         prefers_shortest: piece.greedy == Some(false),
         is_unambiguous: piece.length.is_some(),
-        backtracks: translator.backtracks,
+        options,
+        markers: translator.markers,
+        width: translator.repeats.saturating_mul(pattern.len().max(1)),
     })
 }
 
@@ -99,19 +148,6 @@ fn embedded_options<'a>(pattern: &'a str, flags: &mut Flags) -> Result<&'a str> 
         }
     }
     Ok(rest)
-}
-
-/// Whether a pattern has a back reference or look-around; a bracket may hold what looks like one.
-fn needs_backtracking(pattern: &str) -> bool {
-    let mut chars = pattern.chars();
-    while let Some(c) = chars.next() {
-        match c {
-            '\\' if chars.next().is_some_and(|next| ('1'..='9').contains(&next)) => return true,
-            '(' if ["?=", "?!", "?<"].iter().any(|look| chars.as_str().starts_with(look)) => return true,
-            _ => {}
-        }
-    }
-    false
 }
 
 /// A character that stands for itself, outside and inside of brackets.
@@ -200,13 +236,14 @@ impl<'a> Translator<'a> {
             if self.rest.is_empty() || self.rest.starts_with(['|', ')']) {
                 return Ok(whole);
             }
+            quorate_types::interrupt::spend(8)?;
             let is_constraint = self.rest.starts_with(['^', '$']);
             let start = (self.rest, self.opened, self.closed.len());
             let atom = self.atom()?;
             let piece = self.quantified(atom, start, is_constraint)?;
             whole.text.push_str(&piece.text);
             whole.greedy = whole.greedy.or(piece.greedy);
-            whole.length = whole.length.zip(piece.length).map(|(a, b)| a + b);
+            whole.length = whole.length.zip(piece.length).and_then(|(a, b)| a.checked_add(b));
         }
     }
 
@@ -244,6 +281,7 @@ impl<'a> Translator<'a> {
             self.rest = after;
             return Ok(Piece { greedy: Some(false), ..atom });
         }
+        self.repeats = self.repeats.saturating_mul(most.unwrap_or(least).max(1) as usize);
         let bounds = match most {
             Some(most) if most == least => format!("{{{least}}}"),
             Some(most) => format!("{{{least},{most}}}"),
@@ -254,7 +292,10 @@ impl<'a> Translator<'a> {
         Ok(Piece {
             text: format!("(?:{}){bounds}{}", atom.text, if lazy && !is_fixed { "?" } else { "" }),
             greedy: if is_fixed && !is_range { atom.greedy } else { Some(!lazy) },
-            length: atom.length.filter(|length| is_fixed || *length == 0).map(|length| length * least as usize),
+            length: atom
+                .length
+                .filter(|length| is_fixed || *length == 0)
+                .and_then(|length| length.checked_mul(least as usize)),
         })
     }
 
@@ -294,7 +335,7 @@ impl<'a> Translator<'a> {
     fn group(&mut self) -> Result<Piece> {
         self.depth += 1;
         if self.depth > MAX_DEPTH {
-            return Err(invalid("regular expression is too complex"));
+            return Err(too_complex());
         }
         let looks = ["?<=", "?<!", "?=", "?!"];
         let open = match looks.iter().find(|look| self.rest.starts_with(**look)) {
@@ -304,24 +345,27 @@ impl<'a> Translator<'a> {
             None => "",
         };
         self.rest = &self.rest[open.len()..];
-        if open.is_empty() {
-            self.opened += 1;
-        }
+        let (is_look, captures) = (looks.contains(&open), open.is_empty() && self.looks == 0);
+        self.opened += usize::from(captures);
+        self.looks += usize::from(is_look);
         let number = self.opened;
         let inner = self.alternatives()?;
         if !self.eat(")") {
             return Err(invalid("parentheses () not balanced"));
         }
         self.depth -= 1;
-        if open.is_empty() {
-            self.closed.push(number);
+        self.looks -= usize::from(is_look);
+        self.closed.extend(captures.then_some(number));
+        if is_look {
+            let (behind, negated) = (open.contains('<'), open.ends_with('!'));
+            return Ok(self.marker(Marker::Look { text: inner.text, behind, negated, length: inner.length }));
         }
-        let text = format!("({open}{})", inner.text);
-        Ok(if looks.contains(&open) { constraint(&text) } else { Piece { text, ..inner } })
+        Ok(Piece { text: format!("({}{})", if captures { "" } else { "?:" }, inner.text), ..inner })
     }
 
-    fn word_border(&self, plain: &str, backtracking: &str) -> Piece {
-        constraint(if self.backtracks { backtracking } else { plain })
+    fn marker(&mut self, marker: Marker) -> Piece {
+        self.markers.push(marker);
+        constraint(&format!("(?P<m{}>)", self.markers.len() - 1))
     }
 
     fn escape(&mut self) -> Result<Piece> {
@@ -329,8 +373,8 @@ impl<'a> Translator<'a> {
         Ok(match c {
             'A' => constraint(r"\A"),
             'Z' => constraint(r"\z"),
-            'm' => self.word_border(r"\b{start}", r"(?:(?<!\w)(?=\w))"),
-            'M' => self.word_border(r"\b{end}", r"(?:(?<=\w)(?!\w))"),
+            'm' => constraint(r"\b{start}"),
+            'M' => constraint(r"\b{end}"),
             'y' => constraint(r"\b"),
             'Y' => constraint(r"\B"),
             'd' => one("[0-9]"),
@@ -356,10 +400,10 @@ impl<'a> Translator<'a> {
             let octal = self.character(first)?;
             return Ok(one(escaped(octal.encode_utf8(&mut [0; 4]))));
         }
-        if !self.closed.contains(&number) {
+        if !self.closed.contains(&number) || self.looks > 0 {
             return Err(invalid("invalid backreference number"));
         }
-        Ok(Piece { text: format!("(?:\\{number})"), greedy: None, length: None })
+        Ok(Piece { length: None, ..self.marker(Marker::Reference(number)) })
     }
 
     /// The character of an escape whose first letter was read.
@@ -402,10 +446,10 @@ impl<'a> Translator<'a> {
     /// `[...]`, after the opening bracket.
     fn bracket(&mut self) -> Result<Piece> {
         if self.eat("[:<:]]") {
-            return Ok(self.word_border(r"\b{start}", r"(?:(?<!\w)(?=\w))"));
+            return Ok(constraint(r"\b{start}"));
         }
         if self.eat("[:>:]]") {
-            return Ok(self.word_border(r"\b{end}", r"(?:(?<=\w)(?!\w))"));
+            return Ok(constraint(r"\b{end}"));
         }
         let negated = self.eat("^");
         let mut text = String::from(if negated { "[^" } else { "[" });

@@ -6,7 +6,7 @@ use quorate_types::datetime::{
     split_timestamp,
 };
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::{Interval, Zone};
+use quorate_types::{Interval, Zone, interrupt};
 
 const ROMAN_MONTHS: [&str; 12] = ["I", "II", "III", "IV", "V", "VI", "VII", "VIII", "IX", "X", "XI", "XII"];
 
@@ -86,7 +86,8 @@ fn cased(name: &str, case: Case) -> String {
 impl Parts {
     fn write(&self, format: &str) -> Result<String> {
         let mut out = String::new();
-        for node in nodes(format) {
+        for node in nodes(format)? {
+            interrupt::spend(4)?;
             match node {
                 Node::Space(c) | Node::Separator(c) | Node::Text(c) => out.push(c),
                 Node::Field(field) => {

@@ -15,5 +15,5 @@ mod read_number;
 
 pub use date::{interval_to_char, moment_to_char};
 pub use number::{Digits, number_to_char};
-pub use read_date::read_moment;
+pub use read_date::{read_exactly, read_moment};
 pub use read_number::to_number;

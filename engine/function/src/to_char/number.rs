@@ -73,7 +73,9 @@ impl Format {
     pub(super) fn parse(text: &str) -> Result<Format> {
         let mut format = Format::default();
         let mut rest = text;
+        let _budget = quorate_types::budget::Budget::of(8 * text.len())?;
         while let Some(first) = rest.chars().next() {
+            quorate_types::interrupt::spend(4)?;
             let named = |name: &&&str| {
                 rest.starts_with(**name) || rest.get(..name.len()).is_some_and(|head| *head == name.to_lowercase())
             };

@@ -4,6 +4,10 @@
 //!  FMDDth "of" Month  ─►  Field{dd, fill, th}  Space  Text(o) Text(f)  Space  Field{month}
 //! ```
 
+use quorate_types::budget::Budget;
+use quorate_types::error::Result;
+use quorate_types::interrupt;
+
 /// What a pattern stands for. Names in three cases have the case apart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Pattern {
@@ -149,10 +153,12 @@ pub enum Node {
 }
 
 /// Cuts a format into nodes.
-pub fn nodes(format: &str) -> Vec<Node> {
+pub fn nodes(format: &str) -> Result<Vec<Node>> {
+    let _budget = Budget::of(format.len() * size_of::<Node>())?;
     let mut nodes = Vec::new();
     let mut rest = format;
     while !rest.is_empty() {
+        interrupt::spend(16)?;
         let (mut fill, mut local) = (false, false);
         if let Some(after) = rest.strip_prefix("FM").or_else(|| rest.strip_prefix("fm")) {
             (fill, rest) = (true, after);
@@ -180,7 +186,7 @@ pub fn nodes(format: &str) -> Vec<Node> {
             }
         }
     }
-    nodes
+    Ok(nodes)
 }
 
 /// Text up to the closing quote, which may be missing; returns what follows.

@@ -67,10 +67,42 @@ struct Reader<'a> {
 
 /// Reads `text` by `format`; SQLSTATE 22007 or 22008.
 pub fn read_moment(text: &str, format: &str) -> Result<ReadMoment> {
-    let nodes = nodes(format);
+    let nodes = nodes(format)?;
     let mut reader = Reader { text, at: 0, found: Found::default() };
     reader.run(&nodes)?;
     reader.found.moment(text)
+}
+
+/// Reads as the SQL standard does: the text must have every part of the format and nothing else. Also tells whether the format
+/// has a date and a time of day.
+pub fn read_exactly(text: &str, format: &str) -> Result<(ReadMoment, bool, bool)> {
+    let (nodes, mut has_date, mut has_time) = (nodes(format)?, false, false);
+    let mut reader = Reader { text, at: 0, found: Found::default() };
+    let misfit =
+        || Error::new(SqlState::INVALID_DATETIME_FORMAT, format!("\"{text}\" does not match the format \"{format}\""));
+    for (place, node) in nodes.iter().enumerate() {
+        let field = match node {
+            Node::Field(field) if !reader.rest().is_empty() => field,
+            Node::Space(c) | Node::Separator(c) | Node::Text(c) if reader.rest().starts_with(*c) => {
+                reader.skip_one();
+                continue;
+            }
+            _ => return Err(misfit()),
+        };
+        reader.field(field, ends_itself(field, nodes.get(place + 1)), false)?;
+        match field.pattern {
+            Pattern::ZoneHours | Pattern::ZoneMinutes => {}
+            Pattern::Half(_) | Pattern::Hour12 | Pattern::Hour24 | Pattern::Minute | Pattern::Second => has_time = true,
+            Pattern::Fraction(_) | Pattern::Milliseconds | Pattern::Microseconds | Pattern::SecondsOfDay => {
+                has_time = true
+            }
+            _ => has_date = true,
+        }
+    }
+    if !reader.rest().trim_ascii().is_empty() {
+        return Err(misfit());
+    }
+    Ok((reader.found.moment(text)?, has_date, has_time))
 }
 
 fn invalid(message: String, detail: impl Into<String>) -> Error {
@@ -99,6 +131,7 @@ impl<'a> Reader<'a> {
         // Characters that were skipped beyond those of the format: they may have been its text.
         let mut extra = 0i64;
         for (place, node) in nodes.iter().enumerate() {
+            quorate_types::interrupt::spend(4)?;
             if self.rest().is_empty() {
                 break;
             }

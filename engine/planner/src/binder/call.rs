@@ -6,14 +6,13 @@ use super::refuse::SortBy;
 use super::{Binder, scope};
 use crate::catalog::closest;
 use crate::catalog::system::QUORATE;
-use crate::plan::{AggregateCall, AggregateFunction, Expr, SortKey, TableFunction};
+use crate::plan::{AggregateCall, AggregateFunction, Expr, SortKey};
 use quorate_function::syntax;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::{CastKind, RowType, Type};
+use quorate_types::{CastKind, Type};
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
 use std::borrow::Cow;
-use std::sync::Arc;
 
 /// The parts of a call that we take.
 pub(super) struct Call<'a> {
@@ -53,8 +52,8 @@ impl Binder<'_> {
             let message = format!("{}(...) is not an aggregate function", call.name);
             return self.fail(SqlState::WRONG_OBJECT_TYPE, message, call.span);
         }
-        if let Some(set) = functions::table_function(&call.name) {
-            return self.set_in_select(set, &call);
+        if functions::table_function(&call.name).is_some() {
+            return self.set_in_select(&call);
         }
         match call.name.as_str() {
             "coalesce" => return self.coalesce(&call),
@@ -67,8 +66,8 @@ impl Binder<'_> {
     }
 
     pub(super) fn args(&mut self, call: &Call<'_>) -> Result<Vec<Expr>> {
-        let args = self.exprs(call.args.iter().map(|arg| &**arg))?;
-        if call.names.is_empty() { Ok(args) } else { self.by_name(call, args) }
+        let args: Vec<&ast::Expr> = call.args.iter().map(|arg| &**arg).collect();
+        self.arguments(&call.name, &args, &call.names, call.span)
     }
 
     /// Functions of the standard that are called without parentheses, or with a number of digits only.
@@ -85,34 +84,6 @@ impl Binder<'_> {
         let ty = value.ty().clone().with_modifiers(&[digits.parse().unwrap_or(i64::MAX)]);
         let ty = ty.map_err(|error| self.at(error, call.span))?;
         self.coerce(value, &ty, CastKind::Explicit, call.span).map(Some)
-    }
-
-    /// Arguments in the order of the parameters; those left out before others have their defaults.
-    fn by_name(&mut self, call: &Call<'_>, mut args: Vec<Expr>) -> Result<Vec<Expr>> {
-        let Some(parameters) = functions::parameter_names(&call.name) else {
-            let hint = "Give arguments by place.";
-            let message = format!("arguments by name are not supported for function {}", call.name);
-            return Err(self.at(Error::unsupported(message, hint), call.span));
-        };
-        let mut named: Vec<(String, Expr)> =
-            call.names.iter().cloned().zip(args.split_off(args.len() - call.names.len())).collect();
-        for (name, default) in parameters.into_iter().skip(args.len()) {
-            let given = named.iter().position(|(known, _)| known == name);
-            match (given, default) {
-                (Some(at), _) => args.push(named.remove(at).1),
-                (None, _) if named.is_empty() => break,
-                (None, Some(default)) => {
-                    args.push(Expr::literal(quorate_types::Value::text(default), Type::Unknown));
-                }
-                (None, None) => break,
-            }
-        }
-        if named.is_empty() {
-            return Ok(args);
-        }
-        let types: Vec<Type> =
-            args.iter().chain(named.iter().map(|(_, arg)| arg)).map(|arg| arg.ty().clone()).collect();
-        Err(self.no_function(&call.name, &types, call.span))
     }
 
     fn row_of(&mut self, call: &Call<'_>) -> Result<Expr> {
@@ -157,23 +128,22 @@ impl Binder<'_> {
     }
 
     /// A scalar function by name over bound arguments.
-    pub(super) fn call(&mut self, name: &str, args: Vec<Expr>, span: Span) -> Result<Expr> {
-        let types: Vec<Type> = args.iter().map(|arg| arg.ty().clone()).collect();
-        let Some(choice) = functions::scalar(name).and_then(|found| functions::choose(found, &types)) else {
+    pub(super) fn call(&mut self, name: &str, mut args: Vec<Expr>, span: Span) -> Result<Expr> {
+        let Some(choice) = self.resolve_call(name, &mut args, span)? else {
+            let types: Vec<Type> = args.iter().map(|arg| arg.ty().clone()).collect();
             if let Some(cast) = self.cast_call(name, &args, span)? {
                 return Ok(cast);
             }
             return Err(self.no_function(name, &types, span));
         };
-        self.need_function(name, &choice.args);
-        let args = self.cast_args(&choice, args, span)?;
         Ok(Expr::Call { function: choice.function, args, ty: choice.result })
     }
 
-    fn cast_args(&mut self, choice: &Choice, args: Vec<Expr>, span: Span) -> Result<Vec<Expr>> {
+    pub(super) fn cast_args(&mut self, choice: &Choice, args: Vec<Expr>, span: Span) -> Result<Vec<Expr>> {
         let mut cast = Vec::with_capacity(args.len());
         for (arg, ty) in args.into_iter().zip(&choice.args) {
             cast.push(match ty {
+                _ if arg.is_variadic() => arg,
                 Some(ty) => self.coerce(arg, &ty.without_modifiers(), CastKind::Implicit, span)?,
                 None => self.decided(arg)?,
             });
@@ -193,6 +163,9 @@ impl Binder<'_> {
         let shown: Vec<String> = types.iter().map(Type::sql_name).collect();
         let message = format!("function {name}({}) does not exist", shown.join(", "));
         let known = functions::scalar(name).is_some() || functions::aggregate(name).is_some();
+        if let Some(error) = self.missing_builtin(name, span).filter(|_| !known) {
+            return error;
+        }
         let near = if known { None } else { closest(name, functions::names()) };
         let hint = match near {
             Some(near) => format!("Did you mean \"{near}\"?"),
@@ -324,22 +297,17 @@ impl Binder<'_> {
     }
 
     /// A set-returning function in the select list becomes a column of `ExtendSet`.
-    fn set_in_select(&mut self, function: TableFunction, call: &Call<'_>) -> Result<Expr> {
+    fn set_in_select(&mut self, call: &Call<'_>) -> Result<Expr> {
         if self.levels.last().is_none_or(|level| level.sets.is_none()) {
             let message = format!("set-returning functions are not allowed in {}", self.clause());
             return self.fail(SqlState::FEATURE_NOT_SUPPORTED, message, call.span);
         }
         let args = self.args(call)?;
-        let (args, columns) = self.table_function_types(function, &call.name, args, call.span)?;
-        let ty = match columns.as_slice() {
-            [(_, ty)] => ty.clone(),
-            _ if function == TableFunction::Unnest => {
-                let hint = "Call it in FROM.";
-                let message = format!("{}(...) returns several columns", call.name);
-                return Err(self.at(Error::unsupported(message, hint), call.span));
-            }
-            _ => Type::Row(Arc::new(RowType { table: None, oids: None, fields: columns })),
-        };
+        if call.name == "unnest" && args.len() > 1 {
+            let error = Error::unsupported("unnest(...) returns several columns", "Call it in FROM.");
+            return Err(self.at(error, call.span));
+        }
+        let super::from_function::Rows { function, args, ty, column: _ } = self.rows_of(&call.name, args, call.span)?;
         let mut known = self.levels.last().into_iter().flat_map(|level| level.sets.iter().flatten());
         if let Some((col, ..)) = known.find(|known| known.1 == function && known.2 == args)
             && !args.iter().any(Expr::is_volatile)
@@ -396,16 +364,23 @@ impl Binder<'_> {
         }
         use ast::{FunctionArg::Unnamed, FunctionArgExpr as A};
         for arg in args {
+            if let Some((name, expr)) = super::arguments::named(arg) {
+                call.names.push(name);
+                call.args.push(Cow::Borrowed(expr));
+                continue;
+            }
             match arg {
                 Unnamed(A::Expr(expr)) if call.names.is_empty() => call.args.push(Cow::Borrowed(expr)),
                 Unnamed(A::QualifiedWildcard(name)) if call.names.is_empty() => {
                     let star = ast::helpers::attached_token::AttachedToken::empty();
                     call.args.push(Cow::Owned(ast::Expr::QualifiedWildcard(name.clone(), star)));
                 }
-                ast::FunctionArg::Named { name, arg: A::Expr(expr), operator: _ }
-                | ast::FunctionArg::ExprNamed { name: ast::Expr::Identifier(name), arg: A::Expr(expr), operator: _ } => {
-                    call.names.push(scope::ident(name));
-                    call.args.push(Cow::Borrowed(expr));
+                Unnamed(A::Expr(_)) => {
+                    return self.fail(
+                        SqlState::SYNTAX_ERROR,
+                        "positional argument cannot follow named argument".into(),
+                        span,
+                    );
                 }
                 Unnamed(A::Wildcard) if args.len() == 1 && !call.distinct => call.star = true,
                 Unnamed(A::Wildcard) => {

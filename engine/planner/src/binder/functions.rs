@@ -2,17 +2,24 @@
 //!
 //! Of several signatures the one with the fewest casts is taken; untyped literals prefer text.
 
-use super::signatures::TABLE_FUNCTIONS;
-use crate::plan::{AggregateFunction as A, Function as F, TableFunction as T};
+use crate::plan::{AggregateFunction as A, Function as F};
 use quorate_function::{Param, Signature};
-use quorate_types::{CastKind, Category, Type, can_cast, common_type};
+use quorate_types::{CastKind, Category, RowType, Type, can_cast, common_type};
+use std::sync::Arc;
+
+const ANY_COST: u32 = 20;
 
 /// A choice: types to cast the arguments to (`None`: as they are) and the type of the result.
 #[derive(Clone, Debug)]
 pub(super) struct Choice {
     pub(super) function: F,
     pub(super) args: Vec<Option<Type>>,
+    /// The type of the value, or of each row.
     pub(super) result: Type,
+    /// The name of the only column of the rows, if the function gives it one.
+    pub(super) column: Option<&'static str>,
+    /// Whether the last argument is the first of those that may be repeated.
+    pub(super) takes_variadic: bool,
 }
 
 /// Names and defaults of a function's parameters; `None` if it is called by place only.
@@ -35,8 +42,9 @@ pub(super) fn aggregate(name: &str) -> Option<A> {
     A::named(name)
 }
 
-pub(super) fn table_function(name: &str) -> Option<T> {
-    TABLE_FUNCTIONS.iter().find(|(known, _)| *known == name).map(|(_, function)| *function)
+/// The name as it is declared, if it is that of a function that returns rows.
+pub(super) fn table_function(name: &str) -> Option<&'static str> {
+    scalar(name)?.first().filter(|signature| signature.returns_rows).map(|signature| signature.name)
 }
 
 /// The signature that fits the arguments best, with the casts it needs.
@@ -71,17 +79,28 @@ fn fit(signature: &Signature, args: &[Type]) -> Option<(u32, Choice)> {
             Param::Element | Param::Same | Param::Enum => Some(element.clone()),
             Param::Array => Some(Type::array_of(element.clone())),
         };
-        if let Some(target) = &target {
-            cost += cast_cost(arg, target)?;
-        }
+        // A signature that names the type wins over one that takes any.
+        cost += target.as_ref().map_or(Some(ANY_COST), |target| cast_cost(arg, target))?;
         casts.push(target);
     }
-    let result = match &signature.result {
-        Param::Fixed(ty) => ty.clone(),
-        Param::Array => Type::array_of(element),
-        Param::Element | Param::Same | Param::Enum | Param::Any => element,
+    let result = match signature.columns.as_slice() {
+        [] | [_] => resolved(&signature.result, &element),
+        columns => {
+            let fields = columns.iter().map(|(name, ty)| (name.to_string(), resolved(ty, &element))).collect();
+            Type::Row(Arc::new(RowType { table: None, oids: None, fields }))
+        }
     };
-    Some((cost, Choice { function: signature.function, args: casts, result }))
+    let column = signature.columns.first().filter(|_| signature.columns.len() == 1).map(|(name, _)| *name);
+    let takes_variadic = signature.variadic && signature.params.len() == args.len();
+    Some((cost, Choice { function: signature.function, args: casts, result, column, takes_variadic }))
+}
+
+fn resolved(result: &Param, element: &Type) -> Type {
+    match result {
+        Param::Fixed(ty) => ty.clone(),
+        Param::Array => Type::array_of(element.clone()),
+        _ => element.clone(),
+    }
 }
 
 /// The type that `elem`, `array` and `same` stand for; `Unknown` if the signature has none of them.
@@ -120,23 +139,4 @@ fn cast_cost(from: &Type, to: &Type) -> Option<u32> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn chosen(name: &str, args: &[Type]) -> Option<(Vec<Option<Type>>, Type)> {
-        choose(scalar(name)?, args).map(|choice| (choice.args, choice.result))
-    }
-
-    #[test]
-    fn the_nearest_signature_wins() {
-        assert_eq!(chosen("abs", &[Type::Int2]), Some((vec![Some(Type::Int2)], Type::Int2)));
-        assert_eq!(chosen("sqrt", &[Type::Int4]), Some((vec![Some(Type::Float8)], Type::Float8)));
-        assert_eq!(chosen("length", &[Type::Unknown]), Some((vec![Some(Type::Text)], Type::Int4)));
-        assert_eq!(chosen("lower", &[Type::Int4]), None);
-        let name_array = Type::array_of(Type::Name);
-        assert_eq!(
-            chosen("array_position", &[name_array.clone(), Type::Name]),
-            Some((vec![Some(name_array), Some(Type::Name)], Type::Int4))
-        );
-    }
-}
+mod tests;

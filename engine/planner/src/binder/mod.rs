@@ -20,6 +20,7 @@
 mod access;
 mod alter;
 mod alter_type;
+mod arguments;
 mod call;
 mod changes;
 mod coerce;
@@ -58,7 +59,6 @@ mod select;
 mod sequence;
 mod set_calls;
 mod shown;
-mod signatures;
 mod special;
 mod stored;
 mod subquery;

@@ -49,6 +49,12 @@ impl Binder<'_> {
                 args.extend(overlay_for.as_deref());
                 self.call_of("overlay", &args, span)
             }
+            E::IsNormalized { expr: input, form, negated } => {
+                let form = form.iter().map(|form| Expr::literal(Value::text(form.to_string()), Type::Text));
+                let args = [self.expr(input)?].into_iter().chain(form).collect();
+                let holds = self.call("is_normalized", args, span)?;
+                Ok(if *negated { Expr::Not(Box::new(holds)) } else { holds })
+            }
             E::AtTimeZone { timestamp, time_zone } => self.call_of("timezone", &[time_zone, timestamp], span),
             _ => Err(self.at(
                 Error::unsupported("this form of expression is not supported", "Use plain functions and operators."),

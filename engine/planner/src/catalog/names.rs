@@ -66,9 +66,15 @@ pub struct CatalogNames {
     pub path: SearchPath,
     /// The role that sent the names as values, if any: objects in schemas that it may not use are not found.
     pub actor: Option<Arc<Actor>>,
+    /// The session has `bytea_output = escape`.
+    pub escapes_bytea: bool,
 }
 
 impl ObjectNames for CatalogNames {
+    fn escapes_bytea(&self) -> bool {
+        self.escapes_bytea
+    }
+
     fn oid_of(&self, kind: ObjectKind, name: &str) -> Option<u32> {
         if kind == ObjectKind::Type {
             return self.type_named(name).map(|ty| ty.oid());

@@ -203,7 +203,7 @@ impl Planner {
             Rel::Function { function, args, ordinality, columns } => {
                 let (arguments, args) = self.lifted_without_input(args)?;
                 let kind = NodeKind::FunctionScan { function, args, ordinality };
-                let rows = if matches!(function, TableFunction::Scalar(_)) { 1.0 } else { cost::FUNCTION_ROWS };
+                let rows = if matches!(function, TableFunction::Scalar { .. }) { 1.0 } else { cost::FUNCTION_ROWS };
                 let built = match arguments {
                     Some(arguments) => {
                         self.nested(arguments, leaf(kind, &columns, rows), JoinKind::Inner, Vec::new(), rows, true)?

@@ -1,5 +1,4 @@
-//! Abbreviations of time zones in PostgreSQL's default list. Some of them (MSK, VET) have meant other offsets in the past;
-//! the present one counts here.
+//! Abbreviations of time zones in PostgreSQL's default list.
 
 /// Abbreviations and quarters of an hour east of UTC, in alphabetical order.
 const QUARTERS: &str = "\
@@ -25,4 +24,23 @@ pub fn abbreviation(word: &str) -> Option<i32> {
     let known = QUARTERS.split(' ').filter_map(|entry| entry.split_once(':'));
     let (_, quarters) = known.into_iter().find(|(name, _)| name.eq_ignore_ascii_case(word))?;
     Some(quarters.parse::<i32>().ok()? * 900)
+}
+
+/// Abbreviations whose offset has changed, with the zones that tell the offset at each time.
+const CHANGED: &str = "\
+AMST:Asia/Yerevan ANAST:Asia/Anadyr ANAT:Asia/Anadyr ARST:America/Argentina/Buenos_Aires \
+ART:America/Argentina/Buenos_Aires AZST:Asia/Baku AZT:Asia/Baku CKT:Pacific/Rarotonga CLT:America/Santiago \
+DAVT:Antarctica/Davis EASST:Pacific/Easter EAST:Pacific/Easter FKST:Atlantic/Stanley FKT:Atlantic/Stanley \
+GEST:Asia/Tbilisi GET:Asia/Tbilisi GYT:America/Guyana IOT:Indian/Chagos IRKST:Asia/Irkutsk IRKT:Asia/Irkutsk \
+KGT:Asia/Bishkek KOST:Pacific/Kosrae KRAST:Asia/Krasnoyarsk KRAT:Asia/Krasnoyarsk LHDT:Australia/Lord_Howe \
+LINT:Pacific/Kiritimati LKT:Asia/Colombo MAGST:Asia/Magadan MAGT:Asia/Magadan MAWT:Antarctica/Mawson \
+MSK:Europe/Moscow NOVST:Asia/Novosibirsk NOVT:Asia/Novosibirsk NUT:Pacific/Niue OMSST:Asia/Omsk OMST:Asia/Omsk \
+PETST:Asia/Kamchatka PETT:Asia/Kamchatka PYT:America/Asuncion SGT:Asia/Singapore TKT:Pacific/Fakaofo \
+TMT:Asia/Ashgabat ULAT:Asia/Ulaanbaatar VET:America/Caracas VLAST:Asia/Vladivostok VLAT:Asia/Vladivostok \
+VOLT:Europe/Volgograd YAKST:Asia/Yakutsk YAKT:Asia/Yakutsk YEKT:Asia/Yekaterinburg";
+
+/// The zone that tells the offset of an abbreviation, if that has changed.
+pub(super) fn zone_of(word: &str) -> Option<&'static str> {
+    let mut known = CHANGED.split(' ').filter_map(|entry| entry.split_once(':'));
+    known.find(|(name, _)| name.eq_ignore_ascii_case(word)).map(|(_, zone)| zone)
 }

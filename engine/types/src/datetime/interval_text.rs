@@ -361,7 +361,12 @@ fn parse_fields(text: &str, fields: Option<IntervalFields>, style: IntervalStyle
     let mut ago = false;
     // What a number means that has no unit of its own.
     let mut unit = unit_of(fields.map_or("second", IntervalFields::smallest)).ok_or(Fault::Format)?;
+    // In the standard, the sign in front is that of the whole, unless others have signs of their own.
+    let signed = |piece: &Field<'_>| matches!(piece.kind, Kind::Signed | Kind::SignedWord);
+    let leads = pieces.first().is_some_and(|first| signed(first) && first.negative);
+    let all_negative = style == IntervalStyle::SqlStandard && leads && !pieces.iter().skip(1).any(signed);
     for piece in pieces.iter().rev() {
+        let piece = &Field { negative: piece.negative || all_negative, ..*piece };
         match piece.kind {
             Kind::Word if piece.text.eq_ignore_ascii_case("ago") => ago = true,
             Kind::Word => unit = unit_of(&piece.text.to_ascii_lowercase()).ok_or(Fault::Format)?,
@@ -377,12 +382,6 @@ fn parse_fields(text: &str, fields: Option<IntervalFields>, style: IntervalStyle
     }
     if sum.seen == 0 {
         return Err(Fault::Format);
-    }
-    // In the standard, the sign in front is that of the whole, unless others have signs of their own.
-    let signed = |piece: &Field<'_>| matches!(piece.kind, Kind::Signed | Kind::SignedWord);
-    let leads = pieces.first().is_some_and(|first| signed(first) && first.negative);
-    if style == IntervalStyle::SqlStandard && leads && !pieces.iter().skip(1).any(signed) {
-        (sum.months, sum.days, sum.micros) = (-sum.months.abs(), -sum.days.abs(), -sum.micros.abs());
     }
     sum.interval(ago)
 }
@@ -475,17 +474,21 @@ fn parse_iso(text: &str) -> Result<Interval, Fault> {
     sum.interval(false)
 }
 
-/// `yyyy-mm-dd`, `T`, `hh:mm:ss`
+/// `yyyy-mm-dd` or `yyyymmdd`, `T`, `hh:mm:ss` or `hhmmss`
 fn parse_iso_alternative(text: &str) -> Result<Interval, Fault> {
     let (date, time) = text.split_once('T').unwrap_or((text, ""));
     let mut sum = Sum::default();
-    let units = [Unit::Months(12), Unit::Months(1), Unit::Days(1)];
-    for (part, unit) in date.splitn(3, '-').filter(|part| !part.is_empty()).zip(units) {
-        sum.add(Amount::parse(false, part)?, unit)?;
-    }
-    let units = [Unit::Micros(HOUR), Unit::Micros(MINUTE), Unit::Micros(SECOND)];
-    for (part, unit) in time.splitn(3, ':').filter(|part| !part.is_empty()).zip(units) {
-        sum.add(Amount::parse(false, part)?, unit)?;
+    let date_units = [Unit::Months(12), Unit::Months(1), Unit::Days(1)];
+    let time_units = [Unit::Micros(HOUR), Unit::Micros(MINUTE), Unit::Micros(SECOND)];
+    for (text, mark, digits, units) in [(date, '-', 8, date_units), (time, ':', 6, time_units)] {
+        let is_basic = text.bytes().take_while(u8::is_ascii_digit).count() == digits && !text.contains(mark);
+        let parts = match is_basic {
+            true => vec![&text[..digits - 4], &text[digits - 4..digits - 2], &text[digits - 2..]],
+            false => text.splitn(3, mark).collect(),
+        };
+        for (part, unit) in parts.into_iter().filter(|part| !part.is_empty()).zip(units) {
+            sum.add(Amount::parse(false, part)?, unit)?;
+        }
     }
     sum.interval(false)
 }

@@ -443,7 +443,8 @@ impl<'a> Parsed<'a> {
             _ => {}
         }
         if let Some(seconds) = abbreviation(word) {
-            self.zone = Some(ZoneGiven::Offset(seconds));
+            let changed = Zone::of_changed_abbreviation(word).filter(|_| !self.time_only);
+            self.zone = Some(changed.map_or(ZoneGiven::Offset(seconds), ZoneGiven::Named));
             return Ok(ZONE);
         }
         if !self.time_only

@@ -3,19 +3,22 @@
 //! ```text
 //!  written as                       SET timezone       AT TIME ZONE, in a timestamp
 //!  Europe/Berlin                    the zone           the zone
-//!  CET, MSK                         an IANA zone only  the abbreviation's fixed offset
+//!  CET, MSK                         an IANA zone only  the abbreviation's offset at that time
 //!  GMT+3, UTC-2, EST5EDT, +04:30    POSIX: hours count WEST of Greenwich
 //!  4, -3.5, INTERVAL '04:30'        hours count EAST   POSIX, as above
 //! ```
 
-use super::abbreviations::abbreviation;
+use super::abbreviations::{abbreviation, zone_of};
 use super::{DAY, Interval, SECOND, UNIX_EPOCH_DAYS};
 use crate::error::{Error, Result, SqlState};
-use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
+use jiff::tz::{AmbiguousOffset, Offset, TimeZone, TimeZoneDatabase};
 use std::fmt;
 
 /// When clocks change in a POSIX rule that does not say so.
 const DEFAULT_RULE: &str = ",M3.2.0,M11.1.0";
+
+/// Changes of a zone that are searched for an abbreviation, in each direction.
+const CHANGES: usize = 256;
 
 /// A time zone, as set for a session or written in a timestamp.
 #[derive(Clone)]
@@ -46,10 +49,41 @@ impl Zone {
 
     /// The zone of `AT TIME ZONE`: an abbreviation, an IANA name, or a POSIX rule; SQLSTATE 22023 otherwise.
     pub fn by_name(name: &str) -> Result<Zone> {
+        if let Some(zone) = Zone::of_changed_abbreviation(name) {
+            return Ok(zone);
+        }
         if let Some(seconds) = abbreviation(name) {
             return Zone::fixed(seconds);
         }
         Zone::named(name).ok_or_else(|| unknown(name))
+    }
+
+    /// The zone of `make_timestamptz`: as [`Zone::by_name`], but a signed number counts east, as it does in a timestamp.
+    pub fn of_timestamp(name: &str) -> Result<Zone> {
+        let offset =
+            name.strip_prefix(['+', '-']).map(|digits| super::fields::offset_seconds(name.starts_with('-'), digits));
+        match offset {
+            Some(Ok(seconds)) => Zone::fixed(seconds),
+            None if !name.starts_with(|c: char| c.is_ascii_digit()) => Zone::by_name(name),
+            _ => Err(unknown(name)),
+        }
+    }
+
+    /// An abbreviation such as MSK, which has stood for several offsets.
+    pub(super) fn of_changed_abbreviation(word: &str) -> Option<Zone> {
+        Some(Zone { short: Some(word.to_ascii_uppercase()), ..Zone::named(zone_of(word)?)? })
+    }
+
+    /// The offset that the zone's abbreviation had last before an instant, or first after it. `usual` is the zone's own offset then.
+    fn offset_of_abbreviation(&self, micros: i64, usual: i32) -> i32 {
+        let at = clamped_timestamp(unix_seconds(micros));
+        let Some(short) = self.short.as_deref().filter(|short| *short != self.zone.to_offset_info(at).abbreviation())
+        else {
+            return usual;
+        };
+        // A rule of daylight saving time has no last change.
+        let mut changes = self.zone.preceding(at).take(CHANGES).chain(self.zone.following(at).take(CHANGES));
+        changes.find(|change| change.abbreviation() == short).map_or(usual, |change| change.offset().seconds())
     }
 
     /// The zone that `SET timezone` means: a number of hours east, an interval, an IANA name, or a POSIX rule.
@@ -70,7 +104,8 @@ impl Zone {
 
     /// An IANA name or a POSIX rule.
     pub(super) fn named(name: &str) -> Option<Zone> {
-        if let Ok(zone) = TimeZone::get(name) {
+        // The machine may have no time zone database, or one without the older names.
+        if let Ok(zone) = TimeZone::get(name).or_else(|_| TimeZoneDatabase::bundled().get(name)) {
             let shown = zone.iana_name().unwrap_or(name).to_string();
             return Some(Zone { zone, name: shown, short: None });
         }
@@ -124,7 +159,7 @@ impl Zone {
         if let Some(offset) = self.fixed_offset() {
             return offset;
         }
-        self.zone.to_offset(clamped_timestamp(unix_seconds(micros))).seconds()
+        self.offset_of_abbreviation(micros, self.zone.to_offset(clamped_timestamp(unix_seconds(micros))).seconds())
     }
 
     /// Seconds east of UTC for a local time, given in microseconds since 2000-01-01 local time. A local time that
@@ -134,11 +169,12 @@ impl Zone {
             return offset;
         }
         let civil = Offset::UTC.to_datetime(clamped_timestamp(unix_seconds(local)));
-        match self.zone.to_ambiguous_timestamp(civil).offset() {
+        let usual = match self.zone.to_ambiguous_timestamp(civil).offset() {
             AmbiguousOffset::Unambiguous { offset } => offset.seconds(),
             AmbiguousOffset::Gap { before, .. } => before.seconds(),
             AmbiguousOffset::Fold { after, .. } => after.seconds(),
-        }
+        };
+        self.offset_of_abbreviation(local.saturating_sub(i64::from(usual) * SECOND), usual)
     }
 
     /// Seconds east of UTC, if the zone never changes its clocks.

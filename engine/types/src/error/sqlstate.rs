@@ -124,6 +124,8 @@ codes! {
     "22025" INVALID_ESCAPE_SEQUENCE "invalid_escape_sequence";
     "22026" STRING_DATA_LENGTH_MISMATCH "string_data_length_mismatch";
     "2202E" ARRAY_SUBSCRIPT_ERROR "array_subscript_error";
+    "22031" INVALID_ARGUMENT_FOR_SQL_JSON_DATETIME_FUNCTION "invalid_argument_for_sql_json_datetime_function";
+    "2201G" INVALID_ARGUMENT_FOR_WIDTH_BUCKET_FUNCTION "invalid_argument_for_width_bucket_function";
     "22033" INVALID_SQL_JSON_SUBSCRIPT "invalid_sql_json_subscript";
     "22036" NON_NUMERIC_SQL_JSON_ITEM "non_numeric_sql_json_item";
     "22038" SINGLETON_SQL_JSON_ITEM_REQUIRED "singleton_sql_json_item_required";

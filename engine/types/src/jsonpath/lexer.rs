@@ -21,8 +21,9 @@ const MARKS: [&str; 29] = [
 /// The tokens with the text of each, for messages.
 pub(super) fn tokens(text: &str) -> Result<Vec<(Token, String)>> {
     let mut tokens = Vec::new();
-    let mut rest = text;
+    let (mut rest, mut budget) = (text, crate::budget::Budget::default());
     loop {
+        budget.grow(2 * size_of::<(Token, String)>())?;
         rest = rest.trim_start_matches(|c: char| c.is_ascii_whitespace());
         if let Some(comment) = rest.strip_prefix("/*") {
             let missing = || syntax("unexpected end of comment of jsonpath input");

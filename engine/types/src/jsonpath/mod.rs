@@ -12,21 +12,23 @@ mod parse;
 mod write;
 
 pub use parse::parse;
+#[doc(hidden)]
+pub use parse::parse_whole;
 
 use super::Json;
 
-/// A path as it was written.
+/// A path as it was written. `M` is the type of its methods.
 #[derive(Clone, Debug)]
-pub struct JsonPath {
+pub struct JsonPath<M = Method> {
     /// Members that are missing are errors; arrays are not unwrapped on their own.
     pub strict: bool,
     /// What is evaluated over the document.
-    pub root: Expr,
+    pub root: Expr<M>,
 }
 
 /// An expression: a sequence of items, or a truth value.
 #[derive(Clone, Debug)]
-pub enum Expr {
+pub enum Expr<M = Method> {
     /// `$`
     Root,
     /// `@`
@@ -38,32 +40,32 @@ pub enum Expr {
     /// null, true, a number, a string
     Literal(Json),
     /// A base and what is taken from it.
-    Path(Box<Expr>, Vec<Accessor>),
+    Path(Box<Expr<M>>, Vec<Accessor<M>>),
     /// `-x`, `+x`
-    Sign(bool, Box<Expr>),
+    Sign(bool, Box<Expr<M>>),
     /// `a + b`
-    Binary(Arithmetic, Box<Expr>, Box<Expr>),
+    Binary(Arithmetic, Box<Expr<M>>, Box<Expr<M>>),
     /// `a == b`
-    Compare(Comparison, Box<Expr>, Box<Expr>),
+    Compare(Comparison, Box<Expr<M>>, Box<Expr<M>>),
     /// `a && b`
-    And(Box<Expr>, Box<Expr>),
+    And(Box<Expr<M>>, Box<Expr<M>>),
     /// `a || b`
-    Or(Box<Expr>, Box<Expr>),
+    Or(Box<Expr<M>>, Box<Expr<M>>),
     /// `!(a)`
-    Not(Box<Expr>),
+    Not(Box<Expr<M>>),
     /// `(a) is unknown`
-    IsUnknown(Box<Expr>),
+    IsUnknown(Box<Expr<M>>),
     /// `exists (a)`
-    Exists(Box<Expr>),
+    Exists(Box<Expr<M>>),
     /// `a starts with b`
-    StartsWith(Box<Expr>, Box<Expr>),
+    StartsWith(Box<Expr<M>>, Box<Expr<M>>),
     /// `a like_regex "pattern" flag "flags"`
-    LikeRegex(Box<Expr>, String, String),
+    LikeRegex(Box<Expr<M>>, String, String),
 }
 
 /// A step from items to others.
 #[derive(Clone, Debug)]
-pub enum Accessor {
+pub enum Accessor<M = Method> {
     /// `.name`
     Member(String),
     /// `.*`
@@ -73,11 +75,11 @@ pub enum Accessor {
     /// `[*]`
     AnyElement,
     /// `[1, 3 to last]`
-    Elements(Vec<(Expr, Option<Expr>)>),
+    Elements(Vec<(Expr<M>, Option<Expr<M>>)>),
     /// `? (condition)`
-    Filter(Expr),
+    Filter(Expr<M>),
     /// `.size()`
-    Method(Method),
+    Method(M),
 }
 
 /// Functions of items.
@@ -113,6 +115,21 @@ impl Method {
     /// As written in a path.
     pub fn name(self) -> &'static str {
         Method::ALL.iter().find(|(_, method)| *method == self).map_or("", |(name, _)| name)
+    }
+}
+
+/// A method with its argument. [`Method`] cannot grow, so the engine's trees hold this type.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub enum Invocation {
+    Plain(Method),
+    /// `datetime("template")`
+    Datetime(Option<String>),
+}
+
+impl From<Method> for Invocation {
+    fn from(method: Method) -> Invocation {
+        Invocation::Plain(method)
     }
 }
 
@@ -175,7 +192,7 @@ impl Comparison {
     }
 }
 
-impl Expr {
+impl<M> Expr<M> {
     /// Whether this is a truth value, which stands where a condition does.
     pub fn is_predicate(&self) -> bool {
         matches!(

@@ -1,14 +1,18 @@
 //! Text to a path. One rule per strength of binding, from `||` down to accessors.
 
 use super::lexer::{Token, syntax, tokens};
-use super::{Accessor, Arithmetic, Comparison, Expr, JsonPath, Method};
+use super::{Accessor, Arithmetic, Comparison, Expr, Invocation, JsonPath, Method};
 use crate::Json;
 use crate::error::{Error, Result, SqlState};
 
 /// Deepest nesting that is read.
 const MAX_DEPTH: usize = 100;
+/// A chain of operators makes a tree as deep as the chain is long.
+const MAX_OPERATORS: usize = 5_000;
 
-struct Parser {
+struct Parser<M> {
+    /// Makes `.datetime()`, if the tree can hold it.
+    datetime: Option<fn(Option<String>) -> M>,
     tokens: Vec<(Token, String)>,
     at: usize,
     depth: usize,
@@ -19,10 +23,24 @@ struct Parser {
 
 /// Reads a path; SQLSTATE 42601 or 22P02.
 pub fn parse(text: &str) -> Result<JsonPath> {
-    let mut parser = Parser { tokens: tokens(text)?, at: 0, depth: 0, filters: 0, subscripts: 0 };
+    parse_with(text, None)
+}
+
+/// Reads a path that may use `.datetime()`.
+pub fn parse_whole(text: &str) -> Result<JsonPath<Invocation>> {
+    parse_with(text, Some(Invocation::Datetime))
+}
+
+fn parse_with<M: From<Method>>(text: &str, datetime: Option<fn(Option<String>) -> M>) -> Result<JsonPath<M>> {
+    let mut parser = Parser { datetime, tokens: tokens(text)?, at: 0, depth: 0, filters: 0, subscripts: 0 };
     if parser.tokens.is_empty() {
         let message = format!("invalid input syntax for type jsonpath: \"{text}\"");
         return Err(Error::new(SqlState::INVALID_TEXT_REPRESENTATION, message));
+    }
+    let is_operator = |token: &Token| matches!(token, Token::Mark("&&" | "||" | "+" | "-" | "*" | "/" | "%"));
+    if parser.tokens.iter().filter(|(token, _)| is_operator(token)).count() > MAX_OPERATORS {
+        let message = format!("a jsonpath may have at most {MAX_OPERATORS} operators");
+        return Err(Error::new(SqlState::STATEMENT_TOO_COMPLEX, message));
     }
     let strict = parser.eat_word("strict");
     if !strict {
@@ -35,7 +53,18 @@ pub fn parse(text: &str) -> Result<JsonPath> {
     Ok(JsonPath { strict, root })
 }
 
-impl Parser {
+impl<M: From<Method>> Parser<M> {
+    /// The rest of `.datetime(`.
+    fn datetime(&mut self) -> Result<Accessor<M>> {
+        let hint = "Evaluate the path in SQL.";
+        let make =
+            self.datetime.ok_or_else(|| Error::unsupported("this tree cannot hold the method .datetime()", hint))?;
+        let template = if let Some(Token::String(template)) = self.peek() { Some(template.clone()) } else { None };
+        self.at += usize::from(template.is_some());
+        self.expect(")")?;
+        Ok(Accessor::Method(make(template)))
+    }
+
     fn peek(&self) -> Option<&Token> {
         self.tokens.get(self.at).map(|(token, _)| token)
     }
@@ -74,15 +103,15 @@ impl Parser {
     }
 
     /// Both sides of `&&`, `||` and the like are conditions.
-    fn condition(&self, expr: Expr) -> Result<Expr> {
+    fn condition(&self, expr: Expr<M>) -> Result<Expr<M>> {
         if expr.is_predicate() { Ok(expr) } else { Err(self.unexpected()) }
     }
 
-    fn value(&self, expr: Expr) -> Result<Expr> {
+    fn value(&self, expr: Expr<M>) -> Result<Expr<M>> {
         if expr.is_predicate() { Err(self.unexpected()) } else { Ok(expr) }
     }
 
-    fn or(&mut self) -> Result<Expr> {
+    fn or(&mut self) -> Result<Expr<M>> {
         self.depth += 1;
         if self.depth > MAX_DEPTH {
             return Err(Error::new(SqlState::STATEMENT_TOO_COMPLEX, "jsonpath is nested too deeply"));
@@ -96,7 +125,7 @@ impl Parser {
         Ok(left)
     }
 
-    fn and(&mut self) -> Result<Expr> {
+    fn and(&mut self) -> Result<Expr<M>> {
         let mut left = self.predicate()?;
         while self.eat("&&") {
             let (first, second) = (self.condition(left)?, self.predicate()?);
@@ -105,7 +134,7 @@ impl Parser {
         Ok(left)
     }
 
-    fn predicate(&mut self) -> Result<Expr> {
+    fn predicate(&mut self) -> Result<Expr<M>> {
         if self.eat("!") {
             if !self.is_mark(0, "(") && !self.is_word("exists") {
                 return Err(self.unexpected());
@@ -159,7 +188,7 @@ impl Parser {
         Ok(text)
     }
 
-    fn sum(&mut self) -> Result<Expr> {
+    fn sum(&mut self) -> Result<Expr<M>> {
         let mut left = self.product()?;
         loop {
             let operator = match () {
@@ -172,7 +201,7 @@ impl Parser {
         }
     }
 
-    fn product(&mut self) -> Result<Expr> {
+    fn product(&mut self) -> Result<Expr<M>> {
         let mut left = self.signed()?;
         loop {
             let operator = match () {
@@ -186,7 +215,7 @@ impl Parser {
         }
     }
 
-    fn signed(&mut self) -> Result<Expr> {
+    fn signed(&mut self) -> Result<Expr<M>> {
         let negative = self.is_mark(0, "-");
         if !negative && !self.is_mark(0, "+") {
             return self.primary();
@@ -207,7 +236,7 @@ impl Parser {
         })
     }
 
-    fn primary(&mut self) -> Result<Expr> {
+    fn primary(&mut self) -> Result<Expr<M>> {
         let Some(token) = self.peek().cloned() else { return Err(self.unexpected()) };
         let base = match token {
             Token::String(text) => Expr::Literal(Json::String(text.into())),
@@ -257,7 +286,7 @@ impl Parser {
         Ok(if accessors.is_empty() { base } else { Expr::Path(Box::new(base), accessors) })
     }
 
-    fn accessor(&mut self) -> Result<Option<Accessor>> {
+    fn accessor(&mut self) -> Result<Option<Accessor<M>>> {
         if self.eat("?") {
             self.expect("(")?;
             self.filters += 1;
@@ -288,14 +317,13 @@ impl Parser {
                 let method = Method::ALL.iter().find(|(known, _)| known.eq_ignore_ascii_case(&name));
                 let Some((_, method)) = method else {
                     if name.eq_ignore_ascii_case("datetime") {
-                        let hint = "Cast the value to a timestamp in SQL.";
-                        return Err(Error::unsupported("the jsonpath method .datetime() is not supported", hint));
+                        return self.datetime().map(Some);
                     }
                     self.at -= 1;
                     return Err(self.unexpected());
                 };
                 self.expect(")")?;
-                return Ok(Some(Accessor::Method(*method)));
+                return Ok(Some(Accessor::Method((*method).into())));
             }
             Some(Token::Word(name)) => name,
             _ => return Err(self.unexpected()),
@@ -304,7 +332,7 @@ impl Parser {
         Ok(Some(Accessor::Member(name)))
     }
 
-    fn subscripts(&mut self) -> Result<Accessor> {
+    fn subscripts(&mut self) -> Result<Accessor<M>> {
         self.subscripts += 1;
         let mut list = Vec::new();
         loop {
@@ -326,7 +354,7 @@ impl Parser {
     }
 
     /// After `.**`: `{2}`, `{2 to 5}`, `{last}`, or nothing for all levels.
-    fn descendants(&mut self) -> Result<Accessor> {
+    fn descendants(&mut self) -> Result<Accessor<M>> {
         if !self.eat("{") {
             return Ok(Accessor::Descendants(Some(0), None));
         }

@@ -1,10 +1,10 @@
 //! The canonical text of a path: names quoted, brackets only where they are needed.
 
-use super::{Accessor, Expr, JsonPath};
+use super::{Accessor, Expr, Invocation, JsonPath};
 use crate::json::write_string;
 use std::fmt;
 
-impl fmt::Display for JsonPath {
+impl<M: Clone + Into<Invocation>> fmt::Display for JsonPath<M> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut out = String::new();
         if self.strict {
@@ -16,7 +16,7 @@ impl fmt::Display for JsonPath {
 }
 
 /// How strongly an expression binds.
-fn strength(expr: &Expr) -> u8 {
+fn strength<M>(expr: &Expr<M>) -> u8 {
     use super::Arithmetic::{Add, Sub};
     match expr {
         Expr::Or(..) => 0,
@@ -30,13 +30,17 @@ fn strength(expr: &Expr) -> u8 {
 }
 
 /// `bare`: brackets around an operation are left out.
-fn write(expr: &Expr, bare: bool, out: &mut String) {
-    let within = |inner: &Expr, out: &mut String| write(inner, strength(inner) > strength(expr), out);
+fn write<M: Clone + Into<Invocation>>(expr: &Expr<M>, bare: bool, out: &mut String) {
+    crate::stack::deeper(|| write_level(expr, bare, out));
+}
+
+fn write_level<M: Clone + Into<Invocation>>(expr: &Expr<M>, bare: bool, out: &mut String) {
+    let within = |inner: &Expr<M>, out: &mut String| write(inner, strength(inner) > strength(expr), out);
     let open = !bare && strength(expr) < 6;
     if open {
         out.push('(');
     }
-    let infix = |left: &Expr, symbol: &str, right: &Expr, out: &mut String| {
+    let infix = |left: &Expr<M>, symbol: &str, right: &Expr<M>, out: &mut String| {
         within(left, out);
         out.push_str(&format!(" {symbol} "));
         within(right, out);
@@ -81,13 +85,13 @@ fn write(expr: &Expr, bare: bool, out: &mut String) {
     }
 }
 
-fn wrapped(before: &str, input: &Expr, after: &str, out: &mut String) {
+fn wrapped<M: Clone + Into<Invocation>>(before: &str, input: &Expr<M>, after: &str, out: &mut String) {
     out.push_str(before);
     write(input, true, out);
     out.push_str(after);
 }
 
-fn write_accessor(accessor: &Accessor, out: &mut String) {
+fn write_accessor<M: Clone + Into<Invocation>>(accessor: &Accessor<M>, out: &mut String) {
     match accessor {
         Accessor::Member(name) => {
             out.push('.');
@@ -118,6 +122,13 @@ fn write_accessor(accessor: &Accessor, out: &mut String) {
             write(condition, true, out);
             out.push(')');
         }
-        Accessor::Method(method) => out.push_str(&format!(".{}()", method.name())),
+        Accessor::Method(method) => match method.clone().into() {
+            Invocation::Plain(method) => out.push_str(&format!(".{}()", method.name())),
+            Invocation::Datetime(template) => {
+                out.push_str(".datetime(");
+                template.iter().for_each(|template| write_string(template, out));
+                out.push(')');
+            }
+        },
     }
 }

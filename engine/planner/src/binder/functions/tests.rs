@@ -1,7 +1,7 @@
 //! Holds the declarations of functions against PostgreSQL's `pg_proc` and against the list in `docs/functions.md`, which
 //! `UPDATE_GOLDEN=1` rewrites.
 
-use super::TABLE_FUNCTIONS;
+use super::{choose, scalar};
 use crate::catalog::system::{fixed_value, functions_named};
 use crate::plan::AggregateFunction;
 use quorate_function::{Builtin, FAMILIES, Param, Signature, Volatility};
@@ -24,11 +24,8 @@ fn list() -> String {
             sections.entry(heading).or_default().entry(name).or_default().push(form);
         }
     }
-    let mut text = format!(
-        "\n## Aggregates\n\n{}\n\n## Functions that return rows\n\n{}\n",
-        names(AggregateFunction::ALL.iter().flat_map(|function| function.names()).copied()),
-        names(TABLE_FUNCTIONS.iter().map(|(name, _)| *name))
-    );
+    let aggregates = AggregateFunction::ALL.iter().flat_map(|function| function.names()).copied();
+    let mut text = format!("\n## Aggregates\n\n{}\n", names(aggregates));
     for (heading, functions) in sections {
         text += &format!("\n## {heading}\n\n| Function | Signatures |\n|---|---|\n");
         text.extend(functions.iter().map(|(name, forms)| format!("| `{name}` | {} |\n", forms.join(", "))));
@@ -68,7 +65,7 @@ fn has_parameters(oid: u32, signature: &Signature) -> bool {
     let Some(Value::Array(types)) = fixed_value("pg_proc", oid, "proargtypes") else { return false };
     let fits = |(param, ty): (&Param, &Value)| match param {
         Param::Fixed(own) => ty.as_i64() == Some(i64::from(own.oid())),
-        _ => true,
+        _ => !matches!(ty.as_i64().and_then(|oid| Type::from_oid(oid as u32, -1)), Some(Type::Text)),
     };
     (signature.required..=signature.params.len()).contains(&types.values().len())
         && signature.params.iter().zip(types.values()).all(fits)
@@ -87,6 +84,7 @@ fn declarations_agree_with_pg_proc() {
             };
             let result = fact("prorettype").as_i64();
             if signature.function.volatility() != volatility
+                || signature.returns_rows != fact("proretset").is_true()
                 || signature.function.is_strict() && !fact("proisstrict").is_true()
                 || matches!(&signature.result, Param::Fixed(own) if Some(i64::from(own.oid())) != result)
             {
@@ -97,4 +95,21 @@ fn declarations_agree_with_pg_proc() {
     }
     assert_eq!(different, [""; 0], "volatility, strictness or result differ from PostgreSQL's");
     assert!(compared > 300, "only {compared} rows of pg_proc were compared");
+}
+
+fn chosen(name: &str, args: &[Type]) -> Option<(Vec<Option<Type>>, Type)> {
+    choose(scalar(name)?, args).map(|choice| (choice.args, choice.result))
+}
+
+#[test]
+fn the_nearest_signature_wins() {
+    assert_eq!(chosen("abs", &[Type::Int2]), Some((vec![Some(Type::Int2)], Type::Int2)));
+    assert_eq!(chosen("sqrt", &[Type::Int4]), Some((vec![Some(Type::Float8)], Type::Float8)));
+    assert_eq!(chosen("length", &[Type::Unknown]), Some((vec![Some(Type::Text)], Type::Int4)));
+    assert_eq!(chosen("lower", &[Type::Int4]), None);
+    let name_array = Type::array_of(Type::Name);
+    assert_eq!(
+        chosen("array_position", &[name_array.clone(), Type::Name]),
+        Some((vec![Some(name_array), Some(Type::Name)], Type::Int4))
+    );
 }

@@ -1,0 +1,74 @@
+//! `encode` and `decode`: bytes as hex, base64 or escapes.
+
+use quorate_types::budget::TextBuilder;
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Value, bytea, interrupt};
+
+const BASE64: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+/// The bytes of one line of base64.
+const LINE: usize = 57;
+
+fn invalid(message: String) -> Error {
+    Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
+}
+
+fn written(bytes: &[u8], write: impl Fn(&[u8], &mut String)) -> Result<Value> {
+    let mut out = TextBuilder::default();
+    bytes.chunks(LINE).try_for_each(|line| out.write(2 * line.len(), |out| write(line, out)))?;
+    Ok(out.finish())
+}
+
+pub(crate) fn hex(bytes: &[u8]) -> Result<Value> {
+    written(bytes, bytea::write_digits)
+}
+
+pub(crate) fn encode(bytes: &[u8], format: &str) -> Result<Value> {
+    match format.to_ascii_lowercase().as_str() {
+        "hex" => hex(bytes),
+        "base64" => written(bytes, |line, out| {
+            out.push_str(&base64_encode(line));
+            out.extend((line.len() == LINE).then_some('\n'));
+        }),
+        "escape" => written(bytes, |line, out| bytea::write_escaped(line, |byte| (1..0x80).contains(&byte), out)),
+        _ => Err(invalid(format!("unrecognized encoding: \"{format}\""))),
+    }
+}
+
+pub(crate) fn decode(text: &str, format: &str) -> Result<Value> {
+    let bytes = match format.to_ascii_lowercase().as_str() {
+        "hex" => bytea::parse_hex(text)?,
+        "base64" => interrupt::guarded(|| base64_decode(text))?.ok_or_else(|| invalid("invalid base64 data".into()))?,
+        "escape" => bytea::parse_escapes(text)?,
+        _ => return Err(invalid(format!("unrecognized encoding: \"{format}\""))),
+    };
+    Ok(Value::bytea(&bytes))
+}
+
+/// Base64 in one line.
+pub fn base64_encode(bytes: &[u8]) -> String {
+    let mut out = String::with_capacity(bytes.len().div_ceil(3) * 4);
+    for chunk in bytes.chunks(3) {
+        let bits = chunk.iter().fold(0u32, |bits, byte| (bits << 8) | u32::from(*byte)) << (8 * (3 - chunk.len()));
+        for position in 0..4 {
+            let digit = (bits >> (18 - 6 * position)) & 63;
+            out.push(if position <= chunk.len() { BASE64[digit as usize] as char } else { '=' });
+        }
+    }
+    out
+}
+
+/// The bytes of base64, with or without padding and lines; `None` if there is another character.
+pub fn base64_decode(text: &str) -> Option<Vec<u8>> {
+    let mut out = Vec::with_capacity(text.len() / 4 * 3);
+    let (mut bits, mut count) = (0u32, 0);
+    for letter in text.bytes().filter(|byte| !byte.is_ascii_whitespace() && *byte != b'=') {
+        let digit = BASE64.iter().position(|known| *known == letter).filter(|_| !interrupt::stopped(2))?;
+        bits = (bits << 6) | digit as u32;
+        count += 6;
+        if count >= 8 {
+            count -= 8;
+            out.push((bits >> count) as u8);
+        }
+    }
+    Some(out)
+}

@@ -1,0 +1,37 @@
+//! Word lists of PostgreSQL 15. Each file holds the answer to a query, filled into lines.
+//!
+//! ```text
+//!   functions.txt   SELECT DISTINCT proname FROM pg_proc WHERE pronamespace = 11 ORDER BY 1
+//!   keywords.txt    SELECT word || ':' || catcode::text || CASE WHEN barelabel THEN '' ELSE '!' END FROM pg_get_keywords()
+//! ```
+
+use crate::Volatility::Stable;
+use crate::{Builtin, builtin};
+use quorate_types::budget::ListBuilder;
+use quorate_types::{Type, Value};
+
+pub(crate) static BUILTINS: &[Builtin] = &[builtin(
+    "pg_get_keywords() -> setof (word text, catcode \"char\", barelabel bool, catdesc text, baredesc text)",
+    Stable,
+    |_| {
+        let entries = include_str!("keywords.txt").split_ascii_whitespace().filter_map(|entry| entry.split_once(':'));
+        Ok(ListBuilder::collect(entries.map(|(word, code)| Ok(keyword(word, code))))?.finish(Type::Record))
+    },
+)];
+
+fn keyword(word: &str, code: &str) -> Value {
+    let (category, is_bare) = (code.trim_end_matches('!'), !code.ends_with('!'));
+    let meaning = match category {
+        "U" => "unreserved",
+        "C" => "unreserved (cannot be function or type name)",
+        "T" => "reserved (can be function or type name)",
+        _ => "reserved",
+    };
+    let label = if is_bare { "can be bare label" } else { "requires AS" };
+    Value::Record([word.into(), category.into(), is_bare.into(), meaning.into(), label.into()].into())
+}
+
+/// Whether PostgreSQL has a built-in function of this name.
+pub fn is_in_postgres(name: &str) -> bool {
+    include_str!("functions.txt").split_ascii_whitespace().any(|known| known == name)
+}

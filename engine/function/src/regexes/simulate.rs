@@ -1,0 +1,250 @@
+//! A search that can be cancelled: all paths through the pattern's automaton are followed side by side, byte by byte.
+//!
+//! The library's searches are faster, but cannot be interrupted and know neither look-around nor back references. The translator
+//! writes those two as empty named groups, and a path that comes to such a [`Marker`] is tested here.
+//!
+//! Invariant: paths are listed by priority, which puts earlier starts first. Of two that cannot be told apart the first stays.
+
+use super::translate::{Marker, Translated};
+use super::{Found, SIZE_LIMIT, too_complex};
+use quorate_types::budget::Budget;
+use quorate_types::error::Result;
+use quorate_types::interrupt;
+use regex_automata::PatternID;
+use regex_automata::nfa::thompson::{NFA, State};
+use regex_automata::util::primitives::StateID;
+use std::collections::BTreeSet;
+use std::rc::Rc;
+
+/// The offset of a group that has taken no part.
+const UNSET: usize = usize::MAX;
+
+/// A compiled pattern.
+#[derive(Debug)]
+pub(super) struct Automaton {
+    nfa: NFA,
+    /// By the automaton's numbers of groups.
+    groups: Vec<Group>,
+    /// The groups that back references read.
+    referenced: Vec<usize>,
+    prefers_shortest: bool,
+    folds: bool,
+}
+
+#[derive(Debug)]
+enum Group {
+    Captured,
+    /// The text of the group with this number of the automaton must follow.
+    Repeats(usize),
+    Ahead {
+        automaton: Automaton,
+        negated: bool,
+    },
+    /// `reach` bounds the bytes of a match.
+    Behind {
+        automaton: Automaton,
+        negated: bool,
+        reach: usize,
+    },
+}
+
+#[derive(Clone)]
+struct Path {
+    state: StateID,
+    /// The offset at which the path goes on; later than the others while it passes the text of a back reference.
+    resumes: usize,
+    /// The start and end of each group.
+    slots: Rc<[usize]>,
+}
+
+/// The paths at one offset.
+struct Paths {
+    waiting: Vec<Path>,
+    /// For each state, the last offset at which a path came to it.
+    visited: Vec<usize>,
+    /// With back references, paths in one state differ by where they resume and by the groups that they will read.
+    seen: BTreeSet<(StateID, usize, Vec<usize>)>,
+    stack: Vec<Path>,
+    budget: Budget,
+}
+
+impl Automaton {
+    pub(super) fn new(source: &Translated) -> Result<Automaton> {
+        let mut room = SIZE_LIMIT;
+        Automaton::compile(&source.text, source, &mut room)
+    }
+
+    /// `room` is the memory that is left for all automata of the pattern.
+    fn compile(text: &str, source: &Translated, room: &mut usize) -> Result<Automaton> {
+        interrupt::spend(text.len())?;
+        let nfa = NFA::compiler().configure(NFA::config().nfa_size_limit(Some(*room))).build(text);
+        let nfa = nfa.map_err(|_| too_complex())?;
+        *room = room.saturating_sub(nfa.memory_usage());
+        let markers = nfa.group_info().pattern_names(PatternID::ZERO).map(|name| source.marker(name?));
+        let markers: Vec<Option<&Marker>> = markers.collect();
+        let captured: Vec<usize> = (0..markers.len()).filter(|group| markers[*group].is_none()).collect();
+        let mut group = |marker: &Option<&Marker>| {
+            Ok(match marker {
+                None => Group::Captured,
+                Some(Marker::Reference(number)) => Group::Repeats(*captured.get(*number).ok_or_else(too_complex)?),
+                Some(Marker::Look { text, behind, negated, length }) => {
+                    let (automaton, negated) =
+                        (Automaton::compile(&source.with_options(text), source, room)?, *negated);
+                    let reach = length.map_or(usize::MAX, |characters| characters.saturating_mul(4));
+                    if *behind {
+                        Group::Behind { automaton, negated, reach }
+                    } else {
+                        Group::Ahead { automaton, negated }
+                    }
+                }
+            })
+        };
+        let groups: Vec<Group> = markers.iter().map(&mut group).collect::<Result<_>>()?;
+        let referenced =
+            groups.iter().filter_map(|group| if let Group::Repeats(of) = group { Some(*of) } else { None });
+        Ok(Automaton {
+            referenced: referenced.collect(),
+            nfa,
+            groups,
+            prefers_shortest: source.prefers_shortest,
+            folds: source.options.contains('i'),
+        })
+    }
+
+    pub(super) fn is_match(&self, text: &str) -> Result<bool> {
+        self.has_match(text, 0..=text.len(), None)
+    }
+
+    /// The leftmost match from `start` on, and of those the longest or the shortest.
+    pub(super) fn find_at(&self, text: &str, start: usize) -> Result<Option<Found>> {
+        let mut best: Option<Rc<[usize]>> = None;
+        let (mut paths, mut current) = (self.paths()?, Vec::new());
+        for at in start..=text.len() {
+            self.advance(&mut paths, &mut current, text, at, best.is_none())?;
+            if let Some(path) = paths.waiting.iter().find(|path| self.has_ended(path, at)) {
+                best = Some(path.slots.clone());
+            }
+            if let Some(best) = &best {
+                paths.waiting.retain(|path| path.slots[0] < best[0] + usize::from(!self.prefers_shortest));
+                if paths.waiting.is_empty() {
+                    break;
+                }
+            }
+        }
+        Ok(best.map(|slots| {
+            let captured = slots.chunks(2).zip(&self.groups).filter(|(_, group)| matches!(group, Group::Captured));
+            captured.map(|(ends, _)| (ends[1] != UNSET).then_some((ends[0], ends[1]))).collect()
+        }))
+    }
+
+    /// Whether a match begins within `starts`, and ends at `end` if that is given.
+    fn has_match(&self, text: &str, starts: std::ops::RangeInclusive<usize>, end: Option<usize>) -> Result<bool> {
+        let (mut paths, mut current) = (self.paths()?, Vec::new());
+        for at in *starts.start()..=end.unwrap_or(text.len()) {
+            self.advance(&mut paths, &mut current, text, at, starts.contains(&at))?;
+            if end.is_none_or(|end| at == end) && paths.waiting.iter().any(|path| self.has_ended(path, at)) {
+                return Ok(true);
+            }
+            if paths.waiting.is_empty() && at >= *starts.end() {
+                break;
+            }
+        }
+        Ok(false)
+    }
+
+    fn paths(&self) -> Result<Paths> {
+        let (visited, budget) = (vec![UNSET; self.nfa.states().len()], Budget::default());
+        interrupt::spend(visited.len() / 8)?;
+        Ok(Paths { waiting: Vec::new(), visited, seen: BTreeSet::new(), stack: Vec::new(), budget })
+    }
+
+    fn has_ended(&self, path: &Path, at: usize) -> bool {
+        path.resumes == at && matches!(self.nfa.state(path.state), State::Match { .. })
+    }
+
+    /// Moves all paths over the byte before `at`, and lets a new one begin there if `begins`. `current` is scratch space.
+    fn advance(&self, paths: &mut Paths, current: &mut Vec<Path>, text: &str, at: usize, begins: bool) -> Result<()> {
+        std::mem::swap(current, &mut paths.waiting);
+        paths.seen.clear();
+        for path in current.drain(..) {
+            let byte = text.as_bytes()[at - 1];
+            let next = match self.nfa.state(path.state) {
+                _ if path.resumes >= at => Some(path.state),
+                State::ByteRange { trans } => trans.matches_byte(byte).then_some(trans.next),
+                State::Sparse(transitions) => transitions.matches_byte(byte),
+                State::Dense(transitions) => transitions.matches_byte(byte),
+                _ => None,
+            };
+            if let Some(state) = next {
+                self.follow(Path { state, resumes: path.resumes.max(at), slots: path.slots }, paths, text, at)?;
+            }
+        }
+        if begins && text.is_char_boundary(at) {
+            let slots = vec![UNSET; 2 * self.groups.len()].into();
+            self.follow(Path { state: self.nfa.start_anchored(), resumes: at, slots }, paths, text, at)?;
+        }
+        Ok(())
+    }
+
+    /// Follows a path through the states that read no byte.
+    fn follow(&self, path: Path, paths: &mut Paths, text: &str, at: usize) -> Result<()> {
+        paths.stack.push(path);
+        while let Some(path) = paths.stack.pop() {
+            let held = paths.waiting.len() + paths.seen.len();
+            paths.budget.reach(held * (2 * size_of::<Path>() + size_of_val(&*path.slots)))?;
+            if !self.is_new(&path, paths, at) {
+                continue;
+            }
+            let to = |state: &StateID| Path { state: *state, ..path.clone() };
+            match self.nfa.state(path.state) {
+                _ if path.resumes > at => paths.waiting.push(path),
+                State::Look { look, next } => {
+                    paths.stack.extend(self.nfa.look_matcher().matches(*look, text.as_bytes(), at).then(|| to(next)));
+                }
+                State::Union { alternates } => paths.stack.extend(alternates.iter().rev().map(to)),
+                State::BinaryUnion { alt1, alt2 } => paths.stack.extend([to(alt2), to(alt1)]),
+                State::Capture { next, slot, .. } => {
+                    paths.stack.extend(self.pass(to(next), slot.as_usize(), text, at)?)
+                }
+                State::Fail => {}
+                _ => paths.waiting.push(path),
+            }
+        }
+        Ok(())
+    }
+
+    fn is_new(&self, path: &Path, paths: &mut Paths, at: usize) -> bool {
+        if self.referenced.is_empty() {
+            return std::mem::replace(&mut paths.visited[path.state.as_usize()], at) != at;
+        }
+        let read = self.referenced.iter().flat_map(|group| &path.slots[2 * group..2 * group + 2]);
+        paths.seen.insert((path.state, path.resumes, read.copied().collect()))
+    }
+
+    /// The path behind the start or end of a group, unless a marker stops it.
+    fn pass(&self, mut path: Path, slot: usize, text: &str, at: usize) -> Result<Option<Path>> {
+        let holds = match &self.groups[slot / 2] {
+            Group::Captured => {
+                interrupt::spend(path.slots.len() / 4)?;
+                Rc::make_mut(&mut path.slots)[slot] = at;
+                true
+            }
+            _ if slot % 2 == 1 => true,
+            Group::Ahead { automaton, negated } => automaton.has_match(text, at..=at, None)? != *negated,
+            Group::Behind { automaton, negated, reach } => {
+                automaton.has_match(text, at.saturating_sub(*reach)..=at, Some(at))? != *negated
+            }
+            Group::Repeats(group) => {
+                let Some(earlier) = text.get(path.slots[2 * group]..path.slots[2 * group + 1]) else { return Ok(None) };
+                interrupt::spend(earlier.len() / 16)?;
+                path.resumes = at + earlier.len();
+                text.get(at..path.resumes).is_some_and(|again| self.is_same(earlier, again))
+            }
+        };
+        Ok(holds.then_some(path))
+    }
+
+    fn is_same(&self, earlier: &str, again: &str) -> bool {
+        earlier == again || self.folds && earlier.to_lowercase() == again.to_lowercase()
+    }
+}
