@@ -168,12 +168,15 @@ HINT: Use WHERE random() < fraction.
 
 SELECT rank() OVER (ORDER BY size) FROM fish
 ----
-ERROR 0A000: window functions are not supported
-POSITION: 8
-HINT: Use GROUP BY, or a correlated subquery.
+rank
+1
+2
+2
+4
+SELECT 4
 
 SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY size) FROM fish
 ----
-ERROR 0A000: WITHIN GROUP is not supported
-POSITION: 8
-HINT: Order the rows in a subquery.
+percentile_cont
+60
+SELECT 1

@@ -7,7 +7,9 @@ INSERT 0 1
 
 SELECT count(*) FROM big WHERE NOT (NULL BETWEEN 5 AND a * 3) OR a BETWEEN NULL AND a * 3 OR NULL IN (a * 3, 5)
 ----
-ERROR 22003: integer out of range
+count
+0
+SELECT 1
 
 SELECT count(*) FROM big WHERE a * 3 > 0 AND NULL
 ----
