@@ -153,6 +153,7 @@ impl Program {
             PlanBody::CopyTo(copy) => Some(&copy.source),
             PlanBody::Ddl(ddl) => match ddl.as_ref() {
                 quorate_planner::plan::Ddl::CreateTable(create) => create.source.as_ref(),
+                quorate_planner::plan::Ddl::Refresh { source, .. } => source.as_ref(),
                 _ => None,
             },
             _ => None,

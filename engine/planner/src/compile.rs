@@ -42,7 +42,9 @@ pub fn plan(statement: &Statement, context: BindContext<'_>, options: Options) -
         return Ok(Plan { body, init, ctes, columns: None, parameters, tag: "DECLARE CURSOR", notices, room, needs });
     }
     let room = statement.room.max(context.catalog.room());
-    let mut plan = room.provide(|| optimize(binder::bind(statement, context)?, options, room))?;
+    let bound = binder::bind(statement, context)?;
+    let room = room.plus(bound.room);
+    let mut plan = room.provide(|| optimize(bound, options, room))?;
     if let (PlanBody::CopyFrom(copy), StatementKind::Copy(source)) = (&mut plan.body, &statement.kind) {
         copy.format = source.format.clone();
     }

@@ -34,6 +34,12 @@ impl Room {
         Room(Room::LEAST + nested * Room::NESTED + linked * Room::LINKED)
     }
 
+    /// For one tree inside another.
+    #[must_use]
+    pub fn plus(self, other: Room) -> Room {
+        Room(self.0.saturating_add(other.0))
+    }
+
     /// Runs `work` with this much stack.
     pub fn provide<T>(self, work: impl FnOnce() -> T) -> T {
         let bytes = self.0.max(Room::LEAST);

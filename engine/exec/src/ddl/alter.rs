@@ -73,6 +73,10 @@ pub async fn alter_table(writer: &mut Writer<'_, '_>, table: &Arc<Table>, action
                 column_mut(&mut table, *column)?.default = Some(default);
                 writer.put_table(table).await?;
             }
+            AlterAction::SetView(view) => {
+                let view = Some(definition::settled_view(writer, view).await?);
+                writer.put_table(Table { view, ..writer.table(id)?.as_ref().clone() }).await?;
+            }
             AlterAction::SetOwner(spec) => owner::set(writer, (ObjectClass::Table, id.0), spec).await?,
             AlterAction::Validate { name, condition } => {
                 constraint::validate(writer, id, name, condition.as_ref()).await?;
@@ -87,7 +91,7 @@ pub async fn alter_table(writer: &mut Writer<'_, '_>, table: &Arc<Table>, action
 async fn change(writer: &mut Writer<'_, '_>, id: TableId, action: &AlterAction) -> Result<()> {
     let mut table = writer.table(id)?.as_ref().clone();
     match action {
-        AlterAction::SetDefault { column, default } => column_mut(&mut table, *column)?.default = default.clone(),
+        AlterAction::SetDefault { column, default } => column_mut(&mut table, *column)?.set_default(default.clone()),
         AlterAction::SetNullable { column, nullable } => column_mut(&mut table, *column)?.nullable = *nullable,
         AlterAction::SetTypes { types, .. } => {
             for (column, ty) in types {
@@ -182,7 +186,7 @@ async fn add_column(
         for mut row in page {
             let value = match (&mut numbers, fill) {
                 (Some((state, sequence)), _) => Some(number(writer, state, sequence, &column.ty)?),
-                (None, Some(fill)) => writer.context.evaluate(std::slice::from_ref(fill), &[]).await?.pop(),
+                (None, Some(fill)) => writer.context.evaluate(std::slice::from_ref(fill), &row).await?.pop(),
                 (None, None) => None,
             };
             let value = value.unwrap_or(Value::Null);

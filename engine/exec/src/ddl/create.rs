@@ -12,7 +12,7 @@ use quorate_planner::catalog::{
     TableId,
 };
 use quorate_planner::plan::WriteRules;
-use quorate_planner::plan::ddl::{CreateTable, NewIndex, sequence_default};
+use quorate_planner::plan::ddl::{CommentOn, Copied, CreateTable, NewIndex, sequence_default};
 use quorate_types::error::{Error, Result};
 use std::sync::Arc;
 
@@ -36,6 +36,9 @@ pub async fn create_table(writer: &mut Writer<'_, '_>, create: &CreateTable) -> 
         referenced_by: Vec::new(),
         ..Table::default()
     };
+    if let Some(view) = &create.view {
+        table.view = Some(definition::settled_view(writer, view).await?);
+    }
     table.primary = match &create.primary_key {
         Some(key) => new_index(writer, key).await?,
         None => add_rowid(writer, &mut table).await?,
@@ -53,6 +56,7 @@ pub async fn create_table(writer: &mut Writer<'_, '_>, create: &CreateTable) -> 
         let (_, default) = create_serial(writer, create.schema, name, options, (id, column)).await?;
         table.columns[*place].default = Some(default);
     }
+    add_copied(writer, &mut table, &create.copied).await?;
     writer.put_table(table).await?;
     for key in &create.foreign_keys {
         constraint::add_foreign_key(writer, id, key, true).await?;
@@ -61,6 +65,30 @@ pub async fn create_table(writer: &mut Writer<'_, '_>, create: &CreateTable) -> 
         Some(_) => fill(writer, id).await.map(Some),
         None => Ok(None),
     }
+}
+
+/// Gives a new table the indexes and comments that LIKE has copied.
+async fn add_copied(writer: &mut Writer<'_, '_>, table: &mut Table, copied: &Copied) -> Result<()> {
+    if let Some(primary) = &copied.primary {
+        table.columns.retain(|column| !column.hidden);
+        table.primary = Index { id: table.primary.id, ..primary.clone() };
+    }
+    for index in &copied.indexes {
+        table.indexes.push(Index { id: IndexId(writer.id().await?), ..index.clone() });
+    }
+    for (on, comment) in &copied.comments {
+        let place = match on {
+            CommentOn::Column(column) => Some((table.id.0, column.0)),
+            CommentOn::Check(name) => table.checks.iter().find(|check| check.name == *name).map(|check| (check.id, 0)),
+            CommentOn::Index(name, part) => {
+                table.all_indexes().find(|index| index.name == *name).map(|index| (index.id.0, *part))
+            }
+        };
+        if let Some((object, part)) = place {
+            writer.set_comment(object, part, Some(comment));
+        }
+    }
+    Ok(())
 }
 
 /// The sequence of a serial or identity column, and the default expression that uses it.
@@ -116,7 +144,7 @@ pub async fn create_index(writer: &mut Writer<'_, '_>, table: TableId, index: &N
 }
 
 /// Fills a new table with the rows of a query.
-async fn fill(writer: &mut Writer<'_, '_>, id: TableId) -> Result<u64> {
+pub async fn fill(writer: &mut Writer<'_, '_>, id: TableId) -> Result<u64> {
     let table = writer.table(id)?;
     let tree = writer.context.program.source.clone();
     let tree = tree.ok_or_else(|| Error::internal("CREATE TABLE AS without a query"))?;

@@ -4,7 +4,7 @@
 use super::writer::Writer;
 use quorate_planner::catalog::definition::{for_all, retold_where_known};
 use quorate_planner::catalog::stored::Used;
-use quorate_planner::catalog::{CatalogView, Check, Column, DatabaseId, Stored, Table};
+use quorate_planner::catalog::{CatalogView, Check, Column, DatabaseId, Stored, Table, View};
 use quorate_planner::plan::ddl::NewCheck;
 use quorate_storage::Feature;
 use quorate_types::error::Result;
@@ -39,6 +39,11 @@ pub async fn settled_column(writer: &mut Writer<'_, '_>, column: &Column) -> Res
         None => None,
     };
     Ok(Column { default, ..column.clone() })
+}
+
+/// A view with its query as it is kept.
+pub async fn settled_view(writer: &mut Writer<'_, '_>, view: &View) -> Result<Arc<View>> {
+    Ok(Arc::new(View { query: settled(writer, &view.query).await?, ..view.clone() }))
 }
 
 /// A new CHECK constraint as it is kept.

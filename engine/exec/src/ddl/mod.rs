@@ -26,7 +26,9 @@ mod object;
 mod online;
 mod owner;
 pub mod password;
+mod refresh;
 mod role;
+mod schema_elements;
 mod truncate;
 mod user_type;
 mod writer;
@@ -89,16 +91,31 @@ async fn change_alone(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<Cat
 }
 
 async fn change(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogChange> {
+    if let Ddl::SchemaWith { schema, elements } = ddl {
+        return Box::pin(schema_elements::create(ddl_context, schema, elements)).await;
+    }
     // Subqueries of CREATE TABLE AS.
     run_init(&mut ddl_context.context).await?;
     let view = ddl_context.context.env.facts.catalog.clone();
+    change_in(ddl_context, ddl, view, None).await
+}
+
+/// Changes this version of the catalog; new objects belong to `owner`, or else to the current role.
+async fn change_in(
+    ddl_context: &mut DdlContext<'_>,
+    ddl: &Ddl,
+    view: Arc<CatalogView>,
+    owner: Option<quorate_planner::catalog::RoleId>,
+) -> Result<CatalogChange> {
     let database = ddl_context.context.env.facts.database_id;
     let mut writer = Writer::new(&mut ddl_context.context, view.clone(), ddl_context.in_block);
+    writer.owner = owner;
     let mut rows = None;
     let mut splits = Vec::new();
     match ddl {
         Ddl::Nothing => {}
         Ddl::Type(change) => user_type::put(&mut writer, change).await?,
+        Ddl::SchemaWith { .. } => return Err(Error::internal("a schema is made inside another")),
         Ddl::CreateDatabase { name, owner } => object::create_database(&mut writer, name, owner.as_ref()).await?,
         Ddl::DropDatabase { database } => object::drop_database(&mut writer, database).await?,
         Ddl::CreateSchema { database, name, owner } => {
@@ -107,6 +124,9 @@ async fn change(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogCh
         Ddl::Drop { objects, cascade } => drop::drop_objects(&mut writer, objects, *cascade).await?,
         Ddl::CreateTable(table) => rows = create::create_table(&mut writer, table).await?,
         Ddl::AlterTable { table, actions } => alter::alter_table(&mut writer, table, actions).await?,
+        Ddl::Refresh { table, in_place, source } => {
+            refresh::refresh(&mut writer, table.id, *in_place, source.is_some()).await?
+        }
         Ddl::CreateIndex { table, index } => create::create_index(&mut writer, table.id, index).await?,
         Ddl::RenameRelation { relation, name, checks } => {
             alter::rename_relation(&mut writer, relation, name, checks).await?;

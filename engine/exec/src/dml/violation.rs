@@ -29,6 +29,12 @@ pub fn check(env: &Env, table: &Table, name: &str, row: &[Value]) -> Error {
     with_failing_row(env, table, row, error)
 }
 
+/// `new row violates check option for view ...`
+pub fn check_option(env: &Env, table: &Table, view: &str, row: &[Value]) -> Error {
+    let message = format!("new row violates check option for view \"{view}\"");
+    with_failing_row(env, table, row, Error::new(SqlState::WITH_CHECK_OPTION_VIOLATION, message))
+}
+
 /// A value that could not be read again as one of its column's type.
 pub fn wrong_type(env: &Env, table: &Table, column: &Column, value: &Value) -> Error {
     let (wanted, found) = (column.ty.sql_name(), Type::of(value).sql_name());

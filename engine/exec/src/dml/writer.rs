@@ -1,7 +1,7 @@
 //! `TableWriter`: the one way in which statements and foreign keys change the rows of a table.
 //!
 //! ```text
-//!   new rows     row id ─► types, NOT NULL, CHECK
+//!   new rows     row id ─► generated columns ─► types, NOT NULL, CHECK
 //!   all rows     old entries go ─► unique keys must be free ─► rows and new entries ─► events
 //! ```
 //! A batch is written one index after the other. Its unique keys are checked when all its old ones are gone, so rows of one
@@ -113,6 +113,9 @@ impl<'r> TableWriter<'r> {
                 let facts = &context.env.facts;
                 row[rowid] = Value::Int8(facts.sequences.rowid(&facts.runtime));
             }
+            for (place, value) in &self.rules.generated {
+                row[*place] = context.env.eval(value, row)?;
+            }
             self.check(context, row)?;
         }
         Ok(())
@@ -143,12 +146,25 @@ impl<'r> TableWriter<'r> {
             self.place = change;
             return Err(violation::unique(context.env, &self.layout, index, changes[change].row()));
         }
+        self.check_options(context, changes).await?;
         self.add_new(context.txn, changes).await?;
         context.env.facts.job.wrote(changes.len());
         for link in &self.rules.foreign_keys {
             foreign_key::children_written(context, &self.layout, link, changes).await?;
         }
         cascade::parents_written(context.env, self.layout.table.id, self.actions, changes)
+    }
+
+    /// A row that is written through a view WITH CHECK OPTION must be one that the view shows.
+    async fn check_options(&self, context: &mut Context<'_>, changes: &[Change]) -> Result<()> {
+        for check in &self.rules.check_options {
+            for row in changes.iter().filter_map(Change::after) {
+                if !context.holds(&check.condition, row).await? {
+                    return Err(violation::check_option(context.env, &self.layout.table, &check.name, row));
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Deletes the entries that no longer belong to their rows; returns the new unique keys that have to be looked up.

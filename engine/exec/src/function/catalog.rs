@@ -5,7 +5,8 @@ use super::definition::{
     shown_expression, type_name,
 };
 use super::{Call, text_value};
-use quorate_planner::binder::ShownExpression;
+use crate::system::user_views;
+use quorate_planner::binder::{ShownExpression, view_text};
 use quorate_planner::catalog::names::parse_qualified;
 use quorate_planner::catalog::quote_ident;
 use quorate_planner::catalog::{CatalogView, ColumnId, Index, Relation, RoleId, Table, TableId, system};
@@ -19,7 +20,15 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
     match function {
         F::FormatType => Ok(format_type(call)),
         F::GetExpr => Ok(get_expr(call)),
-        F::GetViewdef | F::GetTriggerdef | F::GetRuledef => Ok(Value::Null),
+        F::GetViewdef => view_definition(call),
+        F::GetRuledef => Ok(rule_definition(call).map_or(Value::Null, text_value)),
+        F::ColumnIsUpdatable => {
+            let place = usize::try_from(call.int(1) - 1).ok();
+            Ok(Value::Bool(
+                updatable(call).zip(place).is_some_and(|(columns, place)| columns.get(place) == Some(&true)),
+            ))
+        }
+        F::GetTriggerdef => Ok(Value::Null),
         F::GetIndexdef => Ok(get_indexdef(call)),
         F::GetConstraintdef => {
             let pretty = call.given(1).is_some_and(Value::is_true);
@@ -80,10 +89,10 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
             _ => Value::Null,
         }),
         F::SequenceLastValue => Ok(Value::Null),
-        F::IsUpdatable => Ok(Value::Int4(match catalog(call).relation(oid(call, 0)) {
-            Some(Relation::Table(_)) => 28,
-            _ => 0,
-        })),
+        // One bit each for UPDATE, INSERT and DELETE.
+        F::IsUpdatable => {
+            Ok(Value::Int4(updatable(call).map_or(0, |columns| if columns.contains(&true) { 28 } else { 16 })))
+        }
         F::CharMaxLength => Ok(char_max_length(call)),
     }
 }
@@ -231,4 +240,31 @@ fn char_max_length(call: &Call<'_>) -> Value {
         Some(Type::Char(Some(length)) | Type::Varchar(Some(length))) => Value::Int4(length as i32),
         _ => Value::Null,
     }
+}
+
+/// For each column of the relation in the first argument, whether it can be written; `None` if no rows can be changed.
+fn updatable(call: &Call<'_>) -> Option<Vec<bool>> {
+    user_views::updatable(call.env, catalog(call).table(TableId(oid(call, 0)))?)
+}
+
+/// `pg_get_viewdef` of an OID or a name.
+fn view_definition(call: &Call<'_>) -> Result<Value> {
+    let id = match call.arg(0).as_str() {
+        Some(name) => {
+            Value::parse(name, &Type::Regclass, &call.env.types)?.as_i64().and_then(|id| u32::try_from(id).ok())
+        }
+        None => Some(oid(call, 0)),
+    };
+    let table = id.and_then(|id| catalog(call).table(TableId(id)));
+    Ok(table
+        .and_then(|table| view_text(catalog(call), &call.env.facts.search_path, table))
+        .map_or(Value::Null, text_value))
+}
+
+/// The rule that holds the query of a view.
+fn rule_definition(call: &Call<'_>) -> Option<String> {
+    let table = catalog(call).table(TableId(oid(call, 0)))?;
+    let query = view_text(catalog(call), &call.env.facts.search_path, table)?;
+    let name = quorate_planner::catalog::names::spelled_name(catalog(call), None, ObjectKind::Relation, table.id.0)?;
+    Some(format!("CREATE RULE \"{}\" AS\n    ON SELECT TO {name} DO INSTEAD {query}", user_views::RULE))
 }

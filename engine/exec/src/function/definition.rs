@@ -54,16 +54,17 @@ pub fn shown_expression(env: &Env, expression: ShownExpression<'_>) -> String {
     expression.write(&env.facts.catalog, &env.facts.search_path, &env.types)
 }
 
-/// The default of a column, unless it goes without saying.
-pub fn shown_default(env: &Env, column: &Column) -> Option<String> {
-    let text = &column.shown_default()?.sql(&env.facts.catalog, None);
-    Some(shown_expression(env, ShownExpression { text, table: None, target: Some(&column.ty), pretty: false }))
+/// The default of a column or its generation expression, unless it goes without saying.
+pub fn shown_default(env: &Env, table: &Table, column: &Column) -> Option<String> {
+    let text = &column.shown_default()?.sql(&env.facts.catalog, Some(table));
+    let table = Some(table).filter(|_| column.generated);
+    Some(shown_expression(env, ShownExpression { text, table, target: Some(&column.ty), pretty: false }))
 }
 
 /// The default of a column as `pg_attrdef.adbin` has it: what `pg_get_expr` needs to show it. Only a literal depends on the
 /// column's type.
-pub fn kept_default(env: &Env, column: &Column) -> Option<String> {
-    let text = &column.shown_default()?.sql(&env.facts.catalog, None);
+pub fn kept_default(env: &Env, table: &Table, column: &Column) -> Option<String> {
+    let text = &column.shown_default()?.sql(&env.facts.catalog, Some(table));
     let quoted = text.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\''));
     if quoted.is_some_and(|inner| !inner.replace("''", "").contains('\'')) {
         return Some(format!(
@@ -72,7 +73,7 @@ pub fn kept_default(env: &Env, column: &Column) -> Option<String> {
         ));
     }
     if text.contains('\'') && !text.ends_with("::regclass)") {
-        shown_default(env, column)
+        shown_default(env, table, column)
     } else {
         Some(text.to_string())
     }

@@ -236,6 +236,7 @@ pub const DEFINITIONS: &[Definition] = &[
         Kind::Bool,
         "Sets the default read-only status of new transactions.",
     ),
+    define("default_with_oids", "off", Kind::Bool, "WITH OIDS is no longer supported.").only(&["off"]),
     size("effective_cache_size", "4GB", (1, MAX), Unit::Blocks, "Sets the assumed size of the data caches."),
     int("effective_io_concurrency", "1", (0, 1000), "Number of simultaneous requests of the disk subsystem."),
     on("enable_async_append", "Enables the planner's use of async append plans."),

@@ -1,9 +1,9 @@
 //! `pg_class`, `pg_attribute` and `pg_attrdef`: relations, their columns, and defaults.
 
 use super::super::function::{acl_value, kept_default};
-use super::{BTREE_AM, HEAP_AM, Rows, int2, letter, named_indexes, oid, rights, text};
+use super::{BTREE_AM, HEAP_AM, Rows, int2, letter, named_indexes, oid, rights, text, user_views};
 use quorate_planner::catalog::acl::ObjectClass;
-use quorate_planner::catalog::{Column, ColumnId, Identity, SchemaId, Table, system};
+use quorate_planner::catalog::{Column, ColumnId, Identity, SchemaId, Table, View, system};
 use quorate_types::{Type, Value};
 
 /// Fills the table if it is one of these; whether it was.
@@ -27,13 +27,14 @@ struct Class<'a> {
     checks: usize,
     has_index: bool,
     has_triggers: bool,
+    view: Option<&'a View>,
 }
 
 fn class(rows: &mut Rows<'_>, class: Class<'_>) {
     let composite = rows.env.facts.catalog.composite_of_class(class.id).map(|it| it.id);
     let class = if composite.is_some() { Class { kind: 'c', ..class } } else { class };
     let method = match class.kind {
-        'r' => HEAP_AM,
+        'r' | 'm' => HEAP_AM,
         'i' => BTREE_AM,
         _ => 0,
     };
@@ -41,10 +42,10 @@ fn class(rows: &mut Rows<'_>, class: Class<'_>) {
     let (pages, tuples) = match class.kind {
         'i' => (1, 0.0),
         'S' => (1, 1.0),
-        'v' => (0, 0.0),
+        'v' if class.view.is_none() => (0, 0.0),
         _ => (0, -1.0),
     };
-    let row_type = if matches!(class.kind, 'r' | 'v') { system::row_type(class.id) } else { 0 };
+    let row_type = if matches!(class.kind, 'r' | 'v' | 'm') { system::row_type(class.id) } else { 0 };
     let object = if class.kind == 'S' { ObjectClass::Sequence } else { ObjectClass::Table };
     let view = &rows.env.facts.catalog;
     // What every database begins with is not told: dumps would repeat it.
@@ -70,13 +71,14 @@ fn class(rows: &mut Rows<'_>, class: Class<'_>) {
         ("relkind", letter(class.kind)),
         ("relnatts", int2(class.columns)),
         ("relchecks", int2(class.checks)),
-        ("relhasrules", Value::Bool(class.kind == 'v')),
+        ("relhasrules", Value::Bool(matches!(class.kind, 'v' | 'm'))),
         ("relhastriggers", Value::Bool(class.has_triggers)),
         ("relhassubclass", Value::Bool(false)),
         ("relrowsecurity", Value::Bool(false)),
         ("relforcerowsecurity", Value::Bool(false)),
-        ("relispopulated", Value::Bool(true)),
-        ("relreplident", letter(if class.kind == 'r' { 'd' } else { 'n' })),
+        ("relispopulated", Value::Bool(class.view.is_none_or(|view| !view.unpopulated))),
+        ("reloptions", user_views::options(class.view)),
+        ("relreplident", letter(if matches!(class.kind, 'r' | 'm') { 'd' } else { 'n' })),
         ("relispartition", Value::Bool(false)),
         ("relrewrite", oid(0)),
         ("relfrozenxid", oid(0)),
@@ -103,6 +105,7 @@ fn classes(rows: &mut Rows<'_>) {
         checks: 0,
         has_index: false,
         has_triggers: false,
+        view: None,
     };
     for table in relations.system {
         let kind = if table.is_view { 'v' } else { 'r' };
@@ -115,6 +118,8 @@ fn classes(rows: &mut Rows<'_>) {
             rows,
             Class {
                 columns: numbered(&table).count(),
+                kind: user_views::kind(&table),
+                view: table.view.as_deref(),
                 checks: table.checks.len(),
                 has_index: named_indexes(&table).next().is_some(),
                 has_triggers: !table.foreign_keys.is_empty() || !table.referenced_by.is_empty(),
@@ -183,7 +188,7 @@ fn attribute(rows: &mut Rows<'_>, it: Attribute<'_>) {
         ("atthasdef", Value::Bool(it.column.is_some_and(|column| column.shown_default().is_some()))),
         ("atthasmissing", Value::Bool(false)),
         ("attidentity", text(identity)),
-        ("attgenerated", text("")),
+        ("attgenerated", text(if it.column.is_some_and(|column| column.generated) { "s" } else { "" })),
         ("attisdropped", Value::Bool(false)),
         ("attislocal", Value::Bool(true)),
         ("attinhcount", Value::Int4(0)),
@@ -256,7 +261,7 @@ fn attributes(rows: &mut Rows<'_>) {
 fn defaults(rows: &mut Rows<'_>) {
     for table in rows.asked.relations(rows.env).tables {
         for (_, column) in table.visible_columns().filter(|(_, column)| column.shown_default().is_some()) {
-            let shown = rows.if_wanted("adbin", || kept_default(rows.env, column).map_or(Value::Null, text));
+            let shown = rows.if_wanted("adbin", || kept_default(rows.env, &table, column).map_or(Value::Null, text));
             rows.push([
                 ("oid", oid(default_oid(&table, column.id))),
                 ("adrelid", oid(table.id.0)),

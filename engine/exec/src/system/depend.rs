@@ -17,6 +17,7 @@ const CLASS: u32 = 1_259;
 const TYPE: u32 = 1_247;
 const ATTRDEF: u32 = 2_604;
 const CONSTRAINT: u32 = 2_606;
+const REWRITE: u32 = 2_618;
 const NAMESPACE: u32 = system::NAMESPACE_CLASS;
 const EXTENSION: u32 = 3_079;
 
@@ -85,7 +86,9 @@ fn of_descriptor(rows: &mut Rows<'_>, catalog: &CatalogView, id: u32) {
             Tie::Auto => 'a',
             Tie::Internal => 'i',
         };
-        depends(rows, user, used, kind);
+        // In PostgreSQL the query of a view is a rule.
+        let is_query = user == (CLASS, id, 0) && matches!(descriptor, Shared::Table(table) if table.view.is_some());
+        depends(rows, if is_query { (REWRITE, id, 0) } else { user }, used, kind);
     }
     match descriptor {
         Shared::Table(table) => of_table(rows, table),
@@ -107,6 +110,9 @@ fn of_table(rows: &mut Rows<'_>, table: &Table) {
     let (row, array) = (system::row_type(table.id.0), system::row_array_type(table.id.0));
     depends(rows, (TYPE, array, 0), (TYPE, row, 0), 'i');
     depends(rows, (TYPE, row, 0), (CLASS, table.id.0, 0), 'i');
+    if table.view.is_some() {
+        depends(rows, (REWRITE, table.id.0, 0), (CLASS, table.id.0, 0), 'i');
+    }
     for index in named_indexes(table).filter(|index| index.constraint) {
         depends(rows, (CLASS, index.id.0, 0), (CONSTRAINT, index.id.0, 0), 'i');
     }

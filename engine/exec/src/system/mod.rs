@@ -6,6 +6,7 @@
 //!   depend.rs       pg_depend                                     types.rs     pg_type
 //!   user_types.rs   enums, domains and composite types in pg_type, pg_enum and pg_constraint
 //!   views.rs        pg_tables, pg_indexes, pg_sequences, ...      objects.rs   pg_namespace, pg_database, pg_settings, ...
+//!   user_views.rs   pg_views, pg_matviews, pg_rewrite, information_schema.views
 //!   information/    information_schema                         rights.rs    pg_authid, pg_auth_members, pg_default_acl, ...
 //! ```
 //! Built-in functions, operators, types and the like are facts (`catalog::system::facts`). Tables of things that do not
@@ -23,6 +24,7 @@ mod objects;
 mod rights;
 mod types;
 mod user_types;
+pub mod user_views;
 mod views;
 
 use super::function::acl_value;
@@ -96,6 +98,9 @@ impl<'a> Rows<'a> {
         }
         self.fill_fixed();
         user_types::fill(self);
+        if user_views::fill(self) {
+            return;
+        }
         if self.asked.table.schema == system::INFORMATION_SCHEMA_ID {
             information::fill(self);
         } else if !classes::fill(self) && !indexes::fill(self) && !views::fill(self) && !rights::fill(self) {

@@ -77,7 +77,7 @@ fn tables(rows: &mut Rows<'_>) {
         let schema = system::schema_name(table.schema).unwrap_or_default();
         table_view(rows, table.oid, [schema, table.name], false, false);
     }
-    for table in &relations.tables {
+    for table in relations.tables.iter().filter(|table| table.view.is_none()) {
         let has_triggers = !table.foreign_keys.is_empty() || !table.referenced_by.is_empty();
         let has_indexes = named_indexes(table).next().is_some();
         let name = [schema_name(rows.env, table.schema), &table.name];
@@ -114,7 +114,7 @@ fn indexes(rows: &mut Rows<'_>) {
 
 /// Tables by name; what happens to them is not counted.
 fn table_counters(rows: &mut Rows<'_>) {
-    for table in rows.asked.relations(rows.env).tables {
+    for table in rows.asked.relations(rows.env).tables.iter().filter(|table| table.plain_view().is_none()) {
         rows.push([
             ("relid", oid(table.id.0)),
             ("schemaname", text(schema_name(rows.env, table.schema))),

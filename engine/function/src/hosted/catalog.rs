@@ -54,6 +54,7 @@ pub enum CatalogFn {
     IndexamHasProperty,
     SequenceLastValue,
     IsUpdatable,
+    ColumnIsUpdatable,
     CharMaxLength,
 }
 
@@ -63,6 +64,8 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     catalog("pg_get_indexdef(oid) -> text; pg_get_indexdef(oid, int4, bool) -> text", Stable, F::GetIndexdef),
     catalog("pg_get_constraintdef(oid, bool?) -> text", Stable, F::GetConstraintdef),
     catalog("pg_get_viewdef(oid, bool?) -> text", Stable, F::GetViewdef),
+    catalog("pg_get_viewdef(oid, int4) -> text", Stable, F::GetViewdef),
+    catalog("pg_get_viewdef(text, bool?) -> text", Stable, F::GetViewdef),
     catalog("pg_get_triggerdef(oid, bool?) -> text", Stable, F::GetTriggerdef),
     catalog("pg_get_ruledef(oid, bool?) -> text", Stable, F::GetRuledef),
     catalog("pg_get_functiondef(oid) -> text", Stable, F::GetFunctiondef),
@@ -118,6 +121,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     catalog("pg_indexam_has_property(oid, text) -> bool", Stable, F::IndexamHasProperty),
     catalog("pg_sequence_last_value(regclass) -> int8", Volatile, F::SequenceLastValue),
     catalog("pg_relation_is_updatable(regclass, bool) -> int4", Stable, F::IsUpdatable),
+    catalog("pg_column_is_updatable(regclass, int2, bool) -> bool", Stable, F::ColumnIsUpdatable),
     catalog("_pg_char_max_length(oid, int4) -> int4", Immutable, F::CharMaxLength),
     // No table has partitions.
     builtin("pg_partition_ancestors(regclass) -> setof (relid regclass)", Volatile, |_| Ok(Value::Null)),

@@ -28,7 +28,7 @@ impl Binder<'_> {
 
     /// The statement reads or changes rows of a relation.
     pub(super) fn need_rows(&self, relation: u32, rights: Rights) {
-        if !self.of_catalog {
+        if !self.of_catalog && (rights == Rights::SELECT || !self.need_through(relation, rights, None)) {
             self.needs.borrow_mut().rows(relation, rights);
         }
     }
@@ -41,15 +41,21 @@ impl Binder<'_> {
     }
 
     pub(super) fn need_column(&self, relation: u32, right: Rights, column: ColumnId) {
-        if !self.of_catalog {
+        if !self.of_catalog && !self.need_through(relation, right, Some(column)) {
             self.needs.borrow_mut().column(relation, right, column);
         }
     }
 
     /// The statement reads a column that FROM made.
     pub(super) fn reads(&self, column: ColId) {
-        if let Some((table, column)) = self.facts.get(&column).and_then(|facts| facts.origin) {
-            self.need_column(table.0, Rights::SELECT, column);
+        if let Some(notes) = self.notes.borrow_mut().as_mut() {
+            notes.read.insert(column);
+        }
+        if let Some((table, column)) =
+            self.facts.get(&column).and_then(|facts| facts.origin).filter(|_| !self.of_catalog)
+        {
+            self.needs.borrow_mut().column(table.0, Rights::SELECT, column);
+            self.reads_written(table.0);
         }
     }
 
@@ -111,7 +117,7 @@ impl Binder<'_> {
     /// FOR UPDATE and FOR SHARE need UPDATE on the tables that they lock.
     pub(super) fn need_locked(&self, rel: &Rel) {
         match rel {
-            Rel::Table { table, lock: Some(lock), .. } if lock.must_hold => self.need_rows(table.id.0, Rights::UPDATE),
+            Rel::Table { table, columns, lock: Some(lock), .. } if lock.must_hold => self.need_to_lock(table, columns),
             Rel::Filter { input, .. }
             | Rel::Extend { input, .. }
             | Rel::ExtendSet { input, .. }

@@ -25,6 +25,8 @@ use sqlparser::ast::{self, AlterColumnOperation as A, AlterTableOperation as Op,
 enum Pass {
     Drop,
     Type,
+    /// DROP of a column that a USING of the statement reads.
+    DropRead,
     Column,
     Attribute,
     Key,
@@ -42,13 +44,22 @@ enum Step<'s> {
 impl Binder<'_> {
     pub(super) fn alter_table(
         &mut self,
+        kind: &str,
         name: &ast::ObjectName,
         if_exists: bool,
         actions: &[TableAction],
     ) -> Result<Ddl> {
-        self.tag = "ALTER TABLE";
+        self.tag = tag_of(kind);
         let Some(relation) = self.relation_to_alter(name, if_exists)? else { return Ok(Ddl::Nothing) };
-        if actions.iter().all(|action| matches!(action, TableAction::StorageHint(None))) {
+        if kind != "TABLE" && !kind.eq_ignore_ascii_case(relation.kind()) {
+            let message = format!("\"{}\" is not a {}", relation.name(), kind.to_lowercase());
+            return self.fail(SqlState::WRONG_OBJECT_TYPE, message, name_span(name));
+        }
+        let is_hint = |action: &TableAction| match action {
+            TableAction::Options { .. } => matches!(relation, Relation::Index(..)),
+            other => matches!(other, TableAction::StorageHint(None)),
+        };
+        if actions.iter().all(is_hint) {
             return Ok(Ddl::Nothing);
         }
         let Relation::Table(table) = relation else {
@@ -57,7 +68,9 @@ impl Binder<'_> {
         };
         let mut steps = Vec::with_capacity(actions.len());
         for action in actions {
-            steps.push((pass_of(action), Step::Action(action)));
+            self.refuse_on_view(&table, action, name_span(name))?;
+            let pass = if is_read_by_using(action, actions) { Pass::DropRead } else { pass_of(action) };
+            steps.push((pass, Step::Action(action)));
             if let Some((definition, options)) = column_constraints(action) {
                 steps.extend(options.map(|(pass, option)| (pass, Step::Constraint(definition, option))));
             }
@@ -73,12 +86,17 @@ impl Binder<'_> {
                     continue;
                 }
             }
-            let action = match step {
-                _ if pass == Pass::Type => Some(self.set_types(&seen, &std::mem::take(&mut types))?),
-                Step::Action(action) => self.action(&seen, action, &mut taken)?,
-                Step::Constraint(definition, option) => self.added_constraint(&seen, definition, option, &mut taken)?,
+            let actions = match step {
+                _ if pass == Pass::Type => self.set_types(&seen, &std::mem::take(&mut types))?,
+                Step::Action(action) => Vec::from_iter(self.action(&seen, action, &mut taken)?),
+                Step::Constraint(definition, option) => {
+                    Vec::from_iter(self.added_constraint(&seen, definition, option, &mut taken)?)
+                }
             };
-            if let Some(action) = action {
+            for action in actions {
+                if let AlterAction::AddForeignKey { key, not_valid: _ } = &action {
+                    super::generated::refuse_actions(&seen, key)?;
+                }
                 foresee(&mut seen, &action);
                 planned.push(action);
             }
@@ -101,6 +119,8 @@ impl Binder<'_> {
     fn action(&mut self, table: &Table, action: &TableAction, taken: &mut Vec<String>) -> Result<Option<AlterAction>> {
         match action {
             TableAction::Sql(operation) => self.operation(table, operation, taken),
+            TableAction::DropExpression { column, if_exists } => self.drop_expression(table, column, *if_exists),
+            TableAction::Options { options, resets } => self.alter_options(table, options, *resets),
             TableAction::StorageHint(None) => Ok(None),
             TableAction::StorageHint(Some(column)) => self.altered(table, column).map(|_| None),
             TableAction::AddIdentity { column, always, clauses } => {
@@ -154,14 +174,6 @@ impl Binder<'_> {
             }
             Op::ValidateConstraint { name } => return self.validate(table, name),
             Op::OwnerTo { new_owner } => AlterAction::SetOwner(owner_spec(new_owner)),
-            Op::SetOptionsParens { options } => {
-                options.iter().try_for_each(|option| self.storage_option(option, operation.span()))?;
-                return Ok(None);
-            }
-            Op::ResetOptions { options } => {
-                options.iter().try_for_each(|option| self.storage_hint(&option.to_string(), operation.span()))?;
-                return Ok(None);
-            }
             // What a logical subscriber would be told: there are none.
             Op::ReplicaIdentity { identity: _ } | Op::SetLogged => return Ok(None),
             other => {
@@ -312,8 +324,15 @@ impl Binder<'_> {
             }
             return self.fail(SqlState::DUPLICATE_COLUMN, message, definition.name.span);
         }
-        let (column, serial) = self.column(table, definition, taken)?;
+        super::create::refuse_width(table.visible_columns().count() + 1)?;
+        let (mut column, serial) = self.column(table, definition, taken)?;
+        if let Some(tree) = super::generated::generation(definition) {
+            let mut after = table.clone();
+            let place = after.add_column(column.clone());
+            column.default = Some(self.store_generation(&after, place, tree)?);
+        }
         let fill = match &column.default {
+            Some(_) if column.generated => Some(self.generated_value(table, &column)?),
             None if !column.ty.has_domain() => None,
             _ => Some(self.default_of(&column)?),
         };
@@ -380,6 +399,11 @@ impl Binder<'_> {
                     format!("column \"{}\" of relation \"{}\" is an identity column", column.name, table.name);
                 self.fail(SqlState::SYNTAX_ERROR, message, name.span)
             }
+            A::SetDefault { value: _ } | A::DropDefault if column.generated => {
+                let message =
+                    format!("column \"{}\" of relation \"{}\" is a generated column", column.name, table.name);
+                self.fail(SqlState::SYNTAX_ERROR, message, name.span)
+            }
             A::SetDefault { value } => {
                 let default = Some(self.default_text(column, value)?);
                 Ok(AlterAction::SetDefault { column: column.id, default })
@@ -396,9 +420,33 @@ impl Binder<'_> {
     }
 }
 
+/// The command tag of ALTER with this kind of relation.
+pub(super) fn tag_of(kind: &str) -> &'static str {
+    let tags = ["ALTER INDEX", "ALTER SEQUENCE", "ALTER VIEW", "ALTER MATERIALIZED VIEW"];
+    tags.into_iter().find(|tag| tag.strip_prefix("ALTER ") == Some(kind)).unwrap_or("ALTER TABLE")
+}
+
+/// Whether an action drops a column whose name stands in a USING of the statement.
+fn is_read_by_using(action: &TableAction, actions: &[TableAction]) -> bool {
+    let TableAction::Sql(operation) = action else { return false };
+    let Op::DropColumn { has_column_keyword: _, column_names, if_exists: _, drop_behavior: _ } = &**operation else {
+        return false;
+    };
+    let mut usings =
+        actions.iter().filter_map(|other| if let TableAction::Sql(other) = other { new_type(other)?.2 } else { None });
+    usings.any(|using| {
+        let text = using.to_string();
+        let outline = crate::parser::Outline::of(&text);
+        let mut names = (0..outline.pieces.len()).filter_map(|at| outline.name(at));
+        names.any(|name| column_names.iter().any(|column| ident(column) == name))
+    })
+}
+
 fn pass_of(action: &TableAction) -> Pass {
     match action {
-        TableAction::DropIdentity { column: _, if_exists: _ } => Pass::Drop,
+        TableAction::DropIdentity { column: _, if_exists: _ }
+        | TableAction::DropExpression { column: _, if_exists: _ } => Pass::Drop,
+        TableAction::Options { options: _, resets: _ } => Pass::Last,
         TableAction::AddIdentity { column: _, always: _, clauses: _ } => Pass::Other,
         TableAction::SetIdentity { column: _, always: _, clauses: _ } | TableAction::StorageHint(_) => Pass::Last,
         TableAction::Sql(operation) => match &**operation {
@@ -495,7 +543,7 @@ fn foresee(table: &mut Table, action: &AlterAction) {
             table.indexes.retain(|index| !index.constraint || index.name != *name);
         }
         AlterAction::SetDefault { column, default } => {
-            change(table, column, &|column| column.default.clone_from(default));
+            change(table, column, &|column| column.set_default(default.clone()));
         }
         AlterAction::SetNullable { column, nullable } => change(table, column, &|column| column.nullable = *nullable),
         AlterAction::SetTypes { types, convert: _ } => {
@@ -514,6 +562,7 @@ fn foresee(table: &mut Table, action: &AlterAction) {
             change(table, column, &|column| column.name.clone_from(name));
             table.rewrite_checks(checks);
         }
+        AlterAction::SetView(view) => table.view = Some(view.clone()),
         AlterAction::RenameConstraint { from: _, to: _ }
         | AlterAction::SetOwner(_)
         | AlterAction::Validate { name: _, condition: _ } => {}

@@ -2,7 +2,8 @@
 
 use super::Binder;
 use super::scope::ident;
-use crate::catalog::{ColumnId, Table};
+use crate::catalog::{Column, ColumnId, Stored, Table};
+use crate::parser::SequenceClauses;
 use crate::plan::ddl::{AlterAction, Conversion};
 use crate::plan::rules::may_refer;
 use crate::plan::{Expr, TableCheck};
@@ -14,8 +15,9 @@ use sqlparser::ast::{self, Spanned};
 pub(super) type NewType<'s> = (&'s ast::Ident, &'s ast::DataType, Option<&'s ast::Expr>);
 
 impl Binder<'_> {
-    /// ALTER COLUMN ... TYPE, all of a statement.
-    pub(super) fn set_types(&mut self, table: &Table, changes: &[NewType<'_>]) -> Result<AlterAction> {
+    /// ALTER COLUMN ... TYPE, all of a statement; then the changes of defaults, sequences and keys that follow from it.
+    pub(super) fn set_types(&mut self, table: &Table, changes: &[NewType<'_>]) -> Result<Vec<AlterAction>> {
+        let mut following = Vec::new();
         let (mut after, mut types, mut values, mut places) = (table.clone(), Vec::new(), Vec::new(), Vec::new());
         for (name, data_type, using) in changes {
             let place = self.altered(table, name)?;
@@ -26,13 +28,21 @@ impl Binder<'_> {
             let ty = self.data_type(data_type)?;
             if table.columns[place].identity.is_some() {
                 self.refuse_identity_type(&ty)?;
+                following.extend(self.identity_of_type(table, &table.columns[place], data_type)?);
             }
+            super::generated::refuse_new_type(table, &table.columns[place])?;
             let id = table.columns[place].id;
             values.extend(self.conversion(table, place, &ty, *using, name)?.map(|value| (id, value)));
             after.columns[place].ty = ty.clone();
-            types.push((id, ty));
+            types.push((id, ty.clone()));
             places.push(place);
-            if self.default_of(&after.columns[place]).is_err() {
+            if let Some(default) = self.typed_default(&table.columns[place], &ty)? {
+                after.columns[place].default = Some(default.clone());
+                following.push(AlterAction::SetDefault { column: id, default: Some(default) });
+            }
+            let column = &after.columns[place];
+            let default = if column.generated { self.generated_value(table, column) } else { self.default_of(column) };
+            if default.is_err() {
                 let (wrong, ty) = (&table.columns[place].name, after.columns[place].ty.sql_name());
                 let message = format!("default for column \"{wrong}\" cannot be cast automatically to type {ty}");
                 return self.fail(SqlState::DATATYPE_MISMATCH, message, name.span);
@@ -41,7 +51,34 @@ impl Binder<'_> {
         let Some((name, ..)) = changes.first() else { return Err(Error::internal("no column gets another type")) };
         let convert = self.constraints_after(&after, &places, name)?;
         let convert = (!values.is_empty()).then_some(Conversion { values, ..convert });
-        Ok(AlterAction::SetTypes { types, convert })
+        // A key of the table to itself is checked when both of its ends have their new values.
+        for key in table.foreign_keys.iter().filter(|key| key.parent == table.id && key.validated && convert.is_some())
+        {
+            if key.columns.iter().chain(&key.parent_columns).any(|id| types.iter().any(|(changed, _)| changed == id)) {
+                following.push(AlterAction::Validate { name: key.name.clone(), condition: None });
+            }
+        }
+        Ok(std::iter::once(AlterAction::SetTypes { types, convert }).chain(following).collect())
+    }
+
+    /// The default of a column with the type that it has had so far, if it is a string that `ty` would read in its own way.
+    fn typed_default(&mut self, column: &Column, ty: &Type) -> Result<Option<Stored>> {
+        let Some(default) = column.shown_default().filter(|_| !column.generated && !column.ty.same_base(ty)) else {
+            return Ok(None);
+        };
+        let is_string = *self.stored_expr(None, default)?.ty() == Type::Unknown;
+        Ok(is_string.then(|| default.cast(&column.ty.without_modifiers())))
+    }
+
+    /// The sequence of an identity column gets the new type too.
+    fn identity_of_type(&mut self, table: &Table, column: &Column, ty: &ast::DataType) -> Result<Option<AlterAction>> {
+        let (Some(identity), Some(sequence)) = (column.identity, self.identity_sequence(table, column.id)) else {
+            return Ok(None);
+        };
+        let clauses =
+            SequenceClauses { options: vec![ast::SequenceOptions::DataType(ty.clone())], ..SequenceClauses::default() };
+        let sequence = Some(self.sequence_change(&sequence, &clauses)?);
+        Ok(Some(AlterAction::SetIdentity { column: column.id, identity, sequence }))
     }
 
     /// What must hold of the rows of a table with new types in `places`; fails if the constraints make no sense with them.
@@ -51,10 +88,11 @@ impl Binder<'_> {
             None => error,
         })?;
         let foreign_keys = self.links_from(&std::sync::Arc::new(after.clone()), Some(places))?;
-        let referenced_by = self.links_to(after, Some(places))?;
+        let mut referenced_by = self.links_to(after, Some(places))?;
         let ends = foreign_keys.iter().map(|check| (&check.key, after, &*check.parent));
         for (key, child, parent) in ends.chain(referenced_by.iter().map(|action| (&action.key, &*action.child, after)))
         {
+            let (child, parent) = if child.id == parent.id { (after, after) } else { (child, parent) };
             let pairs = key.columns.iter().zip(&key.parent_columns);
             let types =
                 |(own, other): (&ColumnId, &ColumnId)| Some((&child.column(*own)?.ty, &parent.column(*other)?.ty));
@@ -67,7 +105,9 @@ impl Binder<'_> {
         }
         let validated = |check: &&TableCheck| after.checks.iter().any(|it| it.name == check.name && it.validated);
         let checks = checks.iter().filter(validated).cloned().collect();
-        let foreign_keys = foreign_keys.into_iter().filter(|check| check.key.validated).collect();
+        let foreign_keys =
+            foreign_keys.into_iter().filter(|check| check.key.validated && check.parent.id != after.id).collect();
+        referenced_by.retain(|link| link.child.id != after.id);
         Ok(Conversion { values: Vec::new(), checks, foreign_keys, referenced_by })
     }
 
@@ -81,6 +121,17 @@ impl Binder<'_> {
         name: &ast::Ident,
     ) -> Result<Option<Expr>> {
         let column = &table.columns[place];
+        let using = match using {
+            Some(ast::Expr::Collate { expr, collation }) => {
+                self.bytewise(collation, name.span)?;
+                Some(&**expr).filter(|expr| !matches!(expr, ast::Expr::Identifier(own) if ident(own) == column.name))
+            }
+            other => other,
+        };
+        if column.generated && using.is_some() {
+            let message = "cannot specify USING when altering type of generated column".to_owned();
+            return self.fail(SqlState::INVALID_COLUMN_DEFINITION, message, name.span);
+        }
         if let Some(using) = using {
             let bound = self.row_expr(table, using, "transform expressions")?;
             return self.assign_named(bound, ty, Some(&column.name), using.span()).map(Some);

@@ -31,7 +31,7 @@ impl Binder<'_> {
                     let message = "column name must be qualified".to_string();
                     return self.fail(SqlState::SYNTAX_ERROR, message, name_span(name));
                 };
-                let table = self.table_named(&ast::ObjectName(parts))?;
+                let table = self.table_or_view(&ast::ObjectName(parts))?;
                 self.need(Need::Column(table.id.0));
                 let place = self.target_column(&table, &ident(&column), column.span)?;
                 (table.id.0, table.columns[place].id.0)

@@ -21,7 +21,16 @@ pub(super) struct RowScope {
 }
 
 impl Binder<'_> {
+    /// The row of the table that a statement changes, as the statement sees it: through the view that it names, if any.
     pub(super) fn row_scope(&mut self, table: &Table, alias: &str, schema: Option<String>) -> RowScope {
+        match self.through(table) {
+            Some(written) => self.view_scope(&written, alias, schema),
+            None => self.own_scope(table, alias, schema),
+        }
+    }
+
+    /// The row of a table under the names of its own columns.
+    pub(super) fn own_scope(&mut self, table: &Table, alias: &str, schema: Option<String>) -> RowScope {
         let mut columns = Vec::with_capacity(table.columns.len());
         for column in &table.columns {
             let col = self.table_col(alias, &column.name, column.ty.clone(), Some((table.id, column.id)));
@@ -33,7 +42,8 @@ impl Binder<'_> {
 
     /// The row of the table that a statement writes. Without an alias, its schema may stand before its name.
     pub(super) fn written_row(&mut self, table: &Table, alias: &str) -> RowScope {
-        let schema = self.context.catalog.schema_name(table.schema).filter(|_| alias == table.name);
+        let schema =
+            self.context.catalog.schema_name(self.named(table).schema).filter(|_| alias == self.named(table).name);
         self.row_scope(table, alias, schema.map(str::to_string))
     }
 
@@ -149,6 +159,7 @@ impl Binder<'_> {
                 }
             }
         }
+        super::generated::add_changed(table, &mut set);
         Ok(set)
     }
 
@@ -162,6 +173,10 @@ impl Binder<'_> {
     ) -> Result<()> {
         let column = &table.columns[place];
         self.need_column(table.id.0, Rights::UPDATE, column.id);
+        if column.generated && !super::insert::is_default(value) {
+            let message = format!("column \"{}\" can only be updated to DEFAULT", column.name);
+            return Err(super::generated::not_writable(column, message));
+        }
         if let Some((chain, value)) = super::subscript::take_target(value) {
             return self.assignment_of_part(column, place, &chain, &value, set);
         }
@@ -236,7 +251,8 @@ impl Binder<'_> {
         let mut exprs = Vec::with_capacity(items.len());
         let mut columns = Vec::with_capacity(items.len());
         for item in items {
-            let expr = self.decided(item.expr)?;
+            let mut expr = self.decided(item.expr)?;
+            self.inline_computed(&mut expr);
             let origin = match &expr {
                 Expr::Column { slot, .. } => self.facts.get(slot).and_then(|facts| facts.origin),
                 _ => None,
@@ -260,6 +276,7 @@ impl Binder<'_> {
         slots: &BTreeMap<ColId, usize>,
         allows: fn(&Subquery) -> bool,
     ) -> Result<()> {
+        self.inline_computed(expr);
         let mut refused = false;
         expr.transform(&mut |part| match part {
             Expr::Column { slot, .. } => match slots.get(slot) {

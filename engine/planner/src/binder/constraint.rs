@@ -75,7 +75,7 @@ impl Binder<'_> {
 
     /// An expression over a row of a table, with places as slots.
     pub(super) fn row_expr(&mut self, table: &Table, tree: &ast::Expr, clause: &'static str) -> Result<Expr> {
-        let row = self.row_scope(table, &table.name, None);
+        let row = self.own_scope(table, &table.name, None);
         let slots = slots(row.cols.iter());
         let outer = std::mem::take(&mut self.levels);
         self.levels.push(Level::with_scope(clause, Scope::of_table(row.table)));
@@ -219,7 +219,7 @@ impl Binder<'_> {
 
     fn parent_table(&self, name: &ast::ObjectName) -> Result<Arc<Table>> {
         match self.relation(name)? {
-            crate::catalog::Relation::Table(table) => Ok(table),
+            crate::catalog::Relation::Table(table) if table.view.is_none() => Ok(table),
             other => {
                 let message = format!("referenced relation \"{}\" is not a table", other.name());
                 self.fail(SqlState::WRONG_OBJECT_TYPE, message, name_span(name))

@@ -53,11 +53,20 @@ impl Binder<'_> {
 
     fn copy_columns(&self, table: &crate::catalog::Table, columns: &[ast::Ident]) -> Result<Vec<usize>> {
         if columns.is_empty() {
-            return Ok(table.visible_columns().map(|(place, _)| place).collect());
+            return Ok(table
+                .visible_columns()
+                .filter(|(_, column)| !column.generated)
+                .map(|(place, _)| place)
+                .collect());
         }
         let mut places = Vec::with_capacity(columns.len());
         for column in columns {
             let place = self.target_column(table, &ident(column), column.span)?;
+            if table.columns[place].generated {
+                let message = format!("column \"{}\" is a generated column", ident(column));
+                let error = quorate_types::error::Error::new(SqlState::INVALID_COLUMN_REFERENCE, message);
+                return Err(error.with_detail("Generated columns cannot be used in COPY."));
+            }
             if places.contains(&place) {
                 let message = format!("column \"{}\" specified more than once", ident(column));
                 return self.fail(SqlState::DUPLICATE_COLUMN, message, column.span);

@@ -5,8 +5,9 @@
 
 use super::key::{Key, KeyKind};
 use super::scope::{ident, name_span};
-use super::{Binder, Bound, data_type};
+use super::{Binder, Bound, data_type, generated};
 use crate::catalog::{Column, ColumnId, Identity, Index, SequenceOptions, Stored, Table, TableId};
+use crate::parser::Like;
 use crate::plan::Ddl;
 use crate::plan::ddl::{CreateTable, NewIndex};
 use crate::plan::logical::Query;
@@ -26,7 +27,7 @@ struct Declared {
 }
 
 impl Binder<'_> {
-    pub(super) fn create_table(&mut self, create: &ast::CreateTable) -> Result<Bound> {
+    pub(super) fn create_table(&mut self, create: &ast::CreateTable, likes: &[Like]) -> Result<Bound> {
         self.tag = "CREATE TABLE";
         let span = name_span(&create.name);
         self.refuse_create(create)?;
@@ -43,29 +44,44 @@ impl Binder<'_> {
             return self.create_as(table, create, query);
         }
         let mut taken = vec![table.name.clone()];
-        let mut serials = Vec::new();
-        for definition in &create.columns {
-            let (column, serial) = self.column(&table, definition, &mut taken)?;
-            if let Some((name, options)) = serial {
-                serials.push((table.columns.len(), name, options));
-            }
-            table.add_column(column);
-        }
-        let mut made = CreateTable {
-            schema,
-            name: table.name.clone(),
-            columns: Vec::new(),
-            primary_key: None,
-            unique: Vec::new(),
-            checks: Vec::new(),
-            foreign_keys: Vec::new(),
-            serials,
-            source: None,
-        };
+        let mut made = CreateTable::plain(schema, table.name.clone(), Vec::new());
+        let copies = self.columns_of_table(&mut table, create, likes, &mut made, &mut taken)?;
         self.keys_of_table(&mut table, create, &mut made, &mut taken)?;
+        copies.iter().try_for_each(|copy| self.copy_indexes(copy, &mut table, &mut made, &mut taken))?;
         self.other_constraints(&table, create, &mut made, &mut taken)?;
+        copies.iter().try_for_each(|copy| self.copy_checks(copy, &table, &mut made))?;
+        made.foreign_keys.iter().try_for_each(|key| generated::refuse_actions(&table, key))?;
         made.columns = table.columns;
         Ok(Bound::Ddl(Box::new(Ddl::CreateTable(Box::new(made))), None))
+    }
+
+    /// Adds the columns that are declared, and those that LIKE copies, in the order in which they stand.
+    fn columns_of_table<'l>(
+        &mut self,
+        table: &mut Table,
+        create: &ast::CreateTable,
+        likes: &'l [Like],
+        made: &mut CreateTable,
+        taken: &mut Vec<String>,
+    ) -> Result<Vec<super::like::Copy<'l>>> {
+        refuse_width(create.columns.len())?;
+        let (mut likes, mut copies, mut generated) = (likes.iter().peekable(), Vec::new(), Vec::new());
+        for definition in &create.columns {
+            while let Some(like) = likes.next_if(|like| name_span(&like.source).start < definition.name.span.start) {
+                copies.push(self.copy_columns_of(like, table, made, taken)?);
+            }
+            let (column, serial) = self.column(table, definition, taken)?;
+            let place = table.add_column(column);
+            made.serials.extend(serial.map(|(name, options)| (place, name, options)));
+            generated.extend(generated::generation(definition).map(|tree| (place, tree)));
+        }
+        for like in likes {
+            copies.push(self.copy_columns_of(like, table, made, taken)?);
+        }
+        for (place, tree) in generated {
+            table.columns[place].default = Some(self.store_generation(table, place, tree)?);
+        }
+        refuse_width(table.columns.len()).map(|()| copies)
     }
 
     /// Refuses what is not carried out; the rest is read by the callers.
@@ -145,7 +161,7 @@ impl Binder<'_> {
             "Split the table into ranges: ALTER TABLE ... SPLIT AT VALUES (...).",
             span,
         )?;
-        self.refuse(like.is_some(), "LIKE", "Write the columns, or use CREATE TABLE ... AS.", span)?;
+        self.refuse(like.is_some(), "LIKE", "Put it in parentheses.", span)?;
         self.refuse(on_commit.is_some(), "ON COMMIT", "Delete the rows before COMMIT.", span)?;
         self.refuse(hive_formats.is_some(), "this way of storing a table", "Leave USING out.", span)?;
         let ast::SqliteTableOptions { leading_comma: _, options } = sqlite_table_options;
@@ -309,8 +325,21 @@ impl Binder<'_> {
                 generation_expr_mode,
                 generated_keyword: _,
             } => {
-                let is_computed = generation_expr.is_some() || generation_expr_mode.is_some();
-                self.refuse(is_computed, "a generated column", "Compute the value in the query.", span)?;
+                if generation_expr.is_some() {
+                    if *generation_expr_mode != Some(ast::GeneratedExpressionMode::Stored) {
+                        return self.fail(SqlState::SYNTAX_ERROR, twice("STORED is missing"), span);
+                    }
+                    if declared.has_default {
+                        return self.fail(
+                            SqlState::SYNTAX_ERROR,
+                            twice("both default and generation expression specified"),
+                            span,
+                        );
+                    }
+                    // The expression is bound when all columns are known.
+                    (declared.has_default, column.generated) = (true, true);
+                    return Ok(());
+                }
                 if column.identity.is_some() {
                     return self.fail(SqlState::SYNTAX_ERROR, twice("multiple identity specifications"), span);
                 }
@@ -450,14 +479,14 @@ impl Binder<'_> {
         made: &mut CreateTable,
         taken: &mut Vec<String>,
     ) -> Result<()> {
-        for (place, definition) in create.columns.iter().enumerate() {
+        for definition in &create.columns {
             for option in &definition.options {
                 match &option.option {
                     ast::ColumnOption::Check(check) => {
                         made.checks.push(self.new_check(table, option.name.as_ref(), check, taken)?);
                     }
                     ast::ColumnOption::ForeignKey(key) => {
-                        let own = vec![table.columns[place].id];
+                        let own = self.named_columns(table, std::slice::from_ref(&definition.name))?;
                         let (given, primary) = (option.name.as_ref(), made.primary_key.as_ref());
                         made.foreign_keys.push(self.new_foreign_key(table, given, key, own, primary, taken)?);
                     }
@@ -485,7 +514,7 @@ impl Binder<'_> {
         Ok(())
     }
 
-    fn create_as(&mut self, mut table: Table, create: &ast::CreateTable, query: &ast::Query) -> Result<Bound> {
+    fn create_as(&mut self, table: Table, create: &ast::CreateTable, query: &ast::Query) -> Result<Bound> {
         let has_data = match &create.with_data {
             None => true,
             Some(ast::WithData { data, statistics }) => {
@@ -509,33 +538,36 @@ impl Binder<'_> {
             self.refuse(!options.is_empty(), "a constraint in CREATE TABLE AS", "Add it later.", renamed.span)?;
             *name = ident(renamed);
         }
-        for (name, col) in names.into_iter().zip(&query.columns) {
-            if table.columns.iter().any(|column| column.name == name) {
-                let message = format!("column \"{name}\" specified more than once");
-                return self.fail(SqlState::DUPLICATE_COLUMN, message, name_span(&create.name));
-            }
-            if is_row(&col.ty) {
-                let message = format!("column \"{name}\" would hold whole rows, which is not supported");
-                let error = Error::unsupported(message, "Store their fields, or to_jsonb() of them.");
-                return Err(self.at(error, name_span(&create.name)));
-            }
-            let id = ColumnId(table.columns.len() as u32 + 1);
-            let ty = col.ty.clone();
-            table.columns.push(Column { id, ..Column::new(&name, ty) });
+        let span = name_span(&create.name);
+        let made = CreateTable::plain(table.schema, table.name, self.columns_of_query(names, &query, span)?);
+        if let Some(column) = made.columns.iter().find(|column| is_row(&column.ty)) {
+            let message = format!("column \"{}\" would hold whole rows, which is not supported", column.name);
+            return Err(self.at(Error::unsupported(message, "Store their fields, or to_jsonb() of them."), span));
         }
-        let made = CreateTable {
-            schema: table.schema,
-            name: table.name,
-            columns: table.columns,
-            primary_key: None,
-            unique: Vec::new(),
-            checks: Vec::new(),
-            foreign_keys: Vec::new(),
-            serials: Vec::new(),
-            source: None,
-        };
         Ok(Bound::Ddl(Box::new(Ddl::CreateTable(Box::new(made))), has_data.then_some(query)))
     }
+
+    /// The columns of a table or view that shows the rows of a query.
+    pub(super) fn columns_of_query(&self, names: Vec<String>, query: &Query, span: Span) -> Result<Vec<Column>> {
+        refuse_width(names.len())?;
+        let mut seen = std::collections::BTreeSet::new();
+        if let Some(name) = names.iter().find(|name| !seen.insert(*name)) {
+            return self.fail(SqlState::DUPLICATE_COLUMN, format!("column \"{name}\" specified more than once"), span);
+        }
+        let columns = names.iter().zip(&query.columns).zip(1..);
+        Ok(columns.map(|((name, col), id)| Column { id: ColumnId(id), ..Column::new(name, col.ty.clone()) }).collect())
+    }
+}
+
+/// The most columns of a table: the protocol announces those of a result in 16 bits, which some drivers read with a sign.
+const MAX_COLUMNS: usize = 32_767;
+
+/// Fails if a table would have more columns than `SELECT *` can return.
+pub(super) fn refuse_width(columns: usize) -> Result<()> {
+    if columns <= MAX_COLUMNS {
+        return Ok(());
+    }
+    Err(Error::new(SqlState::TOO_MANY_COLUMNS, format!("tables can have at most {MAX_COLUMNS} columns")))
 }
 
 fn is_row(ty: &Type) -> bool {

@@ -27,7 +27,7 @@ use sqlparser::tokenizer::Span;
 impl Binder<'_> {
     pub(super) fn ddl(&mut self, statement: &ast::Statement) -> Result<Bound> {
         let ddl = match statement {
-            S::CreateTable(create) => return self.create_table(create),
+            S::CreateTable(create) => return self.create_table(create, &[]),
             S::CreateIndex(create) => self.create_index(create)?,
             S::CreateSchema { schema_name, or_replace, if_not_exists, with, options, default_collate_spec, clone } => {
                 let foreign = [
@@ -60,7 +60,21 @@ impl Binder<'_> {
     /// DDL that our own parser has read.
     pub(super) fn definition(&mut self, definition: &Definition) -> Result<Bound> {
         let ddl = match definition {
-            Definition::AlterTable { name, if_exists, actions } => self.alter_table(name, *if_exists, actions)?,
+            Definition::CreateTable { create, likes } => return self.create_table(create, likes),
+            Definition::CreateSchema { schema, elements } => match self.ddl(schema)? {
+                Bound::Ddl(schema, None) if !matches!(*schema, Ddl::Nothing) => {
+                    Ddl::SchemaWith { schema, elements: elements.clone() }
+                }
+                _ => {
+                    let message = "CREATE SCHEMA IF NOT EXISTS cannot include schema elements";
+                    return Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, message));
+                }
+            },
+            Definition::CreateView(create) => return self.create_view(create),
+            Definition::Refresh(refresh) => return self.refresh(refresh),
+            Definition::AlterTable { kind, name, if_exists, actions } => {
+                self.alter_table(kind, name, *if_exists, actions)?
+            }
             Definition::AlterSequence { name, if_exists, clauses } => self.alter_sequence(name, *if_exists, clauses)?,
             Definition::AlterRelation { kind, name, if_exists, change } => {
                 self.alter_relation(kind, name, *if_exists, change)?
@@ -108,18 +122,12 @@ impl Binder<'_> {
 
     /// RENAME TO, SET SCHEMA and OWNER TO of tables, indexes and sequences.
     fn alter_relation(&mut self, kind: &str, name: &ast::ObjectName, if_exists: bool, change: &Change) -> Result<Ddl> {
-        self.tag = match kind {
-            "TABLE" => "ALTER TABLE",
-            "INDEX" => "ALTER INDEX",
-            _ => "ALTER SEQUENCE",
-        };
+        self.tag = super::alter::tag_of(kind);
         let Some(relation) = self.relation_to_alter(name, if_exists)? else { return Ok(Ddl::Nothing) };
         // ALTER TABLE takes them all.
-        let fits = match relation {
+        let fits = match &relation {
             Relation::Virtual(_) => false,
-            Relation::Table(_) => kind == "TABLE",
-            Relation::Index(..) => kind != "SEQUENCE",
-            Relation::Sequence(_) => kind != "INDEX",
+            relation => kind == "TABLE" || kind.eq_ignore_ascii_case(relation.kind()),
         };
         if !fits {
             let article = if kind == "INDEX" { "an" } else { "a" };
@@ -369,7 +377,6 @@ fn refuse_reserved(schema: &str) -> Result<()> {
 /// Statements that are not carried out.
 fn unsupported(statement: &ast::Statement) -> Error {
     let (what, hint) = match statement {
-        S::CreateView(_) => ("views are not supported", "Put the query into WITH or a subquery."),
         S::CreateFunction(_)
         | S::CreateTrigger(_)
         | S::CreateProcedure { or_alter: _, name: _, params: _, language: _, body: _ } => {

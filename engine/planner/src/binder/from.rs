@@ -309,10 +309,28 @@ impl Binder<'_> {
         {
             return Ok(source);
         }
+        if let Some(source) = self.kept_source(name)? {
+            return Ok(source);
+        }
         let relation = self.relation(name)?;
+        let oid = relation.oid();
+        let source = self.relation_source(relation, name, alias)?;
+        self.note_source(name, oid, &source.1);
+        Ok(source)
+    }
+
+    /// The rows of a relation that `name` means.
+    pub(super) fn relation_source(
+        &mut self,
+        relation: Relation,
+        name: &ast::ObjectName,
+        alias: Option<&Alias>,
+    ) -> Result<Source> {
         self.need_rows(relation.oid(), Rights::SELECT);
         match relation {
+            Relation::Table(table) if table.plain_view().is_some() => self.view_source(&table, alias),
             Relation::Table(table) => {
+                self.refuse_unpopulated(&table)?;
                 let shown = alias.map_or(table.name.clone(), |alias| alias.name.clone());
                 let mut columns = Vec::with_capacity(table.columns.len());
                 for column in &table.columns {
@@ -393,6 +411,7 @@ impl Binder<'_> {
             .map(|(name, col)| ScopeColumn { name, col: col.clone(), hidden: false })
             .collect();
         debug_assert_eq!(exprs.len(), columns.len());
+        self.note_derived(&columns);
         let scope = self.aliased(None, "", columns, alias)?;
         if let Some(table) = scope.tables.first() {
             for column in &table.columns {

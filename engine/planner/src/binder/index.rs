@@ -43,7 +43,14 @@ impl Binder<'_> {
         ];
         self.refuse_foreign("CREATE INDEX", &foreign, span)?;
         with.iter().try_for_each(|option| self.index_option(option))?;
-        let table = self.table_named(table_name)?;
+        let table = self.table_or_view(table_name)?;
+        if table.plain_view().is_some() {
+            return self.fail(
+                SqlState::WRONG_OBJECT_TYPE,
+                format!("cannot create index on relation \"{}\"", table.name),
+                span,
+            );
+        }
         self.need_relation(&Relation::Table(table.clone()), false);
         self.need_on_schema(table.schema, Rights::CREATE);
         let name = match name {

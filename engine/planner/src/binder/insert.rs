@@ -40,9 +40,8 @@ impl Binder<'_> {
     pub(super) fn insert(&mut self, insert: &ast::Insert) -> Result<Bound> {
         self.tag = "INSERT";
         let (name, alias) = self.insert_table(insert)?;
-        let table = self.table_named(name)?;
-        self.need_rows(table.id.0, Rights::INSERT);
-        let alias = alias.map_or_else(|| table.name.clone(), ident);
+        let table = self.written_table(name, Rights::INSERT)?;
+        let alias = alias.map_or_else(|| self.named(&table).name.clone(), ident);
         let named = insert.columns.as_slice();
         let places = self.insert_places(&table, &alias, named)?;
         let overriding = insert.overriding.as_ref();
@@ -165,7 +164,10 @@ impl Binder<'_> {
             places.push(place);
         }
         if named.is_empty() {
-            places = table.visible_columns().map(|(place, _)| place).collect();
+            places = match self.through(table) {
+                Some(written) => self.first_places(&written),
+                None => table.visible_columns().map(|(place, _)| place).collect(),
+            };
         }
         Ok(places)
     }
@@ -186,6 +188,9 @@ impl Binder<'_> {
 
     /// The place of a column that is to be written.
     pub(super) fn target_column(&self, table: &Table, name: &str, span: Span) -> Result<usize> {
+        if let Some(written) = self.through(table) {
+            return self.place_below(&written, self.target_column(self.named(table), name, span)?, span);
+        }
         table.place_of_name(name).ok_or_else(|| {
             let message = format!("column \"{name}\" of relation \"{}\" does not exist", table.name);
             let error = Error::new(SqlState::UNDEFINED_COLUMN, message);
@@ -237,8 +242,7 @@ impl Binder<'_> {
             return self.fail(SqlState::SYNTAX_ERROR, message, row.first().map_or(Span::empty(), |cell| cell.span()));
         }
         if let Some(extra) = row.get(target.places.len()) {
-            let message = "INSERT has more expressions than target columns".to_string();
-            return self.fail(SqlState::SYNTAX_ERROR, message, extra.span());
+            return self.too_many_values(target, extra.span());
         }
         let mut bound = Vec::with_capacity(target.table.columns.len());
         for (column, (cell, default)) in target.table.columns.iter().zip(cells.iter().zip(defaults)) {
@@ -268,6 +272,10 @@ impl Binder<'_> {
 
     /// Whether a value of the user's goes before that of an identity column; fails if there may be none.
     fn value_counts(&self, column: &Column, overriding: Option<&ast::InsertOverriding>, span: Span) -> Result<bool> {
+        if column.generated {
+            let message = format!("cannot insert a non-DEFAULT value into column \"{}\"", column.name);
+            return Err(super::generated::not_writable(column, message));
+        }
         match (column.identity, overriding) {
             (None, _) | (Some(_), Some(ast::InsertOverriding::System)) | (Some(Identity::ByDefault), None) => Ok(true),
             (Some(_), Some(ast::InsertOverriding::User)) => Ok(false),
@@ -278,6 +286,16 @@ impl Binder<'_> {
                 Err(self.at(error.with_hint("Use OVERRIDING SYSTEM VALUE to override."), span))
             }
         }
+    }
+
+    /// The error of a value beyond the columns. The next column of a view may be one that cannot be written.
+    fn too_many_values<T>(&self, target: &Target<'_>, span: Span) -> Result<T> {
+        let is_there =
+            target.named.is_empty() && target.places.len() < self.named(&target.table).visible_columns().count();
+        if let Some(written) = self.through(&target.table).filter(|_| is_there) {
+            self.place_below(&written, target.places.len(), span)?;
+        }
+        self.fail(SqlState::SYNTAX_ERROR, "INSERT has more expressions than target columns".to_owned(), span)
     }
 
     /// Columns that are named get a value each.
@@ -292,8 +310,7 @@ impl Binder<'_> {
         let (query, _) = self.query(source)?;
         let span = source.span();
         if query.columns.len() > target.places.len() {
-            let message = "INSERT has more expressions than target columns".to_string();
-            return self.fail(SqlState::SYNTAX_ERROR, message, span);
+            return self.too_many_values(target, span);
         }
         self.refuse_missing(target.named, query.columns.len())?;
         let defaults = self.defaults(table)?;

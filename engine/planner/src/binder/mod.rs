@@ -9,6 +9,7 @@
 //!     window, window_frame, within_group   OVER and WITHIN GROUP
 //!     with, recursion   WITH queries;  set_calls  set-returning functions in the select list
 //!     insert, update, merge, conflict, changes   rows to change;  ddl  changes of the catalog (see there)
+//!     view     views, bound as their queries;  stored  the SQL that the catalog keeps
 //!     access   what a role must be allowed: noted with each name that is found
 //! ```
 //! Untyped literals and parameters have the type `unknown` until their place asks for one; a parameter keeps the first
@@ -39,12 +40,14 @@ mod expr;
 mod from;
 mod from_function;
 mod functions;
+mod generated;
 mod group;
 mod grouping;
 mod identity;
 mod index;
 mod insert;
 mod key;
+mod like;
 mod literal;
 mod merge;
 mod operator;
@@ -66,6 +69,7 @@ mod subscript;
 mod system_column;
 mod update;
 mod user_type;
+mod view;
 mod whole_row;
 mod window;
 mod window_frame;
@@ -89,6 +93,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub use shown::ShownExpression;
+pub use view::{updatable_columns, view_text};
 
 /// The protocol counts the columns of a result in 16 bits.
 const MAX_RESULT_COLUMNS: usize = u16::MAX as usize;
@@ -112,14 +117,18 @@ pub struct BindContext<'a> {
 
 /// Binds a statement. Session statements are not bound: 0A000 for those.
 pub fn bind(statement: &Statement, context: BindContext<'_>) -> Result<BoundStatement> {
-    let mut binder = Binder::new(context);
-    match binder.statement(statement) {
-        Ok(bound) => binder.finish(bound),
-        Err(error) => {
-            let allowed = context.actor.map(|actor| binder.needs.borrow().check_names(context.catalog, actor));
-            Err(allowed.and_then(Result::err).unwrap_or(error))
-        }
-    }
+    view::with_room(context, statement.room.max(context.catalog.room()), |mut binder| {
+        let bound = binder.statement(statement);
+        let room = binder.views.most_room;
+        let bound = match bound {
+            Ok(bound) => binder.finish(bound),
+            Err(error) => {
+                let allowed = context.actor.map(|actor| binder.needs.borrow().check_names(context.catalog, actor));
+                Err(allowed.and_then(Result::err).unwrap_or(error))
+            }
+        };
+        (bound, room)
+    })
 }
 
 /// Binds expressions without columns to types, as a query of one row: arguments of EXECUTE.
@@ -181,6 +190,7 @@ struct Binder<'a> {
     domains: Vec<u32>,
     /// Set while a text is bound that the catalog is to keep.
     notes: RefCell<Option<stored::Notes>>,
+    views: view::Views,
 }
 
 impl<'a> Binder<'a> {
@@ -209,6 +219,7 @@ impl<'a> Binder<'a> {
             of_catalog: false,
             domains: Vec::new(),
             notes: RefCell::default(),
+            views: view::Views::default(),
         }
     }
 
@@ -233,6 +244,7 @@ impl<'a> Binder<'a> {
             notices: self.notices,
             next_col: self.next_col,
             needs: self.needs.into_inner(),
+            room: self.views.most_room,
         })
     }
 
@@ -276,7 +288,7 @@ impl<'a> Binder<'a> {
             StatementKind::ShowNodes => self.show_nodes(),
             StatementKind::LockTables { tables, no_wait } => {
                 self.tag = "LOCK TABLE";
-                let ids = tables.iter().map(|name| self.table_named(name).map(|table| table.id));
+                let ids = tables.iter().map(|name| self.table_or_view(name).map(|table| table.id));
                 let tables = ids.collect::<Result<Vec<_>>>()?;
                 let rights = Rights::SELECT.and(Rights::UPDATE).and(Rights::DELETE).and(Rights::TRUNCATE);
                 for id in &tables {
@@ -287,7 +299,7 @@ impl<'a> Binder<'a> {
             StatementKind::Vacuum { tables, analyze } => {
                 self.tag = if *analyze { "ANALYZE" } else { "VACUUM" };
                 for name in tables {
-                    self.table_named(name)?;
+                    self.table_or_view(name)?;
                 }
                 Ok(Bound::Body(plan::PlanBody::Nothing))
             }
@@ -358,8 +370,20 @@ impl<'a> Binder<'a> {
         }
     }
 
+    /// The table of this name, which is no view.
     fn table_named(&mut self, name: &ast::ObjectName) -> Result<Arc<crate::catalog::Table>> {
+        let table = self.table_or_view(name)?;
+        if table.view.is_some() {
+            let message = format!("\"{}\" is not a table", table.name);
+            return self.fail(SqlState::WRONG_OBJECT_TYPE, message, scope::name_span(name));
+        }
+        Ok(table)
+    }
+
+    /// The table, view or materialized view of this name.
+    fn table_or_view(&mut self, name: &ast::ObjectName) -> Result<Arc<crate::catalog::Table>> {
         use crate::catalog::Relation;
+        self.forget_written();
         match self.relation(name)? {
             Relation::Table(table) => Ok(table),
             other => {

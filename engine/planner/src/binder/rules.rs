@@ -27,6 +27,8 @@ impl Binder<'_> {
     fn own_rules(&mut self, table: &Arc<Table>, writes: Writes<'_>) -> Result<WriteRules> {
         let mut rules = WriteRules::of_plain(table.clone());
         if writes.inserts || !writes.updates.is_empty() {
+            rules.generated = self.generated_values(table)?;
+            rules.check_options = self.check_options(table)?;
             rules.checks = self.checks(table)?;
             rules.foreign_keys = self.links_from(table, (!writes.inserts).then_some(writes.updates))?;
         }

@@ -203,7 +203,7 @@ impl Binder<'_> {
                 }
                 let col = first.col.clone();
                 self.reads(col.id);
-                self.seen.push((col.id, name.span));
+                self.see(col.id, &wanted, name.span);
                 return Ok(col.expr());
             }
             if let Some((_, col)) = level.scope.values.iter().find(|(alias, _)| *alias == wanted) {
@@ -247,7 +247,7 @@ impl Binder<'_> {
         }
         let col = first.col.clone();
         self.reads(col.id);
-        self.seen.push((col.id, span));
+        self.see(col.id, column, span);
         Ok(col.expr())
     }
 

@@ -339,7 +339,7 @@ impl Binder<'_> {
                 }
                 SelectItem::QualifiedWildcard(ast::SelectItemQualifiedWildcardKind::ObjectName(name), options) => {
                     self.refuse_wildcard(options)?;
-                    self.table_wildcard(name, &mut items)?;
+                    self.table_wildcard(name, options.wildcard_token.0.span, &mut items)?;
                 }
                 other => {
                     let hint = "Use expressions, aliases and *.";
@@ -377,19 +377,26 @@ impl Binder<'_> {
             let message = "SELECT * with no tables specified is not valid".to_string();
             return self.fail(SqlState::SYNTAX_ERROR, message, options.wildcard_token.0.span);
         }
+        self.see_all(&level.scope.columns, options.wildcard_token.0.span);
         let shown = level.scope.columns.iter().filter(|column| !column.hidden);
         let shown = shown.inspect(|column| self.reads(column.col.id));
         items.extend(shown.map(|column| Item { expr: column.col.expr(), name: column.name.clone() }));
         Ok(())
     }
 
-    fn table_wildcard(&mut self, name: &ast::ObjectName, items: &mut Vec<Item>) -> Result<()> {
+    fn table_wildcard(
+        &mut self,
+        name: &ast::ObjectName,
+        star: sqlparser::tokenizer::Span,
+        items: &mut Vec<Item>,
+    ) -> Result<()> {
         let mut parts = name_parts(name)?;
         let table = parts.pop().unwrap_or_default();
         let schema = parts.pop();
         let Some(found) = self.scope_table(schema.as_deref(), &table) else {
             return Err(self.no_table(schema.as_deref(), &table, name_span(name)));
         };
+        self.see_all(&found.columns, name_span(name).union(&star));
         let shown = found.columns.iter().filter(|column| !column.hidden);
         let shown = shown.inspect(|column| self.reads(column.col.id));
         items.extend(shown.map(|column| Item { expr: column.col.expr(), name: column.name.clone() }));

@@ -5,8 +5,8 @@
 use super::Binder;
 use super::constraint::parse_expr;
 use crate::catalog::definition::{depends_on_session, strings};
-use crate::catalog::stored::{Name, Place};
-use crate::catalog::{Stored, Table};
+use crate::catalog::stored::{Name, Place, Source};
+use crate::catalog::{ColumnId, Stored, Table};
 use crate::parser::Places;
 use crate::plan::Expr;
 use crate::plan::logical::ColId;
@@ -14,12 +14,23 @@ use quorate_types::Type;
 use quorate_types::error::Result;
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
+use std::collections::BTreeSet;
 
 /// The names and constants that were met while a text was bound.
 #[derive(Debug, Default)]
 pub(super) struct Notes {
     /// Columns, and where they were named.
     pub(super) columns: Vec<(ColId, Span)>,
+    /// Those of them that are named as columns of a relation in FROM, not of a subquery.
+    pub(super) fields: Vec<(ColId, Span)>,
+    /// The columns that subqueries in FROM have passed on.
+    pub(super) derived: BTreeSet<ColId>,
+    /// The columns that are read, by name or otherwise.
+    pub(super) read: BTreeSet<ColId>,
+    /// Relations in FROM: where they are named, and the ids of their columns.
+    pub(super) sources: Vec<(Span, Source, Vec<(ColId, ColumnId)>)>,
+    /// Names and stars, spelled out with their relations.
+    pub(super) spelled: Vec<(Span, String)>,
     /// Types that users made, and where they were named.
     types: Vec<(u32, Span)>,
     /// Strings that were read as a type whose input depends on the session.
@@ -69,9 +80,11 @@ impl<'a> Binder<'a> {
     /// Binds a text and tells the names in it.
     pub(super) fn noted<T>(&mut self, text: &str, bind: Bind<'_, 'a, T>) -> Result<(T, Notes)> {
         self.apart(|binder| {
-            let first = binder.seen.len();
+            let (first, ctes) = (binder.seen.len(), binder.cte_queries.len());
             binder.notes.replace(Some(Notes::default()));
-            let bound = bind(binder, text)?;
+            let bound = bind(binder, text);
+            binder.cte_queries.truncate(ctes);
+            let bound = bound?;
             let notes = binder.notes.take().unwrap_or_default();
             Ok((bound, Notes { columns: binder.seen.split_off(first), ..notes }))
         })
@@ -117,7 +130,6 @@ impl<'a> Binder<'a> {
     }
 
     /// An expression over a row of `table`, or over no columns: for the catalog, and bound with places as slots.
-    #[allow(dead_code, reason = "no expressions in indexes yet")]
     pub(super) fn store_expr(
         &mut self,
         table: Option<&Table>,

@@ -171,16 +171,16 @@ impl Binder<'_> {
                 Some(name)
             }
         };
-        let table = self.table_named(name)?;
-        self.need_rows(table.id.0, right);
-        let shown = alias.map_or(table.name.clone(), ident);
+        let table = self.written_table(name, right)?;
+        let shown = alias.map_or(self.named(&table).name.clone(), ident);
         let schema = match alias {
-            None => self.context.catalog.schema_name(table.schema).map(str::to_string),
+            None => self.context.catalog.schema_name(self.named(&table).schema).map(str::to_string),
             Some(_) => None,
         };
         let row = self.row_scope(&table, &shown, schema);
         let lock = Some(Lock { mode: LockMode::Update, wait: LockWait::Wait, must_hold: false });
-        let mut rel = Rel::Table { table: table.clone(), columns: row.cols.clone(), alias: shown.clone(), lock };
+        let rel = Rel::Table { table: table.clone(), columns: row.cols.clone(), alias: shown.clone(), lock };
+        let mut rel = self.shown_rows(&table, &row.cols, rel);
         let mut scope = super::scope::Scope::of_table(row.table);
         if !from.is_empty() {
             let (other, names) = self.bind_from(from)?;

@@ -12,6 +12,7 @@
 
 use super::names::CatalogNames;
 use super::{CatalogView, DatabaseId, SearchPath};
+use crate::parser::{Outline, PieceKind};
 use quorate_types::{Type, TypeContext, Value};
 use std::ops::Range;
 use std::sync::Arc;
@@ -38,57 +39,9 @@ pub fn depends_on_session(ty: &Type) -> bool {
 
 /// String constants in the text of an expression: where each stands, quotes included, and its value.
 pub fn strings(text: &str) -> Vec<(Range<usize>, String)> {
-    let bytes = text.as_bytes();
-    let (mut found, mut at) = (Vec::new(), 0);
-    while at < bytes.len() {
-        if let Some(length) = unquoted(&bytes[at..], at.checked_sub(1).map(|before| bytes[before])) {
-            at += length;
-            continue;
-        }
-        let quote = bytes[at];
-        if quote != b'\'' && quote != b'"' {
-            at += 1;
-            continue;
-        }
-        let start = at;
-        at += 1;
-        while at < bytes.len() && (bytes[at] != quote || bytes.get(at + 1) == Some(&quote)) {
-            at += if bytes[at] == quote { 2 } else { 1 };
-        }
-        at = (at + 1).min(bytes.len());
-        // E'...' and the like are other literals.
-        let is_plain = start == 0 || !bytes[start - 1].is_ascii_alphanumeric();
-        if quote == b'\'' && is_plain && at > start + 1 {
-            found.push((start..at, text[start + 1..at - 1].replace("''", "'")));
-        }
-    }
-    found
-}
-
-/// The length of the comment, dollar-quoted string or `E'...'` string that `rest` begins with: a quote in it begins nothing.
-fn unquoted(rest: &[u8], before: Option<u8>) -> Option<usize> {
-    let until = |from: usize, end: &[u8]| {
-        let found = rest[from..].windows(end.len()).position(|part| part == end);
-        found.map_or(rest.len(), |at| from + at + end.len())
-    };
-    let is_word = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'_' || !byte.is_ascii();
-    match rest {
-        [b'-', b'-', ..] => Some(until(2, b"\n")),
-        [b'/', b'*', ..] => Some(until(2, b"*/")),
-        _ if before.is_some_and(is_word) => None,
-        [b'$', tag @ ..] => {
-            let length = tag.iter().position(|byte| !is_word(*byte)).filter(|at| tag[*at] == b'$')? + 2;
-            Some(until(length, &rest[..length]))
-        }
-        [b'e' | b'E', b'\'', ..] => {
-            let mut at = 2;
-            while at < rest.len() && (rest[at] != b'\'' || rest.get(at + 1) == Some(&b'\'')) {
-                at += if matches!(rest[at], b'\\' | b'\'') { 2 } else { 1 };
-            }
-            Some(at + 1)
-        }
-        _ => None,
-    }
+    let strings = Outline::of(text).pieces.into_iter().filter(|piece| piece.kind == PieceKind::String);
+    let value = |bytes: &Range<usize>| Some(text.get(bytes.start + 1..bytes.end - 1)?.replace("''", "'"));
+    strings.filter_map(|piece| Some((piece.bytes.clone(), value(&piece.bytes)?))).collect()
 }
 
 /// The type that `rest` begins with, of those whose constants depend on the session; and its length.

@@ -153,6 +153,12 @@ impl Column {
         }
     }
 
+    /// Changes the default. A generated column without one is an ordinary column.
+    pub fn set_default(&mut self, default: Option<Stored>) {
+        self.generated &= default.is_some();
+        self.default = default;
+    }
+
     /// The default that PostgreSQL's catalog shows: that of an identity column goes without saying, and so does NULL.
     pub fn shown_default(&self) -> Option<&Stored> {
         self.default.as_ref().filter(|text| self.identity.is_none() && !text.written().eq_ignore_ascii_case("null"))
@@ -367,6 +373,9 @@ const ROWID_COLUMN: u32 = 1_601;
 impl Table {
     /// Adds a column under the next id, after those that are shown; its place.
     pub fn add_column(&mut self, column: Column) -> usize {
+        // The hidden row id has taken one number.
+        self.next_column +=
+            u32::from(self.columns.last().is_some_and(|last| last.hidden && last.id.0 == self.next_column));
         let id = ColumnId(self.next_column);
         self.next_column += 1;
         let place = self.visible_columns().count();

@@ -62,7 +62,7 @@ impl Default for Options {
 }
 
 pub(crate) fn optimize(statement: BoundStatement, options: Options, room: Room) -> Result<Plan> {
-    let BoundStatement { bound, ctes, columns, parameters, tag, notices, next_col, needs } = statement;
+    let BoundStatement { bound, ctes, columns, parameters, tag, notices, next_col, needs, room: _ } = statement;
     let mut planner = Planner::new(next_col, ctes, options);
     planner.count_uses(&bound);
     let body = planner.body(bound, room)?;
@@ -92,8 +92,11 @@ impl Planner {
                 PlanBody::Delete(delete)
             }
             Bound::Ddl(mut ddl, source) => {
-                if let (Ddl::CreateTable(create), Some(query)) = (&mut *ddl, source) {
-                    create.source = Some(self.plan(query)?);
+                let node = source.map(|query| self.plan(query)).transpose()?;
+                match &mut *ddl {
+                    Ddl::CreateTable(create) => create.source = node,
+                    Ddl::Refresh { source, .. } => *source = node,
+                    _ => {}
                 }
                 PlanBody::Ddl(ddl)
             }

@@ -139,6 +139,29 @@ impl<'a> Cursor<'a> {
         }
     }
 
+    /// The tokens that are left.
+    pub(super) fn rest(&self) -> &'a [TokenWithSpan] {
+        &self.tokens[self.next..]
+    }
+
+    /// A cursor over some tokens of the same statement.
+    pub(super) fn over<'b>(&self, tokens: &'b [TokenWithSpan]) -> Cursor<'b>
+    where
+        'a: 'b,
+    {
+        Cursor::new(self.places, tokens, self.depth)
+    }
+
+    /// Reads on, and tells the text that was read.
+    pub(super) fn with_text<T>(&mut self, read: impl FnOnce(&mut Self) -> Result<T>) -> Result<(T, &'a str)> {
+        let first = self.next;
+        let value = read(self)?;
+        let spans =
+            self.tokens[first..self.next].iter().filter(|token| error::is_significant(token)).map(|token| token.span);
+        let (start, end) = self.places.span(sqlparser::tokenizer::Span::union_iter(spans)).unwrap_or_default();
+        Ok((value, self.places.text(start, end)))
+    }
+
     /// The stack for trees of these tokens.
     pub(super) fn room(&self) -> Room {
         self.depth.room()

@@ -16,6 +16,8 @@ use sqlparser::tokenizer::Token;
 pub enum Definition {
     /// ALTER TABLE with a list of actions.
     AlterTable {
+        /// `TABLE`, `VIEW` or `MATERIALIZED VIEW`.
+        kind: &'static str,
         name: ObjectName,
         /// IF EXISTS.
         if_exists: bool,
@@ -30,7 +32,7 @@ pub enum Definition {
     },
     /// ALTER TABLE, INDEX or SEQUENCE: what all relations have in common.
     AlterRelation {
-        /// `TABLE`, `INDEX` or `SEQUENCE`.
+        /// `TABLE`, `VIEW`, `MATERIALIZED VIEW`, `INDEX` or `SEQUENCE`.
         kind: &'static str,
         name: ObjectName,
         /// IF EXISTS.
@@ -38,7 +40,10 @@ pub enum Definition {
         change: Change,
     },
     /// ALTER DATABASE.
-    AlterDatabase { name: ast::Ident, change: Change },
+    AlterDatabase {
+        name: ast::Ident,
+        change: Change,
+    },
     /// CREATE DATABASE.
     CreateDatabase {
         /// Its name.
@@ -48,6 +53,18 @@ pub enum Definition {
         /// Names in lower case, and values; `None` is DEFAULT.
         options: Vec<(String, Option<String>)>,
     },
+    /// CREATE TABLE with LIKE among its columns.
+    CreateTable {
+        create: Box<ast::CreateTable>,
+        likes: Vec<super::Like>,
+    },
+    /// CREATE SCHEMA with the texts of the statements inside it.
+    CreateSchema {
+        schema: Box<ast::Statement>,
+        elements: Vec<String>,
+    },
+    CreateView(super::CreateView),
+    Refresh(super::Refresh),
     /// Roles and rights.
     Access(Access),
     /// Enums, domains and composite types.
@@ -122,6 +139,10 @@ pub enum TableAction {
         /// IF EXISTS.
         if_exists: bool,
     },
+    /// ALTER COLUMN ... DROP EXPRESSION.
+    DropExpression { column: ast::Ident, if_exists: bool },
+    /// SET (...), or RESET (...).
+    Options { options: super::Options, resets: bool },
     /// Where and how PostgreSQL stores a column or table, or what it notes about it: means nothing here.
     /// The column, if it is about one.
     StorageHint(Option<ast::Ident>),
@@ -148,14 +169,23 @@ fn ident(cursor: &mut Cursor<'_>) -> Result<ast::Ident> {
 
 /// An ALTER that is read here; `None`, with nothing taken, for all others.
 pub(super) fn alter(cursor: &mut Cursor<'_>) -> Result<Option<StatementKind>> {
-    let Some(kind) = [("table", "TABLE"), ("sequence", "SEQUENCE"), ("index", "INDEX"), ("database", "DATABASE")]
-        .into_iter()
-        .find_map(|(word, kind)| cursor.is_word(1, word).then_some(kind))
-    else {
+    let Some(kind) = [
+        ("table", "TABLE"),
+        ("sequence", "SEQUENCE"),
+        ("index", "INDEX"),
+        ("database", "DATABASE"),
+        ("view", "VIEW"),
+        ("materialized", "MATERIALIZED VIEW"),
+    ]
+    .into_iter()
+    .find_map(|(word, kind)| cursor.is_word(1, word).then_some(kind)) else {
         return Ok(None);
     };
     cursor.take();
     cursor.take();
+    if kind == "MATERIALIZED VIEW" {
+        cursor.expect("view")?;
+    }
     if kind == "DATABASE" {
         let name = ident(cursor)?;
         if let Some(setting) = access::database_setting(cursor, &name)? {
@@ -180,12 +210,12 @@ pub(super) fn alter(cursor: &mut Cursor<'_>) -> Result<Option<StatementKind>> {
         return definition(Definition::AlterRelation { kind, name, if_exists, change }).map(Some);
     }
     match kind {
-        "TABLE" => {
+        "TABLE" | "VIEW" | "MATERIALIZED VIEW" => {
             let mut actions = vec![table_action(cursor)?];
             while cursor.eat_token(&Token::Comma) {
                 actions.push(table_action(cursor)?);
             }
-            definition(Definition::AlterTable { name, if_exists, actions }).map(Some)
+            definition(Definition::AlterTable { kind, name, if_exists, actions }).map(Some)
         }
         "SEQUENCE" => {
             let mut clauses = SequenceClauses::default();
@@ -202,7 +232,7 @@ pub(super) fn alter(cursor: &mut Cursor<'_>) -> Result<Option<StatementKind>> {
             }
             skip_parentheses(cursor)?;
             let actions = vec![TableAction::StorageHint(None)];
-            definition(Definition::AlterTable { name, if_exists, actions }).map(Some)
+            definition(Definition::AlterTable { kind: "TABLE", name, if_exists, actions }).map(Some)
         }
         _ => Err(cursor.unexpected()),
     }
@@ -228,6 +258,11 @@ fn table_action(cursor: &mut Cursor<'_>) -> Result<TableAction> {
         let operation = cursor.parse(|parser| parser.parse_alter_table_operation())?;
         Ok(TableAction::Sql(Box::new(operation)))
     };
+    let resets = cursor.is_word(0, "reset");
+    if (resets || cursor.is_word(0, "set")) && cursor.peek_nth(1).is_some_and(|token| token.token == Token::LParen) {
+        cursor.take();
+        return Ok(TableAction::Options { options: super::view::options(cursor)?, resets });
+    }
     if cursor.eat("cluster on") {
         ident(cursor)?;
         return Ok(TableAction::StorageHint(None));
@@ -245,11 +280,14 @@ fn table_action(cursor: &mut Cursor<'_>) -> Result<TableAction> {
     let opens = cursor.peek_nth(verb + 1).is_some_and(|token| token.token == Token::LParen);
     let of_sequence = ["generated", "increment", "minvalue", "maxvalue", "no", "start", "restart", "cache", "cycle"];
     let is_identity = is(cursor, "add", &["generated"])
-        || is(cursor, "drop", &["identity"])
+        || is(cursor, "drop", &["identity", "expression"])
         || is(cursor, "set", &of_sequence)
         || cursor.is_word(verb, "restart");
     let is_hint = is(cursor, "set", &["statistics", "storage", "compression"])
         || opens && (cursor.is_word(verb, "set") || cursor.is_word(verb, "reset"));
+    if cursor.is_word(verb, "type") || is(cursor, "set", &["data"]) {
+        return new_type(cursor);
+    }
     if !is_identity && !is_hint {
         return other(cursor);
     }
@@ -257,6 +295,24 @@ fn table_action(cursor: &mut Cursor<'_>) -> Result<TableAction> {
     cursor.eat("column");
     let column = ident(cursor)?;
     if is_hint { column_hint(cursor, column) } else { identity_action(cursor, column) }
+}
+
+/// ALTER COLUMN ... TYPE. A COLLATE goes around the value of USING, or else around the column.
+fn new_type(cursor: &mut Cursor<'_>) -> Result<TableAction> {
+    cursor.take();
+    cursor.eat("column");
+    let column_name = ident(cursor)?;
+    let had_set = cursor.eat("set data");
+    cursor.expect("type")?;
+    let data_type = cursor.parse(|parser| parser.parse_data_type())?;
+    let collation = cursor.eat("collate").then(|| cursor.object_name()).transpose()?;
+    let mut using = cursor.eat("using").then(|| cursor.parse(|parser| parser.parse_expr())).transpose()?;
+    if let Some(collation) = collation {
+        let value = using.unwrap_or_else(|| ast::Expr::Identifier(column_name.clone()));
+        using = Some(ast::Expr::Collate { expr: Box::new(value), collation });
+    }
+    let op = ast::AlterColumnOperation::SetDataType { data_type, using, had_set };
+    Ok(TableAction::Sql(Box::new(ast::AlterTableOperation::AlterColumn { column_name, op })))
 }
 
 fn column_hint(cursor: &mut Cursor<'_>, column: ast::Ident) -> Result<TableAction> {
@@ -278,6 +334,9 @@ fn column_hint(cursor: &mut Cursor<'_>, column: ast::Ident) -> Result<TableActio
 }
 
 fn identity_action(cursor: &mut Cursor<'_>, column: ast::Ident) -> Result<TableAction> {
+    if cursor.eat("drop expression") {
+        return Ok(TableAction::DropExpression { column, if_exists: cursor.eat("if exists") });
+    }
     if cursor.eat("drop identity") {
         return Ok(TableAction::DropIdentity { column, if_exists: cursor.eat("if exists") });
     }
@@ -414,6 +473,8 @@ pub(super) fn comment(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     let kind = cursor.name()?;
     let object = match kind.as_str() {
         "table" => Commented::Relation("table", cursor.object_name()?),
+        "view" => Commented::Relation("view", cursor.object_name()?),
+        "materialized" if cursor.eat("view") => Commented::Relation("materialized view", cursor.object_name()?),
         "index" => Commented::Relation("index", cursor.object_name()?),
         "sequence" => Commented::Relation("sequence", cursor.object_name()?),
         "column" => Commented::Column(cursor.object_name()?),

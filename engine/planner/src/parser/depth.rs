@@ -22,6 +22,11 @@ const MAX_LINKED: usize = 10_000;
 /// Calls that sqlparser counts for one level: a query, an item of FROM, an expression and its operand, and one to spare.
 const CALLS: usize = 5;
 
+/// The stack of the deepest statement that is allowed.
+pub fn most_room() -> Room {
+    Room::new(MAX_NESTED, MAX_LINKED)
+}
+
 /// The depth of a statement, or of a part of one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Depth {

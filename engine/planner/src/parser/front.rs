@@ -197,8 +197,11 @@ fn read(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
             Some(definition) => Ok(definition),
             None => sql(cursor),
         },
+        "create" if super::view::is_create(cursor) => super::view::create(cursor),
+        "refresh" => after(cursor, super::view::refresh),
         "comment" => after(cursor, definition::comment),
         "create" if cursor.is_word(1, "database") => definition::create_database(cursor),
+        "create" => super::elements::create(cursor)?.map_or_else(|| sql(cursor), Ok),
         _ => match unsupported(&word) {
             Some(error) => Err(error.or_span_of(cursor)),
             None => sql(cursor),
@@ -233,7 +236,7 @@ fn unsupported(word: &str) -> Option<Error> {
         "listen" | "notify" => "Notifications are not supported.",
         "security" => "There are no security labels.",
         "do" | "call" => "Procedures are not supported; run the statements from the client.",
-        "cluster" | "reindex" | "checkpoint" | "load" | "refresh" | "import" => "Storage takes care of itself.",
+        "cluster" | "reindex" | "checkpoint" | "load" | "import" => "Storage takes care of itself.",
         _ => return None,
     };
     let name = word.to_uppercase();

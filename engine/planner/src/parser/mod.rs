@@ -20,11 +20,13 @@ mod cursor_statement;
 mod definition;
 mod depth;
 mod dialect;
+mod elements;
 mod error;
 mod fingerprint;
 mod front;
 mod grammar;
 mod lexer;
+mod outline;
 mod place;
 mod rows;
 mod settings;
@@ -34,13 +36,17 @@ mod strings;
 mod table;
 mod tokens;
 mod user_type;
+mod view;
 mod words;
 
 pub use access::{Access, Grant, Granted, GrantedOn, RoleOption, RoleSpec, SettingChange};
 pub use definition::{Change, Commented, Definition, SequenceClauses, TableAction};
+pub use depth::most_room;
+pub use elements::Like;
 pub use fingerprint::{Fingerprint, Literal, LiteralKind, fingerprint};
 pub use front::room_of;
 pub use front::{no_parameter, parse, parse_expr};
+pub use outline::{Outline, PieceKind};
 pub use place::Places;
 pub use spellings::{TARGET, WEAK};
 pub use statement::{
@@ -49,3 +55,4 @@ pub use statement::{
 };
 pub use table::DeleteSets;
 pub use user_type::{Attribute, AttributeAction, DomainClause, TypeAction, TypeStatement};
+pub use view::{CreateView, Options, Refresh};

@@ -45,6 +45,8 @@ pub struct BoundStatement {
     pub next_col: ColId,
     /// What a role must be allowed to run it.
     pub needs: Needs,
+    /// The stack that the queries of its views take, beside that of its own trees.
+    pub room: quorate_types::stack::Room,
 }
 
 impl Bound {

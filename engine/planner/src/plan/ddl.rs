@@ -9,7 +9,7 @@ use super::rules::ForeignKeyLink;
 use crate::catalog::acl::ObjectClass;
 use crate::catalog::{
     Column, ColumnId, Database, DatabaseId, ForeignKeyRule, Identity, IndexColumn, IndexId, Object, Relation, SchemaId,
-    SequenceId, SequenceOptions, Stored, Table, TableId,
+    SequenceId, SequenceOptions, Stored, Table, TableId, View,
 };
 use crate::parser::{Access, RoleSpec};
 use quorate_types::Type;
@@ -49,6 +49,16 @@ pub enum Ddl {
     CreateTable(Box<CreateTable>),
     /// ALTER TABLE: all actions, in order.
     AlterTable { table: Arc<Table>, actions: Vec<AlterAction> },
+    /// CREATE SCHEMA with statements inside, which are planned one by one as they run.
+    SchemaWith { schema: Box<Ddl>, elements: Vec<String> },
+    /// REFRESH MATERIALIZED VIEW.
+    Refresh {
+        table: Arc<Table>,
+        /// CONCURRENTLY.
+        in_place: bool,
+        /// The new rows; `None`: WITH NO DATA.
+        source: Option<Node>,
+    },
     /// CREATE INDEX.
     CreateIndex {
         /// On which table.
@@ -122,7 +132,7 @@ pub enum Ddl {
 }
 
 /// CREATE TABLE.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct CreateTable {
     /// In which schema.
     pub schema: SchemaId,
@@ -144,6 +154,33 @@ pub struct CreateTable {
     pub serials: Vec<(usize, String, SequenceOptions)>,
     /// CREATE TABLE AS: the rows to fill it with.
     pub source: Option<Node>,
+    /// Set for a view or materialized view.
+    pub view: Option<Arc<View>>,
+    pub copied: Copied,
+}
+
+/// The parts of a new table that LIKE takes as they are from another. Its indexes get their ids from the executor.
+#[derive(Clone, Debug, Default)]
+pub struct Copied {
+    pub primary: Option<crate::catalog::Index>,
+    pub indexes: Vec<crate::catalog::Index>,
+    pub comments: Vec<(CommentOn, String)>,
+}
+
+/// A part of a new table that has a comment.
+#[derive(Clone, Debug)]
+pub enum CommentOn {
+    Column(ColumnId),
+    Check(String),
+    /// By its name; and 0, or `OF_CONSTRAINT` for its constraint.
+    Index(String, u32),
+}
+
+impl CreateTable {
+    /// A table that has columns and nothing else.
+    pub fn plain(schema: SchemaId, name: String, columns: Vec<Column>) -> CreateTable {
+        CreateTable { schema, name, columns, ..CreateTable::default() }
+    }
 }
 
 /// ALTER SEQUENCE.
@@ -230,7 +267,7 @@ pub enum AlterAction {
         column: Column,
         /// A serial column's sequence.
         serial: Option<(String, SequenceOptions)>,
-        /// The value of rows that exist, over the empty row.
+        /// The value of rows that exist, over each of them as it was.
         fill: Option<Expr>,
     },
     /// DROP COLUMN, with its indexes and constraints.
@@ -258,7 +295,7 @@ pub enum AlterAction {
     },
     /// DROP CONSTRAINT.
     DropConstraint { name: String, cascade: bool },
-    /// SET DEFAULT, DROP DEFAULT.
+    /// SET DEFAULT, DROP DEFAULT, DROP EXPRESSION.
     SetDefault {
         /// Which column.
         column: ColumnId,
@@ -303,6 +340,8 @@ pub enum AlterAction {
         /// Its sequence.
         sequence: Option<SequenceId>,
     },
+    /// Another query or other options for a view.
+    SetView(Arc<View>),
     /// OWNER TO.
     SetOwner(RoleSpec),
     /// VALIDATE CONSTRAINT.

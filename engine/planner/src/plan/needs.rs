@@ -6,12 +6,12 @@
 //!   SELECT count(*) FROM t          SELECT on t, or on any of its columns
 //!   DROP TABLE s.t                  USAGE on s; to be the owner of t, or of s
 //! ```
-//! Foreign keys and checks need nothing: they are the owner's.
+//! Foreign keys and checks need nothing: they are the owner's. The relations below a view are checked for the view's owner.
 //!
 //! Invariant: a role that has passed its check is checked again under each other version of the catalog.
 
 use crate::catalog::acl::{ObjectClass, Rights};
-use crate::catalog::{Actor, CatalogView, ColumnId, DatabaseId, Relation, RoleId, SchemaId, VirtualTable};
+use crate::catalog::{Actor, CatalogView, ColumnId, DatabaseId, Relation, RoleId, SchemaId, TableId, VirtualTable};
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::{Mutex, PoisonError};
 
@@ -62,13 +62,15 @@ pub enum Need {
 pub struct Needs {
     /// In the order in which the statement names things.
     list: Vec<Need>,
+    /// The needs of the queries of views: each of the owner of this view, or else of the current role.
+    in_views: Vec<(Option<TableId>, Need)>,
     /// The last role that passed the check, and the version of the catalog at which it did.
     allowed: Mutex<Option<(RoleId, u64)>>,
 }
 
 impl Clone for Needs {
     fn clone(&self) -> Needs {
-        Needs { list: self.list.clone(), allowed: Mutex::default() }
+        Needs { list: self.list.clone(), in_views: self.in_views.clone(), allowed: Mutex::default() }
     }
 }
 
@@ -85,7 +87,66 @@ impl Needs {
 
     /// All of them, in the order in which the statement names things.
     pub fn iter(&self) -> impl Iterator<Item = &Need> {
-        self.list.iter()
+        self.list.iter().chain(self.in_views.iter().map(|(_, need)| need))
+    }
+
+    fn add_in_view(&mut self, need: (Option<TableId>, Need)) {
+        if !self.in_views.contains(&need) {
+            self.in_views.push(need);
+        }
+    }
+
+    /// Adds the needs of the query of a view. Those on rows are the owner's of `view`, if one is given. Functions run with the
+    /// rights of the current role, and names were looked up when the view was made.
+    pub fn add_of_view(&mut self, inner: Needs, view: Option<TableId>) {
+        for need in inner.list {
+            match need {
+                Need::Rows { .. } => self.add_in_view((view, need)),
+                Need::Object { class: ObjectClass::Function, .. } => self.add(need),
+                _ => {}
+            }
+        }
+        inner.in_views.into_iter().for_each(|need| self.add_in_view(need));
+    }
+
+    /// Adds a right on a relation below a view, or on one of its columns.
+    pub fn rows_in_view(&mut self, view: Option<TableId>, relation: u32, rights: Rights, column: Option<ColumnId>) {
+        let columns = column.map(|column| (rights, column)).into_iter().collect();
+        self.add_in_view((view, Need::Rows { relation, rights, columns }));
+    }
+
+    /// Adds the needs of a view that [`Needs::add_of_view`] has gathered; those on rows only if it is `read`.
+    pub fn add_all(&mut self, other: &Needs, read: bool) {
+        other.list.iter().for_each(|need| self.add(need.clone()));
+        other.in_views.iter().filter(|_| read).for_each(|need| self.add_in_view(need.clone()));
+    }
+
+    /// Removes the needs on rows: the statement defines a query, and does not run it.
+    pub fn forget_rows(&mut self) {
+        self.list.retain(|need| !matches!(need, Need::Rows { .. }));
+        self.in_views.clear();
+    }
+
+    /// Lets the owner of a materialized view stand for the current role in the views below it.
+    pub fn give_to_owner(&mut self, view: TableId) {
+        self.in_views.iter_mut().for_each(|(owner, _)| *owner = owner.or(Some(view)));
+    }
+
+    /// Checks the needs of views, with the catalog that `catalog_of` gives for each.
+    fn check_views<'c>(&self, actor: &Actor, catalog_of: impl Fn(&Need) -> &'c CatalogView) -> Result<()> {
+        self.in_views.iter().try_for_each(|(view, need)| {
+            let catalog = catalog_of(need);
+            let owner = view.map(|view| {
+                let schema = catalog.table(view).and_then(|table| catalog.schema(table.schema));
+                let database = schema.map(|schema| schema.database).unwrap_or_default();
+                // A view that has gone since has no owner, and so no rights.
+                catalog.table(view).map_or_else(Actor::public, |_| {
+                    Actor::new(catalog, database, catalog.owner(ObjectClass::Table, view.0))
+                })
+            });
+            let actor = owner.as_ref().unwrap_or(actor);
+            if actor.superuser { Ok(()) } else { need.check(catalog, actor) }
+        })
     }
 
     /// Adds rights on a relation whose rows are read or changed.
@@ -120,10 +181,11 @@ impl Needs {
     pub fn check(&self, view: &CatalogView, actor: &Actor) -> Result<()> {
         let allowed = || self.allowed.lock().unwrap_or_else(PoisonError::into_inner);
         let asking = Some((actor.role, view.version()));
-        if actor.superuser || self.list.is_empty() || *allowed() == asking {
+        if (actor.superuser || self.list.is_empty()) && self.in_views.is_empty() || *allowed() == asking {
             return Ok(());
         }
-        self.list.iter().try_for_each(|need| need.check(view, actor))?;
+        self.list.iter().filter(|_| !actor.superuser).try_for_each(|need| need.check(view, actor))?;
+        self.check_views(actor, |_| view)?;
         *allowed() = asking;
         Ok(())
     }
@@ -139,7 +201,8 @@ impl Needs {
             _ => true,
         };
         let check = |need: &Need| need.check(if is_there(need) { now } else { then }, actor);
-        if actor.superuser { Ok(()) } else { self.list.iter().try_for_each(check) }
+        self.list.iter().filter(|_| !actor.superuser).try_for_each(check)?;
+        self.check_views(actor, |need| if is_there(need) { now } else { then })
     }
 
     /// What counts when a statement is analysed already: names in schemas that a role may not use mean nothing to it.

@@ -11,6 +11,10 @@ use std::sync::Arc;
 #[derive(Clone, Debug)]
 pub struct WriteRules {
     pub table: Arc<Table>,
+    /// Places of the generated columns, and their values over the new row.
+    pub generated: Vec<(usize, Expr)>,
+    /// The conditions of views WITH CHECK OPTION, by the names of the views. A new row must make them true.
+    pub check_options: Vec<TableCheck>,
     /// CHECK constraints, over the new row.
     pub checks: Vec<TableCheck>,
     /// Foreign keys of the table whose columns may get new values.
@@ -23,7 +27,14 @@ pub struct WriteRules {
 impl WriteRules {
     /// The rules of a table without checks and foreign keys.
     pub fn of_plain(table: Arc<Table>) -> WriteRules {
-        WriteRules { table, checks: Vec::new(), foreign_keys: Vec::new(), referenced_by: Arc::new([]) }
+        WriteRules {
+            table,
+            generated: Vec::new(),
+            check_options: Vec::new(),
+            checks: Vec::new(),
+            foreign_keys: Vec::new(),
+            referenced_by: Arc::new([]),
+        }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::super::super::function::shown_default;
 use super::super::classes::number;
-use super::super::{Rows, schema_name, text, yes_no};
+use super::super::{Rows, schema_name, text, user_views, yes_no};
 use super::catalog;
 use super::privileges::relations;
 use quorate_planner::catalog::acl::ObjectClass;
@@ -20,7 +20,7 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
             let schema = system::schema_name(table.schema).unwrap_or_default();
             for ((name, ty), ordinal) in table.columns.iter().zip(1..) {
                 let own = Named { schema, table: table.name, name, ty, ordinal };
-                column_row(rows, &own, None);
+                column_row(rows, &own, None, false);
             }
         }
     }
@@ -28,14 +28,16 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
         let (actor, view) = (rows.env.facts.actor.clone(), rows.env.facts.catalog.clone());
         let on_all = actor.rights_on(&view, ObjectClass::Table, table.id.0).common(ObjectClass::Column.all());
         let sees_all = !on_all.is_none() || actor.owns(&view, ObjectClass::Table, table.id.0);
-        for (_, column) in table.visible_columns() {
+        let updatable =
+            rows.wants("is_updatable").then(|| user_views::updatable(rows.env, table)).flatten().unwrap_or_default();
+        for (place, column) in table.visible_columns() {
             if !sees_all && actor.rights_on_column(&view, table.id.0, column.id).is_none() {
                 continue;
             }
             let (schema, ordinal) = (schema_name(rows.env, table.schema), number(column.id));
             let own = Named { schema, table: &table.name, name: &column.name, ty: &column.ty, ordinal };
             match rows.name() {
-                "columns" => column_row(rows, &own, Some((table, column))),
+                "columns" => column_row(rows, &own, Some((table, column)), updatable.get(place) == Some(&true)),
                 _ => element_row(rows, &own),
             }
         }
@@ -156,7 +158,7 @@ pub fn user_types(rows: &mut Rows<'_>) {
     }
 }
 
-fn column_row(rows: &mut Rows<'_>, own: &Named<'_>, column: Option<(&Table, &Column)>) {
+fn column_row(rows: &mut Rows<'_>, own: &Named<'_>, column: Option<(&Table, &Column)>, is_updatable: bool) {
     let domain = rows.env.facts.catalog.user_type(own.ty.oid()).filter(|it| it.domain_base().is_some());
     let [domain_catalog, domain_schema, domain_name] = domain.map(|it| qualified(rows, &it.ty)).unwrap_or_default();
     let own = &Named { ty: domain.and_then(|it| it.domain_base()).unwrap_or(own.ty), ..*own };
@@ -177,9 +179,12 @@ fn column_row(rows: &mut Rows<'_>, own: &Named<'_>, column: Option<(&Table, &Col
     let options = sequence.map(|sequence| &sequence.options);
     let facts = &rows.env.facts;
     let column_shown = column.filter(|(table, _)| facts.actor.owns(&facts.catalog, ObjectClass::Table, table.id.0));
-    let default = rows.if_wanted("column_default", || {
-        column_shown.and_then(|(_, column)| shown_default(rows.env, column)).map_or(Value::Null, text)
-    });
+    let expression = |generated: bool| {
+        let column = column_shown.filter(|(_, column)| column.generated == generated);
+        column.and_then(|(table, column)| shown_default(rows.env, table, column)).map_or(Value::Null, text)
+    };
+    let default = rows.if_wanted("column_default", || expression(false));
+    let generated = rows.if_wanted("generation_expression", || expression(true));
     let ordinal = i32::from(own.ordinal);
     rows.push([
         ("table_catalog", catalog(rows)),
@@ -217,8 +222,9 @@ fn column_row(rows: &mut Rows<'_>, own: &Named<'_>, column: Option<(&Table, &Col
         ("identity_maximum", option(options.map(|options| options.max))),
         ("identity_minimum", option(options.map(|options| options.min))),
         ("identity_cycle", yes_no(options.is_some_and(|options| options.cycle))),
-        ("is_generated", text("NEVER")),
-        ("is_updatable", yes_no(column.is_some())),
+        ("is_generated", text(if column.is_some_and(|(_, column)| column.generated) { "ALWAYS" } else { "NEVER" })),
+        ("generation_expression", generated),
+        ("is_updatable", yes_no(is_updatable)),
     ]);
 }
 

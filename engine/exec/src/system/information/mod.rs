@@ -33,6 +33,11 @@ pub fn fill(rows: &mut Rows<'_>) {
     }
 }
 
+/// The tables and views that the current role may know of.
+pub fn visible_tables(rows: &Rows<'_>) -> Vec<std::sync::Arc<quorate_planner::catalog::Table>> {
+    privileges::relations(rows, false).tables
+}
+
 /// The database, in which everything is.
 fn catalog(rows: &Rows<'_>) -> Value {
     text(&rows.env.facts.database)
@@ -46,7 +51,9 @@ fn tables(rows: &mut Rows<'_>) {
         table_row(rows, [schema, table.name, kind], !table.is_view);
     }
     for table in relations.tables {
-        table_row(rows, [schema_name(rows.env, table.schema), &table.name, "BASE TABLE"], true);
+        let kind = if table.view.is_some() { "VIEW" } else { "BASE TABLE" };
+        let writable = rows.wants("is_insertable_into") && super::user_views::is_insertable(rows.env, &table);
+        table_row(rows, [schema_name(rows.env, table.schema), &table.name, kind], writable);
     }
 }
 

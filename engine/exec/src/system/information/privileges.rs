@@ -35,6 +35,8 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
 /// not enough.
 pub fn relations(rows: &Rows<'_>, of_constraints: bool) -> Relations {
     let mut relations = rows.asked.relations(rows.env);
+    // The standard has no materialized views.
+    relations.tables.retain(|table| table.view.as_ref().is_none_or(|view| !view.materialized));
     let (actor, view) = (&rows.env.facts.actor, &rows.env.facts.catalog);
     if actor.superuser {
         return relations;

@@ -93,13 +93,11 @@ fn grouping() {
 fn what_is_missing_is_refused() {
     let world = World::new(SCHEMA);
     for sql in [
-        "create view v as select 1",
         "select * from t tablesample system (10)",
         "create table x (a int) partition by range (a)",
         "create index on t using gin (a)",
         "create temporary table x (a int)",
         "alter table t enable row level security",
-        "create table x (a int generated always as (1) stored)",
     ] {
         let error = world.plan(sql, &[]).expect_err(sql);
         assert_eq!(error.sqlstate().map(|state| state.to_string()).as_deref(), Some("0A000"), "{sql}: {error:?}");

@@ -1,0 +1,43 @@
+//! REFRESH MATERIALIZED VIEW.
+//!
+//! A plain refresh writes the rows under new index ids, as TRUNCATE and INSERT would. CONCURRENTLY replaces them in place and
+//! leaves the definition as it is, so plans and open transactions that read the view go on. Readers never wait for either.
+
+use super::super::dml::{Change, TableLayout, TableWriter};
+use super::build::{self, Rows};
+use super::create;
+use super::writer::Writer;
+use quorate_planner::catalog::{Table, TableId};
+use quorate_planner::plan::WriteRules;
+use quorate_types::error::Result;
+use std::sync::Arc;
+
+/// Replaces the rows of a materialized view by those of the statement's query, or by none.
+pub async fn refresh(writer: &mut Writer<'_, '_>, id: TableId, in_place: bool, with_data: bool) -> Result<()> {
+    let before = writer.table(id)?;
+    if in_place {
+        delete_rows(writer, before).await?;
+    } else {
+        let mut table = Table::clone(&before);
+        if let Some(view) = &mut table.view {
+            Arc::make_mut(view).unpopulated = !with_data;
+        }
+        build::renew_index_ids(writer, &mut table).await?;
+        writer.put_table(table).await?;
+    }
+    if with_data {
+        create::fill(writer, id).await?;
+    }
+    Ok(())
+}
+
+/// Of two refreshes in place only one commits: each has read all rows.
+async fn delete_rows(writer: &mut Writer<'_, '_>, table: Arc<Table>) -> Result<()> {
+    let (layout, rules) = (Arc::new(TableLayout::new(table.clone())), WriteRules::of_plain(table));
+    let (mut rows, mut table_writer) = (Rows::new(writer, &layout), TableWriter::new(layout.clone(), &rules));
+    while let Some(page) = rows.next(writer).await? {
+        let mut changes: Vec<Change> = page.into_iter().map(Change::Delete).collect();
+        table_writer.apply(writer.context, &mut changes).await?;
+    }
+    Ok(())
+}

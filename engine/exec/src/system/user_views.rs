@@ -1,0 +1,162 @@
+//! Views and materialized views in `pg_catalog` and `information_schema`.
+//!
+//! The rule that PostgreSQL keeps for the query of a view has the view's own OID here.
+
+use super::information::visible_tables;
+use super::{Rows, letter, oid, rights, schema_name, text, yes_no};
+use crate::Env;
+use quorate_planner::binder::{updatable_columns, view_text};
+use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::stored::Source;
+use quorate_planner::catalog::{CheckOption, Relation, Table, View};
+use quorate_types::{Array, Type, Value};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// The name of the rule that holds the query of a view.
+pub const RULE: &str = "_RETURN";
+
+/// Fills the table if it is one of these; whether it was.
+pub fn fill(rows: &mut Rows<'_>) -> bool {
+    let (row, tables): (fn(&mut Rows<'_>, &Arc<Table>, &View), _) = match rows.name() {
+        "pg_views" => (plain, rows.asked.relations(rows.env).tables),
+        "pg_matviews" => (materialized, rows.asked.relations(rows.env).tables),
+        "pg_rewrite" => (rule, rows.asked.relations(rows.env).tables),
+        "views" => (standard, visible_tables(rows)),
+        "view_table_usage" | "view_column_usage" => {
+            (usage, rows.env.facts.catalog.tables_of(rows.env.facts.database_id).cloned().collect())
+        }
+        _ => return false,
+    };
+    for table in &tables {
+        if let Some(view) = &table.view {
+            row(rows, table, view);
+        }
+    }
+    true
+}
+
+/// `pg_class.relkind`.
+pub fn kind(table: &Table) -> char {
+    table.view.as_ref().map_or('r', |view| if view.materialized { 'm' } else { 'v' })
+}
+
+/// `pg_class.reloptions`.
+pub fn options(view: Option<&View>) -> Value {
+    let Some(view) = view.filter(|view| !view.options.is_empty()) else { return Value::Null };
+    let options = view.options.iter().map(|(name, value)| text(format!("{name}={value}")));
+    Value::Array(Arc::new(Array::new(Type::Text, options.collect())))
+}
+
+/// For each column of a relation, whether a statement can write it; `None` if none can change its rows.
+pub fn updatable(env: &Env, table: &Arc<Table>) -> Option<Vec<bool>> {
+    match table.view {
+        None => Some(vec![true; table.columns.len()]),
+        Some(_) => updatable_columns(&env.facts.catalog, &env.facts.search_path, table),
+    }
+}
+
+/// Whether rows can be inserted into a relation.
+pub fn is_insertable(env: &Env, table: &Arc<Table>) -> bool {
+    updatable(env, table).is_some_and(|columns| columns.contains(&true))
+}
+
+fn definition(rows: &Rows<'_>, column: &str, table: &Table) -> Value {
+    let facts = &rows.env.facts;
+    rows.if_wanted(column, || view_text(&facts.catalog, &facts.search_path, table).map_or(Value::Null, text))
+}
+
+fn plain(rows: &mut Rows<'_>, table: &Arc<Table>, view: &View) {
+    if !view.materialized {
+        rows.push([
+            ("schemaname", text(schema_name(rows.env, table.schema))),
+            ("viewname", text(&table.name)),
+            ("viewowner", rights::owner_name(rows, ObjectClass::Table, table.id.0)),
+            ("definition", definition(rows, "definition", table)),
+        ]);
+    }
+}
+
+fn materialized(rows: &mut Rows<'_>, table: &Arc<Table>, view: &View) {
+    if view.materialized {
+        rows.push([
+            ("schemaname", text(schema_name(rows.env, table.schema))),
+            ("matviewname", text(&table.name)),
+            ("matviewowner", rights::owner_name(rows, ObjectClass::Table, table.id.0)),
+            ("hasindexes", Value::Bool(!table.indexes.is_empty())),
+            ("ispopulated", Value::Bool(!view.unpopulated)),
+            ("definition", definition(rows, "definition", table)),
+        ]);
+    }
+}
+
+fn rule(rows: &mut Rows<'_>, table: &Arc<Table>, _: &View) {
+    rows.push([
+        ("oid", oid(table.id.0)),
+        ("rulename", text(RULE)),
+        ("ev_class", oid(table.id.0)),
+        ("ev_type", letter('1')),
+        ("ev_enabled", letter('O')),
+        ("is_instead", Value::Bool(true)),
+        ("ev_qual", text("<>")),
+        ("ev_action", definition(rows, "ev_action", table)),
+    ]);
+}
+
+fn owns(rows: &Rows<'_>, relation: u32) -> bool {
+    rows.env.facts.actor.owns(&rows.env.facts.catalog, ObjectClass::Table, relation)
+}
+
+fn standard(rows: &mut Rows<'_>, table: &Arc<Table>, view: &View) {
+    if view.materialized {
+        return;
+    }
+    let option = match view.check_option() {
+        CheckOption::None => "NONE",
+        CheckOption::Local => "LOCAL",
+        CheckOption::Cascaded => "CASCADED",
+    };
+    let writable = |column| rows.if_wanted(column, || yes_no(is_insertable(rows.env, table)));
+    let (is_updatable, is_insertable_into) = (writable("is_updatable"), writable("is_insertable_into"));
+    let shown = if owns(rows, table.id.0) { definition(rows, "view_definition", table) } else { Value::Null };
+    rows.push([
+        ("table_catalog", text(&rows.env.facts.database)),
+        ("table_schema", text(schema_name(rows.env, table.schema))),
+        ("table_name", text(&table.name)),
+        ("view_definition", shown),
+        ("check_option", text(option)),
+        ("is_updatable", is_updatable),
+        ("is_insertable_into", is_insertable_into),
+        ("is_trigger_updatable", yes_no(false)),
+        ("is_trigger_deletable", yes_no(false)),
+        ("is_trigger_insertable_into", yes_no(false)),
+    ]);
+}
+
+/// The relations that a view reads, or their columns, as far as the current role owns them.
+fn usage(rows: &mut Rows<'_>, table: &Arc<Table>, view: &View) {
+    let by_column = rows.name() == "view_column_usage";
+    let parts = |source: &Source| -> Vec<_> {
+        if by_column {
+            source.read.iter().map(|id| (source.relation, Some(*id))).collect()
+        } else {
+            vec![(source.relation, None)]
+        }
+    };
+    let used: BTreeSet<_> = view.query.sources().filter(|_| !view.materialized).flat_map(parts).collect();
+    for (relation, column) in used {
+        let Some(Relation::Table(source)) = rows.env.facts.catalog.relation(relation).filter(|_| owns(rows, relation))
+        else {
+            continue;
+        };
+        rows.push_all(&[
+            ("view_catalog", text(&rows.env.facts.database)),
+            ("view_schema", text(schema_name(rows.env, table.schema))),
+            ("view_name", text(&table.name)),
+            ("table_catalog", text(&rows.env.facts.database)),
+            ("table_schema", text(schema_name(rows.env, source.schema))),
+            ("table_name", text(&source.name)),
+            ("column_name", column.and_then(|id| source.column(id)).map_or(Value::Null, |column| text(&column.name))),
+        ]);
+    }
+}

@@ -1,0 +1,248 @@
+//! Views: a reference to one is bound as its query.
+//!
+//! ```text
+//!   this file   the query in place of the view, with the rights of its owner
+//!   create      CREATE, ALTER and REFRESH          keep    the query as the catalog keeps it
+//!   written     changes of rows through a view     text    the query as `pg_get_viewdef` shows it
+//! ```
+//! The optimizer sees no views. A `security_barrier` is a fence, below which no condition of the reader goes.
+//!
+//! Invariant: the relations in the query of a view are found by their ids, with the columns and names that they had at CREATE.
+
+mod create;
+mod keep;
+mod text;
+mod written;
+
+use super::from::Source;
+use super::refuse::Alias;
+use super::scope::{Scope, ScopeColumn, ScopeTable, name_span};
+use super::{BindContext, Binder, ColumnFacts};
+use crate::catalog::acl::Rights;
+use crate::catalog::stored::Name;
+use crate::catalog::{Stored, Table, TableId, View};
+use crate::parser::{self, Places, StatementKind};
+use crate::plan::Expr;
+use crate::plan::logical::{Col, ColId, Query, Rel};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::stack::Room;
+use sqlparser::ast;
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::rc::Rc;
+use std::sync::Arc;
+
+pub use text::view_text;
+pub use written::updatable_columns;
+
+/// References to views in one statement, those inside other views included. Each is bound anew, so a chain of views that name
+/// the one before twice doubles the work with each link.
+const MAX_EXPANDED: usize = 10_000;
+
+/// The views of the statement that is being bound.
+#[derive(Default)]
+pub(super) struct Views {
+    /// The views whose queries are being bound, the innermost last.
+    open: Vec<TableId>,
+    /// The query of the innermost.
+    text: Option<Rc<Stored>>,
+    /// The views that were bound, each after those inside it.
+    expanded: Vec<Expanded>,
+    /// The query is only looked at, so materialized views in it need no rows.
+    only_defines: bool,
+    /// The stack that the queries of the open views take together, the most that they took, and how much there is for them.
+    room: Room,
+    pub(super) most_room: Room,
+    given_room: Room,
+    /// The view that the statement changes rows through.
+    written: Option<Rc<written::Written>>,
+    /// The values of its columns that are no columns of the table.
+    computed: BTreeMap<ColId, Expr>,
+}
+
+/// A reference to a view that was bound.
+#[derive(Clone)]
+struct Expanded {
+    view: Arc<Table>,
+    /// The ids of all columns that its query makes.
+    made: Range<ColId>,
+    /// Its own columns.
+    columns: Vec<Col>,
+    /// The conditions between it and its table.
+    filters: usize,
+    /// Why rows cannot be changed through it.
+    obstacle: Option<&'static str>,
+}
+
+/// Runs `bind` with the stack that the views of a statement take. Their depth is known only once they are found, so the
+/// binding begins anew when it runs out.
+pub(super) fn with_room<'a, T>(
+    context: BindContext<'a>,
+    own: Room,
+    mut bind: impl FnMut(Binder<'a>) -> (T, Room),
+) -> T {
+    let mut given = Room::default();
+    loop {
+        let mut binder = Binder::new(context);
+        binder.views.given_room = given;
+        let (bound, wanted) = own.plus(given).provide(|| bind(binder));
+        if wanted <= given {
+            return bound;
+        }
+        given = wanted.plus(wanted);
+    }
+}
+
+/// Runs `bind` on the tree of a query that the catalog keeps, and tells it the stack that the tree takes.
+fn with_query<T>(text: &str, bind: impl FnOnce(&ast::Query, Room) -> Result<T>) -> Result<T> {
+    let statements = parser::parse(text)?;
+    if let [statement] = statements.as_slice()
+        && let StatementKind::Sql(sql) = &statement.kind
+        && let ast::Statement::Query(query) = &**sql
+    {
+        return statement.room.provide(|| bind(query, statement.room));
+    }
+    Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, "views must not contain SELECT INTO"))
+}
+
+impl Binder<'_> {
+    /// A view in FROM.
+    pub(super) fn view_source(&mut self, table: &Arc<Table>, alias: Option<&Alias>) -> Result<Source> {
+        let shown = alias.map_or(table.name.as_str(), |alias| &alias.name);
+        let Query { mut rel, columns: cols } = self.expand(table)?;
+        rename_tables(&mut rel, shown);
+        let mut columns = Vec::with_capacity(cols.len());
+        for ((_, column), col) in table.visible_columns().zip(cols) {
+            let (name, origin) = (column.name.clone(), Some((table.id, column.id)));
+            self.facts.insert(col.id, ColumnFacts { table: shown.to_owned(), name: name.clone(), origin });
+            columns.push(ScopeColumn { name, col, hidden: false });
+        }
+        let schema = self.context.catalog.schema_name(table.schema).map(str::to_owned);
+        Ok((rel, self.aliased(schema, &table.name, columns, alias)?))
+    }
+
+    /// The query of a view or materialized view. Each of its columns has an id of its own.
+    fn expand(&mut self, table: &Arc<Table>) -> Result<Query> {
+        let view = table.view.as_deref().ok_or_else(|| Error::internal("a table was taken for a view"))?;
+        if self.views.open.contains(&table.id) {
+            let message = format!("infinite recursion detected in rules for relation \"{}\"", table.name);
+            return Err(Error::new(SqlState::INVALID_OBJECT_DEFINITION, message));
+        }
+        if self.views.expanded.len() >= MAX_EXPANDED {
+            let message = format!("a statement is limited to {MAX_EXPANDED} references to views");
+            return Err(Error::new(SqlState::STATEMENT_TOO_COMPLEX, message));
+        }
+        let (first, text) = (self.next_col, Rc::new(view.query.current(self.context.catalog, None)));
+        let (outer_text, outer_needs) = (self.views.text.replace(text.clone()), self.needs.take());
+        self.views.open.push(table.id);
+        let bound = with_query(text.written(), |tree, room| self.own_query(tree, room));
+        self.views.open.pop();
+        self.views.text = outer_text;
+        let inner = self.needs.replace(outer_needs);
+        self.needs.borrow_mut().add_of_view(inner, checked_as(table));
+        let (query, obstacle) = bound?;
+        let mut query = self.with_own_ids(query);
+        if view.is_on(View::SECURITY_BARRIER) {
+            query.rel = Rel::fence(query.rel);
+        }
+        let (made, columns, filters) = (first..self.next_col, query.columns.clone(), written::filters(&query.rel));
+        self.views.expanded.push(Expanded { view: table.clone(), made, columns, filters, obstacle });
+        Ok(query)
+    }
+
+    /// Binds the query of a view, and tells why rows cannot be changed through it.
+    fn own_query(&mut self, tree: &ast::Query, room: Room) -> Result<(Query, Option<&'static str>)> {
+        let outer = self.views.room;
+        let room = outer.plus(room);
+        if room > parser::most_room() {
+            return Err(Error::new(SqlState::STATEMENT_TOO_COMPLEX, "views are nested too deeply"));
+        }
+        self.views.most_room = self.views.most_room.max(room);
+        if room > self.views.given_room {
+            return Err(Error::internal("the statement is to be bound again, with more stack"));
+        }
+        self.views.room = room;
+        let bound = self.apart(|binder| binder.subquery(tree));
+        self.views.room = outer;
+        let (query, _) = bound?;
+        let obstacle = self.obstacle(tree, &query.rel)?;
+        Ok((query, obstacle))
+    }
+
+    /// The query with a copy of each column that it shows more than once.
+    fn with_own_ids(&mut self, query: Query) -> Query {
+        let Query { mut rel, mut columns } = query;
+        let (mut seen, mut copies) = (std::collections::BTreeSet::new(), Vec::new());
+        for col in columns.iter_mut().filter(|col| !seen.insert(col.id)) {
+            let copy = self.new_col(col.ty.clone());
+            copies.push((copy.clone(), std::mem::replace(col, copy).expr()));
+        }
+        if !copies.is_empty() {
+            rel = Rel::Extend { input: Box::new(rel), columns: copies };
+        }
+        Query { rel, columns }
+    }
+
+    /// The relation that a name in the query of a view meant, as the query saw it.
+    pub(super) fn kept_source(&mut self, name: &ast::ObjectName) -> Result<Option<Source>> {
+        let Some(text) = self.views.text.clone() else { return Ok(None) };
+        let start = Places::new(text.written()).offset(name_span(name).start);
+        let place = text.places().binary_search_by_key(&start, |place| place.bytes.start).ok();
+        let Some(Name::Source(source)) = place.map(|at| &text.places()[at].name) else { return Ok(None) };
+        let relation = self.context.catalog.relation(source.relation);
+        let relation = relation.ok_or_else(|| Error::internal("a view reads a relation that does not exist"))?;
+        let alias = Alias { name: source.alias.clone(), columns: Vec::new(), types: Vec::new(), span: name_span(name) };
+        let (rel, now) = self.relation_source(relation, name, Some(&alias))?;
+        let id_of = |column: &ScopeColumn| Some((self.facts.get(&column.col.id)?.origin?.1, column.col.clone()));
+        let cols: BTreeMap<_, _> = now.columns.iter().filter_map(id_of).collect();
+        let kept = source.columns.iter();
+        let columns = kept.filter_map(|(id, name)| {
+            Some(ScopeColumn { name: name.clone(), col: cols.get(id)?.clone(), hidden: false })
+        });
+        let table = ScopeTable { schema: source.schema.clone(), alias: alias.name, columns: columns.collect() };
+        Ok(Some((rel, Scope::of_table(table))))
+    }
+
+    /// A materialized view WITH NO DATA cannot be read.
+    pub(super) fn refuse_unpopulated(&self, table: &Table) -> Result<()> {
+        if self.views.only_defines || !table.view.as_ref().is_some_and(|view| view.unpopulated) {
+            return Ok(());
+        }
+        let message = format!("materialized view \"{}\" has not been populated", table.name);
+        let error = Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message);
+        Err(error.with_hint("Use the REFRESH MATERIALIZED VIEW command."))
+    }
+
+    /// FOR UPDATE needs UPDATE on a table and on each view around it, of the role that reads the one or the other.
+    pub(super) fn need_to_lock(&self, table: &Table, columns: &[Col]) {
+        let around = |it: &&Expanded| columns.first().is_some_and(|col| it.made.contains(&col.id));
+        let mut locked = table.id;
+        for Expanded { view, .. } in self.views.expanded.iter().filter(around) {
+            self.needs.borrow_mut().rows_in_view(checked_as(view), locked.0, Rights::UPDATE, None);
+            locked = view.id;
+        }
+        self.needs.borrow_mut().rows(locked.0, Rights::UPDATE);
+    }
+}
+
+/// The view whose owner needs the rights on the relations of `view`; `None` if the current role does.
+fn checked_as(view: &Table) -> Option<TableId> {
+    (!view.view.as_ref().is_some_and(|it| it.is_on(View::SECURITY_INVOKER))).then_some(view.id)
+}
+
+/// Calls the tables that FOR UPDATE can reach by the name of their view.
+fn rename_tables(rel: &mut Rel, name: &str) {
+    match rel {
+        Rel::Table { alias, .. } => name.clone_into(alias),
+        Rel::Filter { input, .. }
+        | Rel::Extend { input, .. }
+        | Rel::ExtendSet { input, .. }
+        | Rel::Sort { input, .. }
+        | Rel::Limit { input, .. } => rename_tables(input, name),
+        Rel::Join { left, right, .. } => {
+            rename_tables(left, name);
+            rename_tables(right, name);
+        }
+        _ => {}
+    }
+}
