@@ -81,4 +81,25 @@ impl Error {
             Error::Io { what: what.into(), source: Arc::new(source) }
         }
     }
+
+    /// The error of every write after this failure. A full disk and damage keep their kind, which tells the operator what
+    /// to do: the writer that stops the node is often not the background thread that failed first.
+    pub(crate) fn lasting(&self) -> Error {
+        match self {
+            Error::DiskFull(_) | Error::Damaged(_) | Error::Poisoned(_) => self.clone(),
+            other => Error::Poisoned(other.to_string()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::io::ErrorKind;
+
+    #[test]
+    fn a_full_disk_stays_the_reason() {
+        assert!(matches!(Error::io("a table", ErrorKind::StorageFull.into()).lasting(), Error::DiskFull(_)));
+        assert!(matches!(Error::io("a table", ErrorKind::BrokenPipe.into()).lasting(), Error::Poisoned(_)));
+    }
 }

@@ -21,6 +21,7 @@
 //! Invariant: storage knows no SQL, no transactions and no network.
 
 pub mod codec;
+pub mod descriptors;
 mod directory;
 pub mod engine;
 mod error;

@@ -45,6 +45,8 @@ pub enum Feature {
     LargeWrites,
     /// Descriptors with tagged fields, and with them all that the positional format cannot express.
     TaggedDescriptors,
+    /// The setting `require_password`, which every listener obeys.
+    Passwords,
 }
 
 impl Feature {
@@ -55,6 +57,7 @@ impl Feature {
             Feature::LockGrants | Feature::Definitions => 2,
             Feature::Planner | Feature::Reductions | Feature::Jobs | Feature::LargeWrites => 3,
             Feature::TaggedDescriptors => 4,
+            Feature::Passwords => 4,
         }
     }
 }

@@ -84,7 +84,7 @@ pub struct DiskLog {
     engine: Engine<Zeroed>,
     path: PathBuf,
     /// One writer at a time; holds the first failure. Held for one append with its fsync, and taken before `recent`.
-    failure: Mutex<Option<String>>,
+    failure: Mutex<Option<Error>>,
     /// Held for one lookup or for taking over one batch, never during input or output.
     recent: Mutex<Recent>,
     cache: BlockCache,
@@ -173,11 +173,11 @@ impl DiskLog {
     fn unless_poisoned<T>(&self, write: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
         let mut failure = self.failure.lock();
         if let Some(first) = &*failure {
-            return Err(Error::Poisoned(first.clone()));
+            return Err(first.lasting());
         }
         let result = write();
         if let Err(error) = &result {
-            *failure = Some(error.to_string());
+            *failure = Some(error.clone());
         }
         result
     }

@@ -11,6 +11,7 @@ pub use raft::eraftpb::{Entry, HardState};
 mod block_cache;
 mod check;
 mod disk;
+mod file;
 mod memory;
 mod tail;
 #[cfg(test)]

@@ -5,24 +5,24 @@
 //! in PostgreSQL (`wal_init_zero`), two mebibytes at a time. A recycled file was written before and needs none.
 //! Nor do large batches: writing their bytes twice costs more than the journal.
 
-use raft_engine::env::{DefaultFileSystem, FileSystem, Permission, WriteExt};
+use super::file::{Cursor, LogFile};
+use raft_engine::env::{FileSystem, Handle, Permission, WriteExt};
+use std::fs::File;
 use std::io::{Result, Seek, SeekFrom, Write};
 use std::path::Path;
 use std::sync::Arc;
-
-type Plain = DefaultFileSystem;
 
 /// Mean size of recent batches from which on their space is only reserved, and how many count as recent.
 const LARGE_BYTES: usize = 128 << 10;
 const RECENT: usize = 4;
 
-/// The file system as raft-engine finds it, but for reserving.
+/// The file system under raft-engine.
 #[derive(Debug)]
 pub(super) struct Zeroed;
 
 /// Writes one log file.
 pub(super) struct Writer {
-    file: <Plain as FileSystem>::Writer,
+    cursor: Cursor,
     /// Moving average of the bytes of a write.
     mean: usize,
 }
@@ -30,64 +30,67 @@ pub(super) struct Writer {
 impl Write for Writer {
     fn write(&mut self, bytes: &[u8]) -> Result<usize> {
         self.mean = (self.mean * (RECENT - 1) + bytes.len()) / RECENT;
-        self.file.write(bytes)
+        self.cursor.write(bytes)
     }
 
     fn flush(&mut self) -> Result<()> {
-        self.file.flush()
+        self.cursor.flush()
     }
 }
 
 impl Seek for Writer {
     fn seek(&mut self, to: SeekFrom) -> Result<u64> {
-        self.file.seek(to)
+        self.cursor.seek(to)
     }
 }
 
 impl WriteExt for Writer {
     fn truncate(&mut self, offset: usize) -> Result<()> {
-        self.file.truncate(offset)
+        self.cursor.file.truncate(offset)?;
+        self.cursor.seek(SeekFrom::Start(offset as u64)).map(drop)
     }
 
     /// Where this fails, raft-engine goes on and lets the file grow.
     fn allocate(&mut self, offset: usize, size: usize) -> Result<()> {
         if self.mean >= LARGE_BYTES {
-            return self.file.allocate(offset, size);
+            return self.cursor.file.reserve(offset, size);
         }
-        let position = self.file.stream_position()?;
-        self.file.seek(SeekFrom::Start(offset as u64))?;
-        let written = self.file.write_all(&vec![0; size]);
-        self.file.seek(SeekFrom::Start(position))?;
+        let position = self.cursor.stream_position()?;
+        self.cursor.seek(SeekFrom::Start(offset as u64))?;
+        let written = self.cursor.write_all(&vec![0; size]);
+        self.cursor.seek(SeekFrom::Start(position))?;
         written
     }
 }
 
 impl FileSystem for Zeroed {
-    type Handle = <Plain as FileSystem>::Handle;
-    type Reader = <Plain as FileSystem>::Reader;
+    type Handle = LogFile;
+    type Reader = Cursor;
     type Writer = Writer;
 
-    fn create<P: AsRef<Path>>(&self, path: P) -> Result<Self::Handle> {
-        DefaultFileSystem.create(path)
+    fn create<P: AsRef<Path>>(&self, path: P) -> Result<LogFile> {
+        let created = LogFile::open(path.as_ref(), File::options().read(true).write(true).create(true).truncate(false));
+        created?.with_a_spare_descriptor()
     }
 
-    fn open<P: AsRef<Path>>(&self, path: P, permission: Permission) -> Result<Self::Handle> {
-        DefaultFileSystem.open(path, permission)
+    fn open<P: AsRef<Path>>(&self, path: P, permission: Permission) -> Result<LogFile> {
+        let writes = matches!(permission, Permission::ReadWrite);
+        LogFile::open(path.as_ref(), File::options().read(true).write(writes))?.with_a_spare_descriptor()
     }
 
     fn delete<P: AsRef<Path>>(&self, path: P) -> Result<()> {
-        DefaultFileSystem.delete(path)
+        std::fs::remove_file(path)
     }
 
     fn rename<P: AsRef<Path>>(&self, from: P, to: P) -> Result<()> {
-        DefaultFileSystem.rename(from, to)
+        std::fs::rename(from, to)
     }
 
-    fn new_reader(&self, handle: Arc<Self::Handle>) -> Result<Self::Reader> {
-        DefaultFileSystem.new_reader(handle)
+    fn new_reader(&self, handle: Arc<LogFile>) -> Result<Cursor> {
+        Ok(Cursor::new(handle))
     }
 
-    fn new_writer(&self, handle: Arc<Self::Handle>) -> Result<Self::Writer> {
-        DefaultFileSystem.new_writer(handle).map(|file| Writer { file, mean: 0 })
+    fn new_writer(&self, handle: Arc<LogFile>) -> Result<Writer> {
+        Ok(Writer { cursor: Cursor::new(handle), mean: 0 })
     }
 }

@@ -39,12 +39,20 @@ impl Files for Disk {
     }
 
     fn write_back(&self, path: &Path, table: &File) -> Result<(), Error> {
-        start_writing(table).map_err(|error| Error::io(format!("writing {}", path.display()), error))
+        match start_writing(table) {
+            Err(error) if !is_not_offered(&error) => Err(Error::io(format!("writing {}", path.display()), error)),
+            _ => Ok(()),
+        }
     }
 
     fn remove(&self, path: &Path) -> Result<(), Error> {
         std::fs::remove_file(path).map_err(|error| Error::io(format!("removing {}", path.display()), error))
     }
+}
+
+/// Whether a kernel, a sandbox or a file system lacks the call. The table's fsync writes the pages then.
+fn is_not_offered(error: &std::io::Error) -> bool {
+    [libc::ENOSYS, libc::EOPNOTSUPP, libc::EPERM, libc::EINVAL, libc::ESPIPE].map(Some).contains(&error.raw_os_error())
 }
 
 #[cfg(target_os = "linux")]
@@ -61,4 +69,17 @@ fn start_writing(file: &File) -> std::io::Result<()> {
 #[cfg(not(target_os = "linux"))]
 fn start_writing(_: &File) -> std::io::Result<()> {
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_system_without_early_write_back_is_no_failed_disk() {
+        let offered = |code| !is_not_offered(&std::io::Error::from_raw_os_error(code));
+        assert_eq!([libc::ENOSYS, libc::EIO, libc::ENOSPC].map(offered), [false, true, true]);
+        let device = Path::new("/dev/null");
+        Disk.write_back(device, &File::open(device).unwrap()).unwrap();
+    }
 }

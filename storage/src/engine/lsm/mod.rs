@@ -129,7 +129,7 @@ pub struct LsmEngine {
     book: Mutex<Book>,
     tables: Arc<Tables>,
     pace: Pace,
-    failure: OnceLock<String>,
+    failure: OnceLock<Error>,
     /// Locked while it is open: a node that is started again may come before the last reader of the former one has gone.
     _lock: File,
 }
@@ -242,11 +242,11 @@ impl LsmEngine {
 
     /// Nothing is written after a failure: what the disk holds then is unknown.
     fn check_alive(&self) -> Result<(), Error> {
-        self.failure.get().map_or(Ok(()), |first| Err(Error::Poisoned(first.clone())))
+        self.failure.get().map_or(Ok(()), |first| Err(first.lasting()))
     }
 
     fn fail(&self, error: Error) -> Error {
-        if self.failure.set(error.to_string()).is_ok() {
+        if self.failure.set(error.clone()).is_ok() {
             tracing::error!(%error, path = %self.path.display(), "the engine stops writing");
         }
         error

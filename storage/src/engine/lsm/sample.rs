@@ -1,6 +1,7 @@
 //! Samples of a span that read none of its data: tables are sampled by their index, memtables while they are written.
 
 use super::LsmEngine;
+use super::table::block_bytes;
 use crate::engine::sample::{Sample, merge_neighbours};
 use crate::{Error, Keyspace, Span, sorted};
 use bytes::Bytes;
@@ -15,8 +16,8 @@ use std::ops::Bound;
 const MEMTABLE_STEP: u64 = 32 << 10;
 /// Samples that are kept of one table.
 const PER_TABLE: u64 = 128;
-/// Bytes of keys and values after which lsm-tree closes a block.
-const BLOCK_BYTES: u64 = 4 << 10;
+/// A sample of a table stands for at least this many times the bytes of its own key.
+const LEAST_WEIGHT: u64 = 512;
 
 /// The samples of a memtable, by keyspace. A lock is held for one insertion or one span.
 #[derive(Default)]
@@ -51,12 +52,16 @@ impl WriteSamples {
 pub(super) fn of_index(table: &lsm_tree::Table) -> lsm_tree::Result<Vec<Sample>> {
     let (file, metadata) = (File::open(table.path.as_path())?, &table.metadata);
     let index = IndexBlock::new(Block::from_file(&file, table.regions.tli, metadata.index_block_compression)?);
-    let total = (metadata.data_block_count * BLOCK_BYTES).max(metadata.file_size);
+    let key_bytes = index.as_slice().len() / index.len().max(1);
+    // Tables of earlier releases have small blocks whatever their keys, and then few entries in each.
+    let entries = metadata.item_count / metadata.data_block_count.max(1);
+    let block = block_bytes(key_bytes).min((entries as usize * key_bytes).max(block_bytes(0)));
+    let total = (metadata.data_block_count * block as u64).max(metadata.file_size);
     let bytes = total / index.len().max(1) as u64;
     // The keys are copied, so that they do not keep the whole index in memory.
     let keys = index.iter().map(|entry| Bytes::copy_from_slice(entry.materialize(index.as_slice()).end_key()));
     let mut samples = keys.map(|key| Sample { key, bytes }).collect();
-    merge_neighbours(&mut samples, total / PER_TABLE);
+    merge_neighbours(&mut samples, (total / PER_TABLE).max(key_bytes as u64 * LEAST_WEIGHT));
     samples.shrink_to_fit();
     Ok(samples)
 }

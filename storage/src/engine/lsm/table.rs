@@ -4,6 +4,9 @@
 //! all tables take what they may. From then on they are written in parts of 4 KiB, which the cache takes like any block: a
 //! filter in one piece would be read as a whole for each lookup once the cache has no place for it.
 //!
+//! An index has one key for each block, and its top level, which always stays in memory, one for each part. So blocks and parts
+//! grow with the length of their keys: at 4 KiB each, long keys would all be in the top level.
+//!
 //! A table that no edit names, or no longer names, goes when its last reader has let go of it. Its file is removed by the
 //! next flush, compaction or idle checkpoint, never by a reader.
 
@@ -11,7 +14,7 @@ use super::files::Files;
 use super::inventory::TableRecord;
 use super::{Sizes, UNPLACED, sample};
 use crate::engine::Sample;
-use crate::{Error, Keyspace, Span};
+use crate::{Error, Keyspace, Span, descriptors};
 use bytes::Bytes;
 use lsm_tree::merge::BoxedIterator;
 use lsm_tree::table::filter::BloomConstructionPolicy;
@@ -26,8 +29,12 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
-/// Table files kept open.
-const OPEN_FILES: usize = 256;
+/// Bytes after which a block of short keys is closed, and a part of an index or a filter.
+const BLOCK_BYTES: usize = 4 << 10;
+/// The same for old versions, which are only ever scanned and mostly never read: larger blocks cost less to write.
+const HISTORY_BLOCK_BYTES: usize = 16 << 10;
+/// A block takes at least this many times the bytes of its key in the index; a part of the index twice as many.
+const KEYS_PER_BLOCK: usize = 16;
 /// Extension of a table's file.
 const EXTENSION: &str = "table";
 /// What filters and indexes may take that stay in memory, as a part of the cache for blocks.
@@ -69,7 +76,7 @@ impl Tables {
             sizes,
             data_blocks: Arc::new(Cache::with_capacity_bytes(cache_bytes - cache_bytes / SIDE_CACHE)),
             other_blocks: Arc::new(Cache::with_capacity_bytes(cache_bytes / SIDE_CACHE)),
-            open_files: Arc::new(DescriptorTable::new(OPEN_FILES)),
+            open_files: Arc::new(DescriptorTable::new(descriptors::tables(descriptors::limit()))),
             next: AtomicU64::new(found.iter().max().map_or(1, |last| last + 1)),
             resident: AtomicU64::new(0),
             most_resident: cache_bytes / RESIDENT,
@@ -80,6 +87,12 @@ impl Tables {
     /// Whether there are files of tables that are not open.
     pub(super) fn has_unused(&self) -> bool {
         !self.unused.lock().is_empty()
+    }
+
+    /// Bytes of filters and indexes that stay in memory.
+    #[cfg(test)]
+    pub(super) fn resident(&self) -> u64 {
+        self.resident.load(Ordering::Relaxed)
     }
 
     fn path(&self, id: u64) -> PathBuf {
@@ -200,6 +213,11 @@ impl Drop for Table {
     }
 }
 
+/// Bytes after which a block is closed by a key of this length: at most 1 MiB, since keys have less than 64 KiB.
+pub(super) fn block_bytes(key_bytes: usize) -> usize {
+    (key_bytes * KEYS_PER_BLOCK).next_power_of_two().max(BLOCK_BYTES)
+}
+
 /// What the filters of tables know a key by.
 pub(super) fn hash(key: &[u8]) -> u64 {
     Filter::get_hash(key)
@@ -246,6 +264,8 @@ struct Growing {
     bytes: u64,
     /// Of these, those that were started on their way to the disk.
     started: u64,
+    /// Bytes after which the writer closes a block, for keys like the last one.
+    block_bytes: usize,
     smallest: UserKey,
     greatest: UserKey,
 }
@@ -266,9 +286,14 @@ impl<'a> Series<'a> {
         if self.current.as_ref().is_some_and(|growing| growing.bytes >= self.limit) {
             self.cut()?;
         }
+        let block_bytes = block_bytes(entry.key.user_key.len());
         let growing = match &mut self.current {
-            Some(growing) => growing,
-            empty => empty.insert(Growing::begin(self.tables, self.keyspace, &entry.key.user_key)?),
+            Some(growing) if growing.block_bytes == block_bytes => growing,
+            current => {
+                let begin = || Growing::begin(self.tables, self.keyspace, &entry.key.user_key);
+                let growing = current.take().map_or_else(begin, Ok)?;
+                current.insert(growing.with_blocks_of(block_bytes, self.keyspace))
+            }
         };
         growing.add(entry)?;
         if growing.bytes - growing.started >= self.tables.sizes.step {
@@ -328,14 +353,20 @@ impl Growing {
             writer.use_partitioned_filter().use_partitioned_index()
         };
         let writer = match keyspace {
-            // Old versions are only ever scanned, and most are never read: larger blocks cost less to write.
-            Keyspace::History => {
-                writer.use_bloom_policy(BloomConstructionPolicy::BitsPerKey(0.0)).use_data_block_size(16 << 10)
-            }
+            // Old versions are only ever scanned.
+            Keyspace::History => writer.use_bloom_policy(BloomConstructionPolicy::BitsPerKey(0.0)),
             _ => writer,
         };
         let (smallest, greatest) = (first.clone(), first.clone());
-        Ok(Growing { id, path, writer, file, bytes: 0, started: 0, smallest, greatest })
+        Ok(Growing { id, path, writer, file, bytes: 0, started: 0, block_bytes: 0, smallest, greatest })
+    }
+
+    /// Sets the sizes at which the next entry closes its block, and that block its part of the index.
+    fn with_blocks_of(self, block_bytes: usize, keyspace: Keyspace) -> Growing {
+        let data = if keyspace == Keyspace::History { block_bytes.max(HISTORY_BLOCK_BYTES) } else { block_bytes };
+        let part = if block_bytes > BLOCK_BYTES { 2 * block_bytes } else { BLOCK_BYTES };
+        let writer = self.writer.use_data_block_size(data as u32).use_meta_partition_size(part as u32);
+        Growing { writer, block_bytes, ..self }
     }
 
     fn add(&mut self, entry: InternalValue) -> Result<(), Error> {

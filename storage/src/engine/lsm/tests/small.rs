@@ -195,3 +195,22 @@ fn a_few_deletions_of_large_values_bring_their_space_back() {
     assert_eq!(std::fs::read_dir(dir.path().join("state")).unwrap().count(), 2, "the lock and the manifest");
     assert_eq!(engine.size(), 0);
 }
+
+#[test]
+fn long_keys_stay_within_the_cache() {
+    let dir = tempfile::tempdir().unwrap();
+    let settings = EngineSettings { cache_bytes: 1 << 20, memtable_bytes: 2 << 20 };
+    let engine = LsmEngine::open(&dir.path().join("state"), &settings).unwrap();
+    let key = |row: u32| [row.to_be_bytes().as_slice(), &[7; 5_000]].concat();
+    for batch in 0..40 {
+        let put = |row| Op::Put { keyspace: Keyspace::Data, key: key(batch * 100 + row), value: vec![1] };
+        engine.write((0..100).map(put).collect()).unwrap();
+    }
+    engine.persist().unwrap();
+    let resident = engine.tables.resident();
+    assert!(resident < 1 << 20, "{resident} of 20 MB of keys are in memory");
+    assert!([0, 1_234, 3_999].iter().all(|row| engine.get(Keyspace::Data, &key(*row)).unwrap().is_some()));
+    assert_eq!(engine.scan(Keyspace::Data, &all()).count(), 4_000);
+    let estimate: u64 = engine.sample(Keyspace::Data, &all()).unwrap().iter().map(|sample| sample.bytes).sum();
+    assert!(estimate.abs_diff(20_000_000) < 5_000_000, "{estimate}");
+}
