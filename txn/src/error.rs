@@ -122,6 +122,9 @@ pub enum RetryReason {
     /// The attempt was aborted by recovery, or by a reader that waited for too long.
     #[error("the attempt was aborted before it could be decided")]
     Aborted,
+    /// No other transaction is to blame: a range did not vote in time.
+    #[error("a range was too slow, or had no leader")]
+    TimedOut,
 }
 
 impl Error {

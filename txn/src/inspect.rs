@@ -124,6 +124,10 @@ impl Open {
         self.transactions.lock().remove(&(first.birth, first.counter));
     }
 
+    pub fn count(&self) -> usize {
+        self.transactions.lock().len()
+    }
+
     /// The oldest one: where it began, and its first attempt's counter.
     pub fn oldest(&self) -> Option<(TxnId, u64)> {
         self.transactions.lock().keys().next().copied()

@@ -41,7 +41,8 @@ const _: () = {
     assert!(shorter(SPLIT_WAIT, RANGE_CALL), "a split must answer before its caller sends it again");
 };
 
-/// How long a coordinator waits for votes, including their waits for other transactions.
+/// How long a coordinator waits for votes, including their waits for other transactions. It doubles for large commits, and
+/// after a miss.
 pub const VOTE_TIMEOUT: Duration = Duration::from_millis(1200);
 /// The same for a wide attempt, whose participants do not recover while its gateway announces it.
 pub const WIDE_VOTE_TIMEOUT: Duration = Duration::from_secs(10);

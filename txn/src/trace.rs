@@ -43,7 +43,7 @@ pub enum CommitPath {
 /// Why a transaction was committed by three-phase commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Reason {
-    /// It writes too much, or in too many ranges, for one round.
+    /// It writes too much, or in too many ranges, for one round; or a commit of its size was too slow for it.
     Size,
     /// One of its ranges may soon be out of reach.
     Suspicious(RangeId, Suspicion),

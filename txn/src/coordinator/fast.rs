@@ -19,6 +19,7 @@
 //! Invariant: DoAbort is sent, and an attempt superseded, only after a participant has refused for ever, or is ABORTED.
 
 use super::outcome::{Abort, Coordinator};
+use super::patience::Patience;
 use super::terminate::Members;
 use super::three_phase::Decision;
 use super::votes::Refusal;
@@ -60,9 +61,9 @@ impl Coordinator {
             Some(holding) => Request::PrepareFastHolding(prepare, *holding),
             None => Request::PrepareFast(prepare),
         };
-        let votes = self.votes(&prepares, Phase::PrepareFast, make, recorder);
-        let few = prepares.iter().map(|(_, prepare)| prepare.writes.len()).sum::<usize>() <= MOST_TOGETHER;
-        match if few { self.router.together(votes).await } else { votes.await } {
+        let keys = prepares.iter().map(|(_, prepare)| prepare.writes.len()).sum::<usize>();
+        let votes = self.votes(&prepares, (Phase::PrepareFast, Patience::shortest(keys)), make, recorder);
+        match if keys <= MOST_TOGETHER { self.router.together(votes).await } else { votes.await } {
             Ok(_) => {
                 self.pause_if_armed(attempt, &participants).await;
                 self.spread(attempt, participants, Some(commit_id));

@@ -28,6 +28,8 @@
 //! travel in waves of one call per node, and proposals go to the acceptors alone. Only their records name all participants. Any other
 //! participant recovers by asking the acceptors, and may forget a commit as soon as these know it.
 //!
+//! An attempt whose votes may take longer than usual (`patience`) is marked `foreign_reads` as well.
+//!
 //! Invariant: PreCommit is sent only after every participant has voted yes and all reads were refreshed at C.
 //! Invariant: COMMIT or ABORT is told to a client only when a quorum of PRECOMMIT / PREABORT, a decided register, or a
 //! durable NO says so.
@@ -37,6 +39,7 @@ mod arbiter;
 mod detached;
 mod fast;
 mod outcome;
+mod patience;
 mod pause;
 mod status;
 mod terminate;
@@ -46,6 +49,7 @@ mod votes;
 pub(crate) use fast::Refused;
 pub(crate) use outcome::unexpected;
 pub use outcome::{Abort, Coordinator};
+pub use patience::Patience;
 pub use pause::CommitPause;
 pub(crate) use terminate::Members;
 pub(crate) use three_phase::Filler;

@@ -1,5 +1,6 @@
 //! What coordinator and terminator share: sending to registers, refreshing reads, spreading the outcome.
 
+use super::patience::{Misses, Patience};
 use super::pause::CommitPause;
 use crate::api::{Holding, RecordKey, Register, RegisterState, Reply, Request, TxnMeta};
 use crate::commit::is_wide;
@@ -35,6 +36,8 @@ pub enum Abort {
     },
     /// It replaces too much for one entry: commit the same writes in pieces, as a new attempt.
     TooMuch,
+    /// The votes were not there in time: commit the same writes as a new attempt, which waits longer.
+    Slow,
     /// It would need versions that are collected.
     TooOld {
         /// Where the history that is kept begins.
@@ -57,12 +60,18 @@ pub struct Coordinator {
     pub(super) router: Arc<Router>,
     pub(super) oracle: OracleClient,
     pub(super) pause: Arc<CommitPause>,
+    pub(super) misses: Arc<Misses>,
 }
 
 impl Coordinator {
     /// A coordinator that sends through `router`.
     pub fn new(router: Arc<Router>, oracle: OracleClient) -> Coordinator {
-        Coordinator { router, oracle, pause: Arc::default() }
+        Coordinator { router, oracle, pause: Arc::default(), misses: Arc::default() }
+    }
+
+    /// How long the votes of an attempt that writes so many keys are waited for.
+    pub fn patience(&self, keys: usize) -> Patience {
+        self.misses.patience(keys)
     }
 
     /// Holds commits of this gateway, to be watched.

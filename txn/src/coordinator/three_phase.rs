@@ -2,6 +2,7 @@
 
 use super::arbiter::enlisting;
 use super::outcome::{Abort, Coordinator, Heard};
+use super::patience::Patience;
 use super::terminate::Members;
 use super::terminate::commit_id_of;
 use super::votes::Refusal;
@@ -53,8 +54,16 @@ pub struct Shape {
     pub changes_catalog: bool,
     /// See [`crate::commit::is_wide`].
     pub wide: bool,
+    pub patience: Patience,
     /// The part keys of the participants that have reserved keys, and where these lie.
     pub reserved: Vec<(Vec<u8>, Span)>,
+}
+
+impl Shape {
+    /// Whether its votes take so long that its gateway must tell the participants that it goes on.
+    pub fn is_announced(&self) -> bool {
+        self.wide || self.patience.is_extended()
+    }
 }
 
 /// The rows of an attempt that has reserved keys.
@@ -97,7 +106,7 @@ impl Plan {
                 false => participants.clone(),
             };
             prepare.acceptors.clone_from(&acceptors);
-            prepare.foreign_reads = changes_catalog || !outside.is_empty() || shape.wide || is_unfilled;
+            prepare.foreign_reads = changes_catalog || !outside.is_empty() || shape.is_announced() || is_unfilled;
             // Otherwise recovery looks at what was relied on, not at how new the catalog is.
             prepare.catalog_id = (changes_catalog || !is_told).then_some(catalog.0);
         }
@@ -148,8 +157,10 @@ impl Coordinator {
     /// [`Error::Ambiguous`] when the deciding quorum cannot be reached.
     pub(crate) async fn commit(&self, plan: Plan, filler: &dyn Filler, recorder: &Recorder) -> Result<Decision> {
         let votes = match plan.shape.wide {
-            true => self.votes_by_node(&plan.prepares, recorder).await,
-            false => self.votes(&plan.prepares, Phase::CanCommit, Request::CanCommit, recorder).await,
+            true => self.votes_by_node(&plan.prepares, plan.shape.patience, recorder).await,
+            false => {
+                self.votes(&plan.prepares, (Phase::CanCommit, plan.shape.patience), Request::CanCommit, recorder).await
+            }
         };
         let bound = match votes {
             Ok(bound) => bound,
@@ -170,7 +181,7 @@ impl Coordinator {
     /// The commit at that ID cannot be refused any more: intents protect the writes, promises the reads, and every
     /// later leader's floor is above it. Nothing is proposed.
     pub(crate) async fn prepare(&self, plan: &Plan, filler: &dyn Filler, recorder: &Recorder) -> Result<TxnId, Abort> {
-        match self.votes(&plan.prepares, Phase::CanCommit, Request::CanCommit, recorder).await {
+        match self.votes(&plan.prepares, (Phase::CanCommit, plan.shape.patience), Request::CanCommit, recorder).await {
             Ok(bound) => self.complete(plan, bound, filler, recorder).await,
             Err(Refusal::No(abort) | Refusal::Open(abort)) => Err(abort),
         }

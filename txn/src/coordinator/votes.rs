@@ -1,13 +1,14 @@
 //! Asking every participant at once; the first refusal ends it.
 
 use super::outcome::{Abort, Coordinator};
+use super::patience::Patience;
 use crate::api::{Prepare, RegisterState, Reply, Request};
 use crate::error::RetryReason;
-use crate::router::{Answer, Delivery, Route};
-use crate::timing::{VOTE_TIMEOUT, WIDE_VOTE_TIMEOUT};
+use crate::router::{Answer, Delivery, Route, Suspicion};
 use crate::trace::{Phase, Recorder};
 use crate::{Attempt, TxnId};
 use futures::future::try_join_all;
+use quorate_net::runtime::Instant;
 use quorate_storage::RangeDescriptor;
 use quorate_storage::mutation::planted;
 use quorate_storage::store::Siblings;
@@ -27,7 +28,7 @@ impl Coordinator {
     pub(super) async fn votes<'a>(
         &'a self,
         prepares: &'a [(Arc<Route>, Prepare)],
-        phase: Phase,
+        (phase, patience): (Phase, Patience),
         make: impl Fn(Prepare) -> Request + Copy + Send + Sync + 'a,
         recorder: &'a Recorder,
     ) -> Result<TxnId, Refusal> {
@@ -43,17 +44,21 @@ impl Coordinator {
         // Those that have a way to go leave first: what is evaluated here keeps none of them waiting.
         let (here, away): (Vec<_>, Vec<_>) =
             prepares.iter().partition(|(route, _)| self.router.is_local(route.descriptor.id));
-        greatest_bound(self.runtime().timeout(VOTE_TIMEOUT, try_join_all(away.into_iter().chain(here).map(vote))).await)
+        let began = self.runtime().now();
+        let votes = try_join_all(away.into_iter().chain(here).map(vote));
+        let votes = self.runtime().timeout(patience.timeout(false), votes).await;
+        self.greatest_bound(votes, prepares, patience, began)
     }
 
     /// The same for the CanCommit of a wide attempt.
     pub(super) async fn votes_by_node(
         &self,
         prepares: &[(Arc<Route>, Prepare)],
+        patience: Patience,
         recorder: &Recorder,
     ) -> Result<TxnId, Refusal> {
         recorder.round();
-        let at = recorder.now();
+        let (at, began) = (recorder.now(), self.runtime().now());
         let requests = prepares.iter().map(|(route, prepare)| (Arc::clone(route), Request::CanCommit(prepare.clone())));
         let sending = self.router.send_many(requests.collect());
         let vote = |(place, reply): (usize, Option<Reply>)| async move {
@@ -66,14 +71,32 @@ impl Coordinator {
             vote_in(delivery, prepare)
         };
         let votes = async { try_join_all(sending.await.into_iter().enumerate().map(vote)).await };
-        greatest_bound(self.runtime().timeout(WIDE_VOTE_TIMEOUT, votes).await)
+        let votes = self.runtime().timeout(patience.timeout(true), votes).await;
+        self.greatest_bound(votes, prepares, patience, began)
     }
-}
 
-/// `votes` are `None` if their time ran out.
-fn greatest_bound(votes: Option<Result<Vec<TxnId>, Refusal>>) -> Result<TxnId, Refusal> {
-    let bounds = votes.ok_or(Refusal::Open(Abort::Conflict(RetryReason::Aborted)))??;
-    Ok(bounds.into_iter().max().unwrap_or_default())
+    /// `votes` are `None` if their time ran out.
+    fn greatest_bound(
+        &self,
+        votes: Option<Result<Vec<TxnId>, Refusal>>,
+        prepares: &[(Arc<Route>, Prepare)],
+        patience: Patience,
+        began: Instant,
+    ) -> Result<TxnId, Refusal> {
+        let bounds = votes.ok_or_else(|| Refusal::Open(self.timed_out(prepares, patience)))??;
+        self.misses.voted(patience, self.runtime().now() - began);
+        Ok(bounds.into_iter().max().unwrap_or_default())
+    }
+
+    fn timed_out(&self, prepares: &[(Arc<Route>, Prepare)], patience: Patience) -> Abort {
+        // Waiting longer for a range without a leader would only keep the keys of the others locked.
+        let is_away = |route: &Route| self.router.suspicion(route) == Some(Suspicion::LeaderChanged);
+        if !patience.can_grow() || prepares.iter().any(|(route, _)| is_away(route)) {
+            return Abort::Conflict(RetryReason::TimedOut);
+        }
+        self.misses.missed(patience);
+        Abort::Slow
+    }
 }
 
 /// All votes of an attempt are written on the same nodes, at the same time; `None` if they are not.
@@ -109,7 +132,7 @@ fn vote_in(delivery: Delivery, prepare: &Prepare) -> Result<TxnId, Refusal> {
         Answer::Moved if planted("moved-unasked") && !delivery.in_doubt => Err(Refusal::No(Abort::Moved)),
         // A copy of the prepare may have been taken before; or it is taken yet, where only the members have changed.
         Answer::Moved => Err(Refusal::Open(Abort::Moved)),
-        Answer::Unavailable => silent(),
+        Answer::Unavailable => Err(Refusal::Open(Abort::Conflict(RetryReason::TimedOut))),
         Answer::Reply(other) => {
             tracing::warn!(attempt = %prepare.meta.attempt, reply = ?other, "no vote");
             silent()

@@ -83,6 +83,11 @@ impl Machine {
         self.next > id
     }
 
+    /// The largest ID handed out.
+    pub fn newest(&self) -> TxnId {
+        TxnId(self.next - 1)
+    }
+
     /// Half of the window is used up.
     pub fn wants_renewal(&self) -> bool {
         self.limit - self.next < WINDOW / 2

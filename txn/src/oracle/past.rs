@@ -4,12 +4,21 @@
 //!   IDs handed out   ──┃┃─────┃─────────────┃──►
 //!   sample             [7 ]   [19]          [42]     when it began and ended, and the largest ID handed out before
 //! ```
-//! Between two samples nothing was handed out, so that the newest ID is exactly that of the next one; within a sample it is a share.
-//! A sample covers [`FINE`], and much more only when so many were taken that older ones had to be joined.
+//! Between two samples nothing was handed out, so that the newest ID is exactly that of the next one. Within a sample the answer
+//! is rounded down. A sample covers [`FINE`], and much more only when so many were taken that older ones had to be joined.
 //!
-//! The leader remembers the last minutes so; coarse samples lie in the log, for its successors and for as long as old
-//! versions are kept. Only the time that a person means is translated here; whatever comes out is the ID of a state that
-//! was, and no order depends on a clock.
+//! The leader remembers the last minutes so. For its successors, and for as long as old versions are kept, it writes marks to
+//! the log, each a time with the largest ID handed out before it:
+//!
+//! ```text
+//!   opening   before an ID is handed out, if the last opening is [`COARSE`] old
+//!   closing   about a second later, in batches: after the last ID of each [`spacing`]
+//! ```
+//! A time gets the ID of the last mark before it. If that is [`COARSE`] old, nothing was handed out up to the next mark, whose ID
+//! is exact then: so the closings that a killed leader did not write cost precision for seconds only.
+//!
+//! Only the time that a person means is translated here; whatever comes out is the ID of a state that was, and no order
+//! depends on a clock.
 
 use crate::TxnId;
 use std::collections::VecDeque;
@@ -21,8 +30,10 @@ const FINE: Duration = Duration::from_micros(100);
 const JOINED: Duration = Duration::from_millis(10);
 /// How many are remembered in memory.
 const MOST: usize = 32 << 10;
-/// Between two samples in the log.
-pub(super) const COARSE: Duration = Duration::from_secs(5);
+/// Between two openings in the log.
+const COARSE: Duration = Duration::from_secs(5);
+/// Between two closings at least, and how many a retention should have at most.
+const CLOSINGS: (Duration, u32) = (Duration::from_millis(100), 1 << 16);
 
 /// A time in microseconds since 1970, and the largest ID handed out before.
 pub(super) type Sample = (u64, TxnId);
@@ -40,8 +51,10 @@ struct Moment {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Past {
     fine: VecDeque<Moment>,
-    /// The last one that was (or is being) written to the log.
+    /// The last opening that was (or is being) written to the log.
     written: Option<u64>,
+    /// The end of the last moment that has its closing.
+    closed: u64,
 }
 
 impl Past {
@@ -77,24 +90,37 @@ impl Past {
         self.fine = joined;
     }
 
+    /// The closings that are not written yet; `newest` is the largest ID so far.
+    pub fn closings(&mut self, newest: TxnId, spacing: Duration) -> Vec<Sample> {
+        let open = self.fine.partition_point(|moment| moment.end <= self.closed);
+        let period = |time: u64| time / micros(spacing).max(1);
+        let closing = |at: usize| match (self.fine[at].end, self.fine.get(at + 1)) {
+            (end, Some(next)) => (period(next.end) != period(end)).then_some((end + 1, next.first.1)),
+            (end, None) => Some((end + 1, newest)),
+        };
+        let closings = (open..self.fine.len()).filter_map(closing).collect();
+        self.closed = self.fine.back().map_or(self.closed, |last| last.end);
+        closings
+    }
+
     /// The newest ID at `time`, as far as this term knows; else the oldest sample of the term.
     pub fn at(&self, time: u64, newest: TxnId) -> Result<TxnId, Option<Sample>> {
         let after = self.fine.partition_point(|moment| moment.first.0 <= time);
         let Some(before) = after.checked_sub(1) else { return Err(self.fine.front().map(|moment| moment.first)) };
         let next = self.fine.get(after).map_or(newest, |moment| moment.first.1);
         let Moment { first, end } = self.fine[before];
-        Ok(between(first, next, time, Duration::from_micros(end - first.0)))
+        Ok(if time >= end { next } else { first.1 })
     }
 }
 
-/// The newest ID at `time`, which lies after the sample `before`; the next sample has `next`.
-pub(super) fn between(before: Sample, next: TxnId, time: u64, spacing: Duration) -> TxnId {
-    let (passed, spacing) = (time.saturating_sub(before.0), micros(spacing));
-    if passed >= spacing {
-        return next;
-    }
-    let share = u128::from(next.0.saturating_sub(before.1.0)) * u128::from(passed) / u128::from(spacing.max(1));
-    TxnId(before.1.0 + u64::try_from(share).unwrap_or(0))
+/// The newest ID at `time`, or an older one: `before` is the last mark of the log before it, and the next mark has `next`.
+pub(super) fn between(before: Sample, next: TxnId, time: u64) -> TxnId {
+    if time.saturating_sub(before.0) >= micros(COARSE) { next } else { before.1 }
+}
+
+/// The time between two closings in the log, if they are kept for `retention`.
+pub(super) fn spacing(retention: Duration) -> Duration {
+    (retention / CLOSINGS.1).clamp(CLOSINGS.0, COARSE)
 }
 
 fn micros(duration: Duration) -> u64 {
@@ -114,7 +140,7 @@ mod tests {
         assert!(past.note(6_000_000, TxnId(30)));
         let at = |time| past.at(time, TxnId(50));
         assert_eq!(at(999_999), Err(Some((1_000_000, TxnId(7)))));
-        assert_eq!(at(1_000_040), Ok(TxnId(12)), "half of the time, half of the IDs");
+        assert_eq!(at(1_000_040), Ok(TxnId(7)), "rounded down");
         assert_eq!(at(1_000_080), Ok(TxnId(17)));
         assert_eq!(at(1_001_999), Ok(TxnId(17)), "nothing happened in between");
         assert_eq!(at(1_002_000), Ok(TxnId(30)), "what was handed out at that time counts");
@@ -137,5 +163,17 @@ mod tests {
             past.note(100_000_000 + n * 20_000, TxnId(1_000_000 + n));
         }
         assert!(past.fine.len() <= MOST, "the oldest are forgotten");
+    }
+
+    #[test]
+    fn each_period_is_closed_once_after_its_last_id() {
+        let (mut past, spacing) = (Past::default(), spacing(Duration::from_hours(1)));
+        for (now, newest) in [(1_000_000, 1), (1_020_000, 2), (1_500_000, 3)] {
+            past.note(now, TxnId(newest));
+        }
+        assert_eq!(past.closings(TxnId(4), spacing), [(1_020_001, TxnId(3)), (1_500_001, TxnId(4))]);
+        assert_eq!(past.closings(TxnId(4), spacing), []);
+        past.note(3_000_000, TxnId(4));
+        assert_eq!(past.closings(TxnId(9), spacing), [(3_000_001, TxnId(9))]);
     }
 }

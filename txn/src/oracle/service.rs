@@ -13,7 +13,7 @@
 
 use super::leadership::Confirming;
 use super::machine::{Allocation, Ask, Machine};
-use super::past::{self, Past};
+use super::past::{self, Past, Sample};
 use crate::service::{Answer, Peers, Service, kind};
 use crate::{TxnId, Usage};
 use bytes::Bytes;
@@ -33,6 +33,9 @@ const SAMPLE_PREFIX: [u8; 2] = [ORACLE_PREFIX, b't'];
 
 /// Old samples taken away at once.
 const MOST_PRUNED: usize = 1000;
+
+/// How long closings are gathered for one entry, at least.
+const GATHERING: Duration = Duration::from_secs(1);
 
 /// No oracle comes near this ID; asking for more is nonsense.
 const MOST_ID: u64 = u64::MAX / 2;
@@ -66,6 +69,8 @@ struct Serving {
     term: u64,
     machine: Machine,
     past: Past,
+    /// A task will write the closings of `past`.
+    closing: bool,
 }
 
 impl Service for OracleService {
@@ -161,19 +166,54 @@ impl OracleService {
         let serving = state.as_mut().filter(|serving| serving.term == term)?;
         let allocation = serving.machine.allocate(ask);
         let renew = serving.machine.wants_renewal();
-        let given = allocation.filter(|_| retention.is_some() && ask.commits > 0);
+        let given = allocation.filter(|_| retention.is_some() && (ask.commits > 0 || ask.catalog));
         let now = self.shared.peers.tasks.runtime().wall();
         let sample = given.map(|given| (now, given.read_id)).filter(|sample| serving.past.note(sample.0, sample.1));
+        let closes = given.is_some() && !std::mem::replace(&mut serving.closing, true);
         drop(state);
-        if let (Some(sample), Some(retention)) = (sample, retention) {
-            let service = self.clone();
-            self.shared.peers.tasks.spawn(async move { service.write_sample(term, sample, retention).await });
+        if let Some(retention) = retention {
+            self.mark_soon(term, sample, closes, retention);
         }
         if renew && !self.shared.renewing.swap(true, Ordering::AcqRel) {
             let service = self.clone();
             self.shared.peers.tasks.spawn(async move { service.renew().await });
         }
         allocation
+    }
+
+    /// Has an opening written at once, and the closings when some have gathered.
+    fn mark_soon(&self, term: u64, opening: Option<Sample>, closes: bool, retention: Duration) {
+        let tasks = &self.shared.peers.tasks;
+        if let Some(opening) = opening {
+            let service = self.clone();
+            tasks.spawn(async move { service.write_samples(term, vec![opening], retention).await });
+        }
+        if closes {
+            let service = self.clone();
+            tasks.spawn(async move {
+                service.shared.peers.runtime.sleep(past::spacing(retention).max(GATHERING)).await;
+                service.write_closings().await;
+            });
+        }
+    }
+
+    /// Writes when the latest IDs were handed out. A node that stops calls it, so that its successor knows.
+    #[crate::boxed]
+    pub async fn write_closings(&self) {
+        let retention = *self.shared.retention.lock();
+        let due = self.shared.state.lock().as_mut().and_then(|serving| {
+            serving.closing = false;
+            let retention = retention?;
+            Some((serving.term, serving.past.closings(serving.machine.newest(), past::spacing(retention)), retention))
+        });
+        if let Some((term, closings, retention)) = due {
+            self.write_samples(term, closings, retention).await;
+        }
+    }
+
+    /// Whether this node leads the oracle, as far as it knows.
+    pub(crate) fn leads(&self) -> bool {
+        self.shared.peers.store.view(ORACLE_RANGE).is_some_and(|view| view.role == Role::Leader)
     }
 
     /// As if this node had just been elected: what it serves is in memory only.
@@ -209,7 +249,7 @@ impl OracleService {
         } else if machine.wants_renewal() {
             self.raise_limit(view, machine.next_limit(0)).await?;
         }
-        let allocation = self.with_machine(view.term, |machine| machine.allocate(ask))??;
+        let allocation = self.allocate_in_memory(ask, view.term)?;
         if ask.catalog {
             self.write(view, &CATALOG_KEY, allocation.first_commit.0).await?;
         }
@@ -228,7 +268,7 @@ impl OracleService {
             self.write(view, &LIMIT_KEY, limit).await?;
         }
         machine.limit_applied(limit);
-        let serving = Serving { term: view.term, machine: machine.clone(), past: Past::default() };
+        let serving = Serving { term: view.term, machine: machine.clone(), past: Past::default(), closing: false };
         *self.shared.state.lock() = Some(serving);
         tracing::info!(term = view.term, limit, "the oracle serves");
         Some(machine)
@@ -294,11 +334,12 @@ impl OracleService {
             Some(next) => sample(next)?.1,
             None => oldest.map_or(newest, |(_, id)| id),
         };
-        Some(past::between(sample(before)?, next, time, past::COARSE))
+        Some(past::between(sample(before)?, next, time))
     }
 
-    /// Writes a sample to the log, and takes away those that are older than versions are kept.
-    async fn write_sample(&self, term: u64, (now, newest): (u64, TxnId), retention: Duration) {
+    /// Writes samples to the log, and takes away those that are older than versions are kept.
+    async fn write_samples(&self, term: u64, samples: Vec<Sample>, retention: Duration) {
+        let Some(&(now, _)) = samples.last() else { return };
         let Some(view) = self.shared.peers.store.view(ORACLE_RANGE).filter(|view| view.term == term) else { return };
         let kept = now.saturating_sub(u64::try_from(retention.as_micros()).unwrap_or(u64::MAX));
         let old = Span::new(sample_key(0), sample_key(kept));
@@ -308,8 +349,9 @@ impl OracleService {
             let Ok((key, _)) = pair else { return };
             ops.push(Op::Delete { keyspace: Keyspace::Data, key: key.to_vec() });
         }
-        let value = newest.0.to_be_bytes().to_vec();
-        ops.push(Op::Put { keyspace: Keyspace::Data, key: sample_key(now), value });
+        for (time, newest) in samples {
+            ops.push(Op::Put { keyspace: Keyspace::Data, key: sample_key(time), value: newest.0.to_be_bytes().into() });
+        }
         if self.propose(&view, ops).await.is_none() {
             tracing::debug!(term, "the time of an ID was not written down");
         }

@@ -7,6 +7,9 @@
 //! ```
 //! Time is this node's own, and only age is taken from it: a wrong clock makes a node forget too early or too late, and the
 //! ranges refuse requests that come too late. Nothing else depends on it.
+//!
+//! The samples begin with the process. Until they span the retention, the node asks the oracle, whose samples are in its log
+//! ([`crate::Client::collect_earlier`]).
 
 use super::state::Floors;
 use crate::TxnId;
@@ -45,6 +48,12 @@ impl Horizon {
         self.next_sample = retention.map(|_| now);
         self.next_records = retention.map(|retention| now + retention.min(RECORDS));
         self.next_history = retention.map(|retention| now + retention);
+    }
+
+    /// The retention, unless the samples span it.
+    pub fn unsampled(&self, now: Instant) -> Option<Duration> {
+        let spanned = self.samples.front().map(|(at, _)| now.saturating_duration_since(*at));
+        self.retention.filter(|retention| spanned.is_none_or(|spanned| spanned < *retention))
     }
 
     /// What is due; it is not due again until its time has come again.

@@ -4,6 +4,7 @@ use super::batcher::ProposalBatcher;
 use super::gateways::{Alive, Gateways};
 use super::horizon::{Due, Horizon};
 use super::service::{Halt, Ids, Participant, Parts, Resolver, Seams};
+use super::state::Floors;
 use crate::deadlock::{Refusal, Wait};
 use crate::inspect::{Inspection, MOST};
 use crate::reduce::Reduce;
@@ -125,12 +126,13 @@ impl Participants {
                 participant.tick();
             }
             self.parts.gateways.forget_old();
-            if self.collecting.load(Ordering::Acquire) {
+            if self.collecting.swap(true, Ordering::AcqRel) {
                 continue;
             }
             let due = self.horizon.lock().due(self.parts.runtime.now());
-            if due != Due::default() {
-                self.collecting.store(true, Ordering::Release);
+            if due == Due::default() {
+                self.collecting.store(false, Ordering::Release);
+            } else {
                 self.parts.runtime.spawn(self.clone().collect(due));
             }
         }
@@ -146,6 +148,26 @@ impl Participants {
             self.horizon.lock().sample(self.parts.runtime.now(), newest);
         }
         let floors = self.horizon.lock().floors(self.parts.runtime.now(), self.parts.gateways.oldest());
+        self.collect_below(floors, due).await;
+    }
+
+    /// The retention, while this process has not run for so long.
+    pub(crate) fn unsampled_retention(&self) -> Option<Duration> {
+        self.horizon.lock().unsampled(self.parts.runtime.now())
+    }
+
+    /// Has every range collect what is older than `floor`, which was the newest ID a retention ago.
+    pub(crate) async fn collect_before(&self, floor: TxnId) {
+        if self.collecting.swap(true, Ordering::AcqRel) {
+            return;
+        }
+        let _collecting = Collecting(&self.collecting);
+        let floor = self.parts.gateways.oldest().map_or(floor, |oldest| oldest.min(floor));
+        let due = Due { sample: false, records: true, history: true };
+        self.collect_below(Floors { history: floor, attempts: floor }, due).await;
+    }
+
+    async fn collect_below(&self, floors: Floors, due: Due) {
         let participants: Vec<_> = self.map.read().values().cloned().collect();
         for participant in participants {
             if due.records && floors.attempts > TxnId(0) {

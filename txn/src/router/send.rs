@@ -8,7 +8,7 @@ use crate::error::{Error, Result};
 use crate::participant::{Alive, Participants};
 use crate::service::{Caller, MOST_BYTES, Peers, REQUEST_BACKOFF, kind};
 use crate::tasks::Tasks;
-use crate::timing::{LEADER_CHECK, RANGE_CALL, UNAVAILABLE_AFTER};
+use crate::timing::{LEADER_CHECK, RANGE_CALL, UNAVAILABLE_AFTER, UNSTABLE_FOR};
 use bincode::Decode;
 use bytes::Bytes;
 use futures::future::join_all;
@@ -210,11 +210,13 @@ impl Router {
 
     /// As [`Router::send_to_key`], with the range that answered in the end.
     pub(crate) async fn deliver_to_key(&self, key: &[u8], make: impl Fn() -> Request) -> Result<(RangeId, Delivery)> {
-        let start = self.runtime().now();
+        let mut first_answer = None;
         loop {
             let route = self.locate(key).await?;
             let delivery = self.send(&route, &make).await;
-            if !matches!(delivery.answer, Answer::Moved) || self.runtime().now() - start >= UNAVAILABLE_AFTER {
+            let now = self.runtime().now();
+            let moving = now - *first_answer.get_or_insert(now);
+            if !matches!(delivery.answer, Answer::Moved) || moving >= UNAVAILABLE_AFTER {
                 return Ok((route.descriptor.id, delivery));
             }
         }
@@ -229,6 +231,7 @@ impl Router {
                 generation: route.descriptor.generation,
                 request: make(),
             };
+            let sent = self.runtime().now();
             let reply = if let Some(participant) = self.participants.get(route.descriptor.id) {
                 Ok(participant.handle(request()).await)
             } else {
@@ -240,6 +243,10 @@ impl Router {
                     None => Ok(Reply::NotReady),
                 }
             };
+            if was_with_a_leader(&reply) && self.runtime().now() - sent >= UNSTABLE_FOR {
+                // The range was available while the request waited there: the time without a leader begins anew.
+                tries.waiting = None;
+            }
             let answer = match self.judge(route, &mut tries, reply) {
                 Some(answer) => Some(answer),
                 None if tries.count.is_multiple_of(MOST_REFUSALS) && Box::pin(self.is_outdated(route)).await => {
@@ -427,6 +434,11 @@ impl Tries {
         }
         None
     }
+}
+
+/// Whether a try may have ended because the leader that had taken it was deposed or lost.
+fn was_with_a_leader(reply: &Result<Reply, NetError>) -> bool {
+    matches!(reply, Ok(Reply::NotLeader { .. }) | Err(NetError::Lost { .. }))
 }
 
 fn call_deadline(request: &Request) -> Duration {

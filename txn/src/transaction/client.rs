@@ -29,6 +29,9 @@ use std::time::Duration;
 /// Memory for the writes of open transactions, in bytes, unless the node says otherwise.
 pub const WRITE_MEMORY: u64 = 2 << 30;
 
+/// How much earlier than the retention says a node may collect because its clock is ahead.
+const MOST_SKEW: Duration = Duration::from_secs(5);
+
 /// What a [`Client`] is made of.
 pub struct Setup {
     /// This node.
@@ -284,6 +287,36 @@ impl Client {
         self.oracle().service().retain(retention);
     }
 
+    /// Collects what is older than the retention by the oracle's stored times, for a process that has not run long enough to
+    /// know such an ID itself. Returns the pause until it should be called again.
+    ///
+    /// # Errors
+    /// [`Error::Unavailable`] when the oracle cannot be reached.
+    #[crate::boxed]
+    pub async fn collect_earlier(&self) -> Result<Option<Duration>> {
+        let Some(retention) = self.shared.participants.unsampled_retention() else { return Ok(None) };
+        if let Some(floor) = self.newest_before(retention).await?
+            && self.clock_agrees().await?
+        {
+            self.shared.participants.collect_before(floor).await;
+        }
+        Ok(Some(retention / 4))
+    }
+
+    async fn newest_before(&self, age: Duration) -> Result<Option<TxnId>> {
+        let age = u64::try_from(age.as_micros()).unwrap_or(u64::MAX);
+        self.oracle().read_id_at(self.router().runtime().wall().saturating_sub(age)).await
+    }
+
+    /// Whether this node's clock is at most [`MOST_SKEW`] ahead of the oracle's; otherwise it would take new versions for old.
+    async fn clock_agrees(&self) -> Result<bool> {
+        if self.oracle().service().leads() {
+            return Ok(true);
+        }
+        let fresh = self.oracle().fresh_commit_id().await?.commit_id;
+        Ok(self.newest_before(MOST_SKEW).await?.is_none_or(|earlier| earlier < fresh))
+    }
+
     /// Memory for the writes of all open transactions of this gateway, in bytes; [`WRITE_MEMORY`] by default.
     pub fn limit_writes(&self, bytes: u64) {
         self.shared.write_memory.limit(bytes);
@@ -312,6 +345,11 @@ impl Client {
     /// The open transactions of this gateway.
     pub(super) fn open(&self) -> &Open {
         &self.shared.open
+    }
+
+    /// How many transactions of this gateway have not ended.
+    pub fn open_transactions(&self) -> usize {
+        self.shared.open.count()
     }
 
     /// A transaction was committed.

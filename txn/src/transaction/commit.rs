@@ -18,11 +18,11 @@ use super::observer::End;
 use super::options::{Committed, Isolation};
 use super::path::{Load, Past, Way, choose};
 use crate::api::{Holding, Prepare, RecordKey, Reply, Request, TxnMeta};
-use crate::coordinator::{Abort, Decision, Refused, unexpected};
+use crate::coordinator::{Abort, Decision, Patience, Refused, unexpected};
 use crate::error::{Error, Result, RetryReason};
 use crate::oracle::CommitIds;
 use crate::router::{Answer, Route};
-use crate::trace::{CommitPath, Event, Phase, Recorder};
+use crate::trace::{CommitPath, Event, Phase, Reason, Recorder};
 use crate::{ReadSpan, TxnId};
 use quorate_net::Backoff;
 use quorate_net::runtime::boxed;
@@ -125,6 +125,11 @@ impl Transaction {
                 }
                 Decision::Aborted(Abort::Moved) => past.moved = true,
                 Decision::Aborted(Abort::TooMuch) => past.large = true,
+                Decision::Aborted(Abort::Slow) if self.needs_locks() => {
+                    return Err(Error::Retry(RetryReason::TimedOut));
+                }
+                // The next attempt is announced under its own name only if it has no locks of this one.
+                Decision::Aborted(Abort::Slow) => self.release().await,
                 Decision::Aborted(Abort::Pushed { above }) => past.pushed(way == Way::One, above),
             }
             refused = left;
@@ -160,7 +165,15 @@ impl Transaction {
         let load = |part: &Part| Load { range: part.route.descriptor.id, keys: part.keys, bytes: part.bytes };
         let loads: Vec<Load> = parts.iter().map(load).collect();
         let suspicion = |at: usize| self.client.router().suspicion(&parts[at].route);
-        choose(&loads, past, self.protocol, self.changes_catalog, suspicion)
+        match choose(&loads, past, self.protocol, self.changes_catalog, suspicion) {
+            // Recovery of one round would begin before its votes are given up.
+            Way::Fast if self.patience(parts).is_extended() => Way::ThreePhase(Reason::Size),
+            way => way,
+        }
+    }
+
+    pub(super) fn patience(&self, parts: &[Part]) -> Patience {
+        self.client.coordinator().patience(parts.iter().map(|part| part.keys).sum())
     }
 
     /// Path ONE.

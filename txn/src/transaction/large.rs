@@ -110,9 +110,11 @@ impl Transaction {
         let shape = Shape {
             changes_catalog: self.changes_catalog,
             wide: is_wide(parts.len()) && detached.is_none() && self.large_writes,
+            patience: self.patience(&parts),
             reserved: parts.iter().filter_map(|part| Some((part.part_key(), extent(&part.reserved)?))).collect(),
         };
-        if (detached.is_some() || shape.wide || parts.iter().any(|part| part.is_large)) && self.locker.is_none() {
+        let takes_long = detached.is_some() || shape.is_announced() || parts.iter().any(|part| part.is_large);
+        if takes_long && self.locker.is_none() {
             self.locker = Some(self.attempt);
             self.client.begin_laying(self.attempt);
         }

@@ -58,6 +58,7 @@ fn retry(reason: &RetryReason) -> Error {
     let message = match reason {
         RetryReason::WriteConflict { .. } => "could not serialize access due to concurrent update",
         RetryReason::CatalogChanged => "could not serialize access because a table was changed",
+        RetryReason::TimedOut => "the commit was given up because its ranges did not answer in time",
         RetryReason::LocksLost => "could not serialize access because a lock was lost",
         _ => "could not serialize access due to read/write dependencies among transactions",
     };

@@ -1,12 +1,14 @@
 //! The world that the tests run in: nodes on a hub, each with a store that is driven by a task.
 
-use crate::api::{Base, Prepare, Request, Write};
+use crate::api::{Base, Prepare, RangeRequest, Request, Write};
 use crate::commit::choose_acceptors;
 use crate::participant::Participants;
 use crate::router::Server;
+use crate::service::{MOST_BYTES, kind};
 use crate::{Client, Setup, Transaction, TxnId, TxnOptions};
 use async_trait::async_trait;
 use bytes::Bytes;
+use parking_lot::Mutex;
 use quorate_net::runtime::JoinHandle;
 use quorate_net::{ChunkStream, Handler, Hub, Message, PeerId, Runtime, Transport};
 use quorate_storage::engine::MemoryEngine;
@@ -27,11 +29,15 @@ pub struct World {
     pub hub: Hub,
     pub runtime: Runtime,
     pub clients: Vec<Client>,
+    receivers: Vec<Arc<Receiver>>,
 }
 
 struct Receiver {
     store: StoreHandle,
     server: OnceLock<Server>,
+    participants: Arc<Participants>,
+    /// How long a vote waits before it is served.
+    vote_delay: Mutex<Duration>,
 }
 
 #[async_trait]
@@ -42,6 +48,13 @@ impl Handler for Receiver {
     }
 
     async fn on_call(&self, _from: PeerId, message: Message) -> Bytes {
+        let delay = *self.vote_delay.lock();
+        if !delay.is_zero() && message.kind == kind::RANGE {
+            let asked: RangeRequest = quorate_net::codec::decode(&message.payload, MOST_BYTES).unwrap();
+            if matches!(asked.request, Request::CanCommit(_) | Request::PrepareFast(_)) {
+                tokio::time::sleep(delay).await;
+            }
+        }
         self.server.get().unwrap().serve(message.kind, &message.payload).await.unwrap()
     }
 
@@ -120,6 +133,19 @@ impl World {
         });
     }
 
+    /// Makes a node slow to vote, from now on.
+    pub fn delay_votes(&self, node: usize, delay: Duration) {
+        *self.receivers[node - 1].vote_delay.lock() = delay;
+    }
+
+    /// Gives the leadership of a range, with its locks, to the next node.
+    pub async fn hand_over(&self, range: RangeId) {
+        let at = self.receivers.iter().position(|node| node.participants.get(range).is_some()).unwrap();
+        assert!(self.receivers[at].participants.hand_over(range).await);
+        let to = NodeId(((at + 1) % self.receivers.len() + 1) as u64);
+        self.receivers[at].store.send(Event::TransferLeader { range, to });
+    }
+
     /// Cuts a node off from all others.
     pub fn cut_off(&self, node: u64) {
         for other in (1..=self.clients.len() as u64).filter(|other| *other != node) {
@@ -132,12 +158,13 @@ impl World {
         let hub = Hub::new(runtime.clone());
         let all = 1..=nodes + apart;
         let ranges = ranges(nodes, apart);
-        let clients: Vec<_> = all.map(|node| start(&hub, &runtime, NodeId(node), &ranges, seed)).collect();
+        let (clients, receivers): (Vec<_>, _) =
+            all.map(|node| start(&hub, &runtime, NodeId(node), &ranges, seed)).unzip();
         // There is no directory that knows them.
         for client in &clients {
             client.router().learn(ranges.clone());
         }
-        let world = World { hub, runtime, clients };
+        let world = World { hub, runtime, clients, receivers };
         for range in 0..3 {
             assert_eq!(world.value(&key(range, "")).await, None);
         }
@@ -177,16 +204,17 @@ impl World {
     }
 }
 
-fn start(hub: &Hub, runtime: &Runtime, node: NodeId, ranges: &[RangeDescriptor], seed: u64) -> Client {
+fn start(hub: &Hub, runtime: &Runtime, node: NodeId, ranges: &[RangeDescriptor], seed: u64) -> (Client, Arc<Receiver>) {
     let engine = Arc::new(MemoryEngine::new());
     let settings = StoreSettings { seed, heartbeat_ticks: 2, election_ticks: 20, ..StoreSettings::default() };
     let opened = Store::open(node, engine.clone(), Arc::new(MemoryLog::new()), settings).unwrap();
     let Opened { mut store, applier, inbox, handle } = opened;
     let own = |range: &&RangeDescriptor| range.replicas.iter().any(|replica| replica.node == node);
     store.bootstrap(&ranges.iter().filter(own).cloned().collect::<Vec<_>>()).unwrap();
-    let receiver = Arc::new(Receiver { store: handle.clone(), server: OnceLock::new() });
-    let transport = hub.join(PeerId(node.0), receiver.clone());
     let participants = Arc::new(Participants::new(node, engine.clone(), handle.clone(), runtime.clone()));
+    let (server, vote_delay) = Default::default();
+    let receiver = Arc::new(Receiver { store: handle.clone(), server, participants: participants.clone(), vote_delay });
+    let transport = hub.join(PeerId(node.0), receiver.clone());
     let client = Client::new(Setup {
         observer: None,
         scratch: None,
@@ -210,7 +238,7 @@ fn start(hub: &Hub, runtime: &Runtime, node: NodeId, ranges: &[RangeDescriptor],
             handle.try_send(Event::Tick);
         }
     });
-    client
+    (client, receiver)
 }
 
 async fn drive(

@@ -1,0 +1,87 @@
+//! How long a coordinator waits for votes: longer for large commits, and longer after a time-out.
+//!
+//! On a slow machine the same commit would miss a fixed time-out at every try. So a gateway remembers a miss, and commits of
+//! about that size get twice as long, until one of them has its votes in time for the shortest time-out. Such a *patient*
+//! attempt takes three phases and is announced like a wide one, so that its participants do not begin recovery meanwhile.
+
+use crate::timing::{VOTE_TIMEOUT, WIDE_VOTE_TIMEOUT};
+use parking_lot::Mutex;
+use std::time::Duration;
+
+/// The time-out doubles this often at most.
+const MOST_DOUBLINGS: u32 = 3;
+/// Keys for which the shortest time-out is enough; it doubles with them.
+const KEYS_IN_TIME: usize = 4096;
+
+/// The time that the votes of one attempt get.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Patience {
+    keys: usize,
+    doublings: u32,
+}
+
+impl Patience {
+    /// That of an attempt which is not announced.
+    pub(super) fn shortest(keys: usize) -> Patience {
+        Patience { keys, doublings: 0 }
+    }
+
+    /// Whether participants would take the coordinator for dead unless the attempt is announced.
+    pub fn is_extended(self) -> bool {
+        self.doublings > 0
+    }
+
+    pub(super) fn timeout(self, wide: bool) -> Duration {
+        (if wide { WIDE_VOTE_TIMEOUT } else { VOTE_TIMEOUT }) * (1 << self.doublings)
+    }
+
+    /// Whether a miss makes the next time-out longer.
+    pub(super) fn can_grow(self) -> bool {
+        self.doublings < MOST_DOUBLINGS
+    }
+}
+
+/// The patience that a gateway's last miss calls for. Held for a copy.
+#[derive(Debug, Default)]
+pub(super) struct Misses(Mutex<Option<Patience>>);
+
+impl Misses {
+    /// The patience for an attempt that writes so many keys.
+    pub fn patience(&self, keys: usize) -> Patience {
+        let by_size = (keys / KEYS_IN_TIME).checked_ilog2().unwrap_or(0);
+        let learned = self.0.lock().filter(|missed| keys >= missed.keys / 2).map_or(0, |missed| missed.doublings);
+        Patience { keys, doublings: by_size.max(learned).min(MOST_DOUBLINGS) }
+    }
+
+    pub fn missed(&self, patience: Patience) {
+        *self.0.lock() = Some(Patience { doublings: patience.doublings + 1, ..patience });
+    }
+
+    /// An attempt had all its votes after this time.
+    pub fn voted(&self, patience: Patience, took: Duration) {
+        if patience.is_extended() && took < VOTE_TIMEOUT / 2 {
+            self.0.lock().take_if(|missed| patience.keys >= missed.keys / 2);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_miss_doubles_the_time_of_similar_commits_until_one_is_prompt() {
+        let misses = Misses::default();
+        let millis = |keys| misses.patience(keys).timeout(false).as_millis();
+        assert_eq!([10, 8_000, 28_000, 1 << 30].map(millis), [1_200, 1_200, 4_800, 9_600]);
+        for expected in [2_400, 4_800, 9_600, 9_600] {
+            misses.missed(misses.patience(1_000));
+            assert_eq!([10, 900].map(millis), [1_200, expected]);
+        }
+        misses.voted(misses.patience(10), Duration::ZERO);
+        misses.voted(misses.patience(1_000), Duration::from_secs(2));
+        assert_eq!(millis(1_000), 9_600);
+        misses.voted(misses.patience(1_000), Duration::ZERO);
+        assert_eq!(millis(1_000), 1_200);
+    }
+}
