@@ -145,7 +145,7 @@ pub async fn request(
     for name in &token.addresses {
         for address in tokio::net::lookup_host(name.as_str()).await.into_iter().flatten() {
             asked.push(address.to_string());
-            let (endpoint, connecting) = dial(address, token.pin, runtime)?;
+            let (endpoint, connecting) = dial(address, token.pin)?;
             let outcome = match runtime.timeout(STEP_TIMEOUT, connecting).await {
                 Some(Ok(connection)) => return finish(&endpoint, connection, &request, known, token, runtime).await,
                 Some(Err(error)) => Some(error),
@@ -163,11 +163,11 @@ pub async fn request(
     }
 }
 
-fn dial(address: SocketAddr, pin: [u8; 16], runtime: &Runtime) -> Result<(Endpoint, quinn::Connecting), JoinError> {
+fn dial(address: SocketAddr, pin: [u8; 16]) -> Result<(Endpoint, quinn::Connecting), JoinError> {
     let any = if address.is_ipv4() { "0.0.0.0:0" } else { "[::]:0" };
     let socket = std::net::UdpSocket::bind(any)?;
     let endpoint = Endpoint::new(quinn::EndpointConfig::default(), None, socket, Arc::new(quinn::TokioRuntime))?;
-    let tls = join_client_config(JOIN_PROTOCOL, pin, runtime)?;
+    let tls = join_client_config(JOIN_PROTOCOL, pin)?;
     let tls = QuicClientConfig::try_from(tls).map_err(|error| rustls::Error::General(error.to_string()));
     let mut config = quinn::ClientConfig::new(Arc::new(tls.map_err(IdentityError::from)?));
     config.transport_config(Arc::new(transport_config()));

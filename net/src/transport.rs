@@ -119,6 +119,9 @@ pub trait Handler: Send + Sync + 'static {
     /// A peer with a valid certificate has answered with its [refusal](Handler::refusal).
     fn on_removed(&self) {}
 
+    /// A dialler expects a node of another cluster at this address. It has proved nothing: the two share no authority.
+    fn on_other_cluster(&self, _from: SocketAddr) {}
+
     /// Why no connection of this peer is taken, whatever certificate it shows. Asked for each connection.
     fn refusal(&self, _peer: PeerId) -> Option<String> {
         None

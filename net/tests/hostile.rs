@@ -12,12 +12,12 @@ use quinn::crypto::rustls::QuicClientConfig;
 use quinn::{Connection, ConnectionError, Endpoint};
 use quorate_net::frame::{Batch, FrameHeader, HELLO, MAX_FRAME};
 use quorate_net::quic::NODE_PROTOCOL;
-use quorate_net::{Identity, NetError, PeerId, Runtime, Transport, Versions, codec};
+use quorate_net::{Identity, NetError, PeerId, Transport, Versions, codec};
 use support::{ECHO, Node, PATIENCE, any_port, authority, identity, pair};
 
 /// A connection made by hand, with the certificate of `identity`.
 async fn connect(identity: &Identity, to: SocketAddr, name: &str) -> Result<Connection, ConnectionError> {
-    let tls = identity.client_config(NODE_PROTOCOL, &Runtime::real()).unwrap();
+    let tls = identity.client_config(NODE_PROTOCOL).unwrap();
     let config = quinn::ClientConfig::new(Arc::new(QuicClientConfig::try_from(tls).unwrap()));
     let endpoint = Endpoint::client(any_port()).unwrap();
     endpoint.connect_with(config, to, name).unwrap().await
@@ -84,7 +84,7 @@ async fn another_node_than_the_one_dialled_is_refused() {
 async fn a_client_without_certificate_is_refused() {
     let authority = authority(1);
     let (one, nine) = (Node::start(identity(&authority, 1)), identity(&authority, 9));
-    let mut tls = nine.client_config(NODE_PROTOCOL, &Runtime::real()).unwrap();
+    let mut tls = nine.client_config(NODE_PROTOCOL).unwrap();
     tls.client_auth_cert_resolver = Arc::new(NoCertificate);
     let config = quinn::ClientConfig::new(Arc::new(QuicClientConfig::try_from(tls).unwrap()));
     let endpoint = Endpoint::client(any_port()).unwrap();

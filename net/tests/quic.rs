@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use quorate_net::{ChunkList, ChunkSource, Message, NetError, PeerId, Transport};
+use quorate_net::{ChunkList, ChunkSource, ClusterAuthority, ClusterId, Message, NetError, PeerId, Runtime, Transport};
 use support::{EARLY, ECHO, ECHO_LATER, Node, PATIENCE, SILENCE, authority, identity, pair};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -197,4 +197,19 @@ async fn a_closed_transport_says_so() {
     one.transport.close().await;
     let closed = one.ask(2, ECHO, "x").await.unwrap_err();
     assert!(matches!(closed, NetError::Closed), "{closed}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn certificates_that_have_ended_connect_with_renewed_ones() {
+    let (long_ago, now) = (1_000_000_000_000, Runtime::real().wall());
+    let old = ClusterAuthority::create(ClusterId([1; 16]), long_ago).unwrap();
+    let new = old.renewed(now).unwrap().unwrap();
+    let renewed = new.refreshed(&old.issue(2, long_ago).unwrap(), now).unwrap().unwrap();
+    let ended = old.issue(1, long_ago).unwrap();
+    assert!(ended.not_after() < now && renewed.not_after() > now);
+    let (one, two, three) = (Node::start(ended), Node::start(renewed), Node::start(identity(&new, 3)));
+    one.knows(2, &two);
+    three.knows(1, &one);
+    assert_eq!(one.ask(2, ECHO, "from an old one").await.unwrap(), "from an old one");
+    assert_eq!(three.ask(1, ECHO, "to an old one").await.unwrap(), "to an old one");
 }

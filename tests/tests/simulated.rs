@@ -397,7 +397,6 @@ fn nodes_leave_and_are_replaced_while_a_client_writes() {
             let error = call(sql).await.expect_err(sql);
             assert!(error.contains(why), "{sql}: {error}");
         };
-        fails("remove_node(1)", "node 1 cannot remove itself").await;
         fails("decommission_node(9)", "node 9 is no member of the cluster").await;
         let held: i64 = db.query_one("SELECT max(node_id) FROM quorate.nodes WHERE ranges > 0", ()).await.unwrap();
         fails(&format!("remove_node({held})"), "runs, and has").await;

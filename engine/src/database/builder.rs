@@ -47,7 +47,7 @@ impl Builder {
     }
 
     /// How long rows are kept after they were changed or deleted, for `AS OF SYSTEM TIME` and long transactions; an hour
-    /// by default.
+    /// by default. A directory remembers it.
     #[must_use]
     pub fn retention(self, retention: Duration) -> Builder {
         Builder { retention: Some(retention), ..self }
@@ -99,7 +99,7 @@ impl Builder {
             None => NodeOptions::memory(),
         };
         options.cache_bytes = self.cache_bytes.unwrap_or(options.cache_bytes);
-        options.retention = self.retention.unwrap_or(options.retention);
+        options.cluster.retention = self.retention;
         options.txn_memory = self.txn_memory.unwrap_or(options.txn_memory);
         options.query_memory = self.query_memory;
         let node = Node::start(options).await?;

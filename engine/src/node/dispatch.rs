@@ -10,8 +10,10 @@ use quorate_net::{ChunkStream, Handler, Message, PeerId, Versions};
 use quorate_storage::store::{Event, RaftMessage};
 use quorate_storage::{FIRST_USER_RANGE, NodeId, StoreHandle, codec};
 use quorate_txn::router::Server;
+use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 /// Kind of a call that asks how many user ranges the node leads; answered by a `u32`. Releases before the planner ask it
@@ -34,6 +36,7 @@ pub(crate) struct Dispatch {
     pub(super) epoch: u64,
     pub(super) members: Arc<Members>,
     pub(super) draining: CancellationToken,
+    pub(super) stranger: watch::Sender<Option<SocketAddr>>,
     pub(super) store: StoreHandle,
     pub(super) server: Server,
     pub(super) images: images::Receiver,
@@ -98,6 +101,10 @@ impl Handler for Dispatch {
             tracing::error!("this node was removed from the cluster; its machine can join again with a new directory");
             self.draining.cancel();
         }
+    }
+
+    fn on_other_cluster(&self, from: SocketAddr) {
+        self.stranger.send_modify(|first| *first = first.or(Some(from)));
     }
 
     fn refusal(&self, peer: PeerId) -> Option<String> {

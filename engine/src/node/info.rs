@@ -6,7 +6,7 @@ use super::dispatch::{CANCEL, DRAIN};
 use super::placement::NodeState;
 use super::records::{NodeRecord, Standing};
 use super::storage::storage_error;
-use super::{membership, settings, version};
+use super::{membership, passwords, settings, version};
 use crate::error::{Error, Result, SqlState};
 use crate::session::{ClusterInfo, NodeStatus, RangeStatus, gives_out};
 use async_trait::async_trait;
@@ -24,6 +24,9 @@ use std::time::Duration;
 
 /// How long a node may take to answer that it has a request to cancel or to drain.
 const PASSING_ON: Duration = Duration::from_secs(2);
+
+/// How long a node that removes itself waits for its clients; less than the grace that the asking session gets.
+const LEAVING: Duration = Duration::from_secs(8);
 
 #[async_trait]
 impl ClusterInfo for Inner {
@@ -140,6 +143,14 @@ impl ClusterInfo for Inner {
         self.membership.certify(self.id, names).await
     }
 
+    async fn requires_password(&self) -> Result<bool> {
+        self.password_setting().await
+    }
+
+    fn note_listener(&self, asks_for_passwords: bool) {
+        self.note_own_listener(asks_for_passwords);
+    }
+
     async fn shared_secret(&self) -> Result<[u8; 32]> {
         self.membership.secret().await
     }
@@ -157,7 +168,7 @@ impl ClusterInfo for Inner {
     }
 
     async fn drain(&self, node: u64) -> Result<()> {
-        self.needs_planner("draining a node")?;
+        self.needs(Feature::Planner, "draining a node")?;
         let (id, census) = (NodeId(node), self.census().await?);
         let silent = || {
             Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, format!("node {node} is down, or no member"))
@@ -181,18 +192,24 @@ impl ClusterInfo for Inner {
 
     async fn cluster_settings(&self) -> Result<Vec<SettingStatus>> {
         self.read_roster().await?;
-        Ok(self.settings().shown())
+        let password = self.password_status().await?;
+        Ok(self.settings().shown().into_iter().chain([password]).collect())
     }
 
     async fn set_cluster_setting(&self, name: &str, text: &str) -> Result<()> {
-        let value = settings::parse(name, text)?;
-        self.needs_planner("changing a cluster setting")?;
+        let value = if name == passwords::NAME { passwords::parse(text)? } else { settings::parse(name, text)? };
+        self.needs(Feature::Planner, "changing a cluster setting")?;
+        if name == passwords::NAME && value.is_some() {
+            self.may_require_passwords().await?;
+        }
         let change = |mut values: settings::Values| {
             values.remove(name);
             values.extend(value.map(|value| (name.to_owned(), value)));
             values
         };
-        self.adopt_settings(&self.membership.change_settings(change).await?);
+        let stored = self.membership.change_settings(change).await?;
+        self.adopt_settings(&stored);
+        self.learn_password_setting(&stored);
         Ok(())
     }
 
@@ -202,10 +219,6 @@ impl ClusterInfo for Inner {
 
     async fn remove_node(&self, node: u64) -> Result<()> {
         let refused = |state, message: String| Error::new(state, message);
-        if node == self.id.0 {
-            let message = format!("node {node} cannot remove itself");
-            return Err(refused(SqlState::OBJECT_IN_USE, message).with_hint("Ask another node."));
-        }
         let (node, census) = (NodeId(node), self.census().await?);
         let count = census.ranges_on(node).count();
         if census.answering.contains(&node) && count > 0 {
@@ -217,6 +230,9 @@ impl ClusterInfo for Inner {
             let message = format!("node {} cannot be removed: {range} has no majority without it", node.0);
             return Err(refused(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
                 .with_hint("Start it, or the other nodes that are down."));
+        }
+        if node == self.id {
+            self.end_other_transactions().await;
         }
         self.membership
             .set_standing(node, Standing::Removed, &BTreeSet::new(), self.settings().replication_factor())
@@ -258,15 +274,26 @@ fn status(KnownRange { descriptor: range, leader, bytes }: KnownRange) -> RangeS
 }
 
 impl Inner {
+    /// Drains this node before it removes itself: other nodes will refuse the commits of its clients.
+    async fn end_other_transactions(&self) {
+        self.draining.cancel();
+        let ended = async {
+            while self.running.client.open_transactions() > 1 {
+                self.runtime.sleep(LEAVING / 100).await;
+            }
+        };
+        self.runtime.timeout(LEAVING, ended).await;
+    }
+
     /// Refuses what nodes of older releases would ignore.
-    fn needs_planner(&self, what: &str) -> Result<()> {
+    pub(super) fn needs(&self, feature: Feature, what: &str) -> Result<()> {
         if self.running.transport.is_none() {
             return Err(no_authority());
         }
-        if self.running.store.version().has(Feature::Planner) {
+        if self.running.store.version().has(feature) {
             return Ok(());
         }
-        let message = format!("{what} needs cluster version {}", Feature::Planner.since());
+        let message = format!("{what} needs cluster version {}", feature.since());
         Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first."))
     }
 }

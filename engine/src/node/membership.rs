@@ -136,6 +136,39 @@ impl Membership {
         made.map_err(|error| Error::new(SqlState::CONFIG_FILE_ERROR, error.to_string()))
     }
 
+    /// The authority, if there is one, after its certificate was renewed if due; and the former end, if this call renewed it.
+    pub(crate) async fn renew_authority(&self, wall: u64) -> Result<Option<(ClusterAuthority, Option<u64>)>> {
+        transaction!(self, |txn| {
+            let Some(cluster) = read::<ClusterRecord>(txn, &records::cluster_key(), "cluster").await? else {
+                return Ok(None);
+            };
+            let present = authority(&cluster)?;
+            let Some(renewed) = present.renewed(wall).map_err(identity_error)? else {
+                return Ok(Some((present, None)));
+            };
+            let record = ClusterRecord { ca_certificate_pem: renewed.certificate_pem().to_owned(), ..cluster };
+            txn.put(records::cluster_key(), records::encode(&record));
+            Ok(Some((renewed, Some(present.not_after().map_err(identity_error)?))))
+        })
+    }
+
+    /// Which nodes ask for passwords of their own accord, after this was written for the node of `own`.
+    pub(crate) async fn asking_for_passwords(&self, own: Option<(NodeId, bool)>) -> Result<BTreeMap<NodeId, bool>> {
+        transaction!(self, |txn| {
+            let mut asking = BTreeMap::new();
+            for (key, row) in scan(txn, records::asking_span()).await? {
+                let asks: bool = records::decode(&row, "listener")?;
+                asking.extend(records::node_of(&key).map(|node| (node, asks)));
+            }
+            if let Some((node, asks)) = own
+                && asking.insert(node, asks) != Some(asks)
+            {
+                txn.put(records::asking_key(node), records::encode(&asks));
+            }
+            Ok(asking)
+        })
+    }
+
     pub(crate) async fn roster(&self) -> Result<Roster> {
         transaction!(self, |txn| { roster(txn).await })
     }

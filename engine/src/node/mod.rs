@@ -15,12 +15,13 @@
 //! Nodes find each other through the catalog; until they can read it, by what each has noted in its own directory. A node
 //! that starts again does not wait for others: it serves once a majority runs. How nodes of two releases live in one cluster, and when
 //! what the older one does not understand is switched on, is the chapter of `version.rs`. `placement/` moves and splits
-//! ranges, `settings.rs` has the settings of the cluster, `census.rs` what operators are shown, and `recover.rs` the way out of
-//! a lost quorum.
+//! ranges, `settings.rs` and `passwords.rs` have the settings of the cluster, `aging.rs` what is due after a long time, `census.rs`
+//! what operators are shown, and `recover.rs` the way out of a lost quorum.
 //!
 //! Invariant: only this module knows all layers; it holds no protocol logic of its own.
 //! Invariant: every task and thread of a node ends before [`Node::shutdown`] returns.
 
+mod aging;
 mod census;
 mod dispatch;
 mod identity;
@@ -32,6 +33,7 @@ mod machine;
 mod members;
 mod membership;
 mod options;
+mod passwords;
 mod placement;
 mod records;
 mod recover;
@@ -66,6 +68,7 @@ use running::Lives;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 /// A running member of a cluster (or a cluster of its own). Clones are handles on the same node, and so are the databases
@@ -104,6 +107,10 @@ pub(crate) struct Inner {
     own_settings: ClusterSettings,
     /// The settings in effect. Held for a copy.
     settings: Mutex<ClusterSettings>,
+    /// Held for moments only.
+    passwords: Mutex<passwords::Passwords>,
+    /// The first address that has dialled this node as one of another cluster.
+    stranger: watch::Receiver<Option<SocketAddr>>,
     locality: Locality,
     /// See [`NodeOptions::peers`].
     peers: BTreeMap<u64, SocketAddr>,
@@ -249,6 +256,17 @@ impl Node {
         self.inner.draining.cancelled().await;
     }
 
+    /// Resolves, with its address, once a dialler has expected a node of another cluster here. For a cluster that was just
+    /// created, this suggests a member of that one whose directory is missing. The dialler is not authenticated.
+    pub async fn dialled_by_another_cluster(&self) -> SocketAddr {
+        let mut stranger = self.inner.stranger.clone();
+        let from = stranger.wait_for(Option::is_some).await.ok().and_then(|from| *from);
+        match from {
+            Some(from) => from,
+            None => std::future::pending().await,
+        }
+    }
+
     /// The members that this node cannot reach, if there are any. Answers without a quorum.
     #[must_use]
     pub fn outage(&self) -> Option<Outage> {
@@ -273,6 +291,7 @@ impl Node {
     /// The failure that had stopped the store before.
     #[crate::boxed]
     pub async fn shutdown(&self) -> Result<()> {
+        self.inner.put_in_order().await;
         self.inner.hand_over().await;
         self.inner.running.stop().await;
         match self.failure() {
@@ -288,5 +307,7 @@ impl Node {
     }
 }
 
+#[cfg(test)]
+mod aging_tests;
 #[cfg(test)]
 mod tests;

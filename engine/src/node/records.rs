@@ -7,6 +7,7 @@
 //!  03 f0 'n' node id (8, BE)   NodeRecord
 //!  03 f0 'o'                   the settings of the cluster that are set, by name
 //!  03 f0 'p' node id (8, BE)   Locality, of a member that has one
+//!  03 f0 'q' node id (8, BE)   whether a node with a listener asks for passwords of its own accord
 //!  03 f0 'i'                   the node id that the next joiner gets (8, BE)
 //!  03 f0 's'                   a secret of the nodes (32 bytes), made when it is first needed
 //!  03 f0 't' token id (6)      TokenRecord
@@ -138,6 +139,14 @@ pub(crate) fn release_key(node: NodeId) -> Vec<u8> {
 
 pub(crate) fn releases_span() -> Span {
     Span::prefix(&[CATALOG_PREFIX, CLUSTER_SPACE, b'r'])
+}
+
+pub(crate) fn asking_key(node: NodeId) -> Vec<u8> {
+    [[CATALOG_PREFIX, CLUSTER_SPACE, b'q'].as_slice(), &node.0.to_be_bytes()].concat()
+}
+
+pub(crate) fn asking_span() -> Span {
+    Span::prefix(&[CATALOG_PREFIX, CLUSTER_SPACE, b'q'])
 }
 
 pub(crate) fn secret_key() -> Vec<u8> {

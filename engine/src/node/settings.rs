@@ -90,7 +90,7 @@ pub(super) fn parse(name: &str, text: &str) -> Result<Option<u64>> {
     let Some(definition) = DEFINITIONS.iter().find(|definition| definition.name == name) else {
         let names = DEFINITIONS.map(|definition| definition.name).join(", ");
         return Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("unrecognized cluster setting \"{name}\""))
-            .with_hint(format!("The settings are: {names}.")));
+            .with_hint(format!("The settings are: {names}, {}.", super::passwords::NAME)));
     };
     if text.eq_ignore_ascii_case("default") || text == definition.show(definition.default) {
         return Ok(definition.default);

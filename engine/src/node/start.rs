@@ -12,7 +12,7 @@ use super::recover::Epoch;
 use super::running::{Lives, Running, Tasks};
 use super::storage::{self, Cluster, Place, storage_error};
 use super::version::{self, Noted};
-use super::{ClusterSettings, Inner, Locality, Node, identity, images, threads, upkeep};
+use super::{ClusterSettings, Inner, Locality, Node, aging, identity, images, threads, upkeep};
 use crate::error::{Error, Result, SqlState};
 use crate::session::Gateway;
 use futures::future::BoxFuture;
@@ -149,6 +149,10 @@ pub(super) async fn start_release(mut options: NodeOptions, release: u16, runtim
     let ground = Ground::new(opened, id, runtime);
     let ground = Ground { founds, known: release, cluster, settings, retention: Some(RETENTION), profile, ..ground };
     let node = build(ground, options.network.map(Net::Quic)).await?;
+    node.inner.running.tasks.spawn(aging::collect_earlier(Arc::downgrade(&node.inner)));
+    if known.is_none() && !founds {
+        node.inner.learn_version().await;
+    }
     node.gateway.client.limit_writes(options.txn_memory);
     node.gateway.memory.limit(options.query_memory.unwrap_or_else(|| super::machine::memory() / 4));
     Ok(node)
@@ -257,6 +261,7 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
         epoch: Epoch::of(&place, id)?.number,
         members: members.clone(),
         draining: CancellationToken::new(),
+        stranger: tokio::sync::watch::Sender::new(None),
         store: store.clone(),
         server: client.server().clone(),
         images: images::Receiver::new(store.clone(), client.scratch().cloned(), runtime.clone()),
@@ -312,6 +317,8 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
         members,
         own_settings: profile.settings,
         settings: Mutex::default(),
+        passwords: Mutex::default(),
+        stranger: dispatch.stranger.subscribe(),
         locality: profile.locality,
         peers: profile.peers,
         sizes,
@@ -319,7 +326,18 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
         draining: dispatch.draining.clone(),
         running,
     });
-    inner.adopt_settings(&place.settings()?);
+    let mut stored = place.settings()?;
+    if inner.running.transport.is_none()
+        && let Some(retention) = inner.own_settings.values().remove_entry("retention")
+    {
+        // Another program that opens the directory, the shell for one, must not collect what this one wants to keep.
+        stored.extend([retention]);
+        place.set_settings(&stored)?;
+    }
+    inner.adopt_settings(&stored);
+    if !inner.advertised.is_empty() {
+        tasks.spawn(aging::renew_certificates(Arc::downgrade(&inner)));
+    }
     inner.dial_members(late, &cluster);
     if founds {
         quorate_exec::catalog::store::bootstrap(client).await?;

@@ -35,7 +35,7 @@ pub(super) async fn ticks(store: StoreHandle, runtime: Runtime) {
 }
 
 /// Sleeps without keeping the node alive.
-async fn rest(inner: Arc<Inner>, pause: Duration) {
+pub(super) async fn rest(inner: Arc<Inner>, pause: Duration) {
     let runtime = inner.runtime.clone();
     drop(inner);
     runtime.sleep(pause).await;
@@ -49,6 +49,9 @@ pub(super) async fn address_book(node: Weak<Inner>, transport: Arc<dyn Transport
         has_offered = has_offered || inner.offer_settings().await.is_ok();
         if let Err(error) = inner.look_up_members(transport.as_ref(), &mut cluster).await {
             tracing::debug!(%error, "the member nodes cannot be looked up now");
+        }
+        if let Err(error) = inner.compare_listeners().await {
+            tracing::debug!(%error, "the listeners of the nodes cannot be compared now");
         }
         rest(inner, ROSTER).await;
     }
@@ -103,6 +106,7 @@ impl Inner {
     pub(super) async fn read_roster(&self) -> Result<Roster> {
         let roster = self.membership.roster().await?;
         self.adopt_settings(&roster.settings);
+        self.learn_password_setting(&roster.settings);
         let standings = roster.admitted.iter().map(|(record, standing)| (record.id, *standing));
         self.members.learn(standings.collect(), roster.localities.clone());
         Ok(roster)

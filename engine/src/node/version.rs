@@ -121,6 +121,18 @@ enum Step {
 }
 
 impl Inner {
+    /// Waits until a node that has just joined knows what its cluster has reached: its admission tells only what is required, and
+    /// its first clients would be refused what the cluster can do.
+    pub(super) async fn learn_version(&self) {
+        let version = self.running.store.version();
+        let learned = async {
+            while version.reached() < version.required() {
+                self.runtime.sleep(LOOK / 100).await;
+            }
+        };
+        self.runtime.timeout(quorate_txn::timing::UNAVAILABLE_AFTER, learned).await;
+    }
+
     async fn look_at_version(&self) -> Result<Step> {
         let version = self.running.store.version();
         let own = release(version);

@@ -2,13 +2,15 @@
 //!
 //! ```text
 //!                        on this machine              elsewhere
-//!   loopback listener    comes in                     cannot come
+//!   loopback listener    comes in, unless passwords   cannot come
+//!                        are required
 //!   other listener       password                     TLS and password
 //! ```
 //! A pooler or a tunnel makes every client one of this machine; so none comes in without a password where others can come.
 
 use super::certificate::{Certificates, Shown};
 use super::connection::{Connection, farewell};
+use super::descriptors::Room;
 use super::ending::{Ending, Flow};
 use super::input::Input;
 use super::options::ServerOptions;
@@ -36,8 +38,17 @@ pub(super) struct Entry {
     pub(super) registry: Arc<Registry>,
     /// None if there is no TLS.
     pub(super) certificates: Option<Certificates>,
-    /// `None` if all clients are trusted.
-    pub(super) passwords: Option<Passwords>,
+    pub(super) passwords: Passwords,
+    pub(super) trust: Trust,
+}
+
+/// When clients come in without a password.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Trust {
+    Never,
+    /// Unless the setting `require_password` is on.
+    AsTheCluster,
+    Always,
 }
 
 /// A client that has said what it wants.
@@ -46,6 +57,7 @@ struct Client {
     shown: Option<Arc<Shown>>,
     /// The deadline for authentication.
     deadline: Instant,
+    room: Room,
 }
 
 /// A connection whose session has started.
@@ -57,7 +69,7 @@ struct Opened {
 
 impl Entry {
     /// Serves a client until one of both leaves.
-    pub(super) async fn serve(&self, socket: TcpStream) {
+    pub(super) async fn serve(&self, socket: TcpStream, room: Room) {
         if let Err(error) = socket.set_nodelay(true) {
             tracing::debug!(%error, "TCP_NODELAY was refused");
         }
@@ -77,7 +89,7 @@ impl Entry {
         let Some(socket) = arrival.socket else { return };
         let (read, write) = split(socket);
         let (input, mut output) = (Input::new(read, self.options.max_message_bytes), Output::new(write));
-        let client = Client { from: arrival.from, shown: arrival.shown, deadline };
+        let client = Client { from: arrival.from, shown: arrival.shown, deadline, room };
         let opened = match purpose {
             Ok(Purpose::Session(wish)) => self.open(wish, &client, input, &mut output).await.map(Some),
             Ok(Purpose::Cancel { process_id, secret }) => {
@@ -105,28 +117,40 @@ impl Entry {
         if wish.newer_minor || !wish.unsupported.is_empty() {
             output.negotiate(wish.unsupported)?;
         }
+        client.room.check(0).map_err(Ending::Fatal)?;
         let (user, database, settings) = (wish.user, wish.database, wish.settings);
         let params = StartupParams { user: user.clone(), database, settings, process_id: 0 };
         let mut session = Session::new(self.gateway.clone(), params);
-        if let Some(passwords) = &self.passwords {
-            self.check(passwords, &user, client, &session, &mut input, output).await?;
+        if self.needs_password().await.map_err(Ending::Fatal)? {
+            self.check(&user, client, &session, &mut input, output).await?;
         }
         output.authenticated()?;
         session.tell("ssl", if self.certificates.is_some() { "on" } else { "off" });
         session.tell("max_connections", self.options.max_connections.to_string());
         session.tell("superuser_reserved_connections", self.options.reserved().to_string());
         session.start().await.map_err(Ending::Fatal)?;
-        let entered = self.registry.enter(session.standing(), session.cancel_handle(), &self.gateway.runtime);
+        let standing = session.standing();
+        client.room.check(if standing.superuser { 0 } else { self.options.reserved() }).map_err(Ending::Fatal)?;
+        let entered = self.registry.enter(standing, session.cancel_handle(), &self.gateway.runtime);
         let place = entered.map_err(Ending::Fatal)?;
         let (process_id, secret) = session.key();
         output.key_data(process_id, secret)?;
         Ok(Opened { input, session, place })
     }
 
+    async fn needs_password(&self) -> Result<bool, Error> {
+        match self.trust {
+            Trust::Never => Ok(true),
+            Trust::AsTheCluster => {
+                self.gateway.cluster.requires_password().await.map_err(|error| self.gateway.told(error))
+            }
+            Trust::Always => Ok(false),
+        }
+    }
+
     /// Returns once the client has authenticated.
     async fn check(
         &self,
-        passwords: &Passwords,
         role: &str,
         client: &Client,
         session: &Session,
@@ -143,7 +167,7 @@ impl Entry {
         let runtime = &self.gateway.runtime;
         let claim = Claim { role, from: client.from, shown: client.shown.as_deref() };
         let left = client.deadline.saturating_duration_since(runtime.now());
-        match runtime.timeout(left, passwords.check(&claim, session, input, output)).await {
+        match runtime.timeout(left, self.passwords.check(&claim, session, input, output)).await {
             Some(checked) => checked,
             None => {
                 let message = "canceling authentication due to timeout";

@@ -4,7 +4,8 @@
 //! finish within a grace period; then what runs is cancelled; then tasks that still live are dropped.
 
 use super::certificate::Certificates;
-use super::entry::Entry;
+use super::descriptors::{self, Room};
+use super::entry::{Entry, Trust};
 use super::options::ServerOptions;
 use super::password::Passwords;
 use super::registry::Registry;
@@ -39,14 +40,16 @@ struct Shared {
     entry: Entry,
     first_password: OnceLock<String>,
     sockets: Arc<Semaphore>,
+    /// For sockets that came when the process had no file descriptors to spare.
+    surplus: Arc<Semaphore>,
     stop_accepting: CancellationToken,
     drop_connections: CancellationToken,
 }
 
 impl Listener {
     /// Listens on `address` (port 0 takes a free port) for sessions of a node. On a loopback address every client is
-    /// trusted, unless [`ServerOptions::require_passwords`] says otherwise. On others each client needs a password, and TLS
-    /// if it comes from elsewhere; see [`Listener::first_password`].
+    /// trusted, unless [`ServerOptions::require_passwords`] or the cluster's `require_password` says otherwise. On others each
+    /// client needs a password, and TLS if it comes from elsewhere; see [`Listener::first_password`].
     ///
     /// # Errors
     /// [`ErrorKind::Config`] for an address that others can reach if there is no certificate for TLS, and for names and files
@@ -62,14 +65,21 @@ impl Listener {
         }
         let socket = TcpListener::bind(address).await.map_err(|error| bind_error(address, error))?;
         let registry = Arc::new(Registry::new(&options));
-        let passwords = (is_far || options.require_passwords).then(|| Passwords::new(gateway.clone()));
-        Listener::serve(socket, Entry { gateway, options, registry, certificates, passwords })
+        let trust = match () {
+            () if is_far || options.require_passwords => Trust::Never,
+            () if options.trust_loopback => Trust::Always,
+            () => Trust::AsTheCluster,
+        };
+        gateway.cluster.note_listener(trust == Trust::Never);
+        let passwords = Passwords::new(gateway.clone());
+        Listener::serve(socket, Entry { gateway, options, registry, certificates, passwords, trust })
     }
 
     fn serve(socket: TcpListener, entry: Entry) -> Result<Listener> {
         let address = socket.local_addr()?;
         let shared = Arc::new(Shared {
             sockets: Arc::new(Semaphore::new(entry.options.max_connections.saturating_add(SPARE_CONNECTIONS))),
+            surplus: Arc::new(Semaphore::new(descriptors::WAITING)),
             entry,
             first_password: OnceLock::new(),
             stop_accepting: CancellationToken::new(),
@@ -92,10 +102,10 @@ impl Listener {
         self.shared.entry.registry.len()
     }
 
-    /// Whether clients need a password.
+    /// Whether clients need a password here even if the cluster requires none.
     #[must_use]
     pub fn needs_passwords(&self) -> bool {
-        self.shared.entry.passwords.is_some()
+        self.shared.entry.trust == Trust::Never
     }
 
     /// What makes the first password, and where it is kept.
@@ -198,6 +208,7 @@ fn log_panic(ended: std::result::Result<(), tokio::task::JoinError>) {
 async fn accept(socket: &TcpListener, shared: &Arc<Shared>) -> Option<JoinHandle<()>> {
     let runtime = &shared.entry.gateway.runtime;
     let permit = shared.sockets.clone().acquire_owned().await.ok()?;
+    let surplus = shared.surplus.clone().acquire_owned().await.ok()?;
     let stream = match socket.accept().await {
         Ok((stream, _)) => stream,
         Err(error) => {
@@ -206,9 +217,10 @@ async fn accept(socket: &TcpListener, shared: &Arc<Shared>) -> Option<JoinHandle
             return None;
         }
     };
-    let shared = shared.clone();
+    let (shared, room) = (shared.clone(), Room::at(&stream));
+    let surplus = room.is_used_up().then_some(surplus);
     Some(runtime.spawn(async move {
-        quorate_types::interrupt::share_thread(shared.entry.serve(stream)).await;
-        drop(permit);
+        quorate_types::interrupt::share_thread(shared.entry.serve(stream, room)).await;
+        drop((permit, surplus));
     }))
 }

@@ -6,7 +6,7 @@
 //!                              startup.rs       SSLRequest, TLS at once, StartupMessage
 //!                              certificate.rs   what clients are shown; socket.rs: plain or TLS
 //!                              password.rs      SCRAM; attempts.rs slows down guessing; first_password.rs sets that of root
-//!                              registry.rs      bounds of sessions
+//!                              registry.rs      bounds of sessions; descriptors.rs: that of open files
 //!                           connection  one message after the other:
 //!                              Query                      simple.rs     Session::simple, a sink that writes messages
 //!                              Parse Bind Describe        extended.rs   statements and portals by name
@@ -24,8 +24,8 @@
 //! messages that are not on a hot path are those of the `pgwire` crate; its decoders are not used, because they trust
 //! lengths.
 //!
-//! Clients of a loopback listener are trusted. On other addresses every client needs a password, and other machines TLS;
-//! there is no `pg_hba.conf`.
+//! Clients of a loopback listener are trusted, unless it or the cluster requires passwords. On other addresses every client
+//! needs a password, and other machines TLS; there is no `pg_hba.conf`.
 //!
 //! Invariant: bytes of a client never panic, and memory held for them is bounded by [`ServerOptions::max_message_bytes`].
 //! Invariant: a connection that panics ends alone.
@@ -36,6 +36,7 @@ mod backend;
 mod certificate;
 mod connection;
 mod copy;
+mod descriptors;
 mod encode;
 mod encoding;
 mod ending;
@@ -56,6 +57,7 @@ mod simple;
 mod socket;
 mod startup;
 
+pub use descriptors::raise_file_limit;
 pub use listener::Listener;
 pub use options::{CertificateFiles, ServerOptions};
 

@@ -18,6 +18,8 @@ pub struct ServerOptions {
     pub startup_timeout: Duration,
     /// Whether clients on this machine need a password even if no others can come.
     pub require_passwords: bool,
+    /// Whether a loopback listener asks for no password even if the cluster requires one: the way back from a lost password.
+    pub trust_loopback: bool,
     /// Host names and addresses by which clients come, those of a load balancer included: the certificate that the cluster
     /// makes for the listener bears them, and the addresses of this machine besides.
     pub names: Vec<String>,
@@ -42,6 +44,7 @@ impl Default for ServerOptions {
             max_message_bytes: 128 << 20,
             startup_timeout: Duration::from_secs(60),
             require_passwords: false,
+            trust_loopback: false,
             names: Vec::new(),
             certificate: None,
         }

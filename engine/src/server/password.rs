@@ -63,8 +63,9 @@ impl Passwords {
         input: &mut Input,
         output: &mut Output,
     ) -> Flow<()> {
-        let invented = self.invented(claim.role).await.map_err(Ending::Fatal)?;
-        let verifier = session.verifier().await.map_err(Ending::Fatal)?;
+        let told = |error| Ending::Fatal(self.gateway.told(error));
+        let invented = self.invented(claim.role).await.map_err(told)?;
+        let verifier = session.verifier().await.map_err(told)?;
         let secret = verifier.as_deref().and_then(password::read).unwrap_or(invented);
 
         let binding = claim.shown.and_then(|shown| shown.binding.clone());

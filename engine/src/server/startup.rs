@@ -84,10 +84,17 @@ impl Arrival {
             match (packet.get_i32(), certificates) {
                 (SSL_REQUEST, Some(certificates)) if !ssl_asked => {
                     (ssl_asked, gss_asked) = (true, true);
-                    let shown = certificates.shown(self.at).await.map_err(Ending::Fatal)?;
-                    self.answer(SslResponse::BYTE_ACCEPT).await?;
-                    self.secure(shown, false).await?;
-                    continue;
+                    match certificates.shown(self.at).await {
+                        Ok(shown) => {
+                            self.answer(SslResponse::BYTE_ACCEPT).await?;
+                            self.secure(shown, false).await?;
+                            continue;
+                        }
+                        // The first certificate needs a majority. Clients do not show an error that comes in place of TLS,
+                        // so one that may go on in plain text is told by its login which nodes are missing.
+                        Err(error) if self.from.is_loopback() && error.is(SqlState::RANGE_UNAVAILABLE) => {}
+                        Err(error) => return Err(Ending::Fatal(error)),
+                    }
                 }
                 (SSL_REQUEST, None) if !ssl_asked => ssl_asked = true,
                 (GSSENC_REQUEST, _) if !gss_asked => gss_asked = true,

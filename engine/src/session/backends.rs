@@ -31,7 +31,8 @@ fn part_of(node: u64) -> i32 {
 }
 
 /// Whether a node may have given out a process id.
-pub(crate) fn gives_out(node: u64, process_id: i32) -> bool {
+#[must_use]
+pub fn gives_out(node: u64, process_id: i32) -> bool {
     process_id >> SESSION_BITS == part_of(node)
 }
 

@@ -55,7 +55,7 @@ impl Gateway {
     }
 
     /// What to tell of an error: if this node stopped itself, the reason for that; if nodes are missing, which.
-    pub(super) fn told(&self, error: Error) -> Error {
+    pub(crate) fn told(&self, error: Error) -> Error {
         if error.is(SqlState::RANGE_UNAVAILABLE) || error.is(SqlState::IO_ERROR) {
             return self.cluster.failure().unwrap_or_else(|| match self.cluster.outage() {
                 Some(outage) if error.is(SqlState::RANGE_UNAVAILABLE) && error.detail().is_none() => {

@@ -70,7 +70,9 @@ mod stream;
 mod table_lock;
 mod two_phase;
 
-pub(crate) use backends::{Backends, gives_out};
+pub(crate) use backends::Backends;
+#[doc(hidden)]
+pub use backends::gives_out;
 pub use cancel::CancelHandle;
 pub(crate) use cancel::terminated;
 pub use copy::CopyIn;

@@ -6,6 +6,9 @@
 //!
 //! The wall time comes in as a parameter. It decides only when a certificate ends: all begin in 1970, so that a wrong clock
 //! on either side locks no node out.
+//!
+//! At half its life a certificate is signed again with the same key and name. So pins, tokens and all other certificates stay
+//! valid, and a directory may hold any mix of old and new files.
 
 use std::time::Duration;
 
@@ -15,10 +18,10 @@ use rcgen::{
     date_time_ymd,
 };
 
-use super::{ClusterId, DAY, Identity, IdentityError, dns_name, pin_of_pem, uri};
+use super::{ClusterId, DAY, Identity, IdentityError, certificate_from_pem, dns_name, end_of, parse, pin_of_pem, uri};
 
 const AUTHORITY_VALIDITY: Duration = DAY.saturating_mul(3653);
-/// Nothing renews a certificate: one that ends before its cluster would cut its node off.
+/// Releases before 0.3.0 check this date, and renew nothing.
 const NODE_VALIDITY: Duration = AUTHORITY_VALIDITY;
 
 /// 9000-01-01, in microseconds: certificates cannot name years beyond 9999.
@@ -37,7 +40,48 @@ impl ClusterAuthority {
     /// # Errors
     /// When no key can be made, or the clock is absurd.
     pub fn create(cluster: ClusterId, wall: u64) -> Result<Self, IdentityError> {
-        let key = KeyPair::generate()?;
+        Self::with_key(cluster, KeyPair::generate()?, wall)
+    }
+
+    /// The same authority with a certificate that ends later, if half the life of its present one is over.
+    ///
+    /// # Errors
+    /// When the certificate is damaged, or the clock is absurd.
+    pub fn renewed(&self, wall: u64) -> Result<Option<Self>, IdentityError> {
+        if !is_half_over(self.not_after()?, AUTHORITY_VALIDITY, wall) {
+            return Ok(None);
+        }
+        Self::with_key(self.cluster, KeyPair::from_pem(&self.key_pem())?, wall).map(Some)
+    }
+
+    /// The identity of a node with this authority's certificate, and with its own signed again if half its life is over;
+    /// `None` if neither differs.
+    ///
+    /// # Errors
+    /// When the identity is of another authority, or the clock is absurd.
+    pub fn refreshed(&self, identity: &Identity, wall: u64) -> Result<Option<Identity>, IdentityError> {
+        if identity.ca_pin()? != self.pin()? {
+            return Err(IdentityError::Mismatch("the authority's key"));
+        }
+        let certificate = if is_half_over(identity.not_after, NODE_VALIDITY, wall) {
+            self.sign(&NodeKey(KeyPair::from_pem(&identity.key_pem)?).csr_der()?, identity.node, wall)?
+        } else if identity.ca_pem != self.certificate_pem {
+            identity.certificate_pem.clone()
+        } else {
+            return Ok(None);
+        };
+        Identity::from_pem(&certificate, &identity.key_pem, &self.certificate_pem).map(Some)
+    }
+
+    /// When the certificate ends, in microseconds since 1970.
+    ///
+    /// # Errors
+    /// When the certificate is damaged.
+    pub fn not_after(&self) -> Result<u64, IdentityError> {
+        Ok(end_of(&parse(&certificate_from_pem(&self.certificate_pem, "the cluster's certificate")?)?))
+    }
+
+    fn with_key(cluster: ClusterId, key: KeyPair, wall: u64) -> Result<Self, IdentityError> {
         let mut params = params(&format!("Quorate cluster {cluster}"), wall, AUTHORITY_VALIDITY, 0)?;
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
@@ -161,6 +205,11 @@ impl std::fmt::Debug for NodeKey {
     }
 }
 
+/// Whether less than half of `validity` is left. A certificate signed then ends later, so an end never moves back.
+fn is_half_over(not_after: u64, validity: Duration, wall: u64) -> bool {
+    Duration::from_micros(not_after.saturating_sub(wall)) < validity / 2
+}
+
 pub(super) fn params(name: &str, wall: u64, validity: Duration, node: u64) -> Result<CertificateParams, IdentityError> {
     if wall > LATEST_WALL_US {
         return Err(IdentityError::Clock(wall));
@@ -214,5 +263,26 @@ mod tests {
     #[test]
     fn an_absurd_clock_is_refused() {
         assert!(matches!(ClusterAuthority::create(ClusterId([7; 16]), u64::MAX), Err(IdentityError::Clock(_))));
+    }
+
+    #[test]
+    fn certificates_are_renewed_at_half_their_life_and_fit_the_old_ones() {
+        const YEAR: u64 = 365 * 86_400 * 1_000_000;
+        let old = ClusterAuthority::create(ClusterId([7; 16]), WALL).unwrap();
+        let identity = old.issue(2, WALL).unwrap();
+        for early in [0, WALL + 4 * YEAR] {
+            assert!(old.renewed(early).unwrap().is_none() && old.refreshed(&identity, early).unwrap().is_none());
+        }
+        let new = old.renewed(WALL + 30 * YEAR).unwrap().unwrap();
+        assert_eq!(new.pin().unwrap(), old.pin().unwrap());
+        assert_eq!(new.not_after().unwrap(), old.not_after().unwrap() + 30 * YEAR);
+        let renewed = new.refreshed(&identity, WALL + 30 * YEAR).unwrap().unwrap();
+        assert_eq!((renewed.node(), renewed.not_after()), (2, identity.not_after() + 30 * YEAR));
+        assert!(new.refreshed(&renewed, WALL).unwrap().is_none(), "a clock that is behind shortens nothing");
+        // A kill between two writes leaves one file old and the other new.
+        Identity::from_pem(&renewed.certificate_pem, &identity.key_pem, &identity.ca_pem).unwrap();
+        Identity::from_pem(&identity.certificate_pem, &identity.key_pem, &renewed.ca_pem).unwrap();
+        let foreign = ClusterAuthority::create(ClusterId([7; 16]), WALL).unwrap();
+        assert!(matches!(foreign.refreshed(&identity, WALL), Err(IdentityError::Mismatch(_))));
     }
 }

@@ -153,7 +153,7 @@ impl Identity {
         if parsed.issuer().as_raw() != parse(&ca)?.subject().as_raw() {
             return Err(IdentityError::Mismatch("the cluster's certificate"));
         }
-        let not_after = u64::try_from(parsed.validity().not_after.timestamp()).unwrap_or(0).saturating_mul(1_000_000);
+        let not_after = end_of(&parsed);
         let (certificate_pem, key_pem, ca_pem) = (certificate_pem.to_owned(), key_pem.to_owned(), ca_pem.to_owned());
         Ok(Self { cluster, node, not_after, certificate_pem, key_pem, ca_pem, certificate, key, ca })
     }
@@ -272,6 +272,16 @@ fn uri(cluster: ClusterId, node: u64) -> String {
 
 fn dns_name(cluster: ClusterId, node: u64) -> String {
     format!("node-{node}.{cluster}.quorate")
+}
+
+/// The cluster in the DNS name of a node.
+pub(crate) fn cluster_in(dns_name: &str) -> Option<ClusterId> {
+    dns_name.strip_prefix("node-")?.strip_suffix(".quorate")?.split_once('.')?.1.parse().ok()
+}
+
+/// When a certificate ends, in microseconds since 1970.
+fn end_of(certificate: &X509Certificate<'_>) -> u64 {
+    u64::try_from(certificate.validity().not_after.timestamp()).unwrap_or(0).saturating_mul(1_000_000)
 }
 
 /// The pin of the public key in a certificate.

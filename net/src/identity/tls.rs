@@ -1,4 +1,4 @@
-//! TLS configurations: TLS 1.3 only, no resumption, no early data, and our own clock.
+//! TLS configurations: TLS 1.3 only, no resumption, no early data, and no dates.
 //!
 //! ```text
 //!            shows            accepts
@@ -9,9 +9,11 @@
 //!
 //! The server learns the protocol (ALPN) and the client's certificate at once; that a certificate is there on every protocol
 //! but the joining one is checked right after the handshake.
+//!
+//! Nodes check each other's certificates as of a day in 1970. A certificate may end while its cluster is off, and renewing it
+//! needs the catalog, which needs connections. The roster decides which nodes are members, not a date.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{Resumption, verify_server_cert_signed_by_trust_anchor};
@@ -22,21 +24,20 @@ use rustls::time_provider::TimeProvider;
 use rustls::version::TLS13;
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, ServerConfig, SignatureScheme};
 
-use super::{Identity, IdentityError, pin_of};
-use crate::runtime::Runtime;
+use super::{DAY, Identity, IdentityError, pin_of};
 
 impl Identity {
     /// How this node accepts connections for the given protocols.
     ///
     /// # Errors
     /// When TLS does not accept the certificate or key.
-    pub fn server_config(&self, protocols: &[&[u8]], runtime: &Runtime) -> Result<ServerConfig, IdentityError> {
+    pub fn server_config(&self, protocols: &[&[u8]]) -> Result<ServerConfig, IdentityError> {
         let provider = provider();
         let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(self.roots()?), provider.clone())
             .allow_unauthenticated()
             .build()
             .map_err(|error| rustls::Error::General(error.to_string()))?;
-        let mut config = ServerConfig::builder_with_details(provider, clock(runtime))
+        let mut config = ServerConfig::builder_with_details(provider, clock())
             .with_protocol_versions(&[&TLS13])?
             .with_client_cert_verifier(verifier)
             .with_single_cert(self.chain(), self.key.clone_key())?;
@@ -50,8 +51,8 @@ impl Identity {
     ///
     /// # Errors
     /// When TLS does not accept the certificate or key.
-    pub fn client_config(&self, protocol: &[u8], runtime: &Runtime) -> Result<ClientConfig, IdentityError> {
-        let mut config = ClientConfig::builder_with_details(provider(), clock(runtime))
+    pub fn client_config(&self, protocol: &[u8]) -> Result<ClientConfig, IdentityError> {
+        let mut config = ClientConfig::builder_with_details(provider(), clock())
             .with_protocol_versions(&[&TLS13])?
             .with_root_certificates(self.roots()?)
             .with_client_auth_cert(self.chain(), self.key.clone_key())?;
@@ -73,13 +74,9 @@ impl Identity {
 }
 
 /// How a joiner dials a member of the cluster whose authority has the pinned key.
-pub(crate) fn join_client_config(
-    protocol: &[u8],
-    pin: [u8; 16],
-    runtime: &Runtime,
-) -> Result<ClientConfig, IdentityError> {
+pub(crate) fn join_client_config(protocol: &[u8], pin: [u8; 16]) -> Result<ClientConfig, IdentityError> {
     let verifier = Arc::new(PinVerifier { pin, provider: provider() });
-    let mut config = ClientConfig::builder_with_details(provider(), clock(runtime))
+    let mut config = ClientConfig::builder_with_details(provider(), clock())
         .with_protocol_versions(&[&TLS13])?
         .dangerous()
         .with_custom_certificate_verifier(verifier)
@@ -147,15 +144,16 @@ fn provider() -> Arc<CryptoProvider> {
     Arc::new(rustls::crypto::ring::default_provider())
 }
 
-fn clock(runtime: &Runtime) -> Arc<dyn TimeProvider> {
-    Arc::new(WallClock(runtime.clone()))
+fn clock() -> Arc<dyn TimeProvider> {
+    Arc::new(FixedDay)
 }
 
+/// A day on which all certificates of nodes are valid.
 #[derive(Debug)]
-struct WallClock(Runtime);
+struct FixedDay;
 
-impl TimeProvider for WallClock {
+impl TimeProvider for FixedDay {
     fn current_time(&self) -> Option<UnixTime> {
-        Some(UnixTime::since_unix_epoch(Duration::from_micros(self.0.wall())))
+        Some(UnixTime::since_unix_epoch(DAY))
     }
 }

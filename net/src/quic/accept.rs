@@ -9,13 +9,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quinn::crypto::rustls::HandshakeData;
-use quinn::{Connection, ConnectionError, Incoming};
+use quinn::{Connecting, Connection, ConnectionError, Incoming};
 
 use super::core::Core;
 use super::lane::{Hello, Lane, read_hello, write_hello};
 use super::link::{CloseCode, Ends, Link};
 use crate::endpoint::is_certificate_error;
 use crate::frame::MAX_FRAME;
+use crate::identity::cluster_in;
 use crate::join::{self, JOIN_PROTOCOL};
 use crate::stream::{FrameReader, StreamError};
 use crate::transport::{Class, Versions};
@@ -34,7 +35,7 @@ pub(super) async fn run(core: Arc<Core>) {
 async fn admit(core: Arc<Core>, incoming: Incoming) {
     let address = incoming.remote_address();
     let outcome = match incoming.accept() {
-        Ok(connecting) => core.runtime.timeout(STEP_TIMEOUT, connecting).await,
+        Ok(connecting) => core.runtime.timeout(STEP_TIMEOUT, shake_hands(&core, connecting)).await,
         Err(error) => Some(Err(error)),
     };
     match outcome {
@@ -46,6 +47,17 @@ async fn admit(core: Arc<Core>, incoming: Incoming) {
         Some(Err(error)) => tracing::debug!(%address, %error, "a handshake failed"),
         None => tracing::debug!(%address, "a handshake took too long"),
     }
+}
+
+/// A dialler names the node that it expects before it sees a certificate; the handler is told of a name in another cluster.
+async fn shake_hands(core: &Core, mut connecting: Connecting) -> Result<Connection, ConnectionError> {
+    let address = connecting.remote_address();
+    let wanted = connecting.handshake_data().await?.downcast::<HandshakeData>().ok();
+    let cluster = wanted.and_then(|wanted| cluster_in(wanted.server_name.as_deref()?));
+    if cluster.is_some_and(|cluster| cluster != core.identity.cluster()) {
+        core.handler.on_other_cluster(address);
+    }
+    connecting.await
 }
 
 fn protocol_of(connection: &Connection) -> Vec<u8> {

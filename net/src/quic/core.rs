@@ -41,7 +41,7 @@ pub(super) struct Core {
     pub(super) join_handler: Option<Arc<dyn JoinHandler>>,
     pub(super) join_slots: Semaphore,
     pub(super) closed: CancellationToken,
-    identity: Identity,
+    pub(super) identity: Identity,
     client: quinn::ClientConfig,
     tasks: TaskTracker,
     /// Gone after closing. Held for a clone only.
@@ -61,7 +61,7 @@ impl Core {
         let bind_error = |source| NetError::Bind { address, source };
         let tasks = TaskTracker::new();
         let counted = Arc::new(CountedRuntime { runtime: runtime.clone(), tasks: tasks.clone() });
-        let (client, server) = quic_configs(&identity, &runtime)?;
+        let (client, server) = quic_configs(&identity)?;
         let socket = open_socket(address).map_err(bind_error)?;
         let endpoint = Endpoint::new(endpoint_config(&identity, &runtime), Some(server), socket, counted);
         let endpoint = endpoint.map_err(bind_error)?;
@@ -240,14 +240,11 @@ async fn retire(runtime: Runtime, link: Arc<Link>) {
     }
 }
 
-fn quic_configs(
-    identity: &Identity,
-    runtime: &Runtime,
-) -> Result<(quinn::ClientConfig, quinn::ServerConfig), IdentityError> {
+fn quic_configs(identity: &Identity) -> Result<(quinn::ClientConfig, quinn::ServerConfig), IdentityError> {
     let unusable = |error: quinn::crypto::rustls::NoInitialCipherSuite| rustls::Error::General(error.to_string());
-    let server = identity.server_config(&[NODE_PROTOCOL, JOIN_PROTOCOL], runtime)?;
+    let server = identity.server_config(&[NODE_PROTOCOL, JOIN_PROTOCOL])?;
     let server = server_config(Arc::new(QuicServerConfig::try_from(server).map_err(unusable)?));
-    let client = identity.client_config(NODE_PROTOCOL, runtime)?;
+    let client = identity.client_config(NODE_PROTOCOL)?;
     let mut client = quinn::ClientConfig::new(Arc::new(QuicClientConfig::try_from(client).map_err(unusable)?));
     client.transport_config(Arc::new(transport_config()));
     Ok((client, server))

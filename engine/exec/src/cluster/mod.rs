@@ -143,6 +143,12 @@ pub trait ClusterInfo: Send + Sync {
     async fn server_certificate(&self, _names: &[String]) -> Result<ServerCertificate> {
         Err(no_authority())
     }
+    /// Whether the cluster's setting makes every client show a password.
+    async fn requires_password(&self) -> Result<bool> {
+        Ok(false)
+    }
+    /// A listener of this node says whether it asks for passwords regardless of that setting.
+    fn note_listener(&self, _asks_for_passwords: bool) {}
     /// A secret that all nodes have and clients never see.
     async fn shared_secret(&self) -> Result<[u8; 32]> {
         Err(no_authority())

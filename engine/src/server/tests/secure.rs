@@ -298,3 +298,42 @@ async fn roles_have_a_limit_of_connections_and_passwords_an_end() {
     first.simple_query("SELECT 1").await.unwrap();
     server.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_setting_of_the_cluster_closes_every_listener() {
+    let first = start(ServerOptions::default()).await;
+    let db = first.node.db();
+    let require = || db.execute("SELECT quorate.set_cluster_setting('require_password', 'on')", ());
+    let shown =
+        || db.query_one::<String>("SELECT value FROM quorate.cluster_settings WHERE name = 'require_password'", ());
+    assert!(require().await.unwrap_err().message().contains("needs a superuser with a password"));
+    db.execute("ALTER ROLE root PASSWORD 'secret'", ()).await.unwrap();
+    assert_eq!(shown().await.unwrap(), "off");
+    let join = async |options| {
+        let token = first.node.create_join_token().await.unwrap();
+        let node = Node::start(NodeOptions::memory().with_network(Network::loopback()).joining(token)).await.unwrap();
+        let listener = Listener::bind(([127, 0, 0, 1], 0).into(), node.gateway(), options).await.unwrap();
+        Server { node, listener }
+    };
+    let asking = join(ServerOptions::default().with_passwords()).await;
+    while shown().await.unwrap() != "mixed" {
+        tokio::time::sleep(Duration::from_millis(100)).await;
+    }
+    require().await.unwrap();
+    assert_eq!(shown().await.unwrap(), "on");
+
+    let joined = join(ServerOptions::default()).await;
+    let authority = authority(&first).await;
+    for server in [&joined, &first] {
+        let mut config = config(server, "127.0.0.1", "root");
+        assert!(connect(&config, trusting(&authority, &[])).await.is_err());
+        assert!(connect(config.password("secret"), trusting(&authority, &[])).await.is_ok());
+    }
+    let options = ServerOptions { trust_loopback: true, ..ServerOptions::default() };
+    let listener = Listener::bind(([127, 0, 0, 1], 0).into(), first.node.gateway(), options).await.unwrap();
+    let way_back = Server { node: first.node.clone(), listener };
+    assert!(connect(&config(&way_back, "127.0.0.1", "root"), trusting(&authority, &[])).await.is_ok());
+    for server in [joined, asking, first] {
+        server.node.kill().await;
+    }
+}
