@@ -6,6 +6,7 @@
 //!   2 wrong usage         5 timed out         10 disk full
 //! ```
 
+use crate::render::harmless;
 use std::fmt;
 use std::process::ExitCode;
 
@@ -138,9 +139,9 @@ impl Failure {
 
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "error: {}", self.message)?;
+        write!(f, "error: {}", harmless(&self.message))?;
         match &self.hint {
-            Some(hint) => write!(f, "\nhint: {hint}"),
+            Some(hint) => write!(f, "\nhint: {}", harmless(hint)),
             None => Ok(()),
         }
     }

@@ -53,8 +53,15 @@ impl Target for Postgres {
     }
 
     fn describe(&self) -> String {
-        format!("{} ({:?} protocol)", self.urls.join(", "), self.protocol).to_lowercase()
+        let places: Vec<String> = self.urls.iter().map(|url| without_secrets(url)).collect();
+        format!("{} ({:?} protocol)", places.join(", "), self.protocol).to_lowercase()
     }
+}
+
+/// The URL without its login and its options, where a password may stand.
+fn without_secrets(url: &str) -> String {
+    let place = url.rsplit_once('@').map_or(url, |(_, place)| place);
+    place.split('?').next().unwrap_or_default().to_owned()
 }
 
 struct Wire {

@@ -1,6 +1,7 @@
 //! What a TARGET of the command line means.
 
-use std::path::PathBuf;
+use super::conninfo::is_conninfo;
+use std::path::{Path, PathBuf};
 
 /// Where the database is.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -9,16 +10,16 @@ pub enum Address {
     Memory,
     /// A data directory.
     Directory(PathBuf),
-    /// A server.
+    /// A server, by a URL or by `keyword=value` pairs.
     Url(String),
 }
 
 impl Address {
-    /// Reads a target; none means memory.
+    /// Reads a target; none means memory. A directory that exists is one, whatever its name.
     pub fn parse(target: Option<&str>) -> Address {
         match target {
             None => Address::Memory,
-            Some(url) if is_url(url) => Address::Url(url.to_owned()),
+            Some(url) if is_conninfo(url) && !Path::new(url).is_dir() => Address::Url(url.to_owned()),
             Some(directory) => Address::Directory(directory.into()),
         }
     }

@@ -13,19 +13,24 @@
 
 mod address;
 mod column;
+mod conninfo;
 mod embedded;
 mod error;
+mod login;
 mod place;
+mod remote;
 mod tls;
 mod wire;
 mod wire_io;
 
 pub use address::{Address, is_url};
 pub use column::{Column, Kind};
+pub use conninfo::Environment;
 pub use embedded::{Embedded, GatewaySource, LocalConnector};
 pub use error::{ErrorKind, SqlError};
 pub use place::{NodeFile, Place};
-pub use wire::{RemoteConnector, Wire};
+pub use remote::RemoteConnector;
+pub use wire::Wire;
 
 use async_trait::async_trait;
 use quorate::session::CancelHandle;

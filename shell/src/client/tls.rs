@@ -1,4 +1,4 @@
-//! TLS to a server, as the connection URL wants it. The words are libpq's:
+//! TLS to a server, as the connection string wants it. The words are libpq's:
 //!
 //! ```text
 //!   sslmode                 the server has no TLS    its authority          its name
@@ -8,13 +8,14 @@
 //!   verify-ca               refused                  sslrootcert            not checked
 //!   verify-full             refused                  sslrootcert            checked
 //! ```
+//! `sslrootcert` is `~/.postgresql/root.crt` if that exists; `system` means the system's authorities, and `verify-full`.
 //! `allow` is as `prefer`. `sslnegotiation=direct` begins TLS without asking for it, as servers since PostgreSQL 17 can.
 //!
 //! Whatever is checked, a password proves that both sides see the same certificate ([`Secured::binding`]).
 
 use super::SqlError;
+use super::conninfo::{Conninfo, Environment, file_at_home};
 use super::wire_io::Stream;
-use percent_encoding::percent_decode_str;
 use postgres_protocol::message::frontend;
 use ring::digest::{Algorithm, SHA256, SHA384, SHA512, digest};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -33,12 +34,18 @@ use tokio_util::either::Either;
 
 const PROTOCOL: &[u8] = b"postgresql";
 
-/// What a URL says of TLS.
+/// Where Debian, Fedora and macOS keep their authorities.
+const SYSTEM_ROOTS: [&str; 3] =
+    ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem"];
+
+/// What a connection string says of TLS.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Tls {
     mode: Mode,
     direct: bool,
     root: Option<PathBuf>,
+    /// Whether TLS 1.2 and TLS 1.3 are ruled out.
+    excluded: [bool; 2],
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -59,34 +66,41 @@ pub(super) struct Secured {
 }
 
 impl Tls {
-    /// Takes what concerns TLS out of a connection URL.
-    pub(super) fn take(url: &str) -> Result<(String, Tls), String> {
-        let Some((place, options)) = url.split_once('?') else { return Ok((url.to_owned(), Tls::default())) };
-        let (mut tls, mut others) = (Tls::default(), Vec::new());
-        for option in options.split('&') {
-            let (name, value) = option.split_once('=').unwrap_or((option, ""));
-            let value = percent_decode_str(value).decode_utf8_lossy();
-            match name {
-                "sslmode" => tls.mode = Mode::parse(&value)?,
-                "sslrootcert" if value == "system" => {
-                    let hint = "name the file that holds the system's authorities, such as";
-                    return Err(format!(
-                        "sslrootcert=system is not supported; {hint} /etc/ssl/certs/ca-certificates.crt"
-                    ));
-                }
-                "sslrootcert" => tls.root = Some(value.as_ref().into()),
-                "sslnegotiation" => tls.direct = parse_negotiation(&value)?,
-                "sslcert" | "sslkey" | "sslpassword" => {
-                    return Err(format!("{name} is not supported: servers know clients by their passwords"));
-                }
-                _ => others.push(option),
-            }
-        }
-        if tls.direct && tls.mode < Mode::Require {
+    /// Takes what concerns encryption from a connection string, and refuses demands that cannot be met.
+    pub(super) fn of(info: &Conninfo, environment: Environment<'_>) -> Result<Tls, String> {
+        let of_system = info.get("sslrootcert") == Some("system");
+        let mode = match info.choice("sslmode", &Mode::WORDS)? {
+            None | Some(Mode::VerifyFull) if of_system => Mode::VerifyFull,
+            Some(_) if of_system => return Err("sslrootcert=system needs sslmode=verify-full".to_owned()),
+            None if info.get("requiressl") == Some("1") => Mode::Require,
+            mode => mode.unwrap_or_default(),
+        };
+        let root = match info.get("sslrootcert") {
+            Some("system") => environment("SSL_CERT_FILE")
+                .map(PathBuf::from)
+                .or_else(|| SYSTEM_ROOTS.into_iter().map(PathBuf::from).find(|file| file.exists())),
+            Some(file) => Some(file.into()),
+            None => file_at_home(None, ".postgresql/root.crt", environment).filter(|file| file.exists()),
+        };
+        let direct = info.choice("sslnegotiation", &[("postgres", false), ("direct", true)])? == Some(true);
+        if direct && mode < Mode::Require {
             return Err("sslnegotiation=direct needs sslmode=require or more".to_owned());
         }
-        let rest = if others.is_empty() { String::new() } else { format!("?{}", others.join("&")) };
-        Ok((format!("{place}{rest}"), tls))
+        let minors = [("TLSv1", 0), ("TLSv1.1", 1), ("TLSv1.2", 2), ("TLSv1.3", 3)];
+        let least = info.choice("ssl_min_protocol_version", &minors)?.unwrap_or(0);
+        let most = info.choice("ssl_max_protocol_version", &minors[2..])?.unwrap_or(3);
+        let unmet = [
+            (info.get("gssencmode") == Some("require"), "gssencmode=require: GSSAPI is not supported"),
+            (info.get("sslcertmode") == Some("require"), "sslcertmode=require: nodes know clients by their passwords"),
+            (
+                mode >= Mode::Require && info.get("sslcrl").or(info.get("sslcrldir")).is_some(),
+                "sslcrl and sslcrldir: lists of revoked certificates are not supported",
+            ),
+        ];
+        match unmet.into_iter().find(|(demanded, _)| *demanded) {
+            Some((_, why)) => Err(why.to_owned()),
+            None => Ok(Tls { mode, direct, root, excluded: [least > 2, most < 3] }),
+        }
     }
 
     /// Shakes hands with the server `host`, if that is wanted and possible.
@@ -132,7 +146,9 @@ impl Tls {
         certificates.into_iter().try_for_each(|root| roots.add(root)).map_err(|error| error.to_string())?;
         let checks_name = self.mode == Mode::VerifyFull;
         let verifier = Arc::new(Verifier { provider: provider.clone(), trusted, roots, checks_name });
-        let builder = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
+        let versions = [&rustls::version::TLS12, &rustls::version::TLS13].into_iter().zip(self.excluded);
+        let versions: Vec<_> = versions.filter_map(|(version, excluded)| (!excluded).then_some(version)).collect();
+        let builder = ClientConfig::builder_with_provider(provider).with_protocol_versions(&versions);
         let builder = builder.map_err(|error| error.to_string())?;
         let mut config = builder.dangerous().with_custom_certificate_verifier(verifier).with_no_client_auth();
         config.alpn_protocols = vec![PROTOCOL.to_vec()];
@@ -141,24 +157,14 @@ impl Tls {
 }
 
 impl Mode {
-    fn parse(word: &str) -> Result<Mode, String> {
-        match word {
-            "disable" => Ok(Mode::Disable),
-            "allow" | "prefer" => Ok(Mode::Prefer),
-            "require" => Ok(Mode::Require),
-            "verify-ca" => Ok(Mode::VerifyCa),
-            "verify-full" => Ok(Mode::VerifyFull),
-            _ => Err(format!("sslmode={word}: it is disable, prefer, require, verify-ca or verify-full")),
-        }
-    }
-}
-
-fn parse_negotiation(word: &str) -> Result<bool, String> {
-    match word {
-        "direct" => Ok(true),
-        "postgres" => Ok(false),
-        _ => Err(format!("sslnegotiation={word}: it is postgres or direct")),
-    }
+    const WORDS: [(&str, Mode); 6] = [
+        ("disable", Mode::Disable),
+        ("allow", Mode::Prefer),
+        ("prefer", Mode::Prefer),
+        ("require", Mode::Require),
+        ("verify-ca", Mode::VerifyCa),
+        ("verify-full", Mode::VerifyFull),
+    ];
 }
 
 fn read(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
@@ -244,19 +250,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn urls_say_how_much_is_checked() {
-        let (rest, tls) =
-            Tls::take("postgres://a/b?sslmode=verify-full&connect_timeout=3&sslrootcert=%2Ftmp%2Fca.crt").unwrap();
-        assert_eq!(rest, "postgres://a/b?connect_timeout=3");
-        assert_eq!(tls, Tls { mode: Mode::VerifyFull, direct: false, root: Some("/tmp/ca.crt".into()) });
-        assert_eq!(Tls::take("postgres://a?sslmode=disable").unwrap().0, "postgres://a");
+    fn connection_strings_say_how_much_is_checked() {
+        let of = |text: &str| Tls::of(&Conninfo::read(text, &|_| None)?, &|_| None);
+        let tls = of("sslmode=verify-full sslrootcert=/tmp/ca.crt sslcert=unused ssl_min_protocol_version=TLSv1.3");
+        let root = Some("/tmp/ca.crt".into());
+        assert_eq!(tls, Ok(Tls { mode: Mode::VerifyFull, direct: false, root, excluded: [true, false] }));
+        assert_eq!(of("sslrootcert=system").unwrap().mode, Mode::VerifyFull);
         for (options, why) in [
-            ("sslmode=full", "it is disable, prefer"),
+            ("sslmode=full", "one of: disable, allow"),
             ("sslnegotiation=direct", "needs sslmode=require"),
-            ("sslcert=x", "by their passwords"),
-            ("sslrootcert=system", "/etc/ssl/certs"),
+            ("sslcertmode=require", "by their passwords"),
+            ("gssencmode=require", "GSSAPI"),
+            ("sslmode=verify-ca sslcrl=list", "revoked"),
+            ("sslrootcert=system sslmode=require", "needs sslmode=verify-full"),
         ] {
-            let told = Tls::take(&format!("postgres://a?{options}")).unwrap_err();
+            let told = of(options).unwrap_err();
             assert!(told.contains(why), "{told}");
         }
         let unchecked = Tls { mode: Mode::VerifyCa, ..Tls::default() }.config().unwrap_err();

@@ -3,6 +3,7 @@
 pub mod bench;
 pub mod cluster;
 pub mod demo;
+mod founding;
 mod local;
 pub mod sql;
 pub mod start;

@@ -2,12 +2,11 @@
 
 use super::local::Alone;
 use super::{Context, runtime, units, variable};
-use crate::client::{Address, Connector, LocalConnector, Place, RemoteConnector};
+use crate::client::{Address, Connector, Environment, LocalConnector, Place, RemoteConnector};
 use crate::exit::{Exit, Failure};
 use crate::render::Format;
-use crate::repl::{ENCODINGS, Options, Script, Shell, Stop, history_file, interact};
+use crate::repl::{ENCODINGS, Options, Script, Shell, Stop, history_file, interact, kind_of_file};
 use clap::Args;
-use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use quorate::sql::types::Encoding;
 use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
@@ -21,12 +20,17 @@ Examples:
   quorate sql ./bank -e 'SELECT 1' -e '\\dt'     on a directory
   quorate sql postgres://root@127.0.0.1:7432/postgres --format csv < a.sql";
 
+/// Variables of libpq that make a server the target if none is given.
+const NAMES_A_SERVER: [&str; 4] = ["PGHOST", "PGHOSTADDR", "PGPORT", "PGSERVICE"];
+/// The only ones that count for the node of a directory.
+const GIVES_A_PASSWORD: [&str; 4] = ["QUORATE_PASSWORD", "PGPASSWORD", "PGPASSFILE", "HOME"];
+
 /// SQL shell: in memory, on a directory, or on a server.
 #[derive(Debug, Args)]
 #[command(before_help = EXAMPLES)]
 pub struct SqlArgs {
-    /// Directory, or URL of a server; in memory if left out
-    #[arg(env = "QUORATE_URL")]
+    /// Directory, or URL or connection string of a server; in memory if left out
+    #[arg(env = "QUORATE_URL", hide_env_values = true)]
     target: Option<String>,
     /// Run a statement or meta-command and leave (repeatable; before files)
     #[arg(short = 'e', long = "execute", visible_short_alias = 'c', value_name = "SQL")]
@@ -82,8 +86,13 @@ impl SqlArgs {
 pub fn run(context: &Context, args: SqlArgs) -> Result<(), Failure> {
     let runtime = runtime()?;
     let interactive = context.terminal.stdin && args.execute.is_empty() && args.file.is_empty();
-    let target = args.target.clone().filter(|target| !target.is_empty()).or_else(url_of_libpq);
-    let opened = Opened::open(&runtime, &Address::parse(target.as_deref()))?;
+    let address = match Address::parse(args.target.as_deref().filter(|target| !target.is_empty())) {
+        Address::Memory if NAMES_A_SERVER.into_iter().any(|name| variable(name).is_some()) => {
+            Address::Url(String::new())
+        }
+        address => address,
+    };
+    let opened = Opened::open(&runtime, &address)?;
     if interactive && !context.global.quiet {
         eprintln!("quorate {} · {}   (\\? for help)", env!("CARGO_PKG_VERSION"), opened.greeting);
     }
@@ -163,31 +172,14 @@ fn init_file() -> Option<PathBuf> {
     Some(config.join("quorate/sqlrc"))
 }
 
-/// The server that libpq's variables name, if any of them is set.
-fn url_of_libpq() -> Option<String> {
-    let host = variable("PGHOST");
-    let port = variable("PGPORT");
-    if host.is_none() && port.is_none() {
-        return None;
+/// A file was named where a directory belongs.
+fn not_a_directory(path: &Path) -> Failure {
+    let failure =
+        |what: &str| Failure::new(Exit::Directory, format!("{} is no data directory: {what}", path.display()));
+    match kind_of_file(path) {
+        Some(what) => failure(what),
+        None => failure("it is a file").with_hint("To run the statements of a file, name it with -f."),
     }
-    let user = variable("PGUSER").unwrap_or_else(|| "root".to_owned());
-    let database = variable("PGDATABASE").unwrap_or_else(|| "postgres".to_owned());
-    let (host, port) = (host.unwrap_or_else(|| "127.0.0.1".to_owned()), port.unwrap_or_else(|| "7432".to_owned()));
-    Some(format!("postgres://{user}@{host}:{port}/{database}"))
-}
-
-/// The URL with what libpq's variables say of TLS, where it says nothing itself.
-fn with_libpq_options(url: &str) -> String {
-    let variables =
-        [("sslmode", "PGSSLMODE"), ("sslrootcert", "PGSSLROOTCERT"), ("sslnegotiation", "PGSSLNEGOTIATION")];
-    let mut url = url.to_owned();
-    for (option, name) in variables {
-        if let Some(value) = variable(name).filter(|_| !url.contains(&format!("{option}="))) {
-            let sign = if url.contains('?') { '&' } else { '?' };
-            url.push_str(&format!("{sign}{option}={}", utf8_percent_encode(&value, NON_ALPHANUMERIC)));
-        }
-    }
-    url
 }
 
 /// A target that is open.
@@ -202,9 +194,10 @@ impl Opened {
     pub(super) fn open(runtime: &Runtime, address: &Address) -> Result<Opened, Failure> {
         match address {
             Address::Memory => Opened::alone(runtime, None, "data is in memory and is lost on exit".to_owned()),
-            Address::Url(url) => Opened::remote(&with_libpq_options(url)),
+            Address::Url(url) => Opened::remote(url, &variable),
+            Address::Directory(path) if path.is_file() => Err(not_a_directory(path)),
             Address::Directory(path) => match Place::find(path) {
-                Some(place) => Opened::remote(&place.url()),
+                Some(place) => Opened::at(&place),
                 None => Opened::alone(runtime, Some(path), format!("data is kept in {}", path.display())),
             },
         }
@@ -216,9 +209,14 @@ impl Opened {
         Ok(Opened { connector: Arc::new(LocalConnector::new(alone.clone())), alone: Some(alone), greeting })
     }
 
-    fn remote(url: &str) -> Result<Opened, Failure> {
-        let password = variable("QUORATE_PASSWORD").or_else(|| variable("PGPASSWORD"));
-        let connector = RemoteConnector::parse(url, password).map_err(|error| Failure::new(Exit::Usage, error))?;
+    /// Reaches the node that runs in a directory.
+    pub(super) fn at(place: &Place) -> Result<Opened, Failure> {
+        Opened::remote(&place.url(), &|name| variable(name).filter(|_| GIVES_A_PASSWORD.contains(&name)))
+    }
+
+    fn remote(text: &str, environment: Environment<'_>) -> Result<Opened, Failure> {
+        let connector = RemoteConnector::parse(text, environment)
+            .map_err(|why| Failure::new(Exit::Usage, format!("the connection string cannot be used: {why}")))?;
         let connector = connector.asking(io::stderr().is_terminal());
         let greeting = format!("connected to {}", connector.describe());
         Ok(Opened { connector: Arc::new(connector), alone: None, greeting })

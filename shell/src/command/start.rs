@@ -6,9 +6,10 @@
 //!   SIGTERM, SIGINT ─► refuse new sessions ─► let transactions finish ─► hand leaderships over ─► exit 0
 //!        again      ─► exit 6                            the node stops itself ─► exit 7
 //! ```
-//! `quorate cluster drain` has the effect of the first signal.
+//! `quorate cluster drain` has the effect of the first signal. SIGHUP has none.
 
 use super::cluster::outage;
+use super::founding::{self, Expected};
 use super::{Context, runtime, units};
 use crate::client::NodeFile;
 use crate::exit::{Exit, Failure};
@@ -16,9 +17,9 @@ use crate::terminal::tell;
 use clap::Args;
 use quorate::error::{Error, ErrorKind, SqlState};
 use quorate::node::{ClusterSettings, JoinToken, Locality, Network, Node, NodeOptions};
-use quorate::server::{Listener, ServerOptions};
+use quorate::server::{Listener, ServerOptions, raise_file_limit};
 use std::io::Write;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr, ToSocketAddrs as _};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs as _};
 use std::path::PathBuf;
 use std::time::Duration;
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -47,6 +48,12 @@ pub struct StartArgs {
     /// Join the cluster that printed this token
     #[arg(long, value_name = "TOKEN", env = "QUORATE_JOIN", hide_env_values = true)]
     join: Option<String>,
+    /// Never create a cluster: refuse an empty directory (for service files)
+    #[arg(long, env = "QUORATE_EXISTING", hide_short_help = true)]
+    existing: bool,
+    /// Create a cluster although nodes of another one dial this address
+    #[arg(long, conflicts_with_all = ["existing", "join"], hide_short_help = true)]
+    new: bool,
     /// Where SQL clients connect (TCP); beyond loopback they need TLS and a password
     #[arg(long, default_value = "127.0.0.1:7432", env = "QUORATE_SQL_ADDR")]
     sql_addr: SocketAddr,
@@ -66,6 +73,9 @@ pub struct StartArgs {
     /// Ask for passwords on loopback, too
     #[arg(long, env = "QUORATE_REQUIRE_PASSWORD")]
     require_password: bool,
+    /// Ask for no passwords although the cluster requires them, to replace a lost one; on loopback only
+    #[arg(long, conflicts_with = "require_password", hide_short_help = true)]
+    trust_loopback: bool,
     /// Where other nodes connect (UDP)
     #[arg(long, default_value = "127.0.0.1:7433", env = "QUORATE_NODE_ADDR")]
     node_addr: SocketAddr,
@@ -119,12 +129,21 @@ impl StartArgs {
             return Ok(Network { listen: self.node_addr, advertise: Vec::new() });
         };
         let advertise = resolve(text, self.node_addr.port())?;
-        let every = SocketAddr::new(IpAddr::V4(Ipv4Addr::UNSPECIFIED), self.node_addr.port());
-        let listen = if self.node_addr.ip().is_loopback() { every } else { self.node_addr };
-        Ok(Network { listen, advertise: vec![advertise] })
+        Ok(Network { listen: listening(self.node_addr, advertise), advertise: vec![advertise] })
+    }
+
+    fn expected(&self) -> Expected {
+        match (self.new, self.existing && self.join.is_none()) {
+            (true, _) => Expected::New,
+            (_, true) => Expected::Existing,
+            _ => Expected::Either,
+        }
     }
 
     fn options(&self) -> Result<NodeOptions, Failure> {
+        if self.trust_loopback && !self.sql_addr.ip().is_loopback() {
+            return Err(Failure::new(Exit::Usage, "--trust-loopback needs a loopback address as --sql-addr"));
+        }
         let mut options = NodeOptions::directory(&self.dir).with_network(self.network()?);
         options.cache_bytes = self.cache;
         let (retention, dead_node_timeout) = (self.retention, self.dead_node_timeout);
@@ -152,6 +171,7 @@ impl StartArgs {
         let others = ["localhost", host.as_str()].into_iter().chain(self.advertise.as_deref().map(host_of));
         let mut options = others.fold(options, ServerOptions::with_likely_name);
         options.require_passwords = self.require_password;
+        options.trust_loopback = self.trust_loopback;
         match (&self.sql_cert, &self.sql_key) {
             (Some(certificate), Some(key)) => options.with_certificate(certificate, key),
             _ => options,
@@ -173,6 +193,17 @@ impl StartArgs {
     }
 }
 
+/// Where a node listens that advertises an address: on all interfaces of that family, unless `given` names one.
+fn listening(given: SocketAddr, advertised: SocketAddr) -> SocketAddr {
+    let ip = match advertised.ip() {
+        _ if !given.ip().is_loopback() && given.ip() != Ipv4Addr::UNSPECIFIED => given.ip(),
+        IpAddr::V4(_) => Ipv4Addr::UNSPECIFIED.into(),
+        IpAddr::V6(ip) if ip.is_loopback() => ip.into(),
+        IpAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
+    };
+    SocketAddr::new(ip, given.port())
+}
+
 /// What this machine calls itself; empty if it does not tell.
 fn host_name() -> String {
     std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default().trim().to_owned()
@@ -180,14 +211,15 @@ fn host_name() -> String {
 
 /// The host of `HOST[:PORT]`.
 fn host_of(text: &str) -> &str {
-    if text.parse::<IpAddr>().is_ok() {
-        return text;
+    let bare = text.trim_matches(['[', ']']);
+    if bare.parse::<IpAddr>().is_ok() {
+        return bare;
     }
     text.rsplit_once(':').map_or(text, |(host, _)| host.trim_matches(['[', ']']))
 }
 
 fn resolve(text: &str, port: u16) -> Result<SocketAddr, Failure> {
-    let found = match text.parse::<IpAddr>() {
+    let found = match text.trim_matches(['[', ']']).parse::<IpAddr>() {
         Ok(ip) => Some(SocketAddr::new(ip, port)),
         Err(_) => {
             let place = if text.contains(':') { text.to_owned() } else { format!("{text}:{port}") };
@@ -201,6 +233,13 @@ fn resolve(text: &str, port: u16) -> Result<SocketAddr, Failure> {
 pub fn run(context: &Context, args: StartArgs) -> Result<(), Failure> {
     let options = args.options()?;
     check_ports(&args, &options)?;
+    founding::check(&args.dir, args.expected())?;
+    let clients = raise_file_limit();
+    if clients < args.max_connections {
+        tracing::warn!(
+            "the limit on open files allows fewer than {clients} connections; raise it (ulimit -Hn, LimitNOFILE)"
+        );
+    }
     runtime()?.block_on(serve(context, &args, options))
 }
 
@@ -232,17 +271,18 @@ async fn serve(context: &Context, args: &StartArgs, options: NodeOptions) -> Res
         () = signals.next() => return Err(Failure::told(Exit::NotDrained)),
     };
 
-    let listener = match Listener::bind(args.sql_addr, node.gateway(), args.server_options()).await {
+    let listener = match listen(args, &node).await {
         Ok(listener) => listener,
-        Err(error) => {
+        Err(failure) => {
             node.kill().await;
-            return Err(Failure::of_start(&error));
+            return Err(failure);
         }
     };
     let sql = listener.local_addr();
     let file = NodeFile::write(&args.dir, sql)?;
     let served = tokio::select! {
         Err(failure) = introduce(context, args, &node, &listener) => Err(failure),
+        Err(failure) = founding::watch(&node, &args.dir, args.expected(), founding::WATCH) => Err(failure),
         never = outage::publish(&node, &args.dir) => match never {},
         () = node.draining() => Ok(()),
         why = node.failed() => Err(Failure::of_stop(&why)),
@@ -263,6 +303,14 @@ async fn serve(context: &Context, args: &StartArgs, options: NodeOptions) -> Res
     };
     drop(file);
     drained
+}
+
+async fn listen(args: &StartArgs, node: &Node) -> Result<Listener, Failure> {
+    if node.node_address().is_some_and(|address| !address.ip().is_loopback()) {
+        founding::watch(node, &args.dir, args.expected(), founding::LISTEN).await?;
+    }
+    let bound = Listener::bind(args.sql_addr, node.gateway(), args.server_options()).await;
+    bound.map_err(|error| Failure::of_start(&error))
 }
 
 async fn drain(node: &Node, listener: Listener) -> Result<(), Failure> {
@@ -359,21 +407,30 @@ fn headline(args: &StartArgs, node: &Node) -> String {
     }
 }
 
-/// SIGTERM and SIGINT.
+/// SIGTERM and SIGINT, which stop the node, and SIGHUP, which closed terminals and log rotation send.
 struct Signals {
     terminate: Signal,
     interrupt: Signal,
+    hangup: Signal,
 }
 
 impl Signals {
     fn listen() -> Result<Signals, Failure> {
-        Ok(Signals { terminate: signal(SignalKind::terminate())?, interrupt: signal(SignalKind::interrupt())? })
+        Ok(Signals {
+            terminate: signal(SignalKind::terminate())?,
+            interrupt: signal(SignalKind::interrupt())?,
+            hangup: signal(SignalKind::hangup())?,
+        })
     }
 
+    /// Waits for a signal to stop.
     async fn next(&mut self) {
-        tokio::select! {
-            _ = self.terminate.recv() => {}
-            _ = self.interrupt.recv() => {}
+        loop {
+            tokio::select! {
+                _ = self.terminate.recv() => return,
+                _ = self.interrupt.recv() => return,
+                Some(()) = self.hangup.recv() => tracing::info!("SIGHUP has no effect; SIGTERM stops the node"),
+            }
         }
     }
 }
@@ -387,5 +444,19 @@ mod tests {
         assert_eq!(resolve("10.0.0.1", 7433).unwrap().to_string(), "10.0.0.1:7433");
         assert_eq!(resolve("10.0.0.1:9", 7433).unwrap().to_string(), "10.0.0.1:9");
         assert_eq!(resolve("no such host", 7433).unwrap_err().exit, Exit::Usage);
+    }
+
+    #[test]
+    fn a_node_listens_in_the_family_that_it_advertises() {
+        for (given, advertised, expected) in [
+            ("127.0.0.1:1", "10.0.0.1", "0.0.0.0:1"),
+            ("127.0.0.1:1", "2001:db8::1", "[::]:1"),
+            ("0.0.0.0:1", "[2001:db8::1]", "[::]:1"),
+            ("127.0.0.1:1", "[::1]:2", "[::1]:1"),
+            ("[::]:1", "10.0.0.1", "[::]:1"),
+            ("10.0.0.2:1", "10.0.0.1", "10.0.0.2:1"),
+        ] {
+            assert_eq!(listening(given.parse().unwrap(), resolve(advertised, 1).unwrap()).to_string(), expected);
+        }
     }
 }

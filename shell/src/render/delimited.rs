@@ -37,9 +37,9 @@ impl Delimited {
     }
 }
 
-/// Quotes what could be mistaken; the empty string too, because nothing at all is NULL.
+/// Quotes what could be mistaken; the empty string too, because nothing at all is NULL, and `\.`, which ends the data of a COPY.
 fn csv(text: &str) -> Cow<'_, str> {
-    if text.is_empty() || text.contains(['"', ',', '\n', '\r']) {
+    if text.is_empty() || text == "\\." || text.contains(['"', ',', '\n', '\r']) {
         Cow::Owned(format!("\"{}\"", text.replace('"', "\"\"")))
     } else {
         Cow::Borrowed(text)

@@ -8,7 +8,7 @@
 //!   Psql     file.sql:7: ERROR:  42P01: relation "acounts" does not exist      (then as above)
 //! ```
 
-use super::{Palette, width};
+use super::{Palette, harmless, width};
 use crate::client::{Notice, SqlError};
 
 /// The two layouts.
@@ -34,17 +34,14 @@ pub fn error_text(error: &SqlError, sql: &str, layout: Layout<'_>, palette: Pale
         }
     };
     text.push(' ');
-    text.push_str(&error.message);
+    text.push_str(&harmless(&error.message));
     text.push('\n');
     if let Some(caret) = caret(error, sql, palette, columns) {
         text.push_str(&caret);
     }
     push_field(&mut text, "DETAIL", error.detail.as_deref(), palette);
     push_field(&mut text, "HINT", error.hint.as_deref(), palette);
-    // It quotes a file, whose control characters must not reach the terminal.
-    let context =
-        error.context.as_ref().map(|text| text.replace(|c: char| c.is_control() && c != '\t' && c != '\n', " "));
-    push_field(&mut text, "CONTEXT", context.as_deref(), palette);
+    push_field(&mut text, "CONTEXT", error.context.as_deref(), palette);
     text
 }
 
@@ -55,7 +52,7 @@ fn with_newlines(sql: &str) -> String {
 
 /// The text of a notice, with a newline at the end.
 pub fn notice_text(notice: &Notice, palette: Palette) -> String {
-    let mut text = format!("{}:  {}\n", palette.note(&notice.severity), notice.message);
+    let mut text = format!("{}:  {}\n", palette.note(&notice.severity), harmless(&notice.message));
     push_field(&mut text, "DETAIL", notice.detail.as_deref(), palette);
     push_field(&mut text, "HINT", notice.hint.as_deref(), palette);
     text
@@ -63,7 +60,7 @@ pub fn notice_text(notice: &Notice, palette: Palette) -> String {
 
 fn push_field(text: &mut String, name: &str, value: Option<&str>, palette: Palette) {
     if let Some(value) = value {
-        text.push_str(&format!("{}  {value}\n", palette.note(&format!("{name}:"))));
+        text.push_str(&format!("{}  {}\n", palette.note(&format!("{name}:")), harmless(value)));
     }
 }
 
@@ -79,11 +76,14 @@ fn caret(error: &SqlError, sql: &str, palette: Palette, columns: usize) -> Optio
     let before = sql.get(..start)?;
     let begin = before.rfind('\n').map_or(0, |at| at + 1);
     let line = sql.get(begin..)?.lines().next().unwrap_or_default();
+    // Byte offsets stay the same.
+    let blank = |c: char| if c.is_control() { " ".repeat(c.len_utf8()) } else { c.to_string() };
+    let line = &line.chars().map(blank).collect::<String>();
     let from = start - begin;
     let to = end.max(start + 1).min(begin + line.len()).saturating_sub(begin).max(from);
     let head = format!("LINE {}: ", before.matches('\n').count() + 1);
     let room = columns.saturating_sub(head.len() + 1).max(20);
-    let (shown, offset) = clip(&line.replace('\t', " "), from, room);
+    let (shown, offset) = clip(line, from, room);
     let marks = width(line.get(from..to).unwrap_or_default()).max(1).min(room.saturating_sub(offset).max(1));
     let space = " ".repeat(head.len() + offset);
     Some(format!("{head}{shown}\n{space}{}\n", palette.error(&"^".repeat(marks))))

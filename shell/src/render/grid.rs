@@ -144,7 +144,8 @@ impl Grid {
 
 impl Renderer for Grid {
     fn begin(&mut self, columns: Vec<Column>, _: &mut dyn Write) -> io::Result<()> {
-        self.columns = columns;
+        let shown = if self.style.format == Format::Markdown { markdown } else { visible };
+        self.columns = with_names(columns, shown);
         Ok(())
     }
 
@@ -210,11 +211,27 @@ impl Lines {
 
 /// A value as a cell of a Markdown table.
 fn markdown(text: &str) -> String {
-    text.replace('|', "\\|").replace('\n', "<br>")
+    let line = |line: &str| {
+        visible(&line.replace('\\', "\\\\")).replace('&', "&amp;").replace('<', "&lt;").replace('|', "\\|")
+    };
+    text.split('\n').map(line).collect::<Vec<_>>().join("<br>")
+}
+
+/// The columns with their names, and those of their types, as `shown` writes them.
+pub(super) fn with_names(columns: Vec<Column>, shown: fn(&str) -> String) -> Vec<Column> {
+    let with_name =
+        |column: Column| Column { name: shown(&column.name), type_name: visible(&column.type_name), ..column };
+    columns.into_iter().map(with_name).collect()
+}
+
+/// A message, safe to show: it may quote data. Its lines and tabs stay.
+pub fn harmless(text: &str) -> String {
+    let line = |line: &str| line.split('\t').map(visible).collect::<Vec<_>>().join("\t");
+    text.split('\n').map(line).collect::<Vec<_>>().join("\n")
 }
 
 /// Replaces what would move the cursor or change the terminal.
-fn visible(line: &str) -> String {
+pub(super) fn visible(line: &str) -> String {
     if !line.chars().any(char::is_control) {
         return line.to_owned();
     }

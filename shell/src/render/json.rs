@@ -3,6 +3,7 @@
 
 use super::{Renderer, Shown};
 use crate::client::{Column, Kind, Row};
+use serde::de::IgnoredAny;
 use std::io::{self, Write};
 
 /// Objects with one field per column.
@@ -29,13 +30,20 @@ fn value(text: &str, kind: Kind) -> String {
         Kind::Bool if text == "t" => "true".to_owned(),
         Kind::Bool if text == "f" => "false".to_owned(),
         // NaN and Infinity are no numbers of JSON.
-        Kind::Number if text.parse::<serde_json::Number>().is_ok() => text.to_owned(),
-        Kind::Json => match serde_json::from_str::<serde_json::Value>(text) {
-            Ok(json) => json.to_string(),
-            Err(_) => string(text),
-        },
+        Kind::Number | Kind::Json if serde_json::from_str::<IgnoredAny>(text).is_ok() => compact(text),
         _ => string(text),
     }
+}
+
+/// JSON without the space between its tokens. They stay as they are: parsing would round numbers and drop repeated keys.
+fn compact(json: &str) -> String {
+    let (mut in_string, mut escaped) = (false, false);
+    let keeps = |c: &char| {
+        in_string ^= *c == '"' && !escaped;
+        escaped = *c == '\\' && !escaped;
+        in_string || !c.is_ascii_whitespace()
+    };
+    json.chars().filter(keeps).collect()
 }
 
 fn string(text: &str) -> String {

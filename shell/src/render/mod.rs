@@ -22,7 +22,7 @@ mod vertical;
 
 pub use color::Palette;
 pub use error::{Layout, error_text, notice_text};
-pub use grid::{Lines, width};
+pub use grid::{Lines, harmless, width};
 pub use insert::Insert;
 
 use crate::client::{Column, Row};

@@ -176,3 +176,35 @@ fn notices_have_their_severity() {
     };
     assert_eq!(notice_text(&notice, Palette::plain()), "NOTICE:  table \"t\" does not exist, skipping\n");
 }
+
+fn one_value(format: Format, column: Column, value: &str) -> String {
+    let mut out = Vec::new();
+    write_result(&style(format), vec![column], vec![vec![Some(value.to_owned())]], &mut out).unwrap();
+    String::from_utf8(out).unwrap()
+}
+
+#[test]
+fn values_keep_their_meaning_in_other_languages() {
+    let json = r#"{"a b": [12345678901234567890.10, 1e400], "c": "\\", "d": "\" x"}"#;
+    let expected = r#"{"j":{"a b":[12345678901234567890.10,1e400],"c":"\\","d":"\" x"}}"#;
+    assert_eq!(one_value(Format::Jsonl, Column::new("j", &Type::Jsonb), json).trim_end(), expected);
+    assert_eq!(one_value(Format::Csv, Column::text("a"), "\\."), "a\n\"\\.\"\n");
+    let markdown = one_value(Format::Markdown, Column::text("a|<b>"), "\\|<i>");
+    assert!(markdown.contains("a\\|&lt;b>") && markdown.contains("\\\\\\|&lt;i>"), "{markdown}");
+}
+
+#[test]
+fn no_escape_character_of_the_data_reaches_a_person() {
+    let text = "\x1b[2J\u{9b}";
+    let formats = [Format::Box, Format::Table, Format::Vertical, Format::Markdown];
+    let mut shown = formats.map(|format| one_value(format, Column::text(text), text)).to_vec();
+    let some = || Some(text.to_owned());
+    let error = SqlError { detail: some(), hint: some(), context: some(), span: Some((0, 1)), ..SqlError::usage(text) };
+    shown.push(error_text(&error, text, Layout::Shell, Palette::plain(), 80));
+    let notice = Notice { severity: "NOTICE".into(), message: text.into(), detail: some(), hint: some() };
+    shown.push(notice_text(&notice, Palette::plain()));
+    shown.push(crate::exit::Failure::from(error).to_string());
+    for shown in shown {
+        assert!(shown.contains("[2J") && !shown.contains(['\x1b', '\u{9b}']), "{shown:?}");
+    }
+}

@@ -1,6 +1,6 @@
 //! One line per value, under a line per row.
 
-use super::grid::{Lines, width};
+use super::grid::{Lines, visible, width, with_names};
 use super::{Palette, Renderer, Shown};
 use crate::client::{Column, Row};
 use std::io::{self, Write};
@@ -21,7 +21,7 @@ impl Vertical {
 
 impl Renderer for Vertical {
     fn begin(&mut self, columns: Vec<Column>, _: &mut dyn Write) -> io::Result<()> {
-        self.columns = columns;
+        self.columns = with_names(columns, visible);
         self.rows = 0;
         Ok(())
     }

@@ -3,6 +3,7 @@
 //! Invariant: a COPY whose data cannot be read to their end is given up, so that no part of them is kept.
 //! Invariant: the data in a script are consumed even if their COPY fails; they never run as statements.
 
+use super::csv::Tidy;
 use super::keyboard::Keyboard;
 use super::lex::{Token, pieces};
 use super::run::{interruptible, left_behind};
@@ -22,8 +23,8 @@ pub(super) struct CopyData<'a> {
     origin: Origin<'a>,
     /// A line that was taken from the origin to look at it.
     first: Option<Vec<u8>>,
-    /// Whether empty lines at the end are left out.
-    trims_end: bool,
+    /// The lines pass through it, if they are of a file that COPY might misread.
+    tidy: Option<&'a mut Tidy>,
     lines: usize,
     ended: bool,
 }
@@ -39,7 +40,7 @@ pub(super) enum Origin<'a> {
 
 impl<'a> CopyData<'a> {
     pub(super) fn new(origin: Origin<'a>) -> CopyData<'a> {
-        CopyData { origin, first: None, trims_end: false, lines: 0, ended: false }
+        CopyData { origin, first: None, tidy: None, lines: 0, ended: false }
     }
 
     /// The data of a statement that stands in this script.
@@ -51,8 +52,8 @@ impl<'a> CopyData<'a> {
         CopyData { first: Some(line.into_bytes()), ..self }
     }
 
-    pub(super) fn trimming_end(self, trims_end: bool) -> CopyData<'a> {
-        CopyData { trims_end, ..self }
+    pub(super) fn through(self, tidy: &'a mut Tidy) -> CopyData<'a> {
+        CopyData { tidy: Some(tidy), ..self }
     }
 
     /// Passes over what a failed COPY has left of its lines in a script.
@@ -64,9 +65,8 @@ impl<'a> CopyData<'a> {
     }
 
     fn piece(&mut self, encoding: Encoding, keyboard: &mut Keyboard) -> Result<Vec<u8>, SqlError> {
-        // Bytes up to the last line that is sure to be sent; the empty ones after it may turn out to be the end.
-        let (mut piece, mut sure) = (Vec::new(), 0);
-        while sure < PIECE && piece.len() - sure < PIECE && !self.ended {
+        let mut piece = Vec::new();
+        while piece.len() < PIECE && !self.ended {
             let line = match (self.first.take(), &mut self.origin) {
                 (Some(first), _) => first,
                 (None, Origin::Script(script)) => script.copy_line(encoding)?,
@@ -78,13 +78,10 @@ impl<'a> CopyData<'a> {
             };
             self.ended = line.is_empty();
             self.lines += usize::from(!self.ended);
-            piece.extend_from_slice(&line);
-            if !self.trims_end || !line.trim_ascii().is_empty() {
-                sure = piece.len();
+            match self.tidy.as_mut().filter(|_| !line.is_empty()) {
+                Some(tidy) => tidy.line(&line, &mut piece)?,
+                None => piece.extend_from_slice(&line),
             }
-        }
-        if self.ended {
-            piece.truncate(sure);
         }
         keyboard.check().map(|()| piece)
     }
@@ -161,6 +158,10 @@ impl Shell {
                 "A header line is not a row, and WHERE leaves rows out.",
             ),
         };
+        self.warn(message, hint);
+    }
+
+    pub(super) fn warn(&mut self, message: String, hint: &str) {
         let warning = Notice { severity: "WARNING".to_owned(), message, detail: None, hint: Some(hint.to_owned()) };
         self.tell(notice_text(&warning, self.errors()).trim_end());
     }

@@ -9,6 +9,7 @@
 //! | files | job |
 //! |---|---|
 //! | `source`, `script`, `split`, `lex`, `variables` | bytes to lines, lines to statements |
+//! | `foreign`, `csv` | files of other kinds; CSV that COPY would misread |
 //! | `interactive`, `editor`, `prompt`, `highlight`, `complete`, `schema`, `history` | the prompt |
 //! | `shell`, `run`, `copy`, `safety`, `keyboard`, `waiting` | the state of the shell, and a statement while it runs |
 //! | `printer`, `output`, `programs` | where results go; pager, editor and `\!` |
@@ -19,8 +20,10 @@
 
 mod complete;
 mod copy;
+mod csv;
 mod demo;
 mod editor;
+mod foreign;
 mod highlight;
 mod history;
 mod interactive;
@@ -43,6 +46,7 @@ mod waiting;
 
 pub use demo::{DemoControl, Told};
 pub use editor::history_file;
+pub use foreign::kind_of_file;
 pub use interactive::interact;
 pub use run::Stop;
 pub use script::Script;

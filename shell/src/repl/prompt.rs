@@ -23,7 +23,7 @@ impl StatusPrompt {
             Status::Failed => "!",
             Status::Unknown => "?",
         };
-        let text = format!("{database}{mark}> ");
+        let text = format!("{}{mark}> ", crate::render::harmless(database));
         let next = format!("{:>1$}", "-> ", crate::render::width(&text));
         StatusPrompt { text, next }
     }

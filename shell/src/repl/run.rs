@@ -1,6 +1,7 @@
 //! Running statements: results, footers, timing, cancelling; and whole scripts.
 
 use super::copy::{CopyData, Origin};
+use super::foreign::blaming;
 use super::keyboard::Keyboard;
 use super::meta;
 use super::printer::Printer;
@@ -56,7 +57,13 @@ impl Shell {
             match self.input(input, script) {
                 Ok(None) => {}
                 Ok(Some(stop)) => return Err(stop),
-                Err(error) => self.script_failed(&error, place(line))?,
+                Err(error) => {
+                    let error = match script.dumped_by.filter(|_| error.kind == ErrorKind::Statement) {
+                        Some(database) => blaming(database, error),
+                        None => error,
+                    };
+                    self.script_failed(&error, place(line))?;
+                }
             }
         }
     }

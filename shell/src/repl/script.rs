@@ -1,5 +1,6 @@
 //! Statements from a file, a pipe or an argument, one after the other, as they arrive.
 
+use super::foreign::dumped_by;
 use super::source::Source;
 use super::split::{cut, is_blank, is_meta, lead};
 use crate::client::SqlError;
@@ -37,6 +38,8 @@ pub struct Script {
     pub(super) is_standard_input: bool,
     /// Whether it has ended in the data of a COPY, without `\.`.
     pub(super) lacks_end_marker: bool,
+    /// The other database whose dump it is.
+    pub(super) dumped_by: Option<&'static str>,
     source: Source,
     /// What was read and is not a complete statement yet.
     pending: String,
@@ -53,6 +56,7 @@ impl Script {
             name,
             is_standard_input: false,
             lacks_end_marker: false,
+            dumped_by: None,
             source,
             pending: String::new(),
             line: 1,
@@ -89,6 +93,9 @@ impl Script {
             self.line += std::mem::take(&mut self.data_lines);
             let (line, fresh) = (self.source.text_line(encoding)?, is_blank(&self.pending));
             self.ended = line.is_empty();
+            if self.line == 1 && self.pending.is_empty() && self.name.is_some() {
+                self.dumped_by = self.dumped_by.or(dumped_by(&line));
+            }
             // Files that were joined have a byte-order mark each.
             self.pending.push_str(if fresh { line.trim_start_matches('\u{feff}') } else { &line });
             // Reading on cannot complete a statement unless the line holds what ends one.

@@ -9,6 +9,7 @@
 //! ```
 //! A line ends with LF, CRLF or CR. Endings and the byte-order mark are handed on: inside of a string they are data.
 
+use super::foreign::not_text;
 use crate::client::SqlError;
 use quorate::sql::types::Encoding;
 use std::fs::File;
@@ -21,15 +22,6 @@ pub const ENCODINGS: &str = "The encodings are utf8, win1252 and latin1; UTF-16 
 const BUFFER: usize = 64 << 10;
 /// The database takes no longer statement and no longer row.
 const LONGEST_LINE: usize = 64 << 20;
-/// Beginnings of files that are mistaken for text.
-const NOT_TEXT: [(&[u8], &str); 6] = [
-    (b"\xff\xfe\0\0", "it is in UTF-32; save it as UTF-8"),
-    (b"\0\0\xfe\xff", "it is in UTF-32; save it as UTF-8"),
-    (b"\x1f\x8b", "it is compressed with gzip; pipe it through zcat"),
-    (b"PK\x03\x04", "it is a workbook or a zip archive; save it as CSV, or unpack it"),
-    (b"PGDMP\x01", "it is an archive of pg_dump; load it with pg_restore"),
-    (b"SQLite format 3\0", "it is a database of SQLite; export it with sqlite3"),
-];
 
 /// Lines of a file, a pipe or a text.
 pub(super) struct Source {
@@ -108,8 +100,8 @@ impl Source {
     /// Looks at the first bytes; whether they show Unicode. Waits for two only: a pipe may have no more before it is answered.
     fn recognize(&mut self) -> io::Result<bool> {
         let available = self.reader.fill_buf()?;
-        if let Some((_, what)) = NOT_TEXT.iter().find(|(start, _)| available.starts_with(start)) {
-            return Err(io::Error::other(*what));
+        if let Some(what) = not_text(available) {
+            return Err(io::Error::other(what));
         }
         let mut start = Vec::new();
         self.reader.by_ref().take(2).read_to_end(&mut start)?;

@@ -104,3 +104,42 @@ fn import_finds_delimiter_and_header() {
     assert_eq!(ran.out, "a,b|1\nc;d|2\ne|3\n4|f|\n", "{ran:?}");
     assert!(ran.err.contains("has no column \"count\"") && ran.err.contains("COPY v, line 4: \"3\""), "{ran:?}");
 }
+
+#[test]
+fn import_neither_joins_rows_nor_guesses_in_silence() {
+    let files = [
+        "name,n\n12\" pipe,1\n\nhose,2\n8\" nail,3\n\\.,4\n",
+        "Vorname,Ort\nAnn,Ulm\n",
+        "d\n04.03.2024\n",
+        "a,1\n\nb,x\n",
+    ];
+    let ran = with_files(&files, ".import 0 t\ntable t order by n");
+    assert_eq!((ran.out.as_str(), ran.err.as_str()), ("12\" pipe|1\nhose|2\n8\" nail|3\n\\.|4\n", ""));
+    let ran = with_files(&files, "create table p (name text, city text);\n.import 1 p\n.import 1 t\n.import 3 t");
+    assert!(ran.err.contains("was loaded as a row: Vorname, Ort"), "{ran:?}");
+    assert!(ran.err.matches("--skip 1").count() == 2 && ran.err.contains("COPY t, line 3, column n"), "{ran:?}");
+    let ran =
+        with_files(&files, "create table d (d date);\n.import 2 d\n.import --dates dmy 2 d\ntable d; show datestyle");
+    assert_eq!(ran.out, "2024-03-04\nISO, MDY\n", "{ran:?}");
+    assert!(ran.err.contains("line 2: \"04.03.2024\" would be read month first"), "{ran:?}");
+}
+
+#[test]
+fn files_of_other_kinds_are_named() {
+    let tar = [b"a".as_slice(), &[0; 256], b"ustar\0"].concat();
+    for (bytes, cause) in [
+        (b"\xfd7zXZ\0\0\x04".as_slice(), "xzcat"),
+        (b"\x28\xb5\x2f\xfd\x04", "zstdcat"),
+        (&tar, "tar archive"),
+        (b"SQLite format 3\0", "database of SQLite"),
+        (b"PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n", "dump of SQLite"),
+        (b"-- MySQL dump 10.13\n/*!50503 SET NAMES utf8mb4 */;\nDROP TABLE IF EXISTS `pet`;\n", "dump of MySQL"),
+    ] {
+        let ran = with_files(&[bytes], "\\i 0");
+        assert!(ran.code == 1 && ran.err.contains(cause), "{ran:?}");
+    }
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, b"SQLite format 3\0").unwrap();
+    let ran = pipe(["sql", file.path().to_str().unwrap()], "");
+    assert!(ran.code == 11 && ran.err.contains("database of SQLite"), "{ran:?}");
+}

@@ -7,7 +7,8 @@ use std::process::{Command, Output, Stdio};
 /// The program, without the environment of the tester.
 pub fn quorate() -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
-    for name in ["QUORATE_URL", "QUORATE_LOG", "PGHOST", "PGPORT", "PGUSER", "PGDATABASE", "PGPASSWORD", "PGSSLMODE"] {
+    let of_libpq = std::env::vars_os().map(|(name, _)| name).filter(|name| name.as_encoded_bytes().starts_with(b"PG"));
+    for name in of_libpq.chain(["QUORATE_URL".into(), "QUORATE_LOG".into()]) {
         command.env_remove(name);
     }
     command.env("XDG_CONFIG_HOME", "/nonexistent").env("XDG_STATE_HOME", "/nonexistent");

@@ -57,7 +57,7 @@ struct TpccArgs {
     #[arg(value_enum)]
     step: Option<Step>,
     /// Servers, separated by commas; nodes in this process if left out
-    #[arg(long, value_delimiter = ',', env = "QUORATE_URL")]
+    #[arg(long, value_delimiter = ',', env = "QUORATE_URL", hide_env_values = true)]
     url: Vec<String>,
     /// Nodes in this process
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=9))]

@@ -32,12 +32,17 @@ pub(super) async fn status(connection: &mut dyn Connection, format: Answer) -> R
     let health = Health::of(&nodes, &ranges, factor.unwrap_or(3).into());
     // Servers that do not know this setting are of the release in which the version was 1.
     let version = number(connection, "SHOW cluster_version").await.unwrap_or(1);
-    let text = match upgraded(&nodes, version) {
+    let mut text = match upgraded(&nodes, version) {
         0 => health.sentence(),
         newer => {
             format!("{} Being upgraded: {newer} of {} nodes run a newer release.", health.sentence(), health.nodes)
         }
     };
+    let passwords = "SELECT 1 FROM quorate.cluster_settings WHERE name = 'require_password' AND value = 'mixed'";
+    if number(connection, passwords).await.is_some() {
+        text += " Warning: only some nodes ask for passwords, and any node opens the whole cluster. To close all: \
+                 quorate cluster settings --set require_password=on TARGET";
+    }
     let mut out = io::stdout().lock();
     match format {
         Answer::Table | Answer::Csv => writeln!(out, "{text}")?,

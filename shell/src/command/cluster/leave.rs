@@ -86,6 +86,11 @@ pub(super) async fn decommission(
             context.note("no replica has moved for a while: a large one is being copied, or the other nodes are down");
         }
     }
+    if quorate::session::gives_out(node, connection.process_id()) {
+        // A drain would end this session too soon. A node that removes itself drains first.
+        context.note(&format!("node {node} finishes its transactions and stops"));
+        return remove(connection, node, context).await;
+    }
     // Once it is removed, its clients cannot finish their transactions.
     if let Err(error) = fetch(connection, &format!("SELECT quorate.drain_node({node})")).await {
         // A node that is down cannot be drained, and has no clients.

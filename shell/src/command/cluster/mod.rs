@@ -18,6 +18,7 @@ use clap::{Args, Subcommand, ValueEnum};
 use serde_json::{Map, Value, json};
 use std::io::{self, Write};
 use std::path::Path;
+use tokio::runtime::Runtime;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -145,7 +146,7 @@ enum Token {
 #[derive(Debug, Args)]
 struct Query {
     /// Data directory of a node that runs on this machine, or URL
-    #[arg(env = "QUORATE_URL")]
+    #[arg(env = "QUORATE_URL", hide_env_values = true)]
     target: String,
     /// Form of the answer
     #[arg(long, value_enum, default_value_t)]
@@ -181,10 +182,9 @@ pub fn run(context: &Context, args: ClusterArgs) -> Result<(), Failure> {
     if let (What::Ca(_), Address::Directory(path)) = (&what, Address::parse(Some(&query.target))) {
         return print_ca(&ca_of(&path)?, query.format);
     }
-    let address = target(&query.target)?;
     let format = query.format;
     let runtime = runtime()?;
-    let opened = Opened::open(&runtime, &address)?;
+    let opened = open(&runtime, &query.target)?;
     let asked = async {
         let mut connection = opened.connector.connect(None).await?;
         let done = ask(connection.as_mut(), &what, format, context).await;
@@ -216,14 +216,14 @@ impl What {
 }
 
 /// A cluster is asked through a node that runs; a directory is never opened here.
-fn target(text: &str) -> Result<Address, Failure> {
+fn open(runtime: &Runtime, text: &str) -> Result<Opened, Failure> {
     match Address::parse(Some(text)) {
         Address::Directory(path) => match Place::find(&path) {
-            Some(place) => Ok(Address::Url(place.url())),
+            Some(place) => Opened::at(&place),
             None => Err(Failure::new(Exit::NoConnection, format!("no node is running in {}", path.display()))
                 .with_hint(format!("Start it with: quorate start {}", path.display()))),
         },
-        address => Ok(address),
+        address => Opened::open(runtime, &address),
     }
 }
 

@@ -53,7 +53,8 @@ fn read(directory: &Path) -> Option<Outage> {
     Some(Outage { members, unavailable })
 }
 
-/// The outcome of `asked`, unless it hangs while the node reports ranges without a majority: then that report is printed.
+/// The outcome of `asked`, unless it hangs while the node reports ranges without a majority, or times out while the node misses
+/// others: then that report is printed. A node knows only of the ranges that it has replicas of, which may be none.
 pub(super) async fn unless_unavailable(
     asked: impl Future<Output = Result<(), Failure>>,
     directory: &Path,
@@ -69,7 +70,10 @@ pub(super) async fn unless_unavailable(
         }
     };
     let outage = tokio::select! {
-        done = asked => return done,
+        done = asked => match (done, read(directory)) {
+            (Err(failure), Some(outage)) if is_outage(&failure, &outage) => outage,
+            (done, _) => return done,
+        },
         outage = unavailable => outage,
     };
     let (nodes, live) = (outage.members.len(), outage.members.iter().filter(|(.., connected)| *connected).count());
@@ -94,6 +98,12 @@ pub(super) async fn unless_unavailable(
         }
     }
     Err(Failure::told(Exit::TimedOut))
+}
+
+/// Whether the missing nodes explain the failure. A node without a majority cannot make its certificate for TLS either.
+fn is_outage(failure: &Failure, outage: &Outage) -> bool {
+    let live = outage.members.iter().filter(|(.., connected)| *connected).count();
+    failure.exit == Exit::TimedOut || (failure.exit == Exit::NoConnection && live * 2 < outage.members.len())
 }
 
 fn node_rows(outage: &Outage) -> Rows {

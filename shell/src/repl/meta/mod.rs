@@ -68,7 +68,7 @@ pub(super) const COMMANDS: &[Meta] = &[
     meta("\\unset", "NAME", "forget a variable"),
     meta("\\encoding", "[NAME]", "encoding of the files that are read"),
     meta("\\copy", "TABLE from|to FILE ...", "COPY with a file of this machine"),
-    meta(".import", "[OPTIONS] FILE TABLE", "load CSV, into a new table if need be; --skip N, --delimiter C"),
+    meta(".import", "[OPTIONS] FILE TABLE", "load CSV, also into a new table; --skip N, --delimiter C, --dates dmy"),
     meta(".schema", "[PATTERN...]", "the statements that create tables"),
     meta(".dump", "[PATTERN...]", "the same with their rows"),
     meta("\\i", "FILE", "run the statements of a file"),

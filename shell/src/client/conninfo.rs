@@ -1,0 +1,290 @@
+//! Connection strings as libpq reads them: URLs and `keyword=value` pairs, completed by a service file and the environment.
+//!
+//! ```text
+//!   postgres://user:password@host:port,host:port/database?keyword=value&keyword=value
+//!   host=db port=7432 options='-c search_path=shop'
+//! ```
+//! Invariant: no error quotes a value, or a word that may be part of one: it could be a password.
+
+use percent_encoding::percent_decode_str;
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+/// Every keyword of libpq, with the variable of the environment that stands in for it.
+const KEYWORDS: [(&str, &str); 41] = [
+    ("host", "PGHOST"),
+    ("hostaddr", "PGHOSTADDR"),
+    ("port", "PGPORT"),
+    ("dbname", "PGDATABASE"),
+    ("user", "PGUSER"),
+    ("password", "PGPASSWORD"),
+    ("passfile", "PGPASSFILE"),
+    ("service", "PGSERVICE"),
+    ("options", "PGOPTIONS"),
+    ("application_name", "PGAPPNAME"),
+    ("fallback_application_name", ""),
+    ("replication", ""),
+    ("connect_timeout", "PGCONNECT_TIMEOUT"),
+    ("target_session_attrs", "PGTARGETSESSIONATTRS"),
+    ("load_balance_hosts", "PGLOADBALANCEHOSTS"),
+    ("require_auth", "PGREQUIREAUTH"),
+    ("channel_binding", "PGCHANNELBINDING"),
+    ("sslmode", "PGSSLMODE"),
+    ("requiressl", "PGREQUIRESSL"),
+    ("sslnegotiation", "PGSSLNEGOTIATION"),
+    ("sslrootcert", "PGSSLROOTCERT"),
+    ("ssl_min_protocol_version", "PGSSLMINPROTOCOLVERSION"),
+    ("ssl_max_protocol_version", "PGSSLMAXPROTOCOLVERSION"),
+    // Refused where they demand something.
+    ("sslcertmode", "PGSSLCERTMODE"),
+    ("sslcrl", "PGSSLCRL"),
+    ("sslcrldir", "PGSSLCRLDIR"),
+    ("gssencmode", "PGGSSENCMODE"),
+    // Without effect: nodes ask for no client certificate and have no Unix socket, and the shell's sessions are in UTF-8.
+    ("sslcert", ""),
+    ("sslkey", ""),
+    ("sslpassword", ""),
+    ("sslsni", ""),
+    ("sslcompression", ""),
+    ("requirepeer", ""),
+    ("krbsrvname", ""),
+    ("gsslib", ""),
+    ("client_encoding", ""),
+    ("keepalives", ""),
+    ("keepalives_idle", ""),
+    ("keepalives_interval", ""),
+    ("keepalives_count", ""),
+    ("tcp_user_timeout", ""),
+];
+
+/// Reads a variable of the environment.
+pub type Environment<'a> = &'a dyn Fn(&str) -> Option<String>;
+
+/// The values of a connection string, by keyword.
+#[derive(Clone, Default, PartialEq, Eq)]
+pub(super) struct Conninfo(BTreeMap<&'static str, String>);
+
+fn keyword(word: &str) -> Option<&'static str> {
+    // The name that earlier releases took.
+    let word = if word == "keepalives_retries" { "keepalives_count" } else { word };
+    KEYWORDS.iter().map(|(keyword, _)| *keyword).find(|keyword| *keyword == word)
+}
+
+/// Whether the text is meant as a connection string, be it a faulty one.
+pub(super) fn is_conninfo(text: &str) -> bool {
+    let mut before_signs = text.split('=').rev().skip(1);
+    text.contains("://") || before_signs.any(|part| part.split_whitespace().last().and_then(keyword).is_some())
+}
+
+impl Conninfo {
+    /// Reads a URL or pairs; what they leave open is taken from their service, then from the environment.
+    pub(super) fn read(text: &str, environment: Environment<'_>) -> Result<Conninfo, String> {
+        let mut info = Conninfo::default();
+        match text.split_once("://") {
+            Some(("postgres" | "postgresql", rest)) => info.read_url(rest)?,
+            Some((scheme, _)) if !scheme.contains('=') => return Err("a URL must begin with postgres://".to_owned()),
+            _ => info.read_pairs(text)?,
+        }
+        if let Some(service) = info.get("service").map(str::to_owned).or_else(|| environment("PGSERVICE")) {
+            let file = file_at_home(environment("PGSERVICEFILE"), ".pg_service.conf", environment);
+            let text = file.and_then(|file| std::fs::read_to_string(file).ok()).unwrap_or_default();
+            info.0 = Conninfo::of_service(&text, &service)?.0.into_iter().chain(info.0).collect();
+        }
+        for (keyword, variable) in KEYWORDS.iter().filter(|(_, variable)| !variable.is_empty()) {
+            let own = (*keyword == "password").then(|| environment("QUORATE_PASSWORD")).flatten();
+            if let Some(value) = own.or_else(|| environment(variable)) {
+                info.0.entry(keyword).or_insert(value);
+            }
+        }
+        Ok(info)
+    }
+
+    /// A value that is not empty.
+    pub(super) fn get(&self, keyword: &str) -> Option<&str> {
+        self.0.get(keyword).map(String::as_str).filter(|value| !value.is_empty())
+    }
+
+    /// The meaning of a value that is one of a few words.
+    pub(super) fn choice<T: Copy>(&self, keyword: &str, words: &[(&str, T)]) -> Result<Option<T>, String> {
+        let Some(value) = self.get(keyword) else { return Ok(None) };
+        let found = words.iter().find(|(word, _)| *word == value).map(|(_, meaning)| Some(*meaning));
+        found.ok_or_else(|| {
+            let words: Vec<&str> = words.iter().map(|(word, _)| *word).collect();
+            format!("{keyword} must be one of: {}", words.join(", "))
+        })
+    }
+
+    fn set(&mut self, word: &str, value: String) -> Result<(), String> {
+        let is_behind_password = self.0.contains_key("password");
+        let unknown = || match is_behind_password {
+            true => "a keyword behind the password is unknown".to_owned(),
+            false => format!("the keyword \"{word}\" is unknown"),
+        };
+        self.0.insert(keyword(word).ok_or_else(unknown)?, value);
+        Ok(())
+    }
+
+    fn read_pairs(&mut self, text: &str) -> Result<(), String> {
+        let mut rest = text.trim_start();
+        while !rest.is_empty() {
+            let pair = rest.split_once('=').map(|(word, value)| (word.trim_end(), value.trim_start()));
+            let pair = pair.filter(|(word, _)| !word.contains(char::is_whitespace));
+            let (word, text) = pair.ok_or("a keyword lacks its \"=\"; a value with spaces needs single quotes")?;
+            let (value, behind) = value_of(text)?;
+            self.set(word, value)?;
+            rest = behind.trim_start();
+        }
+        Ok(())
+    }
+
+    /// Reads what follows `://`.
+    fn read_url(&mut self, url: &str) -> Result<(), String> {
+        let (login, rest) = split_login(url);
+        let (user, password) = login.split_once(':').unwrap_or((login, ""));
+        let (place, options) = rest.split_once('?').unwrap_or((rest, ""));
+        let (servers, database) = place.split_once('/').unwrap_or((place, ""));
+        let (hosts, ports): (Vec<&str>, Vec<&str>) = servers.split(',').map(split_port).unzip();
+        let (hosts, ports) = (hosts.join(","), ports.join(","));
+        let parts = [("user", user), ("password", password), ("host", &hosts), ("port", &ports), ("dbname", database)];
+        for (keyword, text) in parts.into_iter().filter(|(_, text)| !text.trim_matches(',').is_empty()) {
+            self.0.insert(keyword, decoded(text)?);
+        }
+        for option in options.split('&').filter(|option| !option.is_empty()) {
+            match option.split_once('=').ok_or("an option of the URL lacks its \"=\"")? {
+                // As JDBC writes it.
+                ("ssl", "true") => self.set("sslmode", "require".to_owned())?,
+                (word, value) => self.set(&decoded(word)?, decoded(value)?)?,
+            }
+        }
+        Ok(())
+    }
+
+    /// The section `[service]` of a service file.
+    fn of_service(file: &str, service: &str) -> Result<Conninfo, String> {
+        let head = format!("[{service}]");
+        let mut lines = file.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
+        lines.find(|line| *line == head).ok_or_else(|| format!("the service \"{service}\" is not defined"))?;
+        let mut info = Conninfo::default();
+        for line in lines.take_while(|line| !line.starts_with('[')) {
+            let (word, value) = line.split_once('=').ok_or("a line of the service file lacks its \"=\"")?;
+            info.set(word.trim(), value.trim().to_owned())?;
+        }
+        Ok(info)
+    }
+}
+
+/// The file that is named, or else that of this name in the home directory.
+pub(super) fn file_at_home(named: Option<String>, name: &str, environment: Environment<'_>) -> Option<PathBuf> {
+    named.map(PathBuf::from).or_else(|| Some(PathBuf::from(environment("HOME")?).join(name)))
+}
+
+/// The value at the start of `text`, and what is behind it.
+fn value_of(text: &str) -> Result<(String, &str), String> {
+    let quoted = text.strip_prefix('\'');
+    let (mut value, mut chars) = (String::new(), quoted.unwrap_or(text).chars());
+    loop {
+        match chars.next() {
+            Some('\\') => value.extend(chars.next()),
+            Some('\'') if quoted.is_some() => break,
+            Some(c) if c.is_whitespace() && quoted.is_none() => break,
+            Some(c) => value.push(c),
+            None if quoted.is_some() => return Err("a quote is not closed".to_owned()),
+            None => break,
+        }
+    }
+    Ok((value, chars.as_str()))
+}
+
+/// `user:password`, and what is behind its `@`. A password may hold a raw `@` or `/`, although it should be encoded.
+fn split_login(url: &str) -> (&str, &str) {
+    let before = |end: char| url.split(end).next().unwrap_or(url);
+    let at = before('?').rfind('@').or_else(|| before('/').rfind('@'));
+    at.map_or(("", url), |at| (&url[..at], &url[at + 1..]))
+}
+
+/// Host and port of `host:port` or `[address]:port`; the port may be missing.
+fn split_port(server: &str) -> (&str, &str) {
+    match server.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
+        Some((address, port)) => (address, port.strip_prefix(':').unwrap_or(port)),
+        None => server.split_once(':').unwrap_or((server, "")),
+    }
+}
+
+fn decoded(text: &str) -> Result<String, String> {
+    let text = percent_decode_str(text).decode_utf8().map_err(|_| "a part of the URL is not UTF-8")?;
+    Ok(text.into_owned())
+}
+
+/// The password that the text of a password file has for host, port, database and user.
+pub(super) fn password_in(file: &str, wanted: [&str; 4]) -> Option<String> {
+    file.lines().filter(|line| !line.starts_with('#')).find_map(|line| {
+        let (mut fields, mut chars) = (vec![String::new()], line.chars());
+        while let Some(c) = chars.next() {
+            match c {
+                ':' => fields.push(String::new()),
+                '\\' => fields.last_mut()?.extend(chars.next()),
+                c => fields.last_mut()?.push(c),
+            }
+        }
+        let fits = fields.iter().zip(wanted).all(|(field, wanted)| field == "*" || field == wanted);
+        fields.into_iter().nth(4).filter(|_| fits)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(text: &str) -> Result<String, String> {
+        let environment = |name: &str| (name == "PGUSER").then(|| "eve".to_owned());
+        let pairs = Conninfo::read(text, &environment)?.0.into_iter().map(|(word, value)| format!("{word}={value}"));
+        Ok(pairs.collect::<Vec<_>>().join(";"))
+    }
+
+    #[test]
+    fn urls_and_pairs_say_the_same() {
+        for (text, expected) in [
+            ("postgres://", "user=eve"),
+            ("postgresql://ann:p%20w@a:1,[::1]/b%2F", "dbname=b/;host=a,::1;password=p w;port=1,;user=ann"),
+            (
+                r"dbname = b/ host=a,::1 password='p w' port=1, user=\ann",
+                "dbname=b/;host=a,::1;password=p w;port=1,;user=ann",
+            ),
+            ("postgres://ann:p/@w@a", "host=a;password=p/@w;user=ann"),
+            (
+                "postgres://a/?options=-c%20x%3Dy&application_name=a@b",
+                "application_name=a@b;host=a;options=-c x=y;user=eve",
+            ),
+            ("postgres://a?ssl=true&host=b", "host=b;sslmode=require;user=eve"),
+            (r"password='it\'s://' user=''", "password=it's://;user="),
+        ] {
+            assert_eq!(read(text).as_deref(), Ok(expected), "{text}");
+        }
+    }
+
+    #[test]
+    fn no_error_shows_a_password() {
+        for text in [
+            "postgress://ann:secret@a",
+            "postgres://ann:secret@a?nope=1",
+            "postgres://ann:a?secret@a?nope",
+            "password=my secret",
+            "password=my secret=1",
+            "password='secret",
+        ] {
+            assert!(is_conninfo(text) && !read(text).unwrap_err().contains("secret"), "{text}");
+        }
+        assert!(!["./bank", "year=2024", "host", "./host=a"].into_iter().any(is_conninfo));
+    }
+
+    #[test]
+    fn services_and_passwords_come_from_files() {
+        let file = "# ours\n[other]\nhost=x\n[shop]\nhost=db\n\nport=1\n[last]\nuser=y\n";
+        let info = Conninfo::of_service(file, "shop").unwrap();
+        assert_eq!(["host", "port", "user"].map(|word| info.get(word)), [Some("db"), Some("1"), None]);
+        assert!(Conninfo::of_service(file, "none").is_err());
+        let file = "#db:*:*:*:no\ndb:1:*:bob:no\n*:7432:*:ann:a\\:b\n";
+        assert_eq!(password_in(file, ["db", "7432", "shop", "ann"]).as_deref(), Some("a:b"));
+        assert_eq!(password_in(file, ["db", "1", "shop", "ann"]), None);
+    }
+}

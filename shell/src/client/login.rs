@@ -1,0 +1,160 @@
+//! Answers a server's requests for a password, as far as the connection string allows them.
+//!
+//! Invariant: a demand of `channel_binding` or `require_auth` is checked before the password, or anything made from it, is sent.
+//! Invariant: a server that began SCRAM has proved that it knows the password before its session is used.
+
+use super::SqlError;
+use super::conninfo::Conninfo;
+use super::wire::lost;
+use super::wire_io::Frame;
+use bytes::BytesMut;
+use postgres_protocol::authentication::md5_hash;
+use postgres_protocol::authentication::sasl::{ChannelBinding, SCRAM_SHA_256, SCRAM_SHA_256_PLUS, ScramSha256};
+use postgres_protocol::message::frontend;
+use std::io;
+
+pub(super) const WANTS_PASSWORD: &str = "the server wants a password";
+const METHODS: [&str; 6] = ["none", "password", "md5", "scram-sha-256", "gss", "sspi"];
+
+/// What a connection string demands of authentication.
+#[derive(Clone, Debug)]
+pub(super) struct Demands {
+    binding: Binding,
+    /// The methods that `require_auth` allows.
+    methods: Vec<&'static str>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Binding {
+    Disable,
+    Prefer,
+    Require,
+}
+
+impl Demands {
+    pub(super) fn of(info: &Conninfo) -> Result<Demands, String> {
+        let words = [("disable", Binding::Disable), ("prefer", Binding::Prefer), ("require", Binding::Require)];
+        let binding = info.choice("channel_binding", &words)?.unwrap_or(Binding::Prefer);
+        let listed: Vec<&str> = info.get("require_auth").into_iter().flat_map(|list| list.split(',')).collect();
+        let excludes = listed.iter().all(|word| word.starts_with('!'));
+        let named: Vec<&str> = listed.iter().map(|word| &word[usize::from(excludes)..]).collect();
+        if !named.iter().all(|word| METHODS.contains(word)) {
+            return Err(format!("require_auth lists some of {}, all or none of them with \"!\"", METHODS.join(", ")));
+        }
+        Ok(Demands { binding, methods: METHODS.into_iter().filter(|word| named.contains(word) != excludes).collect() })
+    }
+
+    fn allow(&self, method: &str, is_bound: bool) -> Result<(), SqlError> {
+        if self.binding == Binding::Require && !is_bound {
+            let message = "channel_binding=require, but the server does not ask for a password that is bound to TLS";
+            return Err(SqlError::connection(message));
+        }
+        if !self.methods.contains(&method) {
+            return Err(SqlError::connection(format!("require_auth does not allow the server's method \"{method}\"")));
+        }
+        Ok(())
+    }
+}
+
+/// The authentication of one connection.
+pub(super) struct Login<'a> {
+    demands: &'a Demands,
+    user: &'a str,
+    password: Option<Vec<u8>>,
+    /// The hash of the server's certificate.
+    certificate: Option<Vec<u8>>,
+    stage: Stage,
+}
+
+enum Stage {
+    Unasked,
+    Scram(Box<ScramSha256>),
+    Answered,
+    Accepted,
+}
+
+impl<'a> Login<'a> {
+    pub(super) fn new(
+        demands: &'a Demands,
+        user: &'a str,
+        password: Option<Vec<u8>>,
+        certificate: Option<Vec<u8>>,
+    ) -> Login<'a> {
+        Login { demands, user, password, certificate, stage: Stage::Unasked }
+    }
+
+    pub(super) fn is_accepted(&self) -> bool {
+        matches!(self.stage, Stage::Accepted)
+    }
+
+    /// Takes an Authentication message, and writes the answer if it needs one.
+    pub(super) fn answer(&mut self, frame: &mut Frame, out: &mut BytesMut) -> Result<(), SqlError> {
+        let request = frame.body.i32().map_err(lost)?;
+        self.stage = match (request, std::mem::replace(&mut self.stage, Stage::Unasked)) {
+            (0, Stage::Unasked) => self.demands.allow("none", false).map(|()| Stage::Accepted)?,
+            (0, Stage::Answered) => Stage::Accepted,
+            (3, Stage::Unasked) => {
+                frontend::password_message(self.password("password", false)?, out).map_err(lost)?;
+                Stage::Answered
+            }
+            (5, Stage::Unasked) => {
+                let salt = frame.body.i32().map_err(lost)?.to_be_bytes();
+                let hash = md5_hash(self.user.as_bytes(), self.password("md5", false)?, salt);
+                frontend::password_message(hash.as_bytes(), out).map_err(lost)?;
+                Stage::Answered
+            }
+            (10, Stage::Unasked) => self.begin_scram(&frame.body.bytes_left(), out)?,
+            (11, Stage::Scram(mut scram)) => {
+                scram.update(&frame.body.bytes_left()).map_err(lost)?;
+                frontend::sasl_response(scram.message(), out).map_err(lost)?;
+                Stage::Scram(scram)
+            }
+            (12, Stage::Scram(mut scram)) => {
+                scram.finish(&frame.body.bytes_left()).map(|()| Stage::Answered).map_err(lost)?
+            }
+            _ => return Err(lost(io::Error::other("the server's authentication is not supported, or out of order"))),
+        };
+        Ok(())
+    }
+
+    fn begin_scram(&self, offered: &[u8], out: &mut BytesMut) -> Result<Stage, SqlError> {
+        let can_bind = offered.split(|byte| *byte == 0).any(|name| name == SCRAM_SHA_256_PLUS.as_bytes());
+        let (name, binding) = match self.certificate.clone().filter(|_| self.demands.binding != Binding::Disable) {
+            Some(hash) if can_bind => (SCRAM_SHA_256_PLUS, ChannelBinding::tls_server_end_point(hash)),
+            Some(_) => (SCRAM_SHA_256, ChannelBinding::unrequested()),
+            None => (SCRAM_SHA_256, ChannelBinding::unsupported()),
+        };
+        let scram = ScramSha256::new(self.password("scram-sha-256", name == SCRAM_SHA_256_PLUS)?, binding);
+        frontend::sasl_initial_response(name, scram.message(), out).map_err(lost)?;
+        Ok(Stage::Scram(Box::new(scram)))
+    }
+
+    /// The password, if this method may have it.
+    fn password(&self, method: &str, is_bound: bool) -> Result<&[u8], SqlError> {
+        self.demands.allow(method, is_bound)?;
+        self.password.as_deref().ok_or_else(|| {
+            let error = SqlError { sqlstate: Some("28P01".to_owned()), ..SqlError::connection(WANTS_PASSWORD) };
+            error.with_hint("Set QUORATE_PASSWORD or PGPASSWORD.")
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn demands_exclude_methods() {
+        let demands = |text: &str| Demands::of(&Conninfo::read(text, &|_| None).unwrap());
+        let allowed = |text: &str| {
+            let demands = demands(text).unwrap();
+            [("none", false), ("password", false), ("scram-sha-256", false), ("scram-sha-256", true)]
+                .map(|(method, is_bound)| demands.allow(method, is_bound).is_ok())
+        };
+        assert_eq!(allowed(""), [true; 4]);
+        assert_eq!(allowed("channel_binding=require"), [false, false, false, true]);
+        assert_eq!(allowed("require_auth=scram-sha-256,none"), [true, false, true, true]);
+        assert_eq!(allowed("require_auth=!none"), [false, true, true, true]);
+        assert!(demands("require_auth=!none,md5").is_err() && demands("channel_binding=yes").is_err());
+    }
+}

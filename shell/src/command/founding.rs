@@ -1,0 +1,69 @@
+//! Guards against a member that founds a new cluster because its directory is missing: its volume is not mounted, say.
+//!
+//! The other members keep dialling its address, and name their cluster in TLS. A founder that hears such a name in its first
+//! minute stops, and notes that in its directory, or a supervisor's restart would pass. `--existing` never founds, and is the
+//! only guard while all other members are down.
+
+use crate::exit::{Exit, Failure};
+use quorate::node::Node;
+use std::net::SocketAddr;
+use std::path::Path;
+use std::time::Duration;
+
+const NOTE: &str = "quorate.doubt";
+/// How long after founding a dialler of another cluster stops the node.
+pub(super) const WATCH: Duration = Duration::from_secs(60);
+/// How long a founder that other machines can reach listens before it serves; members dial about once a second.
+pub(super) const LISTEN: Duration = Duration::from_secs(2);
+
+/// What the operator has said of the directory.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Expected {
+    New,
+    Existing,
+    Either,
+}
+
+/// Refuses a directory that is not as expected, before anything is written.
+pub(super) fn check(directory: &Path, expected: Expected) -> Result<(), Failure> {
+    let note = directory.join(NOTE);
+    match (std::fs::read_to_string(&note), expected) {
+        (Ok(_), Expected::New) => Ok(std::fs::remove_file(note)?),
+        (Ok(from), _) => Err(doubt(directory, from.trim())),
+        // A join that was cut short has left only the certificate.
+        (Err(_), Expected::Existing)
+            if !["node", "identity/node.crt"].iter().any(|file| directory.join(file).exists()) =>
+        {
+            let message = format!("{} holds no node, and --existing creates none", directory.display());
+            Err(Failure::new(Exit::Directory, message).with_hint("Is its volume mounted?"))
+        }
+        (Err(_), _) => Ok(()),
+    }
+}
+
+/// Fails if the node has just founded its cluster and is dialled as a member of another one within `time`.
+pub(super) async fn watch(node: &Node, directory: &Path, expected: Expected, time: Duration) -> Result<(), Failure> {
+    if !node.is_new_cluster() || expected == Expected::New {
+        return Ok(());
+    }
+    let Ok(from) = tokio::time::timeout(time, node.dialled_by_another_cluster()).await else { return Ok(()) };
+    note(directory, from)?;
+    Err(doubt(directory, &from.to_string()))
+}
+
+fn note(directory: &Path, from: SocketAddr) -> std::io::Result<()> {
+    let file = directory.join(NOTE);
+    std::fs::write(&file, format!("{from}\n"))?;
+    [file.as_path(), directory].into_iter().try_for_each(|path| std::fs::File::open(path)?.sync_all())
+}
+
+fn doubt(directory: &Path, from: &str) -> Failure {
+    let message = format!(
+        "{} was empty and became a new cluster, but a node at {from} expects a member of its own cluster at this address",
+        directory.display()
+    );
+    Failure::new(Exit::Directory, message).with_hint(
+        "If this is that member, mount its volume; if its data is lost, empty the directory and start with --join. \
+         If a new cluster is meant, start with --new.",
+    )
+}
