@@ -1,10 +1,9 @@
 //! Checking a value against the constraints of domains.
 
 use super::Env;
-use quorate_planner::catalog::UserType;
 use quorate_planner::plan::ValueRule;
-use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Type, Value};
 
 impl Env {
     /// Fails with the first rule that the value breaks.
@@ -35,11 +34,11 @@ impl Env {
         Ok(())
     }
 
-    fn domain_name(&self, domain: &UserType) -> String {
-        self.facts.catalog.spelled_type(Some(&self.facts.search_path), &domain.ty)
+    fn domain_name(&self, domain: &Type) -> String {
+        self.facts.catalog.spelled_type(Some(&self.facts.search_path), domain)
     }
 
-    fn of_domain(&self, error: Error, domain: &UserType) -> Error {
-        error.with_schema(self.facts.catalog.schema_name(domain.schema).unwrap_or_default())
+    fn of_domain(&self, error: Error, domain: &Type) -> Error {
+        error.with_schema(self.facts.catalog.schema_name(self.facts.catalog.schema_of_type(domain)).unwrap_or_default())
     }
 }

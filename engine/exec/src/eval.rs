@@ -156,11 +156,16 @@ impl Env {
     }
 
     fn compare(&self, op: CompareOp, left: &Expr, right: &Expr, row: &[Value]) -> Result<Value> {
-        if let (Expr::Row { fields: left, .. }, Expr::Row { fields: right, .. }) = (left, right) {
+        // Only rows that are written down have the plain type `record`; in other rows, NULL is a value like any.
+        let is_written = matches!((left.ty(), right.ty()), (quorate_types::Type::Record, quorate_types::Type::Record));
+        if let (true, Expr::Row { fields: left, .. }, Expr::Row { fields: right, .. }) = (is_written, left, right) {
             return self.compare_fields(op, left, right, row);
         }
         let (left, right) = (self.look(left, row)?, self.look(right, row)?);
-        Ok(truth(compare(op, &left, &right)))
+        Ok(truth(match (&*left, &*right) {
+            (Value::Record(left), Value::Record(right)) if is_written => compare_rows(op, left, right),
+            _ => compare(op, &left, &right),
+        }))
     }
 
     /// Rows written down for `<` and its kin: what comes after the first pair that is not equal is not evaluated.
@@ -246,7 +251,9 @@ impl Env {
     fn array(&self, elements: &[Expr], ty: &quorate_types::Type, row: &[Value]) -> Result<Value> {
         let values = self.eval_all(elements, row)?;
         let element = ty.element().cloned().unwrap_or(quorate_types::Type::Unknown);
-        let array = if elements.first().is_some_and(|element| element.ty().element().is_some()) {
+        let array = if element.element().is_none()
+            && elements.first().is_some_and(|element| element.ty().element().is_some())
+        {
             Array::from_rows(element, &values)?
         } else {
             Array::new(element, values)
@@ -303,9 +310,6 @@ pub fn truth(value: Option<bool>) -> Value {
 pub fn compare(op: CompareOp, left: &Value, right: &Value) -> Option<bool> {
     if left.is_null() || right.is_null() {
         return None;
-    }
-    if let (Value::Record(left), Value::Record(right)) = (left, right) {
-        return compare_rows(op, left, right);
     }
     if let (Value::Jsonb(left), Value::Jsonb(right)) = (left, right) {
         return Some(op.holds(left.compare_documents(right)));

@@ -24,7 +24,14 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         let found = c.text(0).find(c.text(1)).filter(|_| !c.text(0).is_empty());
         Ok(Value::Int4(found.map_or(0, |at| at as i32 + 1)))
     }),
-    builtin("substring(bit, int4, int4?) -> bit", Immutable, substring),
+    builtin("substring(bit, int4, int4?) -> bit", Immutable, |c| {
+        part(c.text(0), c.int(1) - 1, c.given(2).map_or(i64::from(u32::MAX), |_| c.int(2))).map(Value::from)
+    }),
+    builtin("overlay(bit, bit, int4, int4?) -> bit", Immutable, |c| {
+        let (bits, start) = (c.text(0), c.int(2) - 1);
+        let length = c.given(3).map_or(c.text(1).len() as i64, |_| c.int(3));
+        Ok([part(bits, 0, start)?, c.text(1), part(bits, start + length, i64::from(u32::MAX))?].concat().into())
+    }),
     builtin("get_bit(bit, int4) -> int4", Immutable, |c| Ok(Value::Int4((c.bytes(0)[place(c)?] & 1).into()))),
     builtin("set_bit(bit, int4, int4) -> bit", Immutable, set_bit),
     builtin("bitand(bit, bit) -> bit", Immutable, |c| bitwise(c, "AND", |a, b| a & b)),
@@ -40,14 +47,13 @@ fn string(bits: impl Iterator<Item = bool>) -> Value {
     bits.map(character).collect::<String>().into()
 }
 
-fn substring(call: &Call<'_>) -> Result<Value> {
-    let (bits, start) = (call.text(0), call.int(1) - 1);
-    if call.int(2) < 0 {
+/// The bits from the place `start`, which is counted from 0 and may lie outside.
+fn part(bits: &str, start: i64, length: i64) -> Result<&str> {
+    if length < 0 {
         return Err(Error::new(SqlState::SUBSTRING_ERROR, "negative substring length not allowed"));
     }
-    let end = call.given(2).map_or(i64::MAX, |_| start + call.int(2));
     let within = |at: i64| at.clamp(0, bits.len() as i64) as usize;
-    Ok(bits.get(within(start)..within(end)).unwrap_or_default().into())
+    Ok(bits.get(within(start)..within(start + length)).unwrap_or_default())
 }
 
 /// The second argument as a place in the first.

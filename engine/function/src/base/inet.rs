@@ -67,10 +67,12 @@ fn inet(call: &Call<'_>, index: usize) -> Inet {
     Inet::of(call.arg(index))
 }
 
-/// An IPv4 network without the bytes behind its length.
+/// A network without the parts of its address that lie behind its length.
 fn abbreviated_network(network: Inet) -> String {
     if network.is_v6 {
-        return network.to_string();
+        let is_whole = |words: &&str| words.split(':').count() == usize::from(network.length.div_ceil(16).max(2));
+        let host = network.host();
+        return format!("{}/{}", host.strip_suffix("::").filter(is_whole).unwrap_or(&host), network.length);
     }
     let host = network.host();
     let bytes: Vec<&str> = host.split('.').take(usize::from(network.length.div_ceil(8).max(1))).collect();

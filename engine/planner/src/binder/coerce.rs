@@ -14,8 +14,13 @@ use sqlparser::tokenizer::Span;
 impl Binder<'_> {
     /// Casts to `to` by the rules of `kind`; 42846 if there is no such cast.
     pub(super) fn coerce(&mut self, expr: Expr, to: &Type, kind: CastKind, span: Span) -> Result<Expr> {
-        // A parameter comes from the client unchecked, whatever its type.
-        if !to.has_domain() || expr.declared_ty() == to && !matches!(expr, Expr::Parameter { .. }) {
+        // Parameters, outer joins and rows from JSON have the type of a domain without a check, so each stored value gets one.
+        let is_trusted = match expr {
+            Expr::Checked { .. } => true,
+            Expr::Parameter { .. } => false,
+            _ => kind != CastKind::Assignment,
+        };
+        if !to.has_domain() || is_trusted && expr.declared_ty() == to {
             return self.coerce_unchecked(expr, to.base(), kind, span);
         }
         let value = self.coerce_unchecked(expr, to.base(), kind, span)?;
@@ -61,6 +66,9 @@ impl Binder<'_> {
             && is_foldable(value, ty, to)
         {
             let folded = cast(value, ty, to, kind, &self.types).map_err(|error| self.at(error, span))?;
+            if let (Type::Unknown, Some(text)) = (ty, value.as_str()) {
+                self.note_labels(text, &folded, to);
+            }
             return Ok(Expr::literal(folded, to.clone()));
         }
         Ok(Expr::Cast { input: Box::new(expr), to: to.clone(), kind })
@@ -128,6 +136,13 @@ impl Binder<'_> {
 
     /// Casts all to the type they have in common.
     pub(super) fn unify(&mut self, exprs: Vec<Expr>, context: &str, span: Span) -> Result<(Vec<Expr>, Type)> {
+        // Values of one domain stay so, but for those of CASE, which may add a NULL.
+        if let Some(domain) = exprs.first().map(|first| first.declared_ty().clone()).filter(|ty| ty.base() != ty)
+            && context != "CASE"
+            && exprs.iter().all(|expr| *expr.declared_ty() == domain && !matches!(expr, Expr::Parameter { .. }))
+        {
+            return Ok((exprs, domain));
+        }
         let types: Vec<Type> = exprs.iter().map(|expr| expr.ty().clone()).collect();
         let common = common_type(&types, context).map_err(|error| self.at(error, span))?;
         let cast = |expr| self.coerce(expr, &common, CastKind::Implicit, span);

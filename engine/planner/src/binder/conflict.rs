@@ -177,6 +177,19 @@ impl Binder<'_> {
             let message = format!("column \"{}\" can only be updated to DEFAULT", column.name);
             return Err(super::generated::not_writable(column, message));
         }
+        let path = super::composite::field_path(column, name);
+        if !path.is_empty() {
+            let old = self.assigned_so_far(column, place, set)?;
+            let value = match super::subscript::take_target(value) {
+                Some((chain, value)) => {
+                    let field = path.iter().try_fold(old.clone(), |row, name| self.row_field(row, name))?;
+                    self.assigned_part(field, &chain, &value, &column.name)?
+                }
+                None => bound.map_or_else(|| self.expr(value), Ok)?,
+            };
+            set.push((place, self.with_field(old, column, &path, value)?));
+            return Ok(());
+        }
         if let Some((chain, value)) = super::subscript::take_target(value) {
             return self.assignment_of_part(column, place, &chain, &value, set);
         }
@@ -209,8 +222,21 @@ impl Binder<'_> {
         value: &ast::Expr,
         set: &mut Vec<(usize, Expr)>,
     ) -> Result<()> {
+        let old = super::composite::unchecked(self.assigned_so_far(column, place, set)?);
+        let value = self.assigned_part(old, chain, value, &column.name)?;
+        set.push((place, self.checked(value, &column.ty)?));
+        Ok(())
+    }
+
+    /// The value that a column has when a part of it is assigned; it is taken out of `set`.
+    fn assigned_so_far(
+        &mut self,
+        column: &crate::catalog::Column,
+        place: usize,
+        set: &mut Vec<(usize, Expr)>,
+    ) -> Result<Expr> {
         let known = set.iter().position(|(known, _)| *known == place);
-        let old = match known {
+        Ok(match known {
             Some(at) => set.remove(at).1,
             None => {
                 // The privilege to update a column covers updating a part of it.
@@ -219,10 +245,7 @@ impl Binder<'_> {
                 self.of_catalog = outer;
                 old?
             }
-        };
-        let value = self.assigned_part(old, chain, value, &column.name)?;
-        set.push((place, value));
-        Ok(())
+        })
     }
 
     /// RETURNING over the new row of one table: slots are places of its columns.

@@ -14,7 +14,6 @@ use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::named::Form;
 use sqlparser::ast;
-use std::sync::Arc;
 
 impl Binder<'_> {
     /// A value of the base type of `ty` as one of `ty`, which is or contains a domain.
@@ -43,12 +42,12 @@ impl Binder<'_> {
         self.domains.push(oid);
         let checks: Result<Vec<_>> = domain.checks.iter().map(|check| self.check_rule(&domain, check)).collect();
         self.domains.pop();
-        Ok(domain.not_null.then(|| ValueRule::NotNull(domain.clone())).into_iter().chain(checks?).collect())
+        Ok(domain.not_null.then(|| ValueRule::NotNull(domain.ty.clone())).into_iter().chain(checks?).collect())
     }
 
-    fn check_rule(&mut self, domain: &Arc<UserType>, check: &DomainCheck) -> Result<ValueRule> {
+    fn check_rule(&mut self, domain: &UserType, check: &DomainCheck) -> Result<ValueRule> {
         let condition = self.stored_condition(&domain.value_table(), &check.condition)?;
-        Ok(ValueRule::Check { domain: domain.clone(), name: check.name.clone(), condition })
+        Ok(ValueRule::Check { domain: domain.ty.clone(), name: check.name.clone(), condition })
     }
 
     /// The value of a column of this type that has no default of its own.
@@ -97,18 +96,14 @@ impl Binder<'_> {
             DomainClause::NotNull(not_null) => {
                 let is_new = *not_null && !domain.not_null;
                 domain.not_null = *not_null;
-                return Ok(is_new.then(|| ValueRule::NotNull(Arc::new(domain.clone()))));
+                return Ok(is_new.then(|| ValueRule::NotNull(domain.ty.clone())));
             }
             DomainClause::Check { name, condition, not_valid } => {
                 let name = check_name(domain, name.as_ref())?;
                 let (stored, condition) = self.store_condition(&domain.value_table(), condition, "CHECK")?;
                 domain.checks.push(DomainCheck { id: 0, name: name.clone(), condition: stored, validated: !not_valid });
                 domain.checks.sort_by(|a, b| a.name.cmp(&b.name));
-                return Ok((!not_valid).then(|| ValueRule::Check {
-                    domain: Arc::new(domain.clone()),
-                    name,
-                    condition,
-                }));
+                return Ok((!not_valid).then(|| ValueRule::Check { domain: domain.ty.clone(), name, condition }));
             }
         }
         Ok(None)
@@ -140,7 +135,7 @@ impl Binder<'_> {
     pub(super) fn validate_domain_check(&mut self, mut domain: UserType, name: &ast::Ident) -> Result<Ddl> {
         let at = place_of(&domain, name)?;
         domain.checks[at].validated = true;
-        let rule = self.check_rule(&Arc::new(domain.clone()), &domain.checks[at])?;
+        let rule = self.check_rule(&domain, &domain.checks[at])?;
         self.validated(domain, &rule)
     }
 
@@ -166,6 +161,12 @@ fn rules_within(ty: &Type, of_domain: &mut dyn FnMut(u32) -> Result<Vec<ValueRul
         (_, Some(Form::Domain(base))) => {
             rules = rules_within(base, of_domain)?;
             rules.extend(of_domain(ty.oid())?);
+            // Errors name the outermost domain, also for the constraints of those below it.
+            for rule in &mut rules {
+                if let ValueRule::NotNull(domain) | ValueRule::Check { domain, name: _, condition: _ } = rule {
+                    domain.clone_from(ty);
+                }
+            }
         }
         (Type::Array(element), _) if element.has_domain() => {
             rules.push(ValueRule::Elements(rules_within(element, of_domain)?));

@@ -422,7 +422,9 @@ impl Binder<'_> {
         }
         if let Some(element) = element {
             let cast = |expr: Expr| match expr.ty() {
-                Type::Array(_) => Ok(expr),
+                Type::Array(_) if element.element().is_none() => {
+                    self.coerce(expr, &Type::array_of(element.clone()), CastKind::Explicit, span)
+                }
                 _ => self.coerce(expr, element, CastKind::Explicit, span),
             };
             let elements = elements.into_iter().map(cast).collect::<Result<Vec<_>>>()?;

@@ -1,5 +1,6 @@
 //! INSERT: rows for every column of the table, defaults filled in, assignment casts done.
 
+use super::composite::field_path;
 use super::rules::Writes;
 use super::scope::{Level, ident, name_parts, name_span};
 use super::{Binder, Bound};
@@ -34,6 +35,13 @@ struct Target<'i> {
     /// The columns as written; none: all of them, in order.
     named: &'i [ast::ObjectName],
     overriding: Option<&'i ast::InsertOverriding>,
+}
+
+impl Target<'_> {
+    /// Whether the target at a place is a field of the column.
+    fn names_field(&self, column: &Column, place: usize) -> bool {
+        self.named.get(place).is_some_and(|name| !field_path(column, name).is_empty())
+    }
 }
 
 impl Binder<'_> {
@@ -157,7 +165,8 @@ impl Binder<'_> {
         let mut places = Vec::with_capacity(named.len());
         for name in named {
             let place = self.written_column(table, alias, name)?;
-            if places.contains(&place) {
+            let is_field = |name| !field_path(&table.columns[place], name).is_empty();
+            if places.iter().zip(named).any(|(known, other)| *known == place && !(is_field(name) && is_field(other))) {
                 let message = format!("column \"{}\" specified more than once", table.columns[place].name);
                 return self.fail(SqlState::DUPLICATE_COLUMN, message, name_span(name));
             }
@@ -177,6 +186,12 @@ impl Binder<'_> {
         let parts = name_parts(name)?;
         match parts.as_slice() {
             [column] => self.target_column(table, column, name_span(name)),
+            [column, ..]
+                if let Some(place) = table.place_of_name(column)
+                    && !field_path(&table.columns[place], name).is_empty() =>
+            {
+                Ok(place)
+            }
             [of, column] if of == alias => self.target_column(table, column, name_span(name)),
             _ => self.target_column(table, parts.first().map_or("", String::as_str), name_span(name)).and_then(|_| {
                 let hint = "Write whole columns.";
@@ -248,6 +263,9 @@ impl Binder<'_> {
         for (column, (cell, default)) in target.table.columns.iter().zip(cells.iter().zip(defaults)) {
             bound.push(match cell {
                 Cell::Default => default.clone(),
+                Cell::Given(place) if target.names_field(column, *place) => {
+                    self.of_fields(column, target.named, &mut |binder, place| binder.expr(&row[place]))?
+                }
                 Cell::Given(place) => self.cell(column, &row[*place], default, target.overriding)?,
             });
         }
@@ -319,10 +337,14 @@ impl Binder<'_> {
         let mut exprs = Vec::with_capacity(table.columns.len());
         for (column, (cell, default)) in table.columns.iter().zip(cells.iter().zip(defaults)) {
             exprs.push(match cell {
+                Cell::Given(place) if target.names_field(column, *place) => {
+                    self.of_fields(column, target.named, &mut |_, place| Ok(query.columns[place].expr()))?
+                }
                 Cell::Given(place) if self.value_counts(column, target.overriding, span)? => {
                     let given = query.columns[*place].expr();
                     if *given.ty() == Type::Unknown {
-                        self.coerce_unknown(given, &column.ty)
+                        let value = self.coerce_unknown(given, &column.ty);
+                        self.checked(value, &column.ty)?
                     } else {
                         self.assign_named(given, &column.ty, Some(&column.name), span)?
                     }

@@ -254,7 +254,7 @@ impl Binder<'_> {
 
     /// A new column for an expression.
     pub(super) fn computed(&mut self, expr: Expr, computed: &mut Vec<(Col, Expr)>) -> Col {
-        let col = self.new_col(expr.ty().clone());
+        let col = self.new_col(expr.declared_ty().clone());
         computed.push((col.clone(), expr));
         col
     }

@@ -35,16 +35,23 @@ pub(super) struct Notes {
     types: Vec<(u32, Span)>,
     /// Strings that were read as a type whose input depends on the session.
     constants: Vec<(String, Type)>,
+    /// Strings that were read as labels of an enum, each with its meaning.
+    labels: Vec<(String, Name)>,
+    /// The places of those strings.
+    label_places: Vec<Place>,
 }
 
 impl Notes {
-    /// The places of the types in the text that was bound.
+    /// The places of the types and labels in the text that was bound.
     pub(super) fn type_places(&self, text: &str) -> impl Iterator<Item = Place> {
         let places = Places::new(text);
-        self.types.iter().filter_map(move |(oid, span)| {
-            let (start, end) = places.span(*span)?;
-            Some(Place { bytes: start..end, name: Name::Type(*oid) })
-        })
+        self.types
+            .iter()
+            .filter_map(move |(oid, span)| {
+                let (start, end) = places.span(*span)?;
+                Some(Place { bytes: start..end, name: Name::Type(*oid) })
+            })
+            .chain(self.label_places.iter().cloned())
     }
 }
 
@@ -64,6 +71,44 @@ impl<'a> Binder<'a> {
         if let Some(notes) = self.notes.borrow_mut().as_mut().filter(|_| depends_on_session(ty)) {
             notes.constants.push((text.to_owned(), ty.clone()));
         }
+    }
+
+    /// Notes that a string is read as `value`, if that is of an enum or an array of one.
+    pub(super) fn note_labels(&self, text: &str, value: &quorate_types::Value, ty: &Type) {
+        if let Some(notes) = self.notes.borrow_mut().as_mut().filter(|_| ty.element().unwrap_or(ty).labels().is_some())
+        {
+            let mut row = Vec::new();
+            quorate_types::row::encode_row([(0, value)], &mut row);
+            notes.labels.push((text.to_owned(), Name::Labels(ty.oid(), row)));
+        }
+    }
+
+    /// The places of the labels in a text, so that they follow ALTER TYPE ... RENAME VALUE.
+    fn label_places<T>(&mut self, text: &str, labels: &[(String, Name)], bind: Bind<'_, 'a, T>) -> Vec<Place> {
+        let (all, mut places) = (if labels.is_empty() { Vec::new() } else { strings(text) }, Vec::new());
+        for (bytes, string) in &all {
+            let mut meanings = labels.iter().filter(|(label, _)| label == string).map(|(_, name)| name);
+            let Some(first) = meanings.clone().next() else { continue };
+            let meaning = if all.iter().filter(|(_, other)| other == string).count() == 1 {
+                Some(first)
+            } else {
+                // The same string may stand elsewhere as a text, or as a label of another enum: a wrong label here tells which.
+                let probe = format!("{}'{{\u{1}}}'{}", &text[..bytes.start], &text[bytes.end..]);
+                let ctes = self.cte_queries.len();
+                let error = self.apart(|binder| bind(binder, &probe)).err();
+                self.cte_queries.truncate(ctes);
+                error.and_then(|error| meanings.find(|name| self.is_blamed(name, error.message())))
+            };
+            places.extend(meaning.map(|name| Place { bytes: bytes.clone(), name: name.clone() }));
+        }
+        places
+    }
+
+    /// Whether a message refuses a value for the enum of these labels.
+    fn is_blamed(&self, labels: &Name, message: &str) -> bool {
+        let Name::Labels(oid, _) = labels else { return false };
+        let ty = self.context.catalog.type_by_oid(*oid, -1);
+        ty.is_some_and(|ty| message.contains(&format!("enum {}:", ty.element().unwrap_or(&ty).base())))
     }
 
     /// Runs `bind` with no column and no WITH query of the statement in sight, and notes nothing of it.
@@ -86,7 +131,8 @@ impl<'a> Binder<'a> {
             binder.cte_queries.truncate(ctes);
             let bound = bound?;
             let notes = binder.notes.take().unwrap_or_default();
-            Ok((bound, Notes { columns: binder.seen.split_off(first), ..notes }))
+            let label_places = binder.label_places(text, &notes.labels, bind);
+            Ok((bound, Notes { columns: binder.seen.split_off(first), label_places, ..notes }))
         })
     }
 

@@ -41,23 +41,18 @@ impl Binder<'_> {
         if *value.ty() == Type::Unknown {
             value = self.decided(value)?;
         }
-        while let [AccessExpr::Dot(field), rest @ ..] = chain {
-            let ast::Expr::Identifier(name) = field else {
-                return Err(self.at(Error::unsupported("this form of field is not supported", "Name the field."), span));
+        loop {
+            let length = chain.iter().take_while(|access| matches!(access, AccessExpr::Subscript(_))).count();
+            (value, chain) = match chain {
+                [] => return Ok(value),
+                [AccessExpr::Dot(ast::Expr::Identifier(name)), rest @ ..] => (self.row_field(value, name)?, rest),
+                [AccessExpr::Dot(_), ..] => {
+                    let error = Error::unsupported("this form of field is not supported", "Name the field.");
+                    return Err(self.at(error, span));
+                }
+                [AccessExpr::Subscript(_), ..] => (self.element(value, &chain[..length], span)?, &chain[length..]),
             };
-            value = self.row_field(value, name)?;
-            chain = rest;
         }
-        let length = chain.iter().take_while(|access| matches!(access, AccessExpr::Subscript(_))).count();
-        let (subscripts, rest) = chain.split_at(length);
-        if subscripts.is_empty() {
-            return Ok(value);
-        }
-        if !rest.is_empty() {
-            let hint = "Write (value[1]).field.";
-            return Err(self.at(Error::unsupported("fields of elements are not supported in this form", hint), span));
-        }
-        self.element(value, subscripts, span)
     }
 
     fn element(&mut self, value: Expr, chain: &[AccessExpr], span: Span) -> Result<Expr> {

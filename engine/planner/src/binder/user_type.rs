@@ -51,6 +51,10 @@ impl Binder<'_> {
                 (SqlState::WRONG_OBJECT_TYPE, format!("\"{}\" is not a domain", ty.internal_name()))
             }
             Some(known) => return Ok(known.clone()),
+            None if ty.is_composite() && self.tag == "DROP TYPE" => (
+                SqlState::DEPENDENT_OBJECTS_STILL_EXIST,
+                format!("cannot drop type {ty} because table {ty} requires it"),
+            ),
             None if ty.is_composite() => (SqlState::WRONG_OBJECT_TYPE, format!("{ty} is a table's row type")),
             None => (SqlState::WRONG_OBJECT_TYPE, format!("type {ty} is part of the system or of another type")),
         };

@@ -35,16 +35,16 @@ impl Binder<'_> {
         Some(Expr::Case { branches: vec![(all_null, Expr::null(ty.clone()))], otherwise: Some(Box::new(row)), ty })
     }
 
-    /// The row has the type of its table if its columns are that table's, under their own names.
+    /// The row has the type of its table if its columns are that table's.
     fn row_of_columns(&self, table: &ScopeTable) -> Expr {
         let shown = table.columns.iter().filter(|column| !column.hidden);
         let (names, fields): (Vec<_>, Vec<_>) =
             shown.map(|column| ((column.name.clone(), column.col.ty.clone()), column.col.expr())).unzip();
-        let origin = table.columns.first().and_then(|column| self.facts.get(&column.col.id)?.origin);
-        let own = origin
-            .filter(|_| table.schema.is_some())
-            .and_then(|(id, _)| self.context.catalog.relation(id.0)?.row_type());
-        let own = own.filter(|ty| matches!(ty, Type::Row(row) if row.fields == names));
+        let facts = table.columns.first().and_then(|column| self.facts.get(&column.col.id));
+        let origin = facts.filter(|facts| facts.table == table.alias).and_then(|facts| facts.origin);
+        let own = origin.and_then(|(id, _)| self.context.catalog.relation(id.0)?.row_type());
+        let is_whole = |row: &RowType| row.fields.iter().map(|(_, ty)| ty).eq(names.iter().map(|(_, ty)| ty));
+        let own = own.filter(|ty| matches!(ty, Type::Row(row) if is_whole(row)));
         let row = RowType { table: table.schema.as_ref().map(|_| table.alias.clone()), oids: None, fields: names };
         Expr::Row { fields, ty: own.unwrap_or_else(|| Type::Row(Arc::new(row))) }
     }

@@ -69,13 +69,15 @@ pub enum Name {
     Constant(u32),
     /// A type that a user made.
     Type(u32),
+    /// A string that is a value of an enum or of an array of one: the OID of its type, and the value as a stored row.
+    Labels(u32, Vec<u8>),
     /// A relation in FROM, without its alias.
     Source(Source),
     /// A column of a [`Source`]: the number of that among the sources of the text, and the column.
     Field(usize, ColumnId),
 }
 
-tagged! { enum Name { 0 Column(id), 1 Constant(id), 2 Type(id), 3 Source(source), 4 Field(source, id) } }
+tagged! { enum Name { 0 Column(id), 1 Constant(id), 2 Type(id), 3 Source(source), 4 Field(source, id), 10 Labels(ty, value) } }
 
 /// A relation in FROM as the query saw it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -154,6 +156,7 @@ impl Stored {
         let spelling = |name: &Name| match name {
             Name::Column(id) => Some(quote_ident(&table?.column(*id)?.name)),
             Name::Constant(oid) => spelled_name(catalog, None, ObjectKind::Relation, *oid).map(|name| quoted(&name)),
+            Name::Labels(ty, value) => catalog.spelled_labels(*ty, value).map(|text| quoted(&text)),
             Name::Type(oid) => spelled_name(catalog, None, ObjectKind::Type, *oid),
             Name::Source(_) | Name::Field(..) => None,
         };
@@ -261,7 +264,7 @@ impl Stored {
                 Name::Type(oid) => used.extend(super::user_type::definer(*oid).map(Used::Type)),
                 Name::Source(source) if source.read.is_empty() => used.push(Used::Relation(source.relation)),
                 Name::Source(source) => used.extend(source.read.iter().map(|id| Used::Column(source.relation, *id))),
-                Name::Column(_) | Name::Field(..) => {}
+                Name::Column(_) | Name::Field(..) | Name::Labels(..) => {}
             }
         }
         used.sort_unstable();

@@ -11,7 +11,8 @@ use super::{
     Object, Part, Relation, SchemaId, SearchPath, Stored, Table, TableId, Tie, quote_ident, system,
 };
 use quorate_types::named::{Form, NamedType};
-use quorate_types::{RowType, Type};
+use quorate_types::row::decode_row;
+use quorate_types::{RowType, Type, TypeContext, Value};
 use std::sync::Arc;
 
 /// An enum, a domain or a composite type.
@@ -273,6 +274,14 @@ impl CatalogView {
         }
         let name = ty.internal_name();
         Type::by_name(&name).is_none() && self.resolve_type(path, None, &name).is_some_and(|found| found.same_base(ty))
+    }
+
+    /// The text that a value of an enum, or of an array of one, has today. `stored` is a row with the value in column 0.
+    pub fn spelled_labels(&self, ty: u32, stored: &[u8]) -> Option<String> {
+        let (ty, mut row, mut text) = (self.type_by_oid(ty, -1)?, [Value::Null], String::new());
+        decode_row(stored, &[(0, 0, ty.clone())], &mut row).ok()?;
+        row[0].write_text(&ty, &TypeContext::default(), &mut text);
+        Some(text)
     }
 
     /// A type as SQL with its modifiers, and with its schema unless `path` finds it without.

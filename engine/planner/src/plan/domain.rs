@@ -2,15 +2,15 @@
 
 use super::Expr;
 use crate::catalog::{TableId, UserType};
-use std::sync::Arc;
+use quorate_types::Type;
 
 /// A condition on a value of a type that is or contains a domain.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ValueRule {
     /// NOT NULL of a domain.
-    NotNull(Arc<UserType>),
+    NotNull(Type),
     /// A CHECK constraint of a domain, over a row that holds the value alone.
-    Check { domain: Arc<UserType>, name: String, condition: Expr },
+    Check { domain: Type, name: String, condition: Expr },
     /// The rules for each element of an array.
     Elements(Vec<ValueRule>),
     /// The rules for one field of a row.

@@ -177,3 +177,25 @@ async fn decimals_are_never_rounded() {
     }
     db.close().await.unwrap();
 }
+
+#[tokio::test]
+async fn named_types_are_text_to_a_program() {
+    use crate::sql::types::Type;
+    let db = super::accounts().await;
+    let types = "CREATE TYPE mood AS ENUM ('sad', 'ok'); CREATE DOMAIN small AS int CHECK (VALUE < 9);
+        CREATE TYPE visit AS (mood mood, guests small)";
+    db.batch(types).await.unwrap();
+    both_ways(&db, "ok".to_owned(), "mood", "ok").await;
+    both_ways(&db, vec![Some("ok".to_owned()), None], "mood[]", "{ok,NULL}").await;
+    both_ways(&db, 5, "small", "5").await;
+    both_ways(&db, "(sad,2)".to_owned(), "visit", "(sad,2)").await;
+    both_ways(&db, "10.0.0.1/8".to_owned(), "inet", "10.0.0.1/8").await;
+    let later = db.prepare("SELECT $1::mood WHERE $1 > 'sad'::mood").await.unwrap();
+    assert_eq!((later.param_types(), &later.columns()[0].ty), (&[Type::Text][..], &Type::Text));
+    let unknown = db.execute(&later, ("glad",)).await.unwrap_err();
+    assert!(unknown.is(SqlState::INVALID_TEXT_REPRESENTATION), "{unknown}");
+    db.batch("ALTER TYPE mood ADD VALUE 'glad'").await.unwrap();
+    assert_eq!(db.query_one::<crate::Value>(&later, ("glad",)).await.unwrap(), crate::Value::text("glad"));
+    let refused = db.execute("SELECT $1::visit", ("(ok,9)",)).await.unwrap_err();
+    assert!(refused.is(SqlState::CHECK_VIOLATION), "{refused}");
+}

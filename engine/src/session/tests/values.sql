@@ -133,9 +133,7 @@ SELECT 2
 
 create table copied as select whole from whole
 ----
-ERROR 0A000: column "whole" would hold whole rows, which is not supported
-POSITION: 14
-HINT: Store their fields, or to_jsonb() of them.
+SELECT 2
 
 select jsonb_each_text(to_jsonb(w)) from whole w
 ----

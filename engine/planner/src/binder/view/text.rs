@@ -66,6 +66,7 @@ impl Text<'_> {
             let name = match &place.name {
                 Name::Constant(oid) => spelled(ObjectKind::Relation, *oid).map(|name| quoted(&name)),
                 Name::Type(oid) => spelled(ObjectKind::Type, *oid),
+                Name::Labels(ty, value) => self.catalog.spelled_labels(*ty, value).map(|text| quoted(&text)),
                 Name::Source(source) => {
                     columns.push((source, self.source(&place.bytes, source, columns.len())));
                     None

@@ -135,10 +135,11 @@ impl Inet {
 
     /// The address alone, as text.
     pub fn host(self) -> String {
-        if self.is_v6 {
-            Ipv6Addr::from(self.address).to_string()
-        } else {
-            Ipv4Addr::from(self.address as u32).to_string()
+        let last = Ipv4Addr::from(self.address as u32);
+        match (self.is_v6, self.address) {
+            (false, _) => last.to_string(),
+            (true, 0x1_0000..=0xffff_ffff) => format!("::{last}"),
+            (true, address) => Ipv6Addr::from(address).to_string(),
         }
     }
 

@@ -131,7 +131,8 @@ pub(crate) fn cast(value: &Value, from: &Type, to: &Type, kind: CastKind, ctx: &
         (Some(BaseCast { convert: Some(convert), .. }), _) => convert(value, to.typmod(), ctx)?,
         (Some(_), _) => value.clone(),
         (None, Some(_)) if from.same_base(to) => value.clone(),
-        (None, Some(base)) if from.is_string() => (base.parse)(value.as_str().unwrap_or_default().trim_end(), ctx)?,
+        (None, Some(base)) if let Value::Bpchar(padded) = value => (base.parse)(padded.trim_end_matches(' '), ctx)?,
+        (None, Some(base)) if from.is_string() => (base.parse)(value.as_str().unwrap_or_default(), ctx)?,
         (None, _) => return Ok(None),
     };
     match to.base_type() {
@@ -170,5 +171,41 @@ impl Hash for BaseType {
 impl fmt::Debug for BaseType {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::binary;
+    use proptest::prelude::*;
+
+    #[test]
+    fn binary_forms_are_those_of_postgres() {
+        let ctx = TypeContext::default();
+        for (name, text, bytes) in [
+            ("inet", "10.1.2.3/8", &[2, 8, 0, 4, 10, 1, 2, 3][..]),
+            ("cidr", "10.0.0.0/8", &[2, 8, 1, 4, 10, 0, 0, 0]),
+            ("varbit", "101000001", &[0, 0, 0, 9, 0xa0, 0x80]),
+            ("timetz", "00:00:01+01", &[0, 0, 0, 0, 0, 0x0f, 0x42, 0x40, 0xff, 0xff, 0xf1, 0xf0]),
+        ] {
+            let ty = by_name(name).unwrap();
+            let (value, mut sent) = (Value::parse(text, &ty, &ctx).unwrap(), Vec::new());
+            binary::encode(&value, &ty, &mut sent);
+            assert_eq!((&sent[..], binary::decode(bytes, &ty).unwrap()), (bytes, value), "{name}");
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn bytes_are_refused_or_read_as_their_text(bytes in prop::collection::vec(prop_oneof![3 => 0..5u8, 1 => any::<u8>()], 0..21)) {
+            let ctx = TypeContext::default();
+            for ty in ALL.iter().map(|base| base.ty()) {
+                let Ok(value) = binary::decode(&bytes, &ty) else { continue };
+                let mut text = String::new();
+                value.write_text(&ty, &ctx, &mut text);
+                prop_assert_eq!(Value::parse(&text, &ty, &ctx).ok(), Some(value), "{} {}", ty, text);
+            }
+        }
     }
 }
