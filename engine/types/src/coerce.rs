@@ -35,7 +35,7 @@ pub fn common_type(types: &[Type], context: &str) -> Result<Type> {
             common = common.without_modifiers();
         }
     }
-    let same = types.iter().all(|ty| *ty == common || *ty == Type::Unknown);
+    let same = types.iter().all(|ty| *ty == common);
     Ok(if same { common } else { common.without_modifiers() })
 }
 

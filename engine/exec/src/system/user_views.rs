@@ -63,7 +63,9 @@ pub fn is_insertable(env: &Env, table: &Arc<Table>) -> bool {
 
 fn definition(rows: &Rows<'_>, column: &str, table: &Table) -> Value {
     let facts = &rows.env.facts;
-    rows.if_wanted(column, || view_text(&facts.catalog, &facts.search_path, table).map_or(Value::Null, text))
+    rows.if_wanted(column, || {
+        view_text(&facts.catalog, &facts.search_path, &rows.env.types, table, false).map_or(Value::Null, text)
+    })
 }
 
 fn plain(rows: &mut Rows<'_>, table: &Arc<Table>, view: &View) {

@@ -86,6 +86,9 @@ impl Binder<'_> {
                     continue;
                 }
             }
+            if let Step::Action(TableAction::SetIdentity { column, always: _, clauses }) = step {
+                self.amend_new_identity(&seen, column, clauses, &mut planned)?;
+            }
             let actions = match step {
                 _ if pass == Pass::Type => self.set_types(&seen, &std::mem::take(&mut types))?,
                 Step::Action(action) => Vec::from_iter(self.action(&seen, action, &mut taken)?),

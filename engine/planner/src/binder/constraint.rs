@@ -154,7 +154,8 @@ impl Binder<'_> {
         let (_, parent_name) = self.qualified(&key.foreign_table)?;
         let is_own = parent_name == table.name && self.find_relation(&key.foreign_table)?.is_none();
         let parent = if is_own { None } else { Some(self.parent_table(&key.foreign_table)?) };
-        let target: &Table = parent.as_deref().unwrap_or(table);
+        // Earlier actions of the statement may have changed the table's own keys.
+        let target: &Table = parent.as_deref().filter(|parent| parent.id != table.id).unwrap_or(table);
         let parent_columns = self.parent_columns(target, key, own_key.filter(|_| is_own))?;
         if let Some(parent) = &parent {
             parent_columns.iter().for_each(|column| self.need_column(parent.id.0, Rights::REFERENCES, *column));

@@ -67,6 +67,9 @@ impl Binder<'_> {
                 return Err(self.ungrouped(id, is_own));
             }
         }
+        if let Some(notes) = self.notes.borrow_mut().as_mut() {
+            notes.by_key.extend(extra.iter().map(|(col, _)| col.id));
+        }
         for (col, expr) in extra {
             if groups.iter().all(|(known, _)| known.id != col.id) {
                 sets.iter_mut().for_each(|set| set.push(groups.len()));

@@ -25,6 +25,27 @@ impl Binder<'_> {
         Ok(AlterAction::SetIdentity { column: column.id, identity, sequence })
     }
 
+    /// Gives options to the sequence of an identity column that an earlier action of the same statement is to make.
+    pub(super) fn amend_new_identity(
+        &mut self,
+        table: &Table,
+        name: &ast::Ident,
+        clauses: &SequenceClauses,
+        planned: &mut [AlterAction],
+    ) -> Result<()> {
+        let id = table.columns[self.altered(table, name)?].id;
+        for action in planned {
+            let options = match action {
+                AlterAction::AddIdentity { column, identity: _, sequence: (_, _, options) } if *column == id => options,
+                AlterAction::AddColumn { column, serial: Some((_, options)), fill: _ } if column.id == id => options,
+                _ => continue,
+            };
+            self.refuse(clauses.restart.is_some(), "RESTART of a new sequence", "Use START WITH.", name.span)?;
+            *options = self.sequence_options(&clauses.options, options, false)?.0;
+        }
+        Ok(())
+    }
+
     pub(super) fn drop_identity(
         &mut self,
         table: &Table,

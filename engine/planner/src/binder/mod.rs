@@ -191,6 +191,8 @@ struct Binder<'a> {
     /// Set while a text is bound that the catalog is to keep.
     notes: RefCell<Option<stored::Notes>>,
     views: view::Views,
+    /// For each level of a query that is being shown: the aliases of its relations, and the names that they are shown by.
+    shown_aliases: Vec<Vec<(String, String)>>,
 }
 
 impl<'a> Binder<'a> {
@@ -220,6 +222,7 @@ impl<'a> Binder<'a> {
             domains: Vec::new(),
             notes: RefCell::default(),
             views: view::Views::default(),
+            shown_aliases: Vec::new(),
         }
     }
 

@@ -27,6 +27,8 @@ pub(super) struct Notes {
     pub(super) derived: BTreeSet<ColId>,
     /// The columns that are read, by name or otherwise.
     pub(super) read: BTreeSet<ColId>,
+    /// The columns that are shown because their table's primary key is grouped by.
+    pub(super) by_key: BTreeSet<ColId>,
     /// Relations in FROM: where they are named, and the ids of their columns.
     pub(super) sources: Vec<(Span, Source, Vec<(ColId, ColumnId)>)>,
     /// Names and stars, spelled out with their relations.

@@ -129,6 +129,9 @@ impl CatalogView {
             Some(Shared::Table(table)) if table.id.0 != object.id => {
                 let keys = self.keys_relying_on(table, IndexId(object.id), |it| is_dropped(Object::whole(it.id.0)));
                 edges.extend(keys.map(|key| edge(key.id, Tie::Normal)));
+                if table.primary.id.0 == object.id {
+                    edges.extend(self.views_grouping_by_key(table).into_iter().map(|view| edge(view, Tie::Normal)));
+                }
             }
             Some(holder) if holder.id() == object.id => {
                 edges.extend(holder.members().into_iter().map(|id| edge(id, Tie::Auto)));
@@ -137,6 +140,14 @@ impl CatalogView {
             _ => {}
         }
         edges
+    }
+
+    /// The views that need the primary key of a table. Its index changes its id, so they state no edge to it.
+    fn views_grouping_by_key(&self, table: &Table) -> std::collections::BTreeSet<u32> {
+        let users = self.users_of(Object::whole(table.id.0)).filter_map(|edge| self.get::<Table>(edge.user.id));
+        let by_key =
+            |view: &super::View| view.query.sources().any(|source| source.by_key && source.relation == table.id.0);
+        users.filter(|user| user.view.as_deref().is_some_and(by_key)).map(|user| user.id.0).collect()
     }
 
     /// The foreign keys that no other index of their parent serves.

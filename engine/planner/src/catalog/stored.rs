@@ -92,9 +92,11 @@ pub struct Source {
     pub columns: Vec<(ColumnId, String)>,
     /// The columns that the query reads.
     pub read: Vec<ColumnId>,
+    /// The query groups by its primary key, and shows other columns of it.
+    pub by_key: bool,
 }
 
-tagged! { struct Source { 1 relation, 2 alias, 3 schema, 4 columns, 5 read } }
+tagged! { struct Source { 1 relation, 2 alias, 3 schema, 4 columns, 5 read, 6 by_key } }
 
 /// Another object that a text cannot do without.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -92,7 +92,8 @@ fn refuse_swallowed(places: &Places<'_>, tokens: &[TokenWithSpan], words: &[usiz
         if depth != level || !ends || !SWALLOWED.iter().any(|word| is(at, word)) {
             continue;
         }
-        let names = ["as", "drop", "column", "rename", "to", "exists", "alter", "add", "constraint"];
+        let names =
+            ["as", "drop", "column", "rename", "to", "exists", "alter", "add", "constraint", "including", "excluding"];
         let is_name = !matches!(token(at - 1), Some(Token::Word(_))) || names.iter().any(|word| is(at - 1, word));
         if !is_name {
             return Err(error::at_token(places, &tokens[words[at]], false));

@@ -8,8 +8,13 @@
 //! ```
 //! PostgreSQL keeps the tree that binding makes, with the types of all literals and the casts that operators and
 //! functions ask for. Here the text is bound again to learn them: `tree` adds what goes without saying, `print` writes.
+//! `query`, `from` and `in_query` do the same for the query of a view.
 
+mod from;
+mod in_query;
+mod layout;
 mod print;
+mod query;
 mod tree;
 
 use super::scope::{Level, Scope};

@@ -1,9 +1,10 @@
 //! Writes a tree as PostgreSQL does, with all parentheses or only with those that are needed.
 
+use super::layout::{ITEM, Part, spaces};
 use super::tree::Tree;
 
 /// Spaces by which the branches of CASE are moved in.
-const INDENT: usize = 4;
+const INDENT: i32 = 4;
 
 /// The tree as text.
 pub fn write(tree: &Tree, pretty: bool) -> String {
@@ -15,13 +16,15 @@ pub fn write(tree: &Tree, pretty: bool) -> String {
 struct Printer {
     out: String,
     pretty: bool,
-    indent: usize,
+    indent: i32,
 }
 
 impl Printer {
     fn tree(&mut self, tree: &Tree) {
         match tree {
             Tree::Word(word) => self.out.push_str(word),
+            Tree::Null => self.out.push_str("NULL"),
+            Tree::Clauses { parts, .. } => self.parts(parts),
             Tree::Constant { text, label, .. } => {
                 self.out.push_str(text);
                 if let Some(label) = label {
@@ -122,10 +125,60 @@ impl Printer {
     }
 
     fn line(&mut self, word: &str) {
+        self.new_line(0);
+        self.out.push_str(word);
+    }
+
+    fn new_line(&mut self, plus: i32) {
         self.out.truncate(self.out.trim_end_matches(' ').len());
         self.out.push('\n');
-        self.out.push_str(&" ".repeat(self.indent));
-        self.out.push_str(word);
+        self.out.push_str(&" ".repeat(spaces(self.indent, plus)));
+    }
+
+    fn parts(&mut self, parts: &[Part]) {
+        for part in parts {
+            match part {
+                Part::Text(text) => self.out.push_str(text),
+                Part::Styled { text, pretty } => self.out.push_str(if *pretty == self.pretty { text } else { "" }),
+                Part::Expr(tree) => self.tree(tree),
+                Part::Key(tree) if self.is_bare_key(tree) => self.tree(tree),
+                Part::Key(tree) => self.list("(", std::slice::from_ref(tree), ")"),
+                Part::Line(plus) => self.new_line(*plus),
+                Part::Indent(step) => self.indent += step,
+                Part::Nested(parts) => {
+                    let indent = self.indent;
+                    self.parts(parts);
+                    self.indent = indent;
+                }
+                Part::Item { parts, first } => self.item(parts, *first),
+            }
+        }
+    }
+
+    /// An item begins a line, unless it is the first or begins one itself.
+    fn item(&mut self, parts: &[Part], first: bool) {
+        let before = std::mem::take(&mut self.out);
+        self.parts(parts);
+        let item = std::mem::replace(&mut self.out, before);
+        if item.starts_with('\n') {
+            self.out.truncate(self.out.trim_end_matches(' ').len());
+        } else if !first {
+            self.new_line(ITEM);
+        }
+        self.out.push_str(&item);
+    }
+
+    /// Whether a key of ORDER BY or GROUP BY stands without parentheses of its own.
+    fn is_bare_key(&self, key: &Tree) -> bool {
+        match key {
+            Tree::Word(_) | Tree::Constant { .. } => true,
+            _ if self.pretty => false,
+            // COALESCE and its like are no functions.
+            Tree::Call { name, .. } => name.starts_with(|c: char| c.is_ascii_uppercase()),
+            Tree::Clauses { is_subquery, .. } => *is_subquery,
+            Tree::Cast { relabels, .. } => *relabels,
+            other => !matches!(other, Tree::Spelled { .. }),
+        }
     }
 
     fn case(&mut self, operand: Option<&Tree>, branches: &[(Tree, Tree)], otherwise: &Tree) {
@@ -158,7 +211,7 @@ fn stands_alone(part: &Tree, whole: &Tree) -> bool {
             }
             _ => is_separated(whole),
         },
-        Tree::Test { .. } | Tree::Quantified { .. } => is_separated(whole),
+        Tree::Test { .. } | Tree::Quantified { .. } | Tree::Clauses { is_subquery: true, .. } => is_separated(whole),
         Tree::Chain { word, .. } => match whole {
             Tree::Chain { word: outer, .. } => *word == "AND" || word == outer,
             Tree::Not(_) => false,

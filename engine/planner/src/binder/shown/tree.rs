@@ -14,6 +14,13 @@ use sqlparser::ast::{self, BinaryOperator as B};
 pub enum Tree {
     /// A column, or a function without parentheses.
     Word(String),
+    /// NULL without a type.
+    Null,
+    /// A query, or a call with clauses.
+    Clauses {
+        parts: Vec<super::layout::Part>,
+        is_subquery: bool,
+    },
     /// A literal with the name of its type where the reader could not tell it.
     Constant {
         text: String,
@@ -73,7 +80,7 @@ pub enum Tree {
 /// A tree with its type; `Unknown` of a literal that has none yet.
 pub type Typed = (Tree, Type);
 
-fn without_form() -> Error {
+pub(super) fn without_form() -> Error {
     Error::unsupported("this expression has no other form", "It is shown as it was written.")
 }
 
@@ -81,6 +88,9 @@ impl Binder<'_> {
     /// The tree of an expression in the current level.
     pub(super) fn shown(&mut self, expr: &ast::Expr) -> Result<Typed> {
         use ast::Expr as E;
+        if let Some(shown) = self.shown_in_query(expr)? {
+            return Ok(shown);
+        }
         match expr {
             E::Nested(inner) => self.shown(inner),
             E::Identifier(name) => self.shown_name(expr, name),
@@ -153,7 +163,7 @@ impl Binder<'_> {
     fn shown_literal(&mut self, expr: &ast::Expr) -> Result<Typed> {
         let Expr::Literal { value, ty } = self.expr(expr)? else { return Err(without_form()) };
         if value.is_null() {
-            return Ok((Tree::Constant { text: "NULL".to_owned(), label: None, ty: Type::Unknown }, Type::Unknown));
+            return Ok((Tree::Null, Type::Unknown));
         }
         let mut text = String::new();
         value.write_text(&ty, &self.types, &mut text);
@@ -167,11 +177,12 @@ impl Binder<'_> {
     pub(super) fn as_type(&self, (tree, from): Typed, to: &Type) -> Tree {
         let to = to.without_modifiers();
         match tree {
+            Tree::Null => {
+                let to = if to == Type::Unknown { Type::Text } else { to };
+                Tree::Constant { text: "NULL".to_owned(), label: Some(self.spelled(&to)), ty: to }
+            }
             Tree::Constant { text, ty: Type::Unknown, .. } => {
                 let to = if to == Type::Unknown { Type::Text } else { to };
-                if text == "NULL" {
-                    return Tree::Constant { text, label: Some(self.spelled(&to)), ty: to };
-                }
                 constant(&self.canonical(&text, &to), &to, self.spelled(&to))
             }
             tree if to == Type::Unknown || from.same_base(&to) => tree,
@@ -196,7 +207,8 @@ impl Binder<'_> {
     /// An explicit cast.
     fn cast_to(&self, (tree, from): Typed, to: &Type) -> Tree {
         let plain = to.without_modifiers();
-        let literal = matches!(&tree, Tree::Constant { ty, .. } if *ty == Type::Unknown || ty.same_base(to));
+        let literal = matches!(tree, Tree::Null)
+            || matches!(&tree, Tree::Constant { ty, .. } if *ty == Type::Unknown || ty.same_base(to));
         if literal {
             let read = self.as_type((tree, from), &plain);
             return match read {
@@ -239,7 +251,7 @@ impl Binder<'_> {
         Ok((Tree::Chain { word, parts: trees }, Type::Bool))
     }
 
-    fn shown_condition(&mut self, expr: &ast::Expr) -> Result<Tree> {
+    pub(super) fn shown_condition(&mut self, expr: &ast::Expr) -> Result<Tree> {
         let shown = self.shown(expr)?;
         Ok(self.as_type(shown, &Type::Bool))
     }
@@ -386,7 +398,7 @@ impl Binder<'_> {
         }
         let otherwise = match otherwise {
             Some(otherwise) => self.shown(otherwise)?,
-            None => (Tree::Constant { text: "NULL".to_owned(), label: None, ty: Type::Unknown }, Type::Unknown),
+            None => (Tree::Null, Type::Unknown),
         };
         let otherwise = Box::new(self.as_type(otherwise, &ty));
         Ok((Tree::Case { operand: operand.map(|(tree, _)| Box::new(tree)), branches, otherwise }, ty))
@@ -412,7 +424,7 @@ impl Binder<'_> {
             return Ok((Tree::Call { name: name.to_uppercase(), args }, ty));
         }
         let choice = functions::scalar(&name).and_then(|found| functions::choose(found, &types));
-        let choice = choice.ok_or_else(without_form)?;
+        let choice = choice.filter(|choice| choice.args.len() >= args.len()).ok_or_else(without_form)?;
         let cast = |(shown, to): (Typed, &Option<Type>)| self.as_type(shown, to.as_ref().unwrap_or(&Type::Unknown));
         let args = args.into_iter().zip(&choice.args).map(cast).collect();
         Ok((Tree::Call { name: quote_ident(&name), args }, ty))
@@ -469,14 +481,14 @@ impl Binder<'_> {
     }
 }
 
-fn strip(expr: &ast::Expr) -> &ast::Expr {
+pub(super) fn strip(expr: &ast::Expr) -> &ast::Expr {
     match expr {
         ast::Expr::Nested(inner) => strip(inner),
         other => other,
     }
 }
 
-fn negated((tree, ty): Typed, not: bool) -> Typed {
+pub(super) fn negated((tree, ty): Typed, not: bool) -> Typed {
     if not { (Tree::Not(Box::new(tree)), ty) } else { (tree, ty) }
 }
 

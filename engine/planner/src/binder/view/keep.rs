@@ -42,7 +42,11 @@ impl Binder<'_> {
         let columns = shown().filter_map(|column| Some((id_of(column)?, column.name.clone()))).collect();
         let cols = shown().filter_map(|column| Some((column.col.id, id_of(column)?))).collect();
         let (alias, schema) = (table.alias.clone(), table.schema.clone());
-        notes.sources.push((name_span(name), Source { relation, alias, schema, columns, read: Vec::new() }, cols));
+        notes.sources.push((
+            name_span(name),
+            Source { relation, alias, schema, columns, read: Vec::new(), by_key: false },
+            cols,
+        ));
     }
 
     /// Notes that a column is named at `span`.
@@ -118,6 +122,7 @@ fn places(text: &str, notes: &Notes) -> Vec<Place> {
         };
         origins.extend(cols.iter().map(|(col, id)| (*col, (bytes.start, *id))));
         let (_, known) = sources.entry(bytes.start).or_insert_with(|| (bytes, source.clone()));
+        known.by_key = cols.iter().any(|(col, _)| notes.by_key.contains(col));
         known.read = cols.iter().filter(|(col, _)| notes.read.contains(col)).map(|(_, id)| *id).collect();
     }
     let starts: Vec<usize> = sources.keys().copied().collect();

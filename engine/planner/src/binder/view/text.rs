@@ -1,4 +1,5 @@
-//! The query of a view as `pg_get_viewdef` shows it: the text that was written, with today's names.
+//! The query of a view as `pg_get_viewdef` shows it. The text that was written gets today's names; then `shown` lays it out
+//! as PostgreSQL does, if it has a form for all its clauses.
 //!
 //! ```text
 //!   kept                                 after t became u, and a became b
@@ -11,18 +12,50 @@
 
 use super::super::column_name::name_of;
 use super::super::scope::ident;
-use super::with_query;
+use super::super::{BindContext, Binder};
+use super::{with_query, with_room};
 use crate::catalog::names::spelled_name;
 use crate::catalog::stored::{Name, Source, quoted};
 use crate::catalog::{CatalogView, ColumnId, Relation, SearchPath, Table, View, quote_ident};
-use crate::parser::Outline;
-use quorate_types::ObjectKind;
+use crate::parser::{Outline, room_of};
+use quorate_types::error::Result;
+use quorate_types::{ObjectKind, TypeContext};
 use sqlparser::ast::{SelectItem, SetExpr};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-/// The query of a view for a session with this search path; `None` for a table.
-pub fn view_text(catalog: &CatalogView, path: &SearchPath, table: &Table) -> Option<String> {
+/// The query of a view as a session with this search path and these settings would write it; `None` for a table.
+pub fn view_text(
+    catalog: &CatalogView,
+    path: &SearchPath,
+    types: &TypeContext,
+    table: &Table,
+    pretty: bool,
+) -> Option<String> {
+    let sql = with_names(catalog, path, table)?;
+    let context = BindContext { catalog, path, sql: &sql, parameters: &[], literals: false, actor: None };
+    let laid_out = with_room(context, room_of(&sql), |mut binder| {
+        (binder.types, binder.views.only_defines) = (types.clone(), true);
+        (binder.laid_out(&sql, pretty), binder.views.most_room)
+    });
+    Some(format!("{};", laid_out.ok().flatten().unwrap_or_else(|| format!(" {sql}"))))
+}
+
+impl Binder<'_> {
+    /// The query in PostgreSQL's layout, if that is read again as a query with the same columns.
+    fn laid_out(&mut self, sql: &str, pretty: bool) -> Result<Option<String>> {
+        let columns = |binder: &mut Self, sql: &str| {
+            let (query, names) = with_query(sql, |tree, _| binder.subquery(tree))?;
+            Result::<_>::Ok((names, query.columns.into_iter().map(|col| col.ty).collect::<Vec<_>>()))
+        };
+        let before = columns(self, sql)?;
+        let text = with_query(sql, |tree, _| self.query_text(tree, &before.0, pretty))?;
+        Ok((columns(self, &text)? == before).then_some(text))
+    }
+}
+
+/// The text that was written, with today's names.
+fn with_names(catalog: &CatalogView, path: &SearchPath, table: &Table) -> Option<String> {
     let view = table.view.as_deref()?;
     let outline = Outline::of(view.query.written());
     let fields = view.query.places().iter().filter(|place| matches!(place.name, Name::Field(..)));
@@ -38,11 +71,11 @@ pub fn view_text(catalog: &CatalogView, path: &SearchPath, table: &Table) -> Opt
     text.edits.sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
     let query = view.query.edited(text.edits);
     if is_named {
-        return Some(format!(" {};", query.written()));
+        return Some(query.written().to_owned());
     }
     let (alias, names) = (quote_ident(&table.name), wanted.iter().map(|name| quote_ident(name)).collect::<Vec<_>>());
     let items: Vec<String> = names.iter().map(|name| format!("{alias}.{name}")).collect();
-    Some(format!(" SELECT {}\n   FROM ({}) {alias}({});", items.join(",\n    "), query.written(), names.join(", ")))
+    Some(format!("SELECT {}\n   FROM ({}) {alias}({})", items.join(",\n    "), query.written(), names.join(", ")))
 }
 
 struct Text<'t> {

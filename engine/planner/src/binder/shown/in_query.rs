@@ -1,0 +1,202 @@
+//! The expressions that only a query has, or shows in its own way: columns with their relations, subqueries, aggregates and windows.
+
+use super::super::scope::{ident, name_parts};
+use super::super::{Binder, functions};
+use super::layout::{Layout, Part};
+use super::query::Output;
+use super::tree::{Tree, Typed, negated, strip, without_form};
+use crate::catalog::quote_ident;
+use crate::catalog::stored::quoted;
+use crate::plan::Expr;
+use quorate_types::Type;
+use quorate_types::error::Result;
+use sqlparser::ast::{self, FunctionArg, FunctionArgExpr, FunctionArguments, WindowFrameBound};
+
+impl Binder<'_> {
+    /// The tree of such an expression; `None` for all others, and outside of queries.
+    pub(super) fn shown_in_query(&mut self, expr: &ast::Expr) -> Result<Option<Typed>> {
+        use ast::Expr as E;
+        if self.shown_aliases.is_empty() {
+            return Ok(None);
+        }
+        let tree = match expr {
+            E::Identifier(name) => match self.expr(expr)? {
+                Expr::Column { .. } => Tree::Word(quote_ident(&ident(name))),
+                // The row of a relation.
+                _ if self.scope_table(None, &ident(name)).is_some() => return Err(without_form()),
+                _ => return Ok(None),
+            },
+            E::CompoundIdentifier(names) => match names.as_slice() {
+                [alias, column] => {
+                    Tree::Word(format!("{}.{}", self.shown_alias(&ident(alias))?, quote_ident(&ident(column))))
+                }
+                _ => return Err(without_form()),
+            },
+            E::Subquery(query) => self.shown_subquery(Layout(vec![Part::Text("(".into())]), query, ")")?,
+            E::Exists { subquery, negated: not } => {
+                let tree = self.shown_subquery(Layout(vec![Part::Text("(EXISTS (".into())]), subquery, "))")?;
+                return Ok(Some(negated((tree, Type::Bool), *not)));
+            }
+            E::In { expr: left, target: ast::InTarget::Subquery(query), negated: not, global: _ } => {
+                return Ok(Some(negated((self.shown_against(left, "IN", query)?, Type::Bool), *not)));
+            }
+            E::AnyOp { left, compare_op, right, is_some: _ } | E::AllOp { left, compare_op, right } => {
+                let E::Subquery(query) = strip(right) else { return Ok(None) };
+                let is_all = matches!(expr, E::AllOp { left: _, compare_op: _, right: _ });
+                let words = format!("{compare_op} {}", if is_all { "ALL" } else { "ANY" });
+                self.shown_against(left, if words == "= ANY" { "IN" } else { &words }, query)?
+            }
+            E::Function(function) => match self.shown_with_clauses(function)? {
+                Some(tree) => tree,
+                None => return Ok(None),
+            },
+            _ => return Ok(None),
+        };
+        Ok(Some((tree, self.expr(expr)?.ty().clone())))
+    }
+
+    fn shown_subquery(&mut self, mut out: Layout, query: &ast::Query, end: &str) -> Result<Tree> {
+        out.push(self.shown_query(query, Output::default())?);
+        out.text(end);
+        Ok(out.into_tree(true))
+    }
+
+    /// `(left IN (query))` and its relatives.
+    fn shown_against(&mut self, left: &ast::Expr, words: &str, query: &ast::Query) -> Result<Tree> {
+        let (left, ty) = self.shown(left)?;
+        let left = match ty {
+            Type::Varchar(_) => self.as_type((left, ty), &Type::Text),
+            _ => loose(left),
+        };
+        let (open, close) = match left {
+            Tree::Operator { .. } | Tree::Chain { .. } | Tree::Not(_) | Tree::Test { .. } | Tree::Quantified { .. } => {
+                ("(", ")")
+            }
+            _ => ("", ""),
+        };
+        let pretty = |text| Part::Styled { text, pretty: true };
+        let parts = vec![
+            Part::Text("(".into()),
+            pretty(open),
+            Part::Expr(left),
+            pretty(close),
+            Part::Text(format!(" {words} (")),
+        ];
+        self.shown_subquery(Layout(parts), query, "))")
+    }
+
+    /// An expression whose literal, if it is one, takes its type from its place again.
+    pub(super) fn shown_loose(&mut self, expr: &ast::Expr) -> Result<Tree> {
+        Ok(loose(self.shown(expr)?.0))
+    }
+
+    /// A call that is no plain one of a scalar function.
+    fn shown_with_clauses(&mut self, function: &ast::Function) -> Result<Option<Tree>> {
+        let ast::Function {
+            name,
+            uses_odbc_syntax: _,
+            parameters: _,
+            args,
+            within_group,
+            filter,
+            null_treatment: _,
+            over,
+        } = function;
+        let name = name_parts(name)?.pop().unwrap_or_default();
+        let list = match args {
+            FunctionArguments::None => return Ok(None),
+            FunctionArguments::Subquery(query) if name == "array" => {
+                return self.shown_subquery(Layout(vec![Part::Text("ARRAY(".into())]), query, ")").map(Some);
+            }
+            FunctionArguments::Subquery(_) => return Err(without_form()),
+            FunctionArguments::List(list) => list,
+        };
+        let is_spelled = matches!(name.as_str(), "coalesce" | "greatest" | "least" | "nullif");
+        let is_aggregate = functions::aggregate(&name).is_some();
+        if is_spelled || over.is_none() && !is_aggregate && functions::scalar(&name).is_some() {
+            return Ok(None);
+        }
+        // These are syntax, not names of functions.
+        if matches!(name.as_str(), "any" | "all" | "some" | "symmetric" | "grouping" | "rollup" | "cube") {
+            return Err(without_form());
+        }
+        let mut out = Layout::default();
+        out.text(if name == "row" { "ROW(".to_owned() } else { format!("{}(", quote_ident(&name)) });
+        out.text(if list.duplicate_treatment == Some(ast::DuplicateTreatment::Distinct) { "DISTINCT " } else { "" });
+        self.shown_arguments(&list.args, matches!(name.as_str(), "min" | "max" | "string_agg"), &mut out)?;
+        for clause in &list.clauses {
+            let ast::FunctionArgumentClause::OrderBy(keys) = clause else { return Err(without_form()) };
+            self.shown_order_by(" ORDER BY ", keys, &mut out)?;
+        }
+        self.shown_order_by(") WITHIN GROUP (ORDER BY ", within_group, &mut out)?;
+        if let Some(filter) = filter {
+            out.text(") FILTER (WHERE ");
+            out.push(Part::Expr(self.shown_condition(filter)?));
+        }
+        match over {
+            Some(ast::WindowType::WindowSpec(window)) => self.shown_window(window, &mut out)?,
+            Some(ast::WindowType::NamedWindow(_)) => return Err(without_form()),
+            None => {}
+        }
+        out.text(")");
+        Ok(Some(out.into_tree(false)))
+    }
+
+    /// The arguments of a call; `takes_text`: its strings are of the type `text`.
+    pub(super) fn shown_arguments(&mut self, args: &[FunctionArg], takes_text: bool, out: &mut Layout) -> Result<()> {
+        let mut are_strings = takes_text;
+        for (place, arg) in args.iter().enumerate() {
+            out.separate(place, ", ");
+            match arg {
+                FunctionArg::Unnamed(FunctionArgExpr::Wildcard) => out.text("*"),
+                FunctionArg::Unnamed(FunctionArgExpr::Expr(expr)) => {
+                    let shown = self.shown(expr)?;
+                    are_strings &= matches!(shown.1, Type::Text | Type::Varchar(_) | Type::Unknown);
+                    out.push(Part::Expr(if are_strings { self.as_type(shown, &Type::Text) } else { loose(shown.0) }));
+                }
+                _ => return Err(without_form()),
+            }
+        }
+        Ok(())
+    }
+
+    fn shown_order_by(&mut self, words: &str, keys: &[ast::OrderByExpr], out: &mut Layout) -> Result<()> {
+        out.text(if keys.is_empty() { "" } else { words });
+        self.shown_sorting(&self.sort_by(keys)?, out, Self::shown_loose)
+    }
+
+    fn shown_window(&mut self, window: &ast::WindowSpec, out: &mut Layout) -> Result<()> {
+        let ast::WindowSpec { window_name: None, partition_by, order_by, window_frame } = window else {
+            return Err(without_form());
+        };
+        out.text(if partition_by.is_empty() { ") OVER (" } else { ") OVER (PARTITION BY " });
+        for (place, key) in partition_by.iter().enumerate() {
+            out.separate(place, ", ");
+            out.push(Part::Key(self.shown_loose(key)?));
+        }
+        self.shown_order_by(if partition_by.is_empty() { "ORDER BY " } else { " ORDER BY " }, order_by, out)?;
+        let Some(ast::WindowFrame { units, start_bound, end_bound }) = window_frame else { return Ok(()) };
+        let space = if partition_by.is_empty() && order_by.is_empty() { "" } else { " " };
+        out.text(format!("{space}{units} {}", if end_bound.is_some() { "BETWEEN " } else { "" }));
+        for (place, bound) in std::iter::once(start_bound).chain(end_bound).enumerate() {
+            out.separate(place, " AND ");
+            match bound {
+                WindowFrameBound::Preceding(Some(offset)) | WindowFrameBound::Following(Some(offset)) => {
+                    out.push(Part::Expr(self.shown_loose(offset)?));
+                    out.text(if matches!(bound, WindowFrameBound::Preceding(_)) { " PRECEDING" } else { " FOLLOWING" });
+                }
+                other => out.text(other.to_string()),
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The tree with a string that has no type yet in quotes.
+fn loose(tree: Tree) -> Tree {
+    match tree {
+        Tree::Constant { text, label: None, ty: Type::Unknown } => Tree::Word(quoted(&text)),
+        Tree::Null => Tree::Word("NULL".to_owned()),
+        other => other,
+    }
+}

@@ -1,0 +1,88 @@
+//! The lines of a query as PostgreSQL's `ruleutils` lays them out.
+
+use super::tree::Tree;
+
+/// The step by which a query is moved in.
+const STEP: i32 = 8;
+
+/// A part of a query, or of an expression that has clauses.
+#[derive(Clone, Debug)]
+pub enum Part {
+    Text(String),
+    /// Text that only one of the two styles has: the pretty one, or the other.
+    Styled {
+        text: &'static str,
+        pretty: bool,
+    },
+    Expr(Tree),
+    /// A key of ORDER BY or GROUP BY, in parentheses where it could be taken for something else.
+    Key(Tree),
+    /// A new line, so many spaces in from the present indent.
+    Line(i32),
+    /// Changes the indent.
+    Indent(i32),
+    /// Parts after which the indent is as before.
+    Nested(Vec<Part>),
+    /// An item of a list, on a line of its own unless it is the `first`.
+    Item {
+        parts: Vec<Part>,
+        first: bool,
+    },
+}
+
+/// Parts in the making.
+#[derive(Debug, Default)]
+pub struct Layout(pub Vec<Part>);
+
+impl Layout {
+    pub fn text(&mut self, text: impl Into<String>) {
+        self.0.push(Part::Text(text.into()));
+    }
+
+    pub fn push(&mut self, part: Part) {
+        self.0.push(part);
+    }
+
+    /// Begins a clause on a new line, `plus` spaces in from its SELECT.
+    pub fn clause(&mut self, words: &str, plus: i32) {
+        self.push(Part::Line(plus - STEP));
+        self.text(words);
+    }
+
+    pub fn indent(&mut self) {
+        self.push(Part::Indent(STEP));
+    }
+
+    pub fn outdent(&mut self) {
+        self.push(Part::Indent(-STEP));
+    }
+
+    /// Appends the separator before each element but the first.
+    pub fn separate(&mut self, place: usize, separator: &str) {
+        if place > 0 {
+            self.text(separator);
+        }
+    }
+
+    /// Appends an item of a select list or of FROM.
+    pub fn item(&mut self, place: usize, item: Layout) {
+        self.separate(place, ", ");
+        self.push(Part::Item { parts: item.0, first: place == 0 });
+    }
+
+    /// The parts as an expression; that of a subquery needs parentheses beside an operator.
+    pub fn into_tree(self, is_subquery: bool) -> Tree {
+        Tree::Clauses { parts: self.0, is_subquery }
+    }
+}
+
+/// The place of an item that has a line of its own, from the present indent.
+pub const ITEM: i32 = 4 - STEP;
+
+/// The spaces before a line. Deep nesting goes on in smaller steps, and then begins at the left again.
+pub fn spaces(indent: i32, plus: i32) -> usize {
+    const LIMIT: i32 = 40;
+    let (indent, plus) = if plus < 0 { (indent - STEP, plus + STEP) } else { (indent, plus) };
+    let indent = if indent < LIMIT { indent.max(0) } else { (LIMIT + (indent - LIMIT) / (STEP / 2)) % LIMIT };
+    usize::try_from(indent + plus).unwrap_or_default()
+}
