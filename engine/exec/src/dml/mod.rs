@@ -13,6 +13,7 @@
 
 mod cascade;
 mod changed_rows;
+mod check_option;
 mod conflict;
 mod delete;
 mod events;

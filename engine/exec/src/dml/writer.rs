@@ -146,25 +146,15 @@ impl<'r> TableWriter<'r> {
             self.place = change;
             return Err(violation::unique(context.env, &self.layout, index, changes[change].row()));
         }
-        self.check_options(context, changes).await?;
+        for check in &self.rules.check_options {
+            Box::pin(super::check_option::must_hold(context, &self.layout.table, check, changes)).await?;
+        }
         self.add_new(context.txn, changes).await?;
         context.env.facts.job.wrote(changes.len());
         for link in &self.rules.foreign_keys {
             foreign_key::children_written(context, &self.layout, link, changes).await?;
         }
         cascade::parents_written(context.env, self.layout.table.id, self.actions, changes)
-    }
-
-    /// A row that is written through a view WITH CHECK OPTION must be one that the view shows.
-    async fn check_options(&self, context: &mut Context<'_>, changes: &[Change]) -> Result<()> {
-        for check in &self.rules.check_options {
-            for row in changes.iter().filter_map(Change::after) {
-                if !context.holds(&check.condition, row).await? {
-                    return Err(violation::check_option(context.env, &self.layout.table, &check.name, row));
-                }
-            }
-        }
-        Ok(())
     }
 
     /// Deletes the entries that no longer belong to their rows; returns the new unique keys that have to be looked up.

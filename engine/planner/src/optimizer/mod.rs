@@ -40,6 +40,7 @@ mod window;
 
 use crate::plan::bound::{Bound, BoundStatement};
 use crate::plan::logical::Query;
+use crate::plan::rules::{ViewCondition, WriteRules};
 use crate::plan::{CopyFrom, CopyTo, Ddl, Node, Plan, PlanBody};
 use build::Planner;
 use quorate_types::error::Result;
@@ -81,10 +82,12 @@ impl Planner {
                         self.lift_unrewritten(expr)?;
                     }
                 }
+                self.plan_check_options(&mut insert.rules)?;
                 PlanBody::Insert(insert)
             }
             Bound::Update(mut update, query) => {
                 update.source = self.plan(query)?;
+                self.plan_check_options(&mut update.rules)?;
                 PlanBody::Update(update)
             }
             Bound::Delete(mut delete, query) => {
@@ -116,6 +119,17 @@ impl Planner {
             Bound::With(main, changes) => PlanBody::With(self.parts(*main, changes, room)?),
             Bound::Body(body) => body,
         })
+    }
+
+    /// Plans the conditions of WITH CHECK OPTION that have subqueries.
+    fn plan_check_options(&mut self, rules: &mut std::sync::Arc<WriteRules>) -> Result<()> {
+        for place in 0..rules.check_options.len() {
+            if let ViewCondition::Bound(query) = &rules.check_options[place].condition {
+                let planned = ViewCondition::Planned(self.plan(query.clone())?);
+                std::sync::Arc::make_mut(rules).check_options[place].condition = planned;
+            }
+        }
+        Ok(())
     }
 
     /// Plans a whole query: its columns in order, none more.

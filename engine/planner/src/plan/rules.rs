@@ -13,8 +13,8 @@ pub struct WriteRules {
     pub table: Arc<Table>,
     /// Places of the generated columns, and their values over the new row.
     pub generated: Vec<(usize, Expr)>,
-    /// The conditions of views WITH CHECK OPTION, by the names of the views. A new row must make them true.
-    pub check_options: Vec<TableCheck>,
+    /// The conditions of the views WITH CHECK OPTION that rows are written through.
+    pub check_options: Vec<ViewCheck>,
     /// CHECK constraints, over the new row.
     pub checks: Vec<TableCheck>,
     /// Foreign keys of the table whose columns may get new values.
@@ -36,6 +36,25 @@ impl WriteRules {
             referenced_by: Arc::new([]),
         }
     }
+}
+
+/// The condition of a view, which a new row must make true.
+#[derive(Clone, Debug)]
+pub struct ViewCheck {
+    /// The view's name.
+    pub view: String,
+    pub condition: ViewCondition,
+}
+
+/// The forms of a [`ViewCheck`]'s condition.
+#[derive(Clone, Debug)]
+pub enum ViewCondition {
+    /// Over the new row.
+    Plain(Expr),
+    /// One with subqueries is a query that has a row if it holds. It reads the new row as [`Expr::Outer`].
+    Bound(super::logical::Query),
+    /// The plan of that query.
+    Planned(super::Node),
 }
 
 /// A foreign key from the parent's side.

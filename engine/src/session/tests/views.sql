@@ -112,6 +112,15 @@ ALTER VIEW near SET (check_option = cascaded)
 INSERT INTO near VALUES (6, 50, 1)
 ----
 
+CREATE TABLE open (shop int); INSERT INTO open VALUES (1); CREATE VIEW sold AS SELECT id, twice, price, shop FROM cheap c WHERE EXISTS (SELECT FROM open WHERE open.shop = c.shop AND c.twice > 0) AND shop IN (TABLE open) WITH CHECK OPTION; INSERT INTO sold (id, price, shop) VALUES (8, 1, 1); UPDATE sold SET price = 2 WHERE id = 8; DELETE FROM sold WHERE id = 8
+----
+
+INSERT INTO sold (id, price, shop) VALUES (8, 1, 1), (9, 1, 2)
+----
+
+UPDATE sold SET price = 0
+----
+
 CREATE VIEW sums AS SELECT sum(price) FROM item WITH CHECK OPTION
 ----
 

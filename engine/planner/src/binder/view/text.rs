@@ -18,7 +18,7 @@ use crate::catalog::names::spelled_name;
 use crate::catalog::stored::{Name, Source, quoted};
 use crate::catalog::{CatalogView, ColumnId, Relation, SearchPath, Table, View, quote_ident};
 use crate::parser::{Outline, room_of};
-use quorate_types::error::Result;
+use quorate_types::error::{Error, Result};
 use quorate_types::{ObjectKind, TypeContext};
 use sqlparser::ast::{SelectItem, SetExpr};
 use std::collections::{BTreeMap, BTreeSet};
@@ -46,7 +46,7 @@ impl Binder<'_> {
     fn laid_out(&mut self, sql: &str, pretty: bool) -> Result<Option<String>> {
         let columns = |binder: &mut Self, sql: &str| {
             let (query, names) = with_query(sql, |tree, _| binder.subquery(tree))?;
-            Result::<_>::Ok((names, query.columns.into_iter().map(|col| col.ty).collect::<Vec<_>>()))
+            Ok::<_, Error>((names, query.columns.into_iter().map(|col| col.ty).collect::<Vec<_>>()))
         };
         let before = columns(self, sql)?;
         let text = with_query(sql, |tree, _| self.query_text(tree, &before.0, pretty))?;

@@ -14,8 +14,9 @@ use super::super::{BindContext, Binder, ColumnFacts};
 use super::{Expanded, checked_as, with_room};
 use crate::catalog::acl::Rights;
 use crate::catalog::{CatalogView, CheckOption, ColumnId, SearchPath, Table};
-use crate::plan::logical::{Col, ColId, Rel, renumber};
-use crate::plan::{Expr, Needs, TableCheck};
+use crate::plan::logical::{Col, ColId, Query, Rel, renumber};
+use crate::plan::rules::{ViewCheck, ViewCondition};
+use crate::plan::{Expr, Needs};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::stack::Room;
 use sqlparser::ast::{self, SetExpr, TableFactor};
@@ -43,6 +44,8 @@ pub(in crate::binder) struct Written {
     computed: BTreeMap<ColId, Expr>,
     /// The rights that it takes to read the view.
     reading: Needs,
+    /// A subquery of the views has WITH, whose uses the optimizer counts only in the statement's own query.
+    has_ctes: bool,
     /// INSERT, UPDATE or DELETE.
     right: Rights,
 }
@@ -71,6 +74,10 @@ fn spine(rel: &Rel) -> impl Iterator<Item = &Rel> {
 /// The conditions between a relation and its table.
 pub(super) fn filters(rel: &Rel) -> usize {
     spine(rel).filter(|rel| matches!(rel, Rel::Filter { .. })).count()
+}
+
+fn has_subquery(expr: &Expr) -> bool {
+    expr.any(&mut |part| matches!(part, Expr::Subquery(_)))
 }
 
 fn inline(expr: &mut Expr, computed: &BTreeMap<ColId, Expr>) {
@@ -117,6 +124,20 @@ impl Written {
             }
         }
         table
+    }
+
+    /// The query that gives the row outside of it if that meets a condition of one of the views.
+    fn new_row_where(&self, predicate: Expr) -> Query {
+        let value = |(slot, col): (usize, &Col)| Expr::Outer { depth: 1, slot, ty: col.ty.clone() };
+        let row =
+            Rel::Values { rows: vec![self.cols.iter().enumerate().map(value).collect()], columns: self.cols.clone() };
+        let mut rel = Rel::fence(row);
+        for step in &self.steps {
+            if let Step::Extend(columns) = step {
+                rel = Rel::Extend { input: Box::new(rel), columns: columns.clone() };
+            }
+        }
+        Query { rel: Rel::Filter { input: Box::new(rel), predicate }, columns: Vec::new() }
     }
 
     /// The words for the statement in errors.
@@ -200,6 +221,7 @@ impl Binder<'_> {
 
     fn written(&mut self, view: &Arc<Table>, right: Rights) -> Result<Written> {
         let (first, known, outer) = (self.next_col, self.views.expanded.len(), self.needs.take());
+        let ctes = self.cte_queries.len();
         let query = self.expand(view);
         let reading = self.needs.replace(outer);
         let query = query?;
@@ -229,13 +251,12 @@ impl Binder<'_> {
             }
         }
         // The table and the views on the way need no SELECT unless the statement reads the view. All else does.
-        let mut has_subquery = false;
-        spine(&query.rel).for_each(|rel| {
-            rel.own_exprs(&mut |expr| has_subquery |= expr.any(&mut |part| matches!(part, Expr::Subquery(_))));
-        });
-        self.needs.borrow_mut().add_all(&reading, has_subquery);
+        let mut reads_more = false;
+        spine(&query.rel).for_each(|rel| rel.own_exprs(&mut |expr| reads_more |= has_subquery(expr)));
+        self.needs.borrow_mut().add_all(&reading, reads_more);
+        let has_ctes = self.cte_queries.len() > ctes;
         let (table, cols, made) = (table.clone(), columns.clone(), first..self.next_col);
-        let mut written = Written { table, levels, made, cols, steps, computed, reading, right };
+        let mut written = Written { table, levels, made, cols, steps, computed, reading, has_ctes, right };
         written.table = Arc::new(written.with_defaults());
         Ok(written)
     }
@@ -353,7 +374,7 @@ impl Binder<'_> {
     }
 
     /// The conditions of WITH CHECK OPTION over a new row of the table, by the names of their views, the lowest first.
-    pub(in crate::binder) fn check_options(&self, table: &Table) -> Result<Vec<TableCheck>> {
+    pub(in crate::binder) fn check_options(&self, table: &Table) -> Result<Vec<ViewCheck>> {
         let Some(written) = self.through(table) else { return Ok(Vec::new()) };
         let filter = |step: &Step| if let Step::Filter(predicate) = step { Some(predicate.clone()) } else { None };
         let (filters, slots): (Vec<Expr>, _) =
@@ -365,8 +386,13 @@ impl Binder<'_> {
             let own = written.levels.get(at + 1).map_or(0, |below| below.filters)..level.filters;
             for mut condition in filters[own].iter().filter(|_| is_cascaded || option != CheckOption::None).cloned() {
                 inline(&mut condition, &written.computed);
-                self.to_slots(&mut condition, &slots)?;
-                checks.insert(0, TableCheck { name: level.view.name.clone(), condition });
+                let condition = if has_subquery(&condition) && !written.has_ctes {
+                    ViewCondition::Bound(written.new_row_where(condition))
+                } else {
+                    self.to_slots(&mut condition, &slots)?;
+                    ViewCondition::Plain(condition)
+                };
+                checks.insert(0, ViewCheck { view: level.view.name.clone(), condition });
             }
         }
         Ok(checks)
