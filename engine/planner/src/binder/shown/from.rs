@@ -107,11 +107,11 @@ impl Binder<'_> {
                     });
                     self.shown_relation(name, alias, out)
                 }
-                (Some(args), alias) => self.shown_rows(name, &args.args, *with_ordinality, alias, out),
+                (Some(args), alias) => self.shown_function_source(name, &args.args, *with_ordinality, alias, out),
             },
             TableFactor::Function { lateral: _, name, args, with_ordinality, alias } => {
                 let alias = named(alias)?;
-                self.shown_rows(name, args, *with_ordinality, alias, out)
+                self.shown_function_source(name, args, *with_ordinality, alias, out)
             }
             TableFactor::UNNEST { alias, array_exprs, with_offset: _, with_offset_alias: _, with_ordinality } => {
                 let (alias, name) = (named(alias)?, ast::ObjectName::from(vec![ast::Ident::new("unnest")]));
@@ -121,7 +121,7 @@ impl Binder<'_> {
                     .map(ast::FunctionArgExpr::Expr)
                     .map(ast::FunctionArg::Unnamed)
                     .collect();
-                self.shown_rows(&name, &args, *with_ordinality, alias, out)
+                self.shown_function_source(&name, &args, *with_ordinality, alias, out)
             }
             TableFactor::Derived { lateral, subquery, alias, sample: _ } => {
                 let alias = named(alias)?.ok_or_else(without_form)?;
@@ -160,7 +160,7 @@ impl Binder<'_> {
     }
 
     /// A function in FROM, which always has an alias with all its columns.
-    fn shown_rows(
+    fn shown_function_source(
         &mut self,
         name: &ast::ObjectName,
         args: &[ast::FunctionArg],
