@@ -1,5 +1,5 @@
-//! What a node does because its data is old, however young its process is: it collects versions beyond the retention, and renews
-//! certificates at half their life.
+//! Work that is due because the data is old, however young the process is: collecting versions beyond the retention, and
+//! renewing certificates at half their life.
 
 use super::Inner;
 use super::membership::identity_error;

@@ -16,7 +16,7 @@ pub(super) const NAME: &str = "require_password";
 const DESCRIPTION: &str = "Whether every node asks clients for passwords: on or off. Shown as mixed while it is off and only \
     some nodes ask.";
 
-/// What a node knows of passwords in its cluster.
+/// A node's knowledge of the setting and of its own listeners.
 #[derive(Debug, Default)]
 pub(super) struct Passwords {
     /// The setting; `None` until it was read from the catalog.

@@ -16,7 +16,7 @@ use std::io;
 pub(super) const WANTS_PASSWORD: &str = "the server wants a password";
 const METHODS: [&str; 6] = ["none", "password", "md5", "scram-sha-256", "gss", "sspi"];
 
-/// What a connection string demands of authentication.
+/// The demands of a connection string on authentication.
 #[derive(Clone, Debug)]
 pub(super) struct Demands {
     binding: Binding,

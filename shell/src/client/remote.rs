@@ -13,8 +13,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::net::TcpStream;
 
-/// Longer than a server waits for a quorum, so that its explanation arrives.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(25);
+/// Longer than a server waits for a quorum twice, for its certificate and for the login, so that its explanation arrives.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
 const DEFAULT_PORT: u16 = 7432;
 
 /// Connects to one of the servers of a connection string.

@@ -38,7 +38,7 @@ const PROTOCOL: &[u8] = b"postgresql";
 const SYSTEM_ROOTS: [&str; 3] =
     ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem"];
 
-/// What a connection string says of TLS.
+/// The TLS options of a connection string.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Tls {
     mode: Mode,

@@ -16,7 +16,7 @@ pub(super) const WATCH: Duration = Duration::from_secs(60);
 /// How long a founder that other machines can reach listens before it serves; members dial about once a second.
 pub(super) const LISTEN: Duration = Duration::from_secs(2);
 
-/// What the operator has said of the directory.
+/// The state of the directory that the operator's flags promise.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Expected {
     New,

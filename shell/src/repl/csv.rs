@@ -5,6 +5,7 @@
 //! | a quote inside of a field: `12" pipe` | begin a quoted part, and join rows | the quote is data |
 //! | a quote after the closing one | the same | an error |
 //! | a blank line, with several columns | fail | left out |
+//! | different line endings | fail | all are LF, except within quotes |
 //! | `\.` alone | end the data | a value |
 //! | `04.03.2024` for a date | read it month first | an error, unless the order was chosen |
 
@@ -65,7 +66,7 @@ impl Tidy {
             out.push(*delimiter);
             rest = behind;
         }
-        out.extend_from_slice(ending);
+        out.extend_from_slice(if self.is_open() || ending.is_empty() { ending } else { b"\n" });
         Ok(())
     }
 
@@ -159,10 +160,10 @@ mod tests {
     #[test]
     fn only_what_copy_would_misread_is_changed() {
         let of = |text| tidied(&mut Tidy::new(b',').loading(2, vec![1], 0), text);
-        for same in ["a,b\r\n,\n", "\"a,\"\"\n\n\"\"\", \"b,c\"\n", "\"a\"b,\"\"", "04.03.2024,03.03.2024\n"] {
+        for same in ["a,\"b\r\n\"\n,\n", "\"a,\"\"\n\n\"\"\", \"b,c\"\n", "\"a\"b,\"\"", "04.03.2024,03.03.2024\n"] {
             assert_eq!(of(same).as_deref(), Ok(same));
         }
-        assert_eq!(of("1,12\" pipe\n \r\n\\.,8\"").unwrap(), "1,\"12\"\" pipe\"\n\"\\.\",\"8\"\"\"");
+        assert_eq!(of("1,12\" pipe\r\n \r\n\\.,8\"").unwrap(), "1,\"12\"\" pipe\"\n\"\\.\",\"8\"\"\"");
         assert_eq!(of("a,b\n\"x \"y\" z\",1").unwrap_err(), "line 2: field 1 has a quote after its closing quote");
         assert_eq!(of("\"a\n\",\"04.03.2024 10:00\"").unwrap_err(), "line 2: \"04.03.2024\" would be read month first");
     }

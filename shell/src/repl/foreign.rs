@@ -34,7 +34,7 @@ const DUMPS: [(&str, &str); 7] = [
     ("/*M!", "MariaDB"),
 ];
 
-/// What a file with this beginning is, unless it may be text.
+/// The kind of a file with this beginning, unless it may be text.
 pub(super) fn not_text(start: &[u8]) -> Option<&'static str> {
     // The header of a tar archive is padded with zeros; a text may have the same word in the same place.
     let fits = |at: usize, signature: &[u8]| {
@@ -43,7 +43,7 @@ pub(super) fn not_text(start: &[u8]) -> Option<&'static str> {
     NOT_TEXT.iter().find(|(at, signature, _)| fits(*at, signature)).map(|(.., what)| *what)
 }
 
-/// What a file is, unless it may be text.
+/// The kind of a file, unless it may be text.
 pub fn kind_of_file(path: &Path) -> Option<&'static str> {
     let mut start = Vec::new();
     std::fs::File::open(path).ok()?.take(512).read_to_end(&mut start).ok()?;

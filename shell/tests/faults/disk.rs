@@ -223,6 +223,9 @@ async fn a_full_disk_loses_nothing() {
     drop(dd.stderr(Stdio::null()).status());
     let rows = write(&mut server, 5_000, 20_000).await;
     assert!(rows.acknowledged.len() < 5_000, "the disk was never full");
+    if let Some(status) = server.may_end(5).await {
+        assert_eq!(status.code(), Some(10), "{}", server.log());
+    }
     std::fs::remove_file(filler).unwrap();
     server.kill();
     server.start(None);

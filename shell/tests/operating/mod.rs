@@ -1,4 +1,4 @@
-//! What operators and their machines do to nodes: limits, signals, lost directories, lost majorities, connection strings.
+//! Nodes under operators and their machines: limits, signals, lost directories, lost majorities, connection strings.
 
 use crate::Server;
 use crate::support::{Ran, quorate, run};
