@@ -72,6 +72,8 @@ pub struct Env {
     pub params: Vec<Value>,
     /// Values of subqueries that ran before the body, or the errors that reading them raises.
     pub init: Vec<Result<Value, (SqlState, String)>>,
+    /// The transaction's writes when the statement began, if it reads beside its own writes.
+    pub frozen: Option<quorate_txn::Frozen>,
     /// Rows of enclosing Applies, the nearest last.
     pub outer: Vec<Row>,
     /// Time zone, time of the transaction, names for `regclass`.
@@ -162,6 +164,7 @@ impl Env {
         Env {
             params,
             init: Vec::new(),
+            frozen: None,
             outer: Vec::new(),
             types,
             statement_time,

@@ -179,7 +179,7 @@ impl Program {
         };
         let target = target.map(|table| Arc::new(TableLayout::new(table.clone())));
         let parts = match &plan.body {
-            PlanBody::With(parts) => parts.iter().map(PartProgram::new).collect::<Result<_>>()?,
+            PlanBody::With(parts) => parts.iter().map(|part| PartProgram::new(part, &ctes)).collect::<Result<_>>()?,
             _ => Vec::new(),
         };
         Ok(Program { source, init, ctes, parts, target, reads_own_writes, plan })

@@ -7,8 +7,8 @@ use super::Row;
 use super::layout::TableLayout;
 use super::unique::{depend_on, find_keys, read_keys, waits};
 use super::writer::{Change, TableWriter};
-use quorate_planner::plan::OnConflict;
 use quorate_planner::plan::dml::ConflictUpdate;
+use quorate_planner::plan::{CteId, OnConflict};
 use quorate_txn::api::LockWait;
 use quorate_types::error::{Error, Result, SqlState};
 use std::collections::BTreeSet;
@@ -123,18 +123,32 @@ async fn updated(
     }
     let mut both = existing.clone();
     both.extend(proposed);
-    if let Some(filter) = &update.filter
-        && !context.holds(filter, &both).await?
-    {
+    let read = match (&update.query, &update.filter) {
+        (Some((cte, _)), _) => queried(context, *cte, both).await?,
+        (None, Some(filter)) => context.holds(filter, &both).await?.then_some(both),
+        (None, None) => Some(both),
+    };
+    let Some(read) = read else {
         // No write makes sure that the row stays as it is.
         depend_on(context.txn, &row_key);
         return Ok(None);
-    }
+    };
     let mut new = existing.clone();
     for (place, expr) in &update.set {
-        new[*place] = context.evaluate(std::slice::from_ref(expr), &both).await?.pop().unwrap_or_default();
+        new[*place] = context.evaluate(std::slice::from_ref(expr), &read).await?.pop().unwrap_or_default();
     }
     Ok(Some(new))
+}
+
+/// The row of the query of DO UPDATE, which does not see the statement's own writes.
+async fn queried(context: &mut Context<'_>, cte: CteId, both: Row) -> Result<Option<Row>> {
+    let tree = context.program.ctes.get(cte.0).ok_or_else(|| Error::internal("DO UPDATE has lost its query"))?;
+    context.env.outer.push(both);
+    context.txn.read_frozen(context.env.frozen.as_ref());
+    let rows = context.collect(tree).await;
+    context.txn.read_frozen(None);
+    context.env.outer.pop();
+    Ok(rows?.pop())
 }
 
 /// Remembers until the end of the statement that it has affected a row.

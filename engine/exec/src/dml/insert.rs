@@ -13,6 +13,9 @@ use std::sync::Arc;
 /// Runs an INSERT.
 pub async fn run(context: &mut Context<'_>, insert: &Insert) -> Result<(u64, Option<Vec<Row>>)> {
     let source = context.program.source.clone().ok_or_else(|| Error::internal("INSERT without source"))?;
+    if insert.on_conflict.iter().flat_map(|conflict| &conflict.update).any(|update| update.query.is_some()) {
+        context.env.frozen.get_or_insert_with(|| context.txn.freeze());
+    }
     let mut operator = Operator::new(&source);
     let mut inserter = Inserter::new(layout(context)?);
     let mut batches = Vec::new();

@@ -22,18 +22,20 @@ pub struct PartProgram {
 }
 
 impl PartProgram {
-    pub fn new(part: &Part) -> Result<PartProgram> {
+    /// `ctes` are the WITH queries of the statement; the list comes behind them.
+    pub fn new(part: &Part, ctes: &[Arc<Tree>]) -> Result<PartProgram> {
         let mut program = Program::new(part.plan.clone())?;
         let source = program.source.take().ok_or_else(|| Error::internal("a part of a statement has no source"))?;
-        let list = Tree { step: Step::CteScan(CteId(0)), inputs: Vec::new(), types: source.types.clone() };
+        let list = Tree { step: Step::CteScan(CteId(ctes.len())), inputs: Vec::new(), types: source.types.clone() };
         (program.source, program.reads_own_writes) = (Some(Arc::new(list)), false);
+        program.ctes = ctes.to_vec();
         Ok(PartProgram { source, program })
     }
 }
 
 /// Runs all parts; returns the count and the rows of the main one.
 pub async fn run(context: &mut Context<'_>, parts: &[Part]) -> Result<(u64, Option<Vec<Row>>)> {
-    let frozen = context.txn.freeze();
+    let frozen = context.env.frozen.insert(context.txn.freeze()).clone();
     let mut result = (0, None);
     for (part, PartProgram { source, program }) in parts.iter().zip(&context.program.parts) {
         context.txn.read_frozen(Some(&frozen));
@@ -45,9 +47,13 @@ pub async fn run(context: &mut Context<'_>, parts: &[Part]) -> Result<(u64, Opti
         let (count, rows) = match (&program.plan.body, rows?) {
             (PlanBody::Query(_), rows) => (rows.len() as u64, Some(rows)),
             (_, rows) => {
-                let ctes = &mut vec![Spool::of(unchanged(context, program, rows, &frozen).await?)];
-                let mut own = Context { txn: context.txn, client: context.client, env: context.env, ctes, program };
-                boxed(|| change_rows(&mut own)).await?
+                let list = Spool::of(unchanged(context, program, rows, &frozen).await?);
+                context.ctes.push(list);
+                let mut own =
+                    Context { txn: context.txn, client: context.client, env: context.env, ctes: context.ctes, program };
+                let done = boxed(|| change_rows(&mut own)).await?;
+                context.ctes.pop();
+                done
             }
         };
         match part.cte {

@@ -13,12 +13,15 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
 /// The next rows of an operator; `None` at the end.
-pub struct Pull<'s>(Option<BoxFuture<'s, Result<Option<Vec<Row>>>>>);
+pub struct Pull<'s> {
+    rows: Option<BoxFuture<'s, Result<Option<Vec<Row>>>>>,
+    started: bool,
+}
 
 impl<'s> Pull<'s> {
     /// What `rows` gives.
     pub fn new(rows: BoxFuture<'s, Result<Option<Vec<Row>>>>) -> Pull<'s> {
-        Pull(Some(rows))
+        Pull { rows: Some(rows), started: false }
     }
 }
 
@@ -26,8 +29,12 @@ impl Future for Pull<'_> {
     type Output = Result<Option<Vec<Row>>>;
 
     fn poll(mut self: Pin<&mut Self>, task: &mut Context<'_>) -> Poll<Self::Output> {
-        ready!(interrupt::poll_turn(1, task))?;
-        let Some(rows) = &mut self.0 else { return Poll::Ready(Ok(None)) };
+        // Only once: a deep tree could use up each turn on its way back down to the operator that works.
+        if !self.started {
+            ready!(interrupt::poll_turn(1, task))?;
+            self.started = true;
+        }
+        let Some(rows) = &mut self.rows else { return Poll::Ready(Ok(None)) };
         let rows = ready!(stack::deeper(|| rows.as_mut().poll(task)))?;
         interrupt::spend(rows.as_ref().map_or(0, Vec::len))?;
         Poll::Ready(Ok(rows))
@@ -37,7 +44,7 @@ impl Future for Pull<'_> {
 /// A statement that is given up in the middle drops all operators that wait for each other, one inside the other.
 impl Drop for Pull<'_> {
     fn drop(&mut self) {
-        let rows = self.0.take();
+        let rows = self.rows.take();
         stack::deeper(|| drop(rows));
     }
 }

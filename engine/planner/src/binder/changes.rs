@@ -8,7 +8,7 @@ use super::group::columns_in;
 use super::{Binder, Bound};
 use crate::plan::Expr;
 use crate::plan::logical::{Col, Query, Rel};
-use quorate_types::error::{Error, Result};
+use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, SetExpr};
 use std::collections::BTreeMap;
 
@@ -39,6 +39,9 @@ impl Binder<'_> {
     pub(super) fn change_under_with(&mut self, query: &ast::Query, statement: &ast::Statement) -> Result<Bound> {
         let visible = self.ctes.len();
         if let Some(with) = self.query_clauses(query)?.with {
+            if with.recursive && matches!(statement, ast::Statement::Merge(_)) {
+                return Err(Error::new(SqlState::SYNTAX_ERROR, "WITH RECURSIVE is not supported for MERGE statement"));
+            }
             self.with(with)?;
         }
         let bound = self.sql(statement);

@@ -2,17 +2,19 @@
 
 use super::row_assignment::RowValue;
 use super::scope::{Level, Scope, ScopeColumn, ScopeTable, ident, name_parts, name_span};
+use super::select::extended;
 use super::{Binder, OutputColumn};
 use crate::catalog::acl::Rights;
 use crate::catalog::{IndexId, Table};
-use crate::plan::Expr;
 use crate::plan::dml::{ConflictUpdate, OnConflict};
-use crate::plan::logical::{Col, ColId, Subquery};
+use crate::plan::logical::{Col, ColId, Query, Rel};
+use crate::plan::{CteId, Expr};
 use quorate_txn::LockMode;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, Spanned};
+use sqlparser::tokenizer::Span;
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The names of a table's row under an alias, with fresh columns.
 pub(super) struct RowScope {
@@ -129,12 +131,33 @@ impl Binder<'_> {
         };
         self.levels.pop();
         let (mut set, mut filter) = (set?, filter?);
-        for expr in set.iter_mut().map(|(_, expr)| expr).chain(&mut filter) {
-            self.to_slots_with(expr, &slots, |subquery| subquery.query.free().is_empty())?;
+        let query = self.conflict_query(&mut set, &mut filter);
+        for expr in set.iter_mut().map(|(_, expr)| expr).chain(&mut filter).filter(|_| query.is_none()) {
+            self.to_slots(expr, &slots)?;
         }
+        let query = query.map(|cte| (cte, old.cols.iter().chain(&excluded.cols).map(|col| col.id).collect()));
         let changed: Vec<usize> = set.iter().map(|(place, _)| *place).collect();
         let lock = if table.has_key_among(&changed) { LockMode::Update } else { LockMode::NoKeyUpdate };
-        Ok(ConflictUpdate { set, filter, lock })
+        Ok(ConflictUpdate { set, filter, query, lock })
+    }
+
+    /// Moves SET and WHERE of DO UPDATE into a query if they have subqueries; see [`ConflictUpdate::query`].
+    fn conflict_query(&mut self, set: &mut [(usize, Expr)], filter: &mut Option<Expr>) -> Option<CteId> {
+        set.iter_mut().map(|(_, expr)| expr).chain(&mut *filter).for_each(|expr| self.inline_computed(expr));
+        let mut exprs = set.iter().map(|(_, expr)| expr).chain(&*filter);
+        if !exprs.any(|expr| expr.any(&mut |part| matches!(part, Expr::Subquery(_)))) {
+            return None;
+        }
+        let one_row = Box::new(Rel::Values { rows: vec![Vec::new()], columns: Vec::new() });
+        let rel = Rel::Filter { input: one_row, predicate: filter.take().unwrap_or(Expr::bool(true)) };
+        let (rel, mut values) = (extended(rel, self.shared_rows(set)), Vec::new());
+        for (slot, (_, expr)) in set.iter_mut().enumerate() {
+            let result = Expr::column(slot, expr.ty().clone());
+            self.computed(std::mem::replace(expr, result), &mut values);
+        }
+        let columns = values.iter().map(|(col, _)| col.clone()).collect();
+        self.cte_queries.push(Query { rel: extended(rel, values), columns });
+        Some(CteId(self.cte_queries.len() - 1))
     }
 
     /// SET: places and values, cast to the columns' types.
@@ -145,19 +168,29 @@ impl Binder<'_> {
         list: &[ast::Assignment],
     ) -> Result<Vec<(usize, Expr)>> {
         let mut set: Vec<(usize, Expr)> = Vec::with_capacity(list.len());
+        // The columns of which only parts are assigned so far.
+        let mut in_parts: BTreeSet<usize> = BTreeSet::new();
         for ast::Assignment { target, value } in list {
-            match (target, value) {
-                (ast::AssignmentTarget::ColumnName(name), value) => {
-                    let place = self.written_column(table, alias, name)?;
-                    self.assignment(table, place, name, (value, None), &mut set)?;
+            let subscripted = super::subscript::take_target(value);
+            let (subscripts, value) = subscripted.as_ref().map_or((&[][..], value), |(steps, value)| (steps, value));
+            let (names, values) = match target {
+                ast::AssignmentTarget::ColumnName(name) => (std::slice::from_ref(name), vec![(value, None)]),
+                ast::AssignmentTarget::Tuple(names) => (names.as_slice(), self.assigned_row(value, names.len())?),
+            };
+            for (name, value) in names.iter().zip(values) {
+                let place = self.written_column(table, alias, name)?;
+                let steps = [&super::part::steps_of(self.named(table), alias, name)?[..], subscripts].concat();
+                let goes_on = !steps.is_empty() && in_parts.contains(&place);
+                if !goes_on && set.iter().any(|(known, _)| *known == place) {
+                    let message = format!("multiple assignments to same column \"{}\"", table.columns[place].name);
+                    return self.fail(SqlState::SYNTAX_ERROR, message, name_span(name));
                 }
-                (ast::AssignmentTarget::Tuple(names), row) => {
-                    for (name, value) in names.iter().zip(self.assigned_row(row, names.len())?) {
-                        let place = self.written_column(table, alias, name)?;
-                        self.assignment(table, place, name, value, &mut set)?;
-                    }
-                }
+                in_parts.extend((!steps.is_empty()).then_some(place));
+                self.assignment(table, place, (name, &steps), value, &mut set)?;
             }
+        }
+        for (place, value) in set.iter_mut().filter(|(place, _)| in_parts.contains(place)) {
+            *value = self.checked(value.clone(), &table.columns[*place].ty)?;
         }
         super::generated::add_changed(table, &mut set);
         Ok(set)
@@ -167,7 +200,7 @@ impl Binder<'_> {
         &mut self,
         table: &Table,
         place: usize,
-        name: &ast::ObjectName,
+        (name, steps): (&ast::ObjectName, &[ast::AccessExpr]),
         (value, bound): RowValue<'_>,
         set: &mut Vec<(usize, Expr)>,
     ) -> Result<()> {
@@ -177,25 +210,15 @@ impl Binder<'_> {
             let message = format!("column \"{}\" can only be updated to DEFAULT", column.name);
             return Err(super::generated::not_writable(column, message));
         }
-        let path = super::composite::field_path(column, name);
-        if !path.is_empty() {
-            let old = self.assigned_so_far(column, place, set)?;
-            let value = match super::subscript::take_target(value) {
-                Some((chain, value)) => {
-                    let field = path.iter().try_fold(old.clone(), |row, name| self.row_field(row, name))?;
-                    self.assigned_part(field, &chain, &value, &column.name)?
-                }
-                None => bound.map_or_else(|| self.expr(value), Ok)?,
-            };
-            set.push((place, self.with_field(old, column, &path, value)?));
-            return Ok(());
-        }
-        if let Some((chain, value)) = super::subscript::take_target(value) {
-            return self.assignment_of_part(column, place, &chain, &value, set);
-        }
-        if set.iter().any(|(known, _)| *known == place) {
-            let message = format!("multiple assignments to same column \"{}\"", column.name);
-            return self.fail(SqlState::SYNTAX_ERROR, message, name_span(name));
+        if !steps.is_empty() {
+            self.refuse(
+                super::insert::is_default(value),
+                "DEFAULT for a part of a column",
+                "Give a value.",
+                value.span(),
+            )?;
+            let bound = bound.map_or_else(|| self.expr(value), Ok)?;
+            return self.assignment_of_part(table, place, steps, (bound, value.span()), set);
         }
         let value = if super::insert::is_default(value) {
             self.default_of(column)?
@@ -216,36 +239,32 @@ impl Binder<'_> {
     /// `SET column[...] = value`: the column's new value is made of the old one, or of what was assigned to it before.
     fn assignment_of_part(
         &mut self,
-        column: &crate::catalog::Column,
+        table: &Table,
         place: usize,
-        chain: &[ast::AccessExpr],
-        value: &ast::Expr,
+        steps: &[ast::AccessExpr],
+        (value, span): (Expr, Span),
         set: &mut Vec<(usize, Expr)>,
     ) -> Result<()> {
-        let old = super::composite::unchecked(self.assigned_so_far(column, place, set)?);
-        let value = self.assigned_part(old, chain, value, &column.name)?;
-        set.push((place, self.checked(value, &column.ty)?));
+        let column = &table.columns[place];
+        let known = set.iter().position(|(known, _)| *known == place);
+        let old = match known {
+            Some(at) => set.remove(at).1,
+            // The privilege to update a column covers updating a part of it.
+            None => self.written_value(table, place)?,
+        };
+        let value = self.with_part(old, steps, value, &column.name, span)?;
+        set.push((place, value));
         Ok(())
     }
 
-    /// The value that a column has when a part of it is assigned; it is taken out of `set`.
-    fn assigned_so_far(
-        &mut self,
-        column: &crate::catalog::Column,
-        place: usize,
-        set: &mut Vec<(usize, Expr)>,
-    ) -> Result<Expr> {
-        let known = set.iter().position(|(known, _)| *known == place);
-        Ok(match known {
-            Some(at) => set.remove(at).1,
-            None => {
-                // The privilege to update a column covers updating a part of it.
-                let outer = std::mem::replace(&mut self.of_catalog, true);
-                let old = self.bare_column(&ast::Ident::with_quote('"', column.name.as_str()));
-                self.of_catalog = outer;
-                old?
-            }
-        })
+    /// The old value of a column of the table that is written, which is the first of the current scope.
+    fn written_value(&self, table: &Table, place: usize) -> Result<Expr> {
+        let shown = match self.through(table) {
+            Some(written) => written.places().position(|below| below == Some(place)),
+            None => Some(place),
+        };
+        let column = self.levels.last().and_then(|level| level.scope.tables.first()?.columns.get(shown?));
+        column.map(|column| column.col.expr()).ok_or_else(|| Error::internal("a column that is set is not in sight"))
     }
 
     /// RETURNING over the new row of one table: slots are places of its columns.
@@ -289,16 +308,6 @@ impl Binder<'_> {
 
     /// Puts slots in the place of column ids. Subqueries have no place in these expressions.
     pub(super) fn to_slots(&self, expr: &mut Expr, slots: &BTreeMap<ColId, usize>) -> Result<()> {
-        self.to_slots_with(expr, slots, |_| false)
-    }
-
-    /// The same where the subqueries that pass `allows` may stay.
-    fn to_slots_with(
-        &self,
-        expr: &mut Expr,
-        slots: &BTreeMap<ColId, usize>,
-        allows: fn(&Subquery) -> bool,
-    ) -> Result<()> {
         self.inline_computed(expr);
         let mut refused = false;
         expr.transform(&mut |part| match part {
@@ -306,7 +315,7 @@ impl Binder<'_> {
                 Some(place) => *slot = *place,
                 None => refused = true,
             },
-            Expr::Subquery(subquery) => refused |= !allows(subquery),
+            Expr::Subquery(_) => refused = true,
             _ => {}
         });
         if refused {

@@ -37,6 +37,9 @@ impl Binder<'_> {
         alias: Option<&Alias>,
         ordinality: bool,
     ) -> Result<Source> {
+        if name_parts(name)? == [crate::parser::ROWS_FROM] {
+            return self.rows_from(args, alias, ordinality);
+        }
         let span = name_span(name);
         let (mut given, mut names) = (Vec::with_capacity(args.len()), Vec::new());
         for arg in args {

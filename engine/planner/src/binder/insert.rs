@@ -1,8 +1,9 @@
 //! INSERT: rows for every column of the table, defaults filled in, assignment casts done.
 
-use super::composite::field_path;
+use super::part::{qualifiers, steps_of};
 use super::rules::Writes;
 use super::scope::{Level, ident, name_parts, name_span};
+use super::set_calls::multiplied;
 use super::{Binder, Bound};
 use crate::catalog::acl::Rights;
 use crate::catalog::{Column, Identity, Table};
@@ -23,6 +24,8 @@ pub(super) fn no_source() -> Node {
 enum Cell {
     /// The value at this place of the source.
     Given(usize),
+    /// The values at these places of the source are parts of it.
+    Parts(Vec<usize>),
     /// The column's default.
     Default,
 }
@@ -32,16 +35,11 @@ struct Target<'i> {
     table: Arc<Table>,
     /// Places of the columns that values are given for.
     places: Vec<usize>,
+    /// For each of them, the fields and subscripts behind it.
+    steps: Vec<Vec<ast::AccessExpr>>,
     /// The columns as written; none: all of them, in order.
     named: &'i [ast::ObjectName],
     overriding: Option<&'i ast::InsertOverriding>,
-}
-
-impl Target<'_> {
-    /// Whether the target at a place is a field of the column.
-    fn names_field(&self, column: &Column, place: usize) -> bool {
-        self.named.get(place).is_some_and(|name| !field_path(column, name).is_empty())
-    }
 }
 
 impl Binder<'_> {
@@ -51,9 +49,9 @@ impl Binder<'_> {
         let table = self.written_table(name, Rights::INSERT)?;
         let alias = alias.map_or_else(|| self.named(&table).name.clone(), ident);
         let named = insert.columns.as_slice();
-        let places = self.insert_places(&table, &alias, named)?;
+        let (places, steps) = self.insert_places(&table, &alias, named)?;
         let overriding = insert.overriding.as_ref();
-        let target = Target { table, places, named, overriding };
+        let target = Target { table, places, steps, named, overriding };
         let query = match insert.source.as_deref() {
             None => {
                 let nothing = Target { places: Vec::new(), named: &[], ..target };
@@ -73,11 +71,12 @@ impl Binder<'_> {
         &mut self,
         table: &Arc<Table>,
         named: &[ast::ObjectName],
+        overriding: Option<&ast::InsertOverriding>,
         values: &ast::Values,
     ) -> Result<Vec<Expr>> {
         self.need_rows(table.id.0, Rights::INSERT);
-        let places = self.insert_places(table, &table.name, named)?;
-        let target = Target { table: table.clone(), places, named, overriding: None };
+        let (places, steps) = self.insert_places(table, &table.name, named)?;
+        let target = Target { table: table.clone(), places, steps, named, overriding };
         match self.insert_rows(&target, &values.rows)?.rel {
             Rel::Values { mut rows, columns: _ } if rows.len() == 1 => Ok(rows.remove(0)),
             _ => self.fail(
@@ -160,17 +159,25 @@ impl Binder<'_> {
         Ok((name, alias))
     }
 
-    /// Places of the columns that values are given for.
-    fn insert_places(&mut self, table: &Table, alias: &str, named: &[ast::ObjectName]) -> Result<Vec<usize>> {
-        let mut places = Vec::with_capacity(named.len());
+    /// Places of the columns that values are given for, and the steps to the parts of them that are meant.
+    fn insert_places(
+        &mut self,
+        table: &Table,
+        alias: &str,
+        named: &[ast::ObjectName],
+    ) -> Result<(Vec<usize>, Vec<Vec<ast::AccessExpr>>)> {
+        let mut places: Vec<usize> = Vec::with_capacity(named.len());
+        let mut steps: Vec<Vec<ast::AccessExpr>> = Vec::with_capacity(named.len());
         for name in named {
             let place = self.written_column(table, alias, name)?;
-            let is_field = |name| !field_path(&table.columns[place], name).is_empty();
-            if places.iter().zip(named).any(|(known, other)| *known == place && !(is_field(name) && is_field(other))) {
+            let own = steps_of(self.named(table), alias, name)?;
+            if places.iter().zip(&steps).any(|(known, theirs)| *known == place && (own.is_empty() || theirs.is_empty()))
+            {
                 let message = format!("column \"{}\" specified more than once", table.columns[place].name);
                 return self.fail(SqlState::DUPLICATE_COLUMN, message, name_span(name));
             }
             places.push(place);
+            steps.push(own);
         }
         if named.is_empty() {
             places = match self.through(table) {
@@ -178,27 +185,14 @@ impl Binder<'_> {
                 None => table.visible_columns().map(|(place, _)| place).collect(),
             };
         }
-        Ok(places)
+        Ok((places, steps))
     }
 
     /// The place of a column that is to be written; the name of the table may stand before it.
     pub(super) fn written_column(&self, table: &Table, alias: &str, name: &ast::ObjectName) -> Result<usize> {
         let parts = name_parts(name)?;
-        match parts.as_slice() {
-            [column] => self.target_column(table, column, name_span(name)),
-            [column, ..]
-                if let Some(place) = table.place_of_name(column)
-                    && !field_path(&table.columns[place], name).is_empty() =>
-            {
-                Ok(place)
-            }
-            [of, column] if of == alias => self.target_column(table, column, name_span(name)),
-            _ => self.target_column(table, parts.first().map_or("", String::as_str), name_span(name)).and_then(|_| {
-                let hint = "Write whole columns.";
-                Err(self
-                    .at(Error::unsupported("writing to a field of a column is not supported", hint), name_span(name)))
-            }),
-        }
+        let column = parts.get(qualifiers(self.named(table), alias, &parts)).map_or("", String::as_str);
+        self.target_column(table, column, name_span(name))
     }
 
     /// The place of a column that is to be written.
@@ -225,9 +219,10 @@ impl Binder<'_> {
         let defaults = self.defaults(table)?;
         let places = &target.places[..given.min(target.places.len())];
         self.need_columns(table, Rights::INSERT, places);
-        let cells = cells(table, places);
+        let cells = cells(target, places);
         let mut bound_rows = Vec::with_capacity(rows.len());
-        self.levels.push(Level::new("VALUES"));
+        // One row may call set-returning functions, like a select list.
+        self.levels.push(Level { sets: (rows.len() == 1).then(Vec::new), ..Level::new("VALUES") });
         for row in rows {
             let bound = self.insert_row(target, &cells, &defaults, &row.content, given);
             match bound {
@@ -238,7 +233,12 @@ impl Binder<'_> {
                 }
             }
         }
-        self.levels.pop();
+        let sets = self.levels.pop().and_then(|level| level.sets).unwrap_or_default();
+        if !sets.is_empty() {
+            self.refuse_guarded_sets(&sets, bound_rows.iter().flatten())?;
+            let rel = multiplied(Rel::Values { rows: vec![Vec::new()], columns: Vec::new() }, sets);
+            return Ok(self.extend_query(Query { rel, columns: Vec::new() }, bound_rows.concat()));
+        }
         let columns: Vec<_> = table.columns.iter().map(|column| column.ty.clone()).collect();
         let columns: Vec<_> = columns.into_iter().map(|ty| self.new_col(ty)).collect();
         Ok(Query { rel: Rel::Values { rows: bound_rows, columns: columns.clone() }, columns })
@@ -263,8 +263,16 @@ impl Binder<'_> {
         for (column, (cell, default)) in target.table.columns.iter().zip(cells.iter().zip(defaults)) {
             bound.push(match cell {
                 Cell::Default => default.clone(),
-                Cell::Given(place) if target.names_field(column, *place) => {
-                    self.of_fields(column, target.named, &mut |binder, place| binder.expr(&row[place]))?
+                Cell::Parts(places) => {
+                    let (values, span) = (places.iter().map(|place| &row[*place]), row[places[0]].span());
+                    self.refuse(
+                        values.clone().any(is_default),
+                        "DEFAULT for a part of a column",
+                        "Give a value.",
+                        span,
+                    )?;
+                    let values = self.exprs(values)?;
+                    self.of_parts(target, column, places, values, span)?
                 }
                 Cell::Given(place) => self.cell(column, &row[*place], default, target.overriding)?,
             });
@@ -286,6 +294,23 @@ impl Binder<'_> {
         let expr = self.expr(cell)?;
         let expr = self.assign_named(expr, &column.ty, Some(&column.name), cell.span())?;
         Ok(if counts { expr } else { default.clone() })
+    }
+
+    /// The value of a column whose parts are given at these places; the rest of it is NULL.
+    fn of_parts(
+        &mut self,
+        target: &Target<'_>,
+        column: &Column,
+        places: &[usize],
+        values: Vec<Expr>,
+        span: Span,
+    ) -> Result<Expr> {
+        self.value_counts(column, None, span)?;
+        let mut whole = Expr::null(column.ty.base().clone());
+        for (place, value) in places.iter().zip(values) {
+            whole = self.with_part(whole, &target.steps[*place], value, &column.name, span)?;
+        }
+        self.checked(whole, &column.ty)
     }
 
     /// Whether a value of the user's goes before that of an identity column; fails if there may be none.
@@ -333,13 +358,10 @@ impl Binder<'_> {
         self.refuse_missing(target.named, query.columns.len())?;
         let defaults = self.defaults(table)?;
         self.need_columns(table, Rights::INSERT, &target.places[..query.columns.len()]);
-        let cells = cells(table, &target.places[..query.columns.len()]);
+        let cells = cells(target, &target.places[..query.columns.len()]);
         let mut exprs = Vec::with_capacity(table.columns.len());
         for (column, (cell, default)) in table.columns.iter().zip(cells.iter().zip(defaults)) {
             exprs.push(match cell {
-                Cell::Given(place) if target.names_field(column, *place) => {
-                    self.of_fields(column, target.named, &mut |_, place| Ok(query.columns[place].expr()))?
-                }
                 Cell::Given(place) if self.value_counts(column, target.overriding, span)? => {
                     let given = query.columns[*place].expr();
                     if *given.ty() == Type::Unknown {
@@ -348,6 +370,10 @@ impl Binder<'_> {
                     } else {
                         self.assign_named(given, &column.ty, Some(&column.name), span)?
                     }
+                }
+                Cell::Parts(places) => {
+                    let values = places.iter().map(|place| query.columns[*place].expr()).collect();
+                    self.of_parts(target, column, places, values, span)?
                 }
                 Cell::Given(_) | Cell::Default => default,
             });
@@ -376,9 +402,12 @@ impl Binder<'_> {
 }
 
 /// For each column of the table, where its value comes from.
-fn cells(table: &Table, targets: &[usize]) -> Vec<Cell> {
-    (0..table.columns.len())
+fn cells(target: &Target<'_>, targets: &[usize]) -> Vec<Cell> {
+    (0..target.table.columns.len())
         .map(|column| match targets.iter().position(|target| *target == column) {
+            Some(place) if target.steps.get(place).is_some_and(|steps| !steps.is_empty()) => {
+                Cell::Parts((place..targets.len()).filter(|place| targets[*place] == column).collect())
+            }
             Some(place) => Cell::Given(place),
             None => Cell::Default,
         })

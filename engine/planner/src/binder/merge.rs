@@ -163,8 +163,15 @@ impl Binder<'_> {
                 columns,
                 kind_token: _,
                 kind: ast::MergeInsertKind::Values(values),
-                insert_predicate: None,
-            }) => (MergeAction::Insert(first), self.merged_row(&table, columns, values)?),
+                insert_predicate: overriding @ (None | Some(ast::Expr::Identifier(_))),
+            }) => {
+                // See `parser::merge`.
+                let overriding = overriding.as_ref().map(|whose| match whose.to_string().as_str() {
+                    "USER" => ast::InsertOverriding::User,
+                    _ => ast::InsertOverriding::System,
+                });
+                (MergeAction::Insert(first), self.merged_row(&table, columns, overriding.as_ref(), values)?)
+            }
             ast::MergeAction::Update(ast::MergeUpdateExpr {
                 update_token: _,
                 kind: ast::MergeUpdateKind::Set(assignments),

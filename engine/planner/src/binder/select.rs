@@ -123,10 +123,11 @@ impl Binder<'_> {
         let shown = Shown { items: &items, aggregates: &aggregates };
         let grouping = self.gathering("GROUP BY", &mut calls, |binder| binder.grouping(clauses.group_by, &shown))?;
         let Calls { aggregates: _, mut sets } = calls;
-        self.needs_literals(sets.len() > shown_sets)?;
-        self.refuse_guarded_sets(&sets, items.iter().map(|item| &item.expr))?;
         let taken = |level: &mut Level| (std::mem::take(&mut level.windows.used), std::mem::take(&mut level.per_group));
         let (mut windows, mut per_group) = self.levels.last_mut().map(taken).unwrap_or_default();
+        // Equal calls are one call, which matters if it is a key as well.
+        self.needs_literals(sets.len() > shown_sets || sets.len() > 1 && (grouping.is_some() || !windows.is_empty()))?;
+        self.refuse_guarded_sets(&sets, items.iter().map(|item| &item.expr))?;
         // Calls that are grouped by come before the groups.
         rel = multiplied(rel, take_needed(&mut sets, grouping.iter().flat_map(|grouping| &grouping.keys)));
         if grouping.is_some() || !aggregates.is_empty() || having.is_some() {

@@ -55,7 +55,7 @@ impl Binder<'_> {
         }
     }
 
-    fn element(&mut self, value: Expr, chain: &[AccessExpr], span: Span) -> Result<Expr> {
+    pub(super) fn element(&mut self, value: Expr, chain: &[AccessExpr], span: Span) -> Result<Expr> {
         if *value.ty() == Type::Jsonb {
             let path = self.jsonb_path(chain, span)?;
             return Ok(Expr::Call {
@@ -138,11 +138,11 @@ impl Binder<'_> {
         &mut self,
         old: Expr,
         chain: &[AccessExpr],
-        value: &ast::Expr,
+        bound: Expr,
         column: &str,
+        span: Span,
     ) -> Result<Expr> {
-        let (span, ty) = (value.span(), old.ty().clone());
-        let bound = self.expr(value)?;
+        let ty = old.ty().clone();
         if ty == Type::Jsonb {
             let path = self.jsonb_path(chain, span)?;
             let path = Expr::Array { elements: path, ty: Type::array_of(Type::Text) };

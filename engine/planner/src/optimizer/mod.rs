@@ -77,10 +77,13 @@ impl Planner {
             Bound::Query(query) => PlanBody::Query(self.plan(query)?),
             Bound::Insert(mut insert, query) => {
                 insert.source = self.plan(query)?;
-                if let Some(update) = insert.on_conflict.as_mut().and_then(|conflict| conflict.update.as_mut()) {
-                    for expr in update.set.iter_mut().map(|(_, expr)| expr).chain(&mut update.filter) {
-                        self.lift_unrewritten(expr)?;
-                    }
+                if let Some((cte, outside)) =
+                    insert.on_conflict.as_ref().and_then(|it| it.update.as_ref()?.query.clone())
+                    && let Some(query) = self.cte_queries[cte.0].take()
+                {
+                    self.outer.push(outside);
+                    self.cte_nodes[cte.0] = Some(self.plan(query)?);
+                    self.outer.pop();
                 }
                 self.plan_check_options(&mut insert.rules)?;
                 PlanBody::Insert(insert)

@@ -41,14 +41,6 @@ impl Planner {
         self.cte_uses = uses;
     }
 
-    /// Makes init plans of the subqueries in an expression of ON CONFLICT, which stands outside of the statement's query.
-    pub(super) fn lift_unrewritten(&mut self, expr: &mut Expr) -> quorate_types::error::Result<()> {
-        if super::build::has_subquery(expr) {
-            self.replace_expr(expr, &self.cte_uses.clone());
-        }
-        self.lift_under(expr, &[], None)
-    }
-
     fn rewritten(&mut self, rel: Rel, uses: &[usize]) -> Rel {
         let rel = match rel {
             Rel::Cte { index, name, columns } => return self.inlined(index, name, columns, uses),

@@ -154,6 +154,10 @@ impl Dialect for Postgres {
         Some(rule(parser))
     }
 
+    fn parse_statement(&self, parser: &mut Parser) -> Option<Parsed<sqlparser::ast::Statement>> {
+        (keyword(token(parser, 0)) == K::MERGE).then(|| super::merge::merge(parser))
+    }
+
     fn parse_infix(&self, parser: &mut Parser, left: &Expr, precedence: u8) -> Option<Parsed<Expr>> {
         if is_word(token(parser, 0), "isnull") {
             parser.advance_token();

@@ -26,6 +26,7 @@ mod fingerprint;
 mod front;
 mod grammar;
 mod lexer;
+mod merge;
 mod outline;
 mod place;
 mod rows;
@@ -34,6 +35,7 @@ mod spellings;
 mod statement;
 mod strings;
 mod table;
+mod targets;
 mod tokens;
 mod user_type;
 mod view;
@@ -48,7 +50,7 @@ pub use front::room_of;
 pub use front::{no_parameter, parse, parse_expr};
 pub use outline::{Outline, PieceKind};
 pub use place::Places;
-pub use spellings::{TARGET, WEAK};
+pub use spellings::{ROWS_FROM, TARGET, WEAK};
 pub use statement::{
     AsOf, Copy, CopyFormat, CopySource, Discard, ExplainOptions, IsolationLevel, Statement, StatementKind,
     TransactionModes,

@@ -5,6 +5,8 @@
 //!  SELECT t.*::text                   SELECT (t.*)::text
 //!  a OPERATOR(pg_catalog.=) ANY (b)   a = ANY (b)
 //!  UPDATE t SET a[2] = 9              UPDATE t SET a = target[2] = 9          see `binder::subscript`
+//!  INSERT INTO t (a[2])               INSERT INTO t (a."target[2]")           likewise
+//!  ROWS FROM (f(), g())               "rows from"(f(), g())                   see `binder::rows_from`
 //!  FOR NO KEY UPDATE OF t             FOR UPDATE OF weak.t                    see `binder::query`
 //!  FOR KEY SHARE                      FOR SHARE OF weak                       likewise
 //! ```
@@ -20,10 +22,11 @@ pub const TARGET: &str = "\u{0}target";
 /// What stands before the table of a lock that leaves keys alone, or in its place. No text can hold it either.
 pub const WEAK: &str = "\u{0}weak";
 
+/// The function that stands for ROWS FROM. No text can hold its name either.
+pub const ROWS_FROM: &str = "\u{0}rows from";
+
 /// Changes the tokens of a text.
 pub(super) fn respell(tokens: &mut Vec<TokenWithSpan>) {
-    let has_target = tokens.iter().any(|token| token.token == Token::LBracket)
-        && tokens.iter().any(|token| is_word(&token.token, "set"));
     for window in places(tokens).windows(3) {
         if let [Token::RParen, Token::Period, Token::Mul] = [0, 1, 2].map(|at| &tokens[window[at]].token) {
             tokens[window[2]].token = Token::make_word("*", Some('"'));
@@ -32,9 +35,8 @@ pub(super) fn respell(tokens: &mut Vec<TokenWithSpan>) {
     cast_rows(tokens);
     weak_locks(tokens);
     named_operators(tokens);
-    if has_target {
-        targets(tokens);
-    }
+    super::targets::respell(tokens);
+    rows_from(tokens);
 }
 
 /// A whole row before `::`, in parentheses.
@@ -119,60 +121,45 @@ fn named_operators(tokens: &mut [TokenWithSpan]) {
     }
 }
 
-/// Subscripts after a name that SET assigns to.
-fn targets(tokens: &mut Vec<TokenWithSpan>) {
-    let places = places(tokens);
-    let mut inserts = Vec::new();
-    let (mut depth, mut in_set, mut is_start) = (0i32, false, false);
-    let (mut at, mut in_update) = (0, false);
-    while at < places.len() {
-        let token = &tokens[places[at]].token;
-        match token {
-            Token::LParen | Token::LBracket => depth += 1,
-            Token::RParen | Token::RBracket => depth -= 1,
-            Token::SemiColon => in_set = false,
-            _ => {}
-        }
-        // `set` may be the name of a column, too.
-        let begins_list = is_word(token, "set") && std::mem::take(&mut in_update);
-        in_update |= is_word(token, "update");
-        if depth == 0 && ["from", "where", "returning"].iter().any(|word| is_word(token, word)) {
-            in_set = false;
-        }
-        if is_start
-            && matches!(token, Token::Word(_))
-            && let Some(end) = subscripts_end(tokens, &places, at + 1)
-        {
-            inserts.push(places[at]);
-            at = end;
-        }
-        in_set |= begins_list;
-        is_start = begins_list || in_set && depth == 0 && *token == Token::Comma;
-        at += 1;
+/// `ROWS FROM` before a list of calls in parentheses. After a column named `rows`, FROM is never followed by one.
+fn rows_from(tokens: &mut [TokenWithSpan]) {
+    if !tokens.iter().any(|token| is_word(&token.token, "rows")) {
+        return;
     }
-    for place in inserts.into_iter().rev() {
-        let added = [Token::Eq, Token::make_word(TARGET, Some('"'))].map(|token| at_end_of(&tokens[place], token));
-        tokens.splice(place + 1..place + 1, added);
+    let places = places(tokens);
+    for at in 1..places.len() {
+        let token = |at: usize| places.get(at).map(|place| &tokens[*place].token);
+        let is =
+            |at: usize, words: &[&str]| token(at).is_some_and(|token| words.iter().any(|word| is_word(token, word)));
+        let begins_item = || is(at - 1, &["from", "join", "lateral", "using"]) || token(at - 1) == Some(&Token::Comma);
+        if !is(at, &["rows"]) || !is(at + 1, &["from"]) || token(at + 2) != Some(&Token::LParen) || !begins_item() {
+            continue;
+        }
+        let open = if token(at + 4) == Some(&Token::Period) { at + 6 } else { at + 4 };
+        let is_call = matches!(token(at + 3), Some(Token::Word(_)))
+            && !is(at + 3, &["select", "values", "lateral", "only"])
+            && token(open) == Some(&Token::LParen);
+        // A join in parentheses may begin with a call, too.
+        if is_call && matches!(behind(&token, open).and_then(token), Some(Token::Comma | Token::RParen)) {
+            tokens[places[at]].token = Token::make_word(ROWS_FROM, Some('"'));
+            tokens[places[at + 1]].token = Token::Whitespace(Whitespace::Space);
+        }
     }
 }
 
-/// The place behind `[...]...`, if an equals sign follows there.
-fn subscripts_end(tokens: &[TokenWithSpan], places: &[usize], from: usize) -> Option<usize> {
-    let token = |at: usize| places.get(at).map(|place| &tokens[*place].token);
-    let mut at = from;
-    while token(at) == Some(&Token::LBracket) {
-        let mut depth = 0;
-        loop {
-            match token(at)? {
-                Token::LBracket => depth += 1,
-                Token::RBracket => depth -= 1,
-                _ => {}
-            }
-            at += 1;
-            if depth == 0 {
-                break;
-            }
+/// The place behind the parenthesis or bracket that closes the one at `open`.
+pub(super) fn behind<'t>(token: &impl Fn(usize) -> Option<&'t Token>, open: usize) -> Option<usize> {
+    let (mut at, mut depth) = (open, 0);
+    loop {
+        match token(at)? {
+            Token::LParen | Token::LBracket => depth += 1,
+            Token::RParen | Token::RBracket => depth -= 1,
+            _ => {}
+        }
+        at += 1;
+        // Deeper nesting is refused anyway, and would make the search quadratic.
+        if depth == 0 || depth > 2_000 {
+            return (depth == 0).then_some(at);
         }
     }
-    (at > from && token(at) == Some(&Token::Eq)).then_some(at)
 }

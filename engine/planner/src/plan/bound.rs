@@ -1,6 +1,6 @@
 //! Statements between the binder and the optimizer: names are resolved, queries are still logical trees.
 
-use super::logical::{ColId, Query, subqueries_of};
+use super::logical::{ColId, Query};
 use super::{Ddl, Delete, Insert, Merge, Needs, OutputColumn, PlanBody, Update};
 use quorate_types::Type;
 use quorate_types::error::SqlState;
@@ -53,14 +53,8 @@ impl Bound {
     /// Visits the queries of the statement, but for its WITH queries.
     pub fn queries(&self, visit: &mut dyn FnMut(&Query)) {
         match self {
-            Bound::Insert(insert, query) => {
-                visit(query);
-                for update in insert.on_conflict.iter().flat_map(|conflict| &conflict.update) {
-                    let exprs = update.set.iter().map(|(_, expr)| expr).chain(&update.filter);
-                    exprs.for_each(|expr| subqueries_of(expr, &mut |subquery| visit(&subquery.query)));
-                }
-            }
             Bound::Query(query)
+            | Bound::Insert(_, query)
             | Bound::Update(_, query)
             | Bound::Delete(_, query)
             | Bound::Merge(_, query)

@@ -12,6 +12,7 @@
 
 use super::Plan;
 use super::expr::Expr;
+use super::logical::ColId;
 use super::node::{CteId, Node};
 use super::rules::WriteRules;
 use crate::catalog::{IndexId, Table};
@@ -48,6 +49,9 @@ pub struct ConflictUpdate {
     pub set: Vec<(usize, Expr)>,
     /// WHERE: rows for which it is not true are left alone.
     pub filter: Option<Expr>,
+    /// If SET or WHERE has subqueries, a query computes both, and `set` is over its one row. It is kept among the WITH queries,
+    /// and sees the two rows outside, as these columns.
+    pub query: Option<(CteId, Vec<ColId>)>,
     /// The lock on the existing row.
     pub lock: LockMode,
 }

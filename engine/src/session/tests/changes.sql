@@ -210,3 +210,49 @@ RESET ROLE; DROP OWNED BY queries_clerk; DROP ROLE queries_clerk
 RESET
 DROP OWNED
 DROP ROLE
+
+-- Subqueries in DO UPDATE read the row, and the tables as they were.
+
+INSERT INTO bin VALUES (30, 1), (1, 2), (4, 3) ON CONFLICT (id) DO UPDATE SET n = (SELECT count(*) + excluded.n FROM bin b WHERE b.id >= bin.id) WHERE bin.id IN (SELECT bin FROM tag) RETURNING *
+----
+
+WITH v AS (SELECT 5 AS n), up AS (INSERT INTO bin VALUES (1, 0), (4, 0) ON CONFLICT (id) DO UPDATE SET (id, n) = (SELECT bin.id, v.n FROM v) RETURNING n) SELECT sum(up.n * v.n) FROM up, v
+----
+
+CREATE TABLE ticket (id int GENERATED ALWAYS AS IDENTITY, n int DEFAULT 7)
+----
+
+MERGE INTO ticket USING (VALUES (50), (51)) a(id) JOIN (VALUES (50), (51)) b(id) ON a.id = b.id ON ticket.id = a.id WHEN NOT MATCHED AND a.id = 50 THEN INSERT DEFAULT VALUES WHEN NOT MATCHED THEN INSERT (id) OVERRIDING SYSTEM VALUE VALUES (b.id)
+----
+
+INSERT INTO ticket (n) VALUES (generate_series(1, 2) * 10)
+----
+
+SELECT * FROM ticket ORDER BY id
+----
+
+-- Parts of columns as targets.
+
+CREATE TYPE spot AS (x int, marks int[]); CREATE DOMAIN few AS int[] CHECK (cardinality(VALUE) = 2); CREATE TABLE map (id int, a int[], s spot, many spot[], j jsonb, f few)
+----
+
+INSERT INTO map (id, a[2], a[3], s.x, s.marks[1], many[1].x, j['it''s'], f[1], f[2]) VALUES (1, 5, 6, 7, 8, 9, '1', 1, 2) RETURNING *
+----
+
+INSERT INTO map (a[1:2], id) SELECT ARRAY[1, 2], 2 RETURNING a
+----
+
+WITH u AS (UPDATE map SET s.marks[2] = 3, many[1].marks[1] = 4, s.x = (s).x + 1, (a[2], id) = (0, 3), a[3] = 1 WHERE id = 1 RETURNING *) SELECT * FROM u
+----
+
+UPDATE map SET f[3] = 1 WHERE id = 3
+----
+
+UPDATE map SET s.y = 1
+----
+
+UPDATE map SET a = '{}', a[1] = 1
+----
+
+INSERT INTO map (a, a[1]) VALUES ('{}', 1)
+----

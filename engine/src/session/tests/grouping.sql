@@ -158,3 +158,17 @@ DELETE FROM till USING (SELECT 1) till
 ----
 ERROR 42712: table name "till" specified more than once
 POSITION: 13
+
+-- ROWS FROM.
+
+SELECT * FROM ROWS FROM (generate_series(1, 2), unnest(ARRAY['a', 'b', 'c'], ARRAY[true]), generate_series(5, 8)) WITH ORDINALITY AS z(a, b, c)
+----
+
+SELECT id, z.* FROM till, ROWS FROM (unnest(tags), generate_series(1, id)) z WHERE id > 1 ORDER BY 1, 3
+----
+
+SELECT 1 AS one, rows FROM (VALUES (2)) v(rows)
+----
+
+SELECT sum(count(*)) OVER (PARTITION BY generate_series(1, 2)), generate_series(1, 2) AS g FROM till GROUP BY g ORDER BY g
+----

@@ -213,3 +213,6 @@ SELECT sum() WITHIN GROUP (ORDER BY laps) FROM run
 ----
 ERROR 42809: sum is not an ordered-set aggregate, so it cannot have WITHIN GROUP
 POSITION: 8
+
+SELECT x, count(*) OVER (ORDER BY x RANGE BETWEEN 'inf'::numeric PRECEDING AND 'inf'::numeric PRECEDING) FROM (VALUES ('-inf'::numeric), (1), ('inf'), ('nan')) v(x)
+----

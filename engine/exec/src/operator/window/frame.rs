@@ -72,7 +72,7 @@ impl Frames {
         let is_less = is_preceding != self.descending;
         let limit =
             match if is_less { arith::sub(own, distance, &env.types) } else { arith::add(own, distance, &env.types) } {
-                Ok(limit) => Some(limit).filter(|limit| is_nan(own) || !is_nan(limit)),
+                Ok(limit) => Some(limit),
                 Err(error)
                     if error.is(SqlState::NUMERIC_VALUE_OUT_OF_RANGE)
                         || error.is(SqlState::DATETIME_FIELD_OVERFLOW) =>
@@ -83,6 +83,9 @@ impl Frames {
             };
         let comes_before = |key: &Value| {
             let by_size = match &limit {
+                // Infinity minus infinity: PostgreSQL then takes every number to be in range.
+                Some(limit) if is_nan(limit) && !is_nan(own) && !is_nan(key) => Ordering::Equal,
+                Some(limit) if is_nan(limit) && !is_nan(own) => Ordering::Greater,
                 Some(limit) => key.compare(limit),
                 // The limit lies beyond all values of the type, but for NaN.
                 None if is_less || is_nan(key) => Ordering::Greater,

@@ -101,7 +101,7 @@ impl Written {
     }
 
     /// For each column of the view, its place in the table.
-    fn places(&self) -> impl Iterator<Item = Option<usize>> {
+    pub(in crate::binder) fn places(&self) -> impl Iterator<Item = Option<usize>> {
         self.levels[0].columns.iter().map(|col| self.place_of(col))
     }
 
