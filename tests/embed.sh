@@ -47,7 +47,7 @@ example from-package "$outside/quorate/README.md" $'quorate = "*"\n[patch.crates
 for program in "${programs[@]}"; do
   cd "$(mktemp -d "$outside/program.XXXX")"
   cp -r --no-preserve=mode "$program/src" .
-  { sed 's/^quorate = .*/quorate = "*"/' "$program/Cargo.toml" && echo "[patch.crates-io]$patches"; } >Cargo.toml
+  { sed '/^quorate = /s/path = "[^"]*"/version = "*"/' "$program/Cargo.toml" && echo "[patch.crates-io]$patches"; } >Cargo.toml
   cargo run --quiet
 done
 

@@ -42,6 +42,7 @@ mod settings;
 mod simulated;
 mod start;
 mod storage;
+mod temporary;
 mod threads;
 mod upkeep;
 mod version;

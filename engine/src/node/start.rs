@@ -349,6 +349,7 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
     }
     start_upkeep(&inner, cluster);
     let gateway = Arc::new(Gateway::new(client.clone(), runtime.clone(), inner.clone()));
+    tasks.spawn(super::temporary::drop_abandoned(Arc::downgrade(&inner), Arc::downgrade(&gateway)));
     dispatch.complete(Arc::downgrade(&inner), gateway.backends.clone());
     Ok(Node { inner, gateway })
 }

@@ -269,6 +269,9 @@ impl Session {
 
     /// Commits what is open, block or not.
     pub(super) async fn commit_block(&mut self) -> Result<(), Error> {
+        if let Some(schema) = self.path.temporary {
+            self.end_temporary_tables(schema).await?;
+        }
         if self.block.as_ref().is_some_and(|block| block.explicit) {
             self.begin_job("COMMIT".into());
         }

@@ -66,7 +66,7 @@ impl Session {
             K::Fetch { name, count, skip } => return self.fetch_cursor(name, *count, *skip).await,
             K::CloseCursor(name) => self.close_cursor(name.as_deref()).await?,
             K::Deallocate(name) => self.deallocate(name.as_deref())?,
-            K::Discard(what) => self.discard(*what).await?,
+            K::Discard(what) => self.discard(*what, mode).await?,
             K::Nothing(tag) => CommandTag::new(*tag),
             _ => return Err(Error::internal("a planned statement was taken for one of the session")),
         };
@@ -208,7 +208,10 @@ impl Session {
         }
     }
 
-    async fn discard(&mut self, what: Discard) -> Result<CommandTag, Error> {
+    async fn discard(&mut self, what: Discard, mode: ExecuteMode) -> Result<CommandTag, Error> {
+        if matches!(what, Discard::All | Discard::Temp) {
+            self.discard_temporary(mode).await?;
+        }
         let tag = match what {
             Discard::All => {
                 self.prepared.clear();

@@ -367,6 +367,7 @@ impl Session {
         } else if writes(plan).is_some() {
             self.read_ahead().await;
         }
+        self.note_temporary(plan);
         for (sqlstate, message) in &plan.notices {
             self.notices.push(super::Notice { sqlstate: *sqlstate, ..super::Notice::new(message.clone()) });
         }
@@ -436,11 +437,8 @@ impl Session {
                 let in_block = !block.alone;
                 let txn = block.txn.as_mut().ok_or_else(|| Error::internal("no transaction is open"))?;
                 let context = run.context(txn, &self.gateway.client);
-                let changed = run_ddl(&mut DdlContext { context, in_block }, ddl).await?;
-                if let Some(view) = changed.view {
-                    block.view = Some(view);
-                    block.overlay = true;
-                }
+                let mut changed = run_ddl(&mut DdlContext { context, in_block }, ddl).await?;
+                self.adopt(&mut changed);
                 self.take_effects(&mut run);
                 for key in changed.splits {
                     self.gateway.cluster.split_at(key).await?;

@@ -24,6 +24,8 @@ pub struct Gateway {
     pub(crate) backends: Arc<Backends>,
     /// Memory for the rows that statements hold.
     pub(crate) memory: Arc<QueryMemory>,
+    /// The temporary schemas that the sessions hold.
+    pub(crate) temporaries: Arc<super::temporary::Temporaries>,
     /// Plans of statements sent as text.
     pub(super) plans: PlanCache,
     /// Blocks of sequence values.
@@ -41,6 +43,7 @@ impl Gateway {
             cluster,
             memory: Arc::default(),
             plans: PlanCache::default(),
+            temporaries: Arc::default(),
             sequences: Arc::default(),
         }
     }

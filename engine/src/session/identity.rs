@@ -122,7 +122,7 @@ impl Session {
         let schemas = schemas.map(|name| if name == "$user" { actor.name.to_string() } else { name.clone() });
         let schemas: Vec<String> = schemas.filter(is_usable).collect();
         if self.path.schemas != schemas || self.path.database != self.database_id {
-            self.path = Arc::new(SearchPath { database: self.database_id, schemas });
+            self.path = Arc::new(SearchPath { database: self.database_id, schemas, temporary: self.path.temporary });
         }
     }
 

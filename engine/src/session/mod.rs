@@ -14,7 +14,7 @@
 //!
 //! ```text
 //!   the session    state.rs (the struct)   gateway.rs (shared by a node's sessions)   identity.rs, login.rs (roles)
-//!                  backends.rs (process ids)   cancel.rs   result.rs (columns, tags, notices)
+//!                  backends.rs (process ids)   cancel.rs   result.rs (columns, tags, notices)   temporary.rs
 //!   a statement    simple.rs (a text of several)   prepared.rs (plans and their cache)   named.rs (by name)
 //!                  execution.rs (attempts, rows)   stream.rs (unfetched rows)   closed.rs (waiting for DDL)
 //!                  declared.rs (parameters and rows of named types)
@@ -68,6 +68,7 @@ mod standalone;
 mod state;
 mod stream;
 mod table_lock;
+mod temporary;
 mod two_phase;
 
 pub(crate) use backends::Backends;

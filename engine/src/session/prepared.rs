@@ -439,7 +439,7 @@ impl Session {
             None => write!(key, "\0"),
         });
         let path = &self.path;
-        let written = written.and_then(|()| write!(key, "\0{}", path.database));
+        let written = written.and_then(|()| write!(key, "\0{}.{}", path.database, path.temporary.unwrap_or_default()));
         let written = written.and_then(|()| path.schemas.iter().try_for_each(|name| write!(key, "\0{name}")));
         written.is_ok().then_some(key)
     }

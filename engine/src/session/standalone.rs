@@ -9,8 +9,8 @@
 use super::Session;
 use super::execution::ExecuteMode;
 use crate::error::{Error, SqlState};
-use quorate_planner::parser::{Discard, StatementKind};
-use sqlparser::ast::{ObjectType, Statement as Tree};
+use quorate_planner::parser::{Definition, Discard, StatementKind};
+use sqlparser::ast::Statement as Tree;
 
 impl Session {
     /// The mode in which a statement runs: one that must stand alone commits with itself.
@@ -34,9 +34,8 @@ fn standalone(kind: &StatementKind) -> Option<&'static str> {
         StatementKind::Discard(Discard::All) => Some("DISCARD ALL"),
         StatementKind::CommitPrepared(_) => Some("COMMIT PREPARED"),
         StatementKind::RollbackPrepared(_) => Some("ROLLBACK PREPARED"),
+        StatementKind::Definition(it) if matches!(**it, Definition::DropDatabase { .. }) => Some("DROP DATABASE"),
         StatementKind::Sql(tree) => match &**tree {
-            Tree::CreateDatabase { .. } => Some("CREATE DATABASE"),
-            Tree::Drop { object_type: ObjectType::Database, .. } => Some("DROP DATABASE"),
             Tree::CreateIndex(index) if index.concurrently => Some("CREATE INDEX CONCURRENTLY"),
             _ => None,
         },

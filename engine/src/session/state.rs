@@ -7,6 +7,7 @@ use super::cursor::SqlCursor;
 use super::identity::Identity;
 use super::login::too_many;
 use super::prepared::Prepared;
+use super::temporary::Temporary;
 use super::{CancelHandle, Gateway, Notice};
 use crate::error::{Error, SqlState};
 use crate::sql::types::{ObjectKind, TextStyle, TypeContext, Value};
@@ -78,6 +79,7 @@ pub struct Session {
     pub(super) job: Arc<Job>,
     pub(super) memory: Arc<SessionMemory>,
     pub(super) path: Arc<SearchPath>,
+    pub(super) temporary: Option<Temporary>,
     /// Names for `regclass`, made for a view and a path.
     names: Option<(Arc<CatalogNames>, Arc<SearchPath>)>,
     /// The settings that the client was told of last.
@@ -101,7 +103,7 @@ impl Session {
     pub fn new(gateway: Arc<Gateway>, params: StartupParams) -> Session {
         let mut settings = Settings::new();
         settings.set_fixed("session_authorization", params.user.clone());
-        let path = SearchPath { database: DatabaseId::default(), schemas: Vec::new() };
+        let path = SearchPath::new(DatabaseId::default(), Vec::new());
         let cancel = CancelHandle::default();
         let memory = gateway.memory.session();
         cancel.signals().charge_to(memory.clone());
@@ -126,6 +128,7 @@ impl Session {
             cancel,
             sequences: Arc::default(),
             path: Arc::new(path),
+            temporary: None,
             names: None,
             told: None,
             last_commit: None,
@@ -188,6 +191,7 @@ impl Session {
     pub async fn end(&mut self) {
         self.abandon().await;
         self.prepared.clear();
+        self.temporary = None;
     }
 
     /// Where the session stands.
@@ -209,9 +213,9 @@ impl Session {
         self.block.is_none()
     }
 
-    /// Whether anything was set for the session, by SET or `set_config`.
+    /// Whether anything was set for the session, by SET or `set_config`, or it has temporary objects.
     pub(crate) fn has_settings(&self) -> bool {
-        self.settings.are_set()
+        self.settings.are_set() || self.temporary.is_some()
     }
 
     /// A cancel request that came while nothing ran is for nothing.

@@ -47,6 +47,7 @@ impl Session {
 
     async fn hold_block(&mut self, gid: &str) -> Result<(), Error> {
         check_gid(gid)?;
+        self.refuse_temporary()?;
         if self.block.as_ref().is_some_and(|block| block.txn.is_none()) {
             self.ensure_transaction().await?;
         }

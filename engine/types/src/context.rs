@@ -88,6 +88,10 @@ pub enum ObjectKind {
 pub trait ObjectNames: Send + Sync {
     /// The OID of the object called `name` (as written, perhaps quoted and qualified) on the session's search path.
     fn oid_of(&self, kind: ObjectKind, name: &str) -> Option<Oid>;
+    /// Fails if a name that was not found is one that cannot be looked for, such as that of a relation in another database.
+    fn check_name(&self, _name: &str) -> crate::error::Result<()> {
+        Ok(())
+    }
     /// The shortest name, quoted where needed, by which the session can mean the object.
     fn name_of(&self, kind: ObjectKind, oid: Oid) -> Option<String>;
     /// Whether the session has `bytea_output = escape`. [`TextStyle`] would be its place, but cannot get another field.

@@ -104,17 +104,28 @@ const RESERVED: &[&str] = &[
     "with",
 ];
 
+/// Keywords that may name a column, but no function or type. PostgreSQL quotes them too.
+const COLUMN_WORDS: &str = "\
+between bigint bit boolean char character coalesce dec decimal exists extract float greatest grouping inout int \
+integer interval least national nchar none normalize nullif numeric out overlay position precision real row \
+setof smallint substring time timestamp treat trim values varchar xmlattributes xmlconcat xmlelement xmlexists \
+xmlforest xmlnamespaces xmlparse xmlpi xmlroot xmlserialize xmltable";
+
 /// Whether a lower-case word is reserved by PostgreSQL.
 pub fn is_reserved_word(word: &str) -> bool {
     RESERVED.binary_search(&word).is_ok()
 }
 
-/// The name as it must be written in SQL: quoted unless it is a plain lower-case word that is not reserved.
+/// The name as it must be written in SQL: quoted unless it is a plain lower-case word and no keyword.
 pub fn quote_ident(name: &str) -> String {
     let mut bytes = name.bytes();
     let plain = bytes.next().is_some_and(|first| first.is_ascii_lowercase() || first == b'_')
         && bytes.all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_' || byte == b'$');
-    if plain && !is_reserved_word(name) { name.to_string() } else { format!("\"{}\"", name.replace('"', "\"\"")) }
+    if plain && !is_reserved_word(name) && !COLUMN_WORDS.split(' ').any(|word| word == name) {
+        name.to_string()
+    } else {
+        format!("\"{}\"", name.replace('"', "\"\""))
+    }
 }
 
 /// The candidate that is most like `name`, if one is near enough to be a slip of the keys.

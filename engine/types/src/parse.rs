@@ -152,6 +152,9 @@ fn parse_object(text: &str, ty: &Type, ctx: &TypeContext) -> Result<u32> {
         _ => (ObjectKind::Role, SqlState::UNDEFINED_OBJECT, "role"),
     };
     let found = ctx.names.as_ref().and_then(|names| names.oid_of(kind, text));
+    if let (None, Some(names), ObjectKind::Relation) = (found, &ctx.names, kind) {
+        names.check_name(text)?;
+    }
     found.ok_or_else(|| Error::new(sqlstate, format!("{what} \"{text}\" does not exist")))
 }
 

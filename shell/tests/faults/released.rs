@@ -1,16 +1,20 @@
-//! Directories that 0.1.0 filled by `tests/released/fill.sql` and left by `kill -9`, with a prepared transaction, open whole.
+//! Directories that releases filled by their `fill.sql` in `tests/released` and left by `kill -9`, with a prepared transaction,
+//! open whole; and the command keeps their flags.
 
 use crate::runs;
 use crate::servers::{LOOPBACK, Server};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Starts the nodes of an archive; returns their answers to `ask.sql`, and those of 0.1.0.
+fn released(file: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/released").join(file)
+}
+
+/// Starts the nodes of an archive; returns their answers to `ask.sql`, and those of its release, which lie beside it.
 async fn answers(archive: &str, servers: impl FnOnce(&Path) -> Vec<Server>) -> [String; 2] {
-    let (data, root) = (Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/released"), tempfile::tempdir().unwrap());
-    assert!(
-        Command::new("tar").arg("-xf").arg(data.join(archive)).arg("-C").arg(root.path()).status().unwrap().success()
-    );
+    let (archive, root) = (released(archive), tempfile::tempdir().unwrap());
+    let data = archive.parent().unwrap();
+    assert!(Command::new("tar").arg("-xf").arg(&archive).arg("-C").arg(root.path()).status().unwrap().success());
     let mut servers = servers(root.path());
     servers.iter_mut().for_each(|server| server.start(None));
     for server in &servers {
@@ -34,4 +38,29 @@ async fn directories_of_format_1_give_the_answers_of_their_release() {
     let [found, expected] =
         answers("format1-three-nodes.tar.xz", |root| (1..=3).map(|n| node(root, n)).collect()).await;
     assert_eq!(found, expected.replace("second2\n", ""));
+}
+
+#[tokio::test]
+async fn directories_of_format_2_give_the_answers_of_their_release() {
+    if !runs("psql", &["--version"]) || !runs("xz", &["--version"]) {
+        return;
+    }
+    let [found, expected] =
+        answers("a69c219/format2-one-node.tar.xz", |root| vec![Server::new(root.join("one"), LOOPBACK)]).await;
+    assert_eq!(found, expected);
+    let node = |root: &Path, n: u16| Server::new(root.join(format!("c/n{n}")), LOOPBACK).with_node_port(7050 + n);
+    let [found, expected] =
+        answers("a69c219/format2-three-nodes.tar.xz", |root| (1..=3).map(|n| node(root, n)).collect()).await;
+    assert_eq!(found, expected);
+}
+
+#[test]
+fn the_flags_of_all_releases_are_still_there() {
+    let listed = Command::new(released("flags.sh")).arg(env!("CARGO_BIN_EXE_quorate")).output().unwrap();
+    let listed = String::from_utf8(listed.stdout).unwrap();
+    for file in ["flags.txt", "a69c219/flags.txt"] {
+        for flag in std::fs::read_to_string(released(file)).unwrap().lines() {
+            assert!(listed.lines().any(|line| line == flag), "{flag}");
+        }
+    }
 }

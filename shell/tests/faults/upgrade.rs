@@ -26,14 +26,14 @@ async fn rises(cluster: &Cluster) {
     for _ in 0..300 {
         let mut reached = 0;
         for server in &cluster.servers {
-            reached += usize::from(version(server).await == 3);
+            reached += usize::from(version(server).await == 4);
         }
         if reached == cluster.servers.len() {
             return;
         }
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
-    panic!("not all servers have come to version 3:\n{}", cluster.servers[0].log());
+    panic!("not all servers have come to version 4:\n{}", cluster.servers[0].log());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -49,7 +49,7 @@ async fn a_cluster_of_an_older_release_is_upgraded_under_load() {
     let mut connection = cluster.target().connect(0).await.unwrap();
     connection.batch("CREATE TABLE kept (id int PRIMARY KEY, data text)").await.unwrap();
     connection.batch("INSERT INTO kept SELECT n, repeat('x', 100) FROM generate_series(1, 3000) AS n").await.unwrap();
-    let mut upgraded = 0;
+    let (mut upgraded, before) = (0, version(&cluster.servers[0]).await);
     play(&mut cluster, "list-append", "a server upgraded, and the cluster with the last", async |cluster, _| {
         let Some(server) = cluster.servers.get_mut(upgraded) else { return rises(cluster).await };
         server.signal("TERM");
@@ -59,7 +59,7 @@ async fn a_cluster_of_an_older_release_is_upgraded_under_load() {
         server.answers().await;
         upgraded += 1;
         if upgraded < 3 {
-            assert_eq!(version(&cluster.servers[0]).await, 1, "{upgraded} of 3 servers are upgraded");
+            assert_eq!(version(&cluster.servers[0]).await, before, "{upgraded} of 3 servers are upgraded");
         }
     })
     .await;
@@ -80,5 +80,5 @@ async fn a_cluster_of_an_older_release_is_upgraded_under_load() {
     stranger.binary = old;
     stranger.start(Some(&token));
     assert!(!stranger.ends().await.success());
-    assert!(stranger.log().contains("the cluster has come to version 3"), "{}", stranger.log());
+    assert!(stranger.log().contains("the cluster has come to version 4"), "{}", stranger.log());
 }

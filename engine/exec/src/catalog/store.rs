@@ -112,7 +112,12 @@ pub async fn bootstrap(client: &Client) -> Result<()> {
             };
             let first = [
                 Descriptor::Database(Database { id: POSTGRES_DATABASE, name: "postgres".into() }),
-                Descriptor::Schema(Schema { id: PUBLIC_SCHEMA, database: POSTGRES_DATABASE, name: "public".into() }),
+                Descriptor::Schema(Schema {
+                    id: PUBLIC_SCHEMA,
+                    database: POSTGRES_DATABASE,
+                    name: "public".into(),
+                    node: None,
+                }),
                 role(POSTGRES_ROLE, "postgres"),
                 role(ROOT_ROLE, "root"),
             ];

@@ -102,6 +102,7 @@ async fn change(writer: &mut Writer<'_, '_>, id: TableId, action: &AlterAction) 
             column_mut(&mut table, *column)?.name = name.clone();
             table.rewrite_checks(checks);
         }
+        AlterAction::SetLogged(logged) => super::temporary::set_logged(writer, &mut table, *logged)?,
         AlterAction::RenameConstraint { from, to } => rename_constraint(&mut table, from, to)?,
         other => return Err(Error::internal(format!("{other:?} is more than a change of the descriptor"))),
     }

@@ -20,6 +20,7 @@ pub async fn add_foreign_key(
 ) -> Result<()> {
     let id = writer.id().await?;
     let parent = key.parent.as_ref().map_or(child, |parent| parent.id);
+    super::temporary::check_foreign_key(writer, &*writer.table(child)?, &*writer.table(parent)?)?;
     let foreign_key = ForeignKey {
         id,
         name: key.name.clone(),

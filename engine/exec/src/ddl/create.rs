@@ -18,6 +18,7 @@ use std::sync::Arc;
 
 /// CREATE TABLE; the number of rows of CREATE TABLE AS.
 pub async fn create_table(writer: &mut Writer<'_, '_>, create: &CreateTable) -> Result<Option<u64>> {
+    let schema = writer.schema(create.schema).await?;
     let id = TableId(writer.id().await?);
     let mut columns = Vec::with_capacity(create.columns.len());
     for column in &create.columns {
@@ -25,7 +26,8 @@ pub async fn create_table(writer: &mut Writer<'_, '_>, create: &CreateTable) -> 
     }
     let mut table = Table {
         id,
-        schema: create.schema,
+        schema,
+        persistence: writer.persistence(create.persistence),
         name: create.name.clone(),
         next_column: create.columns.len() as u32 + 1,
         columns,
@@ -53,7 +55,7 @@ pub async fn create_table(writer: &mut Writer<'_, '_>, create: &CreateTable) -> 
     }
     for (place, name, options) in &create.serials {
         let column = table.columns[*place].id;
-        let (_, default) = create_serial(writer, create.schema, name, options, (id, column)).await?;
+        let (_, default) = create_serial(writer, schema, name, options, (id, column)).await?;
         table.columns[*place].default = Some(default);
     }
     add_copied(writer, &mut table, &create.copied).await?;

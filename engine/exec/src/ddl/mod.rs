@@ -10,7 +10,8 @@
 //! has read the whole table, so that its commit fails if another transaction wrote to it meanwhile. Inside a block the data
 //! go into the transaction itself, because later statements of it must see them.
 //!
-//! Invariant: a dropped or truncated table's data are left in place under ids that are never used again.
+//! Invariant: a dropped or truncated table's data are left in place under ids that are never used again, unless it is
+//! temporary.
 
 mod alter;
 mod apart;
@@ -29,6 +30,7 @@ pub mod password;
 mod refresh;
 mod role;
 mod schema_elements;
+mod temporary;
 mod truncate;
 mod user_type;
 mod writer;
@@ -36,8 +38,8 @@ mod writer;
 use super::Row;
 use super::run::{Context, run_init};
 pub use closing::open_abandoned;
-use quorate_planner::catalog::CatalogView;
 use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::{CatalogView, SchemaId};
 use quorate_planner::parser::Access;
 use quorate_planner::plan::Ddl;
 use quorate_types::error::{Error, Result};
@@ -53,7 +55,7 @@ pub struct DdlContext<'a> {
 }
 
 /// What a DDL statement did.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct CatalogChange {
     /// The catalog as the transaction sees it from now on; `None` if nothing changed.
     pub view: Option<Arc<CatalogView>>,
@@ -61,6 +63,8 @@ pub struct CatalogChange {
     pub rows: Option<u64>,
     /// Keys at which ranges are to be split.
     pub splits: Vec<Vec<u8>>,
+    /// The temporary schema, if it was made for the session.
+    pub temporary: Option<SchemaId>,
 }
 
 /// Runs a DDL statement.
@@ -77,7 +81,7 @@ async fn change_alone(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<Cat
         && !closing::is_quick(&mut ddl_context.context, table).await?
     {
         online::create_index(&mut ddl_context.context, table, index).await?;
-        return Ok(CatalogChange { view: None, rows: None, splits: Vec::new() });
+        return Ok(CatalogChange::default());
     }
     let tables = closing::looks_through(ddl, &ddl_context.context.env.facts.catalog);
     closing::keep_out(&mut ddl_context.context, &tables).await?;
@@ -117,7 +121,9 @@ async fn change_in(
         Ddl::Type(change) => user_type::put(&mut writer, change).await?,
         Ddl::SchemaWith { .. } => return Err(Error::internal("a schema is made inside another")),
         Ddl::CreateDatabase { name, owner } => object::create_database(&mut writer, name, owner.as_ref()).await?,
-        Ddl::DropDatabase { database } => object::drop_database(&mut writer, database).await?,
+        Ddl::DropDatabase { database, force } => object::drop_database(&mut writer, database, *force).await?,
+        Ddl::OnCommit { schema } => temporary::before_commit(&mut writer, *schema).await?,
+        Ddl::DiscardTemporary { schema, whole } => temporary::discard(&mut writer, *schema, *whole).await?,
         Ddl::CreateSchema { database, name, owner } => {
             object::create_schema(&mut writer, *database, name.as_deref(), owner.as_ref()).await?;
         }
@@ -153,7 +159,7 @@ async fn change_in(
         Ddl::SetOwner { class, id, owner } => owner::set(&mut writer, (*class, *id), owner).await?,
     }
     user_type::refresh_users(&mut writer, &view).await?;
-    Ok(CatalogChange { view: writer.finish(), rows, splits })
+    Ok(CatalogChange { temporary: writer.temporary, view: writer.finish(), rows, splits })
 }
 
 /// Statements about roles and rights.

@@ -39,9 +39,12 @@ fn owner_of(writer: &Writer<'_, '_>, owner: Option<&RoleSpec>) -> Result<Option<
 }
 
 /// DROP DATABASE, with everything in it.
-pub async fn drop_database(writer: &mut Writer<'_, '_>, database: &Database) -> Result<()> {
+pub async fn drop_database(writer: &mut Writer<'_, '_>, database: &Database, force: bool) -> Result<()> {
     if database.id == writer.context.env.facts.database_id {
         return Err(Error::new(SqlState::OBJECT_IN_USE, "cannot drop the currently open database"));
+    }
+    if force {
+        return Err(Error::unsupported("FORCE is not supported", "Leave it out."));
     }
     drop::drop_silently(writer, &[Object::whole(database.id.0)]).await
 }
@@ -63,7 +66,7 @@ async fn put_schema(writer: &mut Writer<'_, '_>, database: DatabaseId, name: &st
         return Err(name_taken(NameKind::Schema, name));
     }
     let id = SchemaId(writer.id().await?);
-    writer.put(Descriptor::Schema(Schema { id, database, name: name.to_owned() })).await
+    writer.put(Descriptor::Schema(Schema { id, database, name: name.to_owned(), node: None })).await
 }
 
 /// CREATE SEQUENCE.
@@ -74,6 +77,7 @@ pub async fn create_sequence(
     options: &SequenceOptions,
     owned_by: Option<(TableId, ColumnId)>,
 ) -> Result<()> {
+    let schema = writer.schema(schema).await?;
     let id = SequenceId(writer.id().await?);
     writer.start_sequence(id, SequenceState::start(options)).await?;
     let (name, options) = (name.to_owned(), options.clone());

@@ -31,6 +31,8 @@ pub struct Writer<'w, 'a> {
     pub owner: Option<RoleId>,
     /// A moment at which nothing was stored under the ids that it gives out.
     pub began: TxnId,
+    /// The temporary schema, if this statement has made it.
+    pub temporary: Option<SchemaId>,
     changed: bool,
     /// The descriptors that this statement has locked and written.
     written: BTreeSet<u32>,
@@ -44,7 +46,17 @@ impl<'w, 'a> Writer<'w, 'a> {
     /// A writer that has changed nothing.
     pub fn new(context: &'w mut Context<'a>, view: Arc<CatalogView>, in_block: bool) -> Writer<'w, 'a> {
         let began = context.txn.read_id();
-        Writer { context, view, in_block, owner: None, began, changed: false, written: BTreeSet::new(), ids: 0..0 }
+        Writer {
+            context,
+            view,
+            in_block,
+            owner: None,
+            began,
+            temporary: None,
+            changed: false,
+            written: BTreeSet::new(),
+            ids: 0..0,
+        }
     }
 
     /// The view, if it changed.
@@ -205,6 +217,7 @@ impl<'w, 'a> Writer<'w, 'a> {
         if let (Some(Descriptor::Table(before)), Descriptor::Table(after)) = (&known, &descriptor) {
             self.keep_comments(before, after);
             self.forget_dropped_columns(after).await?;
+            self.free_rows(before, Some(after)).await?;
         }
         if let Descriptor::Table(table) = &descriptor {
             let before = self.view.table(table.id);
@@ -306,6 +319,9 @@ impl<'w, 'a> Writer<'w, 'a> {
         self.context.txn.delete(store::descriptor_key(id));
         if self.view.ownership_at(id).is_some() || matches!(before, Descriptor::Role(_)) {
             self.context.txn.delete(store::record_key(id));
+        }
+        if let Descriptor::Table(table) = &before {
+            self.free_rows(table, None).await?;
         }
         self.move_comments(id, None);
         before.members().into_iter().for_each(|member| self.move_comments(member, None));

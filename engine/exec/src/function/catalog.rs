@@ -57,14 +57,23 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
         }),
         F::TypeIsVisible => Ok(type_is_visible(call, oid(call, 0))),
         F::FunctionIsVisible | F::ObjectIsVisible => Ok(Value::Bool(true)),
-        F::IsOtherTempSchema => Ok(Value::Bool(false)),
-        F::MyTempSchema => Ok(Value::Oid(0)),
+        F::IsOtherTempSchema => {
+            let schema = quorate_planner::catalog::SchemaId(u32::try_from(call.int(0)).unwrap_or(0));
+            let is_temporary = catalog(call).schema(schema).is_some_and(|schema| schema.node.is_some());
+            Ok(Value::Bool(is_temporary && call.env.facts.search_path.temporary != Some(schema)))
+        }
+        F::MyTempSchema => {
+            Ok(Value::Oid(catalog(call).temporary_schema(&call.env.facts.search_path).unwrap_or_default().0))
+        }
         F::RelationIsPublishable => Ok(Value::Bool(false)),
         F::RelationSize | F::TableSize | F::IndexesSize | F::TotalRelationSize | F::DatabaseSize => Ok(Value::Int8(0)),
         F::TablespaceSize => Ok(Value::Int8(0)),
         F::TablespaceLocation => Ok(text_value("")),
         F::ColumnSize => Ok(Value::Int4(call.arg(0).size() as i32)),
-        F::ToRegclass => Ok(named(call, ObjectKind::Relation)),
+        F::ToRegclass => {
+            call.env.types.names.iter().try_for_each(|names| names.check_name(call.text(0)))?;
+            Ok(named(call, ObjectKind::Relation))
+        }
         F::ToRegnamespace => Ok(named(call, ObjectKind::Schema)),
         F::ToRegrole => Ok(named(call, ObjectKind::Role)),
         F::ToRegproc => Ok(named(call, ObjectKind::Function)),

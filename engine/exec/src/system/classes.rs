@@ -3,7 +3,9 @@
 use super::super::function::{acl_value, kept_default};
 use super::{BTREE_AM, HEAP_AM, Rows, int2, letter, named_indexes, oid, rights, text, user_views};
 use quorate_planner::catalog::acl::ObjectClass;
-use quorate_planner::catalog::{Column, ColumnId, Identity, SchemaId, Table, View, system};
+use quorate_planner::catalog::{
+    CatalogView, Column, ColumnId, Identity, Persistence, Relation, SchemaId, Table, View, system,
+};
 use quorate_types::{Type, Value};
 
 /// Fills the table if it is one of these; whether it was.
@@ -28,6 +30,17 @@ struct Class<'a> {
     has_index: bool,
     has_triggers: bool,
     view: Option<&'a View>,
+}
+
+/// `relpersistence`: an index or sequence has that of its table.
+fn persistence(catalog: &CatalogView, class: Class<'_>) -> char {
+    let table = match catalog.relation(class.id) {
+        _ if catalog.is_temporary(class.schema) => return 't',
+        Some(Relation::Table(table) | Relation::Index(table, _)) => Some(table),
+        Some(Relation::Sequence(sequence)) => sequence.owned_by.and_then(|(table, _)| catalog.table(table).cloned()),
+        _ => None,
+    };
+    if table.is_some_and(|table| table.persistence == Persistence::Unlogged) { 'u' } else { 'p' }
 }
 
 fn class(rows: &mut Rows<'_>, class: Class<'_>) {
@@ -67,7 +80,7 @@ fn class(rows: &mut Rows<'_>, class: Class<'_>) {
         ("reltoastrelid", oid(0)),
         ("relhasindex", Value::Bool(class.has_index)),
         ("relisshared", Value::Bool(false)),
-        ("relpersistence", letter('p')),
+        ("relpersistence", letter(persistence(view, class))),
         ("relkind", letter(class.kind)),
         ("relnatts", int2(class.columns)),
         ("relchecks", int2(class.checks)),

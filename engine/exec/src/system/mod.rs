@@ -26,6 +26,7 @@ mod types;
 mod user_types;
 pub mod user_views;
 mod views;
+mod zones;
 
 use super::function::acl_value;
 use super::sequence::{self, SequenceState};

@@ -15,6 +15,7 @@ pub fn fill(rows: &mut Rows<'_>) {
         "pg_namespace" => namespaces(rows),
         "pg_database" => databases(rows),
         "pg_settings" => settings(rows, rows.env),
+        "pg_timezone_names" | "pg_timezone_abbrevs" => super::zones::fill(rows),
         "pg_tablespace" => {
             for (id, name) in [(1663, "pg_default"), (1664, "pg_global")] {
                 rows.push([("oid", oid(id)), ("spcname", text(name)), ("spcowner", oid(OWNER))]);
@@ -22,11 +23,11 @@ pub fn fill(rows: &mut Rows<'_>) {
         }
         "pg_extension" => rows.push([
             ("oid", oid(system::EXTENSION)),
-            ("extname", text(system::QUORATE)),
+            ("extname", text("plpgsql")),
             ("extowner", oid(OWNER)),
-            ("extnamespace", oid(system::QUORATE_ID.0)),
+            ("extnamespace", oid(system::PG_CATALOG_ID.0)),
             ("extrelocatable", Value::Bool(false)),
-            ("extversion", text(env!("CARGO_PKG_VERSION"))),
+            ("extversion", text("1.0")),
         ]),
         "pg_description" => {
             for schema in rows.env.facts.catalog.schemas(rows.env.facts.database_id) {

@@ -178,7 +178,9 @@ impl Binder<'_> {
             Op::ValidateConstraint { name } => return self.validate(table, name),
             Op::OwnerTo { new_owner } => AlterAction::SetOwner(owner_spec(new_owner)),
             // What a logical subscriber would be told: there are none.
-            Op::ReplicaIdentity { identity: _ } | Op::SetLogged => return Ok(None),
+            Op::ReplicaIdentity { identity: _ } => return Ok(None),
+            Op::SetLogged => AlterAction::SetLogged(true),
+            Op::SetUnlogged => AlterAction::SetLogged(false),
             other => {
                 let hint =
                     "Supported are ADD, DROP, ALTER and RENAME of columns and constraints, RENAME TO and SPLIT AT.";
@@ -567,6 +569,7 @@ fn foresee(table: &mut Table, action: &AlterAction) {
         }
         AlterAction::SetView(view) => table.view = Some(view.clone()),
         AlterAction::RenameConstraint { from: _, to: _ }
+        | AlterAction::SetLogged(_)
         | AlterAction::SetOwner(_)
         | AlterAction::Validate { name: _, condition: _ } => {}
     }

@@ -31,7 +31,7 @@ impl Binder<'_> {
         self.tag = "CREATE TABLE";
         let span = name_span(&create.name);
         self.refuse_create(create)?;
-        let (schema, name) = self.new_name(&create.name)?;
+        let (schema, name) = self.new_relation_name(&create.name, create.temporary)?;
         if self.context.catalog.relation_in(schema, &name).is_some() {
             let message = format!("relation \"{name}\" already exists");
             if create.if_not_exists {
@@ -88,8 +88,8 @@ impl Binder<'_> {
     fn refuse_create(&self, create: &ast::CreateTable) -> Result<()> {
         let ast::CreateTable {
             or_replace,
-            temporary,
-            unlogged: _, // a storage hint: see `storage_option`
+            temporary: _, // see `create_any_table`
+            unlogged: _,
             external,
             dynamic,
             global: _, // of temporary tables only
@@ -112,7 +112,7 @@ impl Binder<'_> {
             clone,
             version,
             comment,
-            on_commit,
+            on_commit: _,
             on_cluster,
             primary_key,
             order_by,
@@ -152,7 +152,6 @@ impl Binder<'_> {
             with_data: _,
         } = create;
         let span = name_span(name);
-        self.refuse(*temporary, "a temporary table", "Create a table and drop it.", span)?;
         self.refuse(inherits.is_some(), "INHERITS", "Use one table per kind of row.", span)?;
         let partitioned = partition_by.is_some() || partition_of.is_some() || for_values.is_some();
         self.refuse(
@@ -162,7 +161,6 @@ impl Binder<'_> {
             span,
         )?;
         self.refuse(like.is_some(), "LIKE", "Put it in parentheses.", span)?;
-        self.refuse(on_commit.is_some(), "ON COMMIT", "Delete the rows before COMMIT.", span)?;
         self.refuse(hive_formats.is_some(), "this way of storing a table", "Leave USING out.", span)?;
         let ast::SqliteTableOptions { leading_comma: _, options } = sqlite_table_options;
         let warehouses = cluster_by.is_some()

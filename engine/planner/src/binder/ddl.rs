@@ -27,7 +27,7 @@ use sqlparser::tokenizer::Span;
 impl Binder<'_> {
     pub(super) fn ddl(&mut self, statement: &ast::Statement) -> Result<Bound> {
         let ddl = match statement {
-            S::CreateTable(create) => return self.create_table(create, &[]),
+            S::CreateTable(create) => return self.create_any_table(create, &[]),
             S::CreateIndex(create) => self.create_index(create)?,
             S::CreateSchema { schema_name, or_replace, if_not_exists, with, options, default_collate_spec, clone } => {
                 let foreign = [
@@ -41,8 +41,7 @@ impl Binder<'_> {
             }
             S::AlterSchema(alter) => self.alter_schema(alter)?,
             S::CreateSequence { temporary, if_not_exists, name, sequence_options } => {
-                self.refuse(*temporary, "a temporary sequence", "Leave TEMPORARY out.", name_span(name))?;
-                self.create_sequence(name, *if_not_exists, sequence_options)?
+                self.create_sequence(name, *temporary, *if_not_exists, sequence_options)?
             }
             S::Drop { object_type, if_exists, names, cascade, restrict: _, purge, temporary, table } => {
                 let span = names.first().map_or(Span::empty(), name_span);
@@ -60,7 +59,7 @@ impl Binder<'_> {
     /// DDL that our own parser has read.
     pub(super) fn definition(&mut self, definition: &Definition) -> Result<Bound> {
         let ddl = match definition {
-            Definition::CreateTable { create, likes } => return self.create_table(create, likes),
+            Definition::CreateTable { create, likes } => return self.create_any_table(create, likes),
             Definition::CreateSchema { schema, elements } => match self.ddl(schema)? {
                 Bound::Ddl(schema, None) if !matches!(*schema, Ddl::Nothing) => {
                     Ddl::SchemaWith { schema, elements: elements.clone() }
@@ -84,6 +83,7 @@ impl Binder<'_> {
                 self.create_database(name, *if_not_exists, options)?
             }
             Definition::Type(statement) => self.type_statement(statement)?,
+            Definition::DropDatabase { name, if_exists, force } => self.drop_database(name, *if_exists, *force)?,
             Definition::Access(statement) => self.access(statement)?,
             Definition::Comment { object, text } => self.comment(object, text.as_deref())?,
         };
@@ -157,7 +157,11 @@ impl Binder<'_> {
                     return Err(Error::unsupported("SET SCHEMA of an index is not supported", hint));
                 }
                 let wanted = ident(new);
-                let schema = self.context.catalog.schema_named(self.context.path.database, &wanted);
+                let schema = self.context.catalog.schema_on(self.context.path, &wanted);
+                if schema.into_iter().chain([relation.schema()]).any(|it| self.context.catalog.is_temporary(it)) {
+                    let message = "cannot move objects into or out of temporary schemas";
+                    return Err(Error::unsupported(message, "Use CREATE TABLE ... AS."));
+                }
                 let Some(schema) = schema.filter(|schema| system::schema_name(*schema).is_none()) else {
                     let message = format!("schema \"{wanted}\" does not exist");
                     return self.fail(SqlState::INVALID_SCHEMA_NAME, message, new.span);

@@ -38,7 +38,6 @@ impl Binder<'_> {
             ast::ObjectType::View => ("DROP VIEW", "view"),
             ast::ObjectType::MaterializedView => ("DROP MATERIALIZED VIEW", "materialized view"),
             ast::ObjectType::Schema => return self.drop_schemas(if_exists, names, cascade),
-            ast::ObjectType::Database => return self.drop_database(if_exists, names),
             _ => {
                 return Err(Error::unsupported(
                     "dropping this kind of object is not supported",
@@ -130,9 +129,9 @@ impl Binder<'_> {
         Ok(dropping(schemas, cascade))
     }
 
-    fn drop_database(&mut self, if_exists: bool, names: &[ast::ObjectName]) -> Result<Ddl> {
+    pub(super) fn drop_database(&mut self, name: &ast::ObjectName, if_exists: bool, force: bool) -> Result<Ddl> {
         self.tag = "DROP DATABASE";
-        let mut found = self.each(names, if_exists, "database", |binder, name| {
+        let mut found = self.each(std::slice::from_ref(name), if_exists, "database", |binder, name| {
             let bare = binder.bare_name(name)?;
             Ok(binder.context.catalog.database_named(&bare).cloned())
         })?;
@@ -141,7 +140,7 @@ impl Binder<'_> {
         if database.id == self.context.path.database {
             return Err(Error::new(SqlState::OBJECT_IN_USE, "cannot drop the currently open database"));
         }
-        Ok(Ddl::DropDatabase { database })
+        Ok(Ddl::DropDatabase { database, force })
     }
 
     pub(super) fn truncate(&mut self, truncate: &ast::Truncate) -> Result<Ddl> {

@@ -69,6 +69,7 @@ mod stored;
 mod subquery;
 mod subscript;
 mod system_column;
+mod temporary;
 mod update;
 mod user_type;
 mod view;

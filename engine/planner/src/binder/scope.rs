@@ -154,7 +154,9 @@ impl Binder<'_> {
         if let Some(schema) = named {
             self.need_on_schema(schema, Rights::USAGE);
         }
-        Ok(self.context.catalog.resolve(self.context.path, schema.as_deref(), &name))
+        let found = self.context.catalog.resolve(self.context.path, schema.as_deref(), &name);
+        found.iter().try_for_each(|relation| self.refuse_of_other_session(relation))?;
+        Ok(found)
     }
 
     /// The relation of this name; 42P01 with a hint if there is none.

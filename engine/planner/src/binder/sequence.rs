@@ -18,11 +18,12 @@ impl Binder<'_> {
     pub(super) fn create_sequence(
         &mut self,
         name: &ast::ObjectName,
+        temporary: bool,
         if_not_exists: bool,
         options: &[ast::SequenceOptions],
     ) -> Result<Ddl> {
         self.tag = "CREATE SEQUENCE";
-        let (schema, bare) = self.new_name(name)?;
+        let (schema, bare) = self.new_relation_name(name, temporary)?;
         if self.context.catalog.relation_in(schema, &bare).is_some() {
             let message = format!("relation \"{bare}\" already exists");
             if if_not_exists {

@@ -89,7 +89,7 @@ mod tests {
 
     #[test]
     fn only_a_change_of_an_answer_outdates_it() {
-        let path = SearchPath { database: DatabaseId(0), schemas: vec!["first".into(), "second".into()] };
+        let path = SearchPath::new(DatabaseId(0), vec!["first".into(), "second".into()]);
         let t = (20_010, 20_002, "t");
         let (found, basis) = Basis::of(&catalog(1, &[t]), |catalog| catalog.resolve(&path, None, "t"));
         assert!(found.is_some());

@@ -70,7 +70,7 @@ pub(super) fn constants(text: &str) -> Vec<Constant> {
 
 /// What a text looks like that belongs to no session: names with their schema, UTC, ISO dates.
 pub fn for_all(view: &Arc<CatalogView>, database: DatabaseId) -> TypeContext {
-    let path = SearchPath { database, schemas: Vec::new() };
+    let path = SearchPath::new(database, Vec::new());
     let names = CatalogNames { view: view.clone(), path, actor: None, escapes_bytea: false };
     TypeContext { names: Some(Arc::new(names)), ..TypeContext::default() }
 }

@@ -77,9 +77,11 @@ pub struct Schema {
     /// Its database.
     pub database: DatabaseId,
     pub name: String,
+    /// Set for a temporary schema: the node of the session that it belongs to.
+    pub node: Option<u64>,
 }
 
-tagged! { struct Schema { 1 id, 2 database, 3 name } }
+tagged! { struct Schema { 1 id, 2 database, 3 name, 4 node } }
 
 /// A table.
 #[derive(Clone, Debug, Default, PartialEq, Eq, quorate_derive::SendSync)]
@@ -104,6 +106,7 @@ pub struct Table {
     pub referenced_by: Vec<Reference>,
     /// Writes wait while a schema change scans all rows.
     pub closed: bool,
+    pub persistence: Persistence,
     /// Set for a view or materialized view.
     pub view: Option<Arc<View>>,
 }
@@ -111,10 +114,25 @@ pub struct Table {
 tagged! {
     struct Table {
         1 id, 2 schema, 3 name, 4 columns, 5 next_column, 6 primary,
-        7 indexes, 8 checks, 9 foreign_keys, 10 referenced_by, 11 closed,
+        7 indexes, 8 checks, 9 foreign_keys, 10 referenced_by, 11 closed, 12 persistence,
         20 view,
     }
 }
+
+/// The declared lifetime of a table's rows. Whether it is temporary follows from its schema.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Persistence {
+    #[default]
+    Plain,
+    /// UNLOGGED, which is only shown: the rows are as durable as any.
+    Unlogged,
+    /// ON COMMIT DELETE ROWS.
+    DeleteRows,
+    /// ON COMMIT DROP.
+    Drop,
+}
+
+tagged! { enum Persistence { 0 Plain, 1 Unlogged, 2 DeleteRows, 3 Drop } }
 
 /// A column.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -159,9 +177,11 @@ impl Column {
         self.default = default;
     }
 
-    /// The default that PostgreSQL's catalog shows: that of an identity column goes without saying, and so does NULL.
+    /// The default that PostgreSQL's catalog shows: that of an identity column goes without saying, and so does NULL unless
+    /// it is cast to a length or precision.
     pub fn shown_default(&self) -> Option<&Stored> {
-        self.default.as_ref().filter(|text| self.identity.is_none() && !text.written().eq_ignore_ascii_case("null"))
+        let is_implied = |text: &Stored| text.written().eq_ignore_ascii_case("null") && self.ty.typmod() < 0;
+        self.default.as_ref().filter(|text| self.identity.is_none() && !is_implied(text))
     }
 }
 

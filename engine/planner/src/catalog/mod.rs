@@ -19,6 +19,7 @@ mod descriptor;
 mod kind;
 pub mod names;
 mod object;
+mod path;
 pub mod rights;
 mod role;
 pub mod stored;
@@ -31,17 +32,18 @@ pub use basis::Basis;
 pub use codec::Record;
 pub use descriptor::{
     Check, Column, ColumnId, Database, DatabaseId, FIRST_USER_OID, ForeignKey, ForeignKeyRule, Identity, Index,
-    IndexColumn, IndexId, OF_CONSTRAINT, POSTGRES_DATABASE, POSTGRES_ROLE, PUBLIC_SCHEMA, ROOT_ROLE, ROWID, Reference,
-    RoleId, Schema, SchemaId, Sequence, SequenceId, SequenceOptions, Table, TableId,
+    IndexColumn, IndexId, OF_CONSTRAINT, POSTGRES_DATABASE, POSTGRES_ROLE, PUBLIC_SCHEMA, Persistence, ROOT_ROLE,
+    ROWID, Reference, RoleId, Schema, SchemaId, Sequence, SequenceId, SequenceOptions, Table, TableId,
 };
 pub use kind::{Described, Descriptor, Kind, Name, NameKind, Shared};
 pub use names::{CatalogNames, parse_qualified};
 pub use object::{Dependency, Object, Part, Tie};
+pub use path::{SearchPath, TEMPORARY_SCHEMA};
 pub use quorate_types::identifier::{closest, quote_ident};
 pub use rights::Actor;
 pub use role::{DefaultAcl, Membership, Ownership, Role, RoleRecord, Settings};
 pub use stored::Stored;
 pub use system::VirtualTable;
 pub use user_type::{DomainCheck, UserType};
-pub use view::{CatalogView, Entries, Relation, SearchPath};
+pub use view::{CatalogView, Entries, Relation};
 pub use view_definition::{CheckOption, View};

@@ -2,8 +2,8 @@
 
 use super::acl::{ObjectClass, Rights};
 use super::rights::Actor;
-use super::view::{CatalogView, SearchPath};
-use super::{SchemaId, system};
+use super::{CatalogView, SchemaId, SearchPath, system};
+use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::identifier::quote_ident;
 use quorate_types::{ObjectKind, ObjectNames, Type};
 use std::sync::Arc;
@@ -75,6 +75,16 @@ impl ObjectNames for CatalogNames {
         self.escapes_bytea
     }
 
+    fn check_name(&self, name: &str) -> Result<()> {
+        match parse_qualified(name).as_deref() {
+            Some(parts @ [database, _, _]) if !self.is_current(database) => {
+                let message = format!("cross-database references are not implemented: \"{}\"", parts.join("."));
+                Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, message))
+            }
+            _ => Ok(()),
+        }
+    }
+
     fn oid_of(&self, kind: ObjectKind, name: &str) -> Option<u32> {
         if kind == ObjectKind::Type {
             return self.type_named(name).map(|ty| ty.oid());
@@ -83,7 +93,8 @@ impl ObjectNames for CatalogNames {
         let parts: Vec<&str> = parts.iter().map(String::as_str).collect();
         match (kind, parts.as_slice()) {
             (ObjectKind::Relation, [name]) => self.view.resolve(&self.path, None, name).map(|found| found.oid()),
-            (ObjectKind::Relation, [schema, name]) => {
+            (ObjectKind::Relation, [database, _, _]) if !self.is_current(database) => None,
+            (ObjectKind::Relation, [schema, name] | [_, schema, name]) => {
                 self.usable_schema(schema)?;
                 self.view.resolve(&self.path, Some(schema), name).map(|found| found.oid())
             }
@@ -149,9 +160,13 @@ impl ObjectNames for CatalogNames {
 }
 
 impl CatalogNames {
+    fn is_current(&self, database: &str) -> bool {
+        self.view.database(self.path.database).is_some_and(|current| current.name == database)
+    }
+
     /// The id of a schema, unless the role may not use it.
     fn usable_schema(&self, name: &str) -> Option<SchemaId> {
-        let id = self.view.schema_named(self.path.database, name)?;
+        let id = self.view.schema_on(&self.path, name)?;
         let is_usable = |actor: &Arc<Actor>| actor.rights_on(&self.view, ObjectClass::Schema, id.0).has(Rights::USAGE);
         self.actor.as_ref().is_none_or(is_usable).then_some(id)
     }

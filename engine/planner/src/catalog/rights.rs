@@ -89,8 +89,14 @@ impl Actor {
             rights = rights.and(if reads { Rights::SELECT } else { Rights::NONE });
             let changes = Rights::INSERT.and(Rights::UPDATE).and(Rights::DELETE);
             rights = rights.and(if writes { changes } else { Rights::NONE });
-        } else if class == ObjectClass::Schema && (reads || writes) {
+        } else if class == ObjectClass::Schema && (reads || writes || view.is_temporary(SchemaId(id))) {
             rights = rights.and(Rights::USAGE);
+        }
+        // A session can name only its own temporary schema, in which TEMPORARY on the database stands for CREATE.
+        let temporary = view.schema(SchemaId(id)).filter(|it| class == ObjectClass::Schema && it.node.is_some());
+        if temporary.is_some_and(|it| self.rights_on(view, ObjectClass::Database, it.database.0).has(Rights::TEMPORARY))
+        {
+            rights = rights.and(Rights::CREATE);
         }
         rights
     }

@@ -1,7 +1,6 @@
 //! `CatalogView`: one version of the whole catalog in memory, and how names are found in it.
 //!
-//! A name without schema is looked for in `pg_catalog` first (unless the search path names it), then in the schemas of
-//! the path in order. Tables, indexes and sequences of a schema share one set of names.
+//! Tables, views, indexes and sequences of a schema share one set of names.
 
 use super::basis::{Lookup, Trace};
 use super::depend::Graph;
@@ -11,7 +10,7 @@ use super::descriptor::{
 use super::kind::{Described, Kind, NameKind, Shared};
 use super::object::{Dependency, Object, Part};
 use super::role::{Ownership, Role};
-use super::{Descriptor, Record, VirtualTable, system};
+use super::{Descriptor, Record, SearchPath, VirtualTable, system};
 use crate::parser;
 use imbl::{OrdMap, OrdSet};
 use quorate_types::stack::Room;
@@ -71,15 +70,6 @@ impl Relation {
             Relation::Virtual(_) => "view",
         }
     }
-}
-
-/// Where a session looks for names without schema.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SearchPath {
-    /// The session's database.
-    pub database: DatabaseId,
-    /// Names of schemas as in the setting `search_path`, `$user` replaced by the user's name.
-    pub schemas: Vec<String>,
 }
 
 /// One version of the catalog. Its maps are persistent: a changed copy costs what was changed.
@@ -473,34 +463,6 @@ impl CatalogView {
             return system::by_name(schema, name).map(Relation::Virtual);
         }
         self.relation(self.id_named(NameKind::Relation, schema.0, name)?)
-    }
-
-    /// The relation that a name means on a search path.
-    pub fn resolve(&self, path: &SearchPath, schema: Option<&str>, name: &str) -> Option<Relation> {
-        match schema {
-            Some(schema) => self.relation_in(self.schema_named(path.database, schema)?, name),
-            None => self.path_schemas(path, true).into_iter().find_map(|schema| self.relation_in(schema, name)),
-        }
-    }
-
-    /// The existing schemas of a search path in order; with `implicit`, `pg_catalog` first unless it is named.
-    pub fn path_schemas(&self, path: &SearchPath, implicit: bool) -> Vec<SchemaId> {
-        let mut schemas = Vec::with_capacity(path.schemas.len() + 1);
-        if implicit && !path.schemas.iter().any(|name| name == system::PG_CATALOG) {
-            schemas.push(system::PG_CATALOG_ID);
-        }
-        schemas.extend(path.schemas.iter().filter_map(|name| self.schema_named(path.database, name)));
-        schemas
-    }
-
-    /// The schema where CREATE puts objects: the first of the path that exists.
-    pub fn current_schema(&self, path: &SearchPath) -> Option<SchemaId> {
-        self.path_schemas(path, false).into_iter().next()
-    }
-
-    /// Whether the relation is found by its bare name.
-    pub fn is_visible(&self, path: &SearchPath, relation: &Relation) -> bool {
-        self.resolve(path, None, relation.name()).is_some_and(|found| found.oid() == relation.oid())
     }
 
     /// The table, view or sequence whose name is most like `name`, for hints.

@@ -65,6 +65,12 @@ pub enum Definition {
     },
     CreateView(super::CreateView),
     Refresh(super::Refresh),
+    /// DROP DATABASE; with `force`, its sessions are ended.
+    DropDatabase {
+        name: ObjectName,
+        if_exists: bool,
+        force: bool,
+    },
     /// Roles and rights.
     Access(Access),
     /// Enums, domains and composite types.
@@ -465,6 +471,23 @@ pub(super) fn create_database(cursor: &mut Cursor<'_>) -> Result<StatementKind> 
         options.push((option, value));
     }
     definition(Definition::CreateDatabase { name, if_not_exists, options })
+}
+
+/// DROP DATABASE.
+pub(super) fn drop_database(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    cursor.expect("drop database")?;
+    let if_exists = cursor.eat("if exists");
+    let name = cursor.object_name()?;
+    let force = cursor.eat("with") || cursor.peek().is_some_and(|token| token.token == Token::LParen);
+    if force {
+        cursor.expect_token(&Token::LParen)?;
+        cursor.expect("force")?;
+        cursor.expect_token(&Token::RParen)?;
+    } else if !cursor.eat("cascade") {
+        // PostgreSQL takes neither word; earlier releases did.
+        cursor.eat("restrict");
+    }
+    definition(Definition::DropDatabase { name, if_exists, force })
 }
 
 /// After COMMENT.

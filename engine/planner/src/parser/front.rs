@@ -200,6 +200,11 @@ fn read(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         "create" if super::view::is_create(cursor) => super::view::create(cursor),
         "refresh" => after(cursor, super::view::refresh),
         "comment" => after(cursor, definition::comment),
+        "drop" if cursor.is_word(1, "database") => definition::drop_database(cursor),
+        "create" if cursor.is_word(1, "unlogged") && cursor.is_word(2, "sequence") => {
+            cursor.expect("create unlogged sequence")?;
+            Ok(StatementKind::Sql(Box::new(cursor.parse(|parser| parser.parse_create_sequence(false))?)))
+        }
         "create" if cursor.is_word(1, "database") => definition::create_database(cursor),
         "create" => super::elements::create(cursor)?.map_or_else(|| sql(cursor), Ok),
         _ => match unsupported(&word) {

@@ -8,8 +8,8 @@ use super::node::Node;
 use super::rules::ForeignKeyLink;
 use crate::catalog::acl::ObjectClass;
 use crate::catalog::{
-    Column, ColumnId, Database, DatabaseId, ForeignKeyRule, Identity, IndexColumn, IndexId, Object, Relation, SchemaId,
-    SequenceId, SequenceOptions, Stored, Table, TableId, View,
+    Column, ColumnId, Database, DatabaseId, ForeignKeyRule, Identity, IndexColumn, IndexId, Object, Persistence,
+    Relation, SchemaId, SequenceId, SequenceOptions, Stored, Table, TableId, View,
 };
 use crate::parser::{Access, RoleSpec};
 use quorate_types::Type;
@@ -30,7 +30,15 @@ pub enum Ddl {
         owner: Option<RoleSpec>,
     },
     /// DROP DATABASE with everything in it.
-    DropDatabase { database: Arc<Database> },
+    DropDatabase {
+        database: Arc<Database>,
+        /// FORCE: its sessions are ended first.
+        force: bool,
+    },
+    /// The ON COMMIT actions of the tables in a temporary schema.
+    OnCommit { schema: SchemaId },
+    /// Drops the objects of a temporary schema, and with `whole` the schema too.
+    DiscardTemporary { schema: SchemaId, whole: bool },
     /// CREATE SCHEMA in the current database.
     CreateSchema {
         /// In which database.
@@ -141,6 +149,7 @@ pub struct CreateTable {
     /// Its columns with ids 1.. in order; a hidden row id is added by the executor if `primary_key` is absent. Columns
     /// of serial types have `default: None` and a matching entry in `serials`.
     pub columns: Vec<Column>,
+    pub persistence: Persistence,
     /// PRIMARY KEY.
     pub primary_key: Option<NewIndex>,
     /// UNIQUE constraints.
@@ -261,6 +270,8 @@ pub struct Conversion {
 /// One action of ALTER TABLE.
 #[derive(Clone, Debug)]
 pub enum AlterAction {
+    /// SET LOGGED, or SET UNLOGGED.
+    SetLogged(bool),
     /// ADD COLUMN.
     AddColumn {
         /// The column, with the next id of the table.

@@ -12,6 +12,7 @@
 //! `UPDATE_GOLDEN=1` writes the answers into the scripts; review is reading the difference.
 
 mod beside;
+mod catalog_changes;
 mod catalogs;
 mod deadlock;
 mod deep;

@@ -16,6 +16,18 @@ PYST:-12 PYT:-12 RET:16 SADT:42 SAST:8 SCT:16 SGT:32 TAHT:-40 TFT:20 TJT:20 TKT:
 ULAST:36 ULAT:32 UT:0 UTC:0 UYST:-8 UYT:-12 UZST:24 UZT:20 VET:-16 VLAST:40 VLAT:40 VOLT:12 VUT:44 WADT:32 WAKT:48 \
 WAST:28 WAT:4 WDT:36 WET:0 WETDST:4 WFT:48 WGST:-8 WGT:-12 XJT:24 YAKST:36 YAKT:36 YAPT:40 YEKST:24 YEKT:20 Z:0 ZULU:0";
 
+/// Those of them that are daylight saving time.
+const DAYLIGHT: &str = "\
+ACDT ACSST ADT AEDT AESST AKDT ALMST AWSST AZOST BDST BRST BST CADT CDT CEST CETDST CHADT CLST CLT EASST EAST \
+EDT EEST EETDST EGST FJST FNST IDT KDT KGST LHDT MDT MEST MESZ METDST MSD MUST NDT NZDT PDT PKST PMDT PYST SADT \
+ULAST UYST UZST WADT WDT WETDST WGST YEKST";
+
+/// Each abbreviation, its seconds east of UTC, and whether it is daylight saving time.
+pub fn all() -> impl Iterator<Item = (&'static str, i32, bool)> {
+    let known = QUARTERS.split(' ').filter_map(|entry| entry.split_once(':'));
+    known.filter_map(|(name, _)| Some((name, abbreviation(name)?, DAYLIGHT.split(' ').any(|other| other == name))))
+}
+
 /// Seconds east of UTC of an abbreviation, in any case.
 pub fn abbreviation(word: &str) -> Option<i32> {
     if word.eq_ignore_ascii_case("z") {

@@ -141,6 +141,21 @@ impl Zone {
         Some(Zone { zone: TimeZone::fixed(offset), name: rule.to_string(), short: Some(short.to_string()) })
     }
 
+    /// The zones of the IANA database.
+    pub fn all() -> impl Iterator<Item = Zone> {
+        jiff::tz::db().available().filter_map(|name| Zone::named(name.as_str()))
+    }
+
+    /// Each abbreviation that is understood, its seconds east of UTC, and whether it is daylight saving time.
+    pub fn abbreviations() -> impl Iterator<Item = (&'static str, i32, bool)> {
+        super::abbreviations::all()
+    }
+
+    /// Whether daylight saving time is in effect at an instant.
+    pub fn is_dst_at(&self, micros: i64) -> bool {
+        self.zone.to_offset_info(clamped_timestamp(unix_seconds(micros))).dst().is_dst()
+    }
+
     /// The name as `SHOW TimeZone` gives it.
     pub fn name(&self) -> &str {
         &self.name

@@ -1,11 +1,12 @@
-//! The statements that create tables and sequences, put together from `pg_catalog` with a query per kind of object.
+//! The statements that create types, sequences, tables and views, put together from `pg_catalog` with a query per kind of object.
 //!
 //! ```text
-//!   before the rows   schemas, sequences, tables with their keys and checks
-//!   after the rows    identities, owners of sequences, indexes, foreign keys and NOT VALID checks, comments
+//!   before the rows   schemas; types, sequences, tables with their keys and checks, views: each behind those that it needs
+//!   after the rows    identities, owners of sequences, indexes, foreign keys and NOT VALID checks, comments, REFRESH
 //! ```
-//! So the order of the tables does not matter, even if they refer to each other. Relations are keyed by their `regclass` text.
+//! So tables may refer to each other. Objects are keyed by their names as SQL writes them.
 
+use super::dependencies::Dependencies;
 use super::describe::OURS;
 use super::literal;
 use crate::client::SqlError;
@@ -20,6 +21,11 @@ pub(super) struct Definitions {
     pub(super) after_rows: Vec<String>,
     pub(super) tables: BTreeSet<String>,
     pub(super) sequences: BTreeSet<String>,
+    views: BTreeSet<String>,
+    types: BTreeSet<String>,
+    unlogged: BTreeSet<String>,
+    /// The CREATE of each object.
+    created: BTreeMap<String, String>,
 }
 
 /// The lines of each CREATE TABLE.
@@ -34,10 +40,17 @@ impl Definitions {
         all.sequences(shell, &bodies)?;
         all.indexes(shell)?;
         all.constraints(shell, &mut bodies)?;
+        for (table, lines) in &bodies {
+            let kind = if all.unlogged.contains(table) { "UNLOGGED TABLE" } else { "TABLE" };
+            all.created.insert(table.clone(), format!("CREATE {kind} {table} (\n    {}\n)", lines.join(",\n    ")));
+        }
+        let dependencies = Dependencies::read(shell)?;
+        all.types(shell, &dependencies, patterns.is_empty())?;
         all.comments(shell)?;
-        let tables =
-            bodies.iter().map(|(table, lines)| format!("CREATE TABLE {table} (\n    {}\n)", lines.join(",\n    ")));
-        all.before_rows.extend(tables);
+        all.views(shell, &dependencies)?;
+        let objects = all.types.iter().chain(&all.sequences).chain(&all.tables).chain(&all.views);
+        let sorted = dependencies.sorted(objects, |name| all.has(name));
+        all.before_rows = sorted.into_iter().filter_map(|name| all.created.get(name).cloned()).collect();
         let schemas = all.schemas(shell, patterns.is_empty())?;
         all.before_rows.splice(..0, schemas);
         Ok(all)
@@ -47,7 +60,8 @@ impl Definitions {
         for pattern in if patterns.is_empty() { &["*"] } else { patterns } {
             let (exact, like) = (literal(pattern), literal(&like(pattern)));
             let sql = format!(
-                "SELECT c.oid::regclass, c.relkind FROM {RELATIONS} WHERE c.relkind IN ('r', 'S') AND {OURS} AND \
+                "SELECT c.oid::regclass, c.relkind, c.relpersistence FROM {RELATIONS} \
+                 WHERE c.relkind IN ('r', 'S', 'v', 'm') AND c.relpersistence <> 't' AND {OURS} AND \
                  (c.relname ILIKE {like} OR n.nspname || '.' || c.relname ILIKE {like} AND strpos({exact}, '.') > 0)"
             );
             let found = texts(shell, &sql)?;
@@ -56,21 +70,30 @@ impl Definitions {
                     SqlError::usage(format!("no table or sequence matches {pattern}")).with_hint("\\d lists them.")
                 );
             }
-            for [name, kind] in found {
-                if kind == "r" { &mut self.tables } else { &mut self.sequences }.insert(name);
+            for [name, kind, persistence] in found {
+                if persistence == "u" {
+                    self.unlogged.insert(name.clone());
+                }
+                match kind.as_str() {
+                    "r" => self.tables.insert(name),
+                    "S" => self.sequences.insert(name),
+                    _ => self.views.insert(name),
+                };
             }
         }
         Ok(())
     }
 
     fn has(&self, relation: &str) -> bool {
-        self.tables.contains(relation) || self.sequences.contains(relation)
+        [&self.tables, &self.sequences, &self.views, &self.types].iter().any(|chosen| chosen.contains(relation))
     }
 
     fn schemas(&self, shell: &mut Shell, with_empty: bool) -> Result<BTreeSet<String>, SqlError> {
         let sql = format!(
-            "SELECT quote_ident(n.nspname), c.oid::regclass FROM pg_namespace n LEFT JOIN pg_class c ON c.relnamespace = n.oid \
-             WHERE {OURS} AND n.nspname <> 'public'"
+            "SELECT quote_ident(n.nspname), o.name FROM pg_namespace n LEFT JOIN ( \
+                 SELECT relnamespace AS id, oid::regclass::text AS name FROM pg_class \
+                 UNION ALL SELECT typnamespace, format_type(oid, NULL) FROM pg_type) o ON o.id = n.oid \
+             WHERE {OURS} AND n.nspname <> 'public' AND n.nspname !~ '^pg_'"
         );
         let used = texts(shell, &sql)?.into_iter().filter(|[_, relation]| with_empty || self.has(relation));
         Ok(used.map(|[schema, _]| format!("CREATE SCHEMA IF NOT EXISTS {schema}")).collect())
@@ -79,7 +102,8 @@ impl Definitions {
     fn columns(&self, shell: &mut Shell) -> Result<Bodies, SqlError> {
         let sql = format!(
             "SELECT c.oid::regclass, concat_ws(' ', quote_ident(a.attname), format_type(a.atttypid, a.atttypmod), \
-                 'DEFAULT ' || pg_get_expr(d.adbin, d.adrelid), CASE WHEN a.attnotnull THEN 'NOT NULL' END) \
+                 CASE a.attgenerated WHEN 's' THEN 'GENERATED ALWAYS AS (' || pg_get_expr(d.adbin, d.adrelid) || ') STORED' \
+                 ELSE 'DEFAULT ' || pg_get_expr(d.adbin, d.adrelid) END, CASE WHEN a.attnotnull THEN 'NOT NULL' END) \
              FROM {RELATIONS} JOIN pg_attribute a ON a.attrelid = c.oid \
              LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum \
              WHERE c.relkind = 'r' AND {OURS} AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum"
@@ -114,13 +138,63 @@ impl Definitions {
                 let identity = format!("GENERATED {generated} AS IDENTITY (SEQUENCE NAME {name}{options})");
                 self.after_rows.push(format!("ALTER TABLE {table} ALTER {column} ADD {identity}"));
             } else {
-                self.before_rows.push(format!("CREATE SEQUENCE {name} AS {ty}{options}"));
+                self.created.insert(name.clone(), format!("CREATE SEQUENCE {name} AS {ty}{options}"));
                 if self.has(&table) {
                     self.after_rows.push(format!("ALTER SEQUENCE {name} OWNED BY {table}.{column}"));
                 }
             }
             self.sequences.insert(name);
         }
+        Ok(())
+    }
+
+    /// All types of users, or those that the chosen relations need.
+    fn types(&mut self, shell: &mut Shell, dependencies: &Dependencies, all: bool) -> Result<(), SqlError> {
+        let sql = format!(
+            "SELECT format_type(t.oid, NULL), t.typtype, CASE t.typtype \
+                WHEN 'e' THEN concat('ENUM (', (SELECT string_agg(quote_literal(enumlabel), ', ' ORDER BY enumsortorder) \
+                    FROM pg_enum WHERE enumtypid = t.oid), ')') \
+                WHEN 'd' THEN concat_ws(' ', format_type(t.typbasetype, t.typtypmod), 'DEFAULT ' || t.typdefault, \
+                    CASE WHEN t.typnotnull THEN 'NOT NULL' END, \
+                    (SELECT string_agg(format('CONSTRAINT %I %s', conname, pg_get_constraintdef(oid)), ' ' ORDER BY conname) \
+                    FROM pg_constraint WHERE contypid = t.oid AND convalidated)) \
+                ELSE concat('(', (SELECT string_agg(format('%I %s', attname, format_type(atttypid, atttypmod)), ', ' \
+                    ORDER BY attnum) FROM pg_attribute WHERE attrelid = t.typrelid AND attnum > 0 AND NOT attisdropped), ')') END \
+            FROM pg_type t JOIN pg_namespace n ON n.oid = t.typnamespace LEFT JOIN pg_class c ON c.oid = t.typrelid \
+            WHERE {OURS} AND (t.typtype IN ('e', 'd') OR c.relkind = 'c')"
+        );
+        let mut types = BTreeSet::new();
+        for [name, kind, definition] in texts(shell, &sql)? {
+            let kind = if kind == "d" { "DOMAIN" } else { "TYPE" };
+            self.created.insert(name.clone(), format!("CREATE {kind} {name} AS {definition}"));
+            types.insert(name);
+        }
+        let needed = dependencies.sorted(self.tables.iter().chain(&self.views), |name| types.contains(name));
+        self.types =
+            if all { types } else { needed.into_iter().filter(|name| types.contains(*name)).cloned().collect() };
+        let sql = "SELECT format_type(contypid, NULL), format('ALTER DOMAIN %s ADD CONSTRAINT %I %s', \
+                   format_type(contypid, NULL), conname, pg_get_constraintdef(oid)) \
+                   FROM pg_constraint WHERE contypid <> 0 AND NOT convalidated ORDER BY 2";
+        self.append(shell, sql)
+    }
+
+    fn views(&mut self, shell: &mut Shell, dependencies: &Dependencies) -> Result<(), SqlError> {
+        let sql = format!(
+            "SELECT c.oid::regclass, c.relkind, c.relispopulated, ' WITH (' || array_to_string(c.reloptions, ', ') || ')', \
+             pg_get_viewdef(c.oid) FROM {RELATIONS} WHERE c.relkind IN ('v', 'm') AND {OURS}"
+        );
+        let mut filled = BTreeSet::new();
+        for [name, kind, is_filled, options, query] in texts(shell, &sql)? {
+            let (kind, data) = if kind == "m" { ("MATERIALIZED VIEW", "\n  WITH NO DATA") } else { ("VIEW", "") };
+            let create = format!("CREATE {kind} {name}{options} AS\n{}{data}", query.trim_end_matches(';'));
+            self.created.insert(name.clone(), create);
+            if !data.is_empty() && is_filled == "t" {
+                filled.insert(name);
+            }
+        }
+        let sorted = dependencies.sorted(&self.views, |name| self.views.contains(name));
+        let filled = sorted.into_iter().filter(|name| filled.contains(*name));
+        self.after_rows.extend(filled.map(|name| format!("REFRESH MATERIALIZED VIEW {name}")));
         Ok(())
     }
 
@@ -144,14 +218,17 @@ impl Definitions {
     }
 
     fn comments(&mut self, shell: &mut Shell) -> Result<(), SqlError> {
-        let sql = "SELECT coalesce(i.indrelid, c.oid)::regclass, format('COMMENT ON %s %s%s IS %L', \
+        let sql = "SELECT coalesce(i.indrelid, c.oid)::regclass::text, format('COMMENT ON %s %s%s IS %L', \
                 CASE WHEN d.objsubid > 0 THEN 'COLUMN' WHEN c.relkind = 'i' THEN 'INDEX' WHEN c.relkind = 'S' THEN 'SEQUENCE' \
+                WHEN c.relkind = 'v' THEN 'VIEW' WHEN c.relkind = 'm' THEN 'MATERIALIZED VIEW' \
                 ELSE 'TABLE' END, c.oid::regclass::text, '.' || quote_ident(a.attname), d.description) \
             FROM pg_description d JOIN pg_class c ON c.oid = d.objoid LEFT JOIN pg_index i ON i.indexrelid = c.oid \
             LEFT JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum = d.objsubid WHERE d.classoid = 'pg_class'::regclass \
-            UNION ALL SELECT k.conrelid::regclass, \
+            UNION ALL SELECT k.conrelid::regclass::text, \
                 format('COMMENT ON CONSTRAINT %I ON %s IS %L', k.conname, k.conrelid::regclass::text, d.description) \
             FROM pg_description d JOIN pg_constraint k ON k.oid = d.objoid WHERE d.classoid = 'pg_constraint'::regclass \
+            UNION ALL SELECT format_type(objoid, NULL), format('COMMENT ON TYPE %s IS %L', format_type(objoid, NULL), description) \
+            FROM pg_description WHERE classoid = 'pg_type'::regclass AND objoid >= 16384 \
             ORDER BY 2";
         self.append(shell, sql)
     }

@@ -13,6 +13,7 @@
 mod codes;
 mod copy;
 mod definitions;
+mod dependencies;
 mod describe;
 mod display;
 mod dump;

@@ -51,7 +51,12 @@ fn tables(rows: &mut Rows<'_>) {
         table_row(rows, [schema, table.name, kind], !table.is_view);
     }
     for table in relations.tables {
-        let kind = if table.view.is_some() { "VIEW" } else { "BASE TABLE" };
+        let kind = match rows.env.facts.catalog.is_temporary(table.schema) {
+            true if rows.env.facts.search_path.temporary != Some(table.schema) => continue,
+            true => "LOCAL TEMPORARY",
+            false if table.view.is_some() => "VIEW",
+            false => "BASE TABLE",
+        };
         let writable = rows.wants("is_insertable_into") && super::user_views::is_insertable(rows.env, &table);
         table_row(rows, [schema_name(rows.env, table.schema), &table.name, kind], writable);
     }

@@ -22,8 +22,13 @@ impl Binder<'_> {
         let span = name_span(&create.name);
         let (query, view) = self.new_view(create, fills)?;
         let columns = self.view_columns(create, &query, &view.names)?;
-        self.refuse(create.temporary, "a temporary view", "Create a view and drop it.", span)?;
-        let (schema, name) = self.new_name(&create.name)?;
+        let temporary = create.temporary || self.uses_temporary(&view.query);
+        let (schema, name) = self.new_relation_name(&create.name, temporary)?;
+        let is_refused = create.materialized && self.context.catalog.is_temporary(schema);
+        self.refuse(is_refused, "a temporary table in a materialized view", "Use a temporary table instead.", span)?;
+        if temporary && !create.temporary {
+            self.notices.push((SqlState::SUCCESSFUL_COMPLETION, format!("view \"{name}\" will be a temporary view")));
+        }
         let ddl = match self.context.catalog.relation_in(schema, &name) {
             None => {
                 self.tag = if fills { "SELECT" } else { self.tag };

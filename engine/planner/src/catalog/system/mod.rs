@@ -33,7 +33,8 @@ pub const QUORATE_ID: SchemaId = SchemaId(12_799);
 
 /// OID of `pg_namespace`, by which others refer to schemas.
 pub const NAMESPACE_CLASS: u32 = 2_615;
-/// OID of the extension to which the schema `quorate` belongs. It is built in, so that pg_dump leaves it out.
+/// OID of `plpgsql`, the one extension that tools expect in every database. The schema `quorate` is listed as its member, so that
+/// pg_dump leaves it out.
 pub const EXTENSION: u32 = 12_798;
 /// The role that stands for the owner of whichever database: the owner of the schema `public`.
 pub const DATABASE_OWNER: u32 = 6_171;

@@ -18,9 +18,9 @@ pub(super) struct World {
 impl World {
     pub(super) fn new(ddl: &str) -> World {
         let database = Database { id: DatabaseId(5), name: "postgres".into() };
-        let schema = Schema { id: SchemaId(2200), database: database.id, name: "public".into() };
+        let schema = Schema { id: SchemaId(2200), database: database.id, name: "public".into(), node: None };
         let view = CatalogView::new(1, [Descriptor::Database(database), Descriptor::Schema(schema)]);
-        let path = SearchPath { database: DatabaseId(5), schemas: vec!["public".into()] };
+        let path = SearchPath::new(DatabaseId(5), vec!["public".into()]);
         let mut world = World { view, path, next: FIRST_USER_OID };
         for statement in parse(ddl).unwrap() {
             let mut planned = plan(&statement, world.context(ddl, &[]), Options::default()).unwrap();

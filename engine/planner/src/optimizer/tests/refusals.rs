@@ -96,7 +96,6 @@ fn what_is_missing_is_refused() {
         "select * from t tablesample system (10)",
         "create table x (a int) partition by range (a)",
         "create index on t using gin (a)",
-        "create temporary table x (a int)",
         "alter table t enable row level security",
     ] {
         let error = world.plan(sql, &[]).expect_err(sql);

@@ -62,7 +62,7 @@ fn argument(oid: u32) -> Option<String> {
 
 /// The type of the first column of a query.
 fn type_of(sql: &str) -> Option<Type> {
-    let path = SearchPath { database: DatabaseId(5), schemas: Vec::new() };
+    let path = SearchPath::new(DatabaseId(5), Vec::new());
     let view = CatalogView::default();
     let context = BindContext { catalog: &view, path: &path, sql, parameters: &[], literals: false, actor: None };
     let bound = bind(parse(sql).ok()?.first()?, context).ok()?;

@@ -1,0 +1,97 @@
+//! Temporary relations: ordinary ones in a schema that belongs to a session, `pg_temp_` and its id.
+//!
+//! Invariant: the rows of a temporary table are deleted by the transaction that drops, truncates or rewrites it.
+
+use super::drop;
+use super::writer::Writer;
+use quorate_planner::catalog::{
+    Descriptor, Index, Object, POSTGRES_ROLE, Persistence, Schema, SchemaId, TEMPORARY_SCHEMA, Table,
+};
+use quorate_storage::Feature;
+use quorate_txn::Scan;
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::row::TableKey;
+use std::sync::Arc;
+
+impl Writer<'_, '_> {
+    /// The schema that a plan means; the session's temporary one is made when it is first asked for.
+    pub async fn schema(&mut self, planned: SchemaId) -> Result<SchemaId> {
+        if planned != SchemaId::TEMPORARY {
+            return Ok(planned);
+        }
+        let (id, node) = (SchemaId(self.id().await?), Some(self.context.env.facts.cluster.node_id()));
+        let schema = Schema { id, database: self.database(), name: format!("{TEMPORARY_SCHEMA}_{id}"), node };
+        let creator = self.owner.replace(POSTGRES_ROLE);
+        self.put(Descriptor::Schema(schema)).await?;
+        (self.owner, self.temporary) = (creator, Some(id));
+        Ok(id)
+    }
+
+    /// The persistence that a table is stored with: beside nodes of 0.2.0, UNLOGGED is accepted and not noted.
+    pub(super) fn persistence(&self, declared: Persistence) -> Persistence {
+        let is_noted = self.context.client.version().has(Feature::TaggedDescriptors);
+        if is_noted { declared } else { Persistence::Plain }
+    }
+
+    /// Deletes the entries of those indexes of a temporary table that it no longer has.
+    pub(super) async fn free_rows(&mut self, before: &Table, after: Option<&Table>) -> Result<()> {
+        if !self.view.is_temporary(before.schema) {
+            return Ok(());
+        }
+        let is_gone = |index: &&Index| after.is_none_or(|after| after.index(index.id).is_none());
+        for index in before.all_indexes().filter(is_gone) {
+            let mut next = Some(TableKey::span(before.id.0, index.id.0));
+            while let Some(span) = next {
+                let page = self.context.txn.scan(Scan::all(span)).await?;
+                page.pairs.into_iter().for_each(|(key, _)| self.context.txn.delete(key.to_vec()));
+                self.context.txn.make_room().await?;
+                next = page.resume;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The tables of a foreign key end together.
+pub fn check_foreign_key(writer: &Writer<'_, '_>, child: &Table, parent: &Table) -> Result<()> {
+    let message = match [child, parent].map(|table| writer.view.is_temporary(table.schema)) {
+        [true, false] => "constraints on temporary tables may reference only temporary tables",
+        [false, true] => "constraints on permanent tables may reference only permanent tables",
+        _ if parent.persistence == Persistence::DeleteRows && child.persistence == Persistence::Plain => {
+            let hint = "Give both tables the same ON COMMIT.";
+            return Err(Error::unsupported("unsupported ON COMMIT and foreign key combination", hint));
+        }
+        _ => return Ok(()),
+    };
+    Err(Error::new(SqlState::INVALID_TABLE_DEFINITION, message))
+}
+
+/// SET LOGGED and SET UNLOGGED.
+pub fn set_logged(writer: &Writer<'_, '_>, table: &mut Table, logged: bool) -> Result<()> {
+    if writer.view.is_temporary(table.schema) {
+        let message = format!("cannot change logged status of table \"{}\" because it is temporary", table.name);
+        return Err(Error::new(SqlState::INVALID_TABLE_DEFINITION, message));
+    }
+    table.persistence = writer.persistence(if logged { Persistence::Plain } else { Persistence::Unlogged });
+    Ok(())
+}
+
+/// Carries out ON COMMIT for the tables of a temporary schema.
+pub async fn before_commit(writer: &mut Writer<'_, '_>, schema: SchemaId) -> Result<()> {
+    let tables: Vec<Arc<Table>> = writer.view.ending_with_commit(schema).cloned().collect();
+    let mut dropped = Vec::new();
+    for table in &tables {
+        match table.persistence {
+            Persistence::Drop => dropped.push(Object::whole(table.id.0)),
+            _ => writer.free_rows(table, None).await?,
+        }
+    }
+    drop::drop_silently(writer, &dropped).await
+}
+
+/// Drops all that is in a temporary schema, and with `whole` the schema too.
+pub async fn discard(writer: &mut Writer<'_, '_>, schema: SchemaId, whole: bool) -> Result<()> {
+    let ids = writer.view.contents(schema.0).map(|it| it.id()).chain(whole.then_some(schema.0));
+    let objects: Vec<Object> = ids.map(Object::whole).collect();
+    drop::drop_silently(writer, &objects).await
+}

@@ -1,0 +1,149 @@
+//! The temporary schema of a session: ON COMMIT, DISCARD TEMP, and its removal once the session is gone.
+//!
+//! The schema names its node, and the node knows the schemas that its sessions hold. One that is not held has lost its session,
+//! by an orderly end or by a crash alike, and the node drops it (`node::temporary`).
+//!
+//! Invariant: a schema is held before the transaction that makes it commits.
+
+use super::execution::ExecuteMode;
+use super::{Gateway, Session, StartupParams};
+use crate::error::Error;
+use parking_lot::Mutex;
+use quorate_exec::{CatalogChange, DdlContext, Program, Run, run_ddl};
+use quorate_planner::binder::BindContext;
+use quorate_planner::catalog::{Schema, SchemaId, SearchPath};
+use quorate_planner::plan::{Ddl, Need, Plan};
+use quorate_planner::{compile, optimizer, parser};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use tokio::sync::Notify;
+
+/// The temporary schemas that the sessions of a node hold.
+#[derive(Debug, Default)]
+pub(crate) struct Temporaries {
+    /// The lock is held for one look-up.
+    held: Mutex<BTreeSet<SchemaId>>,
+    /// Notified when a session lets go of its schema.
+    pub(crate) released: Notify,
+}
+
+impl Temporaries {
+    pub(crate) fn is_held(&self, schema: SchemaId) -> bool {
+        self.held.lock().contains(&schema)
+    }
+}
+
+/// A session's hold on its temporary schema.
+#[derive(Debug)]
+pub(super) struct Temporary {
+    schema: SchemaId,
+    all: Arc<Temporaries>,
+    /// The serial number of the last transaction that used a relation in it.
+    used_in: u64,
+}
+
+impl Drop for Temporary {
+    fn drop(&mut self) {
+        self.all.held.lock().remove(&self.schema);
+        self.all.released.notify_one();
+    }
+}
+
+impl Session {
+    /// Lets the open transaction go on with the catalog that its DDL has made.
+    pub(super) fn adopt(&mut self, change: &mut CatalogChange) {
+        if let (Some(block), Some(view)) = (&mut self.block, change.view.take()) {
+            block.view = Some(view);
+            block.overlay = true;
+        }
+        let Some(schema) = change.temporary else { return };
+        let all = self.gateway.temporaries.clone();
+        all.held.lock().insert(schema);
+        self.temporary = Some(Temporary { schema, all, used_in: self.serial });
+        self.path = Arc::new(SearchPath { temporary: Some(schema), ..self.path.as_ref().clone() });
+    }
+
+    /// Notes whether a plan uses a temporary relation.
+    pub(super) fn note_temporary(&mut self, plan: &Plan) {
+        let Some(temporary) = &mut self.temporary else { return };
+        let Some(view) = self.block.as_ref().and_then(|block| block.view.as_ref()) else { return };
+        let is_temporary = |id| view.relation(id).is_some_and(|relation| relation.schema() == temporary.schema);
+        if plan.needs.iter().any(|need| matches!(need, Need::Rows { relation, .. } if is_temporary(*relation))) {
+            temporary.used_in = self.serial;
+        }
+    }
+
+    /// A prepared transaction outlives its session, and so the session's tables.
+    pub(super) fn refuse_temporary(&self) -> Result<(), Error> {
+        if self.temporary.as_ref().is_none_or(|temporary| temporary.used_in != self.serial) {
+            return Ok(());
+        }
+        let message = "cannot PREPARE a transaction that has operated on temporary objects";
+        Err(Error::unsupported(message, "COMMIT it instead."))
+    }
+
+    /// Carries out ON COMMIT. If that fails, the transaction is rolled back.
+    #[crate::boxed]
+    pub(super) async fn end_temporary_tables(&mut self, schema: SchemaId) -> Result<(), Error> {
+        let writing = self.block.as_ref().filter(|block| block.txn.as_ref().is_some_and(|txn| txn.has_writes()));
+        if writing.and_then(|block| block.view.as_ref()?.ending_with_commit(schema).next()).is_none() {
+            return Ok(());
+        }
+        let ended = self.run_own(&Ddl::OnCommit { schema }).await;
+        if ended.is_err() {
+            self.abandon().await;
+        }
+        ended
+    }
+
+    /// DISCARD TEMP.
+    #[crate::boxed]
+    pub(super) async fn discard_temporary(&mut self, mode: ExecuteMode) -> Result<(), Error> {
+        let Some(schema) = self.path.temporary else { return Ok(()) };
+        let ddl = Ddl::DiscardTemporary { schema, whole: false };
+        if !self.shares_transaction(mode) {
+            return self.run_alone(&ddl).await;
+        }
+        self.ensure_transaction().await?;
+        self.run_own(&ddl).await?;
+        self.block.iter_mut().for_each(|block| block.statements += 1);
+        Ok(())
+    }
+
+    /// Drops a temporary schema whose session is gone.
+    #[crate::boxed]
+    pub(crate) async fn drop_abandoned(gateway: Arc<Gateway>, schema: &Schema) -> Result<(), Error> {
+        // It is no client, so it takes no process id.
+        let mut session = Session::new(gateway, StartupParams { process_id: -1, ..StartupParams::default() });
+        session.database_id = schema.database;
+        session.run_alone(&Ddl::DiscardTemporary { schema: schema.id, whole: true }).await
+    }
+
+    async fn run_alone(&mut self, ddl: &Ddl) -> Result<(), Error> {
+        self.open_block(false, parser::TransactionModes { read_only: Some(false), ..Default::default() });
+        let done = match self.ensure_transaction().await {
+            Ok(()) => self.run_own(ddl).await,
+            Err(error) => Err(error),
+        };
+        if done.is_ok() {
+            return self.commit_block().await;
+        }
+        self.abandon().await;
+        done
+    }
+
+    /// Runs DDL that no statement has asked for in the open transaction. It evaluates nothing, so any program will do.
+    async fn run_own(&mut self, ddl: &Ddl) -> Result<(), Error> {
+        let env = self.env(Vec::new())?;
+        let (catalog, path, sql) = (&*env.facts.catalog, &*self.path, "SELECT");
+        let context = BindContext { catalog, path, sql, parameters: &[], literals: false, actor: None };
+        let statement = parser::parse(sql)?.pop().unwrap_or_else(parser::Statement::nothing);
+        let plan = compile::plan(&statement, context, optimizer::Options::default())?;
+        let mut run = Run::new(Arc::new(Program::new(Arc::new(plan))?), env);
+        let txn = self.block.as_mut().and_then(|block| block.txn.as_mut());
+        let context = run.context(txn.ok_or_else(|| Error::internal("no transaction is open"))?, &self.gateway.client);
+        let mut change = run_ddl(&mut DdlContext { context, in_block: true }, ddl).await?;
+        self.adopt(&mut change);
+        Ok(())
+    }
+}

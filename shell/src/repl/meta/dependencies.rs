@@ -1,0 +1,70 @@
+//! The order in which types, sequences, tables and views can be created, from `pg_depend`.
+
+use super::definitions::texts;
+use crate::client::SqlError;
+use crate::repl::shell::Shell;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Each object with one that it needs. Defaults, checks and the rules of views count as their relation or domain, and an array
+/// as its element. Foreign keys do not count: they are added last.
+const EDGES: &str = "WITH named (class, id, name) AS ( \
+        SELECT 'pg_class'::regclass, oid, oid::regclass::text FROM pg_class WHERE oid >= 16384 \
+        UNION ALL SELECT 'pg_type'::regclass, oid, rtrim(format_type(oid, NULL), '[]') FROM pg_type WHERE oid >= 16384 \
+        UNION ALL SELECT 'pg_rewrite'::regclass, oid, ev_class::regclass::text FROM pg_rewrite \
+        UNION ALL SELECT 'pg_attrdef'::regclass, oid, adrelid::regclass::text FROM pg_attrdef \
+        UNION ALL SELECT 'pg_constraint'::regclass, oid, \
+            CASE WHEN conrelid = 0 THEN format_type(contypid, NULL) ELSE conrelid::regclass::text END \
+        FROM pg_constraint WHERE contype = 'c') \
+    SELECT DISTINCT a.name, b.name FROM pg_depend d JOIN named a ON a.class::oid = d.classid AND a.id = d.objid \
+    JOIN named b ON b.class::oid = d.refclassid AND b.id = d.refobjid WHERE d.deptype = 'n' ORDER BY 1, 2";
+
+/// The objects that each object needs, by name.
+#[derive(Default)]
+pub(super) struct Dependencies(BTreeMap<String, Vec<String>>);
+
+impl Dependencies {
+    pub(super) fn read(shell: &mut Shell) -> Result<Dependencies, SqlError> {
+        let mut all = Dependencies::default();
+        for [object, needed] in texts(shell, EDGES)? {
+            all.0.entry(object).or_default().push(needed);
+        }
+        Ok(all)
+    }
+
+    /// The objects in their order, but each behind those that it needs and that `counts` selects.
+    pub(super) fn sorted<'n>(
+        &'n self,
+        objects: impl IntoIterator<Item = &'n String>,
+        counts: impl Fn(&str) -> bool,
+    ) -> Vec<&'n String> {
+        let (mut sorted, mut seen) = (Vec::new(), BTreeSet::new());
+        for first in objects {
+            let mut pending = vec![(first, false)];
+            while let Some((object, is_ready)) = pending.pop() {
+                if is_ready {
+                    sorted.push(object);
+                } else if seen.insert(object) {
+                    pending.push((object, true));
+                    let needed = self.0.get(object).into_iter().flatten().rev();
+                    pending.extend(needed.filter(|needed| counts(needed)).map(|needed| (needed, false)));
+                }
+            }
+        }
+        sorted
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_object_follows_those_that_it_needs() {
+        let edges = [("a", vec!["c", "left out"]), ("c", vec!["b", "c"])];
+        let owned =
+            |(object, needed): (&str, Vec<&str>)| (object.to_owned(), needed.into_iter().map(String::from).collect());
+        let (dependencies, objects) =
+            (Dependencies(BTreeMap::from(edges.map(owned))), ["a", "b", "c", "d"].map(String::from));
+        assert_eq!(dependencies.sorted(&objects, |name| name.len() == 1), ["b", "c", "a", "d"]);
+    }
+}

@@ -1,0 +1,67 @@
+-- One object of every kind, with rows, owners, privileges and comments.
+CREATE SCHEMA shop AUTHORIZATION clerk;
+COMMENT ON SCHEMA shop IS 'sales';
+GRANT USAGE ON SCHEMA shop TO auditor;
+ALTER DEFAULT PRIVILEGES IN SCHEMA shop GRANT SELECT ON TABLES TO auditor;
+
+CREATE TYPE shop.state AS ENUM ('new', 'paid', 'sent');
+ALTER TYPE shop.state ADD VALUE 'packed' BEFORE 'sent';
+CREATE DOMAIN shop.price AS numeric(10, 2) NOT NULL DEFAULT 0 CONSTRAINT positive CHECK (VALUE >= 0);
+CREATE TYPE shop.address AS (street text, zip integer);
+COMMENT ON TYPE shop.state IS 'of an order';
+ALTER TYPE shop.address OWNER TO clerk;
+
+CREATE SEQUENCE shop.tickets AS integer START 100 INCREMENT 5 MAXVALUE 100000 CYCLE;
+CREATE TABLE shop.customer (
+    id serial PRIMARY KEY,
+    name varchar(40) NOT NULL CHECK (name <> ''),
+    email text UNIQUE,
+    tags text[] DEFAULT '{}',
+    "Odd ""name""" jsonb,
+    gone integer,
+    since timestamptz DEFAULT now(),
+    photo bytea
+);
+ALTER TABLE shop.customer DROP COLUMN gone;
+ALTER TABLE shop.customer ADD COLUMN home shop.address;
+CREATE TABLE shop.orders (
+    id bigint GENERATED ALWAYS AS IDENTITY (START WITH 10) PRIMARY KEY,
+    customer integer NOT NULL REFERENCES shop.customer ON DELETE CASCADE,
+    ticket integer DEFAULT nextval('shop.tickets'),
+    net numeric(10, 2),
+    UNIQUE NULLS NOT DISTINCT (customer, ticket)
+);
+ALTER TABLE shop.orders ADD COLUMN state shop.state DEFAULT 'new', ADD COLUMN postage shop.price;
+ALTER TABLE shop.orders ADD COLUMN gross numeric GENERATED ALWAYS AS (net * 1.2) STORED;
+ALTER TABLE shop.orders ADD COLUMN follows bigint REFERENCES shop.orders DEFERRABLE INITIALLY DEFERRED;
+CREATE UNLOGGED TABLE log ("time" date, line text, level smallint, took interval, share double precision, key uuid);
+ALTER TABLE shop.customer OWNER TO clerk;
+GRANT SELECT (name), INSERT ON shop.customer TO auditor WITH GRANT OPTION;
+GRANT USAGE ON SEQUENCE shop.tickets TO PUBLIC;
+
+CREATE INDEX ON log ("time" DESC, level);
+CREATE UNIQUE INDEX by_email ON shop.customer (lower(email)) WHERE email IS NOT NULL;
+CREATE INDEX by_net ON shop.orders (net NULLS FIRST) INCLUDE (ticket);
+COMMENT ON TABLE shop.orders IS 'it''s the orders';
+COMMENT ON COLUMN shop.orders.net IS 'without tax';
+COMMENT ON INDEX log_time_level_idx IS 'newest first';
+COMMENT ON CONSTRAINT customer_pkey ON shop.customer IS 'the key';
+
+INSERT INTO shop.customer (name, email, tags, "Odd ""name""", since, photo) VALUES
+    ('Ann', 'ann@example.com', '{a,"b c"}', '{"k": [1, 2.50]}', '2020-01-02 03:04:05+00', '\x00ff'),
+    (E'tab\there\nand \\ ü', NULL, NULL, NULL, 'infinity', '');
+UPDATE shop.customer SET home = CASE WHEN id = 1 THEN ('High St, 1', 12345)::shop.address END;
+INSERT INTO shop.orders (customer, net) VALUES (1, 10), (2, 20.5);
+UPDATE shop.orders SET state = 'packed' WHERE customer = 2;
+INSERT INTO log VALUES ('2024-02-29', '\.', -1, '1 mon -2 days 03:00', 0.1, 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11');
+ALTER TABLE log ADD CONSTRAINT known CHECK (level >= 0) NOT VALID;
+SELECT setval('shop.tickets', 500), setval('shop.customer_id_seq', 20), setval('shop.orders_id_seq', 30);
+
+CREATE VIEW shop.totals AS
+    SELECT c.name, sum(o.net) AS net FROM shop.customer c JOIN shop.orders o ON o.customer = c.id GROUP BY c.name;
+CREATE VIEW shop.large AS SELECT * FROM shop.totals WHERE net > 15;
+CREATE VIEW shop.named AS SELECT id, name FROM shop.customer WHERE id > 0 WITH CHECK OPTION;
+CREATE MATERIALIZED VIEW shop.kept AS SELECT name, net FROM shop.large;
+CREATE MATERIALIZED VIEW shop.also_kept AS SELECT count(*) AS names FROM shop.kept;
+CREATE UNIQUE INDEX ON shop.kept (name);
+COMMENT ON VIEW shop.totals IS 'by customer';
