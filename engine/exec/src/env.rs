@@ -1,7 +1,7 @@
 //! What the synchronous part of an execution sees: parameters, rows outside, facts of the session.
 
 use super::cluster::{ClusterCall, ClusterInfo};
-use super::dml::Events;
+use super::dml::{Deferred, Events};
 use super::kept::Kept;
 use super::memory::{MemoryCharge, SessionMemory};
 use super::sequence::Sequences;
@@ -45,6 +45,8 @@ pub struct Facts {
     pub sequences: Arc<Sequences>,
     /// Sequences of this session.
     pub session_sequences: Arc<SessionSequences>,
+    /// The deferred constraints of the transaction.
+    pub deferred: Arc<Deferred>,
     /// Counts the progress of the statement, and keeps it in SHOW JOBS.
     pub job: Running,
     /// Memory that this session holds.

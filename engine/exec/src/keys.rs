@@ -2,15 +2,17 @@
 //!
 //! ```text
 //!   primary     prefix(table, primary index) key columns...                       ─► the row's value
-//!   secondary   prefix(table, index) key columns... [primary key columns...]      ─► primary key columns, encoded
+//!   secondary   prefix(table, index) key columns... [primary key columns...]      ─► primary key columns, INCLUDE columns
 //!                                                   └ unless unique and without NULL
 //! ```
 //! The value of an index entry repeats the encoded primary key, so that the row's key is found without decoding.
 //!
+//! The values of predicates and expressions stand behind the columns of a row, index by index (`TableLayout::compute`).
+//!
 //! Invariant: an index entry of a row is a function of the row, so that deleting it needs no search.
 
 use super::Env;
-use quorate_planner::catalog::{Index, Table};
+use quorate_planner::catalog::{Index, IndexColumn, Table};
 use quorate_planner::plan::{Bound, Expr, IndexSpan, Scan};
 use quorate_storage::Span;
 use quorate_storage::keys::prefix_end;
@@ -23,22 +25,30 @@ use std::borrow::Cow;
 /// One column of a key.
 #[derive(Clone, Debug)]
 pub struct KeyColumn {
-    /// Place in the table's columns.
+    /// Place in the row.
     pub place: usize,
-    /// Its type.
+    /// Its type; unknown for an expression, which is never decoded.
     pub ty: Type,
     /// Largest first.
     pub descending: bool,
+    pub nulls_first: bool,
 }
 
-/// The key columns of an index.
-pub fn key_columns(table: &Table, index: &Index) -> Vec<KeyColumn> {
-    let column = |key: &quorate_planner::catalog::IndexColumn| {
-        table.place(key.column).map(|place| KeyColumn {
-            place,
-            ty: table.columns[place].ty.clone(),
-            descending: key.descending,
-        })
+impl KeyColumn {
+    /// Appends a value. A NULL sorts last, and first when it is inverted.
+    #[inline]
+    fn encode(&self, key: &mut Vec<u8>, value: &Value) {
+        row::encode_key(key, value, if value.is_null() { self.nulls_first } else { self.descending });
+    }
+}
+
+/// The keys of an index; the values of its expressions begin at the place `computed`.
+fn key_columns(table: &Table, index: &Index, computed: usize) -> Vec<KeyColumn> {
+    let mut computed = computed..;
+    let column = |key: &IndexColumn| {
+        let place = table.place(key.column).or_else(|| computed.next())?;
+        let ty = table.columns.get(place).map_or(Type::Unknown, |column| column.ty.clone());
+        Some(KeyColumn { place, ty, descending: key.descending, nulls_first: key.nulls_first() })
     };
     index.columns.iter().filter_map(column).collect()
 }
@@ -48,7 +58,7 @@ pub fn key_columns(table: &Table, index: &Index) -> Vec<KeyColumn> {
 pub struct UniqueKey {
     /// Its bytes.
     pub key: Vec<u8>,
-    /// It has a NULL, which counts as equal: entries go on with the row's own key, and any that begins so is in the way.
+    /// It is deferrable, or has a NULL that counts as equal: entries go on with the row's own key, and any that begins so is in the way.
     pub is_prefix: bool,
 }
 
@@ -63,17 +73,44 @@ pub struct IndexLayout {
     pub unique: bool,
     /// Whether keys with NULL are unique, too.
     pub nulls_equal: bool,
+    /// Whether rows may share a unique key until it is checked.
+    pub deferrable: bool,
+    /// The place of the value that tells whether a row has an entry.
+    predicate: Option<usize>,
+    /// Places of the values that an entry holds behind the primary key.
+    included: Vec<usize>,
+    /// The directions of the primary key's columns, if values follow them.
+    suffix: Vec<bool>,
 }
 
 impl IndexLayout {
     /// The layout of an index of `table`.
     pub fn new(table: &Table, index: &Index) -> IndexLayout {
+        let before = table.indexes.iter().take_while(|other| other.id != index.id);
+        let computed = table.columns.len() + before.map(|other| other.texts().count()).sum::<usize>();
+        let predicate = index.predicate.as_ref().map(|_| computed);
+        let included = table.included_places(index);
+        let suffix = table.primary.columns.iter().filter(|_| !included.is_empty()).map(|key| key.descending).collect();
         IndexLayout {
             prefix: TableKey::prefix(table.id.0, index.id.0),
-            columns: key_columns(table, index),
+            columns: key_columns(table, index, computed + usize::from(predicate.is_some())),
             unique: index.unique,
             nulls_equal: index.nulls_equal,
+            deferrable: index.deferral.is_deferrable(),
+            predicate,
+            included,
+            suffix,
         }
+    }
+
+    /// Whether the index has an entry for a row.
+    pub fn holds(&self, row: &[Value]) -> bool {
+        self.predicate.is_none_or(|place| row[place].is_true())
+    }
+
+    /// The values of a row's key.
+    pub fn values(&self, row: &[Value]) -> Vec<Value> {
+        self.columns.iter().map(|column| row[column.place].clone()).collect()
     }
 
     /// Appends the key columns of `row`; whether one of them is NULL.
@@ -81,7 +118,7 @@ impl IndexLayout {
         let mut has_null = false;
         for column in &self.columns {
             has_null |= row[column.place].is_null();
-            row::encode_key(key, &row[column.place], column.descending);
+            column.encode(key, &row[column.place]);
         }
         has_null
     }
@@ -96,34 +133,41 @@ impl IndexLayout {
 
     /// The key of a row that no other may have, if there is one.
     pub fn unique_key(&self, row: &[Value]) -> Option<UniqueKey> {
-        if !self.unique {
+        if !self.unique || !self.holds(row) {
             return None;
         }
         let mut key = Vec::with_capacity(self.prefix.len() + 10 * self.columns.len());
         key.extend_from_slice(&self.prefix);
         let has_null = self.append_columns(row, &mut key);
-        (!has_null || self.nulls_equal).then_some(UniqueKey { key, is_prefix: has_null })
+        (!has_null || self.nulls_equal).then_some(UniqueKey { key, is_prefix: has_null || self.deferrable })
     }
 
     /// Makes `key` that of a row in this index: the primary one, or another with the row's primary key columns as `suffix`.
     pub fn set_key(&self, key: &mut Vec<u8>, row: &[Value], suffix: &[u8]) {
         key.clear();
         key.extend_from_slice(&self.prefix);
-        if self.append_columns(row, key) || !self.unique {
+        if self.append_columns(row, key) || !self.unique || self.deferrable {
             key.extend_from_slice(suffix);
         }
     }
 
-    /// Makes `entry` key and value of a row in this secondary index.
-    pub fn set_entry(&self, (key, suffix): &mut (Vec<u8>, Vec<u8>), primary: &IndexLayout, row: &[Value]) {
-        suffix.clear();
-        primary.append_columns(row, suffix);
-        self.set_key(key, row, suffix);
+    /// Makes `entry` key and value of a row in this secondary index; whether it has one.
+    pub fn set_entry(&self, (key, value): &mut (Vec<u8>, Vec<u8>), primary: &IndexLayout, row: &[Value]) -> bool {
+        if !self.holds(row) {
+            return false;
+        }
+        value.clear();
+        primary.append_columns(row, value);
+        self.set_key(key, row, value);
+        self.included.iter().for_each(|place| row::encode_key(value, &row[*place], false));
+        true
     }
 
     /// The key of the row to which the entry with this value belongs; `primary` is the prefix of the primary index.
     pub fn row_key_of(&self, primary: &[u8], entry: &[u8]) -> Result<Vec<u8>> {
-        Ok([primary, entry].concat())
+        let mut included: &[u8] = if self.included.is_empty() { &[] } else { entry };
+        self.suffix.iter().try_for_each(|descending| row::skip_key(&mut included, *descending))?;
+        Ok([primary, &entry[..entry.len() - included.len()]].concat())
     }
 
     /// The encoding of as many of the first columns as are among `places`, whose values are `values`.
@@ -131,7 +175,7 @@ impl IndexLayout {
         let mut key = self.prefix.clone();
         for column in &self.columns {
             let Some(at) = places.iter().position(|place| *place == column.place) else { break };
-            row::encode_key(&mut key, &values[at], column.descending);
+            column.encode(&mut key, &values[at]);
         }
         key
     }
@@ -140,7 +184,7 @@ impl IndexLayout {
     pub fn prefix_key(&self, values: &[Value]) -> Vec<u8> {
         let mut key = self.prefix.clone();
         for (column, value) in self.columns.iter().zip(values) {
-            row::encode_key(&mut key, value, column.descending);
+            column.encode(&mut key, value);
         }
         key
     }
@@ -189,7 +233,8 @@ impl ScanLayout {
         });
         let mut row_columns: Vec<_> = columns.collect();
         row_columns.sort_by_key(|(id, ..)| *id);
-        let covering = if is_primary || scan.lock.is_some() { None } else { covering(scan, &layout) };
+        let may_cover = !is_primary && scan.lock.is_none() && index.is_decodable();
+        let covering = if may_cover { covering(scan, &layout) } else { None };
         Ok(ScanLayout {
             is_primary,
             primary_prefix: TableKey::prefix(table.id.0, table.primary.id.0),
@@ -217,11 +262,8 @@ impl ScanLayout {
     }
 
     /// The key of the row to which an index entry belongs.
-    pub fn row_key(&self, suffix: &[u8]) -> Vec<u8> {
-        let mut key = Vec::with_capacity(self.primary_prefix.len() + suffix.len());
-        key.extend_from_slice(&self.primary_prefix);
-        key.extend_from_slice(suffix);
-        key
+    pub fn row_key(&self, entry: &[u8]) -> Result<Vec<u8>> {
+        self.index.row_key_of(&self.primary_prefix, entry)
     }
 }
 
@@ -251,8 +293,14 @@ fn damaged() -> Error {
 
 /// How to answer from the index alone, if its key holds every wanted column in a form that decodes to the same value.
 fn covering(scan: &Scan, layout: &IndexLayout) -> Option<Vec<KeyPart>> {
-    let primary = key_columns(&scan.table, &scan.table.primary);
-    let columns = layout.columns.iter().chain(&primary);
+    let table = &scan.table;
+    let included = layout.included.iter().map(|place| KeyColumn {
+        place: *place,
+        ty: table.columns[*place].ty.clone(),
+        descending: false,
+        nulls_first: false,
+    });
+    let columns = layout.columns.iter().cloned().chain(key_columns(table, &table.primary, 0)).chain(included);
     let mut wanted: Vec<Option<usize>> = scan.columns.iter().copied().map(Some).collect();
     let mut parts = Vec::new();
     for column in columns {
@@ -342,7 +390,7 @@ fn key_span(layout: &IndexLayout, span: &IndexSpan, env: &Env) -> Result<Option<
         (BoundKey::None, BoundKey::None) => return Ok(Some(Span::prefix(&key))),
         other => other,
     };
-    Ok(Some(bounded(&key, lower, upper, column.descending)))
+    Ok(Some(bounded(&key, lower, upper, column)))
 }
 
 enum BoundKey {
@@ -362,21 +410,21 @@ fn bound_key(prefix: &[u8], bound: &Bound, column: &KeyColumn, env: &Env) -> Res
     Ok(BoundKey::At { key, inclusive: matches!(bound, Bound::Inclusive(_)) })
 }
 
-/// The span between two bounds of one column; NULLs (last ascending, first descending) are outside.
-fn bounded(prefix: &[u8], lower: BoundKey, upper: BoundKey, descending: bool) -> Span {
+/// The span between two bounds of one column; NULLs are outside.
+fn bounded(prefix: &[u8], lower: BoundKey, upper: BoundKey, column: &KeyColumn) -> Span {
     let mut null = prefix.to_vec();
-    row::encode_key(&mut null, &Value::Null, descending);
-    let (first, last) = if descending { (upper, lower) } else { (lower, upper) };
+    column.encode(&mut null, &Value::Null);
+    let (first, last) = if column.descending { (upper, lower) } else { (lower, upper) };
     let start = match first {
         BoundKey::At { key, inclusive: true } => key,
         BoundKey::At { key, inclusive: false } => prefix_end(&key),
-        _ if descending => prefix_end(&null),
+        _ if column.nulls_first => prefix_end(&null),
         _ => prefix.to_vec(),
     };
     let end = match last {
         BoundKey::At { key, inclusive: true } => prefix_end(&key),
         BoundKey::At { key, inclusive: false } => key,
-        _ if descending => prefix_end(prefix),
+        _ if column.nulls_first => prefix_end(prefix),
         _ => null,
     };
     Span { start, end }

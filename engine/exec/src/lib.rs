@@ -43,7 +43,7 @@ pub mod settings;
 mod system;
 
 pub use ddl::{CatalogChange, DdlContext, open_abandoned, password, run_ddl};
-pub use dml::{Inserter, finish_statement};
+pub use dml::{Deferred, DeferredMark, Inserter, finish_statement};
 pub use env::{Effects, Env, Facts, SessionSequences, pg_to_wall, wall_to_pg};
 pub use keys::ScanLayout;
 pub use memory::{MemoryCharge, QueryMemory, SessionMemory};

@@ -217,10 +217,10 @@ impl Tree {
         if delete.returning.is_some() || !delete.rules.referenced_by.is_empty() || !sort.is_empty() {
             return;
         }
-        let keys = || table.indexes.iter().chain([&table.primary]).flat_map(|index| &index.columns);
+        let indexed: Vec<_> = table.all_indexes().flat_map(|index| index.used_columns()).collect();
         layout.row_columns.retain(|(id, place, _)| {
             let is_it = &mut |part: &Expr| matches!(part, Expr::Column { slot, .. } if slot == place);
-            keys().any(|key| key.column.0 == *id) || filter.as_ref().is_some_and(|filter| filter.any(is_it))
+            indexed.iter().any(|column| column.0 == *id) || filter.as_ref().is_some_and(|filter| filter.any(is_it))
         });
     }
 

@@ -4,14 +4,19 @@ use crate::binder::{self, BindContext};
 use crate::optimizer::{Options, optimize};
 use crate::parser::{Statement, StatementKind};
 use crate::plan::{OutputColumn, Plan, PlanBody};
-use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Type, Value};
 use std::sync::Arc;
 
 /// Binds and plans a statement that the catalog has a part in; `EXPLAIN` plans what it explains.
 pub fn plan(statement: &Statement, context: BindContext<'_>, options: Options) -> Result<Plan> {
+    plan_for(statement, context, options, &[])
+}
+
+/// The same; if `values` are given for the parameters, the plan is right for these alone.
+pub fn plan_for(statement: &Statement, context: BindContext<'_>, options: Options, values: &[Value]) -> Result<Plan> {
     if let StatementKind::Explain { options: shown, statement } = &statement.kind {
-        let mut plan = plan(statement, context, options)?;
+        let mut plan = plan_for(statement, context, options, values)?;
         let needs = std::mem::take(&mut plan.needs);
         let parameters = plan.parameters.clone();
         let notices = plan.notices.clone();
@@ -19,6 +24,7 @@ pub fn plan(statement: &Statement, context: BindContext<'_>, options: Options) -
         let column = OutputColumn { name: "QUERY PLAN".into(), ty, origin: None };
         return Ok(Plan {
             room: plan.room,
+            wants_values: plan.wants_values,
             body: PlanBody::Explain { options: *shown, plan: Arc::new(plan) },
             init: Vec::new(),
             ctes: Vec::new(),
@@ -30,21 +36,32 @@ pub fn plan(statement: &Statement, context: BindContext<'_>, options: Options) -
         });
     }
     if let StatementKind::Declare { name, hold, statement } = &statement.kind {
-        let mut plan = plan(statement, context, options)?;
+        let mut plan = plan_for(statement, context, options, values)?;
         let needs = std::mem::take(&mut plan.needs);
         if !matches!(plan.body, PlanBody::Query(_)) {
             return Err(Error::new(SqlState::INVALID_CURSOR_DEFINITION, "DECLARE CURSOR takes a query"));
         }
-        let room = plan.room;
+        let (room, wants_values) = (plan.room, plan.wants_values);
         let (parameters, notices) = (plan.parameters.clone(), plan.notices.clone());
         let body = PlanBody::Declare { name: name.clone(), hold: *hold, plan: Arc::new(plan) };
         let (init, ctes) = (Vec::new(), Vec::new());
-        return Ok(Plan { body, init, ctes, columns: None, parameters, tag: "DECLARE CURSOR", notices, room, needs });
+        return Ok(Plan {
+            body,
+            init,
+            ctes,
+            columns: None,
+            parameters,
+            tag: "DECLARE CURSOR",
+            notices,
+            room,
+            needs,
+            wants_values,
+        });
     }
     let room = statement.room.max(context.catalog.room());
     let bound = binder::bind(statement, context)?;
     let room = room.plus(bound.room);
-    let mut plan = room.provide(|| optimize(bound, options, room))?;
+    let mut plan = room.provide(|| optimize(bound, options, values, room))?;
     if let (PlanBody::CopyFrom(copy), StatementKind::Copy(source)) = (&mut plan.body, &statement.kind) {
         copy.format = source.format.clone();
     }
@@ -62,5 +79,5 @@ pub fn plan_arguments(execute: &Statement, types: &[Type], context: BindContext<
         &[]
     };
     let room = execute.room;
-    room.provide(|| optimize(binder::bind_arguments(args, types, context)?, Options::default(), room))
+    room.provide(|| optimize(binder::bind_arguments(args, types, context)?, Options::default(), &[], room))
 }

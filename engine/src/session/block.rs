@@ -212,6 +212,7 @@ impl Session {
         block.view = None;
         block.overlay = false;
         block.streams.clear();
+        self.deferred.forget_checks();
     }
 
     /// Nothing that the open block reads is revealed before it is committed, or [`Session::confirm`] has succeeded.
@@ -260,6 +261,7 @@ impl Session {
         if self.block.take().is_some_and(|block| block.explicit) {
             self.has_kept_block = committed;
         }
+        self.deferred.clear();
         self.end_cursors(committed);
         if self.settings.in_transaction() {
             Arc::make_mut(&mut self.settings).end_transaction(committed);
@@ -269,11 +271,17 @@ impl Session {
 
     /// Commits what is open, block or not.
     pub(super) async fn commit_block(&mut self) -> Result<(), Error> {
-        if let Some(schema) = self.path.temporary {
-            self.end_temporary_tables(schema).await?;
-        }
         if self.block.as_ref().is_some_and(|block| block.explicit) {
             self.begin_job("COMMIT".into());
+        }
+        if self.deferred.has_checks()
+            && let Err(error) = self.check_deferred(None).await
+        {
+            self.abandon().await;
+            return Err(error);
+        }
+        if let Some(schema) = self.path.temporary {
+            self.end_temporary_tables(schema).await?;
         }
         let protocol = self.settings.derived().commit_protocol;
         let Some(block) = &mut self.block else { return Ok(()) };

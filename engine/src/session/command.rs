@@ -47,6 +47,7 @@ impl Session {
             K::Release(name) => self.release(name).await?,
             K::RollbackTo(name) => self.rollback_to(name).await?,
             K::SetTransaction { modes, session } => self.set_transaction(*modes, *session, mode)?,
+            K::SetConstraints { names, deferred } => self.set_constraints(names, *deferred, mode).await?,
             K::Set { name, value, local } => self.set(name, value.as_deref(), *local, mode).await?,
             K::Reset(name) => self.reset(name.as_deref(), mode)?,
             K::Show(name) => return self.show(name.as_deref()),

@@ -249,7 +249,7 @@ impl Session {
         self.begin_job(Arc::clone(&prepared.sql));
         let _running = self.job.run();
         let mark = self.mark();
-        let result = match self.plan_of(prepared) {
+        let result = match self.plan_for(prepared, params) {
             Ok(planned) => match self.permit(&planned) {
                 Ok(()) => {
                     if planned.closed.is_none()
@@ -297,7 +297,7 @@ impl Session {
     }
 
     /// The error of a statement as its client may see it: another one, if it comes of rows that will never be committed.
-    async fn as_told(&mut self, error: Error) -> Error {
+    pub(super) async fn as_told(&mut self, error: Error) -> Error {
         // A cancelled statement must return without further waits.
         let cancelled = error.is(SqlState::QUERY_CANCELED) || error.is(SqlState::ADMIN_SHUTDOWN);
         let other = if cancelled { None } else { self.confirm().await.err() };

@@ -137,8 +137,11 @@ impl Session {
         }
     }
 
-    /// Fails if SET ROLE or SET SESSION AUTHORIZATION may not make this role of the session; other settings pass.
+    /// Fails if SET ROLE or SET SESSION AUTHORIZATION may not make this role of the session, or the role may not set this value.
     pub(super) async fn may_become(&self, setting: &str, value: Option<&[String]>) -> Result<(), Error> {
+        for value in value.unwrap_or_default() {
+            quorate_exec::settings::may_set(&self.identity.actor, setting, value)?;
+        }
         let (Some([name]), ROLE | AUTHORIZATION) = (value, setting) else { return Ok(()) };
         if setting == ROLE && name == "none" {
             return Ok(());

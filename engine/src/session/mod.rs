@@ -19,6 +19,7 @@
 //!                  execution.rs (attempts, rows)   stream.rs (unfetched rows)   closed.rs (waiting for DDL)
 //!                  declared.rs (parameters and rows of named types)
 //!   a transaction  block.rs (begin, end)   savepoint.rs   two_phase.rs (PREPARE TRANSACTION)
+//!                  constraints.rs (deferred checks)
 //!   without a plan command.rs (dispatch)   settings.rs   cursor.rs   table_lock.rs   standalone.rs (VACUUM and its like)
 //!                  cluster.rs (SHOW NODES, SHOW RANGES)   commit_trace.rs
 //!   COPY           copy.rs (in)   copy_out.rs
@@ -50,6 +51,7 @@ mod closed;
 mod cluster;
 mod command;
 mod commit_trace;
+mod constraints;
 mod copy;
 mod copy_out;
 mod cursor;

@@ -281,7 +281,7 @@ impl Session {
         let view = self.view()?;
         let actor = Some(&*self.identity.actor);
         let context = BindContext { catalog: view, path: &self.path, sql: &sql, parameters: &given, literals, actor };
-        let (plan, basis) = self.plan(&statement, context)?;
+        let (plan, basis) = self.plan(&statement, context, &[])?;
         plan.needs.check_schemas(view, &self.identity.actor)?;
         let parameters = plan.parameters.clone();
         let planned = self.planned(plan, basis)?;
@@ -300,12 +300,19 @@ impl Session {
     }
 
     /// Plans a statement, unless that is cancelled or takes too long.
-    fn plan(&self, statement: &Statement, context: BindContext<'_>) -> Result<(Plan, Arc<Basis>), Error> {
+    fn plan(
+        &self,
+        statement: &Statement,
+        context: BindContext<'_>,
+        values: &[Value],
+    ) -> Result<(Plan, Arc<Basis>), Error> {
         let (runtime, timeout) = (&self.gateway.runtime, self.settings.derived().statement_timeout);
         let deadline = (timeout > 0).then(|| runtime.now() + Duration::from_millis(timeout));
         let interrupt = Interrupt::new(runtime.clone(), self.cancel.signals(), deadline);
         let (plan, basis) = Basis::of(context.catalog, |catalog| {
-            interrupt.watch_sync(|| compile::plan(statement, BindContext { catalog, ..context }, self.planning()))
+            interrupt.watch_sync(|| {
+                compile::plan_for(statement, BindContext { catalog, ..context }, self.planning(), values)
+            })
         });
         Ok((plan.map_err(|error| told_why(error, &self.cancel))?, basis))
     }
@@ -330,6 +337,21 @@ impl Session {
         {
             return Ok(planned);
         }
+        let planned = self.plan_again(prepared, &[])?;
+        if !self.has_overlay() {
+            *prepared.planned.lock() = Some(planned.clone());
+        }
+        Ok(planned)
+    }
+
+    /// The plan for one execution: one of its own, if the values of the parameters decide which indexes serve.
+    pub(super) fn plan_for(&self, prepared: &Prepared, values: &[Value]) -> Result<Planned, Error> {
+        let planned = self.plan_of(prepared)?;
+        if planned.program.plan.wants_values { self.plan_again(prepared, values) } else { Ok(planned) }
+    }
+
+    fn plan_again(&self, prepared: &Prepared, values: &[Value]) -> Result<Planned, Error> {
+        let view = self.view()?;
         let given: Vec<Option<Type>> = if prepared.literals {
             prepared.given.clone()
         } else {
@@ -343,16 +365,13 @@ impl Session {
             literals: prepared.literals,
             actor: Some(&self.identity.actor),
         };
-        let (plan, basis) = self.plan(&prepared.statement, context)?;
+        let (plan, basis) = self.plan(&prepared.statement, context, values)?;
         if plan.parameters != *self.parameter_types(prepared) {
             return Err(replanned());
         }
         let planned = self.planned(plan, basis)?;
         if !prepared.literals && !same_columns(planned.columns.as_deref(), prepared.columns.as_deref()) {
             return Err(replanned());
-        }
-        if !self.has_overlay() {
-            *prepared.planned.lock() = Some(planned.clone());
         }
         Ok(planned)
     }

@@ -12,6 +12,7 @@ pub(super) struct Savepoint {
     /// Streams begun before it.
     streams: u64,
     mark: Mark,
+    deferred: quorate_exec::DeferredMark,
     first: bool,
     /// The catalog, if it held changes of this transaction; otherwise it is that of the transaction's S, which may move.
     changed: Option<Arc<CatalogView>>,
@@ -33,6 +34,7 @@ impl Session {
                 name: name.to_owned(),
                 streams: self.streams,
                 mark: txn.mark(),
+                deferred: self.deferred.mark(),
                 first: block.statements == 0,
                 changed: block.view.clone().filter(|_| block.overlay),
                 settings,
@@ -69,6 +71,7 @@ impl Session {
         let (first, mark, settings) = (savepoint.first, savepoint.mark, savepoint.settings.clone());
         let changed = savepoint.changed.clone();
         block.read_only = savepoint.read_only;
+        self.deferred.rollback_to(savepoint.deferred);
         // Streams opened since the savepoint may have read writes that are now undone.
         let begun = savepoint.streams;
         block.streams.retain(|number, _| *number <= begun);

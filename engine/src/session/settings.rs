@@ -60,7 +60,7 @@ impl Session {
     }
 
     /// A pipeline is a transaction, but no block: what is set for it holds, with a warning.
-    fn warn_outside_of_blocks(&mut self, what: &str, mode: ExecuteMode) {
+    pub(super) fn warn_outside_of_blocks(&mut self, what: &str, mode: ExecuteMode) {
         let explicit = self.block.as_ref().is_some_and(|block| block.explicit);
         if !explicit && mode != ExecuteMode::Text {
             let text = format!("{what} can only be used in transaction blocks");

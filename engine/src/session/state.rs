@@ -75,6 +75,8 @@ pub struct Session {
     pub(super) cursors: BTreeMap<String, SqlCursor>,
     pub(super) cancel: CancelHandle,
     pub(super) sequences: Arc<SessionSequences>,
+    /// The deferred constraints of the open transaction.
+    pub(super) deferred: Arc<quorate_exec::Deferred>,
     /// The statement that runs, or ran last.
     pub(super) job: Arc<Job>,
     pub(super) memory: Arc<SessionMemory>,
@@ -127,6 +129,7 @@ impl Session {
             cursors: BTreeMap::new(),
             cancel,
             sequences: Arc::default(),
+            deferred: Arc::default(),
             path: Arc::new(path),
             temporary: None,
             names: None,
@@ -345,6 +348,7 @@ impl Session {
             runtime: self.gateway.runtime.clone(),
             sequences: self.gateway.sequences.clone(),
             session_sequences: self.sequences.clone(),
+            deferred: self.deferred.clone(),
             job: self.job.run(),
             memory: self.memory.clone(),
             cluster: self.gateway.cluster.clone(),

@@ -51,6 +51,9 @@ impl Session {
         if self.block.as_ref().is_some_and(|block| block.txn.is_none()) {
             self.ensure_transaction().await?;
         }
+        if self.deferred.has_checks() {
+            self.check_deferred(None).await?;
+        }
         let Some(txn) = self.block.as_mut().and_then(|block| block.txn.as_mut()) else { return Ok(()) };
         if txn.is_changing_catalog() {
             return Err(Error::unsupported(

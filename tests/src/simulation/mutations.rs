@@ -75,6 +75,13 @@ pub const MUTATIONS: &[Mutation] = &[
         seed: Some(188),
         within: Some(200),
     },
+    Mutation {
+        name: "deferred-key-unread",
+        what: "the check of a deferred key need not hold at the commit",
+        workload: "deferred",
+        seed: Some(0),
+        within: Some(200),
+    },
     // The planner checks liveness too, so a majority can die only between that check and the change.
     Mutation {
         name: "dead-majority",

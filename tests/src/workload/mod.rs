@@ -11,6 +11,7 @@
 //!   sequential   inserts one after the other          a read that sees the later one sees the earlier one
 //!   foreign-key  parents deleted, children inserted   no orphan
 //!   unique       the same value from everywhere       one row each
+//!   deferred     guests who trade seats               deferred keys and a unique partial index hold
 //!   index        an indexed column that changes       the index says what the table says
 //!   schema       indexes, checks and columns that come and go  they hold for every row
 //!   tpcc         a small warehouse                    TPC-C's own conditions
@@ -24,6 +25,7 @@ mod append;
 mod bank;
 mod clients;
 mod counter;
+mod deferred;
 mod foreign_key;
 mod index;
 mod large;
@@ -45,7 +47,7 @@ use quorate_bench::target::{Target, TargetError};
 use std::sync::Arc;
 
 /// The names of the workloads.
-pub const NAMES: [&str; 17] = [
+pub const NAMES: [&str; 18] = [
     "bank",
     "list-append",
     "register",
@@ -63,6 +65,7 @@ pub const NAMES: [&str; 17] = [
     "mutex",
     "schema",
     "wide",
+    "deferred",
 ];
 
 /// The operations of clients, and the invariants to check.
@@ -102,6 +105,7 @@ pub fn named(name: &str) -> Arc<dyn Workload> {
         "sequential" => Arc::new(sequential::Sequential::default()),
         "foreign-key" => Arc::new(foreign_key::ForeignKey::default()),
         "unique" => Arc::new(unique::Unique::default()),
+        "deferred" => Arc::new(deferred::Deferred::default()),
         "index" => Arc::new(index::Index::default()),
         "mutex" => Arc::new(mutex::Doors::default()),
         "schema" => Arc::new(schema::Schema::default()),

@@ -493,7 +493,10 @@ fn hex(bytes: &[u8]) -> String {
 fn show_columns(table: &Table, index: &Index, mut rest: &[u8]) -> String {
     let mut out = String::new();
     for key in &index.columns {
-        let Some(column) = table.column(key.column).filter(|_| !rest.is_empty()) else { break };
+        let Some(column) = table.column(key.column).filter(|_| !rest.is_empty()) else {
+            out.push_str(&hex(rest));
+            break;
+        };
         match decode_key(&mut rest, &column.ty, key.descending) {
             Ok(value) if value.is_null() => out.push_str("/NULL"),
             Ok(value) => {

@@ -32,7 +32,8 @@ pub async fn alter_table(writer: &mut Writer<'_, '_>, table: &Arc<Table>, action
             AlterAction::DropColumn { column, checks, cascade } => {
                 drop_column(writer, id, *column, checks, *cascade).await?;
             }
-            AlterAction::AddPrimaryKey(index) => add_primary_key(writer, id, index).await?,
+            AlterAction::AddPrimaryKey(index) => super::key_change::add_primary_key(writer, id, index).await?,
+            AlterAction::Keys(change) => super::key_change::apply(writer, id, change).await?,
             AlterAction::AddUnique(index) => create::create_index(writer, id, index).await?,
             AlterAction::AddCheck { check, not_valid } => {
                 constraint::add_check(writer, id, check, *not_valid).await?;
@@ -251,7 +252,8 @@ fn refuse_viewed(writer: &Writer<'_, '_>, id: TableId, types: &[(ColumnId, Type)
     Err(Error::unsupported(message, "Drop the view, and create it again afterwards.").with_detail(detail))
 }
 
-async fn add_primary_key(writer: &mut Writer<'_, '_>, id: TableId, index: &NewIndex) -> Result<()> {
+/// Writes the table anew under its primary key.
+pub async fn add_primary_key(writer: &mut Writer<'_, '_>, id: TableId, index: &NewIndex) -> Result<()> {
     let before = writer.table(id)?;
     if before.has_primary_key() {
         return Err(Error::new(
@@ -306,7 +308,8 @@ async fn drop_constraint(writer: &mut Writer<'_, '_>, id: TableId, name: &str, c
     drop::drop_objects(writer, &[Object::whole(constraint)], cascade).await
 }
 
-async fn set_not_null(writer: &mut Writer<'_, '_>, id: TableId, column: ColumnId) -> Result<()> {
+/// SET NOT NULL, which checks the rows that exist.
+pub async fn set_not_null(writer: &mut Writer<'_, '_>, id: TableId, column: ColumnId) -> Result<()> {
     let before = writer.table(id)?;
     let place = before.place(column).ok_or_else(|| Error::internal("a plan names a column that is gone"))?;
     let layout = TableLayout::new(before.clone());

@@ -9,7 +9,9 @@ use super::super::sequence::retry;
 use super::super::{Env, Row};
 use super::writer::Writer;
 use crate::dml::duplicated_key;
+use quorate_planner::binder::bind_indexes;
 use quorate_planner::catalog::{Index, IndexId, Table};
+use quorate_planner::plan::BoundIndex;
 use quorate_storage::Span;
 use quorate_txn::{Isolation, Scan, Transaction, TxnId, WriteBatch};
 use quorate_types::error::{Error, Result, SqlState};
@@ -58,13 +60,25 @@ impl<'t> Rows<'t> {
 
 /// Writes the entries of a new index of `table`.
 pub async fn build_index(writer: &mut Writer<'_, '_>, table: &Table, index: &Index) -> Result<()> {
-    let layout = TableLayout::new(Arc::new(table.clone()));
-    let index_layout = IndexLayout::new(table, index);
+    let layout = TableLayout::of_index(table, index);
+    let bound = bind_indexes(&writer.view, &layout.table)?;
     let mut rows = Rows::new(writer, &layout);
-    while let Some(page) = rows.next(writer).await? {
+    while let Some(mut page) = rows.next(writer).await? {
         writer.context.env.facts.job.wrote(page.len());
-        let encode = |pair: &mut _, row: &Row| index_layout.set_entry(pair, &layout.primary, row);
-        write_entries(writer, table, index, &Arc::new(page), encode).await?;
+        compute(writer.context.env, &layout, &bound, &mut page).await?;
+        write_entries(writer, &layout, Some(0), &Arc::new(page)).await?;
+    }
+    Ok(())
+}
+
+/// Appends to rows the values that the indexes of `layout` compute.
+pub async fn compute(env: &mut Env, layout: &TableLayout, bound: &[BoundIndex], rows: &mut [Row]) -> Result<()> {
+    if bound.is_empty() {
+        return Ok(());
+    }
+    for row in rows {
+        interrupt::turn(8).await?;
+        layout.compute(env, bound, row)?;
     }
     Ok(())
 }
@@ -87,12 +101,13 @@ pub async fn rebuild(
 }
 
 /// Writes rows into all indexes of a table that is built anew.
-pub async fn write_rows(writer: &mut Writer<'_, '_>, layout: &TableLayout, rows: Vec<Row>) -> Result<()> {
+pub async fn write_rows(writer: &mut Writer<'_, '_>, layout: &TableLayout, mut rows: Vec<Row>) -> Result<()> {
     writer.context.env.facts.job.wrote(rows.len());
-    let (table, rows) = (&layout.table, Arc::new(rows));
+    let bound = bind_indexes(&writer.view, &layout.table)?;
+    compute(writer.context.env, layout, &bound, &mut rows).await?;
+    let rows = Arc::new(rows);
     for place in layout.indexes() {
-        let index = place.map_or(&table.primary, |place| &table.indexes[place]);
-        write_entries(writer, table, index, &rows, |pair, row| _ = layout.set_pair(pair, place, row)).await?;
+        write_entries(writer, layout, place, &rows).await?;
     }
     Ok(())
 }
@@ -106,22 +121,25 @@ pub async fn renew_index_ids(writer: &mut Writer<'_, '_>, table: &mut Table) -> 
     Ok(())
 }
 
-/// Writes what `encode` makes of each row into an index: in a transaction of its own, unless the statement is part of a block.
+/// Writes the entries of rows into the index at `place`: in a transaction of its own, unless the statement is part of a block.
 async fn write_entries(
     writer: &mut Writer<'_, '_>,
-    table: &Table,
-    index: &Index,
+    of_table: &TableLayout,
+    place: Option<usize>,
     rows: &Arc<Vec<Row>>,
-    encode: impl Fn(&mut (Vec<u8>, Vec<u8>), &Row),
 ) -> Result<()> {
-    let (layout, mut batch, mut pair) = (IndexLayout::new(table, index), WriteBatch::default(), Default::default());
+    let (layout, mut batch, mut pair) = (of_table.index(place), WriteBatch::default(), Default::default());
     for row in rows.iter() {
         interrupt::turn(8).await?;
-        encode(&mut pair, row);
-        batch.push(&pair.0, Some(&pair.1));
+        if of_table.set_pair(&mut pair, place, row) {
+            batch.push(&pair.0, Some(&pair.1));
+        }
+    }
+    if batch.count() == 0 {
+        return Ok(());
     }
     let duplicate = if writer.in_block {
-        write_chunk(writer.context.txn, &layout, rows, batch).await?
+        write_chunk(writer.context.txn, layout, rows, batch).await?
     } else {
         let began = writer.began;
         retry(writer.context.client, |txn| {
@@ -135,7 +153,7 @@ async fn write_entries(
         })
         .await?
     };
-    duplicate.map_or(Ok(()), |place| Err(not_unique(writer.context.env, table, index, &layout, &rows[place])))
+    duplicate.map_or(Ok(()), |at| Err(not_unique(writer.context.env, of_table, place, &rows[at])))
 }
 
 /// Buffers entries of a unique index that was empty at `empty_at`, unless their keys have to be looked up; whether it has.
@@ -147,7 +165,7 @@ pub async fn write_unread(
 ) -> Result<bool> {
     interrupt::turn(batch.count()).await?;
     // Entries with a NULL have different keys, also where they count as equal.
-    Ok(index.unique && !index.nulls_equal && txn.write_new(batch, empty_at).await?)
+    Ok(index.unique && !index.nulls_equal && !index.deferrable && txn.write_new(batch, empty_at).await?)
 }
 
 /// Buffers the entries of `rows`, or returns the place of one whose key is taken. That is a duplicate, never an entry of an attempt
@@ -176,8 +194,9 @@ async fn write_chunk(
 }
 
 /// The error of an index that cannot be unique, because of this row.
-pub fn not_unique(env: &Env, table: &Table, index: &Index, layout: &IndexLayout, row: &Row) -> Error {
-    let key = duplicated_key(env, table, layout, row);
+pub fn not_unique(env: &Env, layout: &TableLayout, place: Option<usize>, row: &Row) -> Error {
+    let (table, index) = (&layout.table, layout.descriptor(place));
+    let key = duplicated_key(env, table, index, &layout.index(place).values(row));
     let detail = key.map_or_else(|| "Duplicate keys exist.".to_owned(), |key| format!("{key} is duplicated."));
     Error::new(SqlState::UNIQUE_VIOLATION, format!("could not create unique index \"{}\"", index.name))
         .with_detail(detail)

@@ -51,10 +51,11 @@ fn checked_parent(action: &AlterAction, table: &Table) -> Option<TableId> {
 fn needs_rows(action: &AlterAction, table: &Table) -> bool {
     match action {
         // Without its primary key a table is written anew.
-        AlterAction::DropColumn { column, .. } => table.primary.columns.iter().any(|key| key.column == *column),
+        AlterAction::DropColumn { column, .. } => table.primary.used_columns().contains(column),
         AlterAction::DropConstraint { name, .. } => table.has_primary_key() && table.primary.name == *name,
         AlterAction::AddColumn { column, serial, fill } => serial.is_some() || fill.is_some() || !column.nullable,
         AlterAction::AddCheck { not_valid, .. } | AlterAction::AddForeignKey { not_valid, .. } => !not_valid,
+        AlterAction::Keys(change) => change.builds(),
         AlterAction::SetTypes { convert, .. } => convert.is_some(),
         AlterAction::SetNullable { nullable, .. } => !nullable,
         AlterAction::AddPrimaryKey(_) | AlterAction::AddUnique(_) | AlterAction::Validate { .. } => true,

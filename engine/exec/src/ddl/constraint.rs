@@ -8,6 +8,7 @@ use super::writer::Writer;
 use quorate_planner::catalog::{ForeignKey, Reference, Table, TableId};
 use quorate_planner::plan::ddl::{NewCheck, NewForeignKey};
 use quorate_planner::plan::{Expr, ForeignKeyLink};
+use quorate_storage::Feature;
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
@@ -19,19 +20,11 @@ pub async fn add_foreign_key(
     validate: bool,
 ) -> Result<()> {
     let id = writer.id().await?;
-    let parent = key.parent.as_ref().map_or(child, |parent| parent.id);
+    let mut foreign_key = ForeignKey { id, ..key.descriptor(child, validate) };
+    // MATCH FULL of one column changes nothing, and nodes of 0.2.0 accept it without keeping it.
+    foreign_key.match_full &= key.columns.len() > 1 || writer.context.client.version().has(Feature::TaggedDescriptors);
+    let parent = foreign_key.parent;
     super::temporary::check_foreign_key(writer, &*writer.table(child)?, &*writer.table(parent)?)?;
-    let foreign_key = ForeignKey {
-        id,
-        name: key.name.clone(),
-        columns: key.columns.clone(),
-        parent,
-        parent_columns: key.parent_columns.clone(),
-        on_delete: key.on_delete,
-        on_update: key.on_update,
-        validated: validate,
-        delete_sets: key.delete_sets.clone(),
-    };
     if validate {
         validate_foreign_key(writer, child, &foreign_key).await?;
     }
@@ -39,7 +32,7 @@ pub async fn add_foreign_key(
     table.foreign_keys.push(foreign_key);
     writer.put_table(table).await?;
     let mut parent = writer.table(parent)?.as_ref().clone();
-    parent.referenced_by.push(Reference { child, foreign_key: id });
+    parent.referenced_by.push(Reference { child, foreign_key: id, suspended: false });
     writer.put_table(parent).await
 }
 

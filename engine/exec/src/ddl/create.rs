@@ -5,6 +5,7 @@ use super::super::operator::Operator;
 use super::super::sequence::SequenceState;
 use super::writer::Writer;
 use super::{build, constraint, definition};
+use quorate_planner::binder::bind_indexes;
 use quorate_planner::catalog::definition::for_all;
 use quorate_planner::catalog::quote_ident;
 use quorate_planner::catalog::{
@@ -13,6 +14,8 @@ use quorate_planner::catalog::{
 };
 use quorate_planner::plan::WriteRules;
 use quorate_planner::plan::ddl::{CommentOn, Copied, CreateTable, NewIndex, sequence_default};
+use quorate_storage::Feature;
+use quorate_txn::Client;
 use quorate_types::error::{Error, Result};
 use std::sync::Arc;
 
@@ -117,29 +120,35 @@ pub async fn create_serial(
 
 /// An index with a new id.
 pub async fn new_index(writer: &mut Writer<'_, '_>, index: &NewIndex) -> Result<Index> {
-    Ok(Index {
-        id: IndexId(writer.id().await?),
-        name: index.name.clone(),
-        columns: index.columns.clone(),
-        unique: index.unique,
-        constraint: index.constraint,
-        ready: true,
-        nulls_equal: index.nulls_equal,
-    })
+    let mut index = Index { id: IndexId(writer.id().await?), ready: true, ..for_cluster(writer.context.client, index) };
+    for text in Vec::from_iter(index.texts_mut()) {
+        *text = definition::settled(writer, text).await?;
+    }
+    Ok(index)
+}
+
+/// The index without operator classes, if the cluster has nodes of 0.2.0: those accept them, and cannot keep them.
+pub fn for_cluster(client: &Client, index: &NewIndex) -> NewIndex {
+    let mut index = index.clone();
+    if !client.version().has(Feature::TaggedDescriptors) {
+        index.columns.iter_mut().for_each(|key| key.class = 0);
+    }
+    index
 }
 
 /// Adds the hidden row id and returns the index over it.
 pub async fn add_rowid(writer: &mut Writer<'_, '_>, table: &mut Table) -> Result<Index> {
     let column = table.add_rowid();
     let name = format!("{}_{ROWID}", table.name);
-    let columns = vec![IndexColumn { column, descending: false }];
-    new_index(writer, &NewIndex { name, columns, unique: true, constraint: false, nulls_equal: false }).await
+    let columns = vec![IndexColumn::ascending(column)];
+    new_index(writer, &NewIndex { name, columns, unique: true, ..NewIndex::default() }).await
 }
 
 /// CREATE INDEX.
 pub async fn create_index(writer: &mut Writer<'_, '_>, table: TableId, index: &NewIndex) -> Result<()> {
-    let index = new_index(writer, index).await?;
+    let (interrupted, index) = (index.id, new_index(writer, index).await?);
     let mut table = writer.table(table)?.as_ref().clone();
+    table.indexes.retain(|known| known.id != interrupted);
     table.indexes.push(index.clone());
     build::build_index(writer, &table, &index).await?;
     writer.put_table(table).await
@@ -150,7 +159,7 @@ pub async fn fill(writer: &mut Writer<'_, '_>, id: TableId) -> Result<u64> {
     let table = writer.table(id)?;
     let tree = writer.context.program.source.clone();
     let tree = tree.ok_or_else(|| Error::internal("CREATE TABLE AS without a query"))?;
-    let rules = WriteRules::of_plain(table.clone());
+    let rules = WriteRules { indexes: bind_indexes(&writer.view, &table)?, ..WriteRules::of_plain(table.clone()) };
     let (mut table_writer, mut count) = (TableWriter::new(Arc::new(TableLayout::new(table.clone())), &rules), 0);
     let mut operator = Operator::new(&tree);
     while let Some(mut rows) = operator.next(writer.context).await? {
@@ -166,13 +175,5 @@ pub async fn fill(writer: &mut Writer<'_, '_>, id: TableId) -> Result<u64> {
 
 /// An index without columns, until the real one is known.
 fn empty_index() -> Index {
-    Index {
-        id: IndexId(0),
-        name: String::new(),
-        columns: Vec::new(),
-        unique: true,
-        constraint: false,
-        ready: true,
-        nulls_equal: false,
-    }
+    Index { unique: true, ready: true, ..Index::default() }
 }

@@ -22,6 +22,7 @@ mod create;
 mod definition;
 mod drop;
 mod grant;
+mod key_change;
 mod name;
 mod object;
 mod online;
@@ -70,6 +71,7 @@ pub struct CatalogChange {
 /// Runs a DDL statement.
 pub async fn run_ddl(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogChange> {
     if ddl_context.in_block {
+        key_change::refuse_with_open_checks(ddl_context.context.env, ddl)?;
         return change(ddl_context, ddl).await;
     }
     change_alone(ddl_context, ddl).await.map_err(apart::without_locks)
@@ -77,8 +79,9 @@ pub async fn run_ddl(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<Cata
 
 /// Outside a block, a statement may take steps in transactions of their own.
 async fn change_alone(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogChange> {
-    if let Ddl::CreateIndex { table, index } = ddl
-        && !closing::is_quick(&mut ddl_context.context, table).await?
+    if let Ddl::CreateIndex { table, index, concurrently } = ddl
+        && (*concurrently && !ddl_context.context.env.facts.catalog.is_temporary(table.schema)
+            || !closing::is_quick(&mut ddl_context.context, table).await?)
     {
         online::create_index(&mut ddl_context.context, table, index).await?;
         return Ok(CatalogChange::default());
@@ -133,7 +136,7 @@ async fn change_in(
         Ddl::Refresh { table, in_place, source } => {
             refresh::refresh(&mut writer, table.id, *in_place, source.is_some()).await?
         }
-        Ddl::CreateIndex { table, index } => create::create_index(&mut writer, table.id, index).await?,
+        Ddl::CreateIndex { table, index, .. } => create::create_index(&mut writer, table.id, index).await?,
         Ddl::RenameRelation { relation, name, checks } => {
             alter::rename_relation(&mut writer, relation, name, checks).await?;
             definition::rename(&mut writer, &view, database).await?;

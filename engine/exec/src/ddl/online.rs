@@ -12,17 +12,20 @@
 //! The keys of a unique index are looked up only after a batch has failed, as in `build`.
 //!
 //! If the statement fails or its client goes, the index goes with it. If the node is lost, it stays as one that is not ready:
-//! `\d` shows it as invalid, and it can be dropped.
+//! `\d` shows it as invalid, and it can be dropped. CREATE INDEX IF NOT EXISTS takes its build up again.
 
-use super::super::Row;
 use super::super::dml::{TableLayout, are_new};
 use super::super::keys::IndexLayout;
 use super::super::run::Context;
+use super::super::{Env, Row};
 use super::apart::change_table;
-use super::build::{LOOKUPS, not_unique, write_unread};
+use super::build::{LOOKUPS, compute, not_unique, write_unread};
 use crate::catalog::store;
 use quorate_net::runtime::Runtime;
+use quorate_planner::binder::bind_indexes;
+use quorate_planner::catalog::definition::for_all;
 use quorate_planner::catalog::{Index, IndexId, Table, TableId};
+use quorate_planner::plan::BoundIndex;
 use quorate_planner::plan::ddl::NewIndex;
 use quorate_storage::Span;
 use quorate_txn::jobs::Job;
@@ -49,35 +52,47 @@ const SORTED_BYTES: usize = 3 << 20;
 /// # Errors
 /// 40001 if the table has changed since, 23505 if the index cannot be unique, 42P07 if its name is taken.
 pub async fn create_index(context: &mut Context<'_>, table: &Arc<Table>, index: &NewIndex) -> Result<()> {
-    let (client, runtime) = (context.client, context.env.facts.runtime.clone());
-    let index = Index {
-        id: IndexId(store::allocate_ids(client, 1).await?),
-        name: index.name.clone(),
-        columns: index.columns.clone(),
-        unique: index.unique,
-        constraint: index.constraint,
-        ready: false,
-        nulls_equal: index.nulls_equal,
-    };
+    let (client, facts) = (context.client, context.env.facts.clone());
+    let is_new = table.index(index.id).is_none();
+    let index = if is_new { unready(context, index).await? } else { index.clone() };
+    let layout = TableLayout::of_index(table, &index);
+    let bound = bind_indexes(&facts.catalog, &layout.table)?;
+    let runtime = facts.runtime.clone();
     let unfinished = Unfinished { client: client.clone(), runtime, table: table.id, index: index.id, ready: false };
+    if is_new {
+        announce(client, table, &index).await?;
+    }
+    let columns = Some(index.used_columns().into_iter().map(|column| column.0).collect());
+    let empty_at = is_new.then(|| context.txn.read_id());
+    let filler = Filler { layout: &layout, index: &layout.secondary[0], bound, columns, job: &facts.job, empty_at };
+    if let Err(Failed { error, row }) = fill(client, &facts.runtime, context.env, filler).await {
+        unfinished.remove().await?;
+        return Err(row.map_or(error, |row| not_unique(context.env, &layout, Some(0), &row)));
+    }
+    unfinished.finish(&index.name).await
+}
+
+/// The descriptor of an index whose build begins.
+async fn unready(context: &mut Context<'_>, index: &NewIndex) -> Result<Index> {
+    let id = IndexId(store::allocate_ids(context.client, 1).await?);
+    let mut index = Index { id, ready: false, ..super::create::for_cluster(context.client, index) };
+    let for_all = for_all(&context.env.facts.catalog, context.env.facts.database_id);
+    for text in index.texts_mut() {
+        *text = text.settled(&context.env.types, &for_all)?;
+    }
+    Ok(index)
+}
+
+/// Step 1.
+async fn announce(client: &Client, table: &Table, index: &Index) -> Result<()> {
     change_table(client, table.id, LockWait::Wait, |now| {
-        if *now != **table {
+        if *now != *table {
             return Err(TxnError::Retry(RetryReason::CatalogChanged).into());
         }
         now.indexes.push(index.clone());
         Ok(())
     })
-    .await?;
-    let job = context.env.facts.job.clone();
-    if let Err(failed) = fill(client, &unfinished.runtime, table, (&index, context.txn.read_id()), &job).await {
-        let Failed { error, row } = failed;
-        unfinished.remove().await?;
-        return Err(match row {
-            Some(row) => not_unique(context.env, table, &index, &IndexLayout::new(table, &index), &row),
-            None => error,
-        });
-    }
-    unfinished.finish(&index.name).await
+    .await
 }
 
 /// An index that is being built; when it is dropped on the way, so is the index.
@@ -148,19 +163,8 @@ impl<E: Into<Error>> From<E> for Failed {
     }
 }
 
-/// Writes the entries of all rows into an index that was empty at `empty_at`.
-async fn fill(
-    client: &Client,
-    runtime: &Runtime,
-    table: &Arc<Table>,
-    (index, empty_at): (&Index, TxnId),
-    job: &Job,
-) -> Result<(), Failed> {
-    let mut layout = TableLayout::new(table.clone());
-    let is_needed = |id| index.columns.iter().chain(&table.primary.columns).any(|key| key.column.0 == id);
-    layout.all_columns.retain(|(id, ..)| is_needed(*id));
-    let columns = Some(index.columns.iter().map(|key| key.column.0).collect());
-    let mut filler = Filler { layout, index: IndexLayout::new(table, index), columns, job, empty_at: Some(empty_at) };
+/// Writes the entries of all rows.
+async fn fill(client: &Client, runtime: &Runtime, env: &mut Env, mut filler: Filler<'_>) -> Result<(), Failed> {
     // Of two batches, one is read while a task commits the other, on another processor if there is one.
     let mut todo = vec![(Span::prefix(&filler.layout.primary.prefix), LARGE_BATCH)];
     // Follows the traffic on the table, so that few large batches are read in vain.
@@ -170,14 +174,14 @@ async fn fill(
         interrupt::turn(1).await?;
         let next = todo.pop().map(|(span, size)| (span, size.min(most)));
         let read = match &next {
-            Some((span, size)) => filler.batch(client, span.clone(), *size).await.map(Some),
+            Some((span, size)) => filler.batch(client, env, span.clone(), *size).await.map(Some),
             None => Ok(None),
         };
         let disturbed = |(span, size): (Span, u64)| (span, (size / 8).max(1));
         if let Some((batch, commit)) = committing.take() {
             match commit.await.map_err(|error| Error::internal(format!("a commit of index entries ended: {error}")))? {
                 Ok(()) => {
-                    job.wrote(batch.rows);
+                    filler.job.wrote(batch.rows);
                     most += batch.size / 4;
                 }
                 Err(TxnError::Retry(_) | TxnError::TooOld { .. }) => {
@@ -213,10 +217,10 @@ struct Batch {
 
 struct Filler<'j> {
     job: &'j Job,
-    /// Decodes only the columns that an entry is made of.
-    layout: TableLayout,
-    index: IndexLayout,
-    /// What of a row its entry depends on.
+    layout: &'j TableLayout,
+    index: &'j IndexLayout,
+    bound: Vec<BoundIndex>,
+    /// The columns that an entry depends on.
     columns: Columns,
     /// When the index was empty; `None` once keys are looked up.
     empty_at: Option<TxnId>,
@@ -227,6 +231,7 @@ impl Filler<'_> {
     async fn batch(
         &self,
         client: &Client,
+        env: &mut Env,
         span: Span,
         size: u64,
     ) -> Result<(Transaction, Batch, Option<Span>), Failed> {
@@ -254,11 +259,11 @@ impl Filler<'_> {
                 keys.extend((count <= SMALL_BATCH).then(|| Span::point(&key)));
             }
             if unwritten >= SORTED_BYTES {
-                bytes += self.write(&mut txn, std::mem::take(&mut rows)).await?;
+                bytes += self.write(&mut txn, env, std::mem::take(&mut rows)).await?;
                 unwritten = 0;
             }
         }
-        self.write(&mut txn, rows).await?;
+        self.write(&mut txn, env, rows).await?;
         let span = Span::new(span.start, rest.as_ref().map_or(span.end, |rest| rest.start.clone()));
         for relied in if count <= SMALL_BATCH { keys } else { vec![span.clone()] } {
             txn.must_stay_valid(relied, &self.columns);
@@ -267,7 +272,9 @@ impl Filler<'_> {
     }
 
     /// Buffers the entries of rows; returns their bytes.
-    async fn write(&self, txn: &mut Transaction, rows: Vec<Row>) -> Result<usize, Failed> {
+    async fn write(&self, txn: &mut Transaction, env: &mut Env, mut rows: Vec<Row>) -> Result<usize, Failed> {
+        compute(env, self.layout, &self.bound, &mut rows).await?;
+        rows.retain(|row| self.index.holds(row));
         let (mut entries, mut pair) = (WriteBatch::default(), Default::default());
         for row in &rows {
             self.index.set_entry(&mut pair, &self.layout.primary, row);
@@ -275,12 +282,12 @@ impl Filler<'_> {
         }
         let bytes = entries.size();
         if let Some(empty_at) = self.empty_at
-            && write_unread(txn, &self.index, &entries, empty_at).await?
+            && write_unread(txn, self.index, &entries, empty_at).await?
         {
             return Ok(bytes);
         }
         if self.index.unique
-            && !are_new(txn, &self.index, &rows).await?
+            && !are_new(txn, self.index, &rows).await?
             && let Some(place) = self.first_taken(txn, &rows, &entries).await?
         {
             return Err(Failed { error: Error::internal("a key is taken"), row: rows.into_iter().nth(place) });

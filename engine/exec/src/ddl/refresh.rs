@@ -7,6 +7,7 @@ use super::super::dml::{Change, TableLayout, TableWriter};
 use super::build::{self, Rows};
 use super::create;
 use super::writer::Writer;
+use quorate_planner::binder::bind_indexes;
 use quorate_planner::catalog::{Table, TableId};
 use quorate_planner::plan::WriteRules;
 use quorate_types::error::Result;
@@ -33,7 +34,8 @@ pub async fn refresh(writer: &mut Writer<'_, '_>, id: TableId, in_place: bool, w
 
 /// Of two refreshes in place only one commits: each has read all rows.
 async fn delete_rows(writer: &mut Writer<'_, '_>, table: Arc<Table>) -> Result<()> {
-    let (layout, rules) = (Arc::new(TableLayout::new(table.clone())), WriteRules::of_plain(table));
+    let layout = Arc::new(TableLayout::new(table.clone()));
+    let rules = WriteRules { indexes: bind_indexes(&writer.view, &table)?, ..WriteRules::of_plain(table.clone()) };
     let (mut rows, mut table_writer) = (Rows::new(writer, &layout), TableWriter::new(layout.clone(), &rules));
     while let Some(page) = rows.next(writer).await? {
         let mut changes: Vec<Change> = page.into_iter().map(Change::Delete).collect();

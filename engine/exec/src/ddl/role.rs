@@ -426,6 +426,7 @@ fn change_settings(writer: &Writer<'_, '_>, settings: &mut Settings, change: &Se
     };
     let name = canonical(name);
     if let Some(value) = &value {
+        settings::may_set(&writer.actor(), &name, value)?;
         // Roles are looked up when a session begins.
         settings::Settings::new().set(&name, value, false, false)?;
     }

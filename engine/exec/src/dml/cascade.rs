@@ -65,7 +65,7 @@ pub(super) fn parents_written(
 }
 
 fn check_key(env: &mut Env, link: &ForeignKeyLink, values: Row) -> Result<()> {
-    check_later(env, Check { table: link.child.id, constraint: link.key.id, values, cause: Cause::Parent })
+    check_later(env, Check::of_link(link, values, Cause::Parent))
 }
 
 /// Does to the children what the rules of their foreign key say.

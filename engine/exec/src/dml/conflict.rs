@@ -44,10 +44,13 @@ pub async fn apply(
     Ok(())
 }
 
-/// Place of the arbiter among the layout's indexes: `None` is any index, `Some(None)` the primary one.
-fn arbiter(layout: &TableLayout, on_conflict: &OnConflict) -> Option<Option<usize>> {
-    let id = on_conflict.arbiter?;
-    Some(layout.table.indexes.iter().position(|index| index.id == id))
+/// The keys of a prepared row in the arbiters, each with the place of its index.
+fn arbiter_keys(layout: &TableLayout, clause: &OnConflict, row: &Row) -> Vec<(Option<usize>, UniqueKey)> {
+    let arbiters = layout
+        .indexes()
+        .filter(|index| clause.arbiters.as_ref().is_none_or(|ids| ids.contains(&layout.descriptor(*index).id)));
+    let checked = arbiters.filter(|index| layout.checks_keys(*index));
+    checked.filter_map(|index| Some((index, layout.index(index).unique_key(row)?))).collect()
 }
 
 /// DO NOTHING: the rows whose keys (of the arbiter) are free.
@@ -57,15 +60,12 @@ async fn without_conflicts(
     on_conflict: &OnConflict,
     rows: Vec<Change>,
 ) -> Result<Vec<Change>> {
-    let arbiter = arbiter(layout, on_conflict);
     let mut keys = Vec::with_capacity(rows.len());
     let mut owners = Vec::with_capacity(rows.len());
     for (place, row) in rows.iter().enumerate() {
-        for (index, key) in layout.unique_keys(row.row()) {
-            if arbiter.is_none_or(|arbiter| arbiter == index) {
-                keys.push(key);
-                owners.push(place);
-            }
+        for (_, key) in arbiter_keys(layout, on_conflict, row.row()) {
+            keys.push(key);
+            owners.push(place);
         }
     }
     let present = free_or_not(context, &keys).await?;
@@ -165,11 +165,7 @@ async fn existing_row(
     update: &ConflictUpdate,
     row: &Row,
 ) -> Result<Option<Row>> {
-    let arbiter = arbiter(layout, clause);
-    for (index, key) in layout.unique_keys(row) {
-        if arbiter.is_some_and(|arbiter| arbiter != index) {
-            continue;
-        }
+    for (index, key) in arbiter_keys(layout, clause, row) {
         let row_key = match index {
             None => key.key,
             Some(_) => {

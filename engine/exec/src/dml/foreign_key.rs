@@ -2,13 +2,14 @@
 //!
 //! ```text
 //!   a child gets a key     the parent is looked up with the batch; only keys without one wait for the end of the statement
+//!                          (a deferred key waits unseen, unless very many do)
 //!   a parent loses a key   at the end of the statement it has no children, or another row has taken the key
 //! ```
 //! A read promised at commit, not a lock on the parent: rows of one parent are inserted side by side. At READ COMMITTED, whose
 //! clients do not expect to run a transaction again, both sides take locks as PostgreSQL does: the deletion of a parent and the
 //! insertion of a child wait for each other, and the later one fails.
 //!
-//! Invariant: a key with a NULL refers to nothing.
+//! Invariant: a key with a NULL has no parent; it needs none, unless MATCH FULL finds other values beside the NULL.
 
 use super::super::Env;
 use super::super::keys::IndexLayout;
@@ -30,6 +31,13 @@ pub(super) fn key_at(row: &[Value], places: &[usize]) -> Option<Row> {
     places.iter().all(|place| !row[*place].is_null()).then(|| places.iter().map(|place| row[*place].clone()).collect())
 }
 
+/// The key of a child, if it needs a parent.
+fn key_of_child(link: &ForeignKeyLink, row: &[Value]) -> Option<Row> {
+    let values = || link.child_columns.iter().map(|place| &row[*place]);
+    let nulls = values().filter(|value| value.is_null()).count();
+    (nulls == 0 || link.key.match_full && nulls < link.child_columns.len()).then(|| values().cloned().collect())
+}
+
 /// Looks for the parents of rows that were written, and queues a check for each key that has none so far.
 pub(super) async fn children_written(
     context: &mut Context<'_>,
@@ -38,18 +46,26 @@ pub(super) async fn children_written(
     changes: &[Change],
 ) -> Result<()> {
     let rows = changes.iter().filter(|change| !change.keeps(&link.child_columns)).filter_map(Change::after);
-    let (rows, mut keys): (Vec<&Row>, Vec<Row>) =
-        rows.filter_map(|row| Some((row, key_at(row, &link.child_columns)?))).unzip();
-    for at in without_parent(context.txn, context.env, link, &keys).await? {
+    let (rows, mut keys): (Vec<&Row>, Vec<Row>) = rows.filter_map(|row| Some((row, key_of_child(link, row)?))).unzip();
+    let deferred = &context.env.facts.deferred;
+    let waiting = if deferred.defers(link.key.id, link.key.deferral)
+        && deferred.has_room(keys.len())
+        && context.env.events.has_room(keys.len())
+    {
+        (0..keys.len()).collect()
+    } else {
+        without_parent(context.txn, context.env, link, &keys).await?
+    };
+    for at in waiting {
         let (values, cause) = (std::mem::take(&mut keys[at]), Cause::Child(layout.primary.row_key(rows[at])));
-        check_later(context.env, Check { table: link.child.id, constraint: link.key.id, values, cause })?;
+        check_later(context.env, Check::of_link(link, values, cause))?;
     }
     Ok(())
 }
 
 /// Fails if one of these rows has no parent.
 pub async fn check_children(context: &mut Context<'_>, link: &ForeignKeyLink, rows: &[Row]) -> Result<()> {
-    let keys: Vec<Row> = rows.iter().filter_map(|row| key_at(row, &link.child_columns)).collect();
+    let keys: Vec<Row> = rows.iter().filter_map(|row| key_of_child(link, row)).collect();
     match without_parent(context.txn, context.env, link, &keys).await?.first() {
         Some(at) => Err(violation::no_parent(context.env, link, &keys[*at])),
         None => Ok(()),
@@ -94,7 +110,7 @@ pub(super) async fn verify(
         // The row that was written spares a search of the table, unless it has changed again.
         let row = txn.get(children[at], None).await?.map(|value| layout.decode(&value)).transpose()?;
         let wanted = as_parent(env, link, &keys[at])?;
-        if row.is_some_and(|row| key_at(&row, &link.child_columns).as_ref() == Some(&keys[at]))
+        if row.is_some_and(|row| key_of_child(link, &row).as_ref() == Some(&keys[at]))
             || !find_children(txn, env, &layout, link, &wanted, 1).await?.is_empty()
         {
             return Err(violation::no_parent(env, link, &keys[at]));

@@ -1,10 +1,12 @@
 //! Rows of one table as keys and values.
 
-use super::super::keys::{IndexLayout, UniqueKey};
+use super::super::keys::IndexLayout;
 use super::Row;
-use quorate_planner::catalog::Table;
+use crate::Env;
+use quorate_planner::catalog::{Index, Table};
+use quorate_planner::plan::BoundIndex;
 use quorate_types::Value;
-use quorate_types::error::Result;
+use quorate_types::error::{Error, Result};
 use quorate_types::row;
 use std::sync::Arc;
 
@@ -29,6 +31,8 @@ pub struct TableLayout {
     pub all_columns: Vec<(u32, usize, quorate_types::Type)>,
     /// Place of the hidden row id, if there is one.
     pub rowid: Option<usize>,
+    /// The number of values that its indexes compute from a row.
+    computed: usize,
 }
 
 impl TableLayout {
@@ -41,9 +45,32 @@ impl TableLayout {
             primary: IndexLayout::new(&table, &table.primary),
             secondary: table.indexes.iter().map(|index| IndexLayout::new(&table, index)).collect(),
             all_columns,
+            computed: table.indexes.iter().map(|index| index.texts().count()).sum(),
             rowid: table.columns.iter().position(|column| column.hidden),
             table,
         }
+    }
+
+    /// The layout for the build of one index: it knows no others, and decodes only the columns that entries are made of.
+    pub fn of_index(table: &Table, index: &Index) -> TableLayout {
+        let mut layout = TableLayout::new(Arc::new(Table { indexes: vec![index.clone()], ..table.clone() }));
+        let used = [index.used_columns(), table.primary.used_columns()].concat();
+        layout.all_columns.retain(|(id, ..)| used.iter().any(|column| column.0 == *id));
+        layout
+    }
+
+    /// Appends to a row the values of the predicates and expressions of the indexes. All keys are made of such rows.
+    pub fn compute(&self, env: &mut Env, indexes: &[BoundIndex], row: &mut Row) -> Result<()> {
+        if self.computed == 0 {
+            return Ok(());
+        }
+        // An entry is found again by computing it again, perhaps in a session that writes numbers differently.
+        let style = std::mem::take(&mut env.types.style);
+        let done = indexes.iter().try_for_each(|index| append_values(env, index, row));
+        env.types.style = style;
+        done?;
+        let is_whole = row.len() == self.table.columns.len() + self.computed;
+        if is_whole { Ok(()) } else { Err(Error::internal("the expressions of an index are not bound")) }
     }
 
     /// Makes `pair` key and value of a row in an index (`None` is the primary one); whether it has an entry there.
@@ -67,9 +94,11 @@ impl TableLayout {
         pair.1.clear();
         match index {
             Some(place) => self.secondary[place].set_entry(pair, &self.primary, row),
-            None => self.primary.set_key(&mut pair.0, row, &[]),
+            None => {
+                self.primary.set_key(&mut pair.0, row, &[]);
+                true
+            }
         }
-        true
     }
 
     /// The places of all indexes, the primary one first.
@@ -84,19 +113,29 @@ impl TableLayout {
         Ok(out)
     }
 
-    /// Whether a new key of this index has to be looked up. A hidden row id is new by construction (`Sequences::rowid`).
+    /// Whether a new key of this index has to be free when it is written. A hidden row id is new by construction (`Sequences::rowid`).
     pub fn checks_keys(&self, index: Option<usize>) -> bool {
-        index.map_or(self.rowid.is_none(), |place| self.secondary[place].unique)
+        index.map_or(self.rowid.is_none(), |place| self.secondary[place].unique && !self.secondary[place].deferrable)
     }
 
-    /// The keys of a row that must be unique: index (`None` is the primary one) and key.
-    pub fn unique_keys(&self, row: &[Value]) -> Vec<(Option<usize>, UniqueKey)> {
-        let checked = self.indexes().filter(|index| self.checks_keys(*index));
-        checked.filter_map(|index| Some((index, self.index(index).unique_key(row)?))).collect()
+    /// An index by its place.
+    pub fn descriptor(&self, place: Option<usize>) -> &Index {
+        place.map_or(&self.table.primary, |place| &self.table.indexes[place])
     }
 
     /// The layout of an index by its place.
     pub fn index(&self, place: Option<usize>) -> &IndexLayout {
         place.map_or(&self.primary, |place| &self.secondary[place])
     }
+}
+
+/// The keys of a row without an entry are NULL: the predicate may guard them against errors.
+fn append_values(env: &Env, index: &BoundIndex, row: &mut Row) -> Result<()> {
+    let has_entry = index.predicate.as_ref().map(|predicate| env.holds(predicate, row)).transpose()?;
+    row.extend(has_entry.map(Value::Bool));
+    for key in &index.keys {
+        let value = if has_entry == Some(false) { Value::Null } else { env.eval(key, row)? };
+        row.push(value);
+    }
+    Ok(())
 }

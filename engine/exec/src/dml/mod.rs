@@ -15,6 +15,8 @@ mod cascade;
 mod changed_rows;
 mod check_option;
 mod conflict;
+mod deferrable_key;
+mod deferred;
 mod delete;
 mod events;
 mod foreign_key;
@@ -27,6 +29,7 @@ mod update;
 mod violation;
 mod writer;
 
+pub use deferred::{Deferred, DeferredMark};
 pub use events::{Events, finish_statement};
 pub use foreign_key::{check_children, check_parents};
 pub use insert::Inserter;

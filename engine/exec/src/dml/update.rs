@@ -29,8 +29,9 @@ pub async fn run(context: &mut Context<'_>, update: &Update) -> Result<(u64, Opt
 fn may_page(update: &Update, scan: &Scan) -> bool {
     let table = &update.table;
     let fixed = table.indexes.iter().filter(|index| index.unique || index.id == scan.index).chain([&table.primary]);
-    let is_set = |column| update.set.iter().any(|(place, _)| table.columns[*place].id == column);
-    !fixed.flat_map(|index| &index.columns).any(|key| is_set(key.column))
+    let is_set =
+        |column| update.set.iter().chain(&update.rules.generated).any(|(place, _)| table.columns[*place].id == column);
+    !fixed.flat_map(|index| index.used_columns()).any(is_set)
 }
 
 /// Changes rows until the new ones take `most` bytes, and appends those of RETURNING to `out`.

@@ -2,11 +2,10 @@
 //!
 //! Invariant: a DETAIL shows only values of columns that the current role may read.
 
-use super::layout::TableLayout;
 use crate::Env;
-use crate::keys::IndexLayout;
+use crate::function::{key_texts, key_types};
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
-use quorate_planner::catalog::{Column, Table};
+use quorate_planner::catalog::{Column, Index, Table};
 use quorate_planner::plan::ForeignKeyLink;
 use quorate_types::error::{Error, SqlState};
 use quorate_types::{Type, Value};
@@ -43,24 +42,31 @@ pub fn wrong_type(env: &Env, table: &Table, column: &Column, value: &Value) -> E
 }
 
 /// `duplicate key value violates unique constraint ...`
-pub fn unique(env: &Env, layout: &TableLayout, index: Option<usize>, row: &[Value]) -> Error {
-    let table = &layout.table;
-    let name = index.map_or(&table.primary.name, |place| &table.indexes[place].name);
-    let message = format!("duplicate key value violates unique constraint \"{name}\"");
-    let error = named(env, table, Error::new(SqlState::UNIQUE_VIOLATION, message)).with_constraint(name.clone());
-    match duplicated_key(env, table, layout.index(index), row) {
+pub fn unique(env: &Env, table: &Table, index: &Index, key: &[Value]) -> Error {
+    let message = format!("duplicate key value violates unique constraint \"{}\"", index.name);
+    let error = named(env, table, Error::new(SqlState::UNIQUE_VIOLATION, message)).with_constraint(index.name.clone());
+    match duplicated_key(env, table, index, key) {
         Some(key) => error.with_detail(format!("{key} already exists.")),
         None => error,
     }
 }
 
-/// `Key (a, b)=(1, 2)` of a row in an index, if the role may read it.
-pub fn duplicated_key(env: &Env, table: &Table, index: &IndexLayout, row: &[Value]) -> Option<String> {
-    key_detail(env, table, index.columns.iter().map(|column| (column.place, &row[column.place])))
+/// `Key (a, b)=(1, 2)` of a key of an index, if the role may read it. An expression may tell of any column.
+pub fn duplicated_key(env: &Env, table: &Table, index: &Index, key: &[Value]) -> Option<String> {
+    if index.expressions.is_empty() {
+        return key_detail(env, table, table.key_places(index).into_iter().zip(key));
+    }
+    let types = key_types(&env.facts.catalog, table, index);
+    let values: Vec<String> = key.iter().zip(&types).map(|(value, ty)| shown(env, value, ty)).collect();
+    let names = key_texts(env, table, index, true).join(", ");
+    reads_table(env, table).then(|| format!("Key ({names})=({})", values.join(", ")))
 }
 
 /// `insert or update on table ... violates foreign key constraint ...`
 pub fn no_parent(env: &Env, link: &ForeignKeyLink, key: &[Value]) -> Error {
+    if key.iter().any(Value::is_null) {
+        return bad_child(env, link).with_detail("MATCH FULL does not allow mixing of null and nonnull key values.");
+    }
     let key = key_detail(env, &link.child, link.child_columns.iter().copied().zip(key));
     let detail = format!("{} is not present in table \"{}\".", key.as_deref().unwrap_or("Key"), link.parent.name);
     bad_child(env, link).with_detail(detail)

@@ -1,7 +1,7 @@
 //! `TableWriter`: the one way in which statements and foreign keys change the rows of a table.
 //!
 //! ```text
-//!   new rows     row id ─► generated columns ─► types, NOT NULL, CHECK
+//!   new rows     row id ─► generated columns ─► types, NOT NULL, CHECK ─► values of index expressions
 //!   all rows     old entries go ─► unique keys must be free ─► rows and new entries ─► events
 //! ```
 //! A batch is written one index after the other. Its unique keys are checked when all its old ones are gone, so rows of one
@@ -11,7 +11,8 @@ use super::super::keys::UniqueKey;
 use super::super::run::Context;
 use super::layout::{Pair, TableLayout, spare_pair};
 use super::unique::{MANY, are_free, read_keys, waits};
-use super::{Row, cascade, foreign_key, violation};
+use super::{Row, cascade, deferrable_key, foreign_key, violation};
+use quorate_net::runtime::boxed;
 use quorate_planner::plan::{ForeignKeyAction, WriteRules};
 use quorate_txn::{Transaction, WriteBatch};
 use quorate_types::error::Result;
@@ -57,6 +58,14 @@ impl Change {
     pub fn into_row(self) -> Row {
         let (Change::Insert(row) | Change::Update { new: row, .. } | Change::Delete(row)) = self;
         row
+    }
+
+    /// Cuts the values off that indexes have computed.
+    fn truncate(&mut self, width: usize) {
+        match self {
+            Change::Insert(row) | Change::Delete(row) => row.truncate(width),
+            Change::Update { old, new } => [old, new].into_iter().for_each(|row| row.truncate(width)),
+        }
     }
 
     /// Whether it leaves the values at these places as they are.
@@ -105,7 +114,7 @@ impl<'r> TableWriter<'r> {
     }
 
     /// Completes the new rows, and checks the constraints that a row holds by itself.
-    pub(super) fn prepare(&mut self, context: &Context<'_>, changes: &mut [Change]) -> Result<()> {
+    pub(super) fn prepare(&mut self, context: &mut Context<'_>, changes: &mut [Change]) -> Result<()> {
         for (place, change) in changes.iter_mut().enumerate() {
             let (Change::Insert(row) | Change::Update { new: row, .. }) = change else { continue };
             self.place = place;
@@ -117,6 +126,7 @@ impl<'r> TableWriter<'r> {
                 row[*place] = context.env.eval(value, row)?;
             }
             self.check(context, row)?;
+            self.layout.compute(context.env, &self.rules.indexes, row)?;
         }
         Ok(())
     }
@@ -141,16 +151,37 @@ impl<'r> TableWriter<'r> {
 
     /// Writes changes that are prepared.
     pub(super) async fn write(&mut self, context: &mut Context<'_>, changes: &mut [Change]) -> Result<()> {
+        for change in changes.iter_mut() {
+            if let Change::Update { old, .. } | Change::Delete(old) = change {
+                self.layout.compute(context.env, &self.rules.indexes, old)?;
+            }
+        }
         let claims = self.remove_old(context.txn, changes).await?;
         if let Some(Claim { change, index }) = first_taken(context.txn, claims).await? {
             self.place = change;
-            return Err(violation::unique(context.env, &self.layout, index, changes[change].row()));
+            let key = self.layout.index(index).values(changes[change].row());
+            return Err(violation::unique(context.env, &self.layout.table, self.layout.descriptor(index), &key));
         }
         for check in &self.rules.check_options {
             Box::pin(super::check_option::must_hold(context, &self.layout.table, check, changes)).await?;
         }
         self.add_new(context.txn, changes).await?;
         context.env.facts.job.wrote(changes.len());
+        if !self.rules.indexes.is_empty() {
+            changes.iter_mut().for_each(|change| change.truncate(self.layout.table.columns.len()));
+        }
+        self.queue_events(context, changes).await
+    }
+
+    async fn queue_events(&self, context: &mut Context<'_>, changes: &[Change]) -> Result<()> {
+        for place in 0..self.layout.secondary.len() {
+            if self.layout.secondary[place].deferrable {
+                boxed(|| deferrable_key::entries_written(context, &self.layout, place, changes)).await?;
+            }
+        }
+        if context.env.settings.derived().is_replica {
+            return Ok(());
+        }
         for link in &self.rules.foreign_keys {
             foreign_key::children_written(context, &self.layout, link, changes).await?;
         }

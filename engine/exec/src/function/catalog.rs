@@ -1,9 +1,9 @@
 //! Functions of the catalog that tools call.
 
 use super::definition::{
-    FunctionPart, column_name, constraint_definition, function_definition, index_definition, short_index_definition,
-    shown_expression, type_name,
+    FunctionPart, column_name, constraint_definition, function_definition, shown_expression, type_name,
 };
+use super::index_definition::{index_definition, key_texts};
 use super::{Call, text_value};
 use crate::system::user_views;
 use quorate_planner::binder::{ShownExpression, view_text};
@@ -173,16 +173,13 @@ fn index_of(catalog: &CatalogView, oid: u32) -> Option<(Arc<Table>, Index)> {
 
 fn get_indexdef(call: &Call<'_>) -> Value {
     let Some((table, index)) = index_of(catalog(call), oid(call, 0)) else { return Value::Null };
-    match call.given(1).and_then(Value::as_i64) {
-        Some(0) if call.given(2).is_some_and(Value::is_true) => {
-            text_value(short_index_definition(call.env, &table, &index))
-        }
-        None | Some(0) => text_value(index_definition(catalog(call), &table, &index)),
-        Some(place) => {
-            let key = usize::try_from(place - 1).ok().and_then(|place| index.columns.get(place));
-            text_value(key.map(|key| column_name(&table, key.column)).unwrap_or_default())
-        }
-    }
+    let pretty = call.given(2).is_some_and(Value::is_true);
+    let Some(place) = call.given(1).and_then(Value::as_i64).filter(|place| *place != 0) else {
+        return text_value(index_definition(call.env, &table, &index, pretty));
+    };
+    let included = index.include.iter().map(|column| column_name(&table, *column));
+    let mut columns = key_texts(call.env, &table, &index, pretty).into_iter().chain(included);
+    text_value(usize::try_from(place - 1).ok().and_then(|place| columns.nth(place)).unwrap_or_default())
 }
 
 fn role_name(call: &Call<'_>, argument: usize) -> String {
@@ -236,8 +233,10 @@ fn index_column_property(call: &Call<'_>) -> Value {
     let key = usize::try_from(call.int(1) - 1).ok().and_then(|place| index.columns.get(place));
     let Some(key) = key else { return Value::Null };
     Value::Bool(match call.text(2) {
-        "asc" | "nulls_last" => !key.descending,
-        "desc" | "nulls_first" => key.descending,
+        "asc" => !key.descending,
+        "desc" => key.descending,
+        "nulls_first" => key.nulls_first(),
+        "nulls_last" => !key.nulls_first(),
         "orderable" | "returnable" | "search_nulls" => true,
         _ => false,
     })

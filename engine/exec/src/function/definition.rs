@@ -1,41 +1,16 @@
-//! Definitions of indexes, constraints, defaults and functions as SQL, in the form in which `pg_get_indexdef` and its
+//! Definitions of constraints, defaults and functions as SQL, in the form in which `pg_get_constraintdef` and its
 //! relatives give them: tools print and parse these texts.
 
 use super::super::Env;
 use quorate_planner::binder::ShownExpression;
 use quorate_planner::catalog::quote_ident;
 use quorate_planner::catalog::{
-    CatalogView, Check, Column, ColumnId, ForeignKey, ForeignKeyRule, Index, OF_CONSTRAINT, SchemaId, Table, system,
+    Check, Column, ColumnId, ForeignKey, ForeignKeyRule, OF_CONSTRAINT, SchemaId, Table, system,
 };
 use quorate_types::{ObjectKind, Type, Value};
 
-/// `CREATE UNIQUE INDEX name ON schema.table USING btree (a, b DESC)`
-pub fn index_definition(catalog: &CatalogView, table: &Table, index: &Index) -> String {
-    let schema = quote_ident(catalog.schema_name(table.schema).unwrap_or_default());
-    index_on(&format!("{schema}.{}", quote_ident(&table.name)), table, index)
-}
-
-/// The same with the table named as the session would.
-pub fn short_index_definition(env: &Env, table: &Table, index: &Index) -> String {
-    index_on(&relation_name(env, table.id.0), table, index)
-}
-
-fn index_on(shown: &str, table: &Table, index: &Index) -> String {
-    let unique = if index.unique { "UNIQUE " } else { "" };
-    let columns: Vec<String> = index
-        .columns
-        .iter()
-        .map(|key| {
-            let name = column_name(table, key.column);
-            if key.descending { format!("{name} DESC") } else { name }
-        })
-        .collect();
-    let nulls = if index.nulls_equal { " NULLS NOT DISTINCT" } else { "" };
-    format!("CREATE {unique}INDEX {} ON {shown} USING btree ({}){nulls}", quote_ident(&index.name), columns.join(", "))
-}
-
 /// The name of a relation as the session would write it.
-fn relation_name(env: &Env, oid: u32) -> String {
+pub fn relation_name(env: &Env, oid: u32) -> String {
     let name = env.types.names.as_ref().and_then(|names| names.name_of(ObjectKind::Relation, oid));
     name.unwrap_or_else(|| oid.to_string())
 }
@@ -45,7 +20,8 @@ pub fn column_name(table: &Table, id: ColumnId) -> String {
     table.column(id).map(|column| quote_ident(&column.name)).unwrap_or_default()
 }
 
-fn column_list(table: &Table, columns: impl Iterator<Item = ColumnId>) -> String {
+/// The names of columns, with commas between them.
+pub fn column_list(table: &Table, columns: impl Iterator<Item = ColumnId>) -> String {
     columns.map(|id| column_name(table, id)).collect::<Vec<_>>().join(", ")
 }
 
@@ -96,9 +72,7 @@ pub fn check_columns(env: &Env, table: &Table, check: &Check) -> Vec<ColumnId> {
 pub fn constraint_definition(env: &Env, oid: u32, pretty: bool) -> Option<String> {
     let table = env.facts.catalog.table_of_constraint(oid)?;
     if let Some(index) = table.all_indexes().find(|index| index.id.0 == oid && index.constraint) {
-        let kind = if index.id == table.primary.id { "PRIMARY KEY" } else { "UNIQUE" };
-        let nulls = if index.nulls_equal { " NULLS NOT DISTINCT" } else { "" };
-        return Some(format!("{kind}{nulls} ({})", column_list(table, index.columns.iter().map(|key| key.column))));
+        return Some(super::index_definition::key_definition(table, index));
     }
     if let Some(check) = table.checks.iter().find(|check| check.id == oid) {
         let valid = if check.validated { "" } else { " NOT VALID" };
@@ -116,6 +90,9 @@ fn foreign_key_definition(env: &Env, table: &Table, key: &ForeignKey) -> String 
         relation_name(env, parent.id.0),
         column_list(parent, key.parent_columns.iter().copied())
     );
+    if key.match_full {
+        text.push_str(" MATCH FULL");
+    }
     for (event, rule) in [("UPDATE", key.on_update), ("DELETE", key.on_delete)] {
         let action = match rule {
             ForeignKeyRule::NoAction => continue,
@@ -129,6 +106,7 @@ fn foreign_key_definition(env: &Env, table: &Table, key: &ForeignKey) -> String 
             text.push_str(&format!(" ({})", column_list(table, key.delete_sets.iter().copied())));
         }
     }
+    text.push_str(key.deferral.clause());
     if !key.validated {
         text.push_str(" NOT VALID");
     }

@@ -5,6 +5,7 @@
 
 mod catalog;
 mod definition;
+mod index_definition;
 mod privilege;
 mod session;
 pub mod sets;
@@ -18,10 +19,9 @@ use quorate_types::error::{Error, Result};
 use quorate_types::interrupt;
 use quorate_types::{Type, Value};
 
-pub use definition::{
-    check_columns, description, index_definition, kept_default, shown_check, shown_default, shown_expression,
-};
+pub use definition::{check_columns, description, kept_default, shown_check, shown_default, shown_expression};
 
+pub use index_definition::{index_definition, key_texts, key_types, shown_stored};
 pub use privilege::acl_value;
 
 /// A call together with the session that makes it.

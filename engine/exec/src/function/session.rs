@@ -238,6 +238,7 @@ fn set_config(call: &Call<'_>) -> Result<Value> {
     match call.given(1) {
         Some(value) if !value.is_null() => {
             let (name, value_text, facts) = (call.text(0), value.as_str().unwrap_or_default(), &call.env.facts);
+            crate::settings::may_set(&facts.actor, name, value_text)?;
             let names_role = ["role", "session_authorization"].iter().any(|known| known.eq_ignore_ascii_case(name));
             if names_role && value_text != "none" {
                 facts.catalog.role_to_become(name, value_text, (facts.login, facts.session), facts.database_id)?;

@@ -333,7 +333,7 @@ async fn stored_rows(
     if layout.is_primary {
         return Ok(pairs);
     }
-    let keys: Vec<Vec<u8>> = pairs.iter().map(|(_, suffix)| layout.row_key(suffix)).collect();
+    let keys = pairs.iter().map(|(_, entry)| layout.row_key(entry)).collect::<Result<Vec<_>>>()?;
     let values = if !locks && skips_locked(scan) {
         context.txn.look_at_many(&keys, &layout.used).await?
     } else {

@@ -13,10 +13,12 @@
 //!
 //! Invariant: a stored value has passed its kind's check; what SHOW prints is what a later SET accepts.
 
+mod privilege;
 pub mod table;
 mod value;
 
 use crate::Severity;
+pub use privilege::may_set;
 use quorate_planner::catalog::closest;
 use quorate_planner::optimizer;
 use quorate_txn::CommitProtocol;
@@ -49,6 +51,8 @@ pub struct Derived {
     pub least_severity: Option<Severity>,
     /// `commit_protocol`
     pub commit_protocol: CommitProtocol,
+    /// `session_replication_role = replica`: foreign keys are suspended.
+    pub is_replica: bool,
     /// `txn_token`
     pub txn_token: bool,
     /// `search_path`, as written: `$user` is not replaced yet.
@@ -110,6 +114,7 @@ impl Settings {
                 idle_timeout: 0,
                 least_severity: Some(Severity::Notice),
                 commit_protocol: CommitProtocol::Auto,
+                is_replica: false,
                 txn_token: false,
                 search_path: vec!["$user".into(), "public".into()],
                 read_only: false,
@@ -293,6 +298,7 @@ impl Settings {
             "idle_session_timeout" => self.derived.idle_timeout = milliseconds(&value),
             "client_min_messages" => self.derived.least_severity = least_severity(&value),
             "commit_protocol" => self.derived.commit_protocol = commit_protocol(&value),
+            "session_replication_role" => self.derived.is_replica = value == "replica",
             "txn_token" => self.derived.txn_token = value == "on",
             "search_path" => self.derived.search_path = split_names(&value),
             "default_transaction_read_only" => self.derived.read_only = value == "on",

@@ -387,9 +387,8 @@ pub const DEFINITIONS: &[Definition] = &[
         "session_replication_role",
         "origin",
         Kind::Choice(&["origin", "replica", "local"]),
-        "Sets the behavior of triggers.",
-    )
-    .only(&["origin", "local"]),
+        "Suspends foreign keys if it is replica.",
+    ),
     define("ssl", "off", Kind::Start, "Enables SSL connections."),
     report("standard_conforming_strings", "on", Kind::Bool, "Causes '...' strings to treat backslashes literally.")
         .only(&["on"]),

@@ -1,10 +1,10 @@
 //! `pg_class`, `pg_attribute` and `pg_attrdef`: relations, their columns, and defaults.
 
 use super::super::function::{acl_value, kept_default};
-use super::{BTREE_AM, HEAP_AM, Rows, int2, letter, named_indexes, oid, rights, text, user_views};
+use super::{HEAP_AM, Rows, int2, letter, named_indexes, oid, rights, text, user_views};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{
-    CatalogView, Column, ColumnId, Identity, Persistence, Relation, SchemaId, Table, View, system,
+    CatalogView, Column, ColumnId, Identity, IndexMethod, Persistence, Relation, SchemaId, Table, View, system,
 };
 use quorate_types::{Type, Value};
 
@@ -30,6 +30,7 @@ struct Class<'a> {
     has_index: bool,
     has_triggers: bool,
     view: Option<&'a View>,
+    method: IndexMethod,
 }
 
 /// `relpersistence`: an index or sequence has that of its table.
@@ -48,7 +49,7 @@ fn class(rows: &mut Rows<'_>, class: Class<'_>) {
     let class = if composite.is_some() { Class { kind: 'c', ..class } } else { class };
     let method = match class.kind {
         'r' | 'm' => HEAP_AM,
-        'i' => BTREE_AM,
+        'i' => class.method.oid(),
         _ => 0,
     };
     // PostgreSQL gives an index and a sequence their first page at once, and has counted no rows of a new table.
@@ -119,6 +120,7 @@ fn classes(rows: &mut Rows<'_>) {
         has_index: false,
         has_triggers: false,
         view: None,
+        method: IndexMethod::Btree,
     };
     for table in relations.system {
         let kind = if table.is_view { 'v' } else { 'r' };
@@ -140,7 +142,8 @@ fn classes(rows: &mut Rows<'_>) {
             },
         );
         for index in named_indexes(&table) {
-            class(rows, Class { id: index.id.0, name: &index.name, kind: 'i', columns: index.columns.len(), ..own });
+            let (columns, method) = (index.columns.len() + index.include.len(), index.method);
+            class(rows, Class { id: index.id.0, name: &index.name, kind: 'i', columns, method, ..own });
         }
     }
     for sequence in relations.sequences {
@@ -256,11 +259,14 @@ fn attributes(rows: &mut Rows<'_>) {
             }
         }
         for index in named_indexes(&table) {
-            for (key, number) in index.columns.iter().zip(1..) {
-                if let Some(column) = table.column(key.column) {
-                    let (relation, name, ty) = (index.id.0, column.name.as_str(), &column.ty);
-                    attribute(rows, Attribute { relation, name, ty, number, column: None, not_null: false });
-                }
+            let types = super::super::function::key_types(&rows.env.facts.catalog, &table, index);
+            let names = index.keys().filter_map(|(key, expression)| match expression {
+                Some(expression) => Some(&expression.name),
+                None => table.column(key.column).map(|column| &column.name),
+            });
+            let included = index.include.iter().filter_map(|id| table.column(*id)).map(|it| (&it.name, &it.ty));
+            for ((name, ty), number) in names.zip(&types).chain(included).zip(1..) {
+                attribute(rows, Attribute { relation: index.id.0, name, ty, number, column: None, not_null: false });
             }
         }
     }

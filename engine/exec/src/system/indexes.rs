@@ -1,9 +1,9 @@
 //! `pg_index` and `pg_constraint`.
 
-use super::super::function::check_columns;
+use super::super::function::{check_columns, key_types, shown_stored};
 use super::classes::number;
 use super::{Rows, int2, letter, named_indexes, oid, text};
-use quorate_planner::catalog::{ColumnId, ForeignKey, ForeignKeyRule, Index, Table, system};
+use quorate_planner::catalog::{ColumnId, Deferral, ForeignKey, ForeignKeyRule, Index, IndexColumn, Table, system};
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
 
@@ -23,29 +23,38 @@ fn vector(ty: Type, values: impl Iterator<Item = Value>) -> Value {
 
 fn indexes(rows: &mut Rows<'_>, table: &Table) {
     for index in named_indexes(table) {
-        let types = || index.columns.iter().map(|key| table.column(key.column).map_or(&Type::Unknown, |it| &it.ty));
-        // Bit 0 is DESC, bit 1 is NULLS FIRST, which DESC implies here.
-        let options = index.columns.iter().map(|key| Value::Int2(if key.descending { 3 } else { 0 }));
+        let types = key_types(&rows.env.facts.catalog, table, index);
+        // Bit 0 is DESC, bit 1 is NULLS FIRST.
+        let options =
+            index.columns.iter().map(|key| Value::Int2(i16::from(key.descending) | i16::from(key.nulls_first()) << 1));
+        let class =
+            |(key, ty): (&IndexColumn, &Type)| oid(if key.class == 0 { system::btree_class(ty) } else { key.class });
+        let numbers = index.columns.iter().map(|key| key.column).chain(index.include.iter().copied());
+        let shown = |stored| shown_stored(rows.env, table, stored, false);
+        let expressions: Vec<String> = index.expressions.iter().map(|key| shown(&key.sql)).collect();
+        let predicate = index.predicate.as_ref().map_or(Value::Null, |stored| text(shown(stored)));
         rows.push([
             ("indexrelid", oid(index.id.0)),
             ("indrelid", oid(table.id.0)),
-            ("indnatts", int2(index.columns.len())),
+            ("indnatts", int2(index.columns.len() + index.include.len())),
             ("indnkeyatts", int2(index.columns.len())),
             ("indisunique", Value::Bool(index.unique)),
             ("indnullsnotdistinct", Value::Bool(index.nulls_equal)),
-            ("indisprimary", Value::Bool(index.id == table.primary.id)),
+            ("indisprimary", Value::Bool(table.is_primary_key(index))),
             ("indisexclusion", Value::Bool(false)),
-            ("indimmediate", Value::Bool(true)),
+            ("indimmediate", Value::Bool(!index.deferral.is_deferrable())),
             ("indisclustered", Value::Bool(false)),
             ("indisvalid", Value::Bool(index.ready)),
             ("indcheckxmin", Value::Bool(false)),
             ("indisready", Value::Bool(true)),
             ("indislive", Value::Bool(true)),
             ("indisreplident", Value::Bool(false)),
-            ("indkey", vector(Type::Int2, index.columns.iter().map(|key| Value::Int2(number(key.column))))),
-            ("indcollation", vector(Type::Oid, types().map(|ty| oid(system::form(ty).collation)))),
-            ("indclass", vector(Type::Oid, types().map(|ty| oid(system::btree_class(ty))))),
+            ("indkey", vector(Type::Int2, numbers.map(|id| Value::Int2(number(id))))),
+            ("indcollation", vector(Type::Oid, types.iter().map(|ty| oid(system::form(ty).collation)))),
+            ("indclass", vector(Type::Oid, index.columns.iter().zip(&types).map(class))),
             ("indoption", vector(Type::Int2, options)),
+            ("indexprs", if expressions.is_empty() { Value::Null } else { text(expressions.join(", ")) }),
+            ("indpred", predicate),
         ]);
     }
 }
@@ -59,6 +68,7 @@ struct Constraint<'a> {
     name: &'a str,
     kind: char,
     validated: bool,
+    deferral: Deferral,
     index: u32,
     columns: Value,
     expression: Value,
@@ -66,7 +76,9 @@ struct Constraint<'a> {
 }
 
 fn constraint(rows: &mut Rows<'_>, table: &Table, it: Constraint<'_>) {
-    let [update, delete, matching] = it.key.map_or([' '; 3], |key| [rule(key.on_update), rule(key.on_delete), 's']);
+    let [update, delete, matching] = it
+        .key
+        .map_or([' '; 3], |key| [rule(key.on_update), rule(key.on_delete), if key.match_full { 'f' } else { 's' }]);
     // The operators that compare the columns, once for each pair of sides.
     let equal = it.key.map_or(Value::Null, |key| {
         let types = key.columns.iter().filter_map(|id| table.column(*id)).map(|column| &column.ty);
@@ -77,8 +89,8 @@ fn constraint(rows: &mut Rows<'_>, table: &Table, it: Constraint<'_>) {
         ("conname", text(it.name)),
         ("connamespace", oid(table.schema.0)),
         ("contype", letter(it.kind)),
-        ("condeferrable", Value::Bool(false)),
-        ("condeferred", Value::Bool(false)),
+        ("condeferrable", Value::Bool(it.deferral.is_deferrable())),
+        ("condeferred", Value::Bool(it.deferral == Deferral::Deferred)),
         ("convalidated", Value::Bool(it.validated)),
         ("conrelid", oid(table.id.0)),
         ("contypid", oid(0)),
@@ -93,6 +105,12 @@ fn constraint(rows: &mut Rows<'_>, table: &Table, it: Constraint<'_>) {
         ("connoinherit", Value::Bool(it.kind != 'c')),
         ("conkey", it.columns),
         ("confkey", it.key.map_or(Value::Null, |key| columns(key.parent_columns.iter().copied()))),
+        (
+            "confdelsetcols",
+            it.key
+                .filter(|key| !key.delete_sets.is_empty())
+                .map_or(Value::Null, |key| columns(key.delete_sets.iter().copied())),
+        ),
         ("conpfeqop", equal.clone()),
         ("conppeqop", equal.clone()),
         ("conffeqop", equal),
@@ -116,15 +134,20 @@ fn constraints(rows: &mut Rows<'_>, table: &Table) {
         name,
         kind,
         validated: true,
+        deferral: Deferral::Never,
         index: 0,
         columns,
         expression: Value::Null,
         key: None,
     };
     for index in named_indexes(table).filter(|index| index.constraint) {
-        let kind = if index.id == table.primary.id { 'p' } else { 'u' };
+        let kind = if table.is_primary_key(index) { 'p' } else { 'u' };
         let keys = columns(index.columns.iter().map(|key| key.column));
-        constraint(rows, table, Constraint { index: index.id.0, ..plain(index.id.0, &index.name, kind, keys) });
+        constraint(
+            rows,
+            table,
+            Constraint { index: index.id.0, deferral: index.deferral, ..plain(index.id.0, &index.name, kind, keys) },
+        );
     }
     for check in &table.checks {
         let named = rows.if_wanted("conkey", || columns(check_columns(rows.env, table, check).into_iter()));
@@ -136,7 +159,17 @@ fn constraints(rows: &mut Rows<'_>, table: &Table) {
         let own = columns(key.columns.iter().copied());
         let index = referenced_index(rows, key).map_or(0, |index| index.id.0);
         let validated = key.validated;
-        constraint(rows, table, Constraint { validated, index, key: Some(key), ..plain(key.id, &key.name, 'f', own) });
+        constraint(
+            rows,
+            table,
+            Constraint {
+                validated,
+                index,
+                deferral: key.deferral,
+                key: Some(key),
+                ..plain(key.id, &key.name, 'f', own)
+            },
+        );
     }
 }
 

@@ -232,5 +232,3 @@ pub fn yes_no(yes: bool) -> Value {
 pub const OWNER: u32 = POSTGRES_ROLE.0;
 /// The access method of tables, as in PostgreSQL.
 pub const HEAP_AM: u32 = 2;
-/// The access method of indexes.
-pub const BTREE_AM: u32 = 403;

@@ -100,8 +100,7 @@ fn table_view(rows: &mut Rows<'_>, id: u32, [schema, name]: [&str; 2], has_index
 fn indexes(rows: &mut Rows<'_>) {
     for table in rows.asked.relations(rows.env).tables {
         for index in named_indexes(&table) {
-            let catalog = &rows.env.facts.catalog;
-            let definition = rows.if_wanted("indexdef", || text(index_definition(catalog, &table, index)));
+            let definition = rows.if_wanted("indexdef", || text(index_definition(rows.env, &table, index, false)));
             rows.push([
                 ("schemaname", text(schema_name(rows.env, table.schema))),
                 ("tablename", text(&table.name)),

@@ -10,10 +10,9 @@
 use super::Binder;
 use super::access::owner_spec;
 use super::alter_type::NewType;
-use super::create::index_of;
 use super::key::has_constraint;
 use super::scope::{ident, name_parts, name_span};
-use crate::catalog::{Check, Column, ColumnId, ForeignKey, Index, IndexColumn, Relation, Table};
+use crate::catalog::{Check, Column, ColumnId, Index, IndexColumn, Relation, Table};
 use crate::parser::TableAction;
 use crate::plan::Ddl;
 use crate::plan::ddl::AlterAction;
@@ -124,6 +123,9 @@ impl Binder<'_> {
             TableAction::Sql(operation) => self.operation(table, operation, taken),
             TableAction::DropExpression { column, if_exists } => self.drop_expression(table, column, *if_exists),
             TableAction::Options { options, resets } => self.alter_options(table, options, *resets),
+            TableAction::AlterConstraint { name, characteristics } => {
+                self.alter_constraint(table, name, characteristics.as_ref()).map(Some)
+            }
             TableAction::StorageHint(None) => Ok(None),
             TableAction::StorageHint(Some(column)) => self.altered(table, column).map(|_| None),
             TableAction::AddIdentity { column, always, clauses } => {
@@ -176,6 +178,8 @@ impl Binder<'_> {
                 AlterAction::RenameConstraint { from, to }
             }
             Op::ValidateConstraint { name } => return self.validate(table, name),
+            Op::DisableTrigger { name } => return self.switch_triggers(table, name, false),
+            Op::EnableTrigger { name } => return self.switch_triggers(table, name, true),
             Op::OwnerTo { new_owner } => AlterAction::SetOwner(owner_spec(new_owner)),
             // What a logical subscriber would be told: there are none.
             Op::ReplicaIdentity { identity: _ } => return Ok(None),
@@ -269,6 +273,8 @@ impl Binder<'_> {
             return self.add_key(table, key, taken);
         }
         match constraint {
+            ast::TableConstraint::PrimaryKeyUsingIndex(key) => self.adopt_index(table, key, true),
+            ast::TableConstraint::UniqueUsingIndex(key) => self.adopt_index(table, key, false),
             ast::TableConstraint::Check(check) => {
                 let check = self.new_check(table, None, check, taken)?;
                 self.refuse_used_name(table, &check.name, constraint.span())?;
@@ -289,7 +295,7 @@ impl Binder<'_> {
 
     fn add_key(&self, table: &Table, key: super::key::Key, taken: &mut Vec<String>) -> Result<AlterAction> {
         let (span, is_primary) = (key.span, key.kind == super::key::KeyKind::Primary);
-        if is_primary && table.has_primary_key() {
+        if is_primary && table.primary_key().is_some() {
             let message = format!("multiple primary keys for table \"{}\" are not allowed", table.name);
             return self.fail(SqlState::INVALID_TABLE_DEFINITION, message, span);
         }
@@ -305,7 +311,7 @@ impl Binder<'_> {
         Ok(if is_primary { AlterAction::AddPrimaryKey(index) } else { AlterAction::AddUnique(index) })
     }
 
-    fn refuse_used_name(&self, table: &Table, name: &str, span: sqlparser::tokenizer::Span) -> Result<()> {
+    pub(super) fn refuse_used_name(&self, table: &Table, name: &str, span: sqlparser::tokenizer::Span) -> Result<()> {
         if !has_constraint(table, name) {
             return Ok(());
         }
@@ -389,7 +395,10 @@ impl Binder<'_> {
             A::DropNotNull => {
                 let wrong = if column.identity.is_some() {
                     Some((SqlState::SYNTAX_ERROR, format!("of relation \"{}\" is an identity column", table.name)))
-                } else if table.primary.columns.iter().any(|key| key.column == column.id) {
+                } else if table
+                    .primary_key()
+                    .is_some_and(|index| index.columns.iter().any(|key| key.column == column.id))
+                {
                     Some((SqlState::INVALID_TABLE_DEFINITION, "is in a primary key".to_owned()))
                 } else {
                     None
@@ -451,7 +460,8 @@ fn pass_of(action: &TableAction) -> Pass {
     match action {
         TableAction::DropIdentity { column: _, if_exists: _ }
         | TableAction::DropExpression { column: _, if_exists: _ } => Pass::Drop,
-        TableAction::Options { options: _, resets: _ } => Pass::Last,
+        TableAction::Options { options: _, resets: _ }
+        | TableAction::AlterConstraint { name: _, characteristics: _ } => Pass::Last,
         TableAction::AddIdentity { column: _, always: _, clauses: _ } => Pass::Other,
         TableAction::SetIdentity { column: _, always: _, clauses: _ } | TableAction::StorageHint(_) => Pass::Last,
         TableAction::Sql(operation) => match &**operation {
@@ -462,7 +472,11 @@ fn pass_of(action: &TableAction) -> Pass {
             Op::AddColumn { column_keyword: _, if_not_exists: _, column_def: _, column_position: _ } => Pass::Column,
             Op::AlterColumn { column_name: _, op: A::SetNotNull } => Pass::Attribute,
             Op::AddConstraint {
-                constraint: ast::TableConstraint::PrimaryKey(_) | ast::TableConstraint::Unique(_),
+                constraint:
+                    ast::TableConstraint::PrimaryKey(_)
+                    | ast::TableConstraint::Unique(_)
+                    | ast::TableConstraint::PrimaryKeyUsingIndex(_)
+                    | ast::TableConstraint::UniqueUsingIndex(_),
                 not_valid: _,
             } => Pass::Key,
             Op::AddConstraint { constraint: _, not_valid: _ }
@@ -516,31 +530,23 @@ fn foresee(table: &mut Table, action: &AlterAction) {
             table.columns.retain(|candidate| candidate.id != *column);
             table.checks.retain(|check| !checks.contains(&check.name));
             table.foreign_keys.retain(|key| !key.columns.contains(column));
-            table.indexes.retain(|index| index.columns.iter().all(|key| key.column != *column));
+            table.indexes.retain(|index| !index.used_columns().contains(column));
         }
+        AlterAction::Keys(change) => super::key_change::foresee(table, change),
+        AlterAction::AddPrimaryKey(key) if key.deferral.is_deferrable() => table.indexes.push(key.clone()),
         AlterAction::AddPrimaryKey(key) => {
             table.columns.retain(|column| !column.hidden);
-            table.primary = index_of(key);
+            table.primary = key.clone();
             for column in &key.columns {
                 change(table, &column.column, &|column| column.nullable = false);
             }
         }
-        AlterAction::AddUnique(key) => table.indexes.push(index_of(key)),
+        AlterAction::AddUnique(key) => table.indexes.push(key.clone()),
         AlterAction::AddCheck { check, not_valid } => {
             let (name, expression) = (check.name.clone(), check.expression.clone());
             table.checks.push(Check { id: 0, name, expression, validated: !not_valid });
         }
-        AlterAction::AddForeignKey { key, not_valid } => table.foreign_keys.push(ForeignKey {
-            id: 0,
-            name: key.name.clone(),
-            columns: key.columns.clone(),
-            parent: key.parent.as_ref().map_or(table.id, |parent| parent.id),
-            parent_columns: key.parent_columns.clone(),
-            on_delete: key.on_delete,
-            on_update: key.on_update,
-            validated: !not_valid,
-            delete_sets: key.delete_sets.clone(),
-        }),
+        AlterAction::AddForeignKey { key, not_valid } => table.foreign_keys.push(key.descriptor(table.id, !not_valid)),
         AlterAction::DropConstraint { name, cascade: _ } if table.primary.name == *name => lose_primary_key(table),
         AlterAction::DropConstraint { name, cascade: _ } => {
             table.checks.retain(|check| check.name != *name);
@@ -577,8 +583,9 @@ fn foresee(table: &mut Table, action: &AlterAction) {
 
 fn lose_primary_key(table: &mut Table) {
     let column = table.add_rowid();
-    let columns = vec![IndexColumn { column, descending: false }];
-    table.primary = Index { name: String::new(), columns, constraint: false, ..table.primary.clone() };
+    let columns = vec![IndexColumn::ascending(column)];
+    table.primary =
+        Index { name: String::new(), columns, constraint: false, include: Vec::new(), ..table.primary.clone() };
 }
 
 fn is_cascade(behavior: &Option<ast::DropBehavior>) -> bool {

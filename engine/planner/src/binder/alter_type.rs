@@ -87,6 +87,7 @@ impl Binder<'_> {
             Some((start, end)) => error.with_span(start, end),
             None => error,
         })?;
+        self.check_indexes(after, name.span)?;
         let foreign_keys = self.links_from(&std::sync::Arc::new(after.clone()), Some(places))?;
         let mut referenced_by = self.links_to(after, Some(places))?;
         let ends = foreign_keys.iter().map(|check| (&check.key, after, &*check.parent));

@@ -1,11 +1,11 @@
 //! ON CONFLICT and RETURNING: expressions over the row that exists and the row that was meant to be.
 
 use super::row_assignment::RowValue;
-use super::scope::{Level, Scope, ScopeColumn, ScopeTable, ident, name_parts, name_span};
+use super::scope::{Level, Scope, ScopeColumn, ScopeTable, name_span};
 use super::select::extended;
 use super::{Binder, OutputColumn};
+use crate::catalog::Table;
 use crate::catalog::acl::Rights;
-use crate::catalog::{IndexId, Table};
 use crate::plan::dml::{ConflictUpdate, OnConflict};
 use crate::plan::logical::{Col, ColId, Query, Rel};
 use crate::plan::{CteId, Expr};
@@ -13,7 +13,6 @@ use quorate_txn::LockMode;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The names of a table's row under an alias, with fresh columns.
@@ -51,65 +50,17 @@ impl Binder<'_> {
 
     pub(super) fn on_conflict(&mut self, table: &Table, alias: &str, conflict: &ast::OnConflict) -> Result<OnConflict> {
         let ast::OnConflict { conflict_target, action } = conflict;
-        let arbiter = match conflict_target {
-            None => None,
-            Some(target) => Some(self.arbiter(table, target)?),
-        };
+        let arbiters = self.arbiters(table, conflict_target.as_ref())?;
         let update = match action {
             ast::OnConflictAction::DoNothing => None,
             ast::OnConflictAction::DoUpdate(update) => Some(self.conflict_update(table, alias, update)?),
         };
-        if update.is_some() && arbiter.is_none() {
+        if update.is_some() && conflict_target.is_none() {
             let message = "ON CONFLICT DO UPDATE requires inference specification or constraint name";
             let error = Error::new(SqlState::SYNTAX_ERROR, message);
             return Err(error.with_hint("For example, ON CONFLICT (column_name)."));
         }
-        Ok(OnConflict { arbiter, update })
-    }
-
-    fn arbiter(&mut self, table: &Table, target: &ast::ConflictTarget) -> Result<IndexId> {
-        match target {
-            ast::ConflictTarget::Columns { columns, predicate } => {
-                let span = columns.first().map_or(sqlparser::tokenizer::Span::empty(), |column| column.span);
-                if let Some(predicate) = predicate {
-                    // It tells which partial indexes are meant; one with all rows always is.
-                    self.row_condition(table, predicate)?;
-                }
-                let mut ids = Vec::with_capacity(columns.len());
-                for column in columns {
-                    let place = self.target_column(table, &ident(column), column.span)?;
-                    self.need_column(table.id.0, Rights::SELECT, table.columns[place].id);
-                    ids.push(table.columns[place].id);
-                }
-                ids.sort_unstable();
-                ids.dedup();
-                let fits = |index: &&crate::catalog::Index| {
-                    let mut key: Vec<_> = index.columns.iter().map(|key| key.column).collect();
-                    key.sort_unstable();
-                    key.dedup();
-                    index.unique && index.ready && key == ids
-                };
-                // The strictest of several meets all conflicts of the others.
-                let found = table.all_indexes().filter(fits).max_by_key(|index| (index.nulls_equal, Reverse(index.id)));
-                found.map(|index| index.id).ok_or_else(|| {
-                    let message = "there is no unique or exclusion constraint matching the ON CONFLICT specification";
-                    self.at(Error::new(SqlState::INVALID_COLUMN_REFERENCE, message), span)
-                })
-            }
-            ast::ConflictTarget::OnConstraint(name) => {
-                let [wanted] = name_parts(name)?.try_into().or_else(|_| {
-                    self.fail(SqlState::SYNTAX_ERROR, "a constraint has a name without schema".into(), name_span(name))
-                })?;
-                let found = table.all_indexes().find(|index| index.name == wanted && index.unique);
-                for key in found.iter().flat_map(|index| &index.columns) {
-                    self.need_column(table.id.0, Rights::SELECT, key.column);
-                }
-                found.map(|index| index.id).ok_or_else(|| {
-                    let message = format!("constraint \"{wanted}\" for table \"{}\" does not exist", table.name);
-                    self.at(Error::new(SqlState::UNDEFINED_OBJECT, message), name_span(name))
-                })
-            }
-        }
+        Ok(OnConflict { arbiters: conflict_target.as_ref().map(|_| arbiters), update })
     }
 
     fn conflict_update(&mut self, table: &Table, alias: &str, update: &ast::DoUpdate) -> Result<ConflictUpdate> {

@@ -5,7 +5,7 @@ use super::conflict::slots;
 use super::key::column_names;
 use super::scope::{Level, Scope, ident, name_span};
 use crate::catalog::acl::Rights;
-use crate::catalog::{ColumnId, ForeignKeyRule, IndexColumn, Table, quote_ident};
+use crate::catalog::{ColumnId, ForeignKeyRule, Table, quote_ident};
 use crate::parser::{self, Places};
 use crate::plan::Expr;
 use crate::plan::ddl::{NewCheck, NewForeignKey, NewIndex};
@@ -143,14 +143,10 @@ impl Binder<'_> {
             characteristics,
         } = key;
         let span = name_span(foreign_table);
-        let hint = "Foreign keys are checked by each statement, on all columns.";
-        let partial = matches!(
-            match_kind,
-            Some(ast::ConstraintReferenceMatchKind::Full | ast::ConstraintReferenceMatchKind::Partial)
-        );
-        self.refuse(partial && columns.len() > 1, "MATCH FULL", hint, span)?;
+        let is_partial = matches!(match_kind, Some(ast::ConstraintReferenceMatchKind::Partial)) && columns.len() > 1;
+        self.refuse(is_partial, "MATCH PARTIAL", "Use MATCH SIMPLE or MATCH FULL.", span)?;
         self.refuse_foreign("FOREIGN KEY", &[(index_name.is_some(), "an index name")], span)?;
-        self.refuse_deferred(characteristics.as_ref())?;
+        let deferral = self.deferral(characteristics.as_ref())?;
         let (_, parent_name) = self.qualified(&key.foreign_table)?;
         let is_own = parent_name == table.name && self.find_relation(&key.foreign_table)?.is_none();
         let parent = if is_own { None } else { Some(self.parent_table(&key.foreign_table)?) };
@@ -164,8 +160,13 @@ impl Binder<'_> {
             let message = "number of referencing and referenced columns for foreign key disagree".to_string();
             return self.fail(SqlState::INVALID_FOREIGN_KEY, message, span);
         }
-        let own_matches = own_key.is_some_and(|own| same_columns(&own.columns, &parent_columns));
+        let own_matches = own_key.is_some_and(|own| own.has_keys(&parent_columns));
         if !(is_own && own_matches) && target.unique_over(&parent_columns).is_none() {
+            if target.indexes.iter().any(|index| index.deferral.is_deferrable() && index.has_keys(&parent_columns)) {
+                let kind = if key.referred_columns.is_empty() { "primary key" } else { "unique constraint" };
+                let message = format!("cannot use a deferrable {kind} for referenced table \"{}\"", target.name);
+                return self.fail(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message, span);
+            }
             let message =
                 format!("there is no unique constraint matching given keys for referenced table \"{}\"", target.name);
             return self.fail(SqlState::INVALID_FOREIGN_KEY, message, span);
@@ -188,6 +189,8 @@ impl Binder<'_> {
             on_delete: rule(on_delete.as_ref()),
             on_update: rule(on_update.as_ref()),
             delete_sets,
+            deferral,
+            match_full: matches!(match_kind, Some(ast::ConstraintReferenceMatchKind::Full)),
         })
     }
 
@@ -205,17 +208,6 @@ impl Binder<'_> {
             }
         }
         Ok(set)
-    }
-
-    pub(super) fn refuse_deferred(&self, characteristics: Option<&ast::ConstraintCharacteristics>) -> Result<()> {
-        let deferred = characteristics.is_some_and(|found| {
-            let ast::ConstraintCharacteristics { deferrable, initially, enforced } = found;
-            *deferrable == Some(true)
-                || *enforced == Some(false)
-                || matches!(initially, Some(ast::DeferrableInitial::Deferred))
-        });
-        let hint = "Constraints are checked by each statement.";
-        self.refuse(deferred, "a deferrable constraint", hint, sqlparser::tokenizer::Span::empty())
     }
 
     fn parent_table(&self, name: &ast::ObjectName) -> Result<Arc<Table>> {
@@ -238,11 +230,12 @@ impl Binder<'_> {
             if let Some(own) = own_key {
                 return Ok(own.columns.iter().map(|column| column.column).collect());
             }
-            if !parent.has_primary_key() || parent.primary.columns.is_empty() {
+            let mut keys = parent.primary_key().into_iter().chain(parent.indexes.iter().filter(|it| it.primary_key));
+            let Some(primary) = keys.find(|primary| !primary.columns.is_empty()) else {
                 let message = format!("there is no primary key for referenced table \"{}\"", parent.name);
                 return self.fail(SqlState::UNDEFINED_OBJECT, message, name_span(&key.foreign_table));
-            }
-            return Ok(parent.primary.columns.iter().map(|column| column.column).collect());
+            };
+            return Ok(primary.columns.iter().map(|column| column.column).collect());
         }
         self.named_columns(parent, &key.referred_columns)
     }
@@ -291,10 +284,6 @@ impl Binder<'_> {
         }
         Ok(())
     }
-}
-
-fn same_columns(index: &[IndexColumn], columns: &[ColumnId]) -> bool {
-    index.len() == columns.len() && index.iter().all(|key| columns.contains(&key.column))
 }
 
 fn rule(action: Option<&ast::ReferentialAction>) -> ForeignKeyRule {

@@ -449,13 +449,13 @@ impl Binder<'_> {
         }
         // Foreign keys of the table to itself look for these.
         for key in &made.unique {
-            table.indexes.push(index_of(key));
+            table.indexes.push(key.clone());
         }
         Ok(())
     }
 
     fn set_primary_key(&self, table: &mut Table, made: &mut CreateTable, key: NewIndex, span: Span) -> Result<()> {
-        if made.primary_key.is_some() {
+        if made.primary_key.is_some() || made.unique.iter().any(|index| index.primary_key) {
             let message = format!("multiple primary keys for table \"{}\" are not allowed", table.name);
             return self.fail(SqlState::INVALID_TABLE_DEFINITION, message, span);
         }
@@ -464,7 +464,11 @@ impl Binder<'_> {
                 table.columns[place].nullable = false;
             }
         }
-        table.primary = index_of(&key);
+        if key.deferral.is_deferrable() {
+            made.unique.push(key);
+            return Ok(());
+        }
+        table.primary = key.clone();
         made.primary_key = Some(key);
         Ok(())
     }
@@ -583,31 +587,11 @@ fn empty_table(schema: crate::catalog::SchemaId, name: String) -> Table {
         name,
         columns: Vec::new(),
         next_column: 1,
-        primary: Index {
-            id: crate::catalog::IndexId(0),
-            name: String::new(),
-            columns: Vec::new(),
-            unique: true,
-            constraint: true,
-            ready: true,
-            nulls_equal: false,
-        },
+        primary: Index { unique: true, constraint: true, ready: true, ..Index::default() },
         indexes: Vec::new(),
         checks: Vec::new(),
         foreign_keys: Vec::new(),
         referenced_by: Vec::new(),
         ..Table::default()
-    }
-}
-
-pub(super) fn index_of(key: &NewIndex) -> Index {
-    Index {
-        id: crate::catalog::IndexId(0),
-        name: key.name.clone(),
-        columns: key.columns.clone(),
-        unique: key.unique,
-        constraint: key.constraint,
-        ready: true,
-        nulls_equal: key.nulls_equal,
     }
 }

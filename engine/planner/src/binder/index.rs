@@ -1,14 +1,18 @@
 //! CREATE INDEX.
 
 use super::Binder;
+use super::index_keys::lacking;
 use super::key::{KeyKind, index_column_names};
-use super::scope::name_span;
-use crate::catalog::Relation;
+use super::scope::{ident, name_span};
 use crate::catalog::acl::Rights;
+use crate::catalog::{IndexMethod, Relation};
 use crate::plan::Ddl;
 use crate::plan::ddl::NewIndex;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, Spanned};
+
+/// Storage hints that only indexes have.
+const OF_BRIN: [&str; 2] = ["pages_per_range", "autosummarize"];
 
 impl Binder<'_> {
     pub(super) fn create_index(&mut self, create: &ast::CreateIndex) -> Result<Ddl> {
@@ -19,7 +23,7 @@ impl Binder<'_> {
             using,
             columns,
             unique,
-            concurrently: _, // an index is built without locking rows out in any case
+            concurrently,
             r#async,
             if_not_exists,
             include,
@@ -30,12 +34,7 @@ impl Binder<'_> {
             alter_options,
         } = create;
         let span = name_span(table_name);
-        let hint = "Indexes are ordered, over plain columns, with all rows in them.";
-        let method = using.as_ref().filter(|method| **method != ast::IndexType::BTree);
-        let method = method.map(|method| format!("USING {}", method.to_string().to_lowercase()));
-        self.refuse(method.is_some(), method.as_deref().unwrap_or_default(), hint, span)?;
-        self.refuse(predicate.is_some(), "a partial index", hint, span)?;
-        self.refuse(!include.is_empty(), "INCLUDE", "Add the columns to the key.", span)?;
+        let method = index_method(using.as_ref()).map_err(|error| self.at(error, span))?;
         let foreign = [
             (*r#async, "ASYNC"),
             (!index_options.is_empty(), "an option after the columns"),
@@ -57,7 +56,19 @@ impl Binder<'_> {
             None => None,
             Some(name) => {
                 let bare = self.bare_name(name)?;
-                if self.context.catalog.relation_in(table.schema, &bare).is_some() {
+                if let Some(known) = self.context.catalog.relation_in(table.schema, &bare) {
+                    if let Relation::Index(owner, id) = &known
+                        && let Some(index) = owner.index(*id).filter(|index| *if_not_exists && !index.ready)
+                    {
+                        self.need_relation(&known, false);
+                        let message = format!("index \"{bare}\" exists but is not valid, finishing its build");
+                        self.notices.push((SqlState::DUPLICATE_TABLE, message));
+                        return Ok(Ddl::CreateIndex {
+                            table: owner.clone(),
+                            index: index.clone(),
+                            concurrently: *concurrently,
+                        });
+                    }
                     let message = format!("relation \"{bare}\" already exists");
                     if *if_not_exists {
                         return Ok(self.skip(SqlState::DUPLICATE_TABLE, message));
@@ -67,14 +78,19 @@ impl Binder<'_> {
                 Some(bare)
             }
         };
-        let columns = self.key_columns(&table, columns, KeyKind::Index)?;
-        let name = name.unwrap_or_else(|| {
-            let names = index_column_names(&table, &columns);
+        let nulls_equal = *nulls_distinct == Some(false);
+        let mut index = NewIndex { unique: *unique, ready: true, nulls_equal, method, ..NewIndex::default() };
+        index.predicate = predicate.as_ref().map(|tree| self.index_predicate(&table, tree)).transpose()?;
+        index.include = self.included(&table, include, KeyKind::Index)?;
+        for key in columns {
+            self.add_index_key(&table, &mut index, key)?;
+        }
+        refuse_beyond_method(&index)?;
+        index.name = name.unwrap_or_else(|| {
+            let names = index_column_names(&table, &index);
             self.choose_name(table.schema, &table.name, Some(&names), "idx", &[])
         });
-        let nulls_equal = *nulls_distinct == Some(false);
-        let index = NewIndex { name, columns, unique: *unique, constraint: false, nulls_equal };
-        Ok(Ddl::CreateIndex { table, index })
+        Ok(Ddl::CreateIndex { table, index, concurrently: *concurrently })
     }
 
     /// `fillfactor = 70`: a storage hint.
@@ -84,8 +100,34 @@ impl Binder<'_> {
             name => name,
         };
         match name {
+            ast::Expr::Identifier(name) if OF_BRIN.contains(&ident(name).as_str()) => Ok(()),
             ast::Expr::Identifier(name) => self.storage_hint(&name.value, name.span),
             other => Err(self.at(Error::new(SqlState::SYNTAX_ERROR, "an index option has a name"), other.span())),
         }
+    }
+}
+
+fn index_method(using: Option<&ast::IndexType>) -> Result<IndexMethod> {
+    let name = using.map_or_else(|| "btree".to_owned(), |method| method.to_string().to_lowercase());
+    let known = [IndexMethod::Btree, IndexMethod::Hash, IndexMethod::Brin];
+    known.into_iter().find(|method| method.name() == name.trim_matches('"')).ok_or_else(|| match name.as_str() {
+        "gin" | "gist" | "spgist" | "bloom" => Error::unsupported(
+            format!("USING {name} is not supported"),
+            "Indexes are ordered: use btree, hash or brin.",
+        ),
+        _ => Error::new(SqlState::UNDEFINED_OBJECT, format!("access method \"{name}\" does not exist")),
+    })
+}
+
+/// Refuses an index that PostgreSQL could not restore from a dump, though it would work here.
+fn refuse_beyond_method(index: &NewIndex) -> Result<()> {
+    let clauses = [
+        (index.unique, "unique indexes"),
+        (!index.include.is_empty(), "included columns"),
+        (index.columns.len() > 1 && index.method == IndexMethod::Hash, "multicolumn indexes"),
+    ];
+    match clauses.into_iter().find(|(is_used, _)| *is_used && index.method != IndexMethod::Btree) {
+        Some((_, clause)) => Err(lacking(index.method, clause)),
+        None => Ok(()),
     }
 }

@@ -1,11 +1,10 @@
-//! PRIMARY KEY, UNIQUE and CREATE INDEX: their columns, and the names that PostgreSQL would choose for them.
+//! PRIMARY KEY and UNIQUE, and the names that PostgreSQL would choose for indexes and constraints.
 
 use super::Binder;
 use super::scope::{ident, name_parts, name_span};
 use crate::catalog::{ColumnId, IndexColumn, SchemaId, Table};
 use crate::plan::ddl::NewIndex;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::{Category, Type};
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
 
@@ -24,15 +23,15 @@ pub(super) enum KeyKind {
 pub(super) struct Key {
     pub(super) kind: KeyKind,
     pub(super) name: Option<String>,
-    pub(super) columns: Vec<IndexColumn>,
-    pub(super) nulls_equal: bool,
+    /// Without a name.
+    pub(super) index: NewIndex,
     pub(super) span: Span,
 }
 
 impl Key {
     /// Whether PostgreSQL makes one index of both.
     pub(super) fn is_same(&self, other: &Key) -> bool {
-        self.columns == other.columns && self.nulls_equal == other.nulls_equal
+        self.index == other.index
     }
 }
 
@@ -82,11 +81,9 @@ impl Binder<'_> {
         } = key;
         let foreign = [(index_name.is_some(), "an index name"), (index_type.is_some(), "an index type")];
         self.refuse_foreign("PRIMARY KEY", &foreign, span)?;
-        self.refuse(!include.is_empty(), "INCLUDE", "Leave it out.", span)?;
         self.refuse(!index_options.is_empty(), "an index option", "Leave it out.", span)?;
-        self.refuse_deferred(characteristics.as_ref())?;
-        let columns = self.key_columns(table, own.unwrap_or(columns), KeyKind::Primary)?;
-        Ok(Key { kind: KeyKind::Primary, name: name.as_ref().map(ident), columns, nulls_equal: false, span })
+        let index = self.key_index(table, own.unwrap_or(columns), include, characteristics, KeyKind::Primary)?;
+        Ok(Key { kind: KeyKind::Primary, name: name.as_ref().map(ident), index, span })
     }
 
     fn unique_key(
@@ -113,91 +110,53 @@ impl Binder<'_> {
             (index_type.is_some(), "an index type"),
         ];
         self.refuse_foreign("UNIQUE", &foreign, span)?;
-        self.refuse(!include.is_empty(), "INCLUDE", "Leave it out.", span)?;
         self.refuse(!index_options.is_empty(), "an index option", "Leave it out.", span)?;
-        self.refuse_deferred(characteristics.as_ref())?;
-        let columns = self.key_columns(table, own.unwrap_or(columns), KeyKind::Unique)?;
-        let nulls_equal = *nulls_distinct == ast::NullsDistinctOption::NotDistinct;
-        Ok(Key { kind: KeyKind::Unique, name: name.as_ref().map(ident), columns, nulls_equal, span })
+        let mut index = self.key_index(table, own.unwrap_or(columns), include, characteristics, KeyKind::Unique)?;
+        index.nulls_equal = *nulls_distinct == ast::NullsDistinctOption::NotDistinct;
+        Ok(Key { kind: KeyKind::Unique, name: name.as_ref().map(ident), index, span })
     }
 
     /// The index of a PRIMARY KEY or UNIQUE, under the name given or chosen.
     pub(super) fn new_key(&self, table: &Table, key: Key, taken: &mut Vec<String>) -> NewIndex {
-        let Key { kind, name, columns, nulls_equal, span: _ } = key;
+        let Key { kind, name, index, span: _ } = key;
         let name = name.unwrap_or_else(|| {
-            let columns = index_column_names(table, &columns);
+            let columns = index_column_names(table, &index);
             match kind {
                 KeyKind::Primary => self.choose_constraint_name(table, None, "pkey", taken),
                 _ => self.choose_constraint_name(table, Some(&columns), "key", taken),
             }
         });
         taken.push(name.clone());
-        NewIndex { name, columns, unique: true, constraint: true, nulls_equal }
+        NewIndex { name, primary_key: kind == KeyKind::Primary && index.deferral.is_deferrable(), ..index }
     }
 
-    /// Key columns of PRIMARY KEY, UNIQUE or CREATE INDEX.
-    pub(super) fn key_columns(
+    /// The index of a PRIMARY KEY or UNIQUE.
+    fn key_index(
         &self,
         table: &Table,
         columns: &[ast::IndexColumn],
+        include: &[ast::Ident],
+        characteristics: &Option<ast::ConstraintCharacteristics>,
         kind: KeyKind,
-    ) -> Result<Vec<IndexColumn>> {
-        let mut keys: Vec<IndexColumn> = Vec::with_capacity(columns.len());
+    ) -> Result<NewIndex> {
+        let mut index = NewIndex { unique: true, constraint: true, ready: true, ..NewIndex::default() };
         for column in columns {
-            let (name, key) = self.key_column(table, column, kind)?;
-            if kind != KeyKind::Index && keys.iter().any(|known| known.column == key.column) {
+            let ast::Expr::Identifier(name) = self.key_tree(column)? else {
+                let error = Error::new(SqlState::SYNTAX_ERROR, "the keys of a constraint are names of columns");
+                return Err(self.at(error.with_hint("Use CREATE UNIQUE INDEX."), column.column.expr.span()));
+            };
+            let key = self.column_as_key(table, name, column, kind, index.method)?;
+            if index.columns.iter().any(|known| known.column == key.column) {
                 let what = if kind == KeyKind::Primary { "primary key" } else { "unique" };
                 let message = format!("column \"{}\" appears twice in {what} constraint", ident(name));
                 return self.fail(SqlState::DUPLICATE_COLUMN, message, name.span);
             }
-            keys.push(key);
+            // The rows themselves are ordered by a primary key, whose columns have no NULLs.
+            index.columns.push(IndexColumn { nulls_flipped: false, class: 0, ..key });
         }
-        Ok(keys)
-    }
-
-    fn key_column<'c>(
-        &self,
-        table: &Table,
-        column: &'c ast::IndexColumn,
-        kind: KeyKind,
-    ) -> Result<(&'c ast::Ident, IndexColumn)> {
-        let ast::IndexColumn { column: ast::OrderByExpr { expr, options, with_fill }, operator_class } = column;
-        let ast::OrderByOptions { sort, nulls_first } = options;
-        let (plain, collation) = match expr {
-            ast::Expr::Collate { expr, collation } => (&**expr, Some(collation)),
-            plain => (plain, None),
-        };
-        let ast::Expr::Identifier(name) = plain else {
-            let error = Error::unsupported("indexes on expressions are not supported", "Index plain columns.");
-            return Err(self.at(error, expr.span()));
-        };
-        self.refuse(with_fill.is_some(), "WITH FILL", "Leave it out.", name.span)?;
-        if let Some(collation) = collation {
-            self.bytewise(collation, name.span)?;
-        }
-        let wanted = ident(name);
-        let Some(place) = table.place_of_name(&wanted) else {
-            let what = if kind == KeyKind::Index { "" } else { " named in key" };
-            let message = format!("column \"{wanted}\"{what} does not exist");
-            return self.fail(SqlState::UNDEFINED_COLUMN, message, name.span);
-        };
-        let found = &table.columns[place];
-        if !found.ty.is_orderable() || found.ty == Type::Json {
-            let ty = found.ty.sql_name();
-            let message = format!("data type {ty} has no default operator class for access method \"btree\"");
-            return self.fail(SqlState::UNDEFINED_OBJECT, message, name.span);
-        }
-        if let Some(class) = operator_class {
-            let class = name_parts(class)?.pop().unwrap_or_default();
-            let hint = "Indexes are ordered as ORDER BY orders: leave the operator class out.";
-            self.refuse(!is_ordered_so(&class, &found.ty), &format!("operator class \"{class}\""), hint, name.span)?;
-        }
-        let descending = matches!(sort, Some(ast::OrderBySort::Desc));
-        if nulls_first.is_some_and(|first| first != descending) {
-            let hint = "NULLs are last in ascending and first in descending indexes.";
-            return Err(self.at(Error::unsupported("this order of NULLs is not supported", hint), name.span));
-        }
-        Ok((name, IndexColumn { column: found.id, descending }))
+        index.include = self.included(table, include, kind)?;
+        index.deferral = self.deferral(characteristics.as_ref())?;
+        Ok(index)
     }
 
     /// Collations under which strings are ordered by their bytes, as they are here.
@@ -267,14 +226,6 @@ pub(super) fn has_constraint(table: &Table, name: &str) -> bool {
         || table.foreign_keys.iter().any(|key| key.name == name)
 }
 
-/// Whether an operator class orders values as ours are ordered: all default ones do, and those that compare bytes.
-fn is_ordered_so(class: &str, ty: &Type) -> bool {
-    let is_string = ty.category() == Category::String;
-    class == format!("{}_ops", ty.internal_name())
-        || is_string && ["text_ops", "varchar_ops", "bpchar_ops"].contains(&class)
-        || is_string && ["text_pattern_ops", "varchar_pattern_ops", "bpchar_pattern_ops"].contains(&class)
-}
-
 /// A key over one column, as the table form has it.
 fn plain_key(name: &ast::Ident) -> ast::IndexColumn {
     ast::IndexColumn {
@@ -294,11 +245,13 @@ pub(super) fn column_names(table: &Table, columns: impl Iterator<Item = ColumnId
 }
 
 /// Names of the columns of an index, joined: one that occurs again has a number.
-pub(super) fn index_column_names(table: &Table, columns: &[IndexColumn]) -> String {
-    let mut names: Vec<String> = Vec::with_capacity(columns.len());
-    for column in columns.iter().filter_map(|key| table.column(key.column)) {
-        let numbers = (1..).map(|number| format!("{}{number}", column.name));
-        let name = std::iter::once(column.name.clone()).chain(numbers).find(|name| !names.contains(name));
+pub(super) fn index_column_names(table: &Table, index: &NewIndex) -> String {
+    let named = |id| table.column(id).map(|column| &column.name);
+    let keys = index.keys().filter_map(|(key, expression)| expression.map(|it| &it.name).or(named(key.column)));
+    let mut names: Vec<String> = Vec::with_capacity(index.columns.len());
+    for column in keys.chain(index.include.iter().filter_map(|id| named(*id))) {
+        let numbers = (1..).map(|number| format!("{column}{number}"));
+        let name = std::iter::once(column.clone()).chain(numbers).find(|name| !names.contains(name));
         names.extend(name);
     }
     names.join("_")

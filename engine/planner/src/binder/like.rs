@@ -29,6 +29,8 @@ impl Copy<'_> {
     fn index(&self, index: &Index) -> Index {
         let mut index = index.clone();
         index.columns.iter_mut().for_each(|key| key.column = self.id_of(key.column));
+        index.include.iter_mut().for_each(|column| *column = self.id_of(*column));
+        index.texts_mut().for_each(|text| *text = text.with_columns(&|id| self.id_of(id)));
         index
     }
 }
@@ -107,12 +109,12 @@ impl Binder<'_> {
             .skip(usize::from(!source.has_primary_key()))
             .filter(|index| index.ready && !index.columns.is_empty())
         {
-            let (mut index, is_primary) = (copy.index(old), old.id == source.primary.id);
-            if is_primary && !table.primary.columns.is_empty() {
+            let (mut index, is_primary) = (copy.index(old), source.is_primary_key(old));
+            if is_primary && (!table.primary.columns.is_empty() || table.indexes.iter().any(|it| it.primary_key)) {
                 let message = format!("multiple primary keys for table \"{}\" are not allowed", table.name);
                 return self.fail(SqlState::INVALID_TABLE_DEFINITION, message, name_span(&copy.like.source));
             }
-            let columns = index_column_names(table, &index.columns);
+            let columns = index_column_names(table, &index);
             index.name = match (is_primary, index.constraint) {
                 (true, _) => self.choose_constraint_name(table, None, "pkey", taken),
                 (false, true) => self.choose_constraint_name(table, Some(&columns), "key", taken),
@@ -122,7 +124,7 @@ impl Binder<'_> {
             for part in [0, OF_CONSTRAINT] {
                 self.copy_comment(copy, (old.id.0, part), CommentOn::Index(index.name.clone(), part), made);
             }
-            if is_primary {
+            if is_primary && !index.primary_key {
                 table.primary = index.clone();
                 made.copied.primary = Some(index);
             } else {

@@ -21,6 +21,7 @@
 mod access;
 mod alter;
 mod alter_type;
+mod arbiter;
 mod arguments;
 mod call;
 mod changes;
@@ -45,8 +46,10 @@ mod group;
 mod grouping;
 mod identity;
 mod index;
+mod index_keys;
 mod insert;
 mod key;
+mod key_change;
 mod like;
 mod literal;
 mod merge;
@@ -95,6 +98,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+pub use index_keys::bind_indexes;
 pub use shown::ShownExpression;
 pub use view::{updatable_columns, view_text};
 
@@ -229,7 +233,7 @@ impl<'a> Binder<'a> {
         }
     }
 
-    fn finish(self, bound: Bound) -> Result<BoundStatement> {
+    fn finish(mut self, bound: Bound) -> Result<BoundStatement> {
         let undecided = |(index, ty): (usize, &Option<Type>)| {
             ty.is_none() && self.deciding.get(index).is_none_or(|places| *places == 0)
         };
@@ -241,7 +245,9 @@ impl<'a> Binder<'a> {
             let message = format!("a result can have at most {MAX_RESULT_COLUMNS} columns");
             return Err(Error::new(SqlState::TOO_MANY_COLUMNS, message));
         }
+        let indexes = self.indexes_in_sight();
         Ok(BoundStatement {
+            indexes,
             bound,
             ctes: self.cte_queries,
             columns: self.result,

@@ -26,11 +26,13 @@ impl Binder<'_> {
     /// The rules that concern the written rows themselves.
     fn own_rules(&mut self, table: &Arc<Table>, writes: Writes<'_>) -> Result<WriteRules> {
         let mut rules = WriteRules::of_plain(table.clone());
+        rules.indexes = self.bound_indexes(table)?;
         if writes.inserts || !writes.updates.is_empty() {
             rules.generated = self.generated_values(table)?;
             rules.check_options = self.check_options(table)?;
             rules.checks = self.checks(table)?;
             rules.foreign_keys = self.links_from(table, (!writes.inserts).then_some(writes.updates))?;
+            rules.foreign_keys.retain(|link| !link.key.suspended);
         }
         Ok(rules)
     }
@@ -58,19 +60,26 @@ impl Binder<'_> {
         Ok(links)
     }
 
+    /// The same without those that are suspended.
+    fn enforced_to(&self, table: &Table, changed: Option<&[usize]>) -> Result<Vec<ForeignKeyLink>> {
+        let mut links = self.links_to(table, changed)?;
+        links.retain(|link| !table.referenced_by.iter().any(|it| it.suspended && it.foreign_key == link.key.id));
+        Ok(links)
+    }
+
     /// The actions for the keys that rows of a table may lose, and for those of the rows that follow them.
     fn actions(&mut self, table: &Table, changed: Option<&[usize]>) -> Result<Vec<ForeignKeyAction>> {
-        let mut links = self.links_to(table, changed)?;
+        let mut links = self.enforced_to(table, changed)?;
         if links.iter().any(|link| moves_rows(&link.key)) {
             // Rows that follow may belong to the same table, and change in other columns than the statement's.
-            links = self.links_to(table, None)?;
+            links = self.enforced_to(table, None)?;
         }
         let (mut tables, mut place) = (vec![table.id], 0);
         while let Some(link) = links.get(place) {
             let child = link.child.clone();
             if moves_rows(&link.key) && !tables.contains(&child.id) {
                 tables.push(child.id);
-                links.extend(self.links_to(&child, None)?);
+                links.extend(self.enforced_to(&child, None)?);
             }
             place += 1;
         }

@@ -199,7 +199,7 @@ impl<'a> Binder<'a> {
         let bind = |binder: &mut Binder<'a>, tree: &ast::Expr| {
             let place = if clause == "CHECK" { "check constraints" } else { clause };
             let bound = binder.row_expr(table, tree, place)?;
-            binder.condition(bound, clause, tree.span())
+            binder.condition(bound, if clause == "CHECK" { clause } else { "WHERE" }, tree.span())
         };
         let bound = bind(self, tree)?;
         Ok((self.store(tree, &mut |binder, text| bind(binder, &parse_expr(text)?))?, bound))

@@ -95,7 +95,8 @@ pub(super) fn of_table(table: &Table, catalog: &CatalogView) -> Vec<Dependency> 
     }
     for index in table.all_indexes().skip(usize::from(!table.has_primary_key())) {
         let user = Object::whole(index.id.0);
-        edges.extend(index.columns.iter().map(|key| user.uses(own(key.column), Tie::Auto)));
+        edges.extend(index.used_columns().into_iter().map(|id| user.uses(own(id), Tie::Auto)));
+        edges.extend(index.texts().flat_map(|text| of_text(user, text)));
     }
     for key in &table.foreign_keys {
         let (user, parent) = (Object::whole(key.id), key.parent.0);

@@ -8,6 +8,7 @@
 //! Invariant: a foreign key is in its table's `foreign_keys` and in the parent's `referenced_by`, or in neither.
 
 use super::codec::tagged;
+use super::index::{Deferral, IndexMethod, KeyExpression};
 use super::{Stored, View};
 use bincode::{Decode, Encode};
 use quorate_types::Type;
@@ -211,27 +212,39 @@ pub struct Index {
     pub ready: bool,
     /// NULLS NOT DISTINCT: in a unique index, a NULL is equal to a NULL.
     pub nulls_equal: bool,
+    /// The expressions of the keys whose column is [`IndexColumn::EXPRESSION`], in order.
+    pub expressions: Vec<KeyExpression>,
+    /// WHERE: only rows for which it is true have entries.
+    pub predicate: Option<Stored>,
+    /// INCLUDE.
+    pub include: Vec<ColumnId>,
+    pub deferral: Deferral,
+    /// The index of a PRIMARY KEY that does not hold the rows, because it is deferrable.
+    pub primary_key: bool,
+    pub method: IndexMethod,
 }
 
-tagged! { struct Index { 1 id, 2 name, 3 columns, 4 unique, 5 constraint, 6 ready, 7 nulls_equal } }
-
-impl Index {
-    /// Whether its first keys are these columns, in any order.
-    pub fn begins_with(&self, columns: &[ColumnId]) -> bool {
-        self.columns.get(..columns.len()).is_some_and(|first| first.iter().all(|key| columns.contains(&key.column)))
+tagged! {
+    struct Index {
+        1 id, 2 name, 3 columns, 4 unique, 5 constraint, 6 ready, 7 nulls_equal,
+        8 expressions, 9 predicate, 10 include, 11 deferral, 12 primary_key, 13 method,
     }
 }
 
-/// A key column of an index. NULLs are last ascending and first descending.
+/// A key of an index.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct IndexColumn {
     /// Which column.
     pub column: ColumnId,
     /// Largest first.
     pub descending: bool,
+    /// NULLs are first ascending and last descending, against the default.
+    pub nulls_flipped: bool,
+    /// The OID of its operator class, unless that is the default. It is kept to be shown.
+    pub class: u32,
 }
 
-tagged! { struct IndexColumn { 1 column, 2 descending } }
+tagged! { struct IndexColumn { 1 column, 2 descending, 3 nulls_flipped, 4 class } }
 
 impl IndexColumn {
     /// A key column in the default order.
@@ -272,12 +285,17 @@ pub struct ForeignKey {
     pub validated: bool,
     /// The columns that ON DELETE SET NULL and SET DEFAULT change; none given: all of `columns`.
     pub delete_sets: Vec<ColumnId>,
+    pub deferral: Deferral,
+    /// MATCH FULL: a key is NULL in all its columns or in none.
+    pub match_full: bool,
+    /// DISABLE TRIGGER ALL on the child: its new rows are not checked.
+    pub suspended: bool,
 }
 
 tagged! {
     struct ForeignKey {
         1 id, 2 name, 3 columns, 4 parent, 5 parent_columns, 6 on_delete,
-        7 on_update, 8 validated, 9 delete_sets,
+        7 on_update, 8 validated, 9 delete_sets, 10 deferral, 11 match_full, 12 suspended,
     }
 }
 
@@ -313,9 +331,11 @@ pub struct Reference {
     pub child: TableId,
     /// The id of its foreign key.
     pub foreign_key: u32,
+    /// DISABLE TRIGGER ALL on the parent: its rows go and change without regard to the children.
+    pub suspended: bool,
 }
 
-tagged! { struct Reference { 1 child, 2 foreign_key } }
+tagged! { struct Reference { 1 child, 2 foreign_key, 3 suspended } }
 
 /// A sequence.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -374,17 +394,6 @@ impl SequenceOptions {
     }
 }
 
-impl Index {
-    /// Whether it is complete, and unique over exactly these columns in any order.
-    pub fn is_unique_over(&self, columns: &[ColumnId]) -> bool {
-        self.unique
-            && self.ready
-            && self.columns.len() == columns.len()
-            && self.columns.iter().all(|key| columns.contains(&key.column))
-            && columns.iter().all(|column| self.columns.iter().any(|key| key.column == *column))
-    }
-}
-
 /// Name of the hidden row id of tables without primary key.
 pub const ROWID: &str = "rowid";
 /// Id of its column: PostgreSQL has at most 1,600 columns in a table. Earlier releases gave it the next free one.
@@ -423,7 +432,7 @@ impl Table {
 
     /// The ids of all columns by which rows are told apart, ascending.
     pub fn key_columns(&self) -> Vec<u32> {
-        let unique = self.all_indexes().filter(|index| index.unique);
+        let unique = self.all_indexes().filter(|index| index.identifies_rows());
         let mut columns: Vec<u32> = unique.flat_map(|index| &index.columns).map(|key| key.column.0).collect();
         columns.sort_unstable();
         columns.dedup();
@@ -471,7 +480,7 @@ impl Table {
         self.primary.columns.iter().all(|key| self.column(key.column).is_some_and(|column| !column.hidden))
     }
 
-    /// Places in `columns` of the key columns of an index.
+    /// Places in `columns` of those keys of an index that are columns.
     pub fn key_places(&self, index: &Index) -> Vec<usize> {
         index.columns.iter().filter_map(|key| self.place(key.column)).collect()
     }

@@ -297,7 +297,12 @@ impl Described for Table {
 
     fn texts(&self) -> Vec<&str> {
         let defaults = self.columns.iter().filter_map(|column| column.default.as_ref());
-        defaults.chain(self.checks.iter().map(|check| &check.expression)).map(super::Stored::written).collect()
+        let checks = self.checks.iter().map(|check| &check.expression);
+        defaults
+            .chain(checks)
+            .chain(self.indexes.iter().flat_map(super::Index::texts))
+            .map(super::Stored::written)
+            .collect()
     }
 }
 

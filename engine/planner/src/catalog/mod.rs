@@ -16,6 +16,7 @@ pub mod codec;
 pub mod definition;
 pub mod depend;
 mod descriptor;
+mod index;
 mod kind;
 pub mod names;
 mod object;
@@ -35,6 +36,7 @@ pub use descriptor::{
     IndexColumn, IndexId, OF_CONSTRAINT, POSTGRES_DATABASE, POSTGRES_ROLE, PUBLIC_SCHEMA, Persistence, ROOT_ROLE,
     ROWID, Reference, RoleId, Schema, SchemaId, Sequence, SequenceId, SequenceOptions, Table, TableId,
 };
+pub use index::{Deferral, IndexMethod, KeyExpression};
 pub use kind::{Described, Descriptor, Kind, Name, NameKind, Shared};
 pub use names::{CatalogNames, parse_qualified};
 pub use object::{Dependency, Object, Part, Tie};

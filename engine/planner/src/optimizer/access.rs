@@ -3,14 +3,16 @@
 //! A condition serves an index if it compares a key column with something that is known before the scan starts:
 //! constants, parameters, outer columns, and for a lookup join the columns of the other side. Equalities fix the first
 //! key columns, lists of values (IN, OR of equalities, `= ANY (array)`) multiply the spans, and a range bounds the next
-//! column. Conditions that serve exactly are used up;
-//! all others stay as a filter.
+//! column, as does the constant beginning of a LIKE pattern. Conditions that serve exactly are used up; all others stay as a
+//! filter.
 
+use super::computed::{Computed, Usable};
 use super::cost;
 use crate::catalog::{Index, IndexId, Table};
+use crate::plan::implication::keeps_values;
 use crate::plan::logical::{Col, ColId, columns_of};
 use crate::plan::{Bound, CompareOp, Expr, IndexSpan};
-use quorate_types::{CastKind, Type, Value};
+use quorate_types::{Type, Value};
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
@@ -47,6 +49,7 @@ pub(super) struct Wish<'a> {
     pub(super) table: &'a Table,
     /// Ids by place.
     pub(super) columns: &'a [Col],
+    pub(super) computed: &'a Computed,
     /// The conditions.
     pub(super) conjuncts: &'a [Expr],
     /// Columns that are known before the scan starts; columns of no relation here count as known as well.
@@ -66,19 +69,24 @@ enum Serves {
     In(Vec<Expr>),
     /// Equal to an element of an array that is not known yet.
     Any(Expr),
+    /// Begins with this text, and has to be looked at further.
+    Prefix(String),
 }
 
 /// The cheapest way.
 pub(super) fn choose(wish: &Wish<'_>) -> Path {
     let served: Vec<Option<(usize, Serves)>> = wish.conjuncts.iter().map(|conjunct| serves(wish, conjunct)).collect();
-    let mut best: Option<Path> = None;
-    for index in wish.table.all_indexes().filter(|index| index.ready) {
-        let path = path(wish, index, &served);
-        if best.as_ref().is_none_or(|best| path.cost < best.cost) {
-            best = Some(path);
+    let facts = wish.computed.facts(wish.conjuncts);
+    let primary = Usable { places: wish.table.key_places(&wish.table.primary), implied: Vec::new(), share: 1.0 };
+    let mut best = path(wish, &wish.table.primary, &primary, &served);
+    for index in wish.table.indexes.iter().filter(|index| index.ready) {
+        let Some(usable) = wish.computed.usable(wish.table, index, &facts) else { continue };
+        let path = path(wish, index, &usable, &served);
+        if path.cost < best.cost {
+            best = path;
         }
     }
-    best.unwrap_or_else(|| path(wish, &wish.table.primary, &served))
+    best
 }
 
 /// Whether and how a condition serves a column: its place and the comparison with the column on the left.
@@ -102,6 +110,13 @@ fn serves(wish: &Wish<'_>, conjunct: &Expr) -> Option<(usize, Serves)> {
             let place = key_column(wish, left)?;
             is_known(wish, array).then(|| (place, elements(array)))
         }
+        Expr::Like { input, pattern, escape: None, case_insensitive: false, negated: false }
+            if keeps_values(input.ty(), &Type::Text) =>
+        {
+            let (place, pattern) = (key_column(wish, input)?, wish.computed.constant(pattern)?);
+            let prefix = pattern.as_str()?.split(['%', '_', '\\']).next().filter(|prefix| !prefix.is_empty())?;
+            Some((place, Serves::Prefix(prefix.to_owned())))
+        }
         // A boolean column by itself.
         Expr::Column { ty: Type::Bool, .. } => {
             Some((key_column(wish, conjunct)?, Serves::Compare(CompareOp::Eq, Expr::bool(true))))
@@ -119,7 +134,7 @@ fn serves_or(wish: &Wish<'_>, parts: &[Expr]) -> Option<(usize, Serves)> {
         match serves {
             Serves::Compare(CompareOp::Eq, value) => values.push(value),
             Serves::In(list) => values.extend(list),
-            Serves::Compare(..) | Serves::Any(_) => return None,
+            Serves::Compare(..) | Serves::Any(_) | Serves::Prefix(_) => return None,
         }
         if *column.get_or_insert(place) != place {
             return None;
@@ -143,13 +158,16 @@ fn elements(array: &Expr) -> Serves {
     if list.is_empty() { Serves::Any(array.clone()) } else { Serves::In(list) }
 }
 
-/// The place of a column of the table; a cast of an integer to a wider one keeps order and key bytes.
+/// The place of a column of the table, or of an expression that an index has.
 fn key_column(wish: &Wish<'_>, expr: &Expr) -> Option<usize> {
+    plain_column(wish.columns, expr).or_else(|| wish.computed.place_of(expr))
+}
+
+/// The place of a column, also below a cast that keeps order and key bytes.
+pub(super) fn plain_column(columns: &[Col], expr: &Expr) -> Option<usize> {
     match expr {
-        Expr::Column { slot, .. } => wish.columns.iter().position(|col| col.id == *slot),
-        Expr::Cast { input, to, kind: CastKind::Implicit } if to.is_integer() && input.ty().is_integer() => {
-            key_column(wish, input)
-        }
+        Expr::Column { slot, .. } => columns.iter().position(|col| col.id == *slot),
+        Expr::Cast { input, to, .. } if keeps_values(input.ty(), to) => plain_column(columns, input),
         _ => None,
     }
 }
@@ -164,14 +182,14 @@ fn is_known(wish: &Wish<'_>, expr: &Expr) -> bool {
     !volatile && columns_of(expr).is_disjoint(wish.local)
 }
 
-fn path(wish: &Wish<'_>, index: &Index, served: &[Option<(usize, Serves)>]) -> Path {
-    let places = wish.table.key_places(index);
+fn path(wish: &Wish<'_>, index: &Index, usable: &Usable, served: &[Option<(usize, Serves)>]) -> Path {
+    let places = &usable.places;
     let mut spans = vec![IndexSpan::default()];
     let mut used = Vec::new();
     let mut equal = 0;
     let mut multiplied = false;
     let mut elements = None;
-    for place in &places {
+    for place in places {
         if let Some((at, value)) = find_equal(served, *place) {
             spans.iter_mut().for_each(|span| span.equal.push(value.clone()));
             used.push(at);
@@ -203,7 +221,9 @@ fn path(wish: &Wish<'_>, index: &Index, served: &[Option<(usize, Serves)>]) -> P
     {
         bounds = bound_spans(served, *place, &mut spans, &mut used);
     }
-    finish(wish, index, &places, Parts { spans, used, equal, bounds, multiplied, elements })
+    let implied: Vec<usize> = usable.implied.iter().copied().filter(|at| !used.contains(at)).collect();
+    used.extend(implied);
+    finish(wish, index, usable, Parts { spans, used, equal, bounds, multiplied, elements })
 }
 
 struct Parts {
@@ -216,18 +236,18 @@ struct Parts {
     elements: Option<f64>,
 }
 
-fn finish(wish: &Wish<'_>, index: &Index, places: &[usize], parts: Parts) -> Path {
+fn finish(wish: &Wish<'_>, index: &Index, usable: &Usable, parts: Parts) -> Path {
+    let places = usable.places.as_slice();
     let Parts { spans, used, equal, bounds, multiplied, elements } = parts;
     let is_primary = index.id == wish.table.primary.id;
-    let primary = wish.table.key_places(&wish.table.primary);
     let needed = needed_with(wish, &used);
-    let covers =
-        |(place, col): (usize, &Col)| !needed.contains(&col.id) || places.contains(&place) || primary.contains(&place);
-    let decodes = decodes_exactly(wish, &needed, places) && decodes_exactly(wish, &needed, &primary);
+    let held = [places, &wish.table.key_places(&wish.table.primary), &wish.table.included_places(index)].concat();
+    let covers = |(place, col): (usize, &Col)| !needed.contains(&col.id) || held.contains(&place);
+    let decodes = index.is_decodable() && decodes_exactly(wish, &needed, &held);
     let fetch = !(is_primary || decodes && wish.columns.iter().enumerate().all(covers));
     let values = spans.len() as f64 * elements.unwrap_or(1.0);
-    let rows = cost::list_rows(cost::index_rows(index, equal, bounds), values);
-    let is_point = index.unique && equal == places.len() && !multiplied;
+    let rows = cost::list_rows((cost::index_rows(index, equal, bounds) * usable.share).max(1.0), values);
+    let is_point = index.is_always_unique() && equal == places.len() && !multiplied;
     let (order, reverse) = provided_order(wish, index, places, equal, multiplied);
     let satisfies = wish.order.is_empty() || satisfied(&order, wish.order);
     // In the wanted order, the scan ends with the last row that is wanted: the sooner, the fewer of them the filter drops.
@@ -329,6 +349,15 @@ fn bound_spans(
         };
         used.push(at);
     }
+    let prefix = served.iter().flatten().find_map(|(column, serves)| match serves {
+        Serves::Prefix(prefix) if *column == place => Some(prefix),
+        _ => None,
+    });
+    if let (Some(prefix), None, None) = (prefix, lower.value(), upper.value()) {
+        let text = |text: &str| Expr::literal(Value::text(text), Type::Text);
+        lower = Bound::Inclusive(text(prefix));
+        upper = first_behind(prefix).map_or(Bound::Unbounded, |end| Bound::Exclusive(text(&end)));
+    }
     let bounds = usize::from(lower.value().is_some()) + usize::from(upper.value().is_some());
     for span in spans {
         span.lower = lower.clone();
@@ -337,23 +366,27 @@ fn bound_spans(
     bounds
 }
 
+/// A text above all that begin with `prefix`, and close to them.
+fn first_behind(prefix: &str) -> Option<String> {
+    let next = |(at, char): (usize, char)| Some(format!("{}{}", &prefix[..at], (char..=char::MAX).nth(1)?));
+    prefix.char_indices().rev().find_map(next)
+}
+
 /// The order in which rows come, and whether the scan must run backwards to give the wanted one.
 fn provided_order(wish: &Wish<'_>, index: &Index, places: &[usize], equal: usize, multiplied: bool) -> (Order, bool) {
-    let id = |place: usize| wish.columns[place].id;
+    let id = |place: usize, nulls_flipped| wish.computed.order_id(wish.table, wish.columns, place, nulls_flipped);
     // Fixed columns have one value: they fit any order. Several spans are read in the order of the index as well, but
     // then the fixed columns vary.
     let free_from = if multiplied { 0 } else { equal };
-    let mut forward: Order =
-        index.columns.iter().zip(places).skip(free_from).map(|(key, place)| (id(*place), key.descending)).collect();
+    let mut keys: Vec<_> = index.columns.iter().zip(places.iter().copied()).skip(free_from).collect();
     // Entries of equal keys of an index that is not unique are in the order of the primary key.
-    if !index.unique {
-        let primary = wish.table.primary.columns.iter().zip(wish.table.key_places(&wish.table.primary));
-        forward.extend(primary.map(|(key, place)| (id(place), key.descending)));
+    if !index.is_always_unique() {
+        keys.extend(wish.table.primary.columns.iter().zip(wish.table.key_places(&wish.table.primary)));
     }
-    let fixed: Order = match multiplied {
-        true => Vec::new(),
-        false => places[..equal].iter().flat_map(|place| [(id(*place), false), (id(*place), true)]).collect(),
-    };
+    let forward: Order =
+        keys.into_iter().map_while(|(key, place)| Some((id(place, key.nulls_flipped)?, key.descending))).collect();
+    let fixed = places[..free_from].iter().flat_map(|place| [id(*place, false), id(*place, true)]).flatten();
+    let fixed: Order = fixed.flat_map(|id| [(id, false), (id, true)]).collect();
     let wanted: Order = wish.order.iter().filter(|key| !fixed.contains(key)).copied().collect();
     let backward: Order = forward.iter().map(|(id, descending)| (*id, !descending)).collect();
     if !wanted.is_empty() && !forward.starts_with(&wanted) && backward.starts_with(&wanted) {

@@ -12,7 +12,7 @@ use super::access::{self, Order};
 use super::cost;
 use super::limit::first_rows;
 use super::rewrite::conjuncts_of;
-use super::scan::{TableSource, locking_scan, relaid};
+use super::scan::{locking_scan, relaid};
 use crate::plan::logical::{Col, ColId, Query, Rel, collect_columns, columns_of};
 use crate::plan::node::SetOperation;
 use crate::plan::{Expr, InitPlan, JoinKind, Node, NodeKind, SortKey, TableFunction};
@@ -56,6 +56,7 @@ pub(super) struct Planner {
     /// Layouts of the rows outside, the nearest last.
     pub(super) outer: Vec<Vec<ColId>>,
     pub(super) init: Vec<InitPlan>,
+    pub(super) indexes: super::computed::Indexes,
     pub(super) cte_queries: Vec<Option<Query>>,
     /// Those that stay where they are and have been rewritten.
     pub(super) cte_rewritten: BTreeSet<usize>,
@@ -72,6 +73,7 @@ impl Planner {
             next_col,
             outer: Vec::new(),
             init: Vec::new(),
+            indexes: Default::default(),
             cte_queries: ctes.into_iter().map(Some).collect(),
             cte_rewritten: BTreeSet::new(),
             cte_uses: Vec::new(),
@@ -171,7 +173,7 @@ impl Planner {
                 self.filter(built, all)
             }
             Rel::Table { table, columns, alias, lock } => {
-                self.table(TableSource { table, columns, alias, lock }, conjuncts, want)
+                self.table(self.source(table, columns, alias, lock), conjuncts, want)
             }
             Rel::Join { .. } => self.join(rel, conjuncts, want),
             Rel::Extend { input, columns } => self.extend(*input, columns, conjuncts, want),
@@ -390,7 +392,7 @@ impl Planner {
     }
 
     fn sort(&mut self, input: Rel, keys: Vec<SortKey>, conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
-        let order = column_order(&keys).filter(|_| self.options.optimizer);
+        let order = self.index_order(&keys, &input).filter(|_| self.options.optimizer);
         // The first rows in another order may be any rows of this one.
         let fits = want.order.is_empty() || order.as_ref().is_some_and(|order| access::satisfied(order, &want.order));
         let limit = want.limit.clone().filter(|_| fits);
@@ -563,14 +565,4 @@ pub(super) fn no_row() -> Built {
 
 pub(super) fn has_subquery(expr: &Expr) -> bool {
     expr.any(&mut |part| matches!(part, Expr::Subquery(_)))
-}
-
-/// The order as columns, if all keys are columns with PostgreSQL's default place of NULLs.
-fn column_order(keys: &[SortKey]) -> Option<Order> {
-    keys.iter()
-        .map(|key| match &key.expr {
-            Expr::Column { slot, .. } if key.nulls_first == key.descending => Some((*slot, key.descending)),
-            _ => None,
-        })
-        .collect()
 }

@@ -146,7 +146,7 @@ impl Planner {
         }
         match rel {
             Rel::Table { table, columns, alias, lock } if !conjuncts.iter().any(has_subquery) => {
-                let source = TableSource { table, columns, alias, lock };
+                let source = self.source(table, columns, alias, lock);
                 let path = table_path(&source, &conjuncts, needed, &Order::new());
                 let unused = conjuncts.len() > path.used.len();
                 let rows = path.rows * if unused { cost::FILTERED } else { 1.0 };
@@ -496,6 +496,7 @@ fn table_path(source: &TableSource, conjuncts: &[Expr], needed: &BTreeSet<ColId>
     access::choose(&Wish {
         table: &source.table,
         columns: &source.columns,
+        computed: &source.computed,
         conjuncts,
         local: &source.columns.iter().map(|col| col.id).collect(),
         needed: &own_columns(source, needed),
@@ -537,6 +538,7 @@ fn candidate(
         let path = access::choose(&Wish {
             table: &source.table,
             columns: &source.columns,
+            computed: &source.computed,
             conjuncts: &all,
             local: &local,
             needed: &columns,

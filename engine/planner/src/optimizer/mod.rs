@@ -5,6 +5,7 @@
 //!                     (derive) conditions that follow from OR and LIKE
 //!        ─► build     conditions go down to where their columns are; each relation becomes operators
 //!             access    tables: which index, which spans of it, in which order
+//!             computed  partial indexes, and those on expressions
 //!             join      inner joins: which order, lookup or hash or loop
 //!             lift      subqueries: init plans and Apply
 //!             recursion WITH RECURSIVE
@@ -23,6 +24,7 @@
 mod access;
 mod aggregate;
 mod build;
+mod computed;
 mod cost;
 mod derive;
 mod extremes;
@@ -62,13 +64,21 @@ impl Default for Options {
     }
 }
 
-pub(crate) fn optimize(statement: BoundStatement, options: Options, room: Room) -> Result<Plan> {
-    let BoundStatement { bound, ctes, columns, parameters, tag, notices, next_col, needs, room: _ } = statement;
+pub(crate) fn optimize(
+    statement: BoundStatement,
+    options: Options,
+    values: &[quorate_types::Value],
+    room: Room,
+) -> Result<Plan> {
+    let BoundStatement { bound, ctes, columns, parameters, tag, notices, next_col, needs, indexes, room: _ } =
+        statement;
     let mut planner = Planner::new(next_col, ctes, options);
+    planner.indexes = computed::Indexes::new(indexes, values);
     planner.count_uses(&bound);
     let body = planner.body(bound, room)?;
+    let wants_values = planner.indexes.wants_values;
     let (init, ctes) = planner.finish();
-    Ok(Plan { body, init, ctes, columns, parameters, tag, notices, room, needs })
+    Ok(Plan { body, init, ctes, columns, parameters, tag, notices, room, needs, wants_values })
 }
 
 impl Planner {

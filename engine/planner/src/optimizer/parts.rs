@@ -18,6 +18,7 @@ impl Planner {
         let mut parts = Vec::with_capacity(read.len() + 1 + unread.len());
         for (cte, bound) in read.into_iter().chain([(None, main)]).chain(unread.into_iter().rev()) {
             let plan = Plan {
+                wants_values: false,
                 body: self.body(bound, room)?,
                 init: Vec::new(),
                 ctes: Vec::new(),

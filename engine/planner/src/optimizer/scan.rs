@@ -18,6 +18,7 @@ pub(super) struct TableSource {
     pub(super) columns: Vec<Col>,
     pub(super) alias: String,
     pub(super) lock: Option<Lock>,
+    pub(super) computed: super::computed::Computed,
 }
 
 /// A table, the conditions on it, and the path that was chosen for them.
@@ -30,7 +31,7 @@ pub(super) struct TableAccess {
 impl Planner {
     pub(super) fn table(&mut self, source: TableSource, conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
         let conjuncts = self.lift_constants(conjuncts)?;
-        let TableSource { table, columns, .. } = &source;
+        let TableSource { table, columns, computed, .. } = &source;
         let holds = |conjunct: &Expr| !is_known_not_null(conjunct, table, columns);
         let (later, own): (Vec<Expr>, Vec<Expr>) = conjuncts.into_iter().filter(holds).partition(has_subquery);
         let needed = Want::columns(want.columns.clone()).and_exprs(&later).columns;
@@ -42,6 +43,7 @@ impl Planner {
         let mut path = access::choose(&Wish {
             table,
             columns,
+            computed,
             conjuncts: &own,
             local: &local,
             needed: &needed,
@@ -74,7 +76,8 @@ impl Planner {
         want: &Want,
         known: &[ColId],
     ) -> Result<Built> {
-        let TableAccess { source: TableSource { table, columns, alias, lock }, path, conjuncts } = access;
+        let TableAccess { source: TableSource { table, columns, alias, lock, computed }, path, conjuncts } = access;
+        self.indexes.wants_values |= !path.is_point && computed.wants_values(&table, &columns, &conjuncts);
         let is_secondary = path.index != table.primary.id;
         // SKIP LOCKED depends on no index entry: the row that it locks may be newer than the entry that led there.
         let may_differ = is_secondary && lock.is_some_and(|lock| lock.wait == LockWait::SkipLocked);
@@ -136,7 +139,7 @@ fn wanted_rows(limit: &Expr) -> f64 {
 }
 
 /// `x IS NOT NULL` of a column that is declared so.
-fn is_known_not_null(conjunct: &Expr, table: &Table, columns: &[Col]) -> bool {
+pub(super) fn is_known_not_null(conjunct: &Expr, table: &Table, columns: &[Col]) -> bool {
     let Expr::IsNull { input, negated: true } = conjunct else { return false };
     let Expr::Column { slot, .. } = &**input else { return false };
     columns.iter().position(|col| col.id == *slot).is_some_and(|place| !table.columns[place].nullable)

@@ -120,6 +120,8 @@ pub enum Commented {
 pub enum TableAction {
     /// One that sqlparser reads.
     Sql(Box<ast::AlterTableOperation>),
+    /// ALTER CONSTRAINT.
+    AlterConstraint { name: ast::Ident, characteristics: Option<ast::ConstraintCharacteristics> },
     /// ALTER COLUMN ... ADD GENERATED ... AS IDENTITY.
     AddIdentity {
         /// Which column.
@@ -276,7 +278,10 @@ fn table_action(cursor: &mut Cursor<'_>) -> Result<TableAction> {
     if cursor.eat("set without cluster") || cursor.eat("set without oids") {
         return Ok(TableAction::StorageHint(None));
     }
-    if !cursor.is_word(0, "alter") || cursor.is_word(1, "constraint") {
+    if cursor.eat("alter constraint") {
+        return super::constraint::alter_constraint(cursor);
+    }
+    if !cursor.is_word(0, "alter") {
         return other(cursor);
     }
     let verb = if cursor.is_word(1, "column") { 3 } else { 2 };

@@ -14,6 +14,7 @@ use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::stack::Room;
 use sqlparser::ast;
 use sqlparser::ast::helpers::stmt_create_table::CreateTableBuilder;
+use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 
 /// Longest text of one request.
@@ -68,13 +69,18 @@ fn read_again(places: Places<'_>, tokens: &[TokenWithSpan], error: Error) -> Res
 
 /// An expression that the catalog keeps as text.
 pub fn parse_expr(text: &str) -> Result<ast::Expr> {
+    parse_part(text, |parser| parser.parse_expr())
+}
+
+/// A whole text by one rule of sqlparser's grammar.
+pub(super) fn parse_part<T>(text: &str, rule: impl FnOnce(&mut Parser<'_>) -> Result<T, ParserError>) -> Result<T> {
     let places = Places::new(text);
     let tokens = tokenize(text)?;
     let depth = Depth::of(&tokens)?;
     depth.room().provide(|| {
         let mut cursor = Cursor::new(places, &tokens, depth);
-        let expr = cursor.parse(|parser| parser.parse_expr())?;
-        cursor.expect_end().map(|()| expr)
+        let part = cursor.parse(rule)?;
+        cursor.expect_end().map(|()| part)
     })
 }
 
@@ -129,7 +135,8 @@ fn statement_of(places: Places<'_>, tokens: &[TokenWithSpan], depth: Depth) -> R
     let (as_of, tokens) = taken.as_ref().map_or((None, tokens), |(as_of, rest)| (Some(*as_of), rest.as_slice()));
     let taken = table::take(places, tokens, depth)?;
     let (delete_sets, tokens) = taken.as_ref().map_or((&[][..], tokens), |(sets, rest)| (sets, rest.as_slice()));
-    let mut cursor = Cursor::new(places, tokens, depth);
+    let packed = super::constraint::pack_conflict_keys(places, tokens);
+    let mut cursor = Cursor::new(places, packed.as_deref().unwrap_or(tokens), depth);
     let kind = read(&mut cursor)?;
     cursor.expect_end()?;
     Ok(Statement { kind, start, end, as_of, delete_sets: delete_sets.to_vec(), room: depth.room() })

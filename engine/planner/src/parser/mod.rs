@@ -14,6 +14,7 @@
 
 mod access;
 mod as_of;
+mod constraint;
 mod copy;
 mod cursor;
 mod cursor_statement;
@@ -42,6 +43,7 @@ mod view;
 mod words;
 
 pub use access::{Access, Grant, Granted, GrantedOn, RoleOption, RoleSpec, SettingChange};
+pub use constraint::conflict_key;
 pub use definition::{Change, Commented, Definition, SequenceClauses, TableAction};
 pub use depth::most_room;
 pub use elements::Like;

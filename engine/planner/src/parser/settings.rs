@@ -3,7 +3,7 @@
 use super::cursor::Cursor;
 use super::front::{parse_all, transaction_modes};
 use super::statement::StatementKind;
-use quorate_types::error::{Error, Result};
+use quorate_types::error::Result;
 use sqlparser::tokenizer::Token;
 
 /// After SET.
@@ -14,11 +14,8 @@ pub(super) fn set(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     if cursor.eat("transaction") {
         return Ok(StatementKind::SetTransaction { modes: transaction_modes(cursor)?, session: false });
     }
-    if cursor.is_word(0, "constraints") {
-        return Err(Error::unsupported(
-            "SET CONSTRAINTS is not supported",
-            "Constraints are checked by each statement.",
-        ));
+    if cursor.eat("constraints") {
+        return super::constraint::set_constraints(cursor);
     }
     let local = cursor.eat("local");
     if !local {

@@ -162,6 +162,12 @@ pub enum StatementKind {
     Release(String),
     /// ROLLBACK TO SAVEPOINT.
     RollbackTo(String),
+    /// SET CONSTRAINTS.
+    SetConstraints {
+        /// Each with its schema, if that is given; none for ALL.
+        names: Vec<(Option<String>, String)>,
+        deferred: bool,
+    },
     /// SET TRANSACTION, SET SESSION CHARACTERISTICS AS TRANSACTION.
     SetTransaction {
         modes: TransactionModes,

@@ -47,6 +47,8 @@ pub struct BoundStatement {
     pub needs: Needs,
     /// The stack that the queries of its views take, beside that of its own trees.
     pub room: quorate_types::stack::Room,
+    /// The expressions and predicates of the indexes of its tables.
+    pub indexes: Vec<super::BoundIndex>,
 }
 
 impl Bound {

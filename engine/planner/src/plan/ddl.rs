@@ -8,8 +8,8 @@ use super::node::Node;
 use super::rules::ForeignKeyLink;
 use crate::catalog::acl::ObjectClass;
 use crate::catalog::{
-    Column, ColumnId, Database, DatabaseId, ForeignKeyRule, Identity, IndexColumn, IndexId, Object, Persistence,
-    Relation, SchemaId, SequenceId, SequenceOptions, Stored, Table, TableId, View,
+    Column, ColumnId, Database, DatabaseId, Deferral, ForeignKey, ForeignKeyRule, Identity, Index, IndexId, Object,
+    Persistence, Relation, SchemaId, SequenceId, SequenceOptions, Stored, Table, TableId, View,
 };
 use crate::parser::{Access, RoleSpec};
 use quorate_types::Type;
@@ -71,7 +71,9 @@ pub enum Ddl {
     CreateIndex {
         /// On which table.
         table: Arc<Table>,
+        /// With an id, one that the table has and whose build was interrupted.
         index: NewIndex,
+        concurrently: bool,
     },
     /// ALTER TABLE, INDEX, SEQUENCE ... RENAME TO.
     RenameRelation {
@@ -209,19 +211,25 @@ pub fn sequence_default(quoted_name: &str) -> Stored {
     Stored::new(format!("nextval({}::regclass)", crate::catalog::stored::quoted(quoted_name)), Vec::new())
 }
 
-/// An index to be made.
+/// An index to be made. The executor gives it its id, and fixes the constants of its expressions.
+pub type NewIndex = Index;
+
+/// A change in how the keys of a table are enforced.
 #[derive(Clone, Debug)]
-pub struct NewIndex {
-    /// Its name.
-    pub name: String,
-    /// Key columns.
-    pub columns: Vec<IndexColumn>,
-    /// No two rows with equal keys (without NULLs).
-    pub unique: bool,
-    /// Made by PRIMARY KEY or UNIQUE rather than CREATE INDEX.
-    pub constraint: bool,
-    /// NULLS NOT DISTINCT.
-    pub nulls_equal: bool,
+pub enum KeyChange {
+    /// ALTER CONSTRAINT of a foreign key.
+    SetDeferral { name: String, deferral: Deferral },
+    /// DISABLE TRIGGER ALL, or ENABLE.
+    Suspend(bool),
+    /// ADD CONSTRAINT ... USING INDEX: the name of the index, and the index as it will be. Its id may change before.
+    Adopt(String, Index),
+}
+
+impl KeyChange {
+    /// Whether entries are written anew: primary and deferrable keys are laid out differently from a unique index.
+    pub fn builds(&self) -> bool {
+        matches!(self, KeyChange::Adopt(_, key) if key.primary_key || key.deferral.is_deferrable())
+    }
 }
 
 /// A CHECK constraint to be made.
@@ -252,6 +260,29 @@ pub struct NewForeignKey {
     pub on_update: ForeignKeyRule,
     /// The columns that ON DELETE SET NULL and SET DEFAULT change; none given: all.
     pub delete_sets: Vec<ColumnId>,
+    pub deferral: Deferral,
+    /// MATCH FULL.
+    pub match_full: bool,
+}
+
+impl NewForeignKey {
+    /// Its descriptor, without an id, as a key of the table `child`.
+    pub fn descriptor(&self, child: TableId, validated: bool) -> ForeignKey {
+        ForeignKey {
+            id: 0,
+            name: self.name.clone(),
+            columns: self.columns.clone(),
+            parent: self.parent.as_ref().map_or(child, |parent| parent.id),
+            parent_columns: self.parent_columns.clone(),
+            on_delete: self.on_delete,
+            on_update: self.on_update,
+            validated,
+            delete_sets: self.delete_sets.clone(),
+            deferral: self.deferral,
+            match_full: self.match_full,
+            suspended: false,
+        }
+    }
 }
 
 /// What ALTER COLUMN ... TYPE does to rows, and what must hold of them then.
@@ -290,6 +321,8 @@ pub enum AlterAction {
     },
     /// ADD PRIMARY KEY: builds the table anew under a new primary index.
     AddPrimaryKey(NewIndex),
+    /// ALTER CONSTRAINT and its like.
+    Keys(KeyChange),
     /// ADD UNIQUE.
     AddUnique(NewIndex),
     /// ADD CHECK; rows that exist are checked unless `not_valid`.

@@ -36,8 +36,8 @@ pub struct Insert {
 /// ON CONFLICT.
 #[derive(Clone, Debug)]
 pub struct OnConflict {
-    /// The primary or unique index whose conflicts are meant; `None`: of every one (DO NOTHING only).
-    pub arbiter: Option<IndexId>,
+    /// The primary and unique indexes whose conflicts are meant; `None`: all (DO NOTHING only).
+    pub arbiters: Option<Vec<IndexId>>,
     /// DO UPDATE; `None` is DO NOTHING.
     pub update: Option<ConflictUpdate>,
 }

@@ -150,8 +150,10 @@ impl Text {
         if let Some(conflict) = &insert.on_conflict {
             let resolution = if conflict.update.is_some() { "UPDATE" } else { "NOTHING" };
             self.fact("Conflict Resolution", resolution);
-            if let Some(index) = conflict.arbiter.and_then(|id| insert.table.index(id)) {
-                self.fact("Conflict Arbiter Indexes", index.name.as_str());
+            let arbiters = conflict.arbiters.iter().flatten().filter_map(|id| insert.table.index(*id));
+            let names: Vec<String> = arbiters.map(|index| index.name.clone()).collect();
+            if !names.is_empty() {
+                self.facts("Conflict Arbiter Indexes", names);
             }
         }
         self.node(&insert.source, 1, &[]);

@@ -26,6 +26,7 @@ mod explain_json;
 pub mod expr;
 pub mod fragment;
 pub mod function;
+pub mod implication;
 pub mod logical;
 pub mod needs;
 pub mod node;
@@ -44,7 +45,7 @@ pub use function::{
 };
 pub use needs::{Need, Needs};
 pub use node::{ApplyKind, Bound, CteId, IndexSpan, JoinKind, Lock, Node, NodeKind, Scan, SetOperation};
-pub use rules::{ForeignKeyAction, ForeignKeyLink, WriteRules};
+pub use rules::{BoundIndex, ForeignKeyAction, ForeignKeyLink, WriteRules};
 pub use window::Window;
 
 use crate::catalog::ColumnId;
@@ -76,6 +77,8 @@ pub struct Plan {
     pub room: Room,
     /// What a role must be allowed to run it.
     pub needs: Needs,
+    /// An index might serve it if the values of its parameters were known: each execution is worth a plan of its own.
+    pub wants_values: bool,
 }
 
 impl Drop for Plan {

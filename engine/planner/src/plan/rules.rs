@@ -2,7 +2,7 @@
 
 use super::dml::TableCheck;
 use super::expr::Expr;
-use crate::catalog::{CatalogView, ForeignKey, Index, Table};
+use crate::catalog::{CatalogView, ForeignKey, Index, IndexId, Table};
 use quorate_types::Type;
 use quorate_types::error::{Error, Result};
 use std::sync::Arc;
@@ -17,6 +17,8 @@ pub struct WriteRules {
     pub check_options: Vec<ViewCheck>,
     /// CHECK constraints, over the new row.
     pub checks: Vec<TableCheck>,
+    /// Those of its indexes that have expressions or a predicate, all of them and in order.
+    pub indexes: Vec<BoundIndex>,
     /// Foreign keys of the table whose columns may get new values.
     pub foreign_keys: Vec<ForeignKeyLink>,
     /// Foreign keys that point to keys which may be lost; if they make rows follow, then also those that point to these rows,
@@ -25,13 +27,14 @@ pub struct WriteRules {
 }
 
 impl WriteRules {
-    /// The rules of a table without checks and foreign keys.
+    /// The rules of a table without checks, foreign keys and computed indexes.
     pub fn of_plain(table: Arc<Table>) -> WriteRules {
         WriteRules {
             table,
             generated: Vec::new(),
             check_options: Vec::new(),
             checks: Vec::new(),
+            indexes: Vec::new(),
             foreign_keys: Vec::new(),
             referenced_by: Arc::new([]),
         }
@@ -55,6 +58,15 @@ pub enum ViewCondition {
     Bound(super::logical::Query),
     /// The plan of that query.
     Planned(super::Node),
+}
+
+/// The SQL of an index, over a row of its table.
+#[derive(Clone, Debug)]
+pub struct BoundIndex {
+    pub id: IndexId,
+    pub predicate: Option<Expr>,
+    /// The keys that are expressions.
+    pub keys: Vec<Expr>,
 }
 
 /// A foreign key from the parent's side.

@@ -94,11 +94,11 @@ fn show_aggregate(call: &super::AggregateCall, names: &Names) -> String {
 pub(super) fn show_index_condition(scan: &Scan, known: &Names, outer: &[Names]) -> String {
     let Some(index) = scan.table.index(scan.index) else { return String::new() };
     let prefix = scan.alias.as_ref().map(|alias| format!("{alias}.")).unwrap_or_default();
-    let names: Vec<String> = index
-        .columns
-        .iter()
-        .map(|key| scan.table.column(key.column).map_or("?".into(), |column| format!("{prefix}{}", column.name)))
-        .collect();
+    let names = index.keys().map(|(key, expression)| match (scan.table.column(key.column), expression) {
+        (Some(column), _) => format!("{prefix}{}", column.name),
+        (None, expression) => expression.map_or("?", |key| key.sql.written()).to_owned(),
+    });
+    let names: Vec<String> = names.collect();
     let spans: Vec<String> = scan.spans.iter().map(|span| show_span(span, &names, known, outer)).collect();
     let spans: Vec<String> = spans.into_iter().filter(|span| !span.is_empty()).collect();
     match spans.len() {

@@ -20,7 +20,7 @@ SELECT 1
 ----
 ERROR 40001: could not serialize access because a table was changed
 DETAIL: Reason: a table that this transaction has used was changed.
-HINT: The transaction might succeed if retried.
+HINT: The transaction might succeed if retried. An application that cannot retry may wait for locks instead: ALTER ROLE CURRENT_USER SET default_transaction_isolation = 'read committed'.
 
 ROLLBACK
 ----
@@ -569,7 +569,7 @@ ROLLBACK TO s; UPDATE k SET v = 2 WHERE id = 1
 ROLLBACK
 ERROR 40001: could not serialize access due to read/write dependencies among transactions
 DETAIL: Reason: a value read by this transaction was changed by another one.
-HINT: The transaction might succeed if retried.
+HINT: The transaction might succeed if retried. An application that cannot retry may wait for locks instead: ALTER ROLE CURRENT_USER SET default_transaction_isolation = 'read committed'.
 
 ROLLBACK
 ----

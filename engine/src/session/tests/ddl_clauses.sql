@@ -61,8 +61,8 @@ SELECT 2
 
 DELETE FROM up WHERE id = 9
 ----
-ERROR 23503: insert or update on table "kid" violates foreign key constraint "kid_up_fkey"
-DETAIL: Key (up)=(9) is not present in table "up".
+ERROR 23503: update or delete on table "up" violates foreign key constraint "kid_up_fkey" on table "kid"
+DETAIL: Key (id)=(9) is still referenced from table "kid".
 
 CREATE TABLE pair (a int, b int, PRIMARY KEY (a, b)); CREATE TABLE half (a int, b int, FOREIGN KEY (a, b) REFERENCES pair ON DELETE SET NULL (b)); INSERT INTO pair VALUES (1, 2); INSERT INTO half VALUES (1, 2); DELETE FROM pair; SELECT * FROM half; SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE conrelid = 'half'::regclass
 ----

@@ -3,7 +3,8 @@
 use crate::error::{Error, SqlState};
 use quorate_txn::{Attempt, Error as TxnError, RetryReason};
 
-const RETRY_HINT: &str = "The transaction might succeed if retried.";
+const RETRY_HINT: &str = "The transaction might succeed if retried. An application that cannot retry may wait for locks instead: \
+                          ALTER ROLE CURRENT_USER SET default_transaction_isolation = 'read committed'.";
 
 impl From<TxnError> for Error {
     fn from(error: TxnError) -> Error {

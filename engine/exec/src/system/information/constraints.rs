@@ -7,7 +7,7 @@ use super::super::{Rows, named_indexes, schema_name, text, yes_no};
 use super::privileges::relations;
 use super::{catalog, not_null_name};
 use quorate_planner::catalog::acl::ObjectClass;
-use quorate_planner::catalog::{Check, ColumnId, ForeignKey, ForeignKeyRule, Index, Table};
+use quorate_planner::catalog::{Check, ColumnId, Deferral, ForeignKey, ForeignKeyRule, Index, Table};
 use quorate_types::Value;
 
 /// What a constraint is.
@@ -53,10 +53,15 @@ pub fn fill(rows: &mut Rows<'_>) {
 
 fn table_constraint(rows: &mut Rows<'_>, table: &Table, name: &str, kind: &Kind<'_>) {
     let (shown, distinct) = match kind {
-        Kind::Key(index) if index.id == table.primary.id => ("PRIMARY KEY", Value::Null),
-        Kind::Key(_) => ("UNIQUE", yes_no(true)),
+        Kind::Key(index) if table.is_primary_key(index) => ("PRIMARY KEY", Value::Null),
+        Kind::Key(index) => ("UNIQUE", yes_no(!index.nulls_equal)),
         Kind::Check(_) | Kind::NotNull(_) => ("CHECK", Value::Null),
         Kind::Foreign(_) => ("FOREIGN KEY", Value::Null),
+    };
+    let deferral = match kind {
+        Kind::Key(index) => index.deferral,
+        Kind::Foreign(key) => key.deferral,
+        Kind::Check(_) | Kind::NotNull(_) => Deferral::Never,
     };
     rows.push([
         ("constraint_catalog", catalog(rows)),
@@ -66,8 +71,8 @@ fn table_constraint(rows: &mut Rows<'_>, table: &Table, name: &str, kind: &Kind<
         ("table_schema", text(schema_name(rows.env, table.schema))),
         ("table_name", text(&table.name)),
         ("constraint_type", text(shown)),
-        ("is_deferrable", yes_no(false)),
-        ("initially_deferred", yes_no(false)),
+        ("is_deferrable", yes_no(deferral.is_deferrable())),
+        ("initially_deferred", yes_no(deferral == Deferral::Deferred)),
         ("enforced", yes_no(true)),
         ("nulls_distinct", distinct),
     ]);
@@ -187,7 +192,7 @@ fn referential(rows: &mut Rows<'_>, table: &Table, name: &str, kind: &Kind<'_>) 
         ("unique_constraint_catalog", of_index(catalog(rows))),
         ("unique_constraint_schema", of_index(text(schema_name(rows.env, parent.schema)))),
         ("unique_constraint_name", index.map_or(Value::Null, |index| text(&index.name))),
-        ("match_option", text("NONE")),
+        ("match_option", text(if key.match_full { "FULL" } else { "NONE" })),
         ("update_rule", rule(key.on_update)),
         ("delete_rule", rule(key.on_delete)),
     ]);

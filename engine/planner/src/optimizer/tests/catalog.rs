@@ -66,7 +66,7 @@ impl World {
     fn apply(&mut self, ddl: Ddl) {
         match ddl {
             Ddl::CreateTable(create) => self.create(*create),
-            Ddl::CreateIndex { table, index } => {
+            Ddl::CreateIndex { table, index, .. } => {
                 let mut table = Table::clone(&table);
                 table.indexes.push(self.index(index));
                 self.view = self.view.with(Descriptor::Table(table));
@@ -82,15 +82,7 @@ impl World {
     }
 
     fn index(&mut self, index: NewIndex) -> Index {
-        Index {
-            id: IndexId(self.id()),
-            name: index.name,
-            columns: index.columns,
-            unique: index.unique,
-            constraint: index.constraint,
-            ready: true,
-            nulls_equal: index.nulls_equal,
-        }
+        Index { id: IndexId(self.id()), ..index }
     }
 
     fn create(&mut self, create: CreateTable) {
@@ -134,21 +126,12 @@ impl World {
     fn add_foreign_key(&mut self, child: TableId, key: crate::plan::ddl::NewForeignKey) {
         let id = self.id();
         let mut table = Table::clone(self.view.table(child).unwrap());
-        let parent = key.parent.map_or(child, |parent| parent.id);
-        table.foreign_keys.push(ForeignKey {
-            id,
-            name: key.name,
-            columns: key.columns,
-            parent,
-            parent_columns: key.parent_columns,
-            on_delete: key.on_delete,
-            on_update: key.on_update,
-            validated: true,
-            delete_sets: key.delete_sets,
-        });
+        let key = ForeignKey { id, ..key.descriptor(child, true) };
+        let parent = key.parent;
+        table.foreign_keys.push(key);
         self.view = self.view.with(Descriptor::Table(table));
         let mut parent = Table::clone(self.view.table(parent).unwrap());
-        parent.referenced_by.push(Reference { child, foreign_key: id });
+        parent.referenced_by.push(Reference { child, foreign_key: id, suspended: false });
         self.view = self.view.with(Descriptor::Table(parent));
     }
 }

@@ -1,0 +1,66 @@
+//! The actions of ALTER TABLE that change how keys are enforced.
+
+use super::writer::Writer;
+use super::{alter, create};
+use crate::Env;
+use quorate_planner::catalog::{Index, TableId};
+use quorate_planner::plan::Ddl;
+use quorate_planner::plan::ddl::KeyChange;
+use quorate_types::error::{Error, Result, SqlState};
+
+/// Carries out one action.
+pub async fn apply(writer: &mut Writer<'_, '_>, id: TableId, change: &KeyChange) -> Result<()> {
+    let mut table = writer.table(id)?.as_ref().clone();
+    match change {
+        KeyChange::SetDeferral { name, deferral } => {
+            table.foreign_keys.iter_mut().filter(|key| key.name == *name).for_each(|key| key.deferral = *deferral);
+        }
+        KeyChange::Suspend(_) if table.foreign_keys.is_empty() && table.referenced_by.is_empty() => return Ok(()),
+        KeyChange::Suspend(_) if !writer.actor().superuser => {
+            let message = format!("permission denied: the foreign keys of \"{}\" are system triggers", table.name);
+            return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message)
+                .with_hint("Only superusers suspend foreign keys. Make them DEFERRABLE, and defer them."));
+        }
+        KeyChange::Suspend(suspended) => {
+            table.foreign_keys.iter_mut().for_each(|key| key.suspended = *suspended);
+            table.referenced_by.iter_mut().for_each(|reference| reference.suspended = *suspended);
+        }
+        KeyChange::Adopt(name, key) if !change.builds() => {
+            for index in table.indexes.iter_mut().filter(|index| index.name == *name) {
+                *index = Index { id: index.id, ..key.clone() };
+            }
+        }
+        KeyChange::Adopt(name, key) => {
+            table.indexes.retain(|index| index.name != *name);
+            writer.put_table(table).await?;
+            return if key.primary_key {
+                add_primary_key(writer, id, key).await
+            } else {
+                create::create_index(writer, id, key).await
+            };
+        }
+    }
+    writer.put_table(table).await
+}
+
+/// ADD PRIMARY KEY. A deferrable one cannot hold the rows, since two of them may have one key for a while.
+pub async fn add_primary_key(writer: &mut Writer<'_, '_>, id: TableId, key: &Index) -> Result<()> {
+    if !key.deferral.is_deferrable() {
+        return alter::add_primary_key(writer, id, &Index { primary_key: false, ..key.clone() }).await;
+    }
+    for column in &key.columns {
+        alter::set_not_null(writer, id, column.column).await?;
+    }
+    create::create_index(writer, id, key).await
+}
+
+/// Fails if a statement would change a table whose rows still have deferred checks before them.
+pub fn refuse_with_open_checks(env: &Env, ddl: &Ddl) -> Result<()> {
+    let (statement, tables) = match ddl {
+        Ddl::AlterTable { table, .. } => ("ALTER TABLE", std::slice::from_ref(table)),
+        Ddl::CreateIndex { table, .. } => ("CREATE INDEX", std::slice::from_ref(table)),
+        Ddl::Truncate { tables, .. } => ("TRUNCATE", tables.as_slice()),
+        _ => return Ok(()),
+    };
+    tables.iter().try_for_each(|table| env.facts.deferred.refuse_change(&env.facts.catalog, table, statement))
+}

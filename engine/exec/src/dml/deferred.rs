@@ -1,0 +1,161 @@
+//! The checks that wait for the end of a transaction, and the settings of SET CONSTRAINTS.
+//!
+//! Both are logs that only grow, so a savepoint is a pair of lengths. SET CONSTRAINTS ... IMMEDIATE removes no check: it
+//! settles those before it, and they are open again if it is rolled back.
+//!
+//! Invariant: a statement adds its checks as its last step, so one that fails or is run again has added none.
+
+use super::super::Env;
+use super::super::memory::{LISTED, MemoryCharge};
+use super::events::{Cause, Check, verify};
+use parking_lot::Mutex;
+use quorate_planner::catalog::{CatalogView, Deferral, Table};
+use quorate_txn::Transaction;
+use quorate_types::error::{Error, Result, SqlState};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// Once so many checks wait, keys are looked up as they are written, and only those that fail for now wait too.
+const MANY_WAITING: usize = 4_096;
+
+/// The deferred work of a session's open transaction. The lock is held for one step, inside no other.
+#[derive(Debug, Default)]
+pub struct Deferred {
+    log: Mutex<Log>,
+}
+
+#[derive(Debug, Default)]
+struct Log {
+    checks: Vec<Arc<Check>>,
+    settings: Vec<Setting>,
+    memory: Option<MemoryCharge>,
+}
+
+/// One SET CONSTRAINTS.
+#[derive(Debug)]
+struct Setting {
+    /// `None`: ALL.
+    constraints: Option<Vec<u32>>,
+    deferred: bool,
+    /// The number of checks before it.
+    checks: usize,
+}
+
+/// A position in the logs.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct DeferredMark {
+    checks: usize,
+    settings: usize,
+}
+
+impl Log {
+    fn memory(&mut self, env: &Env) -> &mut MemoryCharge {
+        self.memory.get_or_insert_with(|| env.facts.memory.reserve("the checks of deferred constraints"))
+    }
+
+    /// The checks that no SET CONSTRAINTS has settled, the newest first.
+    fn open(&self) -> impl Iterator<Item = &Arc<Check>> {
+        let settling = || self.settings.iter().rev().filter(|setting| !setting.deferred);
+        let first = settling().find(|setting| setting.constraints.is_none()).map_or(0, |setting| setting.checks);
+        let (mut settings, mut settled) = (settling().peekable(), BTreeSet::<u32>::new());
+        self.checks.iter().enumerate().skip(first).rev().filter_map(move |(at, check)| {
+            while let Some(setting) = settings.next_if(|setting| setting.checks > at) {
+                settled.extend(setting.constraints.iter().flatten());
+            }
+            (!settled.contains(&check.constraint)).then_some(check)
+        })
+    }
+}
+
+impl Deferred {
+    /// Whether a commit has anything to check.
+    pub fn has_checks(&self) -> bool {
+        let log = self.log.lock();
+        !log.checks.is_empty() && log.open().next().is_some()
+    }
+
+    /// The position for a savepoint.
+    pub fn mark(&self) -> DeferredMark {
+        let log = self.log.lock();
+        DeferredMark { checks: log.checks.len(), settings: log.settings.len() }
+    }
+
+    /// Undoes all that came after `mark`.
+    pub fn rollback_to(&self, mark: DeferredMark) {
+        let mut log = self.log.lock();
+        log.checks.truncate(mark.checks);
+        log.settings.truncate(mark.settings);
+    }
+
+    /// The transaction begins anew without its writes. SET CONSTRAINTS is not run again, so its settings stay.
+    pub fn forget_checks(&self) {
+        let mut log = self.log.lock();
+        (log.checks, log.memory) = (Vec::new(), None);
+        log.settings.iter_mut().for_each(|setting| setting.checks = 0);
+    }
+
+    /// The transaction has ended.
+    pub fn clear(&self) {
+        *self.log.lock() = Log::default();
+    }
+
+    /// SET CONSTRAINTS; `None` is ALL. For IMMEDIATE, [`Deferred::verify`] must have succeeded.
+    pub fn set(env: &Env, constraints: Option<Vec<u32>>, deferred: bool) -> Result<()> {
+        let mut log = env.facts.deferred.log.lock();
+        log.memory(env).grow(2 * LISTED + constraints.as_deref().map_or(0, size_of_val))?;
+        let checks = log.checks.len();
+        log.settings.push(Setting { constraints, deferred, checks });
+        Ok(())
+    }
+
+    /// Runs the open checks of some constraints, or of all.
+    pub async fn verify(txn: &mut Transaction, env: &mut Env, constraints: Option<&[u32]>) -> Result<()> {
+        let checks = env.facts.deferred.open(constraints);
+        let oldest_first: Vec<&Check> = checks.iter().rev().map(Arc::as_ref).collect();
+        verify(txn, env, &oldest_first).await
+    }
+
+    fn open(&self, constraints: Option<&[u32]>) -> Vec<Arc<Check>> {
+        let log = self.log.lock();
+        log.open().filter(|check| constraints.is_none_or(|ids| ids.contains(&check.constraint))).cloned().collect()
+    }
+
+    /// Whether the checks of a constraint wait for the end of the transaction.
+    pub(super) fn defers(&self, constraint: u32, deferral: Deferral) -> bool {
+        if !deferral.is_deferrable() {
+            return false;
+        }
+        let log = self.log.lock();
+        let covers = |setting: &&Setting| setting.constraints.as_ref().is_none_or(|ids| ids.contains(&constraint));
+        log.settings.iter().rfind(covers).map_or(deferral == Deferral::Deferred, |setting| setting.deferred)
+    }
+
+    /// Whether so many keys may wait without being looked at first.
+    pub(super) fn has_room(&self, keys: usize) -> bool {
+        self.log.lock().checks.len() + keys <= MANY_WAITING
+    }
+
+    pub(super) fn add(env: &Env, checks: Vec<Check>) -> Result<()> {
+        let mut log = env.facts.deferred.log.lock();
+        checks.iter().try_for_each(|check| log.memory(env).charge(&check.values, check.overhead()))?;
+        log.checks.extend(checks.into_iter().map(Arc::new));
+        Ok(())
+    }
+
+    /// Fails if writes to the table have left checks of foreign keys: their values are in its present types.
+    pub(crate) fn refuse_change(&self, catalog: &CatalogView, table: &Table, statement: &str) -> Result<()> {
+        let is_of_table = |check: &Arc<Check>| match check.cause {
+            Cause::Child(_) => check.table == table.id,
+            Cause::Parent => catalog.table(check.table).is_some_and(|child| {
+                child.foreign_keys.iter().any(|key| key.id == check.constraint && key.parent == table.id)
+            }),
+            // A statement that rewrites the index checks all its keys.
+            Cause::Entry => false,
+        };
+        if !self.log.lock().open().any(is_of_table) {
+            return Ok(());
+        }
+        let message = format!("cannot {statement} \"{}\" because it has pending trigger events", table.name);
+        Err(Error::new(SqlState::OBJECT_IN_USE, message).with_hint("Run SET CONSTRAINTS ALL IMMEDIATE first."))
+    }
+}

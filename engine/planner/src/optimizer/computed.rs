@@ -1,0 +1,241 @@
+//! Partial indexes, and keys that are no plain columns, as a query meets them.
+//!
+//! ```text
+//!   a condition on an expression   the expression has a place behind the table's columns, and is served like one
+//!   an order by an expression,     the sort key has a column id of its own that no row holds; a scan provides that order
+//!   or with NULLs at the other end
+//!   a predicate                    must follow from the conditions (`plan::implication`)
+//! ```
+//! A cached plan cannot know that `status = $1` asks for the rows of `WHERE status = 'open'`. It says so instead
+//! ([`Plan::wants_values`](crate::plan::Plan::wants_values)), and each execution is planned with its values.
+
+use super::access::Order;
+use super::build::Planner;
+use super::rewrite::conjuncts_of;
+use super::scan::TableSource;
+use crate::catalog::{Index, IndexId, Table};
+use crate::plan::implication::{Constants, as_condition, comparable, implies};
+use crate::plan::logical::{Col, ColId, Rel, columns_of};
+use crate::plan::{BoundIndex, Expr, Lock, SortKey};
+use quorate_types::Value;
+use std::sync::Arc;
+
+/// The planner's knowledge of such indexes, for a whole statement.
+#[derive(Default)]
+pub(super) struct Indexes {
+    bound: Vec<BoundIndex>,
+    /// The values of the parameters, if the plan is for one execution.
+    values: Arc<[Value]>,
+    orders: Vec<OrderKey>,
+    pub(super) wants_values: bool,
+}
+
+impl Indexes {
+    pub(super) fn new(bound: Vec<BoundIndex>, values: &[Value]) -> Indexes {
+        Indexes { bound, values: values.into(), orders: Vec::new(), wants_values: false }
+    }
+}
+
+/// A sort key that is no column in its usual order.
+#[derive(Clone)]
+struct OrderKey {
+    expr: Expr,
+    nulls_flipped: bool,
+    id: ColId,
+}
+
+/// The same for one table of a query. Expressions are over the ids of its columns, and in comparable form.
+pub(super) struct Computed {
+    width: usize,
+    /// The distinct key expressions of all indexes.
+    keys: Vec<Expr>,
+    indexes: Vec<ComputedIndex>,
+    values: Arc<[Value]>,
+    orders: Vec<OrderKey>,
+}
+
+struct ComputedIndex {
+    id: IndexId,
+    /// The places of its expressions.
+    places: Vec<usize>,
+    /// The conjuncts of its predicate.
+    predicate: Vec<Expr>,
+}
+
+/// An index as far as it may serve a scan.
+pub(super) struct Usable {
+    /// The places of its keys.
+    pub places: Vec<usize>,
+    /// Places of the conditions that hold for all its entries.
+    pub implied: Vec<usize>,
+    /// The share of the table's rows that it has.
+    pub share: f64,
+}
+
+impl Planner {
+    /// A table of the query with its indexes.
+    pub(super) fn source(
+        &self,
+        table: Arc<Table>,
+        columns: Vec<Col>,
+        alias: String,
+        lock: Option<Lock>,
+    ) -> TableSource {
+        let Indexes { bound, values, orders, wants_values: _ } = &self.indexes;
+        let (width, values, orders) = (columns.len(), values.clone(), orders.clone());
+        let mut computed = Computed { width, keys: Vec::new(), indexes: Vec::new(), values, orders };
+        for index in bound.iter().filter(|index| table.index(index.id).is_some()) {
+            computed.add(index, &table, &columns);
+        }
+        TableSource { table, columns, alias, lock, computed }
+    }
+
+    /// The order of these keys over the rows of `input`, as a scan would provide it.
+    pub(super) fn index_order(&mut self, keys: &[SortKey], input: &Rel) -> Option<Order> {
+        let defined: &[(Col, Expr)] = if let Rel::Extend { columns, .. } = input { columns } else { &[] };
+        let has_keys = self.indexes.bound.iter().any(|index| !index.keys.is_empty());
+        let mut order = Order::new();
+        for key in keys {
+            let nulls_flipped = key.nulls_first != key.descending;
+            let definition = defined.iter().find(|(col, expr)| has_keys && col.expr() == key.expr && is_key(expr));
+            let id = match definition.map_or(&key.expr, |(_, expr)| expr) {
+                Expr::Column { slot, .. } if !nulls_flipped => *slot,
+                expr if matches!(expr, Expr::Column { .. }) || has_keys && is_key(expr) => {
+                    self.order_id(comparable(expr, Constants::Given(&[])), nulls_flipped)
+                }
+                _ => return None,
+            };
+            order.push((id, key.descending));
+        }
+        Some(order)
+    }
+
+    fn order_id(&mut self, expr: Expr, nulls_flipped: bool) -> ColId {
+        if let Some(id) = find_order(&self.indexes.orders, &expr, nulls_flipped) {
+            return id;
+        }
+        let id = self.new_col();
+        self.indexes.orders.push(OrderKey { expr, nulls_flipped, id });
+        id
+    }
+}
+
+/// Whether an index could have this expression as a key.
+fn is_key(expr: &Expr) -> bool {
+    !matches!(expr, Expr::Column { .. }) && expr.is_immutable()
+}
+
+fn find_order(orders: &[OrderKey], expr: &Expr, nulls_flipped: bool) -> Option<ColId> {
+    orders.iter().find(|key| key.nulls_flipped == nulls_flipped && key.expr == *expr).map(|key| key.id)
+}
+
+fn has_parameter(expr: &Expr) -> bool {
+    expr.any(&mut |part| matches!(part, Expr::Parameter { .. }))
+}
+
+impl Computed {
+    fn add(&mut self, index: &BoundIndex, table: &Table, columns: &[Col]) {
+        let with_ids = |expr: &Expr| {
+            let mut expr = expr.clone();
+            expr.transform(&mut |part| {
+                if let Expr::Column { slot, .. } = part {
+                    *part = columns[*slot].expr();
+                }
+            });
+            expr
+        };
+        let mut places = Vec::with_capacity(index.keys.len());
+        for key in index.keys.iter().map(|key| comparable(&with_ids(key), Constants::Stored)) {
+            let known = self.keys.iter().position(|known| *known == key);
+            places.push(self.width + known.unwrap_or(self.keys.len()));
+            self.keys.extend(known.is_none().then_some(key));
+        }
+        let conjuncts =
+            index.predicate.iter().flat_map(|it| conjuncts_of(as_condition(&with_ids(it), Constants::Stored)));
+        let predicate = conjuncts.filter(|it| !super::scan::is_known_not_null(it, table, columns)).collect();
+        self.indexes.push(ComputedIndex { id: index.id, places, predicate });
+    }
+
+    /// The place of an expression that is the key of an index.
+    pub(super) fn place_of(&self, expr: &Expr) -> Option<usize> {
+        if self.keys.is_empty() {
+            return None;
+        }
+        let expr = comparable(expr, Constants::Given(&self.values));
+        self.keys.iter().position(|key| *key == expr).map(|at| self.width + at)
+    }
+
+    /// The value of an expression, if it is known by now.
+    pub(super) fn constant(&self, expr: &Expr) -> Option<Value> {
+        comparable(expr, Constants::Given(&self.values)).as_literal().cloned()
+    }
+
+    /// The conditions in the form that [`Computed::usable`] takes; none if no index is partial.
+    pub(super) fn facts(&self, conjuncts: &[Expr]) -> Vec<Expr> {
+        if self.indexes.iter().all(|index| index.predicate.is_empty()) {
+            return Vec::new();
+        }
+        conjuncts.iter().map(|conjunct| as_condition(conjunct, Constants::Given(&self.values))).collect()
+    }
+
+    /// `None` if the index may lack rows for which the facts hold.
+    pub(super) fn usable(&self, table: &Table, index: &Index, facts: &[Expr]) -> Option<Usable> {
+        if !index.is_computed() {
+            return Some(Usable { places: table.key_places(index), implied: Vec::new(), share: 1.0 });
+        }
+        let ComputedIndex { id: _, places, predicate } = self.indexes.iter().find(|known| known.id == index.id)?;
+        if !predicate.iter().all(|wanted| facts.iter().any(|fact| implies(fact, wanted))) {
+            return None;
+        }
+        let mut places = places.iter().copied();
+        let places = index.columns.iter().filter_map(|key| table.place(key.column).or_else(|| places.next()));
+        Some(Usable {
+            places: places.collect(),
+            implied: (0..facts.len()).filter(|at| predicate.contains(&facts[*at])).collect(),
+            share: if predicate.is_empty() { 1.0 } else { super::cost::FILTERED },
+        })
+    }
+
+    /// The id under which the order of the key at `place` is asked for, if it may be.
+    pub(super) fn order_id(&self, table: &Table, columns: &[Col], place: usize, nulls_flipped: bool) -> Option<ColId> {
+        let Some(col) = columns.get(place) else {
+            return find_order(&self.orders, self.keys.get(place - self.width)?, nulls_flipped);
+        };
+        // Without NULLs, their place makes no difference.
+        let is_either = !table.columns[place].nullable;
+        let flipped = find_order(&self.orders, &col.expr(), true).filter(|_| nulls_flipped || is_either);
+        flipped.or((!nulls_flipped || is_either).then_some(col.id))
+    }
+
+    /// Whether the values of the parameters might let an index serve conditions that it does not serve without them.
+    pub(super) fn wants_values(&self, table: &Table, columns: &[Col], conjuncts: &[Expr]) -> bool {
+        let open = || conjuncts.iter().filter(|conjunct| has_parameter(conjunct));
+        let is_key = |expr: &Expr| {
+            let indexed = |place| table.all_indexes().any(|index| table.key_places(index).contains(&place));
+            self.place_of(expr).is_some() || super::access::plain_column(columns, expr).is_some_and(indexed)
+        };
+        let may_become_key = |side: &Expr| {
+            let has_constant = |key: &Expr| key.any(&mut |part| part.as_literal().is_some());
+            has_parameter(side) && self.keys.iter().any(|key| has_constant(key) && columns_of(key) == columns_of(side))
+        };
+        let may_serve = |conjunct: &Expr| match conjunct {
+            Expr::Like { input, case_insensitive: false, negated: false, .. } if is_key(input) => true,
+            other => {
+                let mut found = false;
+                other.children(&mut |side| found |= may_become_key(side));
+                found
+            }
+        };
+        let facts = self.facts(conjuncts);
+        let may_follow = |index: &ComputedIndex| {
+            let is_open = |wanted: &&Expr| !facts.iter().any(|fact| implies(fact, wanted));
+            let is_met = |wanted: &Expr| {
+                !matches!(wanted, Expr::IsNull { .. })
+                    && open().any(|conjunct| !columns_of(conjunct).is_disjoint(&columns_of(wanted)))
+            };
+            let mut unproven = index.predicate.iter().filter(is_open).peekable();
+            unproven.peek().is_some() && unproven.all(is_met)
+        };
+        open().any(may_serve) || self.indexes.iter().any(may_follow)
+    }
+}

@@ -1,0 +1,1 @@
+"""An application that uses the common kinds of fields, indexes and constraints."""
