@@ -8,6 +8,7 @@ use crate::catalog::{Column, ColumnId, Index, OF_CONSTRAINT, Relation, Table};
 use crate::parser::Like;
 use crate::plan::Need;
 use crate::plan::ddl::{CommentOn, CreateTable, NewCheck};
+use quorate_types::Type;
 use quorate_types::error::{Result, SqlState};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -74,16 +75,20 @@ impl Binder<'_> {
     }
 
     fn like_source(&self, like: &Like) -> Result<Arc<Table>> {
+        let as_type = sqlparser::ast::DataType::Custom(like.source.clone(), Vec::new());
+        if self.find_relation(&like.source)?.is_none()
+            && let Ok(ty) = self.data_type(&as_type)
+            && let Type::Row(row) = &ty
+        {
+            self.need_type(&ty);
+            return Ok(of_columns(row.fields.iter().map(|(name, ty)| Column::new(name, ty.clone()))));
+        }
         let relation = self.relation(&like.source)?;
         self.need(Need::Object { class: ObjectClass::Table, id: relation.oid(), rights: Rights::SELECT, any: false });
         match relation {
             Relation::Table(table) => Ok(table),
             Relation::Virtual(system) => {
-                let mut table = Table { next_column: 1, ..Table::default() };
-                for (name, ty) in &system.columns {
-                    table.add_column(Column::new(name, ty.clone()));
-                }
-                Ok(Arc::new(table))
+                Ok(of_columns(system.columns.iter().map(|(name, ty)| Column::new(name, ty.clone()))))
             }
             other => {
                 let message = format!("relation \"{}\" is invalid in LIKE clause", other.name());
@@ -155,4 +160,13 @@ impl Binder<'_> {
         let comment = self.context.catalog.comment(object, part).filter(|_| copy.like.includes("comments"));
         made.copied.comments.extend(comment.map(|comment| (on, comment.to_owned())));
     }
+}
+
+/// A source that has columns and nothing else.
+fn of_columns(columns: impl Iterator<Item = Column>) -> Arc<Table> {
+    let mut table = Table { next_column: 1, ..Table::default() };
+    for column in columns {
+        table.add_column(column);
+    }
+    Arc::new(table)
 }

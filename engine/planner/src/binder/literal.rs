@@ -121,6 +121,12 @@ impl Binder<'_> {
             let array = self.array_of(array, Some(element))?;
             return if *ty.base() == ty { Ok(array) } else { self.checked(array, &ty) };
         }
+        // The vectors of the catalog count their elements from 0, as their text form does when it is read.
+        if let (ast::Expr::Array(array), Type::Oidvector | Type::Int2vector) = (expr, &ty) {
+            let args = vec![self.array_of(array, ty.element())?, Expr::literal(Value::text(" "), Type::Text)];
+            let text = self.call("array_to_string", args, expr.span())?;
+            return self.coerce(text, &ty, CastKind::Explicit, expr.span());
+        }
         let input = self.expr(expr)?;
         self.coerce(input, &ty, CastKind::Explicit, expr.span())
     }

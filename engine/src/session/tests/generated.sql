@@ -106,3 +106,10 @@ CREATE TABLE late (id int NOT NULL, up int); ALTER TABLE late ADD FOREIGN KEY (u
 SELECT * FROM (VALUES ('ab'::varchar(2)), ('longer')) AS v
 ----
 
+CREATE TYPE pair AS (a int, b text); CREATE TABLE pairs (LIKE pair); INSERT INTO pairs VALUES (1, 'x') RETURNING *
+----
+
+-- ActiveRecord asks so whether a function takes a type.
+SELECT count(*) FROM pg_proc WHERE proname = 'lower' AND proargtypes = ARRAY['text'::regtype]::oidvector
+----
+

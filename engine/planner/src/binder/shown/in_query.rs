@@ -123,10 +123,19 @@ impl Binder<'_> {
         let mut out = Layout::default();
         out.text(if name == "row" { "ROW(".to_owned() } else { format!("{}(", quote_ident(&name)) });
         out.text(if list.duplicate_treatment == Some(ast::DuplicateTreatment::Distinct) { "DISTINCT " } else { "" });
-        self.shown_arguments(&list.args, matches!(name.as_str(), "min" | "max" | "string_agg"), &mut out)?;
+        let takes_text = matches!(name.as_str(), "min" | "max" | "string_agg");
+        self.shown_arguments(&list.args, takes_text, &mut out)?;
         for clause in &list.clauses {
             let ast::FunctionArgumentClause::OrderBy(keys) = clause else { return Err(without_form()) };
-            self.shown_order_by(" ORDER BY ", keys, &mut out)?;
+            out.text(" ORDER BY ");
+            // A key that is also an argument has the cast of that, as DISTINCT demands.
+            self.shown_sorting(&self.sort_by(keys)?, &mut out, |binder, key| {
+                let is_key =
+                    |arg: &FunctionArg| matches!(arg, FunctionArg::Unnamed(FunctionArgExpr::Expr(arg)) if arg == key);
+                let (tree, ty) = binder.shown(key)?;
+                let is_cast = takes_text && matches!(ty, Type::Varchar(_)) && list.args.iter().any(is_key);
+                Ok(if is_cast { binder.as_type((tree, ty), &Type::Text) } else { loose(tree) })
+            })?;
         }
         self.shown_order_by(") WITHIN GROUP (ORDER BY ", within_group, &mut out)?;
         if let Some(filter) = filter {

@@ -57,7 +57,7 @@ impl Binder<'_> {
         let (bound, names) = self.subquery(query)?;
         let types: Vec<Type> = bound.columns.into_iter().map(|col| col.ty).collect();
         if let Some(with) = clauses.with {
-            self.shown_with(with, &mut out)?;
+            self.shown_with(with, clauses.body, &mut out)?;
         }
         match clauses.body {
             SetExpr::Select(select) => {
@@ -76,9 +76,16 @@ impl Binder<'_> {
         Ok(Part::Nested(out.0))
     }
 
-    fn shown_with(&mut self, with: &ast::With, out: &mut Layout) -> Result<()> {
+    fn shown_with(&mut self, with: &ast::With, body: &SetExpr, out: &mut Layout) -> Result<()> {
         let first = self.ctes.len();
         self.with(with)?;
+        // The relations of the main query have the first choice of names.
+        let mut taken = Vec::new();
+        if let SetExpr::Select(select) = body {
+            let (_, scope) = self.bind_from(&select.from)?;
+            taken.extend(self.unique_names(&scope)?.into_iter().map(|(_, shown)| (String::new(), shown)));
+        }
+        self.shown_aliases.push(taken);
         out.indent();
         out.text(if with.recursive { " WITH RECURSIVE " } else { " WITH " });
         for (place, cte) in with.cte_tables.iter().enumerate() {
@@ -94,6 +101,7 @@ impl Binder<'_> {
             out.push(Part::Line(0));
             out.text(")");
         }
+        self.shown_aliases.pop();
         out.outdent();
         out.push(Part::Line(0));
         Ok(())
