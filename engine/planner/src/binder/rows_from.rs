@@ -4,14 +4,12 @@ use super::Binder;
 use super::from::Source;
 use super::refuse::Alias;
 use super::scope::ScopeColumn;
+use crate::parser::MAX_ROWS_FROM;
 use crate::plan::logical::Rel;
 use crate::plan::{CompareOp, Expr, JoinKind};
 use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast;
-
-/// Each function makes the tree deeper, which the stack that is reserved for a statement by its text does not foresee.
-const MAX_FUNCTIONS: usize = 100;
 
 impl Binder<'_> {
     pub(super) fn rows_from(
@@ -23,11 +21,11 @@ impl Binder<'_> {
         let calls = calls.iter().map(plain_call).collect::<Result<Vec<_>>>()?;
         let (name, rest) = match calls.as_slice() {
             [(name, args)] => return self.function_source(name, args, alias, ordinality),
-            [(name, _), rest @ ..] if rest.len() < MAX_FUNCTIONS => (*name, rest),
+            [(name, _), rest @ ..] if rest.len() < MAX_ROWS_FROM => (*name, rest),
             _ => {
                 return Err(Error::new(
                     SqlState::STATEMENT_TOO_COMPLEX,
-                    format!("ROWS FROM takes at most {MAX_FUNCTIONS} functions"),
+                    format!("ROWS FROM takes at most {MAX_ROWS_FROM} functions"),
                 ));
             }
         };

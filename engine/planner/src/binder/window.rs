@@ -18,9 +18,6 @@ use quorate_types::{CastKind, Type, can_cast, interrupt};
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
 
-/// Each window makes the tree deeper, which the stack that is reserved for a statement by its text does not foresee.
-const MAX_WINDOWS: usize = 100;
-
 /// The windows of one query level.
 #[derive(Debug, Default)]
 pub(super) struct Windows {
@@ -260,10 +257,6 @@ impl Binder<'_> {
 
     /// The rows with the values of all windows.
     pub(super) fn windowed(&mut self, rel: Rel, mut windows: Vec<(Window, Vec<Col>)>) -> Result<Rel> {
-        if windows.len() > MAX_WINDOWS {
-            let message = format!("a query can have at most {MAX_WINDOWS} windows with different keys");
-            return Err(Error::new(SqlState::STATEMENT_TOO_COMPLEX, message));
-        }
         let mut computed: Vec<(Col, Expr)> = Vec::new();
         for expr in windows.iter_mut().flat_map(|(window, _)| window.exprs_mut()).filter(|expr| !is_plain(expr)) {
             interrupt::spend(computed.len())?;

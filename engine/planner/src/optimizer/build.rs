@@ -55,6 +55,8 @@ pub(super) struct Planner {
     pub(super) next_col: ColId,
     /// Layouts of the rows outside, the nearest last.
     pub(super) outer: Vec<Vec<ColId>>,
+    /// Projections that guards may still add. Each makes the plan deeper, and the stack is reserved only for subqueries.
+    pub(super) spare_projections: usize,
     pub(super) init: Vec<InitPlan>,
     pub(super) indexes: super::computed::Indexes,
     pub(super) cte_queries: Vec<Option<Query>>,
@@ -73,6 +75,7 @@ impl Planner {
             next_col,
             outer: Vec::new(),
             init: Vec::new(),
+            spare_projections: 32,
             indexes: Default::default(),
             cte_queries: ctes.into_iter().map(Some).collect(),
             cte_rewritten: BTreeSet::new(),

@@ -3,31 +3,26 @@
 //! ```text
 //!   (a = x AND p) OR (a = x AND q)      a = x AND (p OR q)
 //!   (a, b) IN ((1, 2), (3, 4))          ... AND a IN (1, 3) AND b IN (2, 4)
-//!   a LIKE 'ab%'                        ... AND a >= 'ab' AND a < 'ac'
 //! ```
 
 use super::access::MAX_SPANS;
 use super::build::has_subquery;
 use super::rewrite::conjuncts_of;
 use crate::plan::{CompareOp, Expr};
-use quorate_types::{Type, Value};
 
 /// Alternatives with more terms are left alone: comparing the terms takes quadratic time.
 const MOST_TERMS: usize = 32;
 
 /// The condition with those that follow from it.
 pub(super) fn with_derived(condition: Expr) -> Expr {
-    if !condition.any(&mut |part| matches!(part, Expr::Or(_) | Expr::Like { .. })) {
+    if !condition.any(&mut |part| matches!(part, Expr::Or(_))) {
         return condition;
     }
     let mut all = Vec::new();
     for conjunct in conjuncts_of(condition) {
         match conjunct {
             Expr::Or(parts) if parts.iter().any(|part| matches!(part, Expr::And(_))) => all.extend(factored(parts)),
-            other => {
-                all.extend(prefix_bounds(&other).into_iter().flatten());
-                all.push(other);
-            }
+            other => all.push(other),
         }
     }
     Expr::and(all)
@@ -83,18 +78,4 @@ pub(super) fn fixed(term: &Expr) -> Option<(&Expr, &Expr)> {
     [(&**left, &**right), (&**right, &**left)]
         .into_iter()
         .find(|(column, value)| is_column(column) && is_constant(value))
-}
-
-/// The bounds of the texts that begin as a pattern of LIKE does. Texts sort by their bytes, which is by code points.
-fn prefix_bounds(condition: &Expr) -> Option<[Expr; 2]> {
-    let Expr::Like { input, pattern, escape: None, case_insensitive: false, negated: false } = condition else {
-        return None;
-    };
-    let Expr::Column { ty: Type::Text | Type::Varchar(_), .. } = **input else { return None };
-    let prefix = pattern.as_literal()?.as_str()?.split(['%', '_', '\\']).next()?;
-    let mut behind = prefix.to_owned();
-    let next = char::from_u32(u32::from(behind.pop()?) + 1)?;
-    behind.push(next);
-    let bound = |op, text: &str| Expr::compare(op, Expr::clone(input), Expr::literal(Value::text(text), Type::Text));
-    Some([bound(CompareOp::Ge, prefix), bound(CompareOp::Lt, &behind)])
 }

@@ -95,8 +95,17 @@ impl Planner {
         };
         while steps.pop_if(is_plain).is_some() {}
         let (mut guard, count) = (guard.to_vec(), steps.len());
+        let mut is_guarded = true;
         for (at, (test, result)) in steps.into_iter().enumerate() {
             interrupt::spend(1 + guard.len())?;
+            is_guarded &= self.spare_projections > 1 || rows.is_none();
+            if !is_guarded {
+                // The rest of a very long expression runs its subqueries for every row.
+                for part in [Some(test), result].into_iter().flatten() {
+                    self.lift_under(part, &[], rows.as_deref_mut())?;
+                }
+                continue;
+            }
             self.lift_under(test, &guard, rows.as_deref_mut())?;
             // The guard and the expression must see the same value.
             if let Some(built) =
@@ -123,6 +132,7 @@ impl Planner {
 
     /// Replaces an expression by a new column of `built`, which is NULL for rows that fail the guard.
     fn make_column(&mut self, expr: &mut Expr, guard: &[Expr], built: &mut Built) -> Result<()> {
+        self.spare_projections = self.spare_projections.saturating_sub(1);
         let (id, ty) = (self.new_col(), expr.ty().clone());
         let mut value = std::mem::replace(expr, Expr::column(id, ty.clone()));
         if !guard.is_empty() {
@@ -136,6 +146,7 @@ impl Planner {
 
     fn lift_one(&mut self, subquery: Subquery, guard: &[Expr], mut rows: Option<&mut Built>) -> Result<Expr> {
         let Subquery { kind, query, ty } = subquery;
+        self.spare_projections += 2;
         let correlated = !query.free().is_empty();
         let kind = match kind {
             SubqueryKind::Scalar => ApplyKind::Scalar,

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!  Query ─► rewrite   (fold) what NULL, TRUE and FALSE settle; WITH queries used once go inline; EXISTS and IN become semi joins; outer joins become inner
-//!                     (derive) conditions that follow from OR and LIKE
+//!                     (derive) conditions that follow from OR
 //!        ─► build     conditions go down to where their columns are; each relation becomes operators
 //!             access    tables: which index, which spans of it, in which order
 //!             computed  partial indexes, and those on expressions

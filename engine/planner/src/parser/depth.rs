@@ -10,6 +10,7 @@
 
 use super::cursor::is_word;
 use super::error::too_deep;
+use super::spellings::{MAX_ROWS_FROM, ROWS_FROM};
 use quorate_types::error::Result;
 use quorate_types::stack::Room;
 use sqlparser::keywords::Keyword;
@@ -116,6 +117,8 @@ impl Level {
                 usize::from(self.in_from)
             }
             Token::Word(_) if is_word(token, "isnull") => self.word(Keyword::IS),
+            // A join and a projection for each function.
+            Token::Word(word) if word.value == ROWS_FROM => 2 * MAX_ROWS_FROM,
             Token::Word(word) => self.word(word.keyword),
             token => {
                 self.links += usize::from(is_operator(token));
@@ -142,6 +145,8 @@ impl Level {
                 return usize::from(word == K::SELECT);
             }
             K::JOIN | K::VALUES => return 1,
+            // A sort and a window.
+            K::OVER => return 2,
             K::WHEN | K::THEN | K::ELSE | K::ON => self.end_part(),
             _ => {}
         }

@@ -226,7 +226,7 @@ impl<'a> Writer<'a> {
             return None;
         }
         self.in_type = false;
-        if self.kept_from.is_some() || (is_text && (self.follows_type() || self.is_prefix_pattern(lexeme))) {
+        if self.kept_from.is_some() || (is_text && self.follows_type()) {
             self.copy(lexeme);
             return Some(());
         }
@@ -245,12 +245,6 @@ impl<'a> Writer<'a> {
         self.key.push('$');
         push_number(&mut self.key, self.literals.len());
         Some(())
-    }
-
-    /// `LIKE 'ab%'`: an index can serve a pattern that begins with no wildcard, if the plan knows it.
-    fn is_prefix_pattern(&self, text: Lexeme) -> bool {
-        let follows_like = self.last.is_some_and(|last| self.sql[last.start..last.end].eq_ignore_ascii_case("like"));
-        follows_like && self.sql[text.start..text.end].find(['%', '_']).is_some_and(|at| at > 1)
     }
 
     /// `DATE '...'`, `INTERVAL '...'`: the word before a string is a type unless it is a keyword before expressions.

@@ -52,7 +52,7 @@ pub use front::room_of;
 pub use front::{no_parameter, parse, parse_expr};
 pub use outline::{Outline, PieceKind};
 pub use place::Places;
-pub use spellings::{ROWS_FROM, TARGET, WEAK};
+pub use spellings::{MAX_ROWS_FROM, ROWS_FROM, TARGET, WEAK};
 pub use statement::{
     AsOf, Copy, CopyFormat, CopySource, Discard, ExplainOptions, IsolationLevel, Statement, StatementKind,
     TransactionModes,

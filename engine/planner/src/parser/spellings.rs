@@ -25,6 +25,9 @@ pub const WEAK: &str = "\u{0}weak";
 /// The function that stands for ROWS FROM. No text can hold its name either.
 pub const ROWS_FROM: &str = "\u{0}rows from";
 
+/// Most functions of one ROWS FROM, for which the stack is reserved.
+pub const MAX_ROWS_FROM: usize = 100;
+
 /// Changes the tokens of a text.
 pub(super) fn respell(tokens: &mut Vec<TokenWithSpan>) {
     for window in places(tokens).windows(3) {

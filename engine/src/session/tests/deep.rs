@@ -91,6 +91,7 @@ const CHAINS: &[(&str, &str, usize, &str)] = &[
     ("select 1", ", 1", 1_599, ""),
     ("select count(*) from (values (1)) t", " cross join (values (1)) t@", 60, "1"),
     ("select (select 1)", ", (select 1)", 500, ""),
+    ("select 1", ", rank() over (order by @ + 0)", 300, ""),
     ("select not false", "", 0, "t"),
 ];
 
