@@ -236,7 +236,7 @@ fn decode_array(bytes: &[u8], ty: &Type) -> Result<Array> {
         return Err(Error::new(SqlState::INVALID_BINARY_REPRESENTATION, "invalid array flags"));
     }
     let found = u32::from_be_bytes(reader.take()?);
-    if found != element.oid() {
+    if is_other_type(found, element) {
         let message = format!("binary data has array element type {found} instead of expected {}", element.oid());
         return Err(Error::new(SqlState::DATATYPE_MISMATCH, message));
     }
@@ -267,13 +267,19 @@ fn decode_record(bytes: &[u8], fields: &[(String, Type)]) -> Result<Value> {
     let mut values = Vec::with_capacity(fields.len());
     for (_, ty) in fields {
         let found = u32::from_be_bytes(reader.take()?);
-        if found != ty.oid() {
+        if is_other_type(found, ty) {
             let message = format!("binary data has type {found} instead of expected {}", ty.oid());
             return Err(Error::new(SqlState::DATATYPE_MISMATCH, message));
         }
         values.push(decode_sized(&mut reader, ty)?);
     }
     if reader.0.is_empty() { Ok(Value::Record(values.into())) } else { Err(malformed()) }
+}
+
+/// Only the OIDs of built-in types are the same in every database, so others say nothing about the bytes.
+fn is_other_type(found: u32, expected: &Type) -> bool {
+    const FIRST_ASSIGNED: u32 = 10_000;
+    found != expected.oid() && found.max(expected.oid()) < FIRST_ASSIGNED
 }
 
 fn decode_dimensions(reader: &mut Reader<'_>, count: usize) -> Result<Vec<Dimension>> {

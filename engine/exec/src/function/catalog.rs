@@ -77,6 +77,11 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
         F::ToRegnamespace => Ok(named(call, ObjectKind::Schema)),
         F::ToRegrole => Ok(named(call, ObjectKind::Role)),
         F::ToRegproc => Ok(named(call, ObjectKind::Function)),
+        F::OidvectorTypes => {
+            let Value::Array(oids) = call.arg(0) else { return Ok(Value::Null) };
+            let oids = oids.values().iter().filter_map(|oid| u32::try_from(oid.as_i64()?).ok());
+            Ok(text_value(oids.map(|oid| type_name(call.env, oid)).collect::<Vec<_>>().join(", ")))
+        }
         F::ToRegprocedure => {
             let found = call.types.names.as_ref().and_then(|names| names.oid_of_signature(call.text(0)));
             Ok(found.map_or(Value::Null, Value::Oid))

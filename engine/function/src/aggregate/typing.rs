@@ -1,6 +1,7 @@
 //! The types that aggregates take and give.
 
 use super::Typing;
+use quorate_types::named::base::inet::{CIDR, INET};
 use quorate_types::{CastKind, Type, can_cast};
 
 fn one(takes: Type, gives: Type) -> Typing {
@@ -49,6 +50,7 @@ pub(super) fn best(args: &[Type]) -> Typing {
     match only(args)? {
         Type::Bool | Type::Uuid | Type::Jsonb | Type::Record | Type::Row(_) => None,
         arg @ (Type::Name | Type::Varchar(_)) => one(arg, Type::Text),
+        arg if arg == CIDR.ty() => one(arg, INET.ty()),
         arg => arg.is_orderable().then(|| (vec![arg.clone()], arg.without_modifiers())),
     }
 }

@@ -47,6 +47,7 @@ pub enum CatalogFn {
     ToRegnamespace,
     ToRegproc,
     ToRegprocedure,
+    OidvectorTypes,
     ToRegrole,
     StatGet,
     IndexColumnHasProperty,
@@ -106,6 +107,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     catalog("to_regtype(text) -> regtype", Stable, F::ToRegtype),
     catalog("to_regnamespace(text) -> regnamespace", Stable, F::ToRegnamespace),
     catalog("to_regproc(text) -> regproc", Stable, F::ToRegproc),
+    catalog("oidvectortypes(oidvector) -> text", Stable, F::OidvectorTypes),
     catalog("to_regprocedure(text) -> regprocedure", Stable, F::ToRegprocedure),
     catalog("to_regrole(text) -> regrole", Stable, F::ToRegrole),
     catalog(

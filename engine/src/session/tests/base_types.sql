@@ -34,7 +34,7 @@ SELECT 6
 SELECT inet '10.0.1.0' - inet '10.0.0.1', inet '10.1.2.3' & '255.255.0.0', inet_merge('10.1.0.0/16', '10.3.0.0/16'), to_json(ARRAY[inet '::1']), max(a), min(c) FROM n
 ----
 ?column? | ?column? | inet_merge | to_json | max | min
-255 | 10.1.0.0 | 10.0.0.0/14 | ["::1"] | 2001:db8::1/64 | 1.2.3.4/32
+255 | 10.1.0.0 | 10.0.0.0/14 | ["::1"] | 2001:db8::1/64 | 1.2.3.4
 SELECT 1
 
 SELECT '10.1.2.3/8'::cidr
