@@ -43,3 +43,12 @@ impl Operands {
         }
     }
 }
+
+/// Refuses a result row that would not fit once it is written out: its columns may all share one large value.
+pub(crate) fn check_row(row: &[Value]) -> Result<()> {
+    let mut budget = Budget::default();
+    row.iter().try_for_each(|value| match weight(value)? {
+        bytes if bytes < LARGE => Ok(()),
+        bytes => budget.grow(bytes),
+    })
+}

@@ -194,6 +194,7 @@ impl Run {
         let Some(operator) = operator else { return Ok(Outcome::Done) };
         match operator.next(&mut context).await? {
             Some(rows) => {
+                rows.iter().try_for_each(|row| super::operands::check_row(row))?;
                 *returned += rows.len() as u64;
                 Ok(Outcome::Rows(rows))
             }

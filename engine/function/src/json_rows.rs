@@ -24,7 +24,8 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     }),
     builtin("json_to_recordset(json) -> setof record; jsonb_to_recordset(jsonb) -> setof record", Stable, |c| {
         records(c, c.arg(0), &Value::Null)
-    }),
+    })
+    .takes_nulls(),
     builtin(
         "json_populate_record(base elem, from_json json, use_json_as_text bool = false) -> elem; \
          jsonb_populate_record(elem, jsonb) -> elem",
@@ -36,7 +37,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         "json_populate_recordset(base elem, from_json json, use_json_as_text bool = false) -> setof elem; \
          jsonb_populate_recordset(elem, jsonb) -> setof elem",
         Stable,
-        |c| if c.arg(1).is_null() { Ok(Value::Null) } else { records(c, c.arg(1), c.arg(0)) },
+        |c| records(c, c.arg(1), c.arg(0)),
     )
     .takes_nulls(),
 ];
@@ -109,6 +110,9 @@ fn keys(call: &Call<'_>) -> Result<Value> {
 }
 
 fn records(call: &Call<'_>, array: &Value, base: &Value) -> Result<Value> {
+    if array.is_null() {
+        return Ok(Value::Null);
+    }
     if kind(array) != "array" {
         return Err(cannot_call("populate_recordset", array, "a non-array"));
     }

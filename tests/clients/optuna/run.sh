@@ -3,5 +3,5 @@
 # shellcheck source=tests/clients/lib.sh
 . "$(dirname "$0")/../lib.sh"
 
-python_client 'optuna==4.*' 'psycopg2-binary==2.*'
+python_client 'optuna==4.*' 'sqlalchemy==2.1.*' 'psycopg[binary]==3.*'
 compare python "$here/app.py"

@@ -69,11 +69,11 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
         F::RelationSize | F::TableSize | F::IndexesSize | F::TotalRelationSize | F::DatabaseSize => Ok(Value::Int8(0)),
         F::TablespaceSize => Ok(Value::Int8(0)),
         F::TablespaceLocation => Ok(text_value("")),
-        F::ColumnSize => Ok(Value::Int4(call.arg(0).size() as i32)),
         F::ToRegclass => {
             call.env.types.names.iter().try_for_each(|names| names.check_name(call.text(0)))?;
             Ok(named(call, ObjectKind::Relation))
         }
+        F::ColumnSize => Ok(Value::Int4(column_size(call))),
         F::ToRegnamespace => Ok(named(call, ObjectKind::Schema)),
         F::ToRegrole => Ok(named(call, ObjectKind::Role)),
         F::ToRegproc => Ok(named(call, ObjectKind::Function)),
@@ -93,6 +93,7 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
         F::StatGet => Ok(Value::Int8(0)),
         F::IndexColumnHasProperty => Ok(index_column_property(call)),
         F::IndexHasProperty => Ok(match call.text(1) {
+            _ if index_of(catalog(call), oid(call, 0)).is_none() => Value::Null,
             "index_scan" | "backward_scan" => Value::Bool(true),
             "clusterable" | "bitmap_scan" => Value::Bool(false),
             _ => Value::Null,
@@ -221,6 +222,16 @@ fn serial_sequence(call: &Call<'_>) -> Result<Value> {
         let schema = catalog(call).schema_name(sequence.schema).unwrap_or_default();
         text_value(format!("{}.{}", quote_ident(schema), quote_ident(&sequence.name)))
     }))
+}
+
+/// The bytes of a value without compression: those of its type, or of its binary form behind a length.
+fn column_size(call: &Call<'_>) -> i32 {
+    let (ty, mut bytes) = (call.arg_type(0), Vec::new());
+    if ty.type_len() > 0 {
+        return ty.type_len().into();
+    }
+    quorate_types::binary::encode_sized(call.arg(0), ty, &mut bytes);
+    bytes.len() as i32
 }
 
 fn named(call: &Call<'_>, kind: ObjectKind) -> Value {

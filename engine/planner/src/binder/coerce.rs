@@ -196,7 +196,7 @@ fn is_foldable(value: &Value, from: &Type, to: &Type) -> bool {
 fn depends_on_style(ty: &Type) -> bool {
     match ty.base() {
         Type::Array(element) => depends_on_style(element),
-        Type::Float4 | Type::Float8 | Type::Interval(_) | Type::Record | Type::Row(_) => true,
+        Type::Bytea | Type::Float4 | Type::Float8 | Type::Interval(_) | Type::Record | Type::Row(_) => true,
         Type::Date | Type::Timestamp(_) | Type::Timestamptz(_) | Type::Json => true,
         ty => ty.is_oid() && *ty != Type::Oid,
     }

@@ -33,6 +33,7 @@ pub(super) fn name_of(expr: &ast::Expr) -> Option<String> {
                 "substring"
             }
         }
+        E::IsNormalized { expr: _, form: _, negated: false } => "is_normalized",
         E::Overlay { expr: _, overlay_what: _, overlay_from: _, overlay_for: _ } => "overlay",
         E::AtTimeZone { timestamp: _, time_zone: _ } => "timezone",
         E::Ceil { expr: _, field: _ } => "ceil",

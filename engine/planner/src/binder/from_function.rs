@@ -146,7 +146,10 @@ impl Binder<'_> {
     /// A call over bound arguments as a source of rows.
     pub(super) fn rows_of(&mut self, name: &str, mut args: Vec<Expr>, span: Span) -> Result<Rows> {
         let Some(name) = functions::table_function(name) else {
-            let value = self.call(name, args, span)?;
+            let value = match name {
+                "coalesce" => self.unify(args, "COALESCE", span).map(|(args, ty)| Expr::Coalesce { args, ty })?,
+                _ => self.call(name, args, span)?,
+            };
             let ty = value.ty().clone();
             return Ok(Rows { function: TableFunction::Scalar { fields: None }, args: vec![value], ty, column: None });
         };

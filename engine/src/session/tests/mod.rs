@@ -19,6 +19,7 @@ mod deep;
 mod expressions;
 mod golden;
 mod jobs;
+mod large;
 mod memory;
 mod pushdown;
 mod rights;

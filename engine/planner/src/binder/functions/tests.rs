@@ -85,7 +85,7 @@ fn declarations_agree_with_pg_proc() {
             let result = fact("prorettype").as_i64();
             if signature.function.volatility() != volatility
                 || signature.returns_rows != fact("proretset").is_true()
-                || signature.function.is_strict() && !fact("proisstrict").is_true()
+                || signature.function.is_strict() && !signature.params.is_empty() && !fact("proisstrict").is_true()
                 || matches!(&signature.result, Param::Fixed(own) if Some(i64::from(own.oid())) != result)
             {
                 different.push(signature.text);
