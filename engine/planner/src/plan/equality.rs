@@ -92,7 +92,7 @@ fn is_same_subquery(one: &Subquery, other: &Subquery) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::logical::{Col, Query, SubqueryKind};
+    use crate::plan::logical::{Col, Query, Rel, SubqueryKind};
 
     fn number(text: &str) -> Expr {
         let ty = Type::Numeric(None);
