@@ -6,6 +6,7 @@
 //!  0x02         timestamp oracle                                 r2   [02, 03)
 //!  0x03         catalog, nodes, settings, tokens                 r3   [03, 10)
 //!  0x04         records of arbiters of three-phase commit        r3
+//!  0x06         named locks                                      r3
 //!  0x10..0xfe   user tables and indexes                          r4   [10, ff)
 //! ```
 //!
@@ -31,6 +32,8 @@ pub const ORACLE_PREFIX: u8 = 0x02;
 pub const CATALOG_PREFIX: u8 = 0x03;
 /// First byte of the keys under which arbiters of three-phase commit keep their records; nothing else lies there.
 pub const ARBITER_PREFIX: u8 = 0x04;
+/// First byte of the keys of named locks.
+pub const NAMED_PREFIX: u8 = 0x06;
 /// Smallest first byte of user tables.
 pub const USER_PREFIX: u8 = 0x10;
 /// End of the keyspace (exclusive, first byte).

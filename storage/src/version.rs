@@ -9,7 +9,7 @@
 //!   1         0.1.0 and later       -
 //!   2         0.2.0 and later       LockGrants, Definitions
 //!   3         0.2.0 and later       Planner, Reductions, Jobs, LargeWrites
-//!   4         0.3.0 and later       the features whose `since` is 4
+//!   4         0.3.0 and later       TaggedDescriptors, NamedLocks, Passwords
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it (`engine/src/node/version.rs`). Here is
 //! the switch that all layers ask: one atomic number, shared by every [`crate::StoreHandle`].
@@ -47,6 +47,8 @@ pub enum Feature {
     TaggedDescriptors,
     /// The setting `require_password`, which every listener obeys.
     Passwords,
+    /// Locks on names, the gates of tables, and posts to all nodes.
+    NamedLocks,
 }
 
 impl Feature {
@@ -56,8 +58,7 @@ impl Feature {
         match self {
             Feature::LockGrants | Feature::Definitions => 2,
             Feature::Planner | Feature::Reductions | Feature::Jobs | Feature::LargeWrites => 3,
-            Feature::TaggedDescriptors => 4,
-            Feature::Passwords => 4,
+            Feature::NamedLocks | Feature::TaggedDescriptors | Feature::Passwords => 4,
         }
     }
 }

@@ -6,6 +6,7 @@
 use crate::api::{LockMode, RecordKey, RegisterState};
 use crate::jobs::{Job, JobStatus};
 use crate::trace::CommitPath;
+use crate::transaction::Passed;
 use crate::{Attempt, TxnId};
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
@@ -92,6 +93,7 @@ struct Working {
     attempt: Attempt,
     /// Session and statement, as far as they were told.
     at: Option<Arc<Job>>,
+    passed: Passed,
 }
 
 impl Open {
@@ -102,7 +104,9 @@ impl Open {
 
     /// A transaction begins with this attempt.
     pub fn begins(&self, first: Attempt) {
-        self.transactions.lock().insert((first.birth, first.counter), Working { attempt: first, at: None });
+        self.transactions
+            .lock()
+            .insert((first.birth, first.counter), Working { attempt: first, at: None, passed: Passed::new() });
     }
 
     /// It goes on as this attempt.
@@ -117,6 +121,17 @@ impl Open {
         if let Some(working) = self.transactions.lock().get_mut(&(first.birth, first.counter)) {
             working.at = Some(job);
         }
+    }
+
+    /// Lets `pass` add to the gates that it has passed.
+    pub fn passes<T>(&self, first: Attempt, pass: impl FnOnce(&mut Passed) -> Option<T>) -> Option<T> {
+        pass(&mut self.transactions.lock().get_mut(&(first.birth, first.counter))?.passed)
+    }
+
+    /// The attempts of the transactions whose gates are `wanted`.
+    pub fn passed(&self, wanted: impl Fn(&Passed) -> bool) -> Vec<Attempt> {
+        let all = self.transactions.lock();
+        all.values().filter(|working| wanted(&working.passed)).map(|working| working.attempt).collect()
     }
 
     /// It has ended.

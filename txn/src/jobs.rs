@@ -18,7 +18,8 @@ use std::time::Duration;
 #[derive(Debug)]
 pub struct Job {
     pub(crate) session: i32,
-    pub(crate) statement: Arc<str>,
+    /// The text of the statement.
+    pub statement: Arc<str>,
     user: Arc<str>,
     began: Instant,
     running: AtomicU32,

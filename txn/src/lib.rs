@@ -20,6 +20,7 @@
 //! Invariant: nothing in here knows SQL.
 
 pub mod api;
+mod bulletin;
 mod columns;
 pub mod commit;
 pub mod coordinator;
@@ -48,11 +49,13 @@ mod usage;
 use async_recursion::async_recursion as boxed;
 
 pub use api::{LockMode, LockWait};
+pub use bulletin::Listener;
 pub use columns::{Columns, Compare, DEFINITION, ReadSpan};
 pub use error::{Error, RetryReason};
 pub use ids::{Attempt, Ballot, StartId, TxnId};
 pub use token::{CommitToken, TokenError, TxnStatus};
 pub use trace::{CommitPath, CommitTrace, Reason};
+pub use transaction::{Claim, Gate, Keeper, Scope, Sharing};
 pub use transaction::{
     Client, CommitProtocol, Committed, Detach, Finish, First, Frozen, Isolation, Mark, Page, Progress, Scan, Setup,
     Transaction, TxnOptions, WriteBatch,

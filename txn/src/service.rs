@@ -42,6 +42,8 @@ pub mod kind {
     pub const WAITS: u16 = 0x0207;
     /// Several encoded [`crate::api::RangeRequest`]s; answered by their replies, in order.
     pub const RANGES: u16 = 0x0211;
+    /// News for every node, such as a closed gate. Known since `Feature::NamedLocks`.
+    pub const POST: u16 = 0x0218;
 }
 
 /// Largest payload of a request or a reply that is decoded.

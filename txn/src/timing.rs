@@ -78,6 +78,10 @@ pub const GATEWAY_HEARTBEAT: Duration = Duration::from_millis(500);
 /// After this much silence a gateway loses its volatile locks, and its transactions stop protecting old versions from
 /// collection. If it is alive after all, it learns of the loss before it commits.
 pub const GATEWAY_SILENCE: Duration = Duration::from_millis(2500);
+/// How often a session checks that its named locks are still known, and locks again what a leader has lost.
+pub const HOLDER_CHECK: Duration = Duration::from_millis(500);
+/// How long a contender waits for that before it takes the lock over.
+pub const HOLDER_SILENCE: Duration = Duration::from_secs(10);
 /// How long a lock wait lasts before it is reported to the deadlock detector, and how often the report is repeated.
 pub const WAITS_REPORT: Duration = Duration::from_millis(50);
 /// How long the deadlock detector keeps a node's report.
@@ -86,6 +90,7 @@ pub const WAITS_EXPIRE: Duration = Duration::from_secs(1);
 const _: () = {
     assert!(fits(4, GATEWAY_HEARTBEAT, GATEWAY_SILENCE), "locks must survive a few lost heartbeats");
     assert!(shorter(GATEWAY_SILENCE, PENDING_SILENCE), "a dead gateway must be noticed before its chunks are due");
+    assert!(fits(4, LONGEST_ELECTION.saturating_add(HOLDER_CHECK), HOLDER_SILENCE), "a lock must outlast elections");
     assert!(fits(4, WAITS_REPORT, WAITS_EXPIRE), "a wait must stay in the graph over a few lost reports");
 };
 

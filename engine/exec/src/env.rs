@@ -5,6 +5,7 @@ use super::dml::{Deferred, Events};
 use super::kept::Kept;
 use super::memory::{MemoryCharge, SessionMemory};
 use super::sequence::Sequences;
+use super::session_call::SessionState;
 use super::settings::Settings;
 use super::{Notice, Row};
 use parking_lot::Mutex;
@@ -57,8 +58,14 @@ pub struct Facts {
     pub read_only: bool,
     /// The transaction's isolation level, as SHOW prints it.
     pub isolation: &'static str,
-    /// The id that the transaction reads at.
-    pub read_id: u64,
+    /// The catalog whose rights count; it may be newer than `catalog`.
+    pub rights: Arc<CatalogView>,
+    /// The locks of the session, and the ID of its transaction.
+    pub state: Arc<SessionState>,
+    /// The cursors and prepared statements of the session, if the statement may look at them.
+    pub lists: Option<Arc<crate::SessionLists>>,
+    /// When the node started, in microseconds since 2000.
+    pub started: i64,
 }
 
 /// The last values that a session took from sequences. The lock is held for one look-up, inside no other.
@@ -66,6 +73,8 @@ pub struct Facts {
 pub struct SessionSequences {
     /// By sequence, and the sequence that `nextval` was called for last.
     pub values: Mutex<(BTreeMap<SequenceId, i64>, Option<SequenceId>)>,
+    /// The sequences that the open transaction drops. The node keeps their values until it commits.
+    pub dropped: Mutex<Vec<SequenceId>>,
 }
 
 /// Everything that evaluating an expression may look at.
@@ -102,6 +111,8 @@ pub struct Env {
     pub events: Events,
     /// The session's settings, as the statement found them.
     pub settings: Arc<Settings>,
+    /// Volatile expressions are evaluated for one row at a time, so that rows which are never asked for have no effects.
+    pub row_by_row: bool,
 }
 
 /// What evaluation did or wants besides its value.
@@ -123,6 +134,8 @@ pub struct Effects {
     pub sleep: u64,
     /// Settings after `set_config`.
     pub settings: Option<Settings>,
+    /// An advisory lock was granted.
+    pub has_locked: bool,
     pub notices: Vec<Notice>,
 }
 
@@ -179,6 +192,7 @@ impl Env {
             effects: RefCell::default(),
             events: Events::default(),
             settings,
+            row_by_row: false,
         }
     }
 

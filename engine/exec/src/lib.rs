@@ -39,8 +39,10 @@ mod program;
 mod pushdown;
 mod run;
 mod sequence;
+mod session_call;
 pub mod settings;
 mod system;
+mod word;
 
 pub use ddl::{CatalogChange, DdlContext, open_abandoned, password, run_ddl};
 pub use dml::{Deferred, DeferredMark, Inserter, finish_statement};
@@ -52,6 +54,9 @@ pub use program::{Program, Step};
 pub use pushdown::RowReduce;
 pub use run::{Context, Outcome, Run};
 pub use sequence::{Sequences, retry};
+pub use session_call::{SessionState, need_named_locks, snapshot_id};
+pub use system::session::{ListedCursor, ListedStatement, SessionLists};
+pub use word::Word;
 
 /// One row: as many values as there are columns.
 pub type Row = Vec<quorate_types::Value>;

@@ -8,6 +8,7 @@ use super::memory::MemoryCharge;
 use super::operator::{Operator, Spool};
 use super::program::Program;
 use super::sequence;
+use super::word::Word;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::{ApplyKind, Expr, PlanBody};
 use quorate_txn::{Client, Transaction};
@@ -75,7 +76,7 @@ impl Context<'_> {
                 Box::pin(sequence::refill(self.client, &self.env.facts, id, earlier)).await
             }
             (None, Some(call)) => {
-                let answer = Box::pin(call.perform(self.env.facts.cluster.as_ref(), self.client)).await?;
+                let answer = Box::pin(call.perform(self)).await?;
                 self.env.effects.borrow_mut().answers.0.push(answer);
                 Ok(())
             }
@@ -95,6 +96,7 @@ impl Context<'_> {
         };
         for (id, value, called) in sets {
             Box::pin(sequence::set(self.client, &self.env.facts, id, value, called)).await?;
+            Box::pin(Word::SequenceSet(sequence::counter_of(&self.env.facts, id)).tell(self.client)).await;
         }
         if sleep > 0 {
             self.env.facts.runtime.sleep(std::time::Duration::from_micros(sleep)).await;

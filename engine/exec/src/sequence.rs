@@ -34,6 +34,8 @@ pub struct Sequences {
     blocks: Mutex<BTreeMap<SequenceId, Block>>,
     /// The next id of a row without primary key; begins at a random place of 63 bits, so that nodes do not meet.
     rowids: OnceLock<AtomicU64>,
+    /// Counts `setval`s, by the lowest bits of the id: a block that was taken before one must not be used after it.
+    sets: [AtomicU64; 32],
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -116,6 +118,16 @@ impl Sequences {
         (next.fetch_add(1, Ordering::Relaxed) & (u64::MAX >> 1)) as i64
     }
 
+    fn sets(&self, id: SequenceId) -> &AtomicU64 {
+        &self.sets[id.0 as usize % self.sets.len()]
+    }
+
+    /// A session of any node has called `setval`.
+    pub fn was_set(&self, id: SequenceId) {
+        self.sets(id).fetch_add(1, Ordering::Relaxed);
+        self.forget(id);
+    }
+
     /// Forgets what is at hand: the sequence was changed or dropped.
     pub fn forget(&self, id: SequenceId) {
         self.blocks.lock().remove(&id);
@@ -132,6 +144,7 @@ pub async fn refill(client: &Client, facts: &Facts, id: SequenceId, earlier: u32
     let sequence = facts.catalog.sequence(id).cloned().ok_or_else(|| gone(id))?;
     let id = sequence.counter();
     let size = BLOCK << (earlier / DOUBLING_AFTER).min(MOST_DOUBLINGS);
+    let sets = facts.sequences.sets(id).load(Ordering::Relaxed);
     let block = retry(client, |txn| {
         let sequence = sequence.clone();
         Box::pin(async move { take_block(txn, &sequence, size).await })
@@ -139,6 +152,7 @@ pub async fn refill(client: &Client, facts: &Facts, id: SequenceId, earlier: u32
     .await?;
     let mut blocks = facts.sequences.blocks.lock();
     match blocks.get_mut(&id) {
+        _ if facts.sequences.sets(id).load(Ordering::Relaxed) != sets => {}
         // Another session has run out at the same time.
         Some(rest) if rest.goes_on_in(block) => rest.left = rest.left.saturating_add(block.left),
         _ => drop(blocks.insert(id, block)),

@@ -18,6 +18,9 @@ pub static SESSION_USER: Builtin = session("session_user() -> name", Stable, Ses
 pub static CURRENT_CATALOG: Builtin = session("current_database() -> name", Stable, SessionFn::CurrentDatabase);
 pub static CURRENT_SCHEMA: Builtin = session("current_schema() -> name", Stable, SessionFn::CurrentSchema);
 
+/// One column of the key of a cursor's current row: by the cursor, the table, and the place in its primary key.
+pub static CURRENT_OF: Builtin = session("current_of(text, oid, int4) -> any", Stable, SessionFn::CurrentOf);
+
 pub static LEAST: Builtin = math::LEAST;
 
 /// Marks the array of `f(VARIADIC array)`. The executor passes its elements in its place.

@@ -3,7 +3,8 @@
 use crate::binder::{self, BindContext};
 use crate::optimizer::{Options, optimize};
 use crate::parser::{Statement, StatementKind};
-use crate::plan::{OutputColumn, Plan, PlanBody};
+use crate::plan::bound::Bound;
+use crate::plan::{DeclaredCursor, OutputColumn, Plan, PlanBody};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value};
 use std::sync::Arc;
@@ -35,15 +36,21 @@ pub fn plan_for(statement: &Statement, context: BindContext<'_>, options: Option
             needs,
         });
     }
-    if let StatementKind::Declare { name, hold, statement } = &statement.kind {
-        let mut plan = plan_for(statement, context, options, values)?;
+    if let StatementKind::Declare { name, hold, scroll, statement } = &statement.kind {
+        let mut bound = binder::bind(statement, context)?;
+        let room = statement.room.max(context.catalog.room()).plus(bound.room);
+        let (mut plan, keys) = room.provide(|| {
+            let keys = if let Bound::Query(query) = &mut bound.bound { binder::add_keys(query) } else { Vec::new() };
+            optimize(bound, options, values, room).map(|plan| (plan, keys))
+        })?;
         let needs = std::mem::take(&mut plan.needs);
         if !matches!(plan.body, PlanBody::Query(_)) {
             return Err(Error::new(SqlState::INVALID_CURSOR_DEFINITION, "DECLARE CURSOR takes a query"));
         }
-        let (room, wants_values) = (plan.room, plan.wants_values);
+        let wants_values = plan.wants_values;
         let (parameters, notices) = (plan.parameters.clone(), plan.notices.clone());
-        let body = PlanBody::Declare { name: name.clone(), hold: *hold, plan: Arc::new(plan) };
+        let cursor = DeclaredCursor { name: name.clone(), hold: *hold, scroll: *scroll, keys, plan: Arc::new(plan) };
+        let body = PlanBody::Declare(Box::new(cursor));
         let (init, ctes) = (Vec::new(), Vec::new());
         return Ok(Plan {
             body,

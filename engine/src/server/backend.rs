@@ -7,7 +7,7 @@ use super::ending::{Ending, Flow};
 use super::frontend::{Format, Formats};
 use super::output::Output;
 use crate::error::{Error, ErrorKind, SqlState};
-use crate::session::{ColumnDesc, CommandTag, CopyFormat, CopyRows, Declared, Notice, TransactionStatus};
+use crate::session::{ColumnDesc, CommandTag, CopyRows, Declared, Notice, TransactionStatus};
 use bytes::BytesMut;
 use pgwire::messages::copy::{CopyInResponse, CopyOutResponse, MESSAGE_TYPE_BYTE_COPY_DATA};
 use pgwire::messages::data::{MESSAGE_TYPE_BYTE_NO_DATA, MESSAGE_TYPE_BYTE_ROW_DESCRITION, ParameterDescription};
@@ -90,33 +90,22 @@ impl Output {
         self.message(&ParameterDescription::new(types.iter().map(Type::oid).collect()))
     }
 
-    pub(super) fn copy_in(&mut self, columns: usize) -> Flow<()> {
-        let columns = i16::try_from(columns).unwrap_or(i16::MAX);
+    pub(super) fn copy_in(&mut self, binary: bool, columns: usize) -> Flow<()> {
+        let (count, formats) = copy_formats(binary, columns);
         self.want();
-        self.message(&CopyInResponse::new(0, columns, vec![0; usize::from(columns.unsigned_abs())]))
+        self.message(&CopyInResponse::new(i8::from(binary), count, formats))
     }
 
-    /// Every format of COPY is text to the protocol.
-    pub(super) fn copy_out(&mut self, _format: CopyFormat, columns: usize) -> Flow<()> {
-        let columns = i16::try_from(columns).unwrap_or(i16::MAX);
-        self.message(&CopyOutResponse::new(0, columns, vec![0; usize::from(columns.unsigned_abs())]))
+    pub(super) fn copy_out(&mut self, binary: bool, columns: usize) -> Flow<()> {
+        let (count, formats) = copy_formats(binary, columns);
+        self.message(&CopyOutResponse::new(i8::from(binary), count, formats))
     }
 
-    /// One CopyData per row, as PostgreSQL sends them.
+    /// One CopyData per row, as PostgreSQL sends them. The session has encoded them.
     pub(super) fn copy_rows(&mut self, rows: &CopyRows) {
-        let mut encoded = Vec::new();
         for row in rows.iter() {
             let at = self.begin(MESSAGE_TYPE_BYTE_COPY_DATA);
-            match (self.encoding, std::str::from_utf8(row)) {
-                (Encoding::Utf8, _) | (_, Err(_)) => self.buffer.extend_from_slice(row),
-                (encoding, Ok(text)) => {
-                    encoded.clear();
-                    if let Err(error) = encoding.encode(text, &mut encoded) {
-                        self.untranslatable = Some(error);
-                    }
-                    self.buffer.extend_from_slice(&encoded);
-                }
-            }
+            self.buffer.extend_from_slice(row);
             self.finish(at);
         }
     }
@@ -236,6 +225,12 @@ impl Output {
         }
         self.buffer.push(0);
     }
+}
+
+/// The number of columns of a COPY, and the format code of each.
+fn copy_formats(binary: bool, columns: usize) -> (i16, Vec<i16>) {
+    let count = i16::try_from(columns).unwrap_or(i16::MAX);
+    (count, vec![i16::from(binary); usize::from(count.unsigned_abs())])
 }
 
 fn head(severity: &str, code: &str, message: &str) -> Vec<(u8, String)> {

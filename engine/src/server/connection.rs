@@ -14,20 +14,31 @@ use super::ending::{Ending, Flow};
 use super::frontend::violation;
 use super::input::{Frame, Input};
 use super::output::Output;
-use super::portal::{Names, Progress};
+use super::portal::Names;
 use super::registry::Seat;
 use crate::error::{Error, SqlState};
-use crate::session::{Session, TransactionStatus, terminated};
+use crate::session::{Progress, Session, TransactionStatus, terminated};
 use crate::sql::types::TypeContext;
-use futures::future::join;
+use futures::future::{OptionFuture, join};
 use pgwire::messages::{copy, extendedquery, simplequery, terminate};
 use quorate_net::runtime::boxed;
+use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 const MESSAGE_TYPE_BYTE_FUNCTION_CALL: u8 = b'F';
 /// How long a session that is being drained waits for its client's next request.
 const NEXT_REQUEST: Duration = Duration::from_millis(250);
+
+/// Tells why a COPY ends while its data are waited for.
+type Stopped<'a> = Pin<&'a mut (dyn Future<Output = Error> + Send)>;
+
+/// The end of a wait for the client.
+pub(super) enum Next {
+    Frame(Frame),
+    Goodbye,
+    Stopped(Error),
+}
 
 /// A connection that has started its session.
 pub(super) struct Connection {
@@ -77,20 +88,21 @@ impl Connection {
 
     async fn run(&mut self) -> Flow<()> {
         self.ready()?;
-        while let Some(frame) = self.next_frame(true).await? {
+        while let Next::Frame(frame) = self.next_frame(None).await? {
             self.dispatch(frame).await?;
             self.output.relieve().await?;
         }
         Ok(())
     }
 
-    /// The next message; `None` when the client says goodbye. Between statements (`idle`), the client is not silent for
-    /// longer than the session allows.
-    pub(super) async fn next_frame(&mut self, idle: bool) -> Flow<Option<Frame>> {
+    /// The next message. A COPY waits until it is `stopped`; between statements, the client is not silent for longer than the
+    /// session allows.
+    pub(super) async fn next_frame(&mut self, mut stopped: Option<Stopped<'_>>) -> Flow<Next> {
+        let idle = stopped.is_none();
         loop {
             if let Some(frame) = self.input.frame()? {
                 let goodbye = frame.kind == terminate::MESSAGE_TYPE_BYTE_TERMINATE;
-                return Ok((!goodbye).then(|| translate(self.output.encoding, frame)));
+                return Ok(if goodbye { Next::Goodbye } else { Next::Frame(translate(self.output.encoding, frame)) });
             }
             self.output.flush_wanted().await?;
             let outside = self.session.transaction_status() == TransactionStatus::Idle;
@@ -98,7 +110,9 @@ impl Connection {
             let limit = self.session.idle_limit().filter(|_| idle && (free || !outside));
             tokio::select! {
                 biased;
+                Some(why) = OptionFuture::from(stopped.as_mut()) => return Ok(Next::Stopped(why)),
                 filled = self.input.fill() => filled?,
+                why = self.session.must_end() => return Err(Ending::Fatal(why)),
                 () = self.seat.drained(), if free => break,
                 () = self.seat.terminated(), if !free => return Err(Ending::Fatal(terminated())),
                 () = self.session.pause(limit.unwrap_or_default()), if limit.is_some() => {
@@ -187,8 +201,11 @@ impl Connection {
     /// Portals end with their transaction.
     pub(super) async fn drop_portals_outside_of_transactions(&mut self) -> Flow<()> {
         if self.names.has_portals() && self.session.transaction_status() == TransactionStatus::Idle {
-            for portal in self.names.take_portals() {
+            for (name, portal) in self.names.take_portals() {
                 self.close_portal(portal.progress).await;
+                if self.session.portal_progress(&name).is_some() {
+                    self.close_cursor(&name).await;
+                }
             }
         }
         Ok(())
@@ -199,6 +216,13 @@ impl Connection {
         if let Progress::Running(execution) = progress
             && let Err(error) = self.session.close(*execution).await
         {
+            tracing::debug!(%error, "closing a portal failed");
+        }
+    }
+
+    /// The same of a named portal or a cursor; whether there is one does not matter.
+    pub(super) async fn close_cursor(&mut self, name: &str) {
+        if let Err(error) = self.session.close_cursor(Some(name)).await {
             tracing::debug!(%error, "closing a portal failed");
         }
     }

@@ -1,6 +1,6 @@
 //! COPY FROM STDIN: the client sends data until it says that they are complete, or gives up.
 
-use super::connection::{Connection, unknown_message};
+use super::connection::{Connection, Next, unknown_message};
 use super::ending::{Ending, Flow};
 use super::frontend::{self, violation};
 use super::input::Frame;
@@ -21,7 +21,7 @@ enum End {
 impl Connection {
     /// Feeds a COPY. Returns the next one, if the text that this one came from holds another.
     pub(super) async fn copy_in(&mut self, mut copy: CopyIn) -> Flow<Result<(Option<CopyIn>, Effects), Error>> {
-        self.output.copy_in(copy.columns())?;
+        self.output.copy_in(copy.is_binary(), copy.columns())?;
         match self.receive(&mut copy).await? {
             Err(error) => {
                 self.session.copy_abort(copy).await;
@@ -39,8 +39,13 @@ impl Connection {
 
     async fn receive(&mut self, copy: &mut CopyIn) -> Flow<Result<End, Error>> {
         let mut piece = Vec::new();
+        let mut stopped = std::pin::pin!(self.session.copy_stopped(copy));
         loop {
-            let Some(frame) = self.next_frame(false).await? else { return Err(Ending::Gone) };
+            let frame = match self.next_frame(Some(stopped.as_mut())).await? {
+                Next::Frame(frame) => frame,
+                Next::Goodbye => return Err(Ending::Gone),
+                Next::Stopped(why) => return Ok(Err(why)),
+            };
             let end = match frame.kind {
                 copy::MESSAGE_TYPE_BYTE_COPY_DATA => {
                     piece.extend_from_slice(&frame.body);

@@ -5,7 +5,7 @@ use super::frontend::{Format, Formats};
 use super::output::Output;
 use crate::session::{ColumnDesc, Declared};
 use pgwire::messages::data::MESSAGE_TYPE_BYTE_DATA_ROW;
-use quorate_types::{AsType, Type, TypeContext, Value, binary};
+use quorate_types::{AsType, Type, TypeContext, Value};
 use std::borrow::Cow;
 
 impl Output {
@@ -32,7 +32,11 @@ impl Output {
     /// A value behind its length.
     pub(super) fn value(&mut self, value: &Value, ty: &Type, format: Format, ctx: &TypeContext) {
         match format {
-            Format::Binary => binary::encode_sized(value, ty, &mut self.buffer),
+            Format::Binary => {
+                if let Err(error) = self.encoding.encode_binary(value, ty, &mut self.buffer) {
+                    self.untranslatable = Some(error);
+                }
+            }
             Format::Text => self.text_value(value, ty, ctx),
         }
     }

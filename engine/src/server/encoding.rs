@@ -5,6 +5,8 @@
 //!  message ─► translate: the same message with its texts in UTF-8 ─► frontend.rs
 //!  text of a value, name or message ─► encode ─► output
 //! ```
+//! Binary values and the data of COPY are converted where their types and options are known.
+//!
 //! A change holds from the next message on, when the client has been told of it.
 
 use super::input::Frame;
@@ -27,7 +29,6 @@ pub(super) fn translate(encoding: Encoding, frame: Frame) -> Frame {
         simplequery::MESSAGE_TYPE_BYTE_QUERY
         | extendedquery::MESSAGE_TYPE_BYTE_DESCRIBE
         | extendedquery::MESSAGE_TYPE_BYTE_CLOSE
-        | copy::MESSAGE_TYPE_BYTE_COPY_DATA
         | copy::MESSAGE_TYPE_BYTE_COPY_FAIL => usize::MAX,
         _ => return frame,
     };

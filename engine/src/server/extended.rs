@@ -9,11 +9,12 @@ use super::ending::Flow;
 use super::frontend::{self, Bind, Execute, Format, Formats, Parse, Target, violation};
 use super::input::Frame;
 use super::params;
-use super::portal::{Portal, Progress, Statement, is_blank};
+use super::portal::{Portal, Statement, is_blank};
 use super::simple::Effects;
 use crate::error::{Error, Result, SqlState};
-use crate::session::{CommandTag, ExecuteMode, Execution, TransactionStatus, failed_transaction};
+use crate::session::{CommandTag, ExecuteMode, Execution, Progress, TransactionStatus, failed_transaction};
 use pgwire::messages::extendedquery;
+use quorate_planner::parser::Direction;
 use quorate_types::{Type, TypeContext, oid};
 use std::sync::Arc;
 
@@ -50,6 +51,10 @@ impl Connection {
 
     async fn parse(&mut self, body: &[u8]) -> Outcome {
         let Parse { name, sql, types } = frontend::parse(body)?;
+        if name.is_empty() {
+            // It is gone even if the new one fails.
+            self.names.remove_statement("");
+        }
         let statement = if is_blank(sql) {
             Statement::empty()
         } else {
@@ -76,7 +81,7 @@ impl Connection {
         if let Some(prepared) = &statement.prepared {
             self.session.revalidate(prepared).await?;
         }
-        let portal = match self.portal(bind.portal, &bind, statement.clone()) {
+        let mut portal = match self.portal(bind.portal, &bind, statement.clone()) {
             // The label of an enum may be newer than the catalog that this node has read.
             Err(_) if statement.prepared.as_ref().is_some_and(|it| it.parameters.iter().any(Type::has_named)) => {
                 self.session.read_catalog().await?;
@@ -84,7 +89,10 @@ impl Connection {
             }
             other => other?,
         };
-        if let Some(old) = self.names.add_portal(bind.portal, portal)? {
+        if let (false, Progress::Bound(params)) = (bind.portal.is_empty(), &mut portal.progress) {
+            self.session.open_portal(bind.portal, portal.statement.prepared.clone(), std::mem::take(params))?;
+        }
+        if let Some(old) = self.names.add_portal(bind.portal, portal) {
             self.close_portal(old.progress).await;
         }
         self.bare(Bare::BindComplete);
@@ -96,7 +104,7 @@ impl Connection {
         let context = own.as_ref().unwrap_or(&self.plain);
         let prepared = statement.prepared.as_ref();
         let types = prepared.map(|prepared| self.session.parameter_types(prepared)).unwrap_or_default();
-        let values = params::decode(bind, &types, context)?;
+        let values = params::decode(bind, &types, self.output.encoding, context)?;
         let columns = prepared.and_then(|prepared| prepared.columns.as_ref()).map_or(0, |columns| columns.len());
         if let Some(formats) = bind.result_formats.count()
             && formats != columns
@@ -121,7 +129,9 @@ impl Connection {
             Target::Statement(name) => {
                 self.names.statement(name, &self.session).map(|s| (s, Formats::All(Format::Text), true))
             }
-            Target::Portal(name) => self.names.portal(name).map(|p| (p.statement.clone(), p.formats.clone(), false)),
+            Target::Portal(name) => {
+                self.names.portal(name, &mut self.session).map(|p| (p.statement.clone(), p.formats.clone(), false))
+            }
         };
         let (statement, formats, with_params) = match found {
             Ok(found) => found,
@@ -159,6 +169,9 @@ impl Connection {
                 if let Some(portal) = self.names.remove_portal(name) {
                     self.close_portal(portal.progress).await;
                 }
+                if !name.is_empty() {
+                    self.close_cursor(name).await;
+                }
             }
         }
         self.bare(Bare::CloseComplete);
@@ -166,9 +179,17 @@ impl Connection {
     }
 
     async fn execute(&mut self, body: &[u8]) -> Flow<Outcome> {
-        let taken = frontend::execute(body).and_then(|message| Ok((message.max_rows, self.take(&message)?)));
-        let (max_rows, run) = match taken {
-            Ok(taken) => taken,
+        let message = match frontend::execute(body) {
+            Ok(message) => message,
+            Err(error) => return Ok(Err(error.into())),
+        };
+        let (max_rows, run) = match self.take(&message) {
+            Ok(run) => (message.max_rows, run),
+            Err(error)
+                if error.is(SqlState::INVALID_CURSOR_NAME) && self.session.cursor_columns(message.portal).is_some() =>
+            {
+                return Ok(Box::pin(self.run_cursor(&message)).await?.map_err(Failure::from));
+            }
             Err(error) => return Ok(Err(error.into())),
         };
         let Some(prepared) = run.statement.prepared.clone() else {
@@ -183,16 +204,15 @@ impl Connection {
     /// Takes a portal's work out of it; what is left of it is put back.
     fn take<'a>(&mut self, message: &Execute<'a>) -> Result<Run<'a>> {
         let name = message.portal;
-        let portal = self.names.portal(name)?;
+        let has_failed = self.session.transaction_status() == TransactionStatus::Failed;
+        let portal = self.names.portal(name, &mut self.session)?;
         let returns_rows = portal.statement.prepared.as_ref().is_none_or(|prepared| prepared.columns.is_some());
         let over = match portal.progress {
             Progress::Done(_) => !returns_rows,
             Progress::Taken => portal.statement.prepared.is_some(),
             _ => false,
         };
-        if self.session.transaction_status() == TransactionStatus::Failed
-            && !matches!(portal.progress, Progress::Bound(_))
-        {
+        if has_failed && !matches!(portal.progress, Progress::Bound(_)) {
             return Err(failed_transaction());
         }
         if over {
@@ -203,8 +223,29 @@ impl Connection {
             name,
             statement: portal.statement.clone(),
             formats: portal.formats.clone(),
-            progress: std::mem::replace(&mut portal.progress, Progress::Taken),
+            progress: std::mem::replace(portal.progress, Progress::Taken),
         })
+    }
+
+    /// Execute of a cursor that DECLARE has made.
+    async fn run_cursor(&mut self, message: &Execute<'_>) -> Flow<Result<()>> {
+        if self.session.transaction_status() == TransactionStatus::Failed {
+            return Ok(Err(failed_transaction()));
+        }
+        self.session.forget_cancel();
+        let count = i64::try_from(message.max_rows).ok().filter(|count| *count > 0).unwrap_or(i64::MAX);
+        let fetching = self.session.fetch_cursor(message.portal, Direction::Rows(count), false);
+        let mut execution = match self.input.attended(&self.seat, fetching).await {
+            Ok(execution) => execution,
+            Err(error) => return Ok(Err(error)),
+        };
+        let statement = Statement { rows_need_context: true, ..Statement::empty() };
+        let formats = Formats::All(Format::Text);
+        let rows = Rows { name: message.portal, statement: &statement, formats: &formats, max_rows: 0, resumed: false };
+        Ok(self.send_rows(&mut execution, &rows).await?.map(|(sent, _)| match sent > 0 && sent == message.max_rows {
+            true => self.bare(Bare::PortalSuspended),
+            false => self.output.complete(&CommandTag::counted("SELECT", sent as u64)),
+        }))
     }
 
     async fn run_portal(&mut self, run: Run<'_>, max_rows: usize) -> Flow<Result<()>> {
@@ -253,8 +294,8 @@ impl Connection {
         if let Some(copy) = execution.take_copy_in() {
             return Box::pin(self.feed(copy)).await;
         }
-        if let Some((format, columns)) = execution.copy_out() {
-            self.output.copy_out(format, columns)?;
+        if let Some((_, columns)) = execution.copy_out() {
+            self.output.copy_out(execution.copies_binary(), columns)?;
             return Box::pin(self.copy_out(execution)).await;
         }
         let (sent, done) = match self.send_rows(&mut execution, &rows).await? {
@@ -316,8 +357,8 @@ impl Connection {
     }
 
     fn put_back(&mut self, name: &str, progress: Progress) {
-        if let Ok(portal) = self.names.portal(name) {
-            portal.progress = progress;
+        if let Ok(portal) = self.names.portal(name, &mut self.session) {
+            *portal.progress = progress;
         }
     }
 

@@ -47,7 +47,9 @@ impl Connection {
         let prepared = self.session.prepare(&sql, &[]).await?;
         let context = self.session.type_context();
         let values = call.arguments.iter().zip(&prepared.parameters).enumerate();
-        let values = values.map(|(place, (bytes, ty))| params::value(*bytes, call.formats.get(place), ty, &context));
+        let values = values.map(|(place, (bytes, ty))| {
+            params::value(*bytes, call.formats.get(place), ty, self.output.encoding, &context)
+        });
         let values = values.collect::<Result<Vec<Value>>>()?;
         let mut execution = self.session.execute(&prepared, values, ExecuteMode::Autocommit).await?;
         let mut rows = self.session.fetch(&mut execution, 2).await?.rows;

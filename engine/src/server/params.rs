@@ -2,10 +2,10 @@
 
 use super::frontend::{Bind, Format, utf8, violation};
 use crate::error::{Error, Result};
-use quorate_types::{Type, TypeContext, Value, binary};
+use quorate_types::{Encoding, Type, TypeContext, Value};
 
 /// The values of a Bind message for a statement with parameters of these types.
-pub(super) fn decode(bind: &Bind<'_>, types: &[Type], ctx: &TypeContext) -> Result<Vec<Value>> {
+pub(super) fn decode(bind: &Bind<'_>, types: &[Type], encoding: Encoding, ctx: &TypeContext) -> Result<Vec<Value>> {
     let given = bind.params.len();
     if let Some(formats) = bind.param_formats.count()
         && formats != given
@@ -18,7 +18,7 @@ pub(super) fn decode(bind: &Bind<'_>, types: &[Type], ctx: &TypeContext) -> Resu
     let params = bind.params.iter().zip(types).enumerate();
     let decoded = params.map(|(index, (bytes, ty))| {
         let format = bind.param_formats.get(index);
-        value(*bytes, format, ty, ctx).map_err(|error| error.with_context(place(bind.portal, index, format)))
+        value(*bytes, format, ty, encoding, ctx).map_err(|error| error.with_context(place(bind.portal, index, format)))
     });
     decoded.collect()
 }
@@ -30,10 +30,16 @@ fn place(portal: &str, index: usize, format: Format) -> String {
     format!("{portal} parameter ${}{value}", index + 1)
 }
 
-pub(super) fn value(bytes: Option<&[u8]>, format: Format, ty: &Type, ctx: &TypeContext) -> Result<Value> {
+pub(super) fn value(
+    bytes: Option<&[u8]>,
+    format: Format,
+    ty: &Type,
+    encoding: Encoding,
+    ctx: &TypeContext,
+) -> Result<Value> {
     match (bytes, format) {
         (None, _) => Ok(Value::Null),
-        (Some(bytes), Format::Binary) => binary::decode(bytes, ty),
+        (Some(bytes), Format::Binary) => encoding.decode_binary(bytes, ty),
         (Some(bytes), Format::Text) => Value::parse(utf8(bytes)?, ty, ctx),
     }
 }

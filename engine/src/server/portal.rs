@@ -4,16 +4,16 @@
 //!               made by   replaced by               gone
 //!  statement    Parse     (an error)                Close; DEALLOCATE; DISCARD ALL     shared with PREPARE
 //!    unnamed    Parse     the next Parse            the next simple query
-//!  portal       Bind      (an error)                Close; the end of its transaction
+//!  portal       Bind      (an error)                Close; as a cursor                  shared with DECLARE
 //!    unnamed    Bind      the next Bind             the next simple query
 //! ```
 
 use super::encode::needs_context;
 use super::frontend::Formats;
 use crate::error::{Error, Result, SqlState};
-use crate::session::{CommandTag, Execution, Prepared, Session};
+use crate::session::{Prepared, Progress, Session};
 use ahash::AHashMap;
-use quorate_types::{Type, Value};
+use quorate_types::Type;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -50,20 +50,15 @@ impl Statement {
 pub(super) struct Portal {
     pub(super) statement: Arc<Statement>,
     pub(super) formats: Formats,
+    /// Of the unnamed portal.
     pub(super) progress: Progress,
 }
 
-/// How far a portal is.
-#[derive(Debug)]
-pub(super) enum Progress {
-    /// Bound, not executed.
-    Bound(Vec<Value>),
-    /// Executed; rows are left.
-    Running(Box<Execution>),
-    /// Executed to its end, with this tag.
-    Done(CommandTag),
-    /// Being executed, or an error ended it.
-    Taken,
+/// A portal that has not ended.
+pub(super) struct OpenPortal<'a> {
+    pub(super) statement: &'a Arc<Statement>,
+    pub(super) formats: &'a Formats,
+    pub(super) progress: &'a mut Progress,
 }
 
 /// The statements and portals of a connection.
@@ -114,22 +109,20 @@ impl Names {
     }
 
     /// Adds a portal; the one that it replaces comes back, to be closed.
-    pub(super) fn add_portal(&mut self, name: &str, portal: Portal) -> Result<Option<Portal>> {
-        if !name.is_empty() && self.portals.contains_key(name) {
-            let message = format!("cursor \"{name}\" already exists");
-            return Err(Error::new(SqlState::DUPLICATE_CURSOR, message));
-        }
+    pub(super) fn add_portal(&mut self, name: &str, portal: Portal) -> Option<Portal> {
         match self.portals.get_mut(name) {
-            Some(old) => Ok(Some(std::mem::replace(old, portal))),
-            None => Ok(self.portals.insert(name.into(), portal)),
+            Some(old) => Some(std::mem::replace(old, portal)),
+            None => self.portals.insert(name.into(), portal),
         }
     }
 
-    pub(super) fn portal(&mut self, name: &str) -> Result<&mut Portal> {
-        self.portals.get_mut(name).ok_or_else(|| {
-            let message = format!("portal \"{name}\" does not exist");
-            Error::new(SqlState::INVALID_CURSOR_NAME, message)
-        })
+    /// A portal with its progress. That of a named one is the session's, and SQL may have ended it.
+    pub(super) fn portal<'a>(&'a mut self, name: &str, session: &'a mut Session) -> Result<OpenPortal<'a>> {
+        let open = self.portals.get_mut(name).and_then(|Portal { statement, formats, progress }| {
+            let progress = if name.is_empty() { progress } else { session.portal_progress(name)? };
+            Some(OpenPortal { statement, formats, progress })
+        });
+        open.ok_or_else(|| Error::new(SqlState::INVALID_CURSOR_NAME, format!("portal \"{name}\" does not exist")))
     }
 
     pub(super) fn remove_portal(&mut self, name: &str) -> Option<Portal> {
@@ -137,8 +130,8 @@ impl Names {
     }
 
     /// All portals; none are left.
-    pub(super) fn take_portals(&mut self) -> impl Iterator<Item = Portal> + use<> {
-        std::mem::take(&mut self.portals).into_values()
+    pub(super) fn take_portals(&mut self) -> BTreeMap<Box<str>, Portal> {
+        std::mem::take(&mut self.portals)
     }
 
     pub(super) fn has_portals(&self) -> bool {
@@ -153,7 +146,9 @@ pub(super) fn is_blank(sql: &str) -> bool {
         rest = match rest {
             [] => return true,
             [byte, after @ ..] if byte.is_ascii_whitespace() || *byte == b';' => after,
-            [b'-', b'-', after @ ..] => after.split(|byte| *byte == b'\n').next().map_or(after, |l| &after[l.len()..]),
+            [b'-', b'-', after @ ..] => {
+                &after[after.iter().take_while(|byte| !matches!(byte, b'\n' | b'\r')).count()..]
+            }
             [b'/', b'*', after @ ..] => match comment_end(after) {
                 Some(end) => &after[end..],
                 None => return false,
@@ -189,7 +184,7 @@ mod tests {
         for blank in ["", " ;\n; ", "-- x", "-- x\n;", "/* a /* b */ c */ ;"] {
             assert!(is_blank(blank), "{blank:?}");
         }
-        for text in ["select", "-- x\nselect", "/* a */ select", "/* a", "-", "é"] {
+        for text in ["select", "-- x\nselect", "-- x\rselect", "/* a */ select", "/* a", "-", "é"] {
             assert!(!is_blank(text), "{text:?}");
         }
     }

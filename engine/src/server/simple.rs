@@ -76,6 +76,7 @@ pub(super) struct Sink<'a> {
     declared: Declared,
     context: TypeContext,
     copying: bool,
+    copies_binary: bool,
     effects: Effects,
     /// Why writing failed, while the session unwinds.
     ending: Option<Ending>,
@@ -108,6 +109,7 @@ impl<'a> Sink<'a> {
             declared: None,
             context: TypeContext::default(),
             copying: false,
+            copies_binary: false,
             effects: Effects::default(),
             ending: None,
         }
@@ -170,9 +172,13 @@ impl ResultSink for Sink<'_> {
         Ok(())
     }
 
-    async fn copy_out(&mut self, format: CopyFormat, columns: usize) -> Result<(), Error> {
+    fn copy_is_binary(&mut self) {
+        self.copies_binary = true;
+    }
+
+    async fn copy_out(&mut self, _format: CopyFormat, columns: usize) -> Result<(), Error> {
         self.copying = true;
-        let flow = self.output.copy_out(format, columns);
+        let flow = self.output.copy_out(std::mem::take(&mut self.copies_binary), columns);
         self.check(flow)
     }
 

@@ -10,6 +10,7 @@ use tokio_postgres::{Client, NoTls, SimpleQueryMessage};
 mod client;
 mod copy;
 mod messages;
+mod portals;
 mod psql;
 mod raw;
 mod secure;

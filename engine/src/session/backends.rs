@@ -12,6 +12,7 @@
 use super::CancelHandle;
 use parking_lot::Mutex;
 use quorate_net::runtime::Runtime;
+use quorate_planner::catalog::DatabaseId;
 use rand::Rng as _;
 use rand::rngs::StdRng;
 use std::collections::HashMap;
@@ -80,6 +81,11 @@ impl Backends {
         known.by_number.insert(number, (secret, cancel));
         let process_id = part_of(self.node) << SESSION_BITS | i32::from(number);
         Some(Backend { process_id, secret, backends: self.clone() })
+    }
+
+    /// Ends the sessions of a database.
+    pub(super) fn expel(&self, database: DatabaseId) {
+        self.known.lock().by_number.values().for_each(|(_, cancel)| cancel.expel_from(database));
     }
 
     /// Cancels what a session runs, for a client that knows its secret. Says nothing, whatever happens.

@@ -5,25 +5,21 @@
 //!   first statement  the transaction begins: its S is as fresh as can be
 //!   error            implicit: rolled back at once.  explicit: Failed; rolled back unless a savepoint may revive it
 //! ```
-//! **Commit tokens.** With `txn_token = on`, the client is told a token along with the answer to what it has written
-//! ([`Session::token_of_writes`]), and before its COMMIT is carried out ([`Session::token_before`]): so it has one wherever it
-//! loses the line. Only in a block with an explicit COMMIT: a statement that commits by itself may be run again as
-//! another transaction, so that "aborted" would be no answer about the statement; and it would pay for a second packet
-//! where it needs one. Off by default: each token costs a packet, and only a client that reads it gains by it; such a
-//! client says so when it connects. The error of an unknown outcome carries the token in any case.
 //!
 //! Invariant: `failed` means that the statements so far will never be committed.
 
 use super::commit_trace::LastCommit;
 use super::savepoint::Savepoint;
 use super::stream::Stream;
-use super::{CommandTag, Gateway, Notice, Prepared, Session};
+use super::{CommandTag, Gateway, Notice, Session};
 use crate::error::{Error, SqlState};
 use parking_lot::Mutex;
 use quorate_exec::settings::Settings;
 use quorate_exec::{pg_to_wall, wall_to_pg};
+use quorate_net::runtime::Instant;
 use quorate_planner::catalog::CatalogView;
-use quorate_planner::parser::{AsOf, IsolationLevel, StatementKind, TransactionModes};
+use quorate_planner::parser::{AsOf, IsolationLevel, TransactionModes};
+use quorate_storage::Span;
 use quorate_txn::{First, Isolation, Mark, StartId, Transaction, TxnId, TxnOptions};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -49,8 +45,20 @@ pub struct Block {
     pub txn: Option<Transaction>,
     /// The catalog that it sees.
     pub view: Option<Arc<CatalogView>>,
-    /// Of a transaction that reads the past: the catalog of now, whose rights count.
+    /// The newest catalog, whose rights count, if the transaction sees an older one.
     pub rights: Option<Arc<CatalogView>>,
+    /// When the newest catalog was asked for last.
+    pub(super) rights_read: Option<Instant>,
+    /// It changes roles or rights.
+    pub(super) changes_rights: bool,
+    /// The catalog to which its own changes were made.
+    pub(super) base: Option<Arc<CatalogView>>,
+    /// A statement other than LOCK TABLE has run.
+    pub(super) has_queried: bool,
+    /// A lock has been granted since S was chosen.
+    pub(super) is_behind: bool,
+    /// The rows of tables that it has just locked, and that a silent node could still write.
+    pub(super) unguarded: Vec<Span>,
     /// The view holds changes of this transaction.
     pub overlay: bool,
     /// None of its results is revealed before it is committed; see [`TxnOptions::speculative`].
@@ -119,6 +127,12 @@ impl Session {
             txn: None,
             view: None,
             rights: None,
+            rights_read: None,
+            changes_rights: false,
+            base: None,
+            has_queried: false,
+            is_behind: false,
+            unguarded: Vec::new(),
             overlay: false,
             speculative: false,
             statements: 0,
@@ -136,10 +150,13 @@ impl Session {
 
     /// The same; `first`: what it does first, if one begins.
     pub(super) async fn ensure_transaction_of(&mut self, first: First) -> Result<(), Error> {
+        if let Some(reason) = self.end_reason() {
+            return Err(reason);
+        }
         if self.block.is_none() {
             self.open_block(false, TransactionModes::default());
         }
-        if self.block.as_ref().is_some_and(|block| block.isolation == Isolation::ReadCommitted) {
+        if self.block.as_ref().is_some_and(|block| block.isolation == Isolation::ReadCommitted || block.is_behind) {
             self.read_ahead().await;
         }
         let lock_timeout = self.settings.derived().lock_timeout;
@@ -148,22 +165,25 @@ impl Session {
         if let Some(txn) = &mut block.txn {
             txn.set_lock_timeout(lock_timeout);
             txn.restart_statement().await?;
+            if std::mem::take(&mut block.is_behind) {
+                txn.catch_up().await?;
+            }
+            block.unguarded.drain(..).for_each(|rows| txn.must_stay_valid(rows, &None));
             // Its S may have moved over a change of the catalog.
             if !block.overlay && block.view.as_ref().is_none_or(|view| view.version() != txn.catalog_id().0) {
                 block.view = Some(self.gateway.catalog.at(txn).await?);
             }
-            self.know_rights();
-            return Ok(());
+            return self.follow_rights().await;
         }
         if let Some(as_of) = block.as_of {
-            let now = Box::pin(self.current_catalog()).await?;
             let read_id = as_of_id(&self.gateway, as_of).await?;
-            let txn = self.gateway.client.begin_as_of(read_id).await?;
+            let mut txn = self.gateway.client.begin_as_of(read_id).await?;
+            txn.set_lock_timeout(lock_timeout);
+            txn.belongs_to(&self.state.keeper);
             let view = self.gateway.catalog.at(&txn).await?;
             let Some(block) = &mut self.block else { return Ok(()) };
-            (block.view, block.rights, block.txn) = (Some(view), Some(now), Some(txn));
-            self.know_rights();
-            return Ok(());
+            (block.view, block.rights_read, block.txn) = (Some(view), None, Some(txn));
+            return self.follow_rights().await;
         }
         let options = TxnOptions {
             isolation: block.isolation,
@@ -173,7 +193,9 @@ impl Session {
             speculative: !block.read_only && (block.speculative || first == First::OnlyWrite),
             start: block.start,
         };
+        (block.rights, block.rights_read) = (None, Some(self.gateway.runtime.now()));
         let mut txn = self.gateway.client.begin(options).await?;
+        txn.belongs_to(&self.state.keeper);
         txn.set_lock_timeout(lock_timeout);
         block.view = Some(self.gateway.catalog.at(&txn).await?);
         block.txn = Some(txn);
@@ -210,9 +232,11 @@ impl Session {
             txn.rollback().await;
         }
         block.view = None;
-        block.overlay = false;
+        (block.overlay, block.has_queried, block.is_behind) = (false, false, false);
+        block.unguarded.clear();
         block.streams.clear();
         self.deferred.forget_checks();
+        self.state.end_transaction();
     }
 
     /// Nothing that the open block reads is revealed before it is committed, or [`Session::confirm`] has succeeded.
@@ -255,14 +279,20 @@ impl Session {
         if self.block.as_ref().is_some_and(|block| !block.explicit) {
             self.end_block(false);
         }
+        self.state.keeper.settle().await;
     }
 
     pub(super) fn end_block(&mut self, committed: bool) {
-        if self.block.take().is_some_and(|block| block.explicit) {
+        self.state.end_transaction();
+        for id in self.sequences.dropped.lock().drain(..).filter(|_| committed) {
+            self.gateway.sequences.forget(id);
+        }
+        let was_block = self.block.take().is_some_and(|block| block.explicit);
+        if was_block {
             self.has_kept_block = committed;
         }
         self.deferred.clear();
-        self.end_cursors(committed);
+        self.end_cursors(committed, was_block);
         if self.settings.in_transaction() {
             Arc::make_mut(&mut self.settings).end_transaction(committed);
             self.settings_changed();
@@ -271,6 +301,16 @@ impl Session {
 
     /// Commits what is open, block or not.
     pub(super) async fn commit_block(&mut self) -> Result<(), Error> {
+        let committed = self.commit_unsettled().await;
+        self.state.keeper.settle().await;
+        committed
+    }
+
+    /// The same for a statement that may be run again: the session's locks are left as they are.
+    pub(super) async fn commit_unsettled(&mut self) -> Result<(), Error> {
+        if !self.cursors.is_empty() {
+            Box::pin(self.hold_cursors()).await?;
+        }
         if self.block.as_ref().is_some_and(|block| block.explicit) {
             self.begin_job("COMMIT".into());
         }
@@ -294,6 +334,9 @@ impl Session {
                 let _committing = txn.has_writes().then(|| self.job.commit(txn.progress()));
                 match txn.commit().await {
                     Ok(committed) => {
+                        if let Some(changed_at) = committed.commit_id.filter(|_| block.changes_rights) {
+                            self.gateway.client.post_catalog(changed_at).await;
+                        }
                         self.last_commit = Some(LastCommit { committed, read_id, view });
                         Ok(())
                     }
@@ -316,42 +359,13 @@ impl Session {
         result
     }
 
-    /// If this statement is about to commit a block that wrote, and `txn_token` is on: the text that a client must have
-    /// before that, so that it can find out the outcome from another node (`quorate.txn_status`) should it lose this one.
-    /// Empty if the client still has the token of an earlier COMMIT, which it could take for that of the next.
-    pub fn token_before(&mut self, prepared: &Prepared) -> Option<String> {
-        self.token_before_kind(&prepared.statement.kind)
-    }
-
-    /// [`Session::token_before`] of a statement that needs no preparing.
-    pub(super) fn token_before_kind(&mut self, statement: &StatementKind) -> Option<String> {
-        let of_block = self.block_token();
-        if !matches!(statement, StatementKind::Commit { .. }) && of_block.is_some() && of_block == self.told_token {
-            return None;
-        }
-        let token = of_block.filter(|_| matches!(statement, StatementKind::Commit { .. }));
-        let outdated = std::mem::replace(&mut self.told_token, token.clone());
-        token.or_else(|| outdated.map(|_| String::new()))
-    }
-
-    /// The token of what the open block has written so far, unless the client has it.
-    pub fn token_of_writes(&mut self) -> Option<String> {
-        let token = self.block_token().filter(|token| self.told_token.as_ref() != Some(token))?;
-        self.told_token = Some(token.clone());
-        Some(token)
-    }
-
-    fn block_token(&self) -> Option<String> {
-        let block = self.block.as_ref().filter(|block| block.explicit && !block.failed)?;
-        block.txn.as_ref().filter(|_| self.settings.derived().txn_token)?.token().map(|token| token.to_string())
-    }
-
     /// Drops what is open.
     pub(super) async fn abandon(&mut self) {
         self.drop_attempt().await;
         if self.block.is_some() {
             self.end_block(false);
         }
+        self.state.keeper.settle().await;
     }
 
     /// The caller's own error (a parameter that cannot be read, an unknown portal) counts as one of a statement: an open

@@ -1,11 +1,13 @@
 //! Cancelling the statement that a session runs, from elsewhere or after its time limit.
 
+use super::Session;
 use crate::error::{Error, SqlState};
 use quorate_net::Runtime;
+use quorate_planner::catalog::DatabaseId;
 use quorate_types::interrupt::{Interrupt, Signals, canceled};
 use std::pin::Pin;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::sync::Notify;
 
@@ -20,6 +22,10 @@ struct Inner {
     signals: Arc<Signals>,
     /// The session ends, too.
     ends: AtomicBool,
+    /// The database of the session, once it has started.
+    database: OnceLock<DatabaseId>,
+    /// The session must end even if it is idle.
+    expelled: AtomicBool,
     wake: Notify,
 }
 
@@ -34,6 +40,18 @@ impl CancelHandle {
     pub(crate) fn terminate(&self) {
         self.inner.ends.store(true, Ordering::Release);
         self.cancel();
+    }
+
+    pub(super) fn belongs_to(&self, database: DatabaseId) {
+        self.inner.database.get_or_init(|| database);
+    }
+
+    /// Ends the session if it is one of this database.
+    pub(super) fn expel_from(&self, database: DatabaseId) {
+        if self.inner.database.get() == Some(&database) {
+            self.inner.expelled.store(true, Ordering::Release);
+            self.terminate();
+        }
     }
 
     /// Whether the running statement has been cancelled.
@@ -71,6 +89,34 @@ impl CancelHandle {
 /// Why a session ends that did not want to.
 pub(crate) fn terminated() -> Error {
     Error::new(SqlState::ADMIN_SHUTDOWN, "terminating connection due to administrator command")
+}
+
+impl Session {
+    /// Why the session can run no more statements, if that is so.
+    pub(super) fn end_reason(&self) -> Option<Error> {
+        let expelled = self.cancel.inner.expelled.load(Ordering::Acquire);
+        expelled.then(terminated).or_else(|| self.state.keeper.is_lost().then(lock_lost))
+    }
+
+    /// Waits until there is such a reason.
+    pub(crate) async fn must_end(&self) -> Error {
+        loop {
+            let wake = self.cancel.inner.wake.notified();
+            if let Some(reason) = self.end_reason() {
+                return reason;
+            }
+            tokio::select! {
+                biased;
+                () = wake => {}
+                () = self.state.keeper.lost() => {}
+            }
+        }
+    }
+}
+
+fn lock_lost() -> Error {
+    Error::new(SqlState::ADMIN_SHUTDOWN, "terminating connection because an advisory lock was lost")
+        .with_detail("This node was silent for too long, and another session has taken the lock over.")
 }
 
 /// The result of `work`, unless it is cancelled or takes longer than what is `left`, which becomes less by what it took.

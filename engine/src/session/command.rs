@@ -48,6 +48,7 @@ impl Session {
             K::RollbackTo(name) => self.rollback_to(name).await?,
             K::SetTransaction { modes, session } => self.set_transaction(*modes, *session, mode)?,
             K::SetConstraints { names, deferred } => self.set_constraints(names, *deferred, mode).await?,
+            K::SetSnapshot(identifier) => self.import_snapshot(identifier).await?,
             K::Set { name, value, local } => self.set(name, value.as_deref(), *local, mode).await?,
             K::Reset(name) => self.reset(name.as_deref(), mode)?,
             K::Show(name) => return self.show(name.as_deref()),
@@ -64,7 +65,7 @@ impl Session {
                     .explain_named(*options, ExecuteCall { name, args: args.len(), statement, sql }, mode)
                     .await;
             }
-            K::Fetch { name, count, skip } => return self.fetch_cursor(name, *count, *skip).await,
+            K::Fetch { name, direction, skip } => return self.fetch_cursor(name, *direction, *skip).await,
             K::CloseCursor(name) => self.close_cursor(name.as_deref()).await?,
             K::Deallocate(name) => self.deallocate(name.as_deref())?,
             K::Discard(what) => self.discard(*what, mode).await?,
@@ -81,7 +82,7 @@ impl Session {
             StatementKind::ShowCommitTrace => Some(commit_trace::columns()),
             StatementKind::Fetch { name, skip: false, .. } => self.cursor_columns(name),
             StatementKind::ExplainExecute { options, .. } => Some(plan_columns(*options)),
-            StatementKind::Execute { name, .. } => self.prepared.get(name).and_then(|it| it.columns.clone()),
+            StatementKind::Execute { name, .. } => self.kept_statement(name).and_then(|it| it.columns.clone()),
             _ => None,
         }
     }
@@ -90,7 +91,7 @@ impl Session {
     pub(super) fn session_declared(&self, kind: &StatementKind) -> super::Declared {
         match kind {
             StatementKind::Fetch { name, skip: false, .. } => self.cursor_declared(name),
-            StatementKind::Execute { name, .. } => self.prepared.get(name)?.declared.clone(),
+            StatementKind::Execute { name, .. } => self.kept_statement(name)?.declared.clone(),
             _ => None,
         }
     }
@@ -102,18 +103,13 @@ impl Session {
         statement: &Statement,
         sql: &Arc<str>,
     ) -> Result<CommandTag, Error> {
-        if self.prepared.contains_key(name) {
-            return Err(Error::new(
-                SqlState::DUPLICATE_PREPARED_STATEMENT,
-                format!("prepared statement \"{name}\" already exists"),
-            ));
-        }
+        self.refuse_taken_name(name)?;
         let mut declared = Vec::with_capacity(types.len());
         for ty in types {
             declared.push(Some(self.parameter_type(&ty.to_string()).await?));
         }
         let prepared = self.analyse(sql.clone(), statement.clone(), declared, false).await?;
-        self.prepared.insert(name.to_owned(), prepared);
+        self.name_statement(name, prepared, true)?;
         Ok(CommandTag::new("PREPARE"))
     }
 
@@ -128,7 +124,7 @@ impl Session {
     }
 
     fn named(&self, name: &str) -> Result<Arc<Prepared>, Error> {
-        self.prepared.get(name).cloned().ok_or_else(|| {
+        self.kept_statement(name).cloned().ok_or_else(|| {
             Error::new(SqlState::INVALID_SQL_STATEMENT_NAME, format!("prepared statement \"{name}\" does not exist"))
         })
     }
@@ -217,6 +213,8 @@ impl Session {
             Discard::All => {
                 self.prepared.clear();
                 self.cursors.clear();
+                self.state.keeper.give_up_all();
+                self.state.keeper.settle().await;
                 let settings = Arc::make_mut(&mut self.settings);
                 settings.reset("session_authorization", false)?;
                 settings.reset("role", false)?;

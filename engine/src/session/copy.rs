@@ -7,27 +7,41 @@ use super::{CommandTag, CopyFormat, ResultSink, Session};
 use crate::error::{Error, SqlState};
 use crate::sql::types::Value;
 use futures::future::BoxFuture;
-use quorate_exec::copy::{Decoder, Line};
+use quorate_exec::copy::binary::RowDecoder;
+use quorate_exec::copy::{Decoder, Layout, Line};
 use quorate_exec::{Inserter, Run, Step};
+use quorate_net::runtime::Instant;
 use quorate_planner::parser::Statement;
 use quorate_planner::plan::{CopyFrom, PlanBody};
 use quorate_txn::{Mark, Transaction};
+use quorate_types::Encoding;
+use quorate_types::interrupt::canceled;
 use std::sync::Arc;
 use std::time::Duration;
 
 /// Rows that are written at a time.
 const BATCH: usize = 1_000;
 
+/// One row of the data.
+enum Input {
+    Line(Line),
+    /// A row in binary format, with its number.
+    Row(u64, Vec<Value>),
+}
+
 /// A COPY FROM STDIN under way.
 pub struct CopyIn {
     run: Box<Run>,
     decoder: Decoder,
     inserter: Inserter,
-    pending: Vec<Line>,
+    binary: Option<RowDecoder>,
+    pending: Vec<Input>,
     mode: ExecuteMode,
     serial: u64,
     /// What `statement_timeout` leaves for the work to come; the client's own time does not count.
     left: Option<Duration>,
+    /// When `statement_timeout` ends it while the listener waits for data.
+    deadline: Option<Instant>,
     /// Where its writes begin.
     mark: Option<Mark>,
     /// Statements of the same text that come after.
@@ -51,19 +65,6 @@ fn plan(run: &Run) -> Option<&CopyFrom> {
 }
 
 impl CopyIn {
-    pub(super) fn new(
-        run: Box<Run>,
-        mode: ExecuteMode,
-        left: Option<Duration>,
-        serial: u64,
-        mark: Option<Mark>,
-    ) -> Option<CopyIn> {
-        let copy = plan(&run)?;
-        let decoder = Decoder::new(copy.format.clone(), &copy.insert.table.name, &copy.names);
-        let inserter = Inserter::new(run.program().target.clone()?);
-        Some(CopyIn { run, decoder, inserter, pending: Vec::new(), mode, serial, left, mark, rest: None })
-    }
-
     /// Where its writes begin, if its transaction is the open one.
     fn mark(&self, serial: u64) -> Option<Mark> {
         self.mark.filter(|_| self.serial == serial)
@@ -88,12 +89,24 @@ impl CopyIn {
         plan(&self.run).map_or(0, |copy| copy.fields.len())
     }
 
+    /// Whether the data are in binary format, which [`CopyFormat`] cannot say.
+    pub fn is_binary(&self) -> bool {
+        self.binary.is_some()
+    }
+
     /// Cuts data into the rows that are pending; `None`: they are complete.
     fn decode(&mut self, data: Option<&[u8]>) -> Result<(), Error> {
-        match data {
-            Some(data) => self.decoder.feed(data, &mut self.pending),
-            None => self.decoder.finish(&mut self.pending),
+        let mut lines = Vec::new();
+        match (&mut self.binary, data) {
+            (Some(binary), Some(data)) => {
+                binary.feed(data, |number, row| self.pending.push(Input::Row(number, row)))?
+            }
+            (Some(binary), None) => binary.finish()?,
+            (None, Some(data)) => self.decoder.feed(data, &mut lines)?,
+            (None, None) => self.decoder.finish(&mut lines)?,
         }
+        self.pending.extend(lines.into_iter().map(Input::Line));
+        Ok(())
     }
 
     /// The values of a line.
@@ -112,6 +125,47 @@ impl CopyIn {
 }
 
 impl Session {
+    pub(super) fn begin_copy(&self, run: Box<Run>, mode: ExecuteMode, left: Option<Duration>) -> Option<CopyIn> {
+        let copy = plan(&run)?;
+        let (layout, table) = (self.copy_layout(&copy.format), &copy.insert.table.name);
+        Some(CopyIn {
+            binary: layout.binary.then(|| RowDecoder::new(table, &copy.names, &copy.fields, layout.encoding)),
+            decoder: Decoder::new(layout, table, &copy.names),
+            inserter: Inserter::new(run.program().target.clone()?),
+            run,
+            pending: Vec::new(),
+            mode,
+            serial: self.serial,
+            left,
+            deadline: left.map(|left| self.gateway.runtime.now() + left),
+            mark: self.mark(),
+            rest: None,
+        })
+    }
+
+    /// The layout of a COPY with the encoding that its data are in: the one that it names, or that of the listener's client.
+    pub(super) fn copy_layout(&self, format: &Layout) -> Layout {
+        let mut layout = format.clone();
+        if format.binary || !format.has_encoding {
+            let of_client = self.settings.get("client_encoding").filter(|_| self.stored_values);
+            layout.encoding = of_client.map(Encoding::named).unwrap_or_default();
+        }
+        layout
+    }
+
+    /// Waits until a COPY is cancelled or has taken too long, for a caller that waits for its data meanwhile.
+    pub(crate) fn copy_stopped(&self, copy: &CopyIn) -> impl Future<Output = Error> + use<> {
+        let (cancel, runtime, deadline) = (self.cancel.clone(), self.gateway.runtime.clone(), copy.deadline);
+        async move {
+            let left = deadline.map(|deadline| deadline.saturating_duration_since(runtime.now()));
+            tokio::select! {
+                biased;
+                why = cancel.requested() => why,
+                () = runtime.sleep(left.unwrap_or_default()), if left.is_some() => canceled("statement timeout"),
+            }
+        }
+    }
+
     /// Takes any piece of the data of a COPY; lines may be cut anywhere.
     #[crate::boxed]
     pub async fn copy_data(&mut self, copy: &mut CopyIn, data: &[u8]) -> Result<(), Error> {
@@ -148,11 +202,14 @@ impl Session {
         let txn = copy.txn(&mut self.block, self.serial)?;
         let source = program.source.clone().ok_or_else(|| Error::internal("COPY without a source"))?;
         let count = copy.pending.len().min(BATCH);
-        let lines: Vec<Line> = copy.pending.drain(..count).collect();
+        let mut inputs: Vec<Input> = copy.pending.drain(..count).collect();
         // The line of each row: WHERE may leave some out.
         let (mut rows, mut origins) = (Vec::with_capacity(count), Vec::with_capacity(count));
-        for line in &lines {
-            let values = copy.values(plan, line)?;
+        for input in &mut inputs {
+            let (values, origin) = match input {
+                Input::Line(line) => (copy.values(plan, line)?, (line.number, Some(&line.fields))),
+                Input::Row(number, row) => (std::mem::take(row), (*number, None)),
+            };
             copy.run.set_params(values);
             let mut context = copy.run.context(txn, &self.gateway.client);
             match &source.step {
@@ -160,17 +217,15 @@ impl Session {
                 Step::Values(values) if values.len() == 1 => rows.push(context.evaluate(&values[0], &[]).await?),
                 _ => rows.extend(context.collect(&source).await?),
             }
-            origins.resize(rows.len(), line);
+            origins.resize(rows.len(), origin);
         }
         let mut context = copy.run.context(txn, &self.gateway.client);
         let inserted = copy.inserter.insert(&mut context, &plan.insert, rows).await;
         inserted.map_err(|error| {
-            let Some(line) = origins.get(copy.inserter.place) else { return error };
+            let Some(&(number, fields)) = origins.get(copy.inserter.place) else { return error };
             match error.sqlstate().unwrap_or(SqlState::INTERNAL_ERROR) {
-                SqlState::NOT_NULL_VIOLATION | SqlState::CHECK_VIOLATION => {
-                    copy.decoder.at_line(error, line.number, Some(&line.fields))
-                }
-                SqlState::UNIQUE_VIOLATION => copy.decoder.at_line(error, line.number, None),
+                SqlState::NOT_NULL_VIOLATION | SqlState::CHECK_VIOLATION => copy.decoder.at_line(error, number, fields),
+                SqlState::UNIQUE_VIOLATION => copy.decoder.at_line(error, number, None),
                 _ => error,
             }
         })

@@ -1,8 +1,8 @@
 //! COPY TO STDOUT: rows as lines.
 
-use super::{CopyFormat, Execution, Session};
+use super::{CopyFormat, Execution, Fetch, Session};
 use crate::error::Error;
-use quorate_exec::copy::{Layout, encode_line, forced_quotes};
+use quorate_exec::copy::{Layout, binary, encode_line, forced_quotes};
 use quorate_planner::plan::CopyTo;
 use quorate_types::{Type, Value};
 
@@ -43,16 +43,42 @@ pub(super) struct CopyOut {
     types: Vec<Type>,
     /// Columns that are always quoted.
     quoted: Vec<bool>,
+    /// Whether the header of the binary format has been written, and whether its trailer has.
+    begun: bool,
+    ended: bool,
 }
 
 impl CopyOut {
-    pub(super) fn new(copy: &CopyTo) -> CopyOut {
+    pub(super) fn new(copy: &CopyTo, layout: Layout) -> CopyOut {
         CopyOut {
-            layout: copy.format.clone(),
+            layout,
+            begun: false,
+            ended: false,
             header: copy.format.header.then(|| copy.names.clone()),
             types: copy.source.types.clone(),
             quoted: forced_quotes(&copy.format, &copy.names),
         }
+    }
+
+    pub(super) fn is_binary(&self) -> bool {
+        self.layout.binary
+    }
+
+    /// The header travels with the first row, as PostgreSQL sends it.
+    fn binary_rows(&mut self, fetch: &Fetch) -> Result<CopyRows, Error> {
+        let mut out = CopyRows::default();
+        if (fetch.done || !fetch.rows.is_empty()) && !std::mem::replace(&mut self.begun, true) {
+            out.bytes.extend_from_slice(binary::HEADER);
+        }
+        for row in &fetch.rows {
+            binary::encode_row(row, &self.types, self.layout.encoding, &mut out.bytes)?;
+            out.ends.push(out.bytes.len());
+        }
+        if fetch.done && !std::mem::replace(&mut self.ended, true) {
+            out.bytes.extend_from_slice(binary::TRAILER);
+            out.ends.push(out.bytes.len());
+        }
+        Ok(out)
     }
 
     /// The format and the number of columns.
@@ -71,6 +97,9 @@ impl Session {
         let fetch = self.fetch(execution, 0).await?;
         let Some(copy) = execution.copy_out.as_mut() else { return Ok(None) };
         let mut out = CopyRows::default();
+        if copy.is_binary() {
+            return copy.binary_rows(&fetch).map(|out| (!out.ends.is_empty() || !fetch.done).then_some(out));
+        }
         if let Some(names) = copy.header.take() {
             let fields: Vec<Option<String>> = names.into_iter().map(Some).collect();
             out.push(&copy.layout, &fields, &[])?;

@@ -14,12 +14,12 @@ use super::{ColumnDesc, CommandTag, CopyFormat, CopyIn, Declared, Fetch, Row, Se
 use crate::error::{Error, SqlState};
 use crate::sql::types::Value;
 use futures::future::BoxFuture;
-use quorate_exec::{DdlContext, MemoryCharge, Outcome, Run, run_ddl};
+use quorate_exec::{MemoryCharge, Outcome, Run};
 use quorate_net::Backoff;
 use quorate_net::runtime::boxed;
 use quorate_planner::parser::StatementKind;
 use quorate_planner::plan::{Plan, PlanBody};
-use quorate_txn::{First, Mark};
+use quorate_txn::{First, Mark, Scope};
 use quorate_types::error::wants_restart;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -53,7 +53,7 @@ pub struct Execution {
     /// Memory for `ready`, where that holds more than one batch.
     memory: Option<Box<MemoryCharge>>,
     /// More rows follow, from this stream of the session.
-    stream: Option<u64>,
+    pub(super) stream: Option<u64>,
     mode: ExecuteMode,
     copy_in: Option<Box<CopyIn>>,
     pub(super) copy_out: Option<Box<CopyOut>>,
@@ -104,6 +104,11 @@ impl Execution {
     /// Format and columns, if the statement is COPY TO STDOUT: [`Session::fetch_copy`] gives its data.
     pub fn copy_out(&self) -> Option<(CopyFormat, usize)> {
         self.copy_out.as_ref().map(|copy| copy.format())
+    }
+
+    /// Whether the statement is a COPY TO STDOUT in binary format, which [`CopyFormat`] cannot say.
+    pub fn copies_binary(&self) -> bool {
+        self.copy_out.as_ref().is_some_and(|copy| copy.is_binary())
     }
 
     /// The data wanted, if the statement is COPY FROM STDIN: hand it to [`Session::copy_data`].
@@ -192,7 +197,12 @@ impl Session {
         let mut attempt = 0;
         loop {
             attempt += 1;
-            match self.attempt(prepared, &params, alone, &mut left).await {
+            let attempted = self.attempt(prepared, &params, alone, &mut left).await;
+            if matches!(attempted, Err(Failed { again: true, .. })) {
+                self.state.keeper.undo_statement();
+            }
+            self.state.keeper.settle().await;
+            match attempted {
                 Ok(execution) => return Ok(execution),
                 Err(Failed { again: true, .. }) if attempt < ATTEMPTS => self.back_off(attempt).await,
                 Err(Failed { error, again }) => {
@@ -270,11 +280,13 @@ impl Session {
         };
         if let Some(block) = &mut self.block {
             block.statements += 1;
+            block.has_queried |= !matches!(planned.program.plan.body, PlanBody::LockTables { .. });
         }
         let streaming = matches!(attempted, Attempted::Streaming(..) | Attempted::CopyIn(_));
         if alone && !streaming {
             let start = self.block.as_ref().and_then(|block| block.txn.as_ref()).map(|txn| txn.start_id());
-            if let Err(error) = self.commit_block().await {
+            if let Err(error) = self.commit_unsettled().await {
+                self.state.keeper.undo_statement();
                 let again = error.is_retryable();
                 if again {
                     self.open_block(false, Default::default());
@@ -324,7 +336,10 @@ impl Session {
                 }
             }
         }
+        // The session keeps its advisory locks, so the same deadlock would come again.
+        let is_stuck = error.is(SqlState::DEADLOCK_DETECTED) && self.state.keeper.has_claims(Scope::Session);
         if first
+            && !is_stuck
             && error.is_retryable()
             && !error.is(SqlState::ADMIN_SHUTDOWN)
             && !error.is(SqlState::RANGE_UNAVAILABLE)
@@ -368,6 +383,10 @@ impl Session {
             self.read_ahead().await;
         }
         self.note_temporary(plan);
+        if let Some(block) = self.block.as_mut().filter(|block| !block.passes_at_once(&planned.gates)) {
+            Box::pin(block.pass(&planned.gates)).await?;
+        }
+        self.lists = self.lists_for(planned);
         for (sqlstate, message) in &plan.notices {
             self.notices.push(super::Notice { sqlstate: *sqlstate, ..super::Notice::new(message.clone()) });
         }
@@ -377,7 +396,7 @@ impl Session {
             | PlanBody::ShowRanges { .. }
             | PlanBody::ShowNodes
             | PlanBody::LockTables { .. }
-            | PlanBody::Declare { .. } => Box::pin(self.run_special(planned, params)).await,
+            | PlanBody::Declare(_) => Box::pin(self.run_special(planned, params)).await,
             PlanBody::CopyFrom(_) => {
                 let env = self.env(params.to_vec())?;
                 Ok(Attempted::CopyIn(Box::new(Run::new(planned.program.clone(), env))))
@@ -418,6 +437,9 @@ impl Session {
         if !effects.notices.is_empty() {
             self.notices.append(&mut effects.notices);
         }
+        if let (true, Some(block)) = (std::mem::take(&mut effects.has_locked), &mut self.block) {
+            block.note_grant();
+        }
         if let Some(settings) = effects.settings.take() {
             let found = std::mem::replace(&mut self.settings, Arc::new(settings));
             if let Some(block) = &mut self.block {
@@ -425,47 +447,6 @@ impl Session {
             }
             run.env_mut().settings = self.settings.clone();
             self.settings_changed();
-        }
-    }
-
-    async fn run_special(&mut self, planned: &Planned, params: &[Value]) -> Result<Attempted, Error> {
-        let plan = planned.program.plan.clone();
-        match &plan.body {
-            PlanBody::Ddl(ddl) => {
-                let mut run = Run::new(planned.program.clone(), self.env(params.to_vec())?);
-                let block = self.block.as_mut().ok_or_else(|| Error::internal("no transaction is open"))?;
-                let in_block = !block.alone;
-                let txn = block.txn.as_mut().ok_or_else(|| Error::internal("no transaction is open"))?;
-                let context = run.context(txn, &self.gateway.client);
-                let mut changed = run_ddl(&mut DdlContext { context, in_block }, ddl).await?;
-                self.adopt(&mut changed);
-                self.take_effects(&mut run);
-                for key in changed.splits {
-                    self.gateway.cluster.split_at(key).await?;
-                }
-                let tag = match changed.rows {
-                    Some(rows) => CommandTag::counted("SELECT", rows),
-                    None => CommandTag::new(plan.tag),
-                };
-                Ok(Attempted::Finished(tag, Vec::new()))
-            }
-            PlanBody::Explain { options, plan } => self.explain(plan, *options, params).await,
-            PlanBody::Declare { name, hold, plan } => {
-                self.declare(name, *hold, plan, params).await?;
-                Ok(Attempted::Finished(CommandTag::new(planned.program.plan.tag), Vec::new()))
-            }
-            PlanBody::LockTables { tables, no_wait } => {
-                self.lock_tables(tables, *no_wait).await?;
-                Ok(Attempted::Finished(CommandTag::new(plan.tag), Vec::new()))
-            }
-            PlanBody::ShowRanges { table } => {
-                let rows = self.show_ranges(table.as_deref()).await?;
-                Ok(Attempted::Finished(CommandTag::counted("SHOW", rows.len() as u64), rows))
-            }
-            _ => {
-                let rows = self.show_nodes().await?;
-                Ok(Attempted::Finished(CommandTag::counted("SHOW", rows.len() as u64), rows))
-            }
         }
     }
 
@@ -486,12 +467,12 @@ impl Session {
             }
             Attempted::CopyIn(run) => {
                 let tag = CommandTag::counted("COPY", 0);
-                let copy_in = CopyIn::new(run, mode, left, self.serial, self.mark()).map(Box::new);
+                let copy_in = self.begin_copy(run, mode, left).map(Box::new);
                 Execution { copy_in, ..Execution::done(tag) }
             }
         };
         if let PlanBody::CopyTo(copy) = &planned.program.plan.body {
-            execution.copy_out = Some(Box::new(CopyOut::new(copy)));
+            execution.copy_out = Some(Box::new(CopyOut::new(copy, self.copy_layout(&copy.format))));
             execution.columns = None;
         } else {
             execution.declared.clone_from(&planned.declared);
@@ -540,7 +521,11 @@ impl Session {
             Ok(Outcome::Done) => {
                 execution.tag = tag_of(&stream.run);
                 execution.stream = None;
-                if execution.mode == ExecuteMode::Autocommit { self.commit_block().await } else { Ok(()) }
+                if execution.mode == ExecuteMode::Autocommit {
+                    return self.commit_block().await;
+                }
+                self.state.keeper.settle().await;
+                Ok(())
             }
             Err(error) => {
                 execution.stream = None;

@@ -5,8 +5,9 @@ use super::prepared::PlanCache;
 use crate::error::{Error, SqlState};
 use quorate_exec::catalog::CatalogCache;
 pub use quorate_exec::cluster::{ClusterInfo, NodeStatus, RangeStatus};
-use quorate_exec::{QueryMemory, Sequences};
+use quorate_exec::{QueryMemory, Sequences, Word, wall_to_pg};
 use quorate_net::runtime::Runtime;
+use quorate_txn::Listener;
 use std::sync::Arc;
 
 /// The way from sessions to the rest of a node. One per node, shared by its sessions.
@@ -30,13 +31,35 @@ pub struct Gateway {
     pub(super) plans: PlanCache,
     /// Blocks of sequence values.
     pub(super) sequences: Arc<Sequences>,
+    /// When the node started, in microseconds since 2000.
+    pub(super) started: i64,
+}
+
+/// Acts on the words of the sessions of all nodes.
+struct Words {
+    sequences: Arc<Sequences>,
+    backends: Arc<Backends>,
+}
+
+impl Listener for Words {
+    fn hear(&self, word: &[u8]) {
+        match Word::from_bytes(word) {
+            Some(Word::SequenceSet(id)) => self.sequences.was_set(id),
+            Some(Word::EndSessions(database)) => self.backends.expel(database),
+            None => tracing::debug!("a word of another node cannot be read"),
+        }
+    }
 }
 
 impl Gateway {
     /// The gateway of a node.
     pub fn new(client: quorate_txn::Client, runtime: Runtime, cluster: Arc<dyn ClusterInfo>) -> Gateway {
+        let sequences = Arc::<Sequences>::default();
+        let backends = Arc::new(Backends::new(cluster.node_id(), &runtime));
+        client.listen(Arc::new(Words { sequences: sequences.clone(), backends: backends.clone() }));
         Gateway {
-            backends: Arc::new(Backends::new(cluster.node_id(), &runtime)),
+            started: wall_to_pg(runtime.wall()),
+            backends,
             client,
             catalog: CatalogCache::new(),
             runtime,
@@ -44,7 +67,7 @@ impl Gateway {
             memory: Arc::default(),
             plans: PlanCache::default(),
             temporaries: Arc::default(),
-            sequences: Arc::default(),
+            sequences,
         }
     }
 

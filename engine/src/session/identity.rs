@@ -4,13 +4,12 @@
 //!   login ── SET SESSION AUTHORIZATION ──► session ── SET ROLE ──► the role whose rights count (`Actor`)
 //! ```
 //! The names are settings, and undone with the transaction that set them; the roles behind them are looked up when the names
-//! change, so that a role may be renamed meanwhile. Rights are those of the catalog that a statement sees: what is revoked
+//! change, so that a role may be renamed meanwhile. Rights are those of the newest catalog (`rights`): what is revoked
 //! counts from the next statement on, for rows of the past, too.
 //!
 //! Invariant: each statement that is planned passes [`Session::permit`] before it runs.
 
 use super::Session;
-use super::prepared::Planned;
 use crate::error::{Error, SqlState};
 use quorate_exec::Notice;
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
@@ -62,14 +61,17 @@ impl Identity {
     pub(super) fn session_role(&self) -> RoleId {
         self.session.1
     }
+
+    /// The role whose rights count.
+    pub(super) fn current_role(&self) -> RoleId {
+        self.current.1
+    }
 }
 
 impl Session {
     /// Learns what the session may do in the catalog that its transaction sees, if that is another than before.
     pub(super) fn know_rights(&mut self) {
-        let Some(view) = self.block.as_ref().and_then(|block| block.rights.as_ref().or(block.view.as_ref())) else {
-            return;
-        };
+        let Some(view) = self.rights_view() else { return };
         if self.identity.seen.as_ptr() != Arc::as_ptr(view) {
             let view = view.clone();
             self.identify(&view);
@@ -78,8 +80,7 @@ impl Session {
 
     /// Works out what depends on the settings.
     pub(super) fn settings_changed(&mut self) {
-        let of_block = self.block.as_ref().and_then(|block| block.rights.clone().or_else(|| block.view.clone()));
-        if let Some(view) = of_block.or_else(|| self.gateway.catalog.latest()) {
+        if let Some(view) = self.rights_view().cloned().or_else(|| self.gateway.catalog.latest()) {
             self.identify(&view);
         }
     }
@@ -126,19 +127,8 @@ impl Session {
         }
     }
 
-    /// Fails if the session may not run a plan.
-    pub(super) fn permit(&self, planned: &Planned) -> Result<(), Error> {
-        let block = self.block.as_ref().ok_or_else(|| Error::internal("no transaction is open"))?;
-        let view = block.view.as_deref().ok_or_else(|| Error::internal("the transaction has no catalog"))?;
-        let needs = &planned.program.plan.needs;
-        match &block.rights {
-            None => needs.check(view, &self.identity.actor),
-            Some(now) => needs.check_past(now, view, &self.identity.actor),
-        }
-    }
-
     /// Fails if SET ROLE or SET SESSION AUTHORIZATION may not make this role of the session, or the role may not set this value.
-    pub(super) async fn may_become(&self, setting: &str, value: Option<&[String]>) -> Result<(), Error> {
+    pub(super) async fn may_become(&mut self, setting: &str, value: Option<&[String]>) -> Result<(), Error> {
         for value in value.unwrap_or_default() {
             quorate_exec::settings::may_set(&self.identity.actor, setting, value)?;
         }
@@ -146,7 +136,8 @@ impl Session {
         if setting == ROLE && name == "none" {
             return Ok(());
         }
-        let view = match self.block.as_ref().and_then(|block| block.view.clone()) {
+        self.follow_rights().await?;
+        let view = match self.rights_view().cloned() {
             Some(view) => view,
             None => Box::pin(self.current_catalog()).await?,
         };

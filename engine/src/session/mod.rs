@@ -17,10 +17,12 @@
 //!                  backends.rs (process ids)   cancel.rs   result.rs (columns, tags, notices)   temporary.rs
 //!   a statement    simple.rs (a text of several)   prepared.rs (plans and their cache)   named.rs (by name)
 //!                  execution.rs (attempts, rows)   stream.rs (unfetched rows)   closed.rs (waiting for DDL)
+//!                  special.rs (DDL, and other plans without operators)
 //!                  declared.rs (parameters and rows of named types)
 //!   a transaction  block.rs (begin, end)   savepoint.rs   two_phase.rs (PREPARE TRANSACTION)
 //!                  constraints.rs (deferred checks)
-//!   without a plan command.rs (dispatch)   settings.rs   cursor.rs   table_lock.rs   standalone.rs (VACUUM and its like)
+//!                  rights.rs (those of the newest catalog)   snapshot.rs (another state than that of its begin)   token.rs
+//!   without a plan command.rs (dispatch)   settings.rs   cursor.rs, scroll.rs   table_lock.rs   standalone.rs (VACUUM and its like)
 //!                  cluster.rs (SHOW NODES, SHOW RANGES)   commit_trace.rs
 //!   COPY           copy.rs (in)   copy_out.rs
 //! ```
@@ -63,14 +65,19 @@ mod login;
 mod named;
 mod prepared;
 mod result;
+mod rights;
 mod savepoint;
+mod scroll;
 mod settings;
 mod simple;
+mod snapshot;
+mod special;
 mod standalone;
 mod state;
 mod stream;
 mod table_lock;
 mod temporary;
+mod token;
 mod two_phase;
 
 pub(crate) use backends::Backends;
@@ -80,6 +87,7 @@ pub use cancel::CancelHandle;
 pub(crate) use cancel::terminated;
 pub use copy::CopyIn;
 pub use copy_out::CopyRows;
+pub(crate) use cursor::Progress;
 pub(crate) use declared::Declared;
 pub(crate) use execution::failed_transaction;
 pub use execution::{ExecuteMode, Execution};

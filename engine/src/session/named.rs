@@ -1,8 +1,17 @@
 //! Statements by name: PREPARE and the wire protocol's Parse share one set of names.
 
+use super::prepared::{Planned, writes};
 use super::{Prepared, Session};
 use crate::error::{Error, SqlState};
+use quorate_exec::{ListedStatement, SessionLists, wall_to_pg};
 use std::sync::Arc;
+
+/// A statement that has a name.
+pub(super) struct NamedStatement {
+    prepared: Arc<Prepared>,
+    created: i64,
+    from_sql: bool,
+}
 
 impl Session {
     /// Keeps a statement under a name, as PREPARE does.
@@ -10,21 +19,48 @@ impl Session {
     /// # Errors
     /// 42P05 if the name is taken.
     pub fn keep_statement(&mut self, name: &str, prepared: Arc<Prepared>) -> Result<(), Error> {
+        self.name_statement(name, prepared, false)
+    }
+
+    pub(super) fn name_statement(&mut self, name: &str, prepared: Arc<Prepared>, from_sql: bool) -> Result<(), Error> {
+        self.refuse_taken_name(name)?;
+        let created = wall_to_pg(self.gateway.runtime.wall());
+        self.prepared.insert(name.to_owned(), NamedStatement { prepared, created, from_sql });
+        Ok(())
+    }
+
+    pub(super) fn refuse_taken_name(&self, name: &str) -> Result<(), Error> {
         if self.prepared.contains_key(name) {
             let message = format!("prepared statement \"{name}\" already exists");
             return Err(Error::new(SqlState::DUPLICATE_PREPARED_STATEMENT, message));
         }
-        self.prepared.insert(name.to_owned(), prepared);
         Ok(())
     }
 
     /// The statement kept under a name.
     pub fn kept_statement(&self, name: &str) -> Option<&Arc<Prepared>> {
-        self.prepared.get(name)
+        self.prepared.get(name).map(|named| &named.prepared)
     }
 
     /// Lets go of a statement; whether there was one does not matter.
     pub fn forget_statement(&mut self, name: &str) {
         self.prepared.remove(name);
+    }
+
+    /// The cursors and statements that a plan may look at: in their views, or by WHERE CURRENT OF.
+    pub(super) fn lists_for(&self, planned: &Planned) -> Option<Arc<SessionLists>> {
+        if !planned.reads_lists && (self.cursors.is_empty() || writes(&planned.program.plan).is_none()) {
+            return None;
+        }
+        let listed = |(name, named): (&String, &NamedStatement)| ListedStatement {
+            name: name.clone(),
+            statement: named.prepared.sql.clone(),
+            created: named.created,
+            parameters: named.prepared.parameters.clone(),
+            from_sql: named.from_sql,
+        };
+        let statements = if planned.reads_lists { self.prepared.iter().map(listed).collect() } else { Vec::new() };
+        let cursors = self.cursors.iter().map(|(name, cursor)| cursor.listed(name)).collect();
+        Some(Arc::new(SessionLists { cursors, statements }))
     }
 }

@@ -18,15 +18,15 @@ use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use lru::LruCache;
 use parking_lot::Mutex;
-use quorate_exec::Program;
-use quorate_exec::catalog::{closed_table, relied_spans};
+use quorate_exec::catalog::{closed_table, gates, relied_spans};
+use quorate_exec::{Program, SessionLists};
 use quorate_planner::binder::BindContext;
 use quorate_planner::catalog::{Basis, CatalogView, SearchPath, TableId};
 use quorate_planner::parser::{self, Fingerprint, Statement, StatementKind};
 use quorate_planner::plan::{OutputColumn, Plan, PlanBody};
 use quorate_planner::{compile, optimizer};
 use quorate_storage::Span;
-use quorate_txn::{Isolation, LockMode};
+use quorate_txn::{Gate, Isolation, LockMode};
 use quorate_types::interrupt::Interrupt;
 use quorate_types::{Type, Value, stable};
 use std::num::NonZeroUsize;
@@ -74,6 +74,10 @@ pub(super) struct Planned {
     pub declared: Declared,
     /// What of the catalog it was made from.
     pub relied: Arc<[Span]>,
+    /// The gates of its tables, which LOCK TABLE may close.
+    pub gates: Arc<[Gate]>,
+    /// Whether it reads `pg_cursors` or `pg_prepared_statements`.
+    pub reads_lists: bool,
     /// A closed table that the plan writes to.
     pub closed: Option<TableId>,
 }
@@ -323,7 +327,8 @@ impl Session {
         let declared = declared(plan.columns.as_deref());
         let program = Arc::new(Program::new(Arc::new(plan))?);
         let (path, options) = (self.path.clone(), self.planning());
-        Ok(Planned { basis, path, options, program, columns, declared, relied, closed })
+        let (gates, reads_lists) = (gates(&program), SessionLists::are_read_by(&program.plan));
+        Ok(Planned { gates, reads_lists, basis, path, options, program, columns, declared, relied, closed })
     }
 
     /// The plan of a statement for the catalog of the open transaction.

@@ -84,6 +84,8 @@ pub trait ResultSink: Send {
     /// The next result has columns of these types, which [`ColumnDesc`] cannot name. For the listener only.
     #[doc(hidden)]
     fn declare(&mut self, _types: Option<&Arc<[quorate_types::Type]>>) {}
+    /// The next COPY TO STDOUT is in binary format, which [`CopyFormat`] cannot say.
+    fn copy_is_binary(&mut self) {}
     /// A result with these columns begins; `context` says how its values are written as text.
     async fn columns(&mut self, columns: &Arc<[ColumnDesc]>, context: &TypeContext) -> Result<(), Error>;
     /// Rows of the current result. May wait for a slow client; nothing is latched meanwhile.

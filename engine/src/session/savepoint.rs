@@ -13,6 +13,8 @@ pub(super) struct Savepoint {
     streams: u64,
     mark: Mark,
     deferred: quorate_exec::DeferredMark,
+    /// The position among the table and advisory locks of the transaction.
+    claims: u64,
     first: bool,
     /// The catalog, if it held changes of this transaction; otherwise it is that of the transaction's S, which may move.
     changed: Option<Arc<CatalogView>>,
@@ -35,6 +37,7 @@ impl Session {
                 streams: self.streams,
                 mark: txn.mark(),
                 deferred: self.deferred.mark(),
+                claims: self.state.keeper.mark(),
                 first: block.statements == 0,
                 changed: block.view.clone().filter(|_| block.overlay),
                 settings,
@@ -75,7 +78,11 @@ impl Session {
         // Streams opened since the savepoint may have read writes that are now undone.
         let begun = savepoint.streams;
         block.streams.retain(|number, _| *number <= begun);
+        self.state.keeper.give_up_since(savepoint.claims);
         block.savepoints.truncate(place + 1);
+        self.state.keeper.settle().await;
+        self.end_cursors_since(begun);
+        let Some(block) = &mut self.block else { return Ok(CommandTag::new("ROLLBACK")) };
         match &mut block.txn {
             Some(txn) => {
                 txn.rollback_to(mark);

@@ -28,12 +28,6 @@ impl Session {
         session: bool,
         mode: ExecuteMode,
     ) -> Result<CommandTag, Error> {
-        if modes.deferrable == Some(true) {
-            return Err(Error::unsupported(
-                "DEFERRABLE transactions are not supported",
-                "A serializable transaction here never waits for others to read.",
-            ));
-        }
         if session && modes.as_of.is_some() {
             return Err(Error::unsupported(
                 "AS OF SYSTEM TIME for all transactions of a session is not supported",

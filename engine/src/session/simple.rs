@@ -121,6 +121,9 @@ impl Session {
             return Ok(Some(copy));
         }
         if let Some((format, columns)) = execution.copy_out() {
+            if execution.copies_binary() {
+                sink.copy_is_binary();
+            }
             sink.copy_out(format, columns).await?;
             while let Some(data) = self.fetch_copy(&mut execution).await? {
                 sink.copy_data(data).await?;

@@ -6,14 +6,14 @@ use super::commit_trace::LastCommit;
 use super::cursor::SqlCursor;
 use super::identity::Identity;
 use super::login::too_many;
-use super::prepared::Prepared;
+use super::named::NamedStatement;
 use super::temporary::Temporary;
 use super::{CancelHandle, Gateway, Notice};
 use crate::error::{Error, SqlState};
 use crate::sql::types::{ObjectKind, TextStyle, TypeContext, Value};
 use quorate_exec::catalog::store;
 use quorate_exec::settings::Settings;
-use quorate_exec::{Env, Facts, SessionMemory, SessionSequences, wall_to_pg};
+use quorate_exec::{Env, Facts, SessionLists, SessionMemory, SessionSequences, SessionState, wall_to_pg};
 use quorate_planner::catalog::names::CatalogNames;
 use quorate_planner::catalog::{CatalogView, DatabaseId, SearchPath};
 use quorate_txn::jobs::Job;
@@ -69,14 +69,17 @@ pub struct Session {
     /// The open transaction, implicit or not.
     pub(super) block: Option<Block>,
     /// Named statements, from PREPARE or from the wire protocol.
-    pub(super) prepared: BTreeMap<String, Arc<Prepared>>,
+    pub(super) prepared: BTreeMap<String, NamedStatement>,
     pub(super) notices: Vec<Notice>,
-    /// What DECLARE made.
+    /// The cursors and statements as the running statement sees them, if it may look.
+    pub(super) lists: Option<Arc<SessionLists>>,
+    /// Cursors of DECLARE, and named portals.
     pub(super) cursors: BTreeMap<String, SqlCursor>,
     pub(super) cancel: CancelHandle,
     pub(super) sequences: Arc<SessionSequences>,
     /// The deferred constraints of the open transaction.
     pub(super) deferred: Arc<quorate_exec::Deferred>,
+    pub(super) state: Arc<SessionState>,
     /// The statement that runs, or ran last.
     pub(super) job: Arc<Job>,
     pub(super) memory: Arc<SessionMemory>,
@@ -114,6 +117,7 @@ impl Session {
         Session {
             job: Job::new(0, Arc::default(), Arc::default(), gateway.runtime.now()),
             memory,
+            state: Arc::new(SessionState::new(gateway.client.clone())),
             gateway,
             user: params.user.into(),
             identity: Identity::default(),
@@ -126,6 +130,7 @@ impl Session {
             block: None,
             prepared: BTreeMap::new(),
             notices: Vec::new(),
+            lists: None,
             cursors: BTreeMap::new(),
             cancel,
             sequences: Arc::default(),
@@ -168,6 +173,7 @@ impl Session {
         })?;
         self.may_connect(&view, &role, database.id)?;
         self.database_id = database.id;
+        self.cancel.belongs_to(database.id);
         self.identity = Identity::of(&role);
         let version = self.gateway.client.version().reached().to_string();
         Arc::make_mut(&mut self.settings).set_fixed("cluster_version", version);
@@ -192,9 +198,11 @@ impl Session {
     /// Rolls back what is open and lets go of everything. Dropping a session does the same a little later.
     #[crate::boxed]
     pub async fn end(&mut self) {
+        self.state.keeper.give_up_all();
         self.abandon().await;
         self.prepared.clear();
         self.temporary = None;
+        self.cursors.clear();
     }
 
     /// Where the session stands.
@@ -211,9 +219,9 @@ impl Session {
         self.has_kept_block
     }
 
-    /// Whether nothing at all is open, not even an implicit transaction.
+    /// Whether nothing at all is open, not even an implicit transaction or an advisory lock.
     pub(crate) fn is_at_rest(&self) -> bool {
-        self.block.is_none()
+        self.block.is_none() && self.state.keeper.names() == 0
     }
 
     /// Whether anything was set for the session, by SET or `set_config`, or it has temporary objects.
@@ -334,7 +342,6 @@ impl Session {
     pub(super) fn env(&mut self, params: Vec<Value>) -> Result<Env, Error> {
         let block = self.block.as_ref().ok_or_else(|| Error::internal("no transaction is open"))?;
         let view = block.view.clone().ok_or_else(|| Error::internal("the transaction has no catalog"))?;
-        let read_id = block.txn.as_ref().map_or(0, |txn| txn.read_id().0);
         let facts = Facts {
             actor: self.identity.actor.clone(),
             login: self.identity.login,
@@ -354,7 +361,10 @@ impl Session {
             cluster: self.gateway.cluster.clone(),
             read_only: block.read_only,
             isolation: level_name(block.isolation),
-            read_id,
+            rights: self.rights_view().unwrap_or(&view).clone(),
+            state: self.state.clone(),
+            lists: self.lists.clone(),
+            started: self.gateway.started,
         };
         let now = block.now;
         let names = self.names_for(view);

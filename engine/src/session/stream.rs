@@ -12,7 +12,7 @@
 //! Invariant: a stream reads nothing that a later statement has written, or that was committed after it began.
 
 use super::cancel::unless_stopped;
-use super::{Row, Session};
+use super::{Execution, Row, Session};
 use crate::error::{Error, SqlState};
 use parking_lot::Mutex;
 use quorate_exec::{Outcome, Run};
@@ -48,6 +48,14 @@ impl Session {
         }
     }
 
+    /// Another statement fetches from the stream of an execution, and has the whole `statement_timeout` for it.
+    pub(super) fn renew_timeout(&mut self, execution: &Execution) {
+        let timeout = self.settings.derived().statement_timeout;
+        if let Some(stream) = execution.stream.and_then(|number| self.block.as_mut()?.streams.get_mut(&number)) {
+            stream.get_mut().left = (timeout > 0).then(|| Duration::from_millis(timeout));
+        }
+    }
+
     /// The next rows of a stream.
     pub(super) async fn next_rows(&mut self, stream: &mut Stream) -> Result<Outcome, Error> {
         if !stream.ahead.is_empty() {
@@ -68,10 +76,11 @@ impl Session {
     /// Reads all streams to their ends: what they read is about to change. A stream's error is returned by its next fetch.
     pub(super) async fn read_ahead(&mut self) {
         if self.block.as_ref().is_some_and(|block| !block.streams.is_empty()) {
-            Box::pin(self.read_streams()).await;
+            self.read_streams().await;
         }
     }
 
+    #[crate::boxed]
     async fn read_streams(&mut self) {
         let Some(block) = &mut self.block else { return };
         let mut streams = std::mem::take(&mut block.streams);

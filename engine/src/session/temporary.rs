@@ -53,8 +53,10 @@ impl Session {
     /// Lets the open transaction go on with the catalog that its DDL has made.
     pub(super) fn adopt(&mut self, change: &mut CatalogChange) {
         if let (Some(block), Some(view)) = (&mut self.block, change.view.take()) {
-            block.view = Some(view);
-            block.overlay = true;
+            let before = block.view.replace(view);
+            if !std::mem::replace(&mut block.overlay, true) {
+                block.base = before;
+            }
         }
         let Some(schema) = change.temporary else { return };
         let all = self.gateway.temporaries.clone();

@@ -17,7 +17,7 @@ use crate::error::{Error, SqlState};
 use quorate_exec::catalog::detached::{About, check_gid, detached_key};
 use quorate_exec::wall_to_pg;
 use quorate_txn::detached::Stage;
-use quorate_txn::{Detach, Error as TxnError, Finish};
+use quorate_txn::{Detach, Error as TxnError, Finish, Scope};
 
 impl Session {
     /// PREPARE TRANSACTION; of a failed transaction, ROLLBACK.
@@ -48,6 +48,7 @@ impl Session {
     async fn hold_block(&mut self, gid: &str) -> Result<(), Error> {
         check_gid(gid)?;
         self.refuse_temporary()?;
+        self.hold_cursors().await?;
         if self.block.as_ref().is_some_and(|block| block.txn.is_none()) {
             self.ensure_transaction().await?;
         }
@@ -59,6 +60,12 @@ impl Session {
             return Err(Error::unsupported(
                 "cannot PREPARE a transaction that has changed the catalog",
                 "COMMIT it instead, and prepare a transaction that changes rows only.",
+            ));
+        }
+        if self.state.keeper.has_claims(Scope::Transaction) {
+            return Err(Error::unsupported(
+                "cannot PREPARE a transaction that holds advisory locks or has locked a table against others",
+                "COMMIT it instead, or lock rows.",
             ));
         }
         let about = About {

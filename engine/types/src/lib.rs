@@ -21,6 +21,7 @@
 pub mod arith;
 mod array;
 pub mod binary;
+mod binary_text;
 pub mod budget;
 pub mod bytea;
 pub mod cast;

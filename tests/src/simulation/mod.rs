@@ -35,6 +35,7 @@ mod trip;
 mod witnessed;
 mod world;
 
+pub use client::Nodes;
 pub use disk::{Disk, Trouble};
 pub use mutations::{MUTATIONS, Mutation};
 pub use network::{Network, Weather};

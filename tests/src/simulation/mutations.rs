@@ -82,6 +82,20 @@ pub const MUTATIONS: &[Mutation] = &[
         seed: Some(0),
         within: Some(200),
     },
+    Mutation {
+        name: "named-locks-unasked",
+        what: "a commit does not ask for the advisory and table locks of its session",
+        workload: "advisory",
+        seed: Some(0),
+        within: Some(200),
+    },
+    Mutation {
+        name: "lock-rows-unread",
+        what: "the lock of a session is granted again after its leader has crashed",
+        workload: "advisory",
+        seed: Some(0),
+        within: Some(200),
+    },
     // The planner checks liveness too, so a majority can die only between that check and the change.
     Mutation {
         name: "dead-majority",

@@ -142,6 +142,11 @@ impl Client {
         }
     }
 
+    /// Ends the session of this client; its next transaction has a new one.
+    pub fn disconnect(&mut self) {
+        self.connection = None;
+    }
+
     /// Begins a transaction.
     ///
     /// # Errors

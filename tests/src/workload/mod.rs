@@ -16,11 +16,13 @@
 //!   schema       indexes, checks and columns that come and go  they hold for every row
 //!   tpcc         a small warehouse                    TPC-C's own conditions
 //!   mutex        rows locked to guard others         one holder at a time
+//!   advisory     advisory and table locks             one holder at a time
 //!   prepared     prepared transfers                   the sum; ended only as a client asked
 //!   large        pages of a megabyte                  seen and left as one transaction wrote them
 //! ```
 //! A workload talks SQL to a [`Target`], simulated or real. Everything that the check needs it keeps itself.
 
+mod advisory;
 mod append;
 mod bank;
 mod clients;
@@ -47,7 +49,7 @@ use quorate_bench::target::{Target, TargetError};
 use std::sync::Arc;
 
 /// The names of the workloads.
-pub const NAMES: [&str; 18] = [
+pub const NAMES: [&str; 19] = [
     "bank",
     "list-append",
     "register",
@@ -66,6 +68,7 @@ pub const NAMES: [&str; 18] = [
     "schema",
     "wide",
     "deferred",
+    "advisory",
 ];
 
 /// The operations of clients, and the invariants to check.
@@ -108,6 +111,7 @@ pub fn named(name: &str) -> Arc<dyn Workload> {
         "deferred" => Arc::new(deferred::Deferred::default()),
         "index" => Arc::new(index::Index::default()),
         "mutex" => Arc::new(mutex::Doors::default()),
+        "advisory" => Arc::new(advisory::Advisory::default()),
         "schema" => Arc::new(schema::Schema::default()),
         "prepared" => Arc::new(prepared::Prepared::default()),
         "large" => Arc::new(large::Large::default()),

@@ -4,24 +4,37 @@ use super::detector::{Detector, Report};
 use crate::participant::Participants;
 use crate::service::Caller;
 use crate::timing::WAITS_REPORT;
+use crate::transaction::Links;
 use quorate_net::Runtime;
 use std::sync::Arc;
 
 /// Tells of waits, for ever.
-pub(crate) async fn watch(participants: Arc<Participants>, detector: &Caller<Detector>, runtime: &Runtime) {
+pub(crate) async fn watch(
+    participants: Arc<Participants>,
+    links: &Links,
+    detector: &Caller<Detector>,
+    runtime: &Runtime,
+) {
     loop {
-        participants.lock_wait_begins().await;
+        tokio::select! {
+            biased;
+            () = participants.lock_wait_begins() => {}
+            () = links.wait_begins() => {}
+        }
         let mut told = false;
         loop {
             runtime.sleep(WAITS_REPORT).await;
-            let waits = participants.waits();
+            let waits = [participants.waits(), links.waits()].concat();
             let over = waits.is_empty();
             if over && !told {
                 break;
             }
             told = true;
             match detector.ask(&Report { node: detector.node(), waits }).await {
-                Ok(refusals) => participants.refuse(refusals),
+                Ok(refusals) => {
+                    links.refuse(&refusals);
+                    participants.refuse(refusals);
+                }
                 Err(error) => tracing::debug!(%error, "it is not known whether transactions wait for each other"),
             }
             if over {

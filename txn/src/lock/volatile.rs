@@ -118,6 +118,10 @@ impl LockTable {
             return false;
         };
         if entry.holds(owner.attempt, mode) {
+            // A lock of order 0 is never given back alone, so it must outlast the stronger one that covers it now.
+            if order == 0 && !entry.holders.iter().any(|hold| hold.owner.attempt == owner.attempt && hold.order == 0) {
+                entry.holders.push(Hold { owner, mode, order });
+            }
             return true;
         }
         if !entry.knows(owner.attempt) {

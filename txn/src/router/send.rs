@@ -97,7 +97,7 @@ impl Router {
     }
 
     /// The way to other nodes, if there are any.
-    pub(super) fn transport(&self) -> Option<&Arc<dyn Transport>> {
+    pub(crate) fn transport(&self) -> Option<&Arc<dyn Transport>> {
         self.peers.transport.as_ref()
     }
 

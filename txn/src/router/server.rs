@@ -2,6 +2,7 @@
 
 use super::directory::DirectoryService;
 use crate::api::{Blob, RangeRequest, Reply};
+use crate::bulletin::Bulletin;
 use crate::deadlock::Detector;
 use crate::inspect::{Commits, Inspection, Open};
 use crate::oracle::{OracleService, Witness};
@@ -24,6 +25,7 @@ pub struct Server {
     pub(crate) detector: Arc<Detector>,
     pub(crate) commits: Arc<Commits>,
     pub(crate) open: Arc<Open>,
+    pub(crate) bulletin: Arc<Bulletin>,
 }
 
 impl Server {
@@ -51,6 +53,9 @@ impl Server {
             kind::TERM => {
                 let witness: Witness = codec::decode(payload, MOST_BYTES).ok()?;
                 Some(Bytes::from(codec::encode(&witness.confirms(self.node, &self.store))))
+            }
+            kind::POST => {
+                Some(Bytes::from(codec::encode(&self.bulletin.read(&codec::decode(payload, MOST_BYTES).ok()?))))
             }
             kind::JOBS => Some(Bytes::from(codec::encode(&self.open.jobs()))),
             kind::INSPECT => Some(Bytes::from(codec::encode(&self.inspect()))),

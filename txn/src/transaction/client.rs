@@ -3,8 +3,10 @@
 use super::detached::Recovery;
 use super::handle::Transaction;
 use super::memory::WriteMemory;
+use super::named::Links;
 use super::observer::{Observer, Watch};
 use super::options::{First, Isolation, TxnOptions};
+use crate::bulletin::Bulletin;
 use crate::coordinator::Coordinator;
 use crate::deadlock::{Detector, watch};
 use crate::error::{Error, Result};
@@ -73,6 +75,7 @@ pub(super) struct Shared {
     /// Held for moments only.
     locking: Mutex<Locking>,
     open: Arc<Open>,
+    pub(super) links: Links,
     write_memory: Arc<WriteMemory>,
     scratch: Option<Arc<Scratch>>,
     observer: Option<Arc<dyn Observer>>,
@@ -125,6 +128,7 @@ impl Client {
             detector: Arc::clone(&detector),
             commits: Arc::clone(&commits),
             open: Arc::clone(&open),
+            bulletin: Arc::new(Bulletin::new(Arc::clone(&open))),
         };
         let ids = Arc::new(oracle.clone());
         let coordinator = Coordinator::new(router, oracle);
@@ -141,6 +145,7 @@ impl Client {
             commits,
             locking: Mutex::default(),
             open,
+            links: Links::default(),
             write_memory: Arc::new(WriteMemory::new(WRITE_MEMORY)),
             scratch: scratch.map(Arc::new),
             observer,
@@ -182,8 +187,8 @@ impl Client {
     /// returns. The node runs it as a task.
     #[crate::boxed]
     pub async fn watch_locks(&self) {
-        let Shared { participants, detector, .. } = &*self.shared;
-        watch(Arc::clone(participants), detector, self.router().runtime()).await;
+        let Shared { participants, detector, links, .. } = &*self.shared;
+        watch(Arc::clone(participants), links, detector, self.router().runtime()).await;
     }
 
     /// Attempts below the first hold no locks, now and for ever, but for the ones that follow; and whether anything was

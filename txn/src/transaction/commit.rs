@@ -328,7 +328,8 @@ impl Transaction {
     /// Nothing was written: what was locked must have been so up to now.
     async fn end_reading(&self) -> Result<()> {
         self.check_catalog().await?;
-        let locks: Vec<_> = self.holdings().map(|(span, holding)| (span.clone(), holding)).collect();
+        let mut locks = self.named.holdings();
+        locks.extend(self.holdings().map(|(span, holding)| (span.clone(), holding)));
         // What was read too early and is lost takes its lock along: either check finds it.
         if locks.is_empty() || planted("speculation-unconfirmed") {
             return Ok(());
@@ -339,7 +340,7 @@ impl Transaction {
     /// Cuts the locks as [`Transaction::cut`] does reads: those in the range of a part are asked for with its prepare; the others
     /// are returned.
     fn cut_locks(&self, parts: &mut [Part]) -> Vec<(Span, Holding)> {
-        let mut outside = Vec::new();
+        let mut outside = self.named.holdings();
         for (span, holding) in self.holdings() {
             let inside = |part: &&mut Part| part.holding.is_none() && part.route.descriptor.span.covers(span);
             match parts.iter_mut().find(inside) {

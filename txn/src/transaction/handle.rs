@@ -4,6 +4,7 @@ use super::catalog::Catalog;
 use super::client::Client;
 use super::known::Known;
 use super::memory::Used;
+use super::named::Named;
 use super::observer::Watch;
 use super::options::{CommitProtocol, First, Isolation, Mark, TxnOptions};
 use super::overlay::Overlay;
@@ -90,6 +91,7 @@ pub struct Transaction {
     /// The attempt that asked for these locks, or lays intents in pieces; the node counts it among those that do. Locks
     /// stay with it when a commit is pushed and needs another attempt, so that no other writer comes in between.
     pub(super) locker: Option<Attempt>,
+    pub(super) named: Named,
     pub(super) finished: bool,
     /// What an observer is told at the end.
     pub(super) watch: Option<Box<Watch>>,
@@ -133,6 +135,7 @@ impl Transaction {
             lock_requests: 0,
             keeps_out: false,
             locker: None,
+            named: Named::default(),
             finished: false,
             watch,
         }
@@ -510,7 +513,7 @@ impl Transaction {
 }
 
 /// Tells the range that has `span`, and those that were split off it, to let go of locks.
-async fn unlock(router: &Router, mut span: Span, make: impl Fn() -> Request) {
+pub(super) async fn unlock(router: &Router, mut span: Span, make: impl Fn() -> Request) {
     while span.start < span.end {
         let told = async {
             router.send_to_key(&span.start, &make).await?;

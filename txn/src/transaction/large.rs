@@ -131,7 +131,8 @@ impl Transaction {
         }
         let coordinator = self.client.coordinator();
         let arbiter = if detached.is_none() { coordinator.arbiter(self.attempt, &prepares).await } else { None };
-        let locks = self.holdings().map(|(span, holding)| (span.clone(), holding)).collect();
+        let locks =
+            self.holdings().map(|(span, holding)| (span.clone(), holding)).chain(self.named.holdings()).collect();
         let catalog = (self.catalog.id, if self.changes_catalog { Vec::new() } else { self.relied() });
         let plan = Plan::new(self.meta(), (prepares, arbiter), outside, catalog, shape).holding(locks);
         Ok(Ok(match detached {

@@ -24,6 +24,8 @@
 //!
 //! A row that many lock one after the other may be read before it is applied (`speculation`).
 //!
+//! A session may lock names beside rows (`named`); its transactions may begin at a given S, or move to a fresh one (`snapshot`).
+//!
 //! `detach` stops after the votes and leaves the rest to any session that knows the name (`detached`).
 //!
 //! What is written, and at SERIALIZABLE everything that was read, is validated again at commit whatever was locked. Still a lock
@@ -46,6 +48,7 @@ mod handle;
 mod known;
 mod large;
 mod memory;
+mod named;
 mod observer;
 mod options;
 mod overlay;
@@ -54,6 +57,7 @@ mod progress;
 mod read;
 mod reads;
 mod reduce;
+mod snapshot;
 mod speculation;
 mod spilled;
 
@@ -62,6 +66,8 @@ pub use client::{Client, Setup, WRITE_MEMORY};
 pub use detached::{Detach, Finish};
 pub use frozen::Frozen;
 pub use handle::Transaction;
+pub use named::{Claim, Gate, Keeper, Scope, Sharing};
+pub(crate) use named::{Gates, Links, Passed};
 pub use observer::{End, Observed, ObservedRead, Observer};
 pub use options::{CommitProtocol, Committed, First, Isolation, Mark, Page, Scan, TxnOptions};
 pub use progress::Progress;

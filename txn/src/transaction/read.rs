@@ -8,7 +8,7 @@ use crate::TxnId;
 use crate::api::{Blob, LockMode, LockWait, Read, ReadResult, Reply, Request};
 use crate::coordinator::unexpected;
 use crate::error::{Error, Result, RetryReason};
-use crate::lock::Grant;
+use crate::lock::{Grant, Owner};
 use crate::oracle::CommitIds;
 use crate::router::{Answer, Route, waves};
 use bytes::Bytes;
@@ -352,6 +352,7 @@ impl Transaction {
                 Request::Read { meta, reads: make(), lock, speculative }
             }
         };
+        let _waiting = lock.and_then(|_| self.link(Owner { attempt: self.attempt, start: self.start }));
         let delivery = match self.lock_timeout {
             None => router.send(route, request).await,
             Some(limit) => match router.runtime().timeout(limit, router.send(route, request)).await {

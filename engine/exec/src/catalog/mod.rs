@@ -3,9 +3,11 @@
 mod cache;
 mod compare;
 pub mod detached;
+mod gates;
 mod relied;
 pub mod store;
 
 pub use cache::{CatalogCache, stamp};
 pub use compare::ValueCompare;
+pub use gates::{GATE_OF_READS, GATE_OF_ROW_LOCKS, GATE_OF_WRITES, gates};
 pub use relied::{closed_table, relied_spans};

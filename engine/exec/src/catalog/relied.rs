@@ -15,10 +15,14 @@ use std::sync::Arc;
 
 /// The descriptors of the objects that a plan relies on.
 pub fn relied_spans(plan: &Plan) -> Arc<[Span]> {
+    relied_ids(plan).into_iter().map(|id| Span::point(&descriptor_key(id))).collect()
+}
+
+pub(super) fn relied_ids(plan: &Plan) -> BTreeSet<u32> {
     let mut ids = BTreeSet::new();
     ids.extend(plan.needs.iter().filter_map(named));
     add_body(&mut ids, &plan.body);
-    ids.into_iter().map(|id| Span::point(&descriptor_key(id))).collect()
+    ids
 }
 
 /// A closed table that the plan writes to.
@@ -65,7 +69,8 @@ fn add_body(ids: &mut BTreeSet<u32>, body: &PlanBody) {
         PlanBody::Delete(delete) => add_rules(ids, &delete.rules),
         PlanBody::Merge(merge) => add_rules(ids, &merge.rules),
         PlanBody::With(parts) => parts.iter().for_each(|part| add_body(ids, &part.plan.body)),
-        PlanBody::Explain { plan, .. } | PlanBody::Declare { plan, .. } => add_body(ids, &plan.body),
+        PlanBody::Explain { plan, .. } => add_body(ids, &plan.body),
+        PlanBody::Declare(cursor) => add_body(ids, &cursor.plan.body),
         PlanBody::LockTables { tables, .. } => ids.extend(tables.iter().map(|table| table.0)),
         PlanBody::Query(_)
         | PlanBody::Ddl(_)

@@ -16,7 +16,8 @@
 pub(crate) mod jobs;
 
 use crate::catalog::detached::PreparedTransaction;
-use crate::{Row, wall_to_pg};
+use crate::session_call::SessionCall;
+use crate::{Context, Row, wall_to_pg};
 use async_trait::async_trait;
 use quorate_net::identity::ServerCertificate;
 use quorate_planner::catalog::{CatalogView, Index, IndexId, Table, TableId, system};
@@ -180,6 +181,8 @@ pub enum ClusterCall {
     CaCertificate,
     /// `quorate.txn_status(token)`
     TxnStatus(CommitToken),
+    /// A function that needs the transaction or the locks of the session.
+    Session(SessionCall),
 }
 
 impl ClusterCall {
@@ -187,8 +190,10 @@ impl ClusterCall {
     ///
     /// # Errors
     /// Those of the cluster.
-    pub async fn perform(&self, cluster: &dyn ClusterInfo, client: &Client) -> Result<Value> {
+    pub async fn perform(&self, context: &mut Context<'_>) -> Result<Value> {
+        let (cluster, client) = (context.env.facts.cluster.clone(), context.client);
         match self {
+            ClusterCall::Session(call) => call.perform(context).await,
             ClusterCall::CreateJoinToken => cluster.create_join_token().await.map(text),
             ClusterCall::RevokeJoinToken(id) => cluster.revoke_join_token(id).await.map(Value::Bool),
             ClusterCall::Decommission(node, leaves) => cluster.decommission(*node, *leaves).await.map(|()| text("")),

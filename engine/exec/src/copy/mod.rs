@@ -1,4 +1,4 @@
-//! COPY's two layouts: bytes that come in any pieces to fields of text, and back.
+//! COPY's layouts: bytes that come in any pieces to fields of text, and back. The one without text is in [`binary`].
 //!
 //! ```text
 //!   text   fields between delimiters (tab), rows between newlines; \N is NULL; \t \n \\ \x41 \101 are escapes;
@@ -7,6 +7,7 @@
 //! ```
 //! Invariant: what is buffered is at most the unfinished line, and that is bounded by `MAX_LINE`.
 
+pub mod binary;
 mod csv;
 mod diagnose;
 mod lines;

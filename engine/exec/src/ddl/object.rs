@@ -165,7 +165,7 @@ pub async fn remove_sequence(writer: &mut Writer<'_, '_>, id: SequenceId) -> Res
 }
 
 fn remove_counter(writer: &mut Writer<'_, '_>, counter: SequenceId) {
-    writer.context.env.facts.sequences.forget(counter);
+    writer.context.env.facts.session_sequences.dropped.lock().push(counter);
     // Its users write it in transactions of their own, perhaps since this one began.
     writer.context.txn.delete_any(store::sequence_key(counter));
 }

@@ -289,7 +289,8 @@ fn explode(call: &Call<'_>) -> Result<Value> {
 /// Fails unless the current role may use a sequence in one of these ways. The sequence of an identity column is covered by
 /// the right to write to its table.
 pub fn check_sequence(env: &Env, id: SequenceId, rights: Rights) -> Result<()> {
-    let (actor, view) = (&env.facts.actor, &env.facts.catalog);
+    let (actor, now) = (&env.facts.actor, &env.facts.rights);
+    let view = if actor.superuser || now.sequence(id).is_some() { now } else { &env.facts.catalog };
     if actor.superuser || !actor.rights_on(view, ObjectClass::Sequence, id.0).common(rights).is_none() {
         return Ok(());
     }

@@ -3,12 +3,14 @@
 use super::privilege::check_sequence;
 use super::{Call, text_value};
 use crate::cluster::{ClusterCall, call_is_misplaced};
+use crate::session_call::{SessionCall, advisory_claim, advisory_name, sharing};
 use crate::settings::table::SERVER_VERSION;
 use crate::settings::unknown_setting;
 use quorate_planner::catalog::SequenceId;
+use quorate_planner::catalog::TableId;
 use quorate_planner::catalog::acl::Rights;
 use quorate_planner::plan::SessionFn;
-use quorate_txn::{CommitToken, TokenError};
+use quorate_txn::{CommitToken, LockWait, TokenError};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
@@ -69,12 +71,27 @@ pub fn call(function: SessionFn, call: &Call<'_>) -> Result<Value> {
         F::TxnStatus => commit_token(call.text(0))
             .and_then(|token| ask_cluster(call, ClusterCall::TxnStatus(token), "txn_status(token)")),
         F::TypeOf => Ok(type_of(call)),
-        F::TxidCurrent => Ok(Value::Int8(i64::try_from(facts.read_id).unwrap_or(i64::MAX))),
+        F::TxidCurrent => ask_session(call, SessionCall::TransactionId, "txid_current()"),
+        F::TxidIfAssigned => ask_session(call, SessionCall::AssignedId, "txid_current_if_assigned()"),
+        F::CurrentOf => {
+            let (table, place) = (u32::try_from(call.int(1)).unwrap_or(0), usize::try_from(call.int(2)).unwrap_or(0));
+            crate::system::session::current_key(call.env, call.text(0), TableId(table), place)
+        }
+        F::ExportSnapshot => ask_session(call, SessionCall::ExportSnapshot, "pg_export_snapshot()"),
+        F::AdvisoryLock { shared, xact, waits } => {
+            let claim = advisory_claim(advisory_name(facts.database_id, call.args), shared, xact);
+            let wait = if waits { LockWait::Wait } else { LockWait::NoWait };
+            ask_session(call, SessionCall::Lock(claim, wait), "pg_advisory_lock(key)")
+        }
+        F::AdvisoryUnlock { shared } => {
+            let name = advisory_name(facts.database_id, call.args);
+            ask_session(call, SessionCall::Unlock(name, sharing(shared)), "pg_advisory_unlock(key)")
+        }
         F::IsInRecovery => Ok(Value::Bool(false)),
-        F::PostmasterStartTime | F::ConfLoadTime => Ok(Value::Timestamptz(call.env.types.now)),
+        F::PostmasterStartTime | F::ConfLoadTime => Ok(Value::Timestamptz(facts.started)),
         F::ClientEncoding => Ok(text_value(call.env.setting("client_encoding").unwrap_or_default())),
         F::InetClientAddr | F::InetServerPort => Ok(Value::Null),
-        F::AdvisoryUnlockAll => Ok(text_value("")),
+        F::AdvisoryUnlockAll => ask_session(call, SessionCall::UnlockAll, "pg_advisory_unlock_all()"),
         F::CancelBackend | F::TerminateBackend => Ok(Value::Bool(false)),
         F::BlockingPids => Ok(Value::Array(Arc::new(Array::new(Type::Int4, Vec::new())))),
     }
@@ -166,6 +183,10 @@ fn ask_cluster(call: &Call<'_>, wanted: ClusterCall, function: &str) -> Result<V
     Err(call_is_misplaced(function))
 }
 
+fn ask_session(call: &Call<'_>, wanted: SessionCall, function: &str) -> Result<Value> {
+    ask_cluster(call, ClusterCall::Session(wanted), function)
+}
+
 fn commit_token(text: &str) -> Result<CommitToken> {
     text.parse().map_err(|error: TokenError| {
         Error::new(SqlState::INVALID_PARAMETER_VALUE, "the argument of quorate.txn_status is not a token of a commit")
@@ -241,7 +262,7 @@ fn set_config(call: &Call<'_>) -> Result<Value> {
             crate::settings::may_set(&facts.actor, name, value_text)?;
             let names_role = ["role", "session_authorization"].iter().any(|known| known.eq_ignore_ascii_case(name));
             if names_role && value_text != "none" {
-                facts.catalog.role_to_become(name, value_text, (facts.login, facts.session), facts.database_id)?;
+                facts.rights.role_to_become(name, value_text, (facts.login, facts.session), facts.database_id)?;
             }
             settings.set(call.text(0), value.as_str().unwrap_or_default(), local, true)?;
         }

@@ -3,6 +3,7 @@
 use super::super::program::{Step, Tree};
 use super::super::{Context, Row};
 use super::{Operator, compare_keys, some_rows};
+use quorate_function::Volatility;
 use quorate_planner::plan::{Expr, SortKey};
 use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
@@ -12,13 +13,18 @@ use std::sync::Arc;
 pub struct Rowwise {
     tree: Arc<Tree>,
     input: Operator,
+    /// Rows of the input that have not been looked at.
+    rest: std::vec::IntoIter<Row>,
+    /// The error of the row behind those that were given last.
+    failed: Option<Error>,
+    is_volatile: Option<bool>,
 }
 
 impl Rowwise {
     /// An operator at its beginning.
     pub fn new(tree: Arc<Tree>) -> Rowwise {
         let input = Operator::new(&tree.inputs[0]);
-        Rowwise { tree, input }
+        Rowwise { tree, input, rest: Vec::new().into_iter(), failed: None, is_volatile: None }
     }
 
     /// Passes on which values matter; see `Operator::ask_for`.
@@ -34,39 +40,55 @@ impl Rowwise {
         }
     }
 
-    /// The next rows.
+    /// The next rows. An error in the data of a row waits until the rows before it have been taken: a LIMIT or a cursor may
+    /// never ask for it.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
-        let tree = self.tree.clone();
-        while let Some(mut batch) = self.input.next(context).await? {
-            match &tree.step {
-                Step::Filter(predicate) => {
-                    let mut kept = Vec::with_capacity(batch.len());
-                    for row in batch {
-                        if context.holds(predicate, &row).await? {
-                            kept.push(row);
-                        }
-                    }
-                    batch = kept;
-                }
-                Step::Project(exprs) => {
-                    // A batch has a bounded number of rows, but what is computed for each may be of any size.
-                    let mut memory = (batch.len() > 1).then(|| context.reserve("computed values"));
-                    for row in &mut batch {
-                        *row = context.evaluate(exprs, row).await?;
-                        if let Some(memory) = &mut memory {
-                            let computed =
-                                row.iter().zip(exprs).filter(|(_, expr)| !matches!(expr, Expr::Column { .. }));
-                            memory.charge(computed.map(|(value, _)| value), 0)?;
-                        }
-                    }
-                }
-                _ => return Ok(None),
+        let mut out = Vec::new();
+        while out.is_empty() {
+            if let Some(error) = self.failed.take() {
+                return Err(error);
             }
-            if !batch.is_empty() {
-                return Ok(Some(batch));
+            if self.rest.len() == 0 {
+                let Some(batch) = self.input.next(context).await? else { return Ok(None) };
+                self.rest = batch.into_iter();
+            }
+            match self.work(context, &mut out).await {
+                Err(error) if error.sqlstate().is_some_and(|state| state.to_string().starts_with("22")) => {
+                    self.failed = Some(error);
+                }
+                worked => worked?,
             }
         }
-        Ok(None)
+        Ok(Some(out))
+    }
+
+    /// Moves the rows of `rest` to `out`; only the first, where rows that are never asked for must have no effects.
+    async fn work(&mut self, context: &mut Context<'_>, out: &mut Vec<Row>) -> Result<()> {
+        let (exprs, is_filter) = match &self.tree.step {
+            Step::Filter(predicate) => (std::slice::from_ref(predicate), true),
+            Step::Project(exprs) => (&exprs[..], false),
+            _ => return Err(Error::internal("a row-wise operator has another step")),
+        };
+        let is_volatile = || exprs.iter().any(|expr| expr.volatility() == Volatility::Volatile);
+        // A batch has a bounded number of rows, but what is computed for each may be of any size.
+        let mut memory = (!is_filter && self.rest.len() > 1).then(|| context.reserve("computed values"));
+        out.reserve(if context.env.row_by_row { 1 } else { self.rest.len() });
+        for row in self.rest.by_ref() {
+            if !is_filter {
+                let row = context.evaluate(exprs, &row).await?;
+                if let Some(memory) = &mut memory {
+                    let computed = row.iter().zip(exprs).filter(|(_, expr)| !matches!(expr, Expr::Column { .. }));
+                    memory.charge(computed.map(|(value, _)| value), 0)?;
+                }
+                out.push(row);
+            } else if context.holds(&exprs[0], &row).await? {
+                out.push(row);
+            }
+            if context.env.row_by_row && !out.is_empty() && *self.is_volatile.get_or_insert_with(is_volatile) {
+                break;
+            }
+        }
+        Ok(())
     }
 }
 

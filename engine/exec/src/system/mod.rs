@@ -22,6 +22,7 @@ mod indexes;
 mod information;
 mod objects;
 mod rights;
+pub mod session;
 mod types;
 mod user_types;
 pub mod user_views;
@@ -96,6 +97,9 @@ impl<'a> Rows<'a> {
     fn fill(&mut self) {
         if self.asked.table.sequence().is_some() {
             return views::sequence_itself(self);
+        }
+        if session::fill(self) {
+            return;
         }
         self.fill_fixed();
         user_types::fill(self);

@@ -91,6 +91,8 @@ impl Binder<'_> {
 
     /// The signature for these arguments, and the arguments cast to it; `None` if no signature fits.
     pub(super) fn resolve_call(&mut self, name: &str, args: &mut Vec<Expr>, span: Span) -> Result<Option<Choice>> {
+        // JDBC sends the result of `{? = call f(?)}` as one more argument, of this type.
+        args.retain(|arg| !matches!(arg, Expr::Parameter { ty: Type::Void, .. }));
         let spread = |arg: &Expr| arg.ty().element().filter(|_| arg.is_variadic()).cloned();
         let types: Vec<Type> = args.iter().map(|arg| spread(arg).unwrap_or_else(|| arg.ty().clone())).collect();
         let choice = functions::scalar(name).and_then(|found| functions::choose(found, &types));

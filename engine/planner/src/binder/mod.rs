@@ -33,6 +33,7 @@ mod conflict;
 mod constraint;
 mod copy;
 mod create;
+mod current_of;
 mod data_type;
 mod ddl;
 mod domain;
@@ -52,6 +53,7 @@ mod key;
 mod key_change;
 mod like;
 mod literal;
+mod lock;
 mod merge;
 mod operator;
 mod part;
@@ -82,13 +84,15 @@ mod window_frame;
 mod with;
 mod within_group;
 
-use crate::catalog::acl::{ObjectClass, Rights};
+pub use current_of::add_keys;
+
+use crate::catalog::acl::Rights;
 use crate::catalog::system;
 use crate::catalog::{Actor, CatalogView, ColumnId, SearchPath, TableId};
 use crate::parser::{CopySource, DeleteSets, Places, Statement, StatementKind};
 use crate::plan::bound::{Bound, BoundStatement};
 use crate::plan::logical::{Col, ColId, Query, Rel};
-use crate::plan::{self, Expr, Need, Needs, OutputColumn};
+use crate::plan::{self, Expr, Needs, OutputColumn};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, TypeContext};
 use scope::Level;
@@ -298,16 +302,7 @@ impl<'a> Binder<'a> {
             StatementKind::SplitAt { table, rows } => self.split_at(table, rows),
             StatementKind::ShowRanges { table } => self.show_ranges(table.as_ref()),
             StatementKind::ShowNodes => self.show_nodes(),
-            StatementKind::LockTables { tables, no_wait } => {
-                self.tag = "LOCK TABLE";
-                let ids = tables.iter().map(|name| self.table_or_view(name).map(|table| table.id));
-                let tables = ids.collect::<Result<Vec<_>>>()?;
-                let rights = Rights::SELECT.and(Rights::UPDATE).and(Rights::DELETE).and(Rights::TRUNCATE);
-                for id in &tables {
-                    self.need(Need::Object { class: ObjectClass::Table, id: id.0, rights, any: true });
-                }
-                Ok(Bound::Body(plan::PlanBody::LockTables { tables, no_wait: *no_wait }))
-            }
+            StatementKind::LockTables { mode, tables, no_wait } => self.lock_tables(tables, *mode, *no_wait),
             StatementKind::Vacuum { tables, analyze } => {
                 self.tag = if *analyze { "ANALYZE" } else { "VACUUM" };
                 for name in tables {

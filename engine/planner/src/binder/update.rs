@@ -196,7 +196,10 @@ impl Binder<'_> {
         }
         self.levels.push(Level::with_scope("WHERE", scope));
         if let Some(filter) = filter {
-            let bound = self.expr(filter).and_then(|bound| self.condition(bound, "WHERE", filter.span()));
+            let bound = match Binder::current_of(filter, &table, &row.cols) {
+                Some(is_current) => Ok(is_current),
+                None => self.expr(filter).and_then(|bound| self.condition(bound, "WHERE", filter.span())),
+            };
             let predicate = match bound {
                 Ok(predicate) => predicate,
                 Err(error) => {

@@ -39,7 +39,7 @@ pub fn record_id(class: ObjectClass, id: u32) -> u32 {
 }
 
 /// A role with all that counts when it wants something.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Actor {
     /// The role.
     pub role: RoleId,

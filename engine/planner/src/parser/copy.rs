@@ -9,7 +9,7 @@ use sqlparser::tokenizer::Token;
 /// Options as written; defaults depend on the format, which may come last. Each may be given once.
 #[derive(Default)]
 struct Options {
-    csv: Option<bool>,
+    layout: Option<Layout>,
     delimiter: Option<String>,
     null: Option<String>,
     header: Option<Header>,
@@ -20,6 +20,13 @@ struct Options {
     force_quote: Option<Columns>,
     force_not_null: Option<Columns>,
     force_null: Option<Columns>,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Layout {
+    Text,
+    Csv,
+    Binary,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -36,6 +43,7 @@ enum Columns {
 
 /// After COPY.
 pub(super) fn copy(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
+    let is_binary = cursor.eat("binary");
     let source = source(cursor)?;
     let to = if cursor.eat("from") {
         false
@@ -44,7 +52,10 @@ pub(super) fn copy(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         true
     };
     endpoint(cursor, to)?;
-    let options = options(cursor)?;
+    let mut options = options(cursor)?;
+    if is_binary {
+        once(&mut options.layout, Layout::Binary)?;
+    }
     let filter =
         if !to && cursor.eat("where") { Some(Box::new(cursor.parse(|parser| parser.parse_expr())?)) } else { None };
     if !to && matches!(source, CopySource::Query(_)) {
@@ -59,7 +70,6 @@ fn source(cursor: &mut Cursor<'_>) -> Result<CopySource> {
         cursor.expect_token(&Token::RParen)?;
         return Ok(CopySource::Query(query));
     }
-    cursor.eat("binary");
     let name = cursor.object_name()?;
     let has_columns = cursor.peek().is_some_and(|token| token.token == Token::LParen);
     let columns = if has_columns { cursor.idents()? } else { Vec::new() };
@@ -113,7 +123,7 @@ fn option(cursor: &mut Cursor<'_>, options: &mut Options) -> Result<()> {
     match name.as_str() {
         "format" => {
             let format = cursor.name().or_else(|_| cursor.string())?;
-            once(&mut options.csv, is_csv(&format)?)
+            once(&mut options.layout, layout(&format)?)
         }
         "freeze" => once(&mut options.freeze, boolean(cursor)?),
         "delimiter" => once(&mut options.delimiter, cursor.string()?),
@@ -158,9 +168,9 @@ fn legacy_option(cursor: &mut Cursor<'_>, options: &mut Options) -> Result<()> {
         Ok::<_, Error>(Columns::These(names))
     };
     if cursor.eat("csv") {
-        once(&mut options.csv, true)
+        once(&mut options.layout, Layout::Csv)
     } else if cursor.eat("binary") {
-        is_csv("binary").map(drop)
+        once(&mut options.layout, Layout::Binary)
     } else if cursor.eat("header") {
         once(&mut options.header, Header::Yes)
     } else if cursor.eat("delimiter") || cursor.eat("delimiters") {
@@ -214,11 +224,11 @@ fn header(cursor: &mut Cursor<'_>) -> Result<Header> {
     Ok(if on { Header::Yes } else { Header::No })
 }
 
-fn is_csv(name: &str) -> Result<bool> {
+fn layout(name: &str) -> Result<Layout> {
     match name {
-        "text" => Ok(false),
-        "csv" => Ok(true),
-        "binary" => Err(Error::unsupported("COPY in binary format is not supported", "Use text or csv.")),
+        "text" => Ok(Layout::Text),
+        "csv" => Ok(Layout::Csv),
+        "binary" => Ok(Layout::Binary),
         _ => {
             let message = format!("COPY format \"{name}\" not recognized");
             Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message))
@@ -246,8 +256,12 @@ fn encoding(name: &str) -> Result<Encoding> {
 
 /// Puts the options together; refuses what PostgreSQL refuses, with its words.
 fn format(options: Options, to: bool) -> Result<CopyFormat> {
-    let is_csv = options.csv.unwrap_or(false);
+    let is_csv = options.layout == Some(Layout::Csv);
     let mut format = if is_csv { CopyFormat::csv() } else { CopyFormat::text() };
+    format.binary = options.layout == Some(Layout::Binary);
+    if format.binary {
+        refuse_marks(&options)?;
+    }
     if let Some(text) = options.delimiter {
         format.delimiter = one_byte("delimiter", &text)?;
     }
@@ -264,6 +278,7 @@ fn format(options: Options, to: bool) -> Result<CopyFormat> {
         format.escape = one_byte("escape", text)?;
     }
     check_marks(&format)?;
+    format.has_encoding = options.encoding.is_some();
     format.encoding = options.encoding.unwrap_or_default();
     format.header = options.header.is_some_and(|header| header != Header::No);
     format.header_must_match = options.header == Some(Header::Match);
@@ -293,6 +308,17 @@ fn format(options: Options, to: bool) -> Result<CopyFormat> {
         format.force_null = names;
     }
     Ok(format)
+}
+
+/// Binary data have no delimiter, NULL string or header line.
+fn refuse_marks(options: &Options) -> Result<()> {
+    let refuse = |state, option| Err(Error::new(state, format!("cannot specify {option} in BINARY mode")));
+    match options {
+        Options { delimiter: Some(_), .. } => refuse(SqlState::SYNTAX_ERROR, "DELIMITER"),
+        Options { null: Some(_), .. } => refuse(SqlState::SYNTAX_ERROR, "NULL"),
+        Options { header: Some(Header::Yes | Header::Match), .. } => refuse(SqlState::FEATURE_NOT_SUPPORTED, "HEADER"),
+        _ => Ok(()),
+    }
 }
 
 fn only_in(fits: bool, message: &str) -> Result<()> {

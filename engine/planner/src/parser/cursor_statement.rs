@@ -1,68 +1,78 @@
-//! DECLARE, FETCH, MOVE and CLOSE. Cursors go forward only.
+//! DECLARE, FETCH, MOVE and CLOSE.
 
 use super::cursor::Cursor;
 use super::front::inner;
-use super::statement::StatementKind;
-use quorate_types::error::{Error, Result};
+use super::statement::{Direction, StatementKind};
+use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::tokenizer::Token;
 
 /// After DECLARE.
 pub(super) fn declare(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     let name = cursor.name()?;
+    let mut scroll = None;
     loop {
-        if cursor.eat("insensitive") || cursor.eat("asensitive") || cursor.eat("no scroll") {
-            continue;
+        let scrolls = cursor.eat("scroll");
+        if scrolls || cursor.eat("no scroll") {
+            if scroll.replace(scrolls) == Some(!scrolls) {
+                return Err(Error::new(
+                    SqlState::INVALID_CURSOR_DEFINITION,
+                    "cannot specify both SCROLL and NO SCROLL",
+                ));
+            }
+        } else if cursor.is_word(0, "binary") {
+            let hint = "Leave BINARY out, and ask for binary results when FETCH is bound.";
+            return Err(Error::unsupported("BINARY cursors are not supported", hint));
+        } else if !cursor.eat("insensitive") && !cursor.eat("asensitive") {
+            break;
         }
-        if cursor.is_word(0, "binary") || cursor.is_word(0, "scroll") {
-            let hint = "Cursors are text and go forward; leave BINARY and SCROLL out.";
-            return Err(Error::unsupported("BINARY and SCROLL cursors are not supported", hint));
-        }
-        break;
     }
     cursor.expect("cursor")?;
     let hold = cursor.eat("with hold");
     cursor.eat("without hold");
     cursor.expect("for")?;
-    Ok(StatementKind::Declare { name, hold, statement: inner(cursor)? })
+    Ok(StatementKind::Declare { name, hold, scroll, statement: inner(cursor)? })
 }
 
 /// After FETCH and MOVE: `[direction] [FROM | IN] name`.
 pub(super) fn fetch(cursor: &mut Cursor<'_>, skip: bool) -> Result<StatementKind> {
     // A single word is a cursor, whatever it says.
-    let mut count = Some(1);
+    let mut direction = Direction::Rows(1);
     if cursor.peek_nth(1).is_some() {
-        count = direction(cursor)?;
+        direction = self::direction(cursor)?;
         if !cursor.eat("from") {
             cursor.eat("in");
         }
     }
-    Ok(StatementKind::Fetch { name: cursor.name()?, count, skip })
+    Ok(StatementKind::Fetch { name: cursor.name()?, direction, skip })
 }
 
-fn direction(cursor: &mut Cursor<'_>) -> Result<Option<u64>> {
-    let backward = ["prior", "first", "last", "absolute", "relative", "backward"];
-    if backward.iter().any(|word| cursor.is_word(0, word))
-        || matches!(cursor.peek(), Some(t) if t.token == Token::Minus)
-    {
-        let hint = "Use NEXT, a number, or ALL.";
-        return Err(Error::unsupported("cursors can only go forward", hint));
+fn direction(cursor: &mut Cursor<'_>) -> Result<Direction> {
+    use Direction::{Absolute, Relative, Rows};
+    let words = [("next", Rows(1)), ("prior", Rows(-1)), ("first", Absolute(1)), ("last", Absolute(-1))];
+    if let Some((_, direction)) = words.into_iter().find(|(word, _)| cursor.eat(word)) {
+        return Ok(direction);
     }
-    if cursor.eat("next") {
-        return Ok(Some(1));
+    let is_absolute = cursor.eat("absolute");
+    if is_absolute || cursor.eat("relative") {
+        let count = count(cursor)?.ok_or_else(|| cursor.unexpected())?;
+        return Ok(if is_absolute { Absolute(count) } else { Relative(count) });
     }
-    let forward = cursor.eat("forward");
-    if cursor.eat("all") {
-        return Ok(None);
-    }
-    match cursor.peek().map(|token| &token.token) {
-        Some(Token::Number(digits, _)) => {
-            let count = digits.parse().map_err(|_| cursor.unexpected())?;
-            cursor.take();
-            Ok(Some(count))
-        }
-        _ if forward || cursor.is_word(0, "from") || cursor.is_word(0, "in") => Ok(Some(1)),
-        _ => Err(cursor.unexpected()),
-    }
+    let is_backward = !cursor.eat("forward") && cursor.eat("backward");
+    let count = if cursor.eat("all") { i64::MAX } else { count(cursor)?.unwrap_or(1) };
+    Ok(Rows(if is_backward { -count } else { count }))
+}
+
+/// A whole number with or without a sign, if one comes next.
+fn count(cursor: &mut Cursor<'_>) -> Result<Option<i64>> {
+    let is_negative = cursor.eat_token(&Token::Minus);
+    let is_signed = is_negative || cursor.eat_token(&Token::Plus);
+    let Some(Token::Number(digits, _)) = cursor.peek().map(|token| &token.token) else {
+        return if is_signed { Err(cursor.unexpected()) } else { Ok(None) };
+    };
+    let count: u64 = digits.parse().map_err(|_| cursor.unexpected())?;
+    cursor.take();
+    let count = i64::try_from(count).unwrap_or(i64::MAX);
+    Ok(Some(if is_negative { -count } else { count }))
 }
 
 /// After CLOSE.

@@ -7,6 +7,7 @@
 //!  substring(a SIMILAR b ESCAPE c)     Substring FROM b FOR c
 //!  BETWEEN SYMMETRIC a AND b           Between, with the lower bound Prefixed { SYMMETRIC, a }
 //!  f(VARIADIC a)                       the argument Prefixed { VARIADIC, a }
+//!  WHERE CURRENT OF c                  the condition Prefixed { CURRENT, c }
 //!  (VALUES (1)), ((a) UNION (b))       Subquery
 //! ```
 //! The hooks are called where an operand or an operator may stand, so a word in any other place stays a name.
@@ -146,6 +147,7 @@ impl Dialect for Postgres {
             (Token::LParen, _) if begins_unusual_query(parser, 1) => subquery,
             (Token::Tilde | Token::AtSign | Token::PGSquareRoot | Token::PGCubeRoot, _) => prefix_operator,
             (_, K::SYMMETRIC | K::ASYMMETRIC) if keyword(last) == K::BETWEEN => lower_bound,
+            (_, K::CURRENT) if keyword(last) == K::WHERE && keyword(token(parser, 1)) == K::OF => current_of,
             (_, K::VARIADIC) if is_argument(parser) => variadic,
             (_, K::SUBSTRING) if *token(parser, 1) == Token::LParen => substring,
             (_, K::INTERVAL) if has_precision(parser) => rounded_interval,
@@ -268,6 +270,12 @@ fn is_argument(parser: &Parser<'_>) -> bool {
 
 fn variadic(parser: &mut Parser<'_>) -> Parsed<Expr> {
     Ok(Expr::Prefixed { prefix: parser.parse_identifier()?, value: Box::new(parser.parse_expr()?) })
+}
+
+fn current_of(parser: &mut Parser<'_>) -> Parsed<Expr> {
+    let prefix = parser.parse_identifier()?;
+    parser.advance_token();
+    Ok(Expr::Prefixed { prefix, value: Box::new(Expr::Identifier(parser.parse_identifier()?)) })
 }
 
 fn substring(parser: &mut Parser<'_>) -> Parsed<Expr> {

@@ -487,8 +487,7 @@ fn discard(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     Ok(StatementKind::Discard(what))
 }
 
-/// After LOCK. The modes that row locks and changes of tables conflict with are real locks on the definitions of the
-/// tables; those that would hold off readers or writers of rows are refused.
+/// After LOCK.
 fn lock_table(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     cursor.eat("table");
     let mut tables = Vec::new();
@@ -500,27 +499,23 @@ fn lock_table(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
             break;
         }
     }
-    let mode = cursor.eat("in").then(|| cursor.peek()).flatten();
-    let weak = ["access share", "row share", "row exclusive"].iter().any(|mode| cursor.eat(mode));
-    let strong = ["share update exclusive", "share row exclusive", "share", "exclusive", "access exclusive"];
-    if mode.is_some() && !weak && !strong.iter().any(|mode| cursor.eat(mode)) {
-        return Err(cursor.unexpected());
-    }
-    if mode.is_some() {
-        cursor.expect("mode")?;
-    }
-    let no_wait = cursor.eat("nowait");
-    cursor.expect_end()?;
-    if !weak {
-        let hint = "Transactions are serializable; use SELECT ... FOR UPDATE to lock rows. ACCESS SHARE, ROW SHARE and \
-                    ROW EXCLUSIVE mode are supported: they hold off changes of the table's definition.";
-        let error = Error::unsupported("LOCK TABLE in a mode that holds off readers or writers is not supported", hint);
-        return Err(match mode.and_then(|token| cursor.places.span(token.span)) {
-            Some((start, end)) => error.or_span(start, end),
-            None => error,
-        });
-    }
-    Ok(StatementKind::LockTables { tables, no_wait })
+    let mode = if cursor.eat("in") { lock_mode(cursor)? } else { super::TableLock::AccessExclusive };
+    Ok(StatementKind::LockTables { mode, tables, no_wait: cursor.eat("nowait") })
+}
+
+fn lock_mode(cursor: &mut Cursor<'_>) -> Result<super::TableLock> {
+    use super::TableLock as M;
+    let modes = [
+        ("access share mode", M::AccessShare),
+        ("row share mode", M::RowShare),
+        ("row exclusive mode", M::RowExclusive),
+        ("share update exclusive mode", M::ShareUpdateExclusive),
+        ("share mode", M::Share),
+        ("share row exclusive mode", M::ShareRowExclusive),
+        ("exclusive mode", M::Exclusive),
+        ("access exclusive mode", M::AccessExclusive),
+    ];
+    modes.into_iter().find(|(words, _)| cursor.eat(words)).map(|(_, mode)| mode).ok_or_else(|| cursor.unexpected())
 }
 
 /// After UNLISTEN.

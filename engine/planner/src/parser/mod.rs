@@ -54,8 +54,8 @@ pub use outline::{Outline, PieceKind};
 pub use place::Places;
 pub use spellings::{MAX_ROWS_FROM, ROWS_FROM, TARGET, WEAK};
 pub use statement::{
-    AsOf, Copy, CopyFormat, CopySource, Discard, ExplainOptions, IsolationLevel, Statement, StatementKind,
-    TransactionModes,
+    AsOf, Copy, CopyFormat, CopySource, Direction, Discard, ExplainOptions, IsolationLevel, Statement, StatementKind,
+    TableLock, TransactionModes,
 };
 pub use table::DeleteSets;
 pub use user_type::{Attribute, AttributeAction, DomainClause, TypeAction, TypeStatement};

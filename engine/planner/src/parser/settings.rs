@@ -11,6 +11,9 @@ pub(super) fn set(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     if cursor.eat("session characteristics as transaction") {
         return Ok(StatementKind::SetTransaction { modes: transaction_modes(cursor)?, session: true });
     }
+    if cursor.eat("transaction snapshot") {
+        return Ok(StatementKind::SetSnapshot(cursor.string()?));
+    }
     if cursor.eat("transaction") {
         return Ok(StatementKind::SetTransaction { modes: transaction_modes(cursor)?, session: false });
     }

@@ -89,8 +89,8 @@ pub enum StatementKind {
         /// Its arguments.
         args: Vec<ast::Expr>,
     },
-    /// LOCK TABLE, in a mode that holds off changes of the tables' definitions only.
     LockTables {
+        mode: TableLock,
         /// The tables.
         tables: Vec<ast::ObjectName>,
         /// Fail instead of waiting.
@@ -102,15 +102,16 @@ pub enum StatementKind {
         name: String,
         /// WITH HOLD: it outlives its transaction.
         hold: bool,
+        /// SCROLL or NO SCROLL, if either is given.
+        scroll: Option<bool>,
         /// The query.
         statement: Box<Statement>,
     },
-    /// FETCH and MOVE, forward.
+    /// FETCH and MOVE.
     Fetch {
         /// The cursor.
         name: String,
-        /// Rows; `None` is ALL.
-        count: Option<u64>,
+        direction: Direction,
         /// MOVE: the rows are passed over.
         skip: bool,
     },
@@ -174,6 +175,8 @@ pub enum StatementKind {
         /// For the transactions to come rather than this one.
         session: bool,
     },
+    /// SET TRANSACTION SNAPSHOT, with its identifier.
+    SetSnapshot(String),
     Set {
         /// The setting, lower case.
         name: String,
@@ -211,6 +214,30 @@ impl StatementKind {
         use ast::Statement::{Delete, Insert, Update};
         matches!(self, StatementKind::Sql(statement) if matches!(**statement, Insert(..) | Update { .. } | Delete(..)))
     }
+}
+
+/// Where FETCH and MOVE take a cursor.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Direction {
+    /// Over so many rows, backward if it is negative. ALL is the largest number.
+    Rows(i64),
+    /// To the row of this number, counted from the end if it is negative.
+    Absolute(i64),
+    /// To the row at this distance.
+    Relative(i64),
+}
+
+/// The modes of LOCK TABLE, in PostgreSQL's order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum TableLock {
+    AccessShare,
+    RowShare,
+    RowExclusive,
+    ShareUpdateExclusive,
+    Share,
+    ShareRowExclusive,
+    Exclusive,
+    AccessExclusive,
 }
 
 /// What DISCARD throws away.
@@ -309,6 +336,8 @@ pub enum CopySource {
 pub struct CopyFormat {
     /// CSV rather than text.
     pub csv: bool,
+    /// Binary rather than text or CSV.
+    pub binary: bool,
     /// Between fields.
     pub delimiter: u8,
     /// What stands for NULL.
@@ -323,6 +352,8 @@ pub struct CopyFormat {
     pub escape: u8,
     /// What the bytes of the data mean.
     pub encoding: Encoding,
+    /// The statement names the encoding; otherwise that of the client counts.
+    pub has_encoding: bool,
     /// Columns whose values are always quoted.
     pub force_quote: Vec<String>,
     /// All columns are (FORCE_QUOTE *).

@@ -125,14 +125,7 @@ pub enum PlanBody {
         plan: Arc<Plan>,
     },
     /// DECLARE: the query is begun, its rows are fetched by the cursor's name.
-    Declare {
-        /// The cursor.
-        name: String,
-        /// It outlives its transaction.
-        hold: bool,
-        /// The query.
-        plan: Arc<Plan>,
-    },
+    Declare(Box<DeclaredCursor>),
     /// SHOW RANGES, of one table or of all.
     ShowRanges {
         /// The table asked for.
@@ -140,8 +133,8 @@ pub enum PlanBody {
     },
     /// SHOW NODES.
     ShowNodes,
-    /// LOCK TABLE: until the transaction ends, the definitions of these tables do not change.
     LockTables {
+        mode: crate::parser::TableLock,
         /// The tables.
         tables: Vec<TableId>,
         /// Fail instead of waiting.
@@ -149,6 +142,20 @@ pub enum PlanBody {
     },
     /// Accepted and answered, without effect here (VACUUM, ANALYZE): storage takes care of itself.
     Nothing,
+}
+
+/// The cursor of a DECLARE.
+#[derive(Clone, Debug)]
+pub struct DeclaredCursor {
+    pub name: String,
+    /// It outlives its transaction.
+    pub hold: bool,
+    /// SCROLL or NO SCROLL, if either is given.
+    pub scroll: Option<bool>,
+    /// The tables whose primary keys follow the columns in each row, with the width of each key.
+    pub keys: Vec<(TableId, usize)>,
+    /// The query.
+    pub plan: Arc<Plan>,
 }
 
 /// A subquery that is run once before the body; its one value is read by `Expr::Init { index }`.

@@ -195,14 +195,22 @@ impl Needs {
     /// # Errors
     /// As for [`Needs::check`].
     pub fn check_past(&self, now: &CatalogView, then: &CatalogView, actor: &Actor) -> Result<()> {
-        let is_there = |need: &Need| match need {
-            Need::Rows { relation, .. } => now.relation(*relation).is_some(),
-            Need::Object { class: ObjectClass::Schema, id, .. } => now.schema(SchemaId(*id)).is_some(),
-            _ => true,
-        };
-        let check = |need: &Need| need.check(if is_there(need) { now } else { then }, actor);
+        let check = |need: &Need| need.check(if need.is_about_object_of(now) { now } else { then }, actor);
         self.list.iter().filter(|_| !actor.superuser).try_for_each(check)?;
-        self.check_views(actor, |need| if is_there(need) { now } else { then })
+        self.check_views(actor, |need| if need.is_about_object_of(now) { now } else { then })
+    }
+
+    /// For a transaction with changes of its own to the catalog of `then`: fails if others have revoked a right since.
+    ///
+    /// # Errors
+    /// As for [`Needs::check`].
+    pub fn check_kept(&self, now: &CatalogView, then: &CatalogView, actor: &Actor) -> Result<()> {
+        let had = |need: &&Need| need.is_about_object_of(now) && need.check(then, actor).is_ok();
+        self.list.iter().filter(had).try_for_each(|need| need.check(now, actor))?;
+        if self.check_views(actor, |_| then).is_err() {
+            return Ok(());
+        }
+        self.check_views(actor, |need| if need.is_about_object_of(now) { now } else { then })
     }
 
     /// What counts when a statement is analysed already: names in schemas that a role may not use mean nothing to it.
@@ -227,6 +235,19 @@ impl Needs {
 }
 
 impl Need {
+    fn is_about_object_of(&self, view: &CatalogView) -> bool {
+        match self {
+            Need::Rows { relation: id, .. }
+            | Need::Relation { id, .. }
+            | Need::Column(id)
+            | Need::Object { class: ObjectClass::Table | ObjectClass::Sequence, id, .. } => {
+                view.relation(*id).is_some()
+            }
+            Need::Object { class: ObjectClass::Schema, id, .. } => view.schema(SchemaId(*id)).is_some(),
+            _ => true,
+        }
+    }
+
     fn check(&self, view: &CatalogView, actor: &Actor) -> Result<()> {
         match self {
             Need::Rows { relation, rights, columns } => {

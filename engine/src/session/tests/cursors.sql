@@ -108,7 +108,7 @@ CLOSE ALL
 ----
 CLOSE CURSOR ALL
 
-DECLARE c SCROLL CURSOR FOR SELECT 1
+DECLARE c BINARY CURSOR FOR SELECT 1
 ----
 ERROR 0A000: BINARY and SCROLL cursors are not supported
 HINT: Cursors are text and go forward; leave BINARY and SCROLL out.
@@ -116,8 +116,3 @@ HINT: Cursors are text and go forward; leave BINARY and SCROLL out.
 DECLARE c CURSOR WITH HOLD FOR DELETE FROM t
 ----
 ERROR 42P11: DECLARE CURSOR takes a query
-
-FETCH PRIOR FROM c
-----
-ERROR 0A000: cursors can only go forward
-HINT: Use NEXT, a number, or ALL.

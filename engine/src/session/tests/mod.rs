@@ -20,6 +20,7 @@ mod expressions;
 mod golden;
 mod jobs;
 mod large;
+mod locks;
 mod memory;
 mod pushdown;
 mod rights;

@@ -227,6 +227,12 @@ BEGIN; LOCK TABLE made
 ERROR 0A000: LOCK TABLE in a mode that holds off readers or writers is not supported
 HINT: Transactions are serializable; use SELECT ... FOR UPDATE to lock rows. ACCESS SHARE, ROW SHARE and ROW EXCLUSIVE mode are supported: they hold off changes of the table's definition.
 
+ROLLBACK; CREATE ROLE logger; GRANT INSERT ON made TO logger
+----
+
+BEGIN; SET ROLE logger; LOCK made IN ROW EXCLUSIVE MODE; LOCK made IN SHARE MODE
+----
+
 ROLLBACK; BEGIN; LOCK TABLE made, none IN ACCESS SHARE MODE
 ----
 WARNING: there is no transaction in progress

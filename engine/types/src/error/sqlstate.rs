@@ -144,6 +144,7 @@ codes! {
     "23503" FOREIGN_KEY_VIOLATION "foreign_key_violation";
     "23505" UNIQUE_VIOLATION "unique_violation";
     "23514" CHECK_VIOLATION "check_violation";
+    "24000" INVALID_CURSOR_STATE "invalid_cursor_state";
     "25000" INVALID_TRANSACTION_STATE "invalid_transaction_state";
     "25001" ACTIVE_SQL_TRANSACTION "active_sql_transaction";
     "25006" READ_ONLY_SQL_TRANSACTION "read_only_sql_transaction";

@@ -1,0 +1,192 @@
+//! COPY's binary layout, with values in the binary format of the protocol.
+//!
+//! ```text
+//!   header    PGCOPY\n\377\r\n\0   i32 flags   i32 length of an extension, which follows
+//!   row       i16 fields, then for each an i32 length (-1 is NULL) and its bytes
+//!   trailer   i16 -1
+//! ```
+//! Invariant: what is buffered is at most the unfinished row, and that is bounded by `MAX_LINE`.
+
+use super::{MAX_LINE, bad};
+use crate::Row;
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Encoding, Type, Value};
+
+const SIGNATURE: &[u8] = b"PGCOPY\n\xff\r\n\0";
+/// The beginning of the data, without flags or an extension.
+pub const HEADER: &[u8] = b"PGCOPY\n\xff\r\n\0\0\0\0\0\0\0\0\0";
+/// The end of the data.
+pub const TRAILER: &[u8] = &[0xff, 0xff];
+
+/// Appends one row.
+pub fn encode_row(row: &[Value], types: &[Type], encoding: Encoding, out: &mut Vec<u8>) -> Result<()> {
+    out.extend_from_slice(&i16::try_from(types.len()).unwrap_or(i16::MAX).to_be_bytes());
+    row.iter().zip(types).try_for_each(|(value, ty)| encoding.encode_binary(value, ty, out))
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stage {
+    Header,
+    Rows,
+    Ended,
+}
+
+/// Cuts incoming bytes into rows.
+#[derive(Debug)]
+pub struct RowDecoder {
+    table: String,
+    columns: Vec<(String, Type)>,
+    encoding: Encoding,
+    buffer: Vec<u8>,
+    stage: Stage,
+    number: u64,
+}
+
+/// The bytes that have come. A read gives `None` if they end before it does.
+struct Reader<'a>(&'a [u8]);
+
+impl<'a> Reader<'a> {
+    fn bytes(&mut self, length: usize) -> Option<&'a [u8]> {
+        self.0.split_off(..length)
+    }
+
+    fn int(&mut self) -> Option<i32> {
+        Some(i32::from_be_bytes(self.bytes(4)?.try_into().ok()?))
+    }
+
+    fn short(&mut self) -> Option<i16> {
+        Some(i16::from_be_bytes(self.bytes(2)?.try_into().ok()?))
+    }
+}
+
+impl RowDecoder {
+    /// A decoder at the beginning of the data for these columns of a table.
+    pub fn new(table: &str, names: &[String], types: &[Type], encoding: Encoding) -> RowDecoder {
+        let columns = names.iter().cloned().zip(types.iter().cloned()).collect();
+        RowDecoder { table: table.to_owned(), columns, encoding, buffer: Vec::new(), stage: Stage::Header, number: 0 }
+    }
+
+    /// Takes a piece of the data, and gives `out` the rows that it completes with their numbers.
+    pub fn feed(&mut self, data: &[u8], mut out: impl FnMut(u64, Row)) -> Result<()> {
+        let mut buffer = std::mem::take(&mut self.buffer);
+        buffer.extend_from_slice(data);
+        let mut rest = buffer.as_slice();
+        while !rest.is_empty() {
+            let mut reader = Reader(rest);
+            let read = match self.stage {
+                Stage::Header => header(&mut reader).map(|read| read.map(|()| self.stage = Stage::Rows)),
+                Stage::Rows => self.row(&mut reader, &mut out),
+                Stage::Ended => Some(Err(self.located(bad("received copy data after EOF marker")))),
+            };
+            let Some(read) = read else { break };
+            read?;
+            rest = reader.0;
+        }
+        if rest.len() > MAX_LINE {
+            return Err(self.located(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, "row of COPY data is too long")));
+        }
+        let used = buffer.len() - rest.len();
+        buffer.drain(..used);
+        self.buffer = buffer;
+        Ok(())
+    }
+
+    /// The data are complete. As in PostgreSQL, they may lack the trailer.
+    pub fn finish(&self) -> Result<()> {
+        match self.stage {
+            Stage::Header => Err(bad("COPY file signature not recognized")),
+            _ if self.buffer.is_empty() => Ok(()),
+            _ => Err(self.located(bad("unexpected EOF in COPY data"))),
+        }
+    }
+
+    fn row(&mut self, reader: &mut Reader<'_>, out: &mut impl FnMut(u64, Row)) -> Option<Result<()>> {
+        let (count, expected) = (reader.short()?, self.columns.len());
+        if count == -1 {
+            self.stage = Stage::Ended;
+            return Some(Ok(()));
+        }
+        if usize::try_from(count) != Ok(expected) {
+            let message = format!("row field count is {count}, expected {expected}");
+            return Some(Err(self.located(Error::new(SqlState::BAD_COPY_FILE_FORMAT, message))));
+        }
+        // Values are decoded only once the row is whole, however many pieces it comes in.
+        let mut fields = Vec::with_capacity(expected);
+        for _ in 0..expected {
+            fields.push(match reader.int()? {
+                -1 => None,
+                ..-1 => return Some(Err(self.located(bad("invalid field size")))),
+                length => Some(reader.bytes(length.unsigned_abs() as usize)?),
+            });
+        }
+        self.number += 1;
+        Some(self.values(&fields).map(|row| out(self.number, row)))
+    }
+
+    fn values(&self, fields: &[Option<&[u8]>]) -> Result<Row> {
+        let value = |(field, (name, ty)): (&Option<&[u8]>, &(String, Type))| {
+            let value = field.map_or(Ok(Value::Null), |bytes| self.encoding.decode_binary(bytes, ty));
+            value.map_err(|error| {
+                error.with_context(format!("COPY {}, line {}, column {name}", self.table, self.number))
+            })
+        };
+        fields.iter().zip(&self.columns).map(value).collect()
+    }
+
+    fn located(&self, error: Error) -> Error {
+        error.with_context(format!("COPY {}, line {}", self.table, self.number + 1))
+    }
+}
+
+fn header(reader: &mut Reader<'_>) -> Option<Result<()>> {
+    if reader.bytes(SIGNATURE.len())? != SIGNATURE {
+        return Some(Err(bad("COPY file signature not recognized")));
+    }
+    if reader.int()? >> 16 != 0 {
+        return Some(Err(bad("unrecognized critical flags in COPY file header")));
+    }
+    match usize::try_from(reader.int()?) {
+        Ok(extension) => reader.bytes(extension).map(|_| Ok(())),
+        Err(_) => Some(Err(bad("invalid COPY file header (missing length)"))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    const TYPES: [Type; 2] = [Type::Int4, Type::Text];
+
+    fn read(pieces: &[&[u8]], encoding: Encoding) -> Result<Vec<Row>> {
+        let (mut decoder, mut rows) = (RowDecoder::new("t", &["a".into(), "b".into()], &TYPES, encoding), Vec::new());
+        for piece in pieces {
+            decoder.feed(piece, |_, row| rows.push(row))?;
+        }
+        decoder.finish().map(|()| rows)
+    }
+
+    #[test]
+    fn rows_are_read_back_wherever_the_data_are_cut() {
+        let rows = vec![vec![Value::Int4(7), Value::text("5 €")], vec![Value::Null, Value::text("")]];
+        for encoding in [Encoding::Utf8, Encoding::Win1252] {
+            let mut data = HEADER.to_vec();
+            rows.iter().for_each(|row| encode_row(row, &TYPES, encoding, &mut data).unwrap());
+            assert_eq!(data.contains(&0x80), encoding == Encoding::Win1252);
+            assert!(read(&[&data[..data.len() - 1]], encoding).unwrap_err().is(SqlState::BAD_COPY_FILE_FORMAT));
+            data.extend_from_slice(TRAILER);
+            for cut in 0..data.len() {
+                assert_eq!(read(&[&data[..cut], &data[cut..]], encoding).unwrap(), rows);
+            }
+            assert!(read(&[&data, b"x"], encoding).unwrap_err().is(SqlState::BAD_COPY_FILE_FORMAT));
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn any_bytes_are_rows_or_an_error(data in prop::collection::vec(prop::sample::select(vec![0u8, 2, 4, 255]), 0..40)) {
+            let bytewise: Vec<&[u8]> = [HEADER].into_iter().chain(data.chunks(1)).collect();
+            prop_assert_eq!(read(&[HEADER, &data], Encoding::Utf8).ok(), read(&bytewise, Encoding::Utf8).ok());
+        }
+    }
+}

@@ -1,0 +1,149 @@
+//! The functions that need the transaction or the locks of their session: advisory locks, its ID, its snapshot.
+//!
+//! Like calls of the cluster they are performed between two evaluations of their row, so each takes effect once.
+
+use crate::{Context, Notice};
+use futures::future::BoxFuture;
+use quorate_planner::catalog::DatabaseId;
+use quorate_storage::Feature;
+use quorate_txn::{Claim, Client, Keeper, LockWait, Scope, Sharing, TxnId};
+use quorate_types::Value;
+use quorate_types::error::{Error, Result, SqlState};
+use std::sync::atomic::{AtomicU64, Ordering};
+
+/// Names that one session may lock at a time. Each of its commits asks for all of them.
+const MOST_LOCKS: usize = 10_000;
+
+/// The state that the statements of one session share.
+#[derive(Debug)]
+pub struct SessionState {
+    /// Its advisory locks, and those of LOCK TABLE.
+    pub keeper: Keeper,
+    /// The answer of `txid_current()` in the open transaction; 0 until it is called.
+    transaction_id: AtomicU64,
+}
+
+impl SessionState {
+    /// The state of a new session.
+    pub fn new(client: Client) -> SessionState {
+        SessionState { keeper: Keeper::new(client), transaction_id: AtomicU64::new(0) }
+    }
+
+    /// Forgets what belonged to the transaction. Its locks are released by the next [`Keeper::settle`].
+    pub fn end_transaction(&self) {
+        self.transaction_id.store(0, Ordering::Relaxed);
+        self.keeper.give_up_since(0);
+    }
+
+    /// The ID that `txid_current()` has drawn for the open transaction.
+    fn transaction_id(&self) -> Option<u64> {
+        Some(self.transaction_id.load(Ordering::Relaxed)).filter(|id| *id != 0)
+    }
+}
+
+/// The request of such a function.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum SessionCall {
+    /// `pg_advisory_lock` and its kin; with [`LockWait::NoWait`], `pg_try_advisory_lock`.
+    Lock(Claim, LockWait),
+    /// `pg_advisory_unlock`, `pg_advisory_unlock_shared`
+    Unlock(Vec<u8>, Sharing),
+    /// `pg_advisory_unlock_all()`
+    UnlockAll,
+    /// `txid_current()`
+    TransactionId,
+    /// `txid_current_if_assigned()`
+    AssignedId,
+    /// `pg_export_snapshot()`
+    ExportSnapshot,
+}
+
+impl SessionCall {
+    /// The type of the future is erased: every evaluation of a row would otherwise contain the oracle's client.
+    pub(crate) fn perform<'a>(&'a self, context: &'a mut Context<'_>) -> BoxFuture<'a, Result<Value>> {
+        Box::pin(self.answer(context))
+    }
+
+    async fn answer(&self, context: &mut Context<'_>) -> Result<Value> {
+        let state = context.env.facts.state.clone();
+        match self {
+            SessionCall::Lock(claim, wait) => lock(context, claim, *wait).await,
+            SessionCall::Unlock(name, sharing) => {
+                let held = state.keeper.give_up(name, *sharing);
+                if !held {
+                    let mode = if *sharing == Sharing::Shared { "ShareLock" } else { "ExclusiveLock" };
+                    let message = format!("you don't own a lock of type {mode}");
+                    context.env.notice(Notice::warning(SqlState::WARNING, message));
+                }
+                Ok(Value::Bool(held))
+            }
+            SessionCall::UnlockAll => {
+                state.keeper.give_up_all();
+                Ok(Value::text(""))
+            }
+            SessionCall::AssignedId if state.transaction_id().is_none() && !context.txn.has_writes() => Ok(Value::Null),
+            SessionCall::TransactionId | SessionCall::AssignedId => {
+                let id = match state.transaction_id() {
+                    Some(id) => id,
+                    None => context.client.oracle().commit_id(context.txn.read_id()).await?.commit_id.0,
+                };
+                state.transaction_id.store(id, Ordering::Relaxed);
+                Ok(Value::Int8(i64::try_from(id).unwrap_or(i64::MAX)))
+            }
+            SessionCall::ExportSnapshot => {
+                context.txn.keep_snapshot();
+                let id = context.txn.read_id().0;
+                Ok(Value::text(format!("{:08X}-{:08X}-1", id >> 32, id & u64::from(u32::MAX))))
+            }
+        }
+    }
+}
+
+async fn lock(context: &mut Context<'_>, claim: &Claim, wait: LockWait) -> Result<Value> {
+    need_named_locks(context.client, "advisory locks")?;
+    let keeper = &context.env.facts.state.keeper;
+    if keeper.names() >= MOST_LOCKS && !keeper.claims(&claim.name) {
+        let message = format!("a session can hold at most {MOST_LOCKS} advisory locks");
+        return Err(Error::new(SqlState::OUT_OF_MEMORY, message).with_hint("Release some, or lock rows instead."));
+    }
+    let granted = context.txn.claim(claim, wait).await?;
+    context.env.effects.get_mut().has_locked |= granted;
+    context.env.row_by_row = true;
+    Ok(if wait == LockWait::Wait { Value::text("") } else { Value::Bool(granted) })
+}
+
+/// Fails while nodes of an earlier release may be in the cluster.
+pub fn need_named_locks(client: &Client, what: &str) -> Result<()> {
+    if client.version().has(Feature::NamedLocks) {
+        return Ok(());
+    }
+    let message = format!("{what} need cluster version {}", Feature::NamedLocks.since());
+    Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first."))
+}
+
+/// The name of an advisory lock. One `bigint` and two `integer`s never name the same lock, nor do keys of two databases.
+pub(crate) fn advisory_name(database: DatabaseId, keys: &[Value]) -> Vec<u8> {
+    let number = |at: usize| keys.get(at).and_then(Value::as_i64).unwrap_or_default();
+    let (kind, key) = match keys.len() {
+        1 => (b'a', number(0)),
+        _ => (b'b', number(0) << 32 | number(1) & i64::from(u32::MAX)),
+    };
+    [&[kind][..], &database.0.to_be_bytes(), &key.to_be_bytes()].concat()
+}
+
+/// The claim of an advisory lock function.
+pub(crate) fn advisory_claim(name: Vec<u8>, shared: bool, of_transaction: bool) -> Claim {
+    let scope = if of_transaction { Scope::Transaction } else { Scope::Session };
+    Claim { name, sharing: sharing(shared), scope }
+}
+
+pub(crate) fn sharing(shared: bool) -> Sharing {
+    if shared { Sharing::Shared } else { Sharing::Exclusive }
+}
+
+/// The ID behind an answer of `pg_export_snapshot()`.
+pub fn snapshot_id(identifier: &str) -> Option<TxnId> {
+    let (high, low) = identifier.strip_suffix("-1")?.split_once('-')?;
+    let half = |digits| u32::from_str_radix(digits, 16).ok().map(u64::from);
+    Some(TxnId(half(high)? << 32 | half(low)?))
+}

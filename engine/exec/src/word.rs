@@ -1,0 +1,35 @@
+//! Words: news of one session that concerns the sessions of all nodes.
+
+use quorate_planner::catalog::{DatabaseId, SequenceId};
+use quorate_txn::Client;
+
+/// Known since `Feature::NamedLocks`. On the wire a letter and an id.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Word {
+    /// `setval` has moved a sequence: the values that nodes have at hand are outdated.
+    SequenceSet(SequenceId),
+    /// The sessions of a database shall end, as it is being dropped.
+    EndSessions(DatabaseId),
+}
+
+impl Word {
+    /// Gives it to the nodes that can be reached, and waits until they have it.
+    pub async fn tell(self, client: &Client) {
+        let (letter, id) = match self {
+            Word::SequenceSet(id) => (b's', id.0),
+            Word::EndSessions(id) => (b'd', id.0),
+        };
+        client.tell_all([&[letter][..], &id.to_be_bytes()].concat()).await;
+    }
+
+    /// `None` for a word of a later release.
+    pub fn from_bytes(bytes: &[u8]) -> Option<Word> {
+        let (letter, id) = bytes.split_first()?;
+        let id = u32::from_be_bytes(id.try_into().ok()?);
+        match letter {
+            b's' => Some(Word::SequenceSet(SequenceId(id))),
+            b'd' => Some(Word::EndSessions(DatabaseId(id))),
+            _ => None,
+        }
+    }
+}

@@ -1,0 +1,61 @@
+//! LOCK TABLE: its tables, those below its views, and the rights that each mode needs.
+
+use super::{Binder, Bound};
+use crate::catalog::acl::{ObjectClass, Rights};
+use crate::catalog::stored::Used;
+use crate::catalog::{Actor, TableId};
+use crate::parser::TableLock;
+use crate::plan::needs::denied_object;
+use crate::plan::{Need, PlanBody};
+use quorate_types::error::Result;
+use sqlparser::ast;
+
+impl Binder<'_> {
+    pub(super) fn lock_tables(&mut self, names: &[ast::ObjectName], mode: TableLock, no_wait: bool) -> Result<Bound> {
+        self.tag = "LOCK TABLE";
+        let mut tables = Vec::with_capacity(names.len());
+        for name in names {
+            let id = self.table_or_view(name)?.id;
+            self.need(Need::Object { class: ObjectClass::Table, id: id.0, rights: any_of(mode), any: true });
+            tables.push(id);
+        }
+        let mut next = 0;
+        while let Some(&id) = tables.get(next) {
+            for below in self.tables_below(id, mode)? {
+                if !tables.contains(&below) {
+                    tables.push(below);
+                }
+            }
+            next += 1;
+        }
+        Ok(Bound::Body(PlanBody::LockTables { mode, tables, no_wait }))
+    }
+
+    /// The tables that a view reads. Its owner must be allowed to lock them.
+    fn tables_below(&self, id: TableId, mode: TableLock) -> Result<Vec<TableId>> {
+        let catalog = self.context.catalog;
+        let view = catalog.table(id).and_then(|table| table.view.as_ref());
+        let Some(view) = view.filter(|view| !view.materialized) else { return Ok(Vec::new()) };
+        let owner = Actor::new(catalog, self.context.path.database, catalog.owner(ObjectClass::Table, id.0));
+        let mut tables = Vec::new();
+        for used in view.query.uses() {
+            let Used::Relation(id) = used else { continue };
+            let Some(table) = catalog.table(TableId(id)) else { continue };
+            if owner.rights_on(catalog, ObjectClass::Table, id).common(any_of(mode)).is_none() {
+                return denied_object(catalog, ObjectClass::Table, id);
+            }
+            tables.push(table.id);
+        }
+        Ok(tables)
+    }
+}
+
+/// The rights of which a mode needs one. Readers may take the modes that hold off no other statement.
+fn any_of(mode: TableLock) -> Rights {
+    let changes = Rights::UPDATE.and(Rights::DELETE).and(Rights::TRUNCATE);
+    match mode {
+        TableLock::AccessShare | TableLock::RowShare => changes.and(Rights::SELECT),
+        TableLock::RowExclusive => changes.and(Rights::SELECT).and(Rights::INSERT),
+        _ => changes,
+    }
+}

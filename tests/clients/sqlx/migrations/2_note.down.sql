@@ -1,0 +1,2 @@
+DROP TABLE note;
+ALTER TABLE account DROP COLUMN balance;

@@ -1,0 +1,162 @@
+//! Sessions on different nodes, step by step under virtual time: advisory and table locks, rights, sequences.
+
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
+
+use quorate_bench::target::{Connection, Target};
+use quorate_storage::mutation::plant;
+use quorate_tests::simulation::{Nodes, Plan, World};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::sleep;
+
+struct Session(Box<dyn Connection>);
+
+impl Session {
+    async fn on(world: &Arc<World>, node: usize) -> Session {
+        Session(Nodes::new(world.clone()).connect(node).await.unwrap())
+    }
+
+    async fn run(&mut self, sql: &str) {
+        self.0.batch(sql).await.unwrap();
+    }
+
+    /// The SQLSTATE of a statement; empty if it succeeds.
+    async fn code(&mut self, sql: &str) -> String {
+        self.0.batch(sql).await.err().map(|error| error.sqlstate).unwrap_or_default()
+    }
+
+    async fn number(&mut self, expression: &str) -> i64 {
+        self.0.query(&format!("SELECT ({expression})::int")).await.unwrap()[0][0].int()
+    }
+}
+
+/// Plays a scene on three nodes, of which the first leads all ranges, with a session on each of the others and a table `t`.
+fn scene<T>(bug: &'static str, play: impl AsyncFnOnce(&Arc<World>, Session, Session) -> T) -> T {
+    plant(bug);
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
+    runtime.block_on(async {
+        let world = World::form(&Plan::of(1, "advisory", 3, 0, &[])).await.unwrap();
+        let (mut second, third) = (Session::on(&world, 1).await, Session::on(&world, 2).await);
+        second.run("CREATE TABLE t (id serial PRIMARY KEY, n INT); INSERT INTO t (n) VALUES (0)").await;
+        assert_eq!(second.number("SELECT count(*) FROM quorate.ranges WHERE lease_holder <> 1").await, 0);
+        let result = play(&world, second, third).await;
+        world.end().await;
+        result
+    })
+}
+
+#[test]
+fn a_lock_of_a_session_outlives_the_leader_that_granted_it() {
+    let play = async |world: &Arc<World>, mut holder: Session, mut other: Session| {
+        holder.run("SELECT pg_advisory_lock(1)").await;
+        other.run("SET lock_timeout = '30s'").await;
+        let crash = async {
+            sleep(Duration::from_secs(1)).await;
+            world.crash(0).await;
+        };
+        let (waited, ()) = tokio::join!(other.code("SELECT pg_advisory_lock(1)"), crash);
+        holder.run("UPDATE t SET n = 1").await;
+        assert_eq!(holder.number("pg_advisory_unlock(1)").await, 1);
+        assert_eq!(other.number("pg_try_advisory_lock(1)").await, 1);
+        waited
+    };
+    assert_eq!(["lock-rows-unread", ""].map(|bug| scene(bug, play)), ["", "55P03"]);
+}
+
+#[test]
+fn a_holder_that_is_paused_past_the_takeover_cannot_commit() {
+    let play = async |world: &Arc<World>, mut holder: Session, mut other: Session| {
+        holder.run("SELECT pg_advisory_lock(1)").await;
+        holder.run("BEGIN ISOLATION LEVEL READ COMMITTED; INSERT INTO t (n) VALUES (1)").await;
+        let process = world.process(1).unwrap();
+        process.pause();
+        other.run("SELECT pg_advisory_lock(1)").await;
+        process.resume();
+        let commit = holder.code("COMMIT").await;
+        sleep(Duration::from_secs(5)).await;
+        assert_eq!(holder.code("SELECT 1").await, "57P01");
+        commit
+    };
+    assert_eq!(["named-locks-unasked", ""].map(|bug| scene(bug, play)), ["", "40001"]);
+}
+
+#[test]
+fn a_deadlock_between_an_advisory_lock_and_a_row_is_found() {
+    scene("", async |_, mut one, mut other| {
+        one.run("SELECT pg_advisory_lock(1)").await;
+        one.run("BEGIN; SELECT 1").await;
+        other.run("BEGIN; UPDATE t SET n = 1").await;
+        let codes = tokio::join!(one.code("UPDATE t SET n = 2"), other.code("SELECT pg_advisory_lock(1)"));
+        assert_eq!(codes, (String::new(), "40P01".to_owned()));
+    });
+}
+
+#[test]
+fn a_table_lock_waits_for_writers_of_other_nodes_and_holds_off_those_that_start_later() {
+    scene("", async |world, mut locker, mut writer| {
+        writer.run("BEGIN; INSERT INTO t (n) VALUES (1)").await;
+        let commit = async {
+            sleep(Duration::from_secs(1)).await;
+            writer.run("COMMIT").await;
+        };
+        tokio::join!(locker.run("BEGIN; LOCK TABLE t IN SHARE MODE"), commit);
+        assert_eq!(locker.number("SELECT count(*) FROM t").await, 2);
+        world.crash(2).await;
+        world.start(2).await.unwrap();
+        let mut writer = Session::on(world, 2).await;
+        writer.run("SET lock_timeout = '1s'").await;
+        assert_eq!(writer.code("DELETE FROM t").await, "55P03");
+        assert_eq!(writer.number("SELECT count(*) FROM t").await, 2);
+        locker.run("COMMIT").await;
+        writer.run("DELETE FROM t").await;
+    });
+}
+
+#[test]
+fn a_table_lock_that_a_node_has_missed_keeps_its_holder_from_committing() {
+    scene("", async |world, mut locker, mut writer| {
+        writer.run("SELECT * FROM t").await;
+        for (from, to) in [(2, 3), (3, 2)] {
+            world.network().set(from, to, |weather| weather.cut = true);
+        }
+        locker.run("BEGIN ISOLATION LEVEL READ COMMITTED; LOCK TABLE t").await;
+        locker.run("INSERT INTO t (n) SELECT max(n) + 1 FROM t").await;
+        writer.run("INSERT INTO t (n) SELECT max(n) + 1 FROM t").await;
+        assert_eq!(locker.code("COMMIT").await, "40001");
+    });
+}
+
+#[test]
+fn revoke_and_drop_role_reach_the_open_transactions_of_other_nodes() {
+    scene("", async |_, mut admin, mut guest| {
+        admin.run("CREATE ROLE guest").await;
+        for level in ["SERIALIZABLE", "REPEATABLE READ", "READ COMMITTED"] {
+            for own_change in ["SELECT 1", "CREATE TABLE own ()"] {
+                admin.run("GRANT ALL ON t TO guest; GRANT ALL ON SCHEMA public TO guest").await;
+                guest.run(&format!("BEGIN ISOLATION LEVEL {level}; SET ROLE guest; {own_change}")).await;
+                admin.run("REVOKE ALL ON t FROM guest").await;
+                assert_eq!(guest.code("SELECT * FROM t").await, "42501", "{level}, {own_change}");
+                guest.run("ROLLBACK").await;
+            }
+        }
+        for (before, after, code) in [
+            ("SELECT 1", "SELECT quorate.create_join_token()", "42501"),
+            ("SELECT 1", "CREATE ROLE again SUPERUSER", "42501"),
+            ("CREATE ROLE again SUPERUSER", "COMMIT", "40001"),
+        ] {
+            admin.run("CREATE ROLE boss SUPERUSER").await;
+            guest.run(&format!("BEGIN; SET ROLE boss; {before}")).await;
+            admin.run("DROP ROLE boss").await;
+            assert_eq!(guest.code(after).await, code, "{after}");
+            guest.run("ROLLBACK").await;
+        }
+    });
+}
+
+#[test]
+fn setval_reaches_the_blocks_of_other_nodes() {
+    scene("", async |_, mut one, mut other| {
+        other.run("SELECT setval('t_id_seq', 500)").await;
+        assert_eq!(one.number("nextval('t_id_seq')").await, 501);
+    });
+}

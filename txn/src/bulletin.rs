@@ -1,0 +1,103 @@
+//! Posts: news that a gateway gives to all nodes, itself among them, before it answers its client.
+//!
+//! A post is sent once, to the nodes that are connected. Its sender learns whether all have answered, and must be right without.
+
+use crate::inspect::Open;
+use crate::service::{MOST_BYTES, kind};
+use crate::timing::SERVICE_CALL;
+use crate::transaction::{Client, Gate, Gates};
+use crate::{Attempt, TxnId};
+use bincode::{Decode, Encode};
+use bytes::Bytes;
+use futures::future::join_all;
+use quorate_net::{Message, codec};
+use quorate_storage::Feature;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
+
+/// Known since `Feature::NamedLocks`. Answered by a list of attempts.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub(crate) enum Post {
+    /// Mark a gate, and name the transactions inside.
+    Close(Gate),
+    /// The catalog has changed at this ID.
+    Catalog(TxnId),
+    /// Bytes for the node's [`Listener`].
+    Word(Vec<u8>),
+}
+
+/// Takes the words that [`Client::tell_all`] sends. It must not block.
+pub trait Listener: Send + Sync {
+    /// A word has come, perhaps late or for the second time.
+    fn hear(&self, word: &[u8]);
+}
+
+/// The receiver of posts on a node.
+pub(crate) struct Bulletin {
+    pub gates: Gates,
+    catalog: AtomicU64,
+    listener: OnceLock<Arc<dyn Listener>>,
+}
+
+impl std::fmt::Debug for Bulletin {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Bulletin").field("gates", &self.gates).field("catalog", &self.catalog).finish_non_exhaustive()
+    }
+}
+
+impl Bulletin {
+    pub fn new(open: Arc<Open>) -> Bulletin {
+        Bulletin { gates: Gates::new(open), catalog: AtomicU64::new(0), listener: OnceLock::new() }
+    }
+
+    pub fn read(&self, post: &Post) -> Vec<Attempt> {
+        match post {
+            Post::Close(gate) => return self.gates.close(*gate),
+            Post::Catalog(id) => drop(self.catalog.fetch_max(id.0, Ordering::Relaxed)),
+            Post::Word(word) => self.listener.get().into_iter().for_each(|listener| listener.hear(word)),
+        }
+        Vec::new()
+    }
+}
+
+impl Client {
+    /// The answers of the nodes, and whether none is missing.
+    pub(crate) async fn post(&self, post: &Post) -> (Vec<Attempt>, bool) {
+        let mut attempts = self.server().bulletin.read(post);
+        let Some(transport) = self.router().transport() else { return (attempts, true) };
+        let (payload, known) = (Bytes::from(codec::encode(post)), self.version().has(Feature::NamedLocks));
+        let calls = transport.reachable().into_iter().map(|(peer, connected)| {
+            let message = (connected && known).then(|| Message { kind: kind::POST, payload: payload.clone() });
+            async move {
+                let answer = transport.call(peer, message?, SERVICE_CALL).await.ok()?;
+                codec::decode::<Vec<Attempt>>(&answer, MOST_BYTES).ok()
+            }
+        });
+        let answers = join_all(calls).await;
+        let all_answered = answers.iter().all(Option::is_some);
+        attempts.extend(answers.into_iter().flatten().flatten());
+        (attempts, all_answered)
+    }
+
+    /// Tells the nodes that can be reached of a change of the catalog that open transactions shall notice.
+    #[crate::boxed]
+    pub async fn post_catalog(&self, changed_at: TxnId) {
+        self.post(&Post::Catalog(changed_at)).await;
+    }
+
+    /// The newest change that [`Client::post_catalog`] has told this node of.
+    pub fn posted_catalog(&self) -> TxnId {
+        TxnId(self.server().bulletin.catalog.load(Ordering::Relaxed))
+    }
+
+    /// Gives a word to the listeners of the nodes that can be reached, and waits until they have it.
+    #[crate::boxed]
+    pub async fn tell_all(&self, word: Vec<u8>) {
+        self.post(&Post::Word(word)).await;
+    }
+
+    /// Sets the listener of this node. The first one stays.
+    pub fn listen(&self, listener: Arc<dyn Listener>) {
+        self.server().bulletin.listener.get_or_init(|| listener);
+    }
+}

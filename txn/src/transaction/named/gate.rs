@@ -1,0 +1,221 @@
+//! Gates: locks that many statements need and few transactions conflict with, such as those of tables.
+//!
+//! ```text
+//!   pass    a note in the memory of the own node, unless the gate is marked there
+//!   close   lock the gate's name ─► mark the gate on all nodes ─► wait until the transactions inside have ended
+//!   marked  wait for the lock of the name ─► remove the mark ─► pass
+//! ```
+//! So opening takes no message: a mark that has outlived its lock costs one statement one request. A node that has just started has
+//! missed all marks, and takes every gate for marked until it has found that none is closed.
+//!
+//! Invariant: on a node that has answered, every transaction is either waited for or meets the mark.
+
+use super::hold::Hold;
+use super::{Claim, Scope, Sharing, key};
+use crate::Attempt;
+use crate::api::LockWait;
+use crate::bulletin::Post;
+use crate::error::{Error, Result, RetryReason};
+use crate::inspect::Open;
+use crate::lock::Owner;
+use crate::transaction::Transaction;
+use bincode::{Decode, Encode};
+use parking_lot::Mutex;
+use quorate_net::Backoff;
+use quorate_storage::Feature;
+use smallvec::SmallVec;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The name that every transaction shares which has closed a gate.
+const ANY: &[u8] = b"G";
+/// Pauses between two looks at the transactions inside a gate.
+const PAUSES: Backoff = Backoff::new(Duration::from_millis(1), Duration::from_millis(25));
+
+/// One of the gates of an object. A transaction that passes it passes those of the lower levels too.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+pub struct Gate {
+    pub object: u32,
+    pub level: u8,
+}
+
+/// The gates that a transaction has passed.
+pub(crate) type Passed = SmallVec<[Gate; 4]>;
+
+impl Gate {
+    fn name(self) -> Vec<u8> {
+        [&b"g"[..], &self.object.to_be_bytes(), &[self.level]].concat()
+    }
+
+    fn is_among(self, passed: &[Gate]) -> bool {
+        passed.iter().any(|passed| passed.object == self.object && passed.level >= self.level)
+    }
+
+    fn and_lower(self) -> impl Iterator<Item = Gate> {
+        (0..=self.level).map(move |level| Gate { level, ..self })
+    }
+}
+
+/// The marks of a node.
+#[derive(Debug)]
+pub(crate) struct Gates {
+    open: Arc<Open>,
+    /// Held for moments, before the mutex of `open`.
+    marks: Mutex<Marks>,
+}
+
+#[derive(Debug, Default)]
+struct Marks {
+    /// Each with the number of its latest marking.
+    marked: BTreeMap<Gate, u64>,
+    markings: u64,
+    /// The node has seen a moment without closed gates, so it has missed no mark.
+    complete: bool,
+    /// Until then, the gates that it has marked by itself.
+    suspected: BTreeSet<Gate>,
+}
+
+impl Marks {
+    fn mark(&mut self, gate: Gate) {
+        self.markings += 1;
+        self.marked.insert(gate, self.markings);
+    }
+}
+
+impl Gates {
+    pub fn new(open: Arc<Open>) -> Gates {
+        Gates { open, marks: Mutex::default() }
+    }
+
+    /// Marks a gate, and returns the transactions inside.
+    pub fn close(&self, gate: Gate) -> Vec<Attempt> {
+        self.marks.lock().mark(gate);
+        self.open.passed(|passed| gate.is_among(passed))
+    }
+
+    /// Lets a transaction pass all of `gates` or none; returns the mark that stops it. It has locked the names of `own`.
+    fn enter(&self, marks: &Marks, first: Attempt, gates: &[Gate], own: &[Gate]) -> Option<(Gate, u64)> {
+        self.open.passes(first, |passed| {
+            if !marks.marked.is_empty() {
+                let all = gates.iter().flat_map(|gate| gate.and_lower());
+                let mut new = all.filter(|gate| !gate.is_among(passed) && !own.contains(gate));
+                if let Some(mark) = new.find_map(|gate| Some((gate, *marks.marked.get(&gate)?))) {
+                    return Some(mark);
+                }
+            }
+            for gate in gates {
+                if !gate.is_among(passed) {
+                    passed.push(*gate);
+                }
+            }
+            None
+        })
+    }
+}
+
+impl Transaction {
+    fn gates(&self) -> &Gates {
+        &self.client.server().bulletin.gates
+    }
+
+    /// Passes the gates if that takes no request.
+    pub fn passes_at_once(&self, gates: &[Gate]) -> bool {
+        let marks = self.gates().marks.lock();
+        (marks.complete || !self.client.version().has(Feature::NamedLocks))
+            && self.gates().enter(&marks, self.first, gates, &[]).is_none()
+    }
+
+    /// Passes the gates once they are open. Returns whether one was marked: then S may be older than what happened behind it.
+    ///
+    /// # Errors
+    /// [`Error::LockNotAvailable`] if `wait` says not to wait; otherwise as [`Transaction::claim`].
+    #[crate::boxed]
+    pub async fn pass(&self, gates: &[Gate], wait: LockWait) -> Result<bool> {
+        self.complete_marks(gates).await?;
+        let (mut own, mut turn, mut was_marked) = (Vec::new(), None::<Arc<Hold>>, false);
+        loop {
+            let stopped = self.gates().enter(&self.gates().marks.lock(), self.first, gates, &own);
+            if let Some(turn) = turn.take() {
+                turn.release().await;
+            }
+            let Some((gate, marking)) = stopped else { return Ok(was_marked) };
+            was_marked = true;
+            if self.keeper()?.claims(&gate.name()) {
+                self.lock_name(gate.name(), Sharing::Exclusive, wait).await?;
+                own.push(gate);
+                continue;
+            }
+            turn = Some(self.await_turn(gate, wait).await?);
+            let mut marks = self.gates().marks.lock();
+            if marks.marked.get(&gate) == Some(&marking) {
+                marks.marked.remove(&gate);
+            }
+        }
+    }
+
+    async fn await_turn(&self, gate: Gate, wait: LockWait) -> Result<Arc<Hold>> {
+        let hold = Hold::new(&self.client, key(b'l', &gate.name()), self.read_id);
+        let _waiting = self.link_with(self.keeper()?.clone(), Owner { attempt: hold.attempt, start: self.start });
+        let granted = self.in_time(hold.lock(Sharing::Exclusive, wait, self.start, self.read_id)).await?;
+        if granted { Ok(hold) } else { Err(Error::LockNotAvailable { key: gate.name() }) }
+    }
+
+    /// Makes up for the marks that the node may have missed before it started.
+    async fn complete_marks(&self, gates: &[Gate]) -> Result<()> {
+        if self.gates().marks.lock().complete || !self.client.version().has(Feature::NamedLocks) {
+            return Ok(());
+        }
+        let any = Hold::new(&self.client, key(b'l', ANY), self.read_id);
+        let none_closed = any.lock(Sharing::Exclusive, LockWait::NoWait, self.start, self.read_id).await?;
+        any.release().await;
+        let mut marks = self.gates().marks.lock();
+        marks.complete |= none_closed;
+        for gate in gates.iter().flat_map(|gate| gate.and_lower()) {
+            if !marks.complete && marks.suspected.insert(gate) {
+                marks.mark(gate);
+            }
+        }
+        Ok(())
+    }
+
+    /// Locks a name until the transaction ends.
+    ///
+    /// # Errors
+    /// As [`Transaction::pass`].
+    pub async fn lock_name(&self, name: Vec<u8>, sharing: Sharing, wait: LockWait) -> Result<()> {
+        let claim = Claim { name, sharing, scope: Scope::Transaction };
+        if self.claim(&claim, wait).await? { Ok(()) } else { Err(Error::LockNotAvailable { key: claim.name }) }
+    }
+
+    /// Closes a gate to other transactions until this one ends, and waits for those inside. Returns whether all nodes have
+    /// answered; the transactions of a silent one are neither waited for nor kept out.
+    ///
+    /// # Errors
+    /// As [`Transaction::pass`].
+    #[crate::boxed]
+    pub async fn close_gate(&self, gate: Gate, sharing: Sharing, wait: LockWait) -> Result<bool> {
+        self.lock_name(ANY.to_vec(), Sharing::Shared, LockWait::Wait).await?;
+        self.lock_name(gate.name(), sharing, wait).await?;
+        self.in_time(self.drain(gate, wait)).await
+    }
+
+    async fn drain(&self, gate: Gate, wait: LockWait) -> Result<bool> {
+        let waiting = self.link_with(self.keeper()?.clone(), Owner { attempt: self.attempt, start: self.start });
+        let mut pauses = PAUSES;
+        loop {
+            let (mut inside, all_answered) = self.client.post(&Post::Close(gate)).await;
+            inside.retain(|other| *other != self.attempt);
+            if inside.is_empty() {
+                return Ok(all_answered);
+            }
+            if wait != LockWait::Wait {
+                return Err(Error::LockNotAvailable { key: gate.name() });
+            }
+            if let Some(circle) = waiting.waits_for(inside) {
+                return Err(Error::Retry(RetryReason::Deadlock { circle }));
+            }
+            pauses.wait(self.client.router().runtime()).await;
+        }
+    }
+}

@@ -1,0 +1,132 @@
+//! The volatile lock of one key, under an attempt that exists for nothing else.
+
+use super::Sharing;
+use crate::api::{Holding, LockMode, LockWait, Read, Reply, Request, TxnMeta};
+use crate::coordinator::unexpected;
+use crate::error::{Error, Result, RetryReason};
+use crate::lock::Grant;
+use crate::router::Answer;
+use crate::transaction::Client;
+use crate::transaction::handle::unlock;
+use crate::{Attempt, StartId, TxnId};
+use parking_lot::Mutex;
+use quorate_storage::Span;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::oneshot;
+
+/// How long a release is waited for, so that the key is free when the client gets its answer.
+const RELEASING: Duration = Duration::from_secs(1);
+
+/// A lock that is held or asked for. Dropping it releases the lock, and ends a request that still waits.
+#[derive(Debug)]
+pub(super) struct Hold {
+    client: Client,
+    key: Vec<u8>,
+    pub attempt: Attempt,
+    /// Held for moments only.
+    state: Mutex<State>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    /// The first grant. A later one has another name if the lock was lost in between, and does not make up for that.
+    grant: Option<Grant>,
+    /// Counts exclusive requests. Shared ones have order 0, and stay when those are given back.
+    order: u32,
+    released: bool,
+}
+
+impl Hold {
+    pub fn new(client: &Client, key: Vec<u8>, birth: TxnId) -> Arc<Hold> {
+        let attempt = client.begin_locking(client.next_attempt(birth));
+        Arc::new(Hold { client: client.clone(), key, attempt, state: Mutex::default() })
+    }
+
+    /// An age that goes before all transactions in a queue: for a holder, which the others wait for anyway.
+    pub fn foremost(&self) -> StartId {
+        StartId { read_id: TxnId(0), first: self.attempt }
+    }
+
+    /// Asks for the lock; `false` if another holder is in the way and `wait` says not to wait.
+    pub async fn lock(&self, sharing: Sharing, wait: LockWait, start: StartId, read_id: TxnId) -> Result<bool> {
+        let (mode, order) = match sharing {
+            Sharing::Shared => (LockMode::Share, 0),
+            Sharing::Exclusive => {
+                let mut state = self.state.lock();
+                state.order += 1;
+                (LockMode::Update, state.order)
+            }
+        };
+        let meta = TxnMeta { attempt: self.attempt, start, read_id };
+        let request = || {
+            let reads = vec![Read::Get { key: self.key.clone() }];
+            Request::Lock { meta, reads, lock: (mode, wait), speculative: false, order, held: None }
+        };
+        let router = self.client.router();
+        loop {
+            let route = router.locate(&self.key).await?;
+            return match router.send(&route, request).await.answer {
+                Answer::Reply(Reply::Locked { grant: Some(grant), .. }) => {
+                    self.state.lock().grant.get_or_insert(grant);
+                    Ok(true)
+                }
+                Answer::Reply(Reply::LockNotAvailable { .. }) => Ok(false),
+                Answer::Reply(Reply::Deadlock { circle }) => Err(Error::Retry(RetryReason::Deadlock { circle })),
+                Answer::Reply(Reply::Aborted) => Err(Error::Retry(RetryReason::Aborted)),
+                Answer::Reply(Reply::TooOld { floor }) => Err(Error::TooOld { read_id, floor }),
+                Answer::Reply(other) => Err(unexpected(&other)),
+                Answer::Moved => continue,
+                Answer::Unavailable => Err(Error::Unavailable(Some(route.descriptor.id))),
+            };
+        }
+    }
+
+    /// Turns an exclusive lock into a shared one, without a moment in which the key is free.
+    pub async fn share(&self) -> Result<()> {
+        let read_id = self.client.oracle().read_id().await?.read_id;
+        self.lock(Sharing::Shared, LockWait::NoWait, self.foremost(), read_id).await?;
+        let (attempt, up_to) = (self.attempt, self.state.lock().order);
+        let request = || Request::UnlockSince { attempt, after: 0, up_to };
+        self.client.router().send_to_key(&self.key, request).await.map(drop)
+    }
+
+    /// The lock as a commit asks for it, once it has been granted.
+    pub fn holding(&self) -> Option<(Span, Holding)> {
+        let grant = self.state.lock().grant?;
+        Some((Span::point(&self.key), Holding { owner: self.attempt, grant }))
+    }
+
+    /// Whether its range says that the lock is gone.
+    pub async fn is_lost(&self) -> bool {
+        let holdings = Vec::from_iter(self.holding());
+        self.client.coordinator().ask_for_locks(&holdings).await == Err(Error::Retry(RetryReason::LocksLost))
+    }
+
+    pub async fn release(&self) {
+        if let Some(released) = self.start_release() {
+            self.client.router().runtime().timeout(RELEASING, released).await;
+        }
+    }
+
+    fn start_release(&self) -> Option<oneshot::Receiver<()>> {
+        if std::mem::replace(&mut self.state.lock().released, true) {
+            return None;
+        }
+        self.client.end_locking(self.attempt);
+        tokio::runtime::Handle::try_current().ok()?;
+        let (router, span, attempt) = (Arc::clone(self.client.router()), Span::point(&self.key), self.attempt);
+        let (done, released) = oneshot::channel();
+        self.client.router().tasks().spawn(async move {
+            unlock(&router, span, || Request::Unlock { attempt }).await;
+            drop(done);
+        });
+        Some(released)
+    }
+}
+
+impl Drop for Hold {
+    fn drop(&mut self) {
+        drop(self.start_release());
+    }
+}

@@ -1,0 +1,365 @@
+//! The claims of one session, and the locks that back them.
+//!
+//! A statement may be run again, so its claims can be taken back, and what it gives up stays locked until it is over
+//! ([`Keeper::settle`]).
+//!
+//! Invariant: the lock of a name is at least as strong as its claims.
+
+use super::hold::Hold;
+use super::key;
+use super::lasting::{self, Lasting};
+use crate::api::{Holding, LockWait};
+use crate::error::{Error, Result};
+use crate::lock::Owner;
+use crate::transaction::{Client, Transaction};
+use crate::{Attempt, TxnId};
+use bincode::{Decode, Encode};
+use parking_lot::Mutex;
+use quorate_storage::Span;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use tokio::sync::Notify;
+
+/// Whether other sessions may hold a name at the same time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+pub enum Sharing {
+    /// Beside other shared claims.
+    Shared,
+    /// Beside no claim of another session.
+    Exclusive,
+}
+
+/// How long a claim lasts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Scope {
+    /// Until the transaction ends. A crash of the lock's leader takes it away, and the transaction cannot commit.
+    Transaction,
+    /// Until it is given up as often as it was made. It outlives crashes of other nodes.
+    Session,
+}
+
+/// A request for a named lock.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Claim {
+    /// No name may be the beginning of another.
+    pub name: Vec<u8>,
+    pub sharing: Sharing,
+    pub scope: Scope,
+}
+
+/// The named locks of a session. Clones share them; the last one to go releases them.
+#[derive(Clone, Debug, quorate_derive::SendSync)]
+pub struct Keeper(pub(super) Arc<Shared>);
+
+#[derive(Debug)]
+pub(super) struct Shared {
+    pub client: Client,
+    /// Held for moments only.
+    pub state: Mutex<State>,
+    /// Some lock may be stronger than its claims, or the running statement has changed a count.
+    unsettled: AtomicBool,
+    lost: AtomicBool,
+    loss: Notify,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct State {
+    pub names: BTreeMap<Vec<u8>, Kept>,
+    /// Counts the claims of transactions.
+    serial: u64,
+    /// Whether the task runs that mends the locks of the session.
+    pub tended: bool,
+}
+
+/// The claims on one name, by [`Sharing`].
+#[derive(Debug)]
+pub(super) struct Kept {
+    pub hold: Arc<Hold>,
+    /// The strongest mode that `hold` may have.
+    pub asked: Sharing,
+    pub lasting: Option<Lasting>,
+    session: [Count; 2],
+    /// The serial number of the transaction's first claim.
+    transaction: [Option<u64>; 2],
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Count {
+    held: u64,
+    /// Of these, the ones that the running statement has made, and has given up.
+    made: u64,
+    given_up: u64,
+}
+
+impl Kept {
+    fn strongest(claimed: impl Fn(usize) -> bool) -> Option<Sharing> {
+        [Sharing::Exclusive, Sharing::Shared].into_iter().find(|sharing| claimed(*sharing as usize))
+    }
+
+    pub fn of_session(&self) -> Option<Sharing> {
+        Kept::strongest(|at| self.session[at].held > 0)
+    }
+
+    fn claimed(&self) -> Option<Sharing> {
+        Kept::strongest(|at| self.session[at].held > 0 || self.transaction[at].is_some())
+    }
+
+    fn is_too_strong(&self) -> bool {
+        Some(self.asked) > self.claimed() || self.lasting.as_ref().map(|lasting| lasting.sharing) > self.of_session()
+    }
+}
+
+impl Keeper {
+    /// A keeper without claims.
+    pub fn new(client: Client) -> Keeper {
+        let (state, unsettled, lost, loss) = Default::default();
+        Keeper(Arc::new(Shared { client, state, unsettled, lost, loss }))
+    }
+
+    /// The number of names that it locks.
+    pub fn names(&self) -> usize {
+        self.0.state.lock().names.len()
+    }
+
+    /// Whether it has a claim of this scope.
+    pub fn has_claims(&self, scope: Scope) -> bool {
+        self.0.state.lock().names.values().any(|kept| match scope {
+            Scope::Session => kept.of_session().is_some(),
+            Scope::Transaction => kept.transaction != [None; 2],
+        })
+    }
+
+    /// Whether it has any claim on a name.
+    pub fn claims(&self, name: &[u8]) -> bool {
+        self.0.state.lock().names.get(name).is_some_and(|kept| kept.claimed().is_some())
+    }
+
+    /// Gives up one claim of the session; `false` if there is none.
+    pub fn give_up(&self, name: &[u8], sharing: Sharing) -> bool {
+        let mut state = self.0.state.lock();
+        let count = state.names.get_mut(name).map(|kept| &mut kept.session[sharing as usize]);
+        let Some(count) = count.filter(|count| count.given_up < count.held) else { return false };
+        count.given_up += 1;
+        self.0.unsettled.store(true, Ordering::Relaxed);
+        true
+    }
+
+    /// Gives up all claims of the session.
+    pub fn give_up_all(&self) {
+        self.change(|kept| kept.session.iter_mut().for_each(|count| count.given_up = count.held));
+    }
+
+    /// The running statement begins anew: the session has the claims that it had before it.
+    pub fn undo_statement(&self) {
+        self.change(|kept| {
+            kept.session = kept.session.map(|count| Count { held: count.held - count.made, ..Count::default() });
+        });
+    }
+
+    /// A position among the claims of the transaction, for a savepoint.
+    pub fn mark(&self) -> u64 {
+        self.0.state.lock().serial
+    }
+
+    /// Gives up the claims that the transaction has made since a mark; since 0, all.
+    pub fn give_up_since(&self, mark: u64) {
+        self.change(|kept| kept.transaction = kept.transaction.map(|first| first.filter(|first| *first <= mark)));
+    }
+
+    fn change(&self, change: impl FnMut(&mut Kept)) {
+        let mut state = self.0.state.lock();
+        state.names.values_mut().for_each(change);
+        if !state.names.is_empty() {
+            self.0.unsettled.store(true, Ordering::Relaxed);
+        }
+    }
+
+    /// Ends a statement: releases the locks that no claim needs any more.
+    pub async fn settle(&self) {
+        if self.0.unsettled.load(Ordering::Relaxed) {
+            self.settle_all().await;
+        }
+    }
+
+    #[crate::boxed]
+    async fn settle_all(&self) {
+        self.change(|kept| {
+            kept.session = kept.session.map(|count| Count { held: count.held - count.given_up, ..Count::default() });
+        });
+        let too_strong = |(name, kept): (&Vec<u8>, &Kept)| kept.is_too_strong().then(|| name.clone());
+        let names: Vec<Vec<u8>> = self.0.state.lock().names.iter().filter_map(too_strong).collect();
+        let mut failed = false;
+        for name in names {
+            if let Err(error) = self.weaken(&name).await {
+                tracing::debug!(%error, "a named lock stays stronger than its claims for now");
+                failed = true;
+            }
+        }
+        self.0.unsettled.store(failed, Ordering::Relaxed);
+    }
+
+    /// Brings the lock of a name down to its claims: the row first, which waiting sessions look for.
+    async fn weaken(&self, name: &[u8]) -> Result<()> {
+        lasting::weaken(self, name).await?;
+        let Some((hold, asked, claimed)) = self.with(name, |kept| (kept.hold.clone(), kept.asked, kept.claimed()))
+        else {
+            return Ok(());
+        };
+        match claimed {
+            None => {
+                self.0.state.lock().names.remove(name);
+                hold.release().await;
+            }
+            Some(claimed) if claimed < asked => {
+                hold.share().await?;
+                self.with(name, |kept| kept.asked = claimed);
+            }
+            Some(_) => {}
+        }
+        Ok(())
+    }
+
+    /// Whether a lock of the session has gone to others while its node was silent. Such a session commits nothing any more.
+    pub fn is_lost(&self) -> bool {
+        self.0.lost.load(Ordering::Acquire)
+    }
+
+    /// Waits until [`Keeper::is_lost`] holds.
+    pub async fn lost(&self) {
+        loop {
+            let loss = self.0.loss.notified();
+            if self.is_lost() {
+                return;
+            }
+            loss.await;
+        }
+    }
+
+    pub(super) fn lose(&self) {
+        self.0.lost.store(true, Ordering::Release);
+        self.0.loss.notify_waiters();
+    }
+
+    pub(super) fn with<T>(&self, name: &[u8], look: impl FnOnce(&mut Kept) -> T) -> Option<T> {
+        self.0.state.lock().names.get_mut(name).map(look)
+    }
+
+    /// The attempts that others may wait for.
+    pub(super) fn attempts(&self) -> Vec<Attempt> {
+        self.0.state.lock().names.values().map(|kept| kept.hold.attempt).collect()
+    }
+
+    /// A claim that a row backs depends on the sign of life alone.
+    pub(super) fn add_holdings(&self, all: &mut Vec<(Span, Holding)>) {
+        for kept in self.0.state.lock().names.values() {
+            let lasting = kept.lasting.as_ref().filter(|_| kept.of_session().is_some());
+            all.extend(lasting.and_then(|lasting| lasting.sign.holding()));
+            if kept.claimed() > kept.of_session() {
+                all.extend(kept.hold.holding());
+            }
+        }
+    }
+
+    fn covers(&self, claim: &Claim) -> bool {
+        let held = |kept: &mut Kept| if claim.scope == Scope::Session { kept.of_session() } else { kept.claimed() };
+        self.with(&claim.name, held).flatten() >= Some(claim.sharing)
+    }
+
+    fn count(&self, claim: &Claim) {
+        let mut state = self.0.state.lock();
+        state.serial += 1;
+        let (serial, at) = (state.serial, claim.sharing as usize);
+        let Some(kept) = state.names.get_mut(&claim.name) else { return };
+        match claim.scope {
+            Scope::Transaction => kept.transaction[at] = kept.transaction[at].or(Some(serial)),
+            Scope::Session => {
+                kept.session[at].held += 1;
+                kept.session[at].made += 1;
+            }
+        }
+        self.0.unsettled.store(true, Ordering::Relaxed);
+    }
+
+    /// The hold of a name that is about to be asked for, and whether the session has a claim on it already. If the request is
+    /// cancelled, the next [`Keeper::settle`] clears away what is left of it.
+    fn prepare(&self, claim: &Claim, birth: TxnId) -> (Arc<Hold>, bool) {
+        self.0.unsettled.store(true, Ordering::Relaxed);
+        let mut state = self.0.state.lock();
+        let kept = state.names.entry(claim.name.clone()).or_insert_with(|| Kept {
+            hold: Hold::new(&self.0.client, key(b'l', &claim.name), birth),
+            asked: claim.sharing,
+            lasting: None,
+            session: Default::default(),
+            transaction: [None; 2],
+        });
+        kept.asked = kept.asked.max(claim.sharing);
+        (kept.hold.clone(), kept.claimed().is_some())
+    }
+
+    async fn take(&self, txn: &Transaction, claim: &Claim, wait: LockWait) -> Result<bool> {
+        loop {
+            let (hold, is_holder) = self.prepare(claim, txn.read_id);
+            let start = if is_holder { hold.foremost() } else { txn.start };
+            let waiting = txn.link(Owner { attempt: hold.attempt, start });
+            let granted = hold.lock(claim.sharing, wait, start, txn.read_id).await?;
+            drop(waiting);
+            let rival = if granted { lasting::enter(self, claim, &hold).await? } else { None };
+            if granted && rival.is_none() {
+                return Ok(true);
+            }
+            // A rival has lost its volatile lock, and needs the key to lock it again.
+            self.weaken(&claim.name).await?;
+            let Some(rival) = rival else { return Ok(false) };
+            if rival.is_alive(&self.0.client).await? {
+                if wait != LockWait::Wait {
+                    return Ok(false);
+                }
+                self.0.client.router().runtime().sleep(lasting::LOOK).await;
+            }
+        }
+    }
+}
+
+impl Drop for Shared {
+    fn drop(&mut self) {
+        for (name, kept) in std::mem::take(&mut self.state.get_mut().names) {
+            lasting::leave_behind(&self.client, name, kept);
+        }
+    }
+}
+
+impl Transaction {
+    /// Makes it a transaction of the session that has this keeper: it commits only while the keeper's locks hold.
+    pub fn belongs_to(&mut self, keeper: &Keeper) {
+        self.named.keeper = Some(keeper.clone());
+    }
+
+    pub(super) fn keeper(&self) -> Result<&Keeper> {
+        self.named.keeper.as_ref().ok_or_else(|| Error::Stopped("a named lock needs a session".into()))
+    }
+
+    /// Locks a name; `false` if another session holds it and `wait` says not to wait. Needs `Feature::NamedLocks`.
+    ///
+    /// # Errors
+    /// [`Error::LockTimeout`]; [`Error::Retry`] for a deadlock; [`Error::Unavailable`].
+    #[crate::boxed]
+    pub async fn claim(&self, claim: &Claim, wait: LockWait) -> Result<bool> {
+        let keeper = self.keeper()?;
+        let granted = keeper.covers(claim) || self.in_time(keeper.take(self, claim, wait)).await?;
+        if granted {
+            keeper.count(claim);
+        }
+        Ok(granted)
+    }
+
+    /// The result of a wait, unless it takes longer than the transaction waits for a lock.
+    pub(super) async fn in_time<T>(&self, waiting: impl Future<Output = Result<T>>) -> Result<T> {
+        match self.lock_timeout {
+            None => waiting.await,
+            Some(limit) => {
+                self.client.router().runtime().timeout(limit, waiting).await.unwrap_or(Err(Error::LockTimeout))
+            }
+        }
+    }
+}

@@ -1,0 +1,245 @@
+//! The rows by which the locks of sessions outlive the leader that granted them.
+//!
+//! ```text
+//!   holder      locks its sign of life, writes its row. If a leader has lost the sign: locks it again, and looks for the row
+//!   contender   is granted the volatile lock, finds the row, steps back. If the sign stays free: locks it, deletes the row
+//! ```
+//! The time-out only starts a takeover. Whether the holder or the contender gets the sign first decides it.
+//!
+//! Invariant: a row is written under the volatile lock of its name, and deleted by others only under the lock of its sign.
+
+use super::hold::Hold;
+use super::keeper::{Kept, Shared};
+use super::{Claim, Keeper, Scope, Sharing, key};
+use crate::Attempt;
+use crate::api::{LockMode, LockWait};
+use crate::error::{Error, Result};
+use crate::timing::{HOLDER_CHECK, HOLDER_SILENCE};
+use crate::transaction::{Client, Isolation, Scan, Transaction, TxnOptions};
+use quorate_storage::mutation::planted;
+use quorate_storage::{Span, codec};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+/// The pause of a contender between two looks at a holder.
+pub(super) const LOOK: Duration = Duration::from_millis(100);
+
+/// The row of a session's lock.
+#[derive(Clone, Debug)]
+pub(super) struct Lasting {
+    /// Names the row: the attempt of the first sign.
+    holder: Attempt,
+    pub sign: Arc<Hold>,
+    /// The strongest mode that the row may have.
+    pub sharing: Sharing,
+}
+
+/// The row of another session that conflicts with a claim.
+pub(super) struct Rival {
+    row: Vec<u8>,
+    holder: Attempt,
+}
+
+fn row_key(name: &[u8], holder: Attempt) -> Vec<u8> {
+    [key(b'r', name), codec::encode(&holder)].concat()
+}
+
+fn sign_key(holder: Attempt) -> Vec<u8> {
+    key(b's', &codec::encode(&holder))
+}
+
+/// Volatile locks keep these transactions apart, so their reads need no validation.
+async fn begin(client: &Client) -> Result<Transaction> {
+    client.begin(TxnOptions { isolation: Isolation::Snapshot, ..TxnOptions::default() }).await
+}
+
+/// Completes a claim whose volatile lock has been granted, unless the row of another session is in its way.
+pub(super) async fn enter(keeper: &Keeper, claim: &Claim, hold: &Hold) -> Result<Option<Rival>> {
+    let client = &keeper.0.client;
+    let own = keeper.with(&claim.name, |kept| kept.lasting.clone()).flatten();
+    let mut txn = begin(client).await?;
+    let rival = find_rival(&mut txn, claim, own.as_ref().map(|own| own.holder)).await?;
+    if rival.is_some() || claim.scope == Scope::Transaction {
+        txn.rollback().await;
+        return Ok(rival);
+    }
+    let lasting = match own {
+        Some(own) => Lasting { sharing: own.sharing.max(claim.sharing), ..own },
+        None => {
+            let holder = client.next_attempt(txn.read_id);
+            let sign = Hold::new(client, sign_key(holder), txn.read_id);
+            sign.lock(Sharing::Exclusive, LockWait::Wait, sign.foremost(), txn.read_id).await?;
+            Lasting { holder, sign, sharing: claim.sharing }
+        }
+    };
+    keeper.with(&claim.name, |kept| kept.lasting.get_or_insert_with(|| lasting.clone()).sharing = lasting.sharing);
+    txn.named.holdings.extend(hold.holding());
+    write(txn, &claim.name, &lasting).await?;
+    if !std::mem::replace(&mut keeper.0.state.lock().tended, true) {
+        client.router().tasks().spawn(tend(client.clone(), Arc::downgrade(&keeper.0)));
+    }
+    Ok(None)
+}
+
+async fn find_rival(txn: &mut Transaction, claim: &Claim, own: Option<Attempt>) -> Result<Option<Rival>> {
+    let mut next = Some(Span::prefix(&key(b'r', &claim.name))).filter(|_| !planted("lock-rows-unread"));
+    while let Some(span) = next {
+        let page = txn.scan(Scan::all(span)).await?;
+        for (row, value) in page.pairs {
+            let (holder, sharing): (Attempt, Sharing) = codec::decode(&value)?;
+            if Some(holder) != own && sharing.max(claim.sharing) == Sharing::Exclusive {
+                return Ok(Some(Rival { row: row.to_vec(), holder }));
+            }
+        }
+        next = page.resume;
+    }
+    Ok(None)
+}
+
+/// Commits only under the sign, so a row that was taken over does not come back.
+async fn write(mut txn: Transaction, name: &[u8], lasting: &Lasting) -> Result<()> {
+    txn.named.holdings.extend(lasting.sign.holding());
+    txn.put(row_key(name, lasting.holder), codec::encode(&(lasting.holder, lasting.sharing)));
+    txn.commit().await.map(drop)
+}
+
+/// A row that cannot be deleted is left without a sign, to the next contender.
+async fn erase(client: &Client, name: &[u8], lasting: Lasting) {
+    let erased = async {
+        let mut txn = begin(client).await?;
+        txn.delete_any(row_key(name, lasting.holder));
+        txn.commit().await
+    };
+    if let Err(error) = erased.await {
+        tracing::debug!(%error, "the row of a released lock is left behind");
+    }
+    lasting.sign.release().await;
+}
+
+/// Brings the row of a name down to the claims of the session.
+pub(super) async fn weaken(keeper: &Keeper, name: &[u8]) -> Result<()> {
+    let client = &keeper.0.client;
+    let Some((Some(lasting), claimed)) = keeper.with(name, |kept| (kept.lasting.clone(), kept.of_session())) else {
+        return Ok(());
+    };
+    match claimed {
+        None => {
+            keeper.with(name, |kept| kept.lasting = None);
+            erase(client, name, lasting).await;
+        }
+        Some(sharing) if sharing < lasting.sharing => {
+            write(begin(client).await?, name, &Lasting { sharing, ..lasting }).await?;
+            keeper.with(name, |kept| kept.lasting.iter_mut().for_each(|lasting| lasting.sharing = sharing));
+        }
+        Some(_) => {}
+    }
+    Ok(())
+}
+
+/// Releases a lock whose session is gone.
+pub(super) fn leave_behind(client: &Client, name: Vec<u8>, kept: Kept) {
+    let Kept { hold, lasting: Some(lasting), .. } = kept else { return };
+    if tokio::runtime::Handle::try_current().is_ok() {
+        let own = client.clone();
+        client.router().tasks().spawn(async move {
+            erase(&own, &name, lasting).await;
+            drop(hold);
+        });
+    }
+}
+
+impl Rival {
+    /// Waits until the holder shows its sign of life, or its row is gone. Deletes the row of one that stays silent, at once if
+    /// it was an earlier process of this node.
+    pub async fn is_alive(&self, client: &Client) -> Result<bool> {
+        let runtime = client.router().runtime();
+        let was_here =
+            self.holder.gateway == client.router().node().0 && self.holder.incarnation != client.incarnation();
+        let due = runtime.now() + if was_here { Duration::ZERO } else { HOLDER_SILENCE };
+        loop {
+            let mut txn = begin(client).await?;
+            let looked = self.look(&mut txn, runtime.now() >= due).await;
+            txn.rollback().await;
+            match looked {
+                Ok(true) => return Ok(false),
+                Err(Error::LockNotAvailable { .. }) => return Ok(true),
+                Ok(false) | Err(Error::Retry(_) | Error::Ambiguous) => runtime.sleep(LOOK).await,
+                Err(error) => return Err(error),
+            }
+        }
+    }
+
+    /// Whether the row is gone. Contenders share the lock of the sign, so that none takes another for the holder.
+    async fn look(&self, txn: &mut Transaction, deletes: bool) -> Result<bool> {
+        txn.get(&sign_key(self.holder), Some((LockMode::Share, LockWait::NoWait))).await?;
+        if txn.get(&self.row, None).await?.is_none() {
+            return Ok(true);
+        }
+        if deletes {
+            txn.delete(self.row.clone());
+            txn.commit().await?;
+            tracing::info!(node = self.holder.gateway, "took a lock from a session whose node is silent");
+        }
+        Ok(deletes)
+    }
+}
+
+/// Locks again what leaders have lost, for as long as the session has rows.
+async fn tend(client: Client, shared: Weak<Shared>) {
+    loop {
+        client.router().runtime().sleep(HOLDER_CHECK).await;
+        let Some(keeper) = shared.upgrade().map(Keeper) else { return };
+        let names: Vec<Vec<u8>> = {
+            let mut state = keeper.0.state.lock();
+            let lasting = state.names.iter().filter(|(_, kept)| kept.lasting.is_some());
+            let names: Vec<Vec<u8>> = lasting.map(|(name, _)| name.clone()).collect();
+            state.tended = !names.is_empty();
+            names
+        };
+        if names.is_empty() || keeper.is_lost() {
+            return;
+        }
+        for name in names {
+            if let Err(error) = mend(&keeper, &name).await {
+                tracing::debug!(%error, "a lock of a session cannot be checked now");
+            }
+        }
+    }
+}
+
+async fn mend(keeper: &Keeper, name: &[u8]) -> Result<()> {
+    let claimed = |kept: &mut Kept| Some((kept.of_session()?, kept.lasting.clone()?, kept.hold.clone()));
+    let Some((sharing, lasting, hold)) = keeper.with(name, claimed).flatten() else { return Ok(()) };
+    if lasting.sign.is_lost().await {
+        mend_sign(keeper, name, lasting.holder).await?;
+    }
+    // The row excludes others meanwhile; the volatile lock lets them queue, and shows deadlocks.
+    if !keeper.is_lost() && hold.is_lost().await {
+        let read_id = keeper.0.client.oracle().read_id().await?.read_id;
+        let again = Hold::new(&keeper.0.client, key(b'l', name), read_id);
+        if again.lock(sharing, LockWait::NoWait, again.foremost(), read_id).await? {
+            keeper.with(name, |kept| {
+                if Arc::ptr_eq(&kept.hold, &hold) && kept.asked == sharing && kept.of_session() == Some(sharing) {
+                    kept.hold = again;
+                }
+            });
+        }
+    }
+    Ok(())
+}
+
+async fn mend_sign(keeper: &Keeper, name: &[u8], holder: Attempt) -> Result<()> {
+    let client = &keeper.0.client;
+    let read_id = client.oracle().read_id().await?.read_id;
+    let sign = Hold::new(client, sign_key(holder), read_id);
+    sign.lock(Sharing::Exclusive, LockWait::Wait, sign.foremost(), read_id).await?;
+    let mut txn = begin(client).await?;
+    let row = txn.get(&row_key(name, holder), None).await?;
+    txn.rollback().await;
+    keeper.with(name, |kept| match kept.lasting.as_mut().filter(|lasting| lasting.holder == holder) {
+        Some(lasting) if row.is_some() => lasting.sign = sign,
+        Some(_) => keeper.lose(),
+        None => {}
+    });
+    Ok(())
+}

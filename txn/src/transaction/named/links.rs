@@ -1,0 +1,105 @@
+//! The waits that only a gateway knows of, as edges for the deadlock detector.
+//!
+//! A session waits as one attempt, and holds locks as several: each of the others waits for that one. A transaction that closes a
+//! gate waits for those inside, at no range; the detector's refusal of it comes back here.
+
+use super::Keeper;
+use crate::deadlock::{Refusal, Wait};
+use crate::lock::{Owner, Ticket};
+use crate::transaction::Transaction;
+use crate::{Attempt, StartId};
+use parking_lot::Mutex;
+use quorate_storage::RangeId;
+use std::collections::BTreeMap;
+use tokio::sync::Notify;
+
+/// The range of these waits: no range has this id.
+const NO_RANGE: RangeId = RangeId(0);
+
+/// The sessions of a node that hold named locks and wait.
+#[derive(Debug, Default)]
+pub(crate) struct Links {
+    /// The last ticket, and the waits by ticket. Held for moments, before the mutex of a keeper.
+    all: Mutex<(u64, BTreeMap<u64, Link>)>,
+    begins: Notify,
+}
+
+#[derive(Debug)]
+struct Link {
+    waiter: Owner,
+    transaction: Attempt,
+    keeper: Keeper,
+    /// The transactions inside a gate.
+    inside: Vec<Attempt>,
+    refused: Option<Vec<Attempt>>,
+}
+
+/// A wait under way; dropping it ends it.
+pub(in crate::transaction) struct Linked<'a> {
+    links: &'a Links,
+    ticket: u64,
+}
+
+impl Links {
+    /// Returns when a wait has begun since the last call.
+    pub async fn wait_begins(&self) {
+        self.begins.notified().await;
+    }
+
+    pub fn waits(&self) -> Vec<Wait> {
+        let mut waits = Vec::new();
+        for (ticket, link) in &self.all.lock().1 {
+            let wait = |waiter, holder| Wait { range: NO_RANGE, ticket: Ticket(*ticket), waiter, holder };
+            waits.extend(link.inside.iter().map(|holder| wait(link.waiter, *holder)));
+            let others = link.keeper.attempts().into_iter().chain([link.transaction]);
+            // They have no request to refuse, so they count as the oldest, which is never the victim.
+            let oldest = |attempt| Owner { attempt, start: StartId::default() };
+            let others = others.filter(|other| *other != link.waiter.attempt);
+            waits.extend(others.map(|other| wait(oldest(other), link.waiter.attempt)));
+        }
+        waits
+    }
+
+    pub fn refuse(&self, refusals: &[Refusal]) {
+        let mut all = self.all.lock();
+        for refusal in refusals.iter().filter(|refusal| refusal.range == NO_RANGE) {
+            if let Some(link) = all.1.get_mut(&refusal.ticket.0) {
+                link.refused = Some(refusal.circle.clone());
+            }
+        }
+    }
+}
+
+impl Linked<'_> {
+    /// Notes the transactions that are waited for now. Returns the deadlock that this wait is the victim of, if there is one.
+    pub fn waits_for(&self, inside: Vec<Attempt>) -> Option<Vec<Attempt>> {
+        let mut all = self.links.all.lock();
+        let link = all.1.get_mut(&self.ticket)?;
+        link.inside = inside;
+        link.refused.take()
+    }
+}
+
+impl Drop for Linked<'_> {
+    fn drop(&mut self) {
+        self.links.all.lock().1.remove(&self.ticket);
+    }
+}
+
+impl Transaction {
+    /// Announces that its session may wait as `waiter`; `None` if the session holds no named lock.
+    pub(in crate::transaction) fn link(&self, waiter: Owner) -> Option<Linked<'_>> {
+        let keeper = self.named.keeper.as_ref().filter(|keeper| keeper.names() > 0)?.clone();
+        Some(self.link_with(keeper, waiter))
+    }
+
+    pub(super) fn link_with(&self, keeper: Keeper, waiter: Owner) -> Linked<'_> {
+        let links = &self.client.shared.links;
+        let mut all = links.all.lock();
+        all.0 += 1;
+        let ticket = all.0;
+        all.1.insert(ticket, Link { waiter, transaction: self.attempt, keeper, inside: Vec::new(), refused: None });
+        links.begins.notify_one();
+        Linked { links, ticket }
+    }
+}

@@ -1,0 +1,52 @@
+//! Locks on names instead of rows, for a transaction or a whole session.
+//!
+//! ```text
+//!   06 'l' name          the volatile lock: waits, their order and deadlocks are those of rows        hold.rs
+//!   06 'r' name holder   a row for each session that holds the name, so that it outlives a leader     lasting.rs
+//!   06 's' holder        volatile: the sign of life of that holder
+//! ```
+//! A session's [`Keeper`] counts its claims. Each name is locked by an attempt of its own, which can be given up alone; `links`
+//! tells the deadlock detector that these attempts belong together. A `gate` is a name that ordinary statements pass without a
+//! request, until a transaction closes it.
+//!
+//! Every commit of the session asks for the keeper's locks after it has drawn its ID, as it does for its locks on rows.
+//!
+//! Invariant: once a name has been granted to another session, its former holder commits nothing that the new one cannot see.
+
+mod gate;
+mod hold;
+mod keeper;
+mod lasting;
+mod links;
+
+use crate::api::Holding;
+use quorate_storage::Span;
+use quorate_storage::keys::NAMED_PREFIX;
+use quorate_storage::mutation::planted;
+
+pub use gate::Gate;
+pub(crate) use gate::{Gates, Passed};
+pub use keeper::{Claim, Keeper, Scope, Sharing};
+pub(crate) use links::Links;
+
+/// The named locks that a transaction's commit depends on.
+#[derive(Debug, Default)]
+pub(super) struct Named {
+    keeper: Option<Keeper>,
+    /// Locks that no claim has yet: those under which the row of a claim is written.
+    holdings: Vec<(Span, Holding)>,
+}
+
+impl Named {
+    pub(super) fn holdings(&self) -> Vec<(Span, Holding)> {
+        let mut all = self.holdings.clone();
+        if let Some(keeper) = self.keeper.as_ref().filter(|_| !planted("named-locks-unasked")) {
+            keeper.add_holdings(&mut all);
+        }
+        all
+    }
+}
+
+fn key(kind: u8, rest: &[u8]) -> Vec<u8> {
+    [&[NAMED_PREFIX, kind], rest].concat()
+}
