@@ -87,7 +87,8 @@ impl ObjectNames for CatalogNames {
 
     fn oid_of(&self, kind: ObjectKind, name: &str) -> Option<u32> {
         if kind == ObjectKind::Type {
-            return self.type_named(name).map(|ty| ty.oid());
+            let pseudo = || system::pseudo_type(name.strip_prefix("pg_catalog.").unwrap_or(name));
+            return self.type_named(name).map(|ty| ty.oid()).or_else(pseudo);
         }
         let parts = parse_qualified(name)?;
         let parts: Vec<&str> = parts.iter().map(String::as_str).collect();

@@ -106,3 +106,7 @@ SELECT proname FROM pg_proc WHERE pronamespace NOT IN (SELECT oid FROM pg_namesp
 ----
 proname
 SELECT 0
+
+-- A vector is cast as an array, and regtype names pseudo-types.
+SELECT '23 25'::oidvector::regtype[]::text[] AS types, 'pg_catalog.trigger'::regtype AS pseudo
+----

@@ -23,8 +23,7 @@ fn weakest(from: &Type, to: &Type) -> Option<CastKind> {
     }
     match (from, to) {
         (Type::Array(from), Type::Array(to)) => weakest(from, to),
-        (Type::Int2vector, Type::Array(to)) => (**to == Type::Int2).then_some(Implicit),
-        (Type::Oidvector, Type::Array(to)) => (**to == Type::Oid).then_some(Implicit),
+        (Type::Int2vector | Type::Oidvector, Type::Array(to)) => weakest(from.element()?, to),
         (Type::Row(one), Type::Row(other)) if from.is_composite() && to.is_composite() => {
             let is_alike = one.fields.iter().map(|(_, ty)| ty.oid()).eq(other.fields.iter().map(|(_, ty)| ty.oid()));
             is_alike.then_some(Implicit)

@@ -118,7 +118,8 @@ fn choose(all: &mut BTreeMap<&str, Source>) {
     let indexed =
         |oid: u32| [ANY_ARRAY, ANY_ENUM].contains(&oid) || Type::from_oid(oid, -1).is_some_and(|ty| ty.is_orderable());
     let mut keep = |table: &str, test: &dyn Fn(&Source, usize) -> bool| all.get_mut(table).unwrap().keep(test);
-    keep("pg_type", &|it, row| known(it.oid(row, "oid")));
+    // Clients name `trigger` to tell the functions of triggers from others.
+    keep("pg_type", &|it, row| known(it.oid(row, "oid")) || it.get(row, "typname") == "trigger");
     keep("pg_proc", &is_callable);
     let of_user_types = [
         "enum_in",
