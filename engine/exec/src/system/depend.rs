@@ -110,8 +110,15 @@ fn of_table(rows: &mut Rows<'_>, table: &Table) {
     let (row, array) = (system::row_type(table.id.0), system::row_array_type(table.id.0));
     depends(rows, (TYPE, array, 0), (TYPE, row, 0), 'i');
     depends(rows, (TYPE, row, 0), (CLASS, table.id.0, 0), 'i');
-    if table.view.is_some() {
+    if let Some(view) = &table.view {
         depends(rows, (REWRITE, table.id.0, 0), (CLASS, table.id.0, 0), 'i');
+        // A dump must make a primary key before a view that groups by it.
+        for source in view.query.sources().filter(|source| source.by_key) {
+            if let Some(key) = rows.env.facts.catalog.table(TableId(source.relation)).map(|source| source.primary.id.0)
+            {
+                depends(rows, (REWRITE, table.id.0, 0), (CONSTRAINT, key, 0), 'n');
+            }
+        }
     }
     for index in named_indexes(table).filter(|index| index.constraint) {
         depends(rows, (CLASS, index.id.0, 0), (CONSTRAINT, index.id.0, 0), 'i');

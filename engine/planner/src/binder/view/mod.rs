@@ -132,6 +132,7 @@ impl Binder<'_> {
             let message = format!("a statement is limited to {MAX_EXPANDED} references to views");
             return Err(Error::new(SqlState::STATEMENT_TOO_COMPLEX, message));
         }
+        quorate_types::interrupt::spend(view.query.written().len())?;
         let (first, text) = (self.next_col, Rc::new(view.query.current(self.context.catalog, None)));
         let (outer_text, outer_needs) = (self.views.text.replace(text.clone()), self.needs.take());
         self.views.open.push(table.id);
