@@ -8,6 +8,7 @@ use crate::plan::ddl::{AlterAction, Conversion};
 use crate::plan::rules::may_refer;
 use crate::plan::{Expr, TableCheck};
 use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::row::is_exact_in_key;
 use quorate_types::{CastKind, Type, can_cast};
 use sqlparser::ast::{self, Spanned};
 
@@ -137,7 +138,10 @@ impl Binder<'_> {
             let bound = self.row_expr(table, using, "transform expressions")?;
             return self.assign_named(bound, ty, Some(&column.name), using.span()).map(Some);
         }
-        if *ty == column.ty || is_wider(&column.ty, ty) {
+        // The type decides whether entries hold a column that their index includes.
+        let changes_entries = is_exact_in_key(ty) != is_exact_in_key(&column.ty)
+            && table.indexes.iter().any(|index| index.include.contains(&column.id));
+        if *ty == column.ty || is_wider(&column.ty, ty) && !changes_entries {
             return Ok(None);
         }
         if !column.ty.same_base(ty) && !can_cast(&column.ty, ty, CastKind::Assignment) {

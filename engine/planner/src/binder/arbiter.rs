@@ -16,11 +16,16 @@ const AS_WRITTEN: Constants<'static> = Constants::Stored;
 
 impl Binder<'_> {
     /// The indexes that a target names; without one, all unique indexes.
-    pub(super) fn arbiters(&mut self, table: &Table, target: Option<&ast::ConflictTarget>) -> Result<Vec<IndexId>> {
+    pub(super) fn arbiters(
+        &mut self,
+        table: &Table,
+        alias: &str,
+        target: Option<&ast::ConflictTarget>,
+    ) -> Result<Vec<IndexId>> {
         let found = match target {
             None => table.all_indexes().filter(|index| index.unique).collect(),
             Some(ast::ConflictTarget::Columns { columns, predicate }) => {
-                self.inferred(table, columns, predicate.as_ref())?
+                self.inferred(table, alias, columns, predicate.as_ref())?
             }
             Some(ast::ConflictTarget::OnConstraint(name)) => vec![self.named_arbiter(table, name)?],
         };
@@ -39,12 +44,14 @@ impl Binder<'_> {
     fn inferred<'t>(
         &mut self,
         table: &'t Table,
+        alias: &str,
         keys: &[ast::Ident],
         predicate: Option<&ast::Expr>,
     ) -> Result<Vec<&'t Index>> {
         let wanted = keys.iter().map(|key| self.target_key(table, key)).collect::<Result<Vec<Expr>>>()?;
+        let aliased = |table: &Table| Table { name: alias.to_owned(), ..table.clone() };
         let fact = match predicate {
-            Some(tree) => as_condition(&self.row_condition(table, tree)?, AS_WRITTEN),
+            Some(tree) => as_condition(&self.row_condition(&aliased(table), tree)?, AS_WRITTEN),
             None => Expr::bool(true),
         };
         let mut found = Vec::new();

@@ -50,7 +50,7 @@ impl Binder<'_> {
 
     pub(super) fn on_conflict(&mut self, table: &Table, alias: &str, conflict: &ast::OnConflict) -> Result<OnConflict> {
         let ast::OnConflict { conflict_target, action } = conflict;
-        let arbiters = self.arbiters(table, conflict_target.as_ref())?;
+        let arbiters = self.arbiters(table, alias, conflict_target.as_ref())?;
         let update = match action {
             ast::OnConflictAction::DoNothing => None,
             ast::OnConflictAction::DoUpdate(update) => Some(self.conflict_update(table, alias, update)?),

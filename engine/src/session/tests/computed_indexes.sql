@@ -366,6 +366,16 @@ member_share
 member_top
 SELECT 4
 
+CREATE TABLE fare (id int PRIMARY KEY, zone int, price numeric(4, 1)); CREATE INDEX ON fare (zone) INCLUDE (price); INSERT INTO fare VALUES (1, 2, 3.5); ALTER TABLE fare ALTER price TYPE numeric; SELECT price FROM fare WHERE zone = 2
+----
+CREATE TABLE
+CREATE INDEX
+INSERT 0 1
+ALTER TABLE
+price
+3.5
+SELECT 1
+
 -- Refusals.
 CREATE INDEX ON member ((score + random()))
 ----

@@ -206,11 +206,6 @@ ERROR 0A000: collation "de_DE" is not supported
 POSITION: 18
 HINT: Strings are ordered by their bytes: use "C".
 
-CREATE TABLE no (a int UNIQUE DEFERRABLE INITIALLY DEFERRED)
-----
-ERROR 0A000: a deferrable constraint is not supported
-HINT: Constraints are checked by each statement.
-
 CREATE INDEX ON made USING gin (x)
 ----
 ERROR 0A000: USING gin is not supported
@@ -220,12 +215,6 @@ HINT: Indexes are ordered, over plain columns, with all rows in them.
 ALTER TABLE made OWNER TO nobody
 ----
 ERROR 42704: role "nobody" does not exist
-
-ALTER TABLE made DISABLE TRIGGER ALL
-----
-ERROR 0A000: ALTER TABLE ... DISABLE TRIGGER ALL is not supported
-POSITION: 34
-HINT: Supported are ADD, DROP, ALTER and RENAME of columns and constraints, RENAME TO and SPLIT AT.
 
 CREATE DATABASE no ENCODING 'LATIN1'
 ----

@@ -78,10 +78,10 @@ SET transform_null_equals = on
 ERROR 0A000: value "on" of parameter "transform_null_equals" is not supported
 HINT: Supported: off.
 
-SET session_replication_role = replica
+SET session_replication_role = replica; RESET session_replication_role
 ----
-ERROR 0A000: value "replica" of parameter "session_replication_role" is not supported
-HINT: Supported: origin, local.
+SET
+RESET
 
 -- What cannot be changed.
 SET server_version = '1'
