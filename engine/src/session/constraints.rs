@@ -22,10 +22,16 @@ impl Session {
         self.end_left_statement().await?;
         self.warn_outside_of_blocks("SET CONSTRAINTS", mode);
         let shared = self.shares_transaction(mode);
+        let unbegun = self.block.as_ref().filter(|block| block.txn.is_none()).map(|block| block.start);
         let result = self.switch_constraints(names, deferred).await;
         match &result {
             Err(error) => self.statement_failed(self.mark(), error).await,
             Ok(()) if !shared => self.abandon().await,
+            // The transaction was needed for the catalog only: SET TRANSACTION may still follow.
+            Ok(()) if unbegun.is_some() => {
+                self.drop_attempt().await;
+                self.block.iter_mut().for_each(|block| block.start = unbegun.flatten());
+            }
             Ok(()) => {}
         }
         result.map(|()| CommandTag::new("SET CONSTRAINTS"))

@@ -23,6 +23,7 @@ mod definition;
 mod drop;
 mod grant;
 mod key_change;
+mod lull;
 mod name;
 mod object;
 mod online;
@@ -83,7 +84,7 @@ async fn change_alone(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<Cat
         && (*concurrently && !ddl_context.context.env.facts.catalog.is_temporary(table.schema)
             || !closing::is_quick(&mut ddl_context.context, table).await?)
     {
-        online::create_index(&mut ddl_context.context, table, index).await?;
+        online::create_index(&mut ddl_context.context, table, index, *concurrently).await?;
         return Ok(CatalogChange::default());
     }
     let tables = closing::looks_through(ddl, &ddl_context.context.env.facts.catalog);

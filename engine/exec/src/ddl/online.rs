@@ -6,7 +6,8 @@
 //!      smaller, down to one row that is locked
 //!   3  the index is ready
 //! ```
-//! A write planned without the index cannot commit after step 1. So every row has its entry after step 2: a batch wrote it
+//! A write planned without the index cannot commit after step 1, so CONCURRENTLY waits for such writes first (`lull`).
+//! So every row has its entry after step 2: a batch wrote it
 //! for an old row, the writer for a changed one.
 //!
 //! The keys of a unique index are looked up only after a batch has failed, as in `build`.
@@ -51,7 +52,12 @@ const SORTED_BYTES: usize = 3 << 20;
 ///
 /// # Errors
 /// 40001 if the table has changed since, 23505 if the index cannot be unique, 42P07 if its name is taken.
-pub async fn create_index(context: &mut Context<'_>, table: &Arc<Table>, index: &NewIndex) -> Result<()> {
+pub async fn create_index(
+    context: &mut Context<'_>,
+    table: &Arc<Table>,
+    index: &NewIndex,
+    concurrently: bool,
+) -> Result<()> {
     let (client, facts) = (context.client, context.env.facts.clone());
     let is_new = table.index(index.id).is_none();
     let index = if is_new { unready(context, index).await? } else { index.clone() };
@@ -59,7 +65,9 @@ pub async fn create_index(context: &mut Context<'_>, table: &Arc<Table>, index: 
     let bound = bind_indexes(&facts.catalog, &layout.table)?;
     let runtime = facts.runtime.clone();
     let unfinished = Unfinished { client: client.clone(), runtime, table: table.id, index: index.id, ready: false };
-    if is_new {
+    if is_new && concurrently {
+        super::lull::without_writers(context, table.id, announce(client, table, &index)).await?;
+    } else if is_new {
         announce(client, table, &index).await?;
     }
     let columns = Some(index.used_columns().into_iter().map(|column| column.0).collect());

@@ -18,6 +18,7 @@ mod deadlock;
 mod deep;
 mod expressions;
 mod golden;
+mod index_builds;
 mod jobs;
 mod large;
 mod locks;
