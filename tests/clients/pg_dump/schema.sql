@@ -28,7 +28,7 @@ CREATE TABLE shop.orders (
     id bigint GENERATED ALWAYS AS IDENTITY (START WITH 10) PRIMARY KEY,
     customer integer NOT NULL REFERENCES shop.customer ON DELETE CASCADE,
     ticket integer DEFAULT nextval('shop.tickets'),
-    net numeric(10, 2),
+    net numeric(10, 2) DEFAULT NULL,
     UNIQUE NULLS NOT DISTINCT (customer, ticket)
 );
 ALTER TABLE shop.orders ADD COLUMN state shop.state DEFAULT 'new', ADD COLUMN postage shop.price;

@@ -4,6 +4,7 @@ use super::super::sequence::{self, SequenceState};
 use super::drop;
 use super::role::role_of;
 use super::writer::{Writer, name_taken};
+use crate::Word;
 use crate::catalog::store;
 use crate::catalog::store::NameKind;
 use quorate_planner::catalog::acl::ObjectClass;
@@ -44,7 +45,7 @@ pub async fn drop_database(writer: &mut Writer<'_, '_>, database: &Database, for
         return Err(Error::new(SqlState::OBJECT_IN_USE, "cannot drop the currently open database"));
     }
     if force {
-        return Err(Error::unsupported("FORCE is not supported", "Leave it out."));
+        Word::EndSessions(database.id).tell(writer.context.client).await;
     }
     drop::drop_silently(writer, &[Object::whole(database.id.0)]).await
 }

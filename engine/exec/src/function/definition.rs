@@ -42,7 +42,7 @@ pub fn shown_default(env: &Env, table: &Table, column: &Column) -> Option<String
 pub fn kept_default(env: &Env, table: &Table, column: &Column) -> Option<String> {
     let text = &column.shown_default()?.sql(&env.facts.catalog, Some(table));
     let quoted = text.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\''));
-    if quoted.is_some_and(|inner| !inner.replace("''", "").contains('\'')) {
+    if text.eq_ignore_ascii_case("null") || quoted.is_some_and(|inner| !inner.replace("''", "").contains('\'')) {
         return Some(format!(
             "{text}::{}",
             env.facts.catalog.spelled_type(None, &column.ty.base().without_modifiers())

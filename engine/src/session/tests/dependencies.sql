@@ -89,7 +89,7 @@ CREATE TABLE k ("time" int, v varchar(5) DEFAULT NULL); CREATE INDEX ki ON k ("t
 CREATE TABLE
 CREATE INDEX
 pg_get_indexdef | pg_get_expr
-CREATE INDEX ki ON public.k USING btree ("time") | NULL::text
+CREATE INDEX ki ON public.k USING btree ("time") | NULL::character varying
 SELECT 1
 
 SELECT to_regclass('other.public.k')

@@ -179,5 +179,4 @@ CREATE DATABASE
 
 DROP DATABASE other WITH (FORCE)
 ----
-ERROR 0A000: FORCE is not supported
-HINT: Leave it out.
+DROP DATABASE
