@@ -1,8 +1,10 @@
 """Migrates a schema twice with Alembic's autogenerate, works with it through the ORM, and prints what is reflected."""
 
 import argparse
+import contextlib
 import datetime as dt
 import enum
+import io
 import os
 import tempfile
 from decimal import Decimal
@@ -13,7 +15,14 @@ import sqlalchemy as sa
 from alembic import command
 from alembic.config import Config
 from sqlalchemy.dialects import postgresql as pg
-from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column, relationship, selectinload
+from sqlalchemy.orm import (
+    DeclarativeBase,
+    Mapped,
+    Session,
+    mapped_column,
+    relationship,
+    selectinload,
+)
 
 ENV = """
 from alembic import context
@@ -90,8 +99,8 @@ def reflect(engine: sa.Engine) -> None:
 
 def main(folder: Path) -> None:
     engine = sa.create_engine(os.environ["DATABASE_URL"].replace("postgresql:", "postgresql+psycopg:"))
-    config = Config(folder / "alembic.ini", cmd_opts=argparse.Namespace(quiet=True))
-    command.init(config, str(folder / "migrations"))
+    with contextlib.redirect_stdout(io.StringIO()):
+        command.init(Config(folder / "alembic.ini"), str(folder / "migrations"))
     (folder / "migrations/env.py").write_text(ENV)
     config = Config(cmd_opts=argparse.Namespace(quiet=True), attributes={"engine": engine, "metadata": Base.metadata})
     config.set_main_option("script_location", str(folder / "migrations"))
