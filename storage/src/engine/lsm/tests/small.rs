@@ -202,8 +202,8 @@ fn long_keys_stay_within_the_cache() {
     let settings = EngineSettings { cache_bytes: 1 << 20, memtable_bytes: 2 << 20 };
     let engine = LsmEngine::open(&dir.path().join("state"), &settings).unwrap();
     let key = |row: u32| [row.to_be_bytes().as_slice(), &[7; 5_000]].concat();
-    for batch in 0..40 {
-        let put = |row| Op::Put { keyspace: Keyspace::Data, key: key(batch * 100 + row), value: vec![1] };
+    for batch in 0..40_u32 {
+        let put = |row: u32| Op::Put { keyspace: Keyspace::Data, key: key(batch * 100 + row), value: vec![1] };
         engine.write((0..100).map(put).collect()).unwrap();
     }
     engine.persist().unwrap();
