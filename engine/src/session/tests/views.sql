@@ -468,6 +468,7 @@ SELECT refobjid = (SELECT oid FROM pg_constraint WHERE conname = 'a_pkey') AS on
 ----
 on_key
 t
+SELECT 1
 
 -- Queries are laid out as PostgreSQL lays them out.
 CREATE VIEW s1 AS SELECT DISTINCT name, count(*), max(name) AS top, string_agg(DISTINCT name, ',' ORDER BY name DESC) FILTER (WHERE b.n > 0), CASE WHEN sum(b.n) > 1 THEN 'NULL' END AS word FROM a JOIN b USING (id) LEFT JOIN b c ON c.a = a.id AND at > '2020-01-02', generate_series(1, 3) g WHERE name LIKE 'x%' GROUP BY 1 HAVING count(*) > 1 ORDER BY 2 DESC, name LIMIT 5 OFFSET 1
