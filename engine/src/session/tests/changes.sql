@@ -215,44 +215,79 @@ DROP ROLE
 
 INSERT INTO bin VALUES (30, 1), (1, 2), (4, 3) ON CONFLICT (id) DO UPDATE SET n = (SELECT count(*) + excluded.n FROM bin b WHERE b.id >= bin.id) WHERE bin.id IN (SELECT bin FROM tag) RETURNING *
 ----
+id | n
+30 | 1
+1 | 7
+INSERT 0 2
 
 WITH v AS (SELECT 5 AS n), up AS (INSERT INTO bin VALUES (1, 0), (4, 0) ON CONFLICT (id) DO UPDATE SET (id, n) = (SELECT bin.id, v.n FROM v) RETURNING n) SELECT sum(up.n * v.n) FROM up, v
 ----
+sum
+50
+SELECT 1
 
 CREATE TABLE ticket (id int GENERATED ALWAYS AS IDENTITY, n int DEFAULT 7)
 ----
+CREATE TABLE
 
 MERGE INTO ticket USING (VALUES (50), (51)) a(id) JOIN (VALUES (50), (51)) b(id) ON a.id = b.id ON ticket.id = a.id WHEN NOT MATCHED AND a.id = 50 THEN INSERT DEFAULT VALUES WHEN NOT MATCHED THEN INSERT (id) OVERRIDING SYSTEM VALUE VALUES (b.id)
 ----
+MERGE 2
 
 INSERT INTO ticket (n) VALUES (generate_series(1, 2) * 10)
 ----
+INSERT 0 2
 
 SELECT * FROM ticket ORDER BY id
 ----
+id | n
+1 | 7
+2 | 10
+3 | 20
+51 | 7
+SELECT 4
 
 -- Parts of columns as targets.
 
 CREATE TYPE spot AS (x int, marks int[]); CREATE DOMAIN few AS int[] CHECK (cardinality(VALUE) = 2); CREATE TABLE map (id int, a int[], s spot, many spot[], j jsonb, f few)
 ----
+CREATE TYPE
+CREATE DOMAIN
+CREATE TABLE
 
 INSERT INTO map (id, a[2], a[3], s.x, s.marks[1], many[1].x, j['it''s'], f[1], f[2]) VALUES (1, 5, 6, 7, 8, 9, '1', 1, 2) RETURNING *
 ----
+id | a | s | many | j | f
+1 | [2:3]={5,6} | (7,{8}) | {"(9,)"} | {"it's": 1} | {1,2}
+INSERT 0 1
 
 INSERT INTO map (a[1:2], id) SELECT ARRAY[1, 2], 2 RETURNING a
 ----
+a
+{1,2}
+INSERT 0 1
 
 WITH u AS (UPDATE map SET s.marks[2] = 3, many[1].marks[1] = 4, s.x = (s).x + 1, (a[2], id) = (0, 3), a[3] = 1 WHERE id = 1 RETURNING *) SELECT * FROM u
 ----
+id | a | s | many | j | f
+3 | [2:3]={0,1} | (8,"{8,3}") | {"(9,{4})"} | {"it's": 1} | {1,2}
+SELECT 1
 
 UPDATE map SET f[3] = 1 WHERE id = 3
 ----
+ERROR 23514: value for domain few violates check constraint "few_check"
 
 UPDATE map SET s.y = 1
 ----
+ERROR 42703: cannot assign to field "y" because there is no such column in data type spot
+POSITION: 22
 
 UPDATE map SET a = '{}', a[1] = 1
 ----
+ERROR 42601: multiple assignments to same column "a"
+POSITION: 26
 
 INSERT INTO map (a, a[1]) VALUES ('{}', 1)
 ----
+ERROR 42701: column "a" specified more than once
+POSITION: 21

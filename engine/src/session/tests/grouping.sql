@@ -163,12 +163,32 @@ POSITION: 13
 
 SELECT * FROM ROWS FROM (generate_series(1, 2), unnest(ARRAY['a', 'b', 'c'], ARRAY[true]), generate_series(5, 8)) WITH ORDINALITY AS z(a, b, c)
 ----
+a | b | c | generate_series | ordinality
+1 | a | t | 5 | 1
+2 | b | NULL | 6 | 2
+NULL | c | NULL | 7 | 3
+NULL | NULL | NULL | 8 | 4
+SELECT 4
 
 SELECT id, z.* FROM till, ROWS FROM (unnest(tags), generate_series(1, id)) z WHERE id > 1 ORDER BY 1, 3
 ----
+id | unnest | generate_series
+2 | x | 1
+2 | y | 2
+3 | p | 1
+3 | q | 2
+3 | NULL | 3
+SELECT 5
 
 SELECT 1 AS one, rows FROM (VALUES (2)) v(rows)
 ----
+one | rows
+1 | 2
+SELECT 1
 
 SELECT sum(count(*)) OVER (PARTITION BY generate_series(1, 2)), generate_series(1, 2) AS g FROM till GROUP BY g ORDER BY g
 ----
+sum | g
+3 | 1
+3 | 2
+SELECT 2

@@ -216,3 +216,9 @@ POSITION: 8
 
 SELECT x, count(*) OVER (ORDER BY x RANGE BETWEEN 'inf'::numeric PRECEDING AND 'inf'::numeric PRECEDING) FROM (VALUES ('-inf'::numeric), (1), ('inf'), ('nan')) v(x)
 ----
+x | count
+-Infinity | 1
+1 | 1
+Infinity | 3
+NaN | 1
+SELECT 4
