@@ -5,5 +5,5 @@
 
 debian_client ruby-activerecord ruby-pg
 
-scenario() { ruby "$here/app.rb" "$work/$SERVER.schema.rb"; }
+scenario() { ruby "$here/app.rb" "$work/${SERVER:?}.schema.rb"; }
 compare scenario

@@ -1,0 +1,30 @@
+#!/usr/bin/env bash
+# Lints and type checks of the clients' scripts, without installing the clients. Needs Debian's shellcheck and rubocop,
+# a JDK, Python and Node.js. LINT_CACHE=DIR keeps the linters between runs.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
+tools=${LINT_CACHE:-$scratch}
+mkdir -p "$tools"
+
+shellcheck --external-sources tests/clients/*.sh tests/clients/*/*.sh tests/released/flags.sh
+rubocop --cache false --format simple --config tests/clients/.rubocop.yml tests/clients/rails
+javac -Xlint:all -Werror -d "$scratch" tests/clients/jdbc/*.java
+
+[ -d "$tools/venv" ] || python3 -m venv "$tools/venv"
+"$tools/venv/bin/pip" install --quiet --disable-pip-version-check 'ruff==0.14.*' 'mypy==1.18.*'
+"$tools/venv/bin/ruff" check --no-cache tests/clients
+for client in tests/clients/*/; do
+  compgen -G "$client*.py" >/dev/null || continue
+  "$tools/venv/bin/mypy" --cache-dir "$tools/mypy" --disallow-untyped-defs --ignore-missing-imports --no-error-summary "$client"
+done
+
+# Prisma generates the types of its client from the schema, so here its modules have none.
+cp tests/clients/prisma/app.mjs "$tools"
+cd "$tools"
+npm install --prefix . --silent --ignore-scripts --no-audit --no-fund eslint@9 @eslint/js@9 typescript@5 @types/node@20
+echo 'import js from "@eslint/js"; export default [js.configs.recommended];' >eslint.config.mjs
+echo 'declare module "@prisma/*";' >prisma.d.ts
+node_modules/.bin/eslint app.mjs
+node_modules/.bin/tsc --noEmit --allowJs --checkJs --strictNullChecks --skipLibCheck --module nodenext --target es2022 app.mjs prisma.d.ts
