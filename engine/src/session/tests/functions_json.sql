@@ -77,11 +77,11 @@ json_build_object | jsonb_object | jsonb_set | jsonb_insert | ?column?
 SELECT 1
 
 -- Long arrays are compared by sorting.
-SELECT a @> b, a && b, b <@ a || 41, to_jsonb(a) @> to_jsonb(b), to_jsonb(a || 41) @> to_jsonb(b) FROM (SELECT array_agg(g) AS a, array_agg(g + 1) AS b FROM generate_series(1, 40) g) s
+SELECT a @> b, a && b, b <@ (a || 41), to_jsonb(a) @> to_jsonb(b), to_jsonb(a || 41) @> to_jsonb(b) FROM (SELECT array_agg(g) AS a, array_agg(g + 1) AS b FROM generate_series(1, 40) g) s
 ----
-ERROR 42883: operator does not exist: boolean || integer
-POSITION: 24
-HINT: No operator matches the given name and argument types. You might need to add explicit type casts.
+?column? | ?column? | ?column? | ?column? | ?column?
+f | t | t | f | t
+SELECT 1
 
 -- A silent path keeps the items before an error.
 SELECT jsonb_path_query_first('[{"n": 4}, {"m": 5}]', 'strict $[*].n', '{}', true), jsonb_path_query_array('[1, "a", 2]', '$[*].abs()', silent => true)
