@@ -220,7 +220,7 @@ id
 INSERT 0 1
 ROLLBACK
 id
-65
+4
 INSERT 0 1
 
 BEGIN; TRUNCATE ident RESTART IDENTITY; INSERT INTO ident (v) VALUES (1) RETURNING id; COMMIT; INSERT INTO ident (v) SELECT generate_series(2, 200); SELECT count(DISTINCT id), max(id) FROM ident

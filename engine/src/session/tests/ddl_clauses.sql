@@ -210,7 +210,7 @@ CREATE INDEX ON made USING gin (x)
 ----
 ERROR 0A000: USING gin is not supported
 POSITION: 17
-HINT: Indexes are ordered, over plain columns, with all rows in them.
+HINT: Indexes are ordered: use btree, hash or brin.
 
 ALTER TABLE made OWNER TO nobody
 ----

@@ -224,18 +224,24 @@ ALTER TABLE
 a:
 BEGIN; LOCK TABLE made
 ----
-ERROR 0A000: LOCK TABLE in a mode that holds off readers or writers is not supported
-HINT: Transactions are serializable; use SELECT ... FOR UPDATE to lock rows. ACCESS SHARE, ROW SHARE and ROW EXCLUSIVE mode are supported: they hold off changes of the table's definition.
+BEGIN
+LOCK TABLE
 
 ROLLBACK; CREATE ROLE logger; GRANT INSERT ON made TO logger
 ----
+ROLLBACK
+CREATE ROLE
+GRANT
 
 BEGIN; SET ROLE logger; LOCK made IN ROW EXCLUSIVE MODE; LOCK made IN SHARE MODE
 ----
+BEGIN
+SET
+LOCK TABLE
+ERROR 42501: permission denied for table made
 
 ROLLBACK; BEGIN; LOCK TABLE made, none IN ACCESS SHARE MODE
 ----
-WARNING: there is no transaction in progress
 ROLLBACK
 BEGIN
 ERROR 42P01: relation "none" does not exist
