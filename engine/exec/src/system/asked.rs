@@ -92,6 +92,14 @@ impl Asked<'_> {
         {
             return Relations::of(env, &mut found.into_iter());
         }
+        // Drivers ask for the relation of each row type in turn. Indexes and sequences have the type 0.
+        if let Some(types) = oids(&"reltype").filter(|types| !types.contains(&Value::Oid(0))) {
+            let relation = |ty: &Value| match ty {
+                Value::Oid(ty) => env.facts.catalog.relation(system::relation_of_type(*ty)?.0),
+                _ => None,
+            };
+            return Relations::of(env, &mut types.iter().filter_map(relation));
+        }
         let of_class = if self.table.name == "pg_class" { oids(&"oid") } else { None };
         if let Some(oids) = of_class.or_else(|| BY_OID.iter().find_map(oids)) {
             let relation = |oid: &Value| match oid {
