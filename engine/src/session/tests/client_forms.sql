@@ -110,3 +110,6 @@ SELECT 0
 -- A vector is cast as an array, and regtype names pseudo-types.
 SELECT '23 25'::oidvector::regtype[]::text[] AS types, 'pg_catalog.trigger'::regtype AS pseudo
 ----
+types | pseudo
+[0:1]={integer,text} | trigger
+SELECT 1

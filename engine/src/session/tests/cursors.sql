@@ -110,8 +110,8 @@ CLOSE CURSOR ALL
 
 DECLARE c BINARY CURSOR FOR SELECT 1
 ----
-ERROR 0A000: BINARY and SCROLL cursors are not supported
-HINT: Cursors are text and go forward; leave BINARY and SCROLL out.
+ERROR 0A000: BINARY cursors are not supported
+HINT: Leave BINARY out, and ask for binary results when FETCH is bound.
 
 DECLARE c CURSOR WITH HOLD FOR DELETE FROM t
 ----

@@ -208,8 +208,8 @@ ERROR 23514: value for domain positive violates check constraint "positive_check
 
 UPDATE s SET at.y = 1
 ----
-ERROR 42703: cannot assign to field "y" of column "at" because there is no such column in data type spot
-POSITION: 17
+ERROR 42703: cannot assign to field "y" because there is no such column in data type spot
+POSITION: 21
 
 -- Stored values get NULL for a new attribute.
 DROP INDEX s_id_path_idx; ALTER TYPE spot ADD ATTRIBUTE z int; ALTER TYPE spot RENAME ATTRIBUTE note TO remark; ALTER TYPE side RENAME VALUE 'left' TO 'port'; SELECT at, to_json(path), at = (1, 'right', 'a b', NULL)::spot FROM s WHERE id = 1

@@ -73,3 +73,10 @@ SELECT xmlelement(name a)
 ERROR 0A000: the syntax at or near "a" is not supported
 POSITION: 24
 HINT: The statement is valid in PostgreSQL, but Quorate lacks this form of it.
+
+SELECT a, count(*) FROM (VALUES (1)) v (a) GROUP BY GROUPING SETS (a, GROUPING SETS (())) ORDER BY a
+----
+a | count
+1 | 1
+NULL | 1
+SELECT 2

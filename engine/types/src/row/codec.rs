@@ -89,7 +89,7 @@ pub fn encode_row<'a>(columns: impl IntoIterator<Item = (u32, &'a Value)>, out: 
 #[inline]
 pub fn is_readable_as(value: &Value, ty: &Type) -> bool {
     if let Type::Named(_) = ty {
-        return is_readable_as(value, &ty.stored());
+        return is_readable_as(value, ty.stored());
     }
     match value {
         Value::Null => true,
