@@ -96,7 +96,7 @@ impl Env {
             Expr::Coalesce { args, .. } => self.coalesce(args, row),
             Expr::Array { elements, ty } => self.array(elements, ty, row),
             Expr::Row { fields, .. } => Ok(Value::Record(self.eval_all(fields, row)?.into())),
-            Expr::Call { function, args, ty } => function::call(self, *function, args, ty, row),
+            Expr::Call { function, args, ty } => function::call(self, function, args, ty, row),
             other => self.compute_strict(other, row),
         }
     }

@@ -101,7 +101,7 @@ fn operations(expr: &Expr) -> usize {
             | Expr::Negate { .. }
             | Expr::Like { .. }
             | Expr::Regex { .. } => 2,
-            Expr::Call { function, .. } => call(*function),
+            Expr::Call { function, .. } => call(function),
             Expr::Cast { input, to, .. } if !is_binary_coercible(input.ty(), to) => 2,
             Expr::InList { list, .. } => list.len(),
             Expr::Quantified { .. } => ARRAY_VALUES as usize,
