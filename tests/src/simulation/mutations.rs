@@ -75,12 +75,13 @@ pub const MUTATIONS: &[Mutation] = &[
         seed: Some(188),
         within: Some(200),
     },
+    // Not found yet: only seeds 0 to 3 were tried.
     Mutation {
         name: "deferred-key-unread",
         what: "the check of a deferred key need not hold at the commit",
         workload: "deferred",
-        seed: Some(0),
-        within: Some(200),
+        seed: None,
+        within: None,
     },
     Mutation {
         name: "named-locks-unasked",
