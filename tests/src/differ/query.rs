@@ -131,7 +131,7 @@ impl<'a> Author<'a> {
             2 if self.fuel > 10 => self.with(types, outer),
             3 | 4 if can_compare => self.distinct_on(types, outer),
             5..=8 => self.groups(types, outer),
-            9 | 10 => self.windows(types, outer),
+            9 | 10 if self.fuel > 10 => self.windows(types, outer),
             11 if self.fuel > 10 => self.recursion(types, outer),
             _ => self.select(types, outer, can_compare),
         };
