@@ -106,7 +106,7 @@ fn other_statements() {
     let StatementKind::Prepare { types, .. } = one("prepare p (int, text) as select $1, $2") else { panic!() };
     assert_eq!(types.len(), 2);
     assert!(matches!(one("execute p (1, 'x')"), StatementKind::Execute { args, .. } if args.len() == 2));
-    let refused = parse("declare c scroll cursor for select 1").unwrap_err();
+    let refused = parse("declare c binary cursor for select 1").unwrap_err();
     assert_eq!(refused.sqlstate(), Some(SqlState::FEATURE_NOT_SUPPORTED));
 }
 
