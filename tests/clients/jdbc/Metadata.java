@@ -13,8 +13,8 @@ public class Metadata {
             id serial PRIMARY KEY, name varchar(40) NOT NULL UNIQUE, mood shop.mood, tags text[], seen timestamptz(3));
         CREATE TABLE shop.line (
             customer int REFERENCES shop.customer ON DELETE CASCADE, nr bigint GENERATED ALWAYS AS IDENTITY,
-            price shop.price, doubled numeric GENERATED ALWAYS AS (price * 2) STORED, PRIMARY KEY (customer, nr));
-        CREATE INDEX dear ON shop.line (price DESC) WHERE price > 100;
+            price shop.price, doubled int GENERATED ALWAYS AS (customer * 2) STORED, PRIMARY KEY (customer, nr));
+        CREATE INDEX dear ON shop.line (price DESC) WHERE customer > 100;
         CREATE INDEX lower_name ON shop.customer (lower(name));
         CREATE VIEW shop.names AS SELECT name FROM shop.customer;
         COMMENT ON TABLE shop.customer IS 'buys';

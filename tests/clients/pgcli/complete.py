@@ -28,7 +28,7 @@ PLACES = [
     ("SELECT pg_catalog.split_p|", "split_part"),
     ("\\c post|", "postgres"),
 ]
-COMMANDS = ["\\dn", "\\dt shop.*", "\\dv shop.*", "\\di shop.*", "\\ds", "\\dT shop.*", "\\df", "\\d customer"]
+COMMANDS = ["\\dn shop", "\\dt shop.*", "\\dv shop.*", "\\di shop.*", "\\ds", "\\dT shop.*", "\\df", "\\d customer"]
 
 
 def main() -> None:
