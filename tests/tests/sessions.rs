@@ -67,7 +67,9 @@ fn a_lock_of_a_session_outlives_the_leader_that_granted_it() {
 fn a_holder_that_is_paused_past_the_takeover_cannot_commit() {
     let play = async |world: &Arc<World>, mut holder: Session, mut other: Session| {
         holder.run("SELECT pg_advisory_lock(1)").await;
-        holder.run("BEGIN ISOLATION LEVEL READ COMMITTED; INSERT INTO t (n) VALUES (1)").await;
+        // Without a key the insert locks no row, whose loss would refuse the commit too.
+        holder.run("CREATE TABLE log (n INT)").await;
+        holder.run("BEGIN ISOLATION LEVEL READ COMMITTED; INSERT INTO log VALUES (1)").await;
         let process = world.process(1).unwrap();
         process.pause();
         other.run("SELECT pg_advisory_lock(1)").await;

@@ -83,19 +83,20 @@ pub const MUTATIONS: &[Mutation] = &[
         seed: None,
         within: None,
     },
+    // The scenes of `tests/sessions.rs` find these two.
     Mutation {
         name: "named-locks-unasked",
         what: "a commit does not ask for the advisory and table locks of its session",
         workload: "advisory",
-        seed: Some(0),
-        within: Some(200),
+        seed: None,
+        within: None,
     },
     Mutation {
         name: "lock-rows-unread",
         what: "the lock of a session is granted again after its leader has crashed",
         workload: "advisory",
-        seed: Some(0),
-        within: Some(200),
+        seed: None,
+        within: None,
     },
     // The planner checks liveness too, so a majority can die only between that check and the change.
     Mutation {
