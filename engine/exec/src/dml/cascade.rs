@@ -128,6 +128,9 @@ async fn follow(context: &mut Context<'_>, action: &ForeignKeyAction, key: &Lost
             _ => Value::Null,
         };
     }
+    for (_, check) in action.domains.iter().filter(|(place, _)| new[*place] != old[*place]) {
+        context.env.eval(check, &new)?;
+    }
     if rule == ForeignKeyRule::Cascade && link.converts {
         // Rounding may have left the child with the old key.
         check_key(context.env, link, key.old.clone())?;

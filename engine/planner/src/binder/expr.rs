@@ -225,6 +225,11 @@ impl Binder<'_> {
             return self.binary(Operator::Pow, base, exponent, span);
         }
         // A minus belongs to the digits, so that the smallest integer can be written.
+        if let (U::Minus, ast::Expr::Value(literal)) = (op, input)
+            && matches!(&literal.value, ast::Value::Number(digits, _) if digits == "2147483648")
+        {
+            return Ok(Expr::literal(Value::Int4(i32::MIN), Type::Int4));
+        }
         let bound = self.expr(input)?;
         if bound.ty().base_type().is_some()
             && let Some(call) = self.base_operator(&op.to_string(), std::slice::from_ref(&bound), span)?

@@ -2,8 +2,8 @@
 
 use super::{Binder, Bound};
 use crate::catalog::acl::{ObjectClass, Rights};
-use crate::catalog::stored::Used;
-use crate::catalog::{Actor, TableId};
+use crate::catalog::stored::Name;
+use crate::catalog::{Actor, TableId, View};
 use crate::parser::TableLock;
 use crate::plan::needs::denied_object;
 use crate::plan::{Need, PlanBody};
@@ -31,17 +31,23 @@ impl Binder<'_> {
         Ok(Bound::Body(PlanBody::LockTables { mode, tables, no_wait }))
     }
 
-    /// The tables that a view reads. Its owner must be allowed to lock them.
+    /// The tables that a view reads. Its owner must be allowed to lock them; with `security_invoker`, the current role.
     fn tables_below(&self, id: TableId, mode: TableLock) -> Result<Vec<TableId>> {
         let catalog = self.context.catalog;
         let view = catalog.table(id).and_then(|table| table.view.as_ref());
         let Some(view) = view.filter(|view| !view.materialized) else { return Ok(Vec::new()) };
         let owner = Actor::new(catalog, self.context.path.database, catalog.owner(ObjectClass::Table, id.0));
         let mut tables = Vec::new();
-        for used in view.query.uses() {
-            let Used::Relation(id) = used else { continue };
+        for place in view.query.places() {
+            let Name::Source(source) = &place.name else { continue };
+            let id = source.relation;
             let Some(table) = catalog.table(TableId(id)) else { continue };
-            if owner.rights_on(catalog, ObjectClass::Table, id).common(any_of(mode)).is_none() {
+            if table.view.as_ref().is_some_and(|below| below.materialized) {
+                continue;
+            }
+            if view.is_on(View::SECURITY_INVOKER) {
+                self.need(Need::Object { class: ObjectClass::Table, id, rights: any_of(mode), any: true });
+            } else if owner.rights_on(catalog, ObjectClass::Table, id).common(any_of(mode)).is_none() {
                 return denied_object(catalog, ObjectClass::Table, id);
             }
             tables.push(table.id);

@@ -2,7 +2,7 @@
 
 use super::Binder;
 use crate::catalog::{ForeignKey, ForeignKeyRule, Table};
-use crate::plan::{ForeignKeyAction, ForeignKeyLink, WriteRules};
+use crate::plan::{Expr, ForeignKeyAction, ForeignKeyLink, WriteRules};
 use quorate_types::error::{Error, Result};
 use std::sync::Arc;
 
@@ -95,7 +95,14 @@ impl Binder<'_> {
                 defaults.push(self.default_of(&link.child.columns[*place])?);
             }
         }
-        Ok(ForeignKeyAction { link, defaults, rules })
+        let mut domains = Vec::new();
+        for &place in &link.child_columns {
+            let ty = &link.child.columns[place].ty;
+            if rules.is_some() && ty.has_domain() {
+                domains.push((place, self.checked(Expr::column(place, ty.base().clone()), ty)?));
+            }
+        }
+        Ok(ForeignKeyAction { link, defaults, domains, rules })
     }
 }
 

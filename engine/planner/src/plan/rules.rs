@@ -75,6 +75,8 @@ pub struct ForeignKeyAction {
     pub link: ForeignKeyLink,
     /// The values of SET DEFAULT, in the order of the key's columns; empty unless the key has such a rule.
     pub defaults: Vec<Expr>,
+    /// Places of the key's columns that have domains, and expressions over the new row that fail unless these allow its value.
+    pub domains: Vec<(usize, Expr)>,
     /// The rules of the child, if its rows may follow. Their `referenced_by` is empty: the statement's has all.
     pub rules: Option<WriteRules>,
 }

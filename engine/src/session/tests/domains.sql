@@ -268,3 +268,27 @@ DROP TYPE
 to_json
 {"b":1}
 SELECT 1
+
+-- Rows that follow their parents keep to their domains.
+CREATE DOMAIN badge AS int NOT NULL CHECK (VALUE > 0); CREATE TABLE issued (id int PRIMARY KEY); CREATE TABLE worn (id badge REFERENCES issued ON DELETE SET NULL ON UPDATE CASCADE); INSERT INTO issued VALUES (1); INSERT INTO worn VALUES (1)
+----
+CREATE DOMAIN
+CREATE TABLE
+CREATE TABLE
+INSERT 0 1
+INSERT 0 1
+
+DELETE FROM issued
+----
+ERROR 23502: domain badge does not allow null values
+
+UPDATE issued SET id = -1
+----
+ERROR 23514: value for domain badge violates check constraint "badge_check"
+
+UPDATE issued SET id = 2; SELECT id FROM worn
+----
+UPDATE 1
+id
+2
+SELECT 1

@@ -14,6 +14,10 @@ trim_scale | min_scale | trim_scale | scale | gcd | lcm | lcm | gcd
 1.5 | 1 | 0 | NULL | 0.25 | 12 | 0 | 2
 SELECT 1
 
+SELECT gcd(-2147483648, 0)
+----
+ERROR 22003: integer out of range
+
 SELECT gcd('-2147483648'::int, 0)
 ----
 ERROR 22003: integer out of range

@@ -240,6 +240,23 @@ SET
 LOCK TABLE
 ERROR 42501: permission denied for table made
 
+ROLLBACK; BEGIN; CREATE VIEW made_seen AS SELECT * FROM made; ALTER VIEW made_seen OWNER TO logger; LOCK made_seen
+----
+ROLLBACK
+BEGIN
+CREATE VIEW
+ALTER VIEW
+ERROR 42501: permission denied for table made
+
+ROLLBACK; BEGIN; CREATE VIEW made_seen WITH (security_invoker) AS SELECT * FROM made; GRANT ALL ON made_seen TO logger; SET ROLE logger; LOCK made_seen
+----
+ROLLBACK
+BEGIN
+CREATE VIEW
+GRANT
+SET
+ERROR 42501: permission denied for table made
+
 ROLLBACK; BEGIN; LOCK TABLE made, none IN ACCESS SHARE MODE
 ----
 ROLLBACK
