@@ -216,7 +216,7 @@ pub struct Index {
     pub expressions: Vec<KeyExpression>,
     /// WHERE: only rows for which it is true have entries.
     pub predicate: Option<Stored>,
-    /// INCLUDE.
+    /// Columns that entries hold beside their keys (INCLUDE).
     pub include: Vec<ColumnId>,
     pub deferral: Deferral,
     /// The index of a PRIMARY KEY that does not hold the rows, because it is deferrable.

@@ -4,8 +4,8 @@ use super::cursor::Cursor;
 use super::definition::Definition;
 use super::outline::Outline;
 use super::statement::StatementKind;
-use crate::catalog::{View, quote_ident};
 use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::identifier::quote_ident;
 use sqlparser::ast::{self, ObjectName};
 use sqlparser::tokenizer::Token;
 
@@ -75,7 +75,7 @@ pub(super) fn create(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
     let (query, sql) = cursor.with_text(|cursor| cursor.parse(|parser| parser.parse_query()))?;
     let with_data = !materialized || with_data(cursor);
     if let Some(level) = (!materialized).then(|| check_option(cursor)).flatten() {
-        options.push((View::CHECK_OPTION.to_owned(), Some(level.to_owned())));
+        options.push(("check_option".to_owned(), Some(level.to_owned())));
     }
     let sql = plain(sql);
     let (query, sql) = if recursive { (None, recursion(&name, &columns, &sql)) } else { (Some(query), sql) };

@@ -62,7 +62,7 @@ pub enum Ddl {
     /// REFRESH MATERIALIZED VIEW.
     Refresh {
         table: Arc<Table>,
-        /// CONCURRENTLY.
+        /// CONCURRENTLY: the rows are replaced inside the table that readers use.
         in_place: bool,
         /// The new rows; `None`: WITH NO DATA.
         source: Option<Node>,

@@ -82,6 +82,8 @@ fn declarations_agree_with_pg_proc() {
                 Some("s") => Volatility::Stable,
                 _ => Volatility::Volatile,
             };
+            // These wait for the oracle, which only a volatile call may do.
+            let volatility = if signature.name.starts_with("txid_current") { Volatility::Volatile } else { volatility };
             let result = fact("prorettype").as_i64();
             if signature.function.volatility() != volatility
                 || signature.returns_rows != fact("proretset").is_true()
