@@ -225,10 +225,10 @@ impl Binder<'_> {
             return self.binary(Operator::Pow, base, exponent, span);
         }
         // A minus belongs to the digits, so that the smallest integer can be written.
-        if let (U::Minus, ast::Expr::Value(literal)) = (op, input)
-            && matches!(&literal.value, ast::Value::Number(digits, _) if digits == "2147483648")
-        {
-            return Ok(Expr::literal(Value::Int4(i32::MIN), Type::Int4));
+        match (op, signed_limit(input)) {
+            (U::Minus, Some(1..)) => return Ok(Expr::literal(Value::Int4(i32::MIN), Type::Int4)),
+            (U::Minus, Some(negative)) => return Ok(Expr::literal(Value::Int8(-negative), Type::Int8)),
+            _ => {}
         }
         let bound = self.expr(input)?;
         if bound.ty().base_type().is_some()
@@ -568,6 +568,18 @@ pub(super) fn row_fields(expr: &ast::Expr) -> Option<Vec<&ast::Expr>> {
             };
             list.args.iter().map(field).collect()
         }
+        _ => None,
+    }
+}
+
+/// The value of `2147483648` under minuses and parentheses: the one number whose sign decides between int4 and int8.
+fn signed_limit(expr: &ast::Expr) -> Option<i64> {
+    match expr {
+        ast::Expr::Value(literal) => {
+            matches!(&literal.value, ast::Value::Number(digits, _) if digits == "2147483648").then_some(1 << 31)
+        }
+        ast::Expr::Nested(inner) => signed_limit(inner),
+        ast::Expr::UnaryOp { op: ast::UnaryOperator::Minus, expr } => signed_limit(expr).map(|value| -value),
         _ => None,
     }
 }

@@ -226,7 +226,9 @@ impl<'a> Writer<'a> {
             return None;
         }
         self.in_type = false;
-        if self.kept_from.is_some() || (is_text && self.follows_type()) {
+        // The type of these digits depends on the minuses before them.
+        let may_be_smallest = &self.sql[lexeme.start..lexeme.end] == "2147483648";
+        if self.kept_from.is_some() || may_be_smallest || (is_text && self.follows_type()) {
             self.copy(lexeme);
             return Some(());
         }
