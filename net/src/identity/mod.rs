@@ -17,6 +17,7 @@
 mod authority;
 mod server;
 mod tls;
+mod undated;
 
 use std::fmt;
 use std::fs::{self, File, OpenOptions};

@@ -10,21 +10,21 @@
 //! The server learns the protocol (ALPN) and the client's certificate at once; that a certificate is there on every protocol
 //! but the joining one is checked right after the handshake.
 //!
-//! Nodes check each other's certificates as of a day in 1970. A certificate may end while its cluster is off, and renewing it
+//! Nodes check each other's certificates as of their first day (`undated`). A certificate may end while its cluster is off, and renewing it
 //! needs the catalog, which needs connections. The roster decides which nodes are members, not a date.
 
 use std::sync::Arc;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::{Resumption, verify_server_cert_signed_by_trust_anchor};
+use rustls::client::{Resumption, WebPkiServerVerifier, verify_server_cert_signed_by_trust_anchor};
 use rustls::crypto::{CryptoProvider, verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::{NoServerSessionStorage, ParsedCertificate, WebPkiClientVerifier};
-use rustls::time_provider::TimeProvider;
 use rustls::version::TLS13;
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, ServerConfig, SignatureScheme};
 
-use super::{DAY, Identity, IdentityError, pin_of};
+use super::undated::{Undated, first_day};
+use super::{Identity, IdentityError, pin_of};
 
 impl Identity {
     /// How this node accepts connections for the given protocols.
@@ -37,9 +37,9 @@ impl Identity {
             .allow_unauthenticated()
             .build()
             .map_err(|error| rustls::Error::General(error.to_string()))?;
-        let mut config = ServerConfig::builder_with_details(provider, clock())
+        let mut config = ServerConfig::builder_with_provider(provider)
             .with_protocol_versions(&[&TLS13])?
-            .with_client_cert_verifier(verifier)
+            .with_client_cert_verifier(Arc::new(Undated(verifier)))
             .with_single_cert(self.chain(), self.key.clone_key())?;
         config.alpn_protocols = protocols.iter().map(|protocol| protocol.to_vec()).collect();
         config.session_storage = Arc::new(NoServerSessionStorage {});
@@ -52,9 +52,13 @@ impl Identity {
     /// # Errors
     /// When TLS does not accept the certificate or key.
     pub fn client_config(&self, protocol: &[u8]) -> Result<ClientConfig, IdentityError> {
-        let mut config = ClientConfig::builder_with_details(provider(), clock())
+        let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(self.roots()?), provider())
+            .build()
+            .map_err(|error| rustls::Error::General(error.to_string()))?;
+        let mut config = ClientConfig::builder_with_provider(provider())
             .with_protocol_versions(&[&TLS13])?
-            .with_root_certificates(self.roots()?)
+            .dangerous()
+            .with_custom_certificate_verifier(Arc::new(Undated(verifier)))
             .with_client_auth_cert(self.chain(), self.key.clone_key())?;
         config.alpn_protocols = vec![protocol.to_vec()];
         config.resumption = Resumption::disabled();
@@ -76,7 +80,7 @@ impl Identity {
 /// How a joiner dials a member of the cluster whose authority has the pinned key.
 pub(crate) fn join_client_config(protocol: &[u8], pin: [u8; 16]) -> Result<ClientConfig, IdentityError> {
     let verifier = Arc::new(PinVerifier { pin, provider: provider() });
-    let mut config = ClientConfig::builder_with_details(provider(), clock())
+    let mut config = ClientConfig::builder_with_provider(provider())
         .with_protocol_versions(&[&TLS13])?
         .dangerous()
         .with_custom_certificate_verifier(verifier)
@@ -100,7 +104,7 @@ impl ServerCertVerifier for PinVerifier {
         intermediates: &[CertificateDer<'_>],
         _server_name: &ServerName<'_>,
         _ocsp_response: &[u8],
-        now: UnixTime,
+        _now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
         let pinned = intermediates.iter().find(|certificate| pin_of(certificate).is_ok_and(|pin| pin == self.pin));
         let authority = pinned.ok_or(rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer))?;
@@ -110,7 +114,7 @@ impl ServerCertVerifier for PinVerifier {
             &ParsedCertificate::try_from(end_entity)?,
             &roots,
             intermediates,
-            now,
+            first_day(end_entity)?,
             self.provider.signature_verification_algorithms.all,
         )?;
         Ok(ServerCertVerified::assertion())
@@ -142,18 +146,4 @@ impl ServerCertVerifier for PinVerifier {
 /// Named explicitly, because a process that links two providers has no default.
 fn provider() -> Arc<CryptoProvider> {
     Arc::new(rustls::crypto::ring::default_provider())
-}
-
-fn clock() -> Arc<dyn TimeProvider> {
-    Arc::new(FixedDay)
-}
-
-/// A day on which all certificates of nodes are valid.
-#[derive(Debug)]
-struct FixedDay;
-
-impl TimeProvider for FixedDay {
-    fn current_time(&self) -> Option<UnixTime> {
-        Some(UnixTime::since_unix_epoch(DAY))
-    }
 }
