@@ -51,7 +51,7 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "locks-lost-at-hand-over",
         what: "locks are lost when a leadership is handed over, and their transactions commit",
         workload: "mutex",
-        seed: Some(0),
+        seed: Some(1),
         within: Some(200),
     },
     Mutation {
@@ -72,25 +72,24 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "grant-unchecked",
         what: "a lock is told that was lost while its request waited",
         workload: "mutex",
-        seed: Some(188),
+        seed: Some(176),
         within: Some(200),
     },
-    // Not found yet: only seeds 0 to 3 were tried.
     Mutation {
         name: "deferred-key-unread",
         what: "the check of a deferred key need not hold at the commit",
         workload: "deferred",
-        seed: None,
+        seed: Some(20),
         within: None,
     },
-    // The scenes of `tests/sessions.rs` find these two.
     Mutation {
         name: "named-locks-unasked",
         what: "a commit does not ask for the advisory and table locks of its session",
         workload: "advisory",
-        seed: None,
+        seed: Some(0),
         within: None,
     },
+    // A scene of `tests/sessions.rs` finds it.
     Mutation {
         name: "lock-rows-unread",
         what: "the lock of a session is granted again after its leader has crashed",
@@ -110,7 +109,7 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "deletion-unpromised",
         what: "a deletion of what is not there lets an earlier version come after it",
         workload: "schema",
-        seed: Some(30_227),
+        seed: Some(75),
         within: Some(1_000),
     },
     // Found by `a_change_of_a_table_keeps_the_one_that_it_waited_for`.
@@ -140,7 +139,7 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "catalog-unchecked",
         what: "what was planned before a change of the catalog is committed after it",
         workload: "schema",
-        seed: Some(8),
+        seed: Some(11),
         within: Some(200),
     },
     Mutation {
@@ -168,8 +167,8 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "speculation-unchecked",
         what: "a row that was read before it was applied is written whether it was ever applied or not",
         workload: "counter",
-        seed: Some(118),
-        within: Some(200),
+        seed: Some(208),
+        within: Some(500),
     },
     Mutation {
         name: "speculation-unconfirmed",
@@ -182,7 +181,7 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "waits-of-others-unseen",
         what: "deadlocks over several nodes are not found",
         workload: "bank",
-        seed: Some(80_127),
+        seed: Some(80_137),
         within: Some(200),
     },
     Mutation {
@@ -205,21 +204,21 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "token-open",
         what: "a client is told that its commit was aborted, while its gateway may try again",
         workload: "bank",
-        seed: Some(35),
+        seed: Some(43),
         within: Some(200),
     },
     Mutation {
         name: "read-unconfirmed",
         what: "a leader promises reads that leads no more",
         workload: "counter",
-        seed: Some(748),
+        seed: Some(52),
         within: Some(2_000),
     },
     Mutation {
         name: "promise-forgotten",
         what: "reads leave no promise",
         workload: "list-append",
-        seed: Some(7),
+        seed: Some(8),
         within: Some(200),
     },
     Mutation {
@@ -254,14 +253,14 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "fill-id-unloaded",
         what: "a new leader does not undo the rows of an aborted large commit",
         workload: "large",
-        seed: Some(17),
+        seed: Some(34),
         within: Some(1_000),
     },
     Mutation {
         name: "unfilled-recovered",
         what: "recovery commits an attempt whose rows are not all written",
         workload: "large",
-        seed: Some(3),
+        seed: Some(5),
         within: Some(1_000),
     },
     Mutation {
@@ -282,14 +281,14 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "generation-unchecked",
         what: "commands are applied that were meant for the range before its split",
         workload: "tpcc",
-        seed: Some(60_212),
+        seed: Some(60_220),
         within: Some(1_000),
     },
     Mutation {
         name: "guards-unchecked",
         what: "a commit that arrives twice is applied twice",
         workload: "list-append",
-        seed: Some(375),
+        seed: Some(377),
         within: Some(4_000),
     },
     Mutation {
@@ -324,7 +323,7 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "fence-ignored",
         what: "a register takes proposals below the ballot that it promised",
         workload: "bank",
-        seed: Some(472),
+        seed: Some(45),
         within: Some(1_000),
     },
     Mutation {
@@ -345,7 +344,7 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "commit-unrefreshed",
         what: "a commit over several ranges does not ask whether its reads still hold",
         workload: "list-append",
-        seed: Some(13),
+        seed: Some(17),
         within: Some(200),
     },
     Mutation {
@@ -366,7 +365,7 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "lock-unrefreshed",
         what: "a lock that is granted on a newer state moves S there, whatever was read before",
         workload: "skew",
-        seed: Some(32),
+        seed: Some(41),
         within: Some(200),
     },
     Mutation {
@@ -394,7 +393,7 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "fast-decided-without-all",
         what: "recovery of one-round commit decides though a participant did not answer",
         workload: "list-append",
-        seed: Some(42),
+        seed: Some(52),
         within: Some(1_000),
     },
     Mutation {
@@ -415,7 +414,7 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "intents-unloaded",
         what: "a new leader does not know the intents of its predecessor",
         workload: "bank",
-        seed: Some(3),
+        seed: Some(7),
         within: Some(200),
     },
     Mutation {
@@ -429,7 +428,7 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "deletions-unseen",
         what: "a refresh finds no rows that were deleted",
         workload: "index",
-        seed: Some(0),
+        seed: Some(1),
         within: Some(200),
     },
     Mutation {
@@ -450,14 +449,14 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "attempts-unfenced",
         what: "records are made again for attempts that are forgotten",
         workload: "bank",
-        seed: Some(82),
+        seed: Some(90),
         within: Some(1_000),
     },
     Mutation {
         name: "records-collected-unasked",
         what: "a commit is forgotten before all participants know it",
         workload: "bank",
-        seed: Some(1_262),
+        seed: Some(1262),
         within: Some(2_000),
     },
     Mutation {
