@@ -13,7 +13,7 @@ pub struct Piece {
     pub depth: usize,
 }
 
-/// The kind of a [`Piece`].
+/// The kind of a piece.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PieceKind {
     /// A keyword, a name without quotes, or digits.
