@@ -27,7 +27,7 @@ use std::borrow::Cow;
 pub struct KeyColumn {
     /// Place in the row.
     pub place: usize,
-    /// Its type; unknown for an expression, which is never decoded.
+    /// The column's type; unknown for an expression, which is never decoded.
     pub ty: Type,
     /// Largest first.
     pub descending: bool,

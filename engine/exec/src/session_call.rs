@@ -17,7 +17,7 @@ const MOST_LOCKS: usize = 10_000;
 /// The state that the statements of one session share.
 #[derive(Debug)]
 pub struct SessionState {
-    /// Its advisory locks, and those of LOCK TABLE.
+    /// The session's advisory locks, and those of LOCK TABLE.
     pub keeper: Keeper,
     /// The answer of `txid_current()` in the open transaction; 0 until it is called.
     transaction_id: AtomicU64,

@@ -23,9 +23,9 @@ pub fn spare_pair() -> Pair {
 pub struct TableLayout {
     /// The table.
     pub table: Arc<Table>,
-    /// Its primary index.
+    /// The primary index of the table.
     pub primary: IndexLayout,
-    /// Its other indexes, in the order of the descriptor.
+    /// The secondary indexes, in the order of the descriptor.
     pub secondary: Vec<IndexLayout>,
     /// Columns of a whole row, by id: column id, place, type.
     pub all_columns: Vec<(u32, usize, quorate_types::Type)>,
