@@ -39,6 +39,8 @@ pub enum Feature {
     Planner,
     /// Scans that the leaseholder filters and aggregates.
     Reductions,
+    /// Reduced scans that answer in columns, with projection, top N, functions and the keys of a join.
+    ColumnScans,
     /// The call that lists the running statements of a node.
     Jobs,
     /// Large commits that reserve their keys and write each row once; commits over many ranges that send one call per node.
@@ -56,6 +58,7 @@ impl Feature {
     #[must_use]
     pub const fn since(self) -> u16 {
         match self {
+            Feature::ColumnScans => 4,
             Feature::LockGrants | Feature::Definitions => 2,
             Feature::Planner | Feature::Reductions | Feature::Jobs | Feature::LargeWrites => 3,
             Feature::NamedLocks | Feature::TaggedDescriptors | Feature::Passwords => 4,

@@ -1,8 +1,8 @@
 //! Scans that the leaseholder reduces to a short answer: a count, sums by group, the pairs that pass a filter.
 //!
 //! ```text
-//!   gateway       span ─► one task per range, a few at a time ─► pieces, in key order       transaction/reduce.rs
-//!   leaseholder   page, page, ... of a plain scan ─► Reduction ─► the output of one piece   participant/reduce.rs
+//!   gateway       span ─► one task per part, a few at a time ─► pieces, in key order        transaction/reduce.rs
+//!   leaseholder   pairs, lent by the engine ─► Reduction ─► the output of one piece        participant/reduce.rs
 //! ```
 //! Programs and outputs are bytes that only the owner of the values understands: the map asks [`Reduce`]. A reduction has no
 //! errors of its own. It declines, and the gateway reads the rest of the span by a plain scan, which finds the error if there
@@ -21,7 +21,7 @@ pub trait Reduction: Send {
     /// Takes the next pair in key order; `None` declines the piece.
     fn add(&mut self, key: &[u8], value: &[u8]) -> Option<()>;
 
-    /// Whether the output is large enough to be sent. It is asked after each page of a scan, about a MiB of pairs.
+    /// Whether the output is large enough to be sent. It is asked at least once for each 256 KiB of pairs.
     fn is_full(&self) -> bool;
 
     /// The output; `None` declines the piece.

@@ -12,7 +12,7 @@
 //! | `memory.rs` | nodes without a directory, tests, simulation |
 //!
 //! `copy.rs` brings the state of one into another, for directories of format 1. `sample.rs` estimates the size of a span.
-//! `lookup.rs` reads many ascending keys.
+//! `lookup.rs` reads many ascending keys. `cursor.rs` lends the pairs of a long scan.
 //!
 //! Readers see the newest batches; a scan sees the state of the moment when it began. Reads never block on writes.
 //!
@@ -23,6 +23,7 @@ use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
 
 mod copy;
+mod cursor;
 mod disk;
 mod lookup;
 mod lsm;
@@ -32,6 +33,7 @@ mod sample;
 #[cfg(test)]
 mod tests;
 pub(crate) use copy::copy;
+pub use cursor::PairCursor;
 pub use disk::{DiskEngine, EngineSettings};
 pub use lookup::SortedLookup;
 pub use lsm::LsmEngine;
@@ -107,6 +109,11 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
     /// The pairs of `span`, descending, as of now.
     fn scan_reverse<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Pairs<'a>;
 
+    /// The pairs of [`Engine::scan`], lent. It costs more to open, and less for each pair.
+    fn cursor<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Box<dyn PairCursor + 'a> {
+        Box::new(cursor::Lending::new(self.scan(keyspace, span)))
+    }
+
     /// A read view: later batches do not show in it. Source of images.
     fn view(&self) -> Box<dyn EngineView>;
 
@@ -159,6 +166,11 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
     /// Weighted keys of `span`, in no particular order. Overwritten values may count until they are compacted.
     fn sample(&self, keyspace: Keyspace, span: &Span) -> Result<Vec<Sample>, Error> {
         sample::by_scan(self.scan(keyspace, span))
+    }
+
+    /// Whether [`Engine::sample`] reads no data, so that a query may ask it.
+    fn samples_cheaply(&self) -> bool {
+        false
     }
 
     /// Whether much disk space waits for the next flush, which two calls of [`Engine::settled`] bring about.

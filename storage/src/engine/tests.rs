@@ -172,6 +172,11 @@ impl Model {
         let expected: Vec<_> = held.map(|((_, k), v)| (Bytes::from(k.clone()), Bytes::from(v.clone()))).collect();
         let found: Vec<_> = engine.scan(keyspace, span).map(Result::unwrap).collect();
         assert_eq!(found, expected);
+        let mut cursor = engine.cursor(keyspace, span);
+        for (key, value) in &expected {
+            assert_eq!(cursor.next_pair().unwrap(), Some((&key[..], &value[..])));
+        }
+        assert_eq!(cursor.next_pair().unwrap(), None);
         let mut found: Vec<_> = engine.scan_reverse(keyspace, span).map(Result::unwrap).collect();
         found.reverse();
         assert_eq!(found, expected);

@@ -74,6 +74,12 @@ impl Block {
         &self.bytes[self.field(2 * place + 1)]
     }
 
+    /// Where a value lies in [`Block::bytes`].
+    #[inline]
+    pub fn value_range(&self, place: usize) -> Range<usize> {
+        self.field(2 * place + 1)
+    }
+
     /// Key and value as shares of the block.
     #[inline]
     pub fn pair(&self, place: usize) -> (Bytes, Bytes) {

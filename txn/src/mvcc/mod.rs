@@ -23,12 +23,14 @@ mod collect;
 mod read;
 mod unresolved;
 mod version;
+mod walk;
 mod write;
 
 pub use collect::{Garbage, Sweep};
 pub use read::{Limits, Looked, Scanned, Tombstones, Versions, newest};
 pub use unresolved::Unresolved;
 pub use version::{Version, decode_history, decode_newest, encode_newest, history_id, is_version, newest_id, push_row};
+pub use walk::Walk;
 pub use write::Batch;
 
 #[cfg(test)]

@@ -14,7 +14,7 @@ use std::iter::Peekable;
 /// What a look at a key costs besides its own bytes, counted in bytes.
 const LOOK_BYTES: usize = 256;
 /// What a search in History costs, likewise.
-const SEARCH_BYTES: usize = 1024;
+pub(super) const SEARCH_BYTES: usize = 1024;
 /// What a tombstone costs besides its key, likewise.
 const TOMBSTONE_BYTES: usize = 64;
 /// Stands for an aborted insert in a walk, which must be able to stop there.
@@ -316,7 +316,7 @@ pub fn newest(engine: &dyn Engine, key: &[u8]) -> Result<Option<Version>, Error>
 
 /// The newest version of `key` with an ID <= `at`, after a newer one was seen in Data. An undo may move it back from History
 /// meanwhile, so both are read in one view.
-fn older(engine: &dyn Engine, key: &[u8], at: TxnId) -> Result<Option<Version>, Error> {
+pub(super) fn older(engine: &dyn Engine, key: &[u8], at: TxnId) -> Result<Option<Version>, Error> {
     let view = engine.view();
     match view.get(Keyspace::Data, key)?.map(|stored| version::decode_newest(&stored)).transpose()? {
         Some(newest) if newest.id > at => in_history(view.as_ref(), key, at),

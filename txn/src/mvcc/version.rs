@@ -64,6 +64,16 @@ pub(super) fn into_newest(stored: Bytes) -> Result<Version, Error> {
     Ok(Version { id: newest_id(&stored)?, value: decode_kind(stored, ID_LEN)? })
 }
 
+/// The ID and the value in a Data value; `None`: a tombstone.
+#[inline]
+pub(super) fn split_newest(stored: &[u8]) -> Result<(TxnId, Option<&[u8]>), Error> {
+    match stored.split_first_chunk::<ID_LEN>() {
+        Some((id, [VALUE, value @ ..])) => Ok((TxnId(u64::from_be_bytes(*id)), Some(value))),
+        Some((id, [TOMBSTONE])) => Ok((TxnId(u64::from_be_bytes(*id)), None)),
+        _ => Err(damaged("version")),
+    }
+}
+
 /// The ID of a Data value.
 pub fn newest_id(stored: &[u8]) -> Result<TxnId, Error> {
     let id = stored.first_chunk::<ID_LEN>().ok_or_else(|| damaged("version"))?;

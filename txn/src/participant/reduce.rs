@@ -1,58 +1,86 @@
-//! One piece of a reduced scan ([`crate::reduce`]): pages of a plain scan, with turns for other tasks in between.
+//! One piece of a reduced scan ([`crate::reduce`]): admitted as a plain scan, then walked with turns for other tasks in between.
 
+use super::admit::Reading;
 use super::service::{Halt, Participant};
-use crate::api::{Read, ReadResult, Reply, TxnMeta};
+use crate::api::{RangeRequest, Read, Reply, TxnMeta};
+use crate::mvcc::Walk;
 use quorate_storage::Span;
 use quorate_storage::store::ReplicaView;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Pairs that are read at a time.
-const PAGE_PAIRS: u64 = 4_096;
-/// Pairs that are reduced between two looks at the clock: a program may be long.
-const STEP_PAIRS: usize = 64;
-/// How long a piece keeps its thread, which may be one of the network's.
+/// How long a piece keeps its thread.
 const SLICE: Duration = Duration::from_micros(500);
 /// Pairs of a piece: the most work that is left when a gateway on another node goes away.
-const PIECE_PAIRS: u64 = 16 * PAGE_PAIRS;
+const PIECE_PAIRS: u64 = 1 << 17;
 /// A piece on a slow node ends early, far from the deadline of its call.
 const PIECE_TIME: Duration = Duration::from_millis(100);
 
+/// Ends a task when its caller goes away.
+struct AbortOnDrop(tokio::task::AbortHandle);
+
+impl Drop for AbortOnDrop {
+    fn drop(&mut self) {
+        self.0.abort();
+    }
+}
+
 impl Participant {
+    /// Handles a request on the threads of statements: those of the network are few, and other nodes wait for them.
+    pub(crate) async fn handle_beside_network(self: Arc<Self>, request: RangeRequest) -> Reply {
+        let runtime = self.runtime.clone();
+        if runtime.is_simulated() {
+            return self.handle(request).await;
+        }
+        let task = runtime.spawn(async move { self.handle(request).await });
+        let _abort = AbortOnDrop(task.abort_handle());
+        task.await.unwrap_or(Reply::Declined)
+    }
+
     /// Reduces the first pairs of `span` at `meta.read_id`.
     pub(super) async fn reduce(
         self: &Arc<Self>,
         view: &ReplicaView,
         meta: TxnMeta,
-        span: Span,
+        mut span: Span,
         program: &[u8],
     ) -> Result<Reply, Halt> {
         let declined = || Box::new(Reply::Declined);
         let mut reduction = self.seams.reduce.get().and_then(|reduce| reduce.begin(program)).ok_or_else(declined)?;
-        let (mut turn, mut deadline) = (self.runtime.now(), None);
-        let (mut resume, mut count) = (Some(span.start.clone()), 0_u64);
-        // A full output ends the piece behind a page: the rest of one would be read twice.
-        'piece: while let Some(start) = resume.take_if(|_| count < PIECE_PAIRS && !reduction.is_full()) {
-            let page = [Read::Scan { span: Span { start, end: span.end.clone() }, limit: PAGE_PAIRS, reverse: false }];
-            let Reply::Rows { mut results, .. } = self.read(view, meta, &page).await? else { return Err(declined()) };
-            let Some(ReadResult::Pairs { pairs, resume: rest }) = results.pop() else { return Err(declined()) };
-            resume = rest.map(|rest| rest.start);
-            // A page of hidden rows takes its time, too.
-            for step in pairs.chunks(STEP_PAIRS).chain(pairs.is_empty().then_some(&[][..])) {
-                let now = self.runtime.now();
-                if now >= *deadline.get_or_insert(now + PIECE_TIME) {
-                    resume = step.first().map(|(key, _)| key.to_vec()).or(resume);
-                    break 'piece;
-                }
-                if now >= turn + SLICE {
-                    tokio::task::yield_now().await;
-                    turn = self.runtime.now();
-                }
-                step.iter().try_for_each(|(key, value)| reduction.add(key, value)).ok_or_else(declined)?;
-                count += step.len() as u64;
+        let (at, skipped) = (meta.read_id, BTreeSet::new());
+        let reads = [Read::Scan { span: span.clone(), limit: PIECE_PAIRS, reverse: false }];
+        let reading = Reading { attempt: meta.attempt, reads: &reads, at, settled: at, skipped: &skipped };
+        self.may_promise(view, at).await?;
+        let admission = self.admit(view, meta.attempt, |state| {
+            let unresolved = state.admit_read(&reading)?;
+            Ok((unresolved, state.vacant.at_border(&span, false, at, &state.recent)))
+        });
+        let (unresolved, vacancy) = admission.await?;
+        if let Some(vacancy) = vacancy {
+            span.start = vacancy.span.end;
+        }
+        let mut walk = Walk::new(self.engine.as_ref(), unresolved.as_deref(), span, at);
+        let began = self.runtime.now();
+        let (mut turn, mut pairs, mut is_accepted) = (began, 0, true);
+        while walk.resume().is_some() {
+            let stepped = walk.step(|key, value| {
+                pairs += 1;
+                is_accepted = is_accepted && reduction.add(key, value).is_some();
+            });
+            stepped.map_err(|error| self.failed(error))?;
+            let now = self.runtime.now();
+            if !is_accepted || pairs >= PIECE_PAIRS || reduction.is_full() || now >= began + PIECE_TIME {
+                break;
+            }
+            if now >= turn + SLICE {
+                tokio::task::yield_now().await;
+                turn = self.runtime.now();
             }
         }
-        let output = reduction.finish().ok_or_else(declined)?.into();
-        Ok(Reply::Reduced { output, pairs: count, resume })
+        self.still_whole(at)?;
+        self.current(view.descriptor.generation)?;
+        let output = is_accepted.then(|| reduction.finish()).flatten().ok_or_else(declined)?.into();
+        Ok(Reply::Reduced { output, pairs, resume: walk.resume().map(<[u8]>::to_vec) })
     }
 }

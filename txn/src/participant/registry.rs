@@ -179,6 +179,16 @@ impl Participants {
         }
     }
 
+    /// Ascending samples of the versions in `span`, if this node has a replica and its engine knows them without reading.
+    pub(crate) fn cheap_samples(&self, span: &Span) -> Vec<quorate_storage::engine::Sample> {
+        let engine = &self.parts.engine;
+        // A failure of the engine is left to the read that follows.
+        let samples = engine.samples_cheaply().then(|| engine.sample(Keyspace::Data, span).ok());
+        let mut samples = samples.flatten().unwrap_or_default();
+        samples.sort_unstable_by(|one, other| one.key.cmp(&other.key));
+        samples
+    }
+
     /// Whether this node's engine holds a version of any key of `span`; a look at the engine, and at nothing else.
     ///
     /// # Errors

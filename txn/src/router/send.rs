@@ -63,10 +63,12 @@ pub enum Answer {
 pub struct Router {
     node: NodeId,
     peers: Peers,
-    pub(super) participants: Arc<Participants>,
+    pub(crate) participants: Arc<Participants>,
     directory: Caller<DirectoryService>,
     /// Held for one lookup or change.
     cache: RwLock<Cache>,
+    /// One permit for each processor; see `transaction/reduce.rs`.
+    pub(crate) scan_permits: Arc<tokio::sync::Semaphore>,
 }
 
 impl Router {
@@ -78,7 +80,9 @@ impl Router {
         directory: DirectoryService,
     ) -> Router {
         let directory = Caller::new(node, Arc::new(directory), peers.clone());
-        Router { node, peers, participants, directory, cache: RwLock::default() }
+        let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
+        let scan_permits = Arc::new(tokio::sync::Semaphore::new(processors));
+        Router { node, peers, participants, directory, cache: RwLock::default(), scan_permits }
     }
 
     /// This node.

@@ -1,7 +1,7 @@
 //! The receiving side: what other nodes' routers, oracles' and directory's clients ask of this node.
 
 use super::directory::DirectoryService;
-use crate::api::{Blob, RangeRequest, Reply};
+use crate::api::{Blob, RangeRequest, Reply, Request};
 use crate::bulletin::Bulletin;
 use crate::deadlock::Detector;
 use crate::inspect::{Commits, Inspection, Open};
@@ -70,6 +70,9 @@ impl Server {
 
     async fn handle(&self, request: RangeRequest) -> Reply {
         if let Some(participant) = self.participants.get(request.range) {
+            if matches!(request.request, Request::Reduce { .. }) {
+                return Box::pin(participant.handle_beside_network(request)).await;
+            }
             return participant.handle(request).await;
         }
         match self.store.view(request.range).map(|view| view.role) {

@@ -5,6 +5,10 @@
 //!              running   running   running   running   waiting     each a task, which asks for piece after piece
 //!              ▲ pieces are taken from the first; the others run ahead by `AHEAD_BYTES`, the second by more
 //! ```
+//! A range of which this node has a replica is cut into parts by the engine's samples, so that one range keeps several
+//! processors busy. The parts begin small, since the statement may want only its first rows. Beside the first part, a scan runs
+//! further ones only with permits, of which the node has one for each processor.
+//!
 //! A piece enters the read set when it is taken, so pieces that ran ahead and are dropped leave nothing but a promise.
 
 use super::handle::Transaction;
@@ -22,10 +26,14 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// Ranges that work for one scan at a time.
 const RANGES_AT_ONCE: usize = 4;
+/// Parts of ranges that run, or whose outputs wait to be taken.
+const MOST_PARTS_AT_ONCE: usize = 8;
 /// Outputs of one range that wait to be taken, in bytes; this bounds its channel.
 const AHEAD_BYTES: usize = 1 << 20;
 /// The second range may run ahead by as much more as was taken from the first, up to this: a long scan keeps two processors busy.
 const MOST_EARNED_BYTES: usize = 16 << 20;
+/// Stored bytes of the first part of a scan; each further part has twice as many, up to the second number.
+const PART_BYTES: (u64, u64) = (512 << 10, 4 << 20);
 /// What a piece counts for at least.
 const PIECE_BYTES: usize = 1 << 10;
 
@@ -37,8 +45,12 @@ pub struct ReducedScan {
     /// What no piece that was taken covers.
     rest: Span,
     running: VecDeque<RunningRange>,
+    /// The parts that are not yet running of the range that was cut last.
+    parts: VecDeque<Span>,
     waiting: VecDeque<Span>,
-    ranges: usize,
+    part_bytes: u64,
+    /// Ranges whose pieces have all been taken, and all ranges.
+    ranges: (u64, u64),
 }
 
 #[derive(Debug)]
@@ -47,6 +59,8 @@ struct RunningRange {
     /// Bytes that its outputs may still take, and how many of them were added to [`AHEAD_BYTES`].
     ahead: Arc<Semaphore>,
     earned: usize,
+    /// Whether it is a whole range, or the last part of one.
+    is_last_part: bool,
 }
 
 /// The next step of a [`ReducedScan`].
@@ -77,19 +91,43 @@ struct Piece {
 impl ReducedScan {
     /// Ranges whose pieces have all been taken, and the ranges that the span had at first.
     pub fn ranges(&self) -> (u64, u64) {
-        ((self.ranges - self.running.len() - self.waiting.len()) as u64, self.ranges as u64)
+        self.ranges
     }
 
     fn start_ranges(&mut self, router: &Arc<Router>) {
-        while self.running.len() < RANGES_AT_ONCE
-            && let Some(span) = self.waiting.pop_front()
-        {
+        loop {
+            let mut permit = None;
+            if self.parts.is_empty() {
+                let has_room = self.running.len() < RANGES_AT_ONCE;
+                let Some(range) = self.waiting.pop_front_if(|_| has_room) else { return };
+                self.cut(range, router);
+            } else if !self.running.is_empty() {
+                permit = Arc::clone(&router.scan_permits).try_acquire_owned().ok();
+                if permit.is_none() || self.running.len() >= MOST_PARTS_AT_ONCE {
+                    return;
+                }
+            }
+            let Some(span) = self.parts.pop_front() else { return };
             let (pieces, receiver) = unbounded_channel();
             let task = RangeTask { router: Arc::clone(router), meta: self.meta, program: self.program.clone(), pieces };
             let ahead = Arc::new(Semaphore::new(AHEAD_BYTES));
-            router.tasks().spawn(task.run(span, Arc::clone(&ahead)));
-            self.running.push_back(RunningRange { pieces: receiver, ahead, earned: 0 });
+            router.tasks().spawn(task.run(span, Arc::clone(&ahead), permit));
+            let is_last_part = self.parts.is_empty();
+            self.running.push_back(RunningRange { pieces: receiver, ahead, earned: 0, is_last_part });
         }
+    }
+
+    fn cut(&mut self, mut range: Span, router: &Router) {
+        let mut bytes = 0;
+        for sample in router.participants.cheap_samples(&range) {
+            if bytes >= self.part_bytes && range.start[..] < sample.key[..] {
+                let start = std::mem::replace(&mut range.start, sample.key.to_vec());
+                self.parts.push_back(Span { start, end: sample.key.to_vec() });
+                (bytes, self.part_bytes) = (0, (2 * self.part_bytes).min(PART_BYTES.1));
+            }
+            bytes += sample.bytes;
+        }
+        self.parts.push_back(range);
     }
 
     fn took(&mut self, bytes: usize) {
@@ -110,8 +148,16 @@ impl Transaction {
     pub async fn reduce(&mut self, span: Span, program: Bytes) -> Result<ReducedScan> {
         let parts = self.client.router().cut(vec![span.clone().into()]).await?;
         let waiting: VecDeque<Span> = parts.into_iter().map(|(_, part)| part.span).collect();
-        let (meta, ranges) = (self.meta(), waiting.len());
-        Ok(ReducedScan { meta, program: Blob(program), rest: span, running: VecDeque::new(), waiting, ranges })
+        Ok(ReducedScan {
+            meta: self.meta(),
+            program: Blob(program),
+            rest: span,
+            running: VecDeque::new(),
+            parts: VecDeque::new(),
+            part_bytes: PART_BYTES.0,
+            ranges: (0, waiting.len() as u64),
+            waiting,
+        })
     }
 
     /// Takes the next piece of `scan`, whose program uses `columns`. Declines in a cluster of an older version, if the
@@ -129,8 +175,8 @@ impl Transaction {
             return Ok(Reduced::Declined(scan.rest.clone()));
         };
         scan.took(output.len());
-        if ends_range {
-            scan.running.pop_front();
+        if let Some(ended) = scan.running.pop_front_if(|_| ends_range) {
+            scan.ranges.0 += u64::from(ended.is_last_part);
         }
         scan.rest.start.clone_from(&span.end);
         self.bound_reads();
@@ -171,13 +217,15 @@ struct RangeTask {
 }
 
 impl RangeTask {
-    async fn run(self, mut rest: Span, ahead: Arc<Semaphore>) {
+    async fn run(self, mut rest: Span, ahead: Arc<Semaphore>, mut permit: Option<OwnedSemaphorePermit>) {
         while rest.start < rest.end {
             let piece = tokio::select! {
                 biased;
                 () = self.pieces.closed() => return,
                 piece = self.piece(&mut rest, &ahead) => piece,
             };
+            // From here on the task may wait for a cursor that is not being read.
+            drop(permit.take());
             let Some(piece) = piece.transpose() else { return };
             let failed = piece.is_err();
             if self.pieces.send(piece).is_err() || failed {

@@ -29,15 +29,15 @@ use crate::{Array, Interval, Json, Numeric, Text, Type, Value};
 use num_bigint::{BigInt, Sign};
 use std::sync::Arc;
 
-const VERSION: u8 = 1;
+pub(super) const VERSION: u8 = 1;
 
-const NULL: u8 = 0;
-const INT: u8 = 1;
-const FOUR: u8 = 2;
-const EIGHT: u8 = 3;
-const SIXTEEN: u8 = 4;
-const BYTES: u8 = 5;
-const NUMBER: u8 = 6;
+pub(super) const NULL: u8 = 0;
+pub(super) const INT: u8 = 1;
+pub(super) const FOUR: u8 = 2;
+pub(super) const EIGHT: u8 = 3;
+pub(super) const SIXTEEN: u8 = 4;
+pub(super) const BYTES: u8 = 5;
+pub(super) const NUMBER: u8 = 6;
 
 /// Deepest nesting of rows in arrays in rows.
 const MAX_DEPTH: u8 = 8;
@@ -353,7 +353,7 @@ fn skip_varint(cursor: &mut Cursor<'_>) -> Result<()> {
 }
 
 #[inline]
-fn read_payload(class: u8, ty: &Type, cursor: &mut Cursor<'_>, depth: u8) -> Result<Value> {
+pub(super) fn read_payload(class: u8, ty: &Type, cursor: &mut Cursor<'_>, depth: u8) -> Result<Value> {
     let ty = ty.stored();
     match class {
         INT => read_int(unzigzag(cursor.varint()?), ty),

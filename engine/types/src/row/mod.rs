@@ -15,12 +15,14 @@
 mod codec;
 mod compare;
 mod cursor;
+mod field;
 mod key;
 mod key_number;
 mod table_key;
 
 pub use codec::{RowWriter, decode_row, encode_row, is_readable_as, same_columns};
 pub use compare::RowCompare;
+pub use field::{Field, locate_fields};
 pub use key::{decode_key, encode_key, is_exact_in_key, skip_key};
 pub use table_key::TableKey;
 

@@ -6,6 +6,7 @@
 //! ```
 //! Every lookup searches each row, so there are only a few. A block that fits into none goes into the skip list.
 
+use super::cursor::BlockPart;
 use super::scan::Written;
 use crate::Span;
 use crate::sorted::{Block, Disjoint, KeyBounds, Source, directed};
@@ -69,6 +70,17 @@ impl Blocks {
             })))
         };
         rows.read().iter().filter_map(source).collect()
+    }
+
+    /// The pairs of `span` as of `batch`, ascending in each row.
+    pub(super) fn parts(&self, span: &Span, batch: u64) -> Vec<Vec<BlockPart>> {
+        let Some(rows) = self.0.get() else { return Vec::new() };
+        let rows = rows.read().clone();
+        let parts = |row: &Arc<Disjoint<Stamped>>| -> Vec<BlockPart> {
+            let visible = row.overlapping(span).iter().filter(|stamped| stamped.batch <= batch);
+            visible.map(|stamped| (stamped.block.clone(), stamped.block.within(span), stamped.batch)).collect()
+        };
+        rows.iter().map(parts).filter(|parts| !parts.is_empty()).collect()
     }
 
     /// Where the first row begins and ends, if it has at least so many bytes.

@@ -14,6 +14,7 @@
 //! One thread writes. Readers hold the lock of a single key for as long as it takes to copy a reference.
 
 use super::blocks::Blocks;
+use super::cursor::BlockPart;
 use super::sample::WriteSamples;
 use super::scan::{self, Written};
 use super::table;
@@ -252,6 +253,17 @@ impl Memtable {
     ) -> impl Iterator<Item = Source<'static, Written>> {
         let walk: Source<'static, Written> = Box::new(Walk::new(self.clone(), keyspace, span, reverse, batch));
         self.blocks[keyspace as usize].sources(span, reverse, batch).into_iter().chain([walk])
+    }
+
+    /// The same for an ascending cursor: the rows of blocks, and the skip list.
+    pub(super) fn lanes(
+        self: &Arc<Self>,
+        keyspace: Keyspace,
+        span: &Span,
+        batch: u64,
+    ) -> (Vec<Vec<BlockPart>>, Source<'static, Written>) {
+        let list = Box::new(Walk::new(self.clone(), keyspace, span, false, batch));
+        (self.blocks[keyspace as usize].parts(span, batch), list)
     }
 
     /// How many versions of all keys there are.

@@ -16,6 +16,7 @@
 //! | `blocks.rs` | sorted blocks that a memtable keeps as they came |
 //! | `views.rs` | which views are open, so that the memtable keeps what they see |
 //! | `scan.rs` | merges memtables and tables for a span |
+//! | `cursor.rs`, `table_cursor.rs` | the same for long scans, with values that stay in their blocks |
 //! | `sample.rs` | estimates the size of a span without reading it |
 //! | `flush.rs` | memtable to tables; runs that come from outside; spans that go at once |
 //! | `choose.rs`, `compact.rs` | which tables to merge, and the merge |
@@ -38,6 +39,7 @@
 mod blocks;
 mod choose;
 mod compact;
+mod cursor;
 mod files;
 mod flush;
 mod inventory;
@@ -47,12 +49,14 @@ mod pace;
 mod sample;
 mod scan;
 mod table;
+mod table_cursor;
 #[cfg(test)]
 mod tests;
 mod version;
 mod views;
 mod write;
 
+use self::cursor::MergeCursor;
 use self::files::{Disk, Files};
 use self::inventory::{Edit, Inventory};
 use self::manifest::Manifest;
@@ -64,7 +68,7 @@ use self::version::{Placed, Version};
 use self::views::{OpenView, OpenViews};
 use self::write::Writer;
 use super::recall::Recall;
-use super::{Batches, Duty, Engine, EngineSettings, EngineView, Op, Pairs, Sample};
+use super::{Batches, Duty, Engine, EngineSettings, EngineView, Op, PairCursor, Pairs, Sample};
 use crate::directory::{lock, sync_dir};
 use crate::sorted::Block;
 use crate::{Error, Keyspace, Span};
@@ -329,6 +333,11 @@ impl Engine for LsmEngine {
         self.look(span, keyspace, true)
     }
 
+    fn cursor<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Box<dyn PairCursor + 'a> {
+        let layers = self.layers();
+        Box::new(MergeCursor::new(&layers, self.views.open(&self.visible), keyspace, span))
+    }
+
     fn view(&self) -> Box<dyn EngineView> {
         let layers = self.layers();
         Box::new(LsmView { layers, view: self.views.open(&self.visible) })
@@ -373,6 +382,10 @@ impl Engine for LsmEngine {
 
     fn sample(&self, keyspace: Keyspace, span: &Span) -> Result<Vec<Sample>, Error> {
         self.sample_span(keyspace, span)
+    }
+
+    fn samples_cheaply(&self) -> bool {
+        true
     }
 
     fn has_garbage(&self) -> bool {

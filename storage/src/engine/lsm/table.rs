@@ -20,7 +20,7 @@ use lsm_tree::merge::BoxedIterator;
 use lsm_tree::table::filter::BloomConstructionPolicy;
 use lsm_tree::table::filter::standard_bloom::Builder as Filter;
 use lsm_tree::table::{Scanner, Writer};
-use lsm_tree::{Cache, Checksum, CompressionType, DescriptorTable, InternalValue, SeqNo, UserKey};
+use lsm_tree::{Cache, Checksum, CompressionType, DescriptorTable, GlobalTableId, InternalValue, SeqNo, UserKey};
 use parking_lot::Mutex;
 use std::fs::File;
 use std::io::ErrorKind;
@@ -178,6 +178,25 @@ impl Table {
     /// The entries of `span`.
     pub(super) fn range(&self, span: &Span) -> BoxedIterator<'static> {
         Box::new(self.inner.range(UserKey::from(span.start.as_slice())..UserKey::from(span.end.as_slice())))
+    }
+
+    pub(super) fn inner(&self) -> &lsm_tree::Table {
+        &self.inner
+    }
+
+    /// The name of the table in the caches of blocks and of open files.
+    pub(super) fn cache_id(&self) -> GlobalTableId {
+        (TREE, self.id).into()
+    }
+
+    /// The open file.
+    pub(super) fn file(&self) -> std::io::Result<Arc<File>> {
+        if let Some(file) = self.tables.open_files.access_for_table(&self.cache_id()) {
+            return Ok(file);
+        }
+        let file = Arc::new(File::open(self.tables.path(self.id))?);
+        self.tables.open_files.insert_for_table(self.cache_id(), file.clone());
+        Ok(file)
     }
 
     /// Weighted keys of the whole table; read on first use.

@@ -161,6 +161,11 @@ impl Run {
         let mut found = found.collect::<Result<Vec<_>, _>>()?;
         found.reverse();
         assert_eq!(found, expected);
+        let (mut cursor, mut lent) = (engine.cursor(keyspace, &span), Vec::new());
+        while let Some((key, value)) = cursor.next_pair()? {
+            lent.push((key.to_vec(), value.to_vec()));
+        }
+        assert_eq!(lent, expected);
         for _ in 0..5 {
             let (keyspace, key) = (self.keyspace(), self.key());
             let found = engine.get(keyspace, &key)?.map(Vec::from);

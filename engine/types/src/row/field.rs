@@ -1,0 +1,202 @@
+//! Stored rows for readers of columns: first the places of the wanted fields are found, row by row; then the fields of one
+//! column are decoded together, and only those of the rows that still matter.
+
+use super::codec::{BYTES, EIGHT, FOUR, INT, NULL, NUMBER, SIXTEEN, VERSION, read_payload};
+use super::cursor::{Cursor, damaged, unzigzag};
+use crate::error::Result;
+use crate::{Type, Value};
+
+const CLASS_BITS: u32 = 3;
+const HIGH_BITS: u64 = 0x8080_8080_8080_8080;
+
+/// The class of a field, and the place of its payload in a buffer of rows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Field(u32);
+
+/// Finds the columns `ids`, which ascend, in a row that will begin at `base` in its buffer. Sets the `fields` of those that the row
+/// has, and returns how many of its bytes hold them. `None` if the row is damaged or the buffer too large.
+#[inline]
+pub fn locate_fields(row: &[u8], base: usize, ids: &[u32], fields: &mut [Field]) -> Option<usize> {
+    if row.first() != Some(&VERSION) || (base + row.len()) >> (u32::BITS - CLASS_BITS) > 0 {
+        return None;
+    }
+    let (mut at, mut next, mut wanted) = (1, 0_u64, 0);
+    while wanted < ids.len() && at < row.len() {
+        let (head, payload) = short_varint(row, at)?;
+        let (id, class) = (next.saturating_add(head >> CLASS_BITS), (head & 7) as u8);
+        next = id.saturating_add(1);
+        while ids.get(wanted).is_some_and(|want| u64::from(*want) < id) {
+            wanted += 1;
+        }
+        if ids.get(wanted).is_some_and(|want| u64::from(*want) == id) {
+            *fields.get_mut(wanted)? = Field(((base + payload) as u32) << CLASS_BITS | u32::from(class));
+            wanted += 1;
+        }
+        at = if class == INT {
+            skip_varint(row, payload)?
+        } else if class == NUMBER {
+            skip_varint(row, short_varint(row, payload)?.1)?
+        } else if class == BYTES {
+            let (length, start) = short_varint(row, payload)?;
+            start.checked_add(usize::try_from(length).ok()?)?
+        } else {
+            payload + fixed_size(class)?
+        };
+    }
+    (at <= row.len()).then_some(at)
+}
+
+#[inline]
+fn fixed_size(class: u8) -> Option<usize> {
+    match class {
+        NULL => Some(0),
+        FOUR => Some(4),
+        EIGHT => Some(8),
+        SIXTEEN => Some(16),
+        _ => None,
+    }
+}
+
+/// The typed readers answer `None` for a field of another class; [`Field::value`] reads all.
+impl Field {
+    /// The row does not have the column.
+    pub const ABSENT: Field = Field(7);
+
+    #[inline]
+    fn class(self) -> u8 {
+        (self.0 & 7) as u8
+    }
+
+    #[inline]
+    fn payload(self, class: u8) -> Option<usize> {
+        (self.class() == class).then_some((self.0 >> CLASS_BITS) as usize)
+    }
+
+    /// Whether the row holds an explicit NULL.
+    #[inline]
+    pub fn is_null(self) -> bool {
+        self.class() == NULL
+    }
+
+    /// An integer, boolean, date or time.
+    #[inline]
+    pub fn integer(self, rows: &[u8]) -> Option<i64> {
+        Some(unzigzag(varint(rows, self.payload(INT)?)?))
+    }
+
+    /// A timestamp, or the bits of a double.
+    #[inline]
+    pub fn word(self, rows: &[u8]) -> Option<i64> {
+        Some(i64::from_le_bytes(*rows.get(self.payload(EIGHT)?..)?.first_chunk()?))
+    }
+
+    /// Coefficient and scale of a numeric whose coefficient fits 64 bits.
+    #[inline]
+    pub fn decimal(self, rows: &[u8]) -> Option<(i64, u16)> {
+        let (scale, at) = short_varint(rows, self.payload(NUMBER)?)?;
+        Some((unzigzag(varint(rows, at)?), u16::try_from(scale).ok()?))
+    }
+
+    /// The bytes of a text, not checked to be UTF-8.
+    #[inline]
+    pub fn bytes(self, rows: &[u8]) -> Option<&[u8]> {
+        let (length, at) = short_varint(rows, self.payload(BYTES)?)?;
+        rows.get(at..)?.get(..usize::try_from(length).ok()?)
+    }
+
+    /// The bytes of a `char(n)` before its trailing blanks, and the number of those.
+    #[inline]
+    pub fn padded(self, rows: &[u8]) -> Option<(&[u8], u64)> {
+        let bytes = self.bytes(rows)?;
+        let (blanks, at) = short_varint(bytes, 0)?;
+        Some((bytes.get(at..)?, blanks))
+    }
+
+    /// The value of a field that is not absent.
+    ///
+    /// # Errors
+    /// XX001 if the bytes are not a value of this type.
+    pub fn value(self, rows: &[u8], ty: &Type) -> Result<Value> {
+        let payload = rows.get((self.0 >> CLASS_BITS) as usize..).ok_or_else(damaged)?;
+        read_payload(self.class(), ty, &mut Cursor(payload), 0)
+    }
+}
+
+/// A varint that mostly has one byte, and the place behind it.
+#[inline]
+fn short_varint(bytes: &[u8], at: usize) -> Option<(u64, usize)> {
+    let first = *bytes.get(at)?;
+    if first < 0x80 { Some((u64::from(first), at + 1)) } else { long_varint(bytes, at) }
+}
+
+#[inline(never)]
+fn long_varint(bytes: &[u8], at: usize) -> Option<(u64, usize)> {
+    let mut cursor = Cursor(bytes.get(at..)?);
+    let value = cursor.varint().ok()?;
+    Some((value, bytes.len() - cursor.0.len()))
+}
+
+/// The eight bytes at `at` with the high bits of those that end a varint, if there is one.
+#[inline]
+fn word_with_end(bytes: &[u8], at: usize) -> Option<(u64, u64)> {
+    let word = u64::from_le_bytes(*bytes.get(at..)?.first_chunk()?);
+    Some((word, !word & HIGH_BITS)).filter(|(_, ends)| *ends != 0)
+}
+
+/// Reads up to eight bytes without a branch on their number, which varies from row to row.
+#[inline]
+fn varint(bytes: &[u8], at: usize) -> Option<u64> {
+    let Some((word, ends)) = word_with_end(bytes, at) else { return Some(long_varint(bytes, at)?.0) };
+    let word = word & (ends ^ (ends - 1));
+    let word = (word & 0x007f_007f_007f_007f) | (word & 0x7f00_7f00_7f00_7f00) >> 1;
+    let word = (word & 0x0000_3fff_0000_3fff) | (word & 0x3fff_0000_3fff_0000) >> 2;
+    Some((word & 0x0000_0000_0fff_ffff) | (word & 0x0fff_ffff_0000_0000) >> 4)
+}
+
+#[inline]
+fn skip_varint(bytes: &[u8], at: usize) -> Option<usize> {
+    let length = match word_with_end(bytes, at) {
+        Some((_, ends)) => ends.trailing_zeros() as usize / 8,
+        None => bytes.get(at..)?.iter().position(|byte| *byte < 0x80)?,
+    };
+    Some(at + length + 1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Numeric;
+    use crate::row::encode_row;
+    use proptest::prelude::*;
+
+    proptest! {
+        #[test]
+        fn fields_read_what_was_written_and_damage_never_panics(
+            (number, shift) in (any::<i64>(), 0..64),
+            text in ".{0,80}",
+            (damaged, byte) in (any::<usize>(), any::<u8>()),
+        ) {
+            let number = number >> shift;
+            let values = [
+                (0, Value::Int8(number)),
+                (2, Value::Float4(1.5)),
+                (3, Value::Numeric(Numeric::new(number.into(), 2))),
+                (40, Value::text(text.as_str())),
+                (41, Value::Timestamp(number)),
+            ];
+            let mut rows = vec![9; 5];
+            encode_row(values.iter().map(|(id, value)| (*id, value)), &mut rows);
+            let (ids, mut fields) = ([0, 1, 3, 40, 41, 50], [Field::ABSENT; 6]);
+            prop_assert_eq!(locate_fields(&rows[5..], 5, &ids, &mut fields), Some(rows.len() - 5));
+            prop_assert_eq!(fields[0].integer(&rows), Some(number));
+            prop_assert_eq!([fields[1], fields[5]], [Field::ABSENT; 2]);
+            prop_assert_eq!(fields[2].decimal(&rows), Some((number, 2)));
+            prop_assert_eq!(fields[3].bytes(&rows), Some(text.as_bytes()));
+            prop_assert_eq!(fields[4].word(&rows), Some(number));
+            prop_assert_eq!(fields[4].integer(&rows), None);
+            let place = damaged % rows.len();
+            rows[place] = byte;
+            prop_assert!(locate_fields(&rows[5..], 5, &ids, &mut fields).is_none_or(|used| used <= rows.len() - 5));
+        }
+    }
+}

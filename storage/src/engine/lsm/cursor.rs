@@ -1,0 +1,165 @@
+//! A [`PairCursor`] over memtables and tables: values stay in their blocks.
+//!
+//! ```text
+//!   lane   one sorted source, standing at an entry: a run of tables, a row of a memtable's blocks, or a skip list
+//!   lanes  sorted by their keys; the first is lent, moves on, and sinks to its new place
+//! ```
+//! Where sources do not interleave, an entry costs one comparison.
+//!
+//! Invariant: no two lanes stand at the same key. The older one moves on as soon as they meet.
+
+use super::scan::Written;
+use super::table_cursor::TableCursor;
+use super::{Layers, OpenView};
+use crate::engine::PairCursor;
+use crate::sorted::{Block, Source};
+use crate::{Error, Keyspace, Span};
+use bytes::Bytes;
+use std::cmp::Ordering;
+use std::ops::Range;
+
+/// The entry at which a lane stands.
+#[derive(Default)]
+pub(super) struct Entry {
+    pub key: Vec<u8>,
+    pub batch: u64,
+    /// The bytes that the value lies in.
+    pub block: Bytes,
+    /// Its place there; `None` if the key was deleted.
+    pub value: Option<Range<usize>>,
+}
+
+/// Pairs of a block that a memtable keeps, with the batch that wrote them.
+pub(super) type BlockPart = (Block, Range<usize>, u64);
+
+enum Input {
+    Tables(TableCursor),
+    Blocks { current: Option<BlockPart>, rest: std::vec::IntoIter<BlockPart> },
+    List(Source<'static, Written>),
+}
+
+struct Lane {
+    entry: Entry,
+    input: Input,
+}
+
+impl Lane {
+    /// Moves to the next entry; `false` at the end.
+    #[inline]
+    fn advance(&mut self) -> Result<bool, Error> {
+        let entry = &mut self.entry;
+        match &mut self.input {
+            Input::Tables(tables) => tables.advance(entry),
+            Input::Blocks { current, rest } => loop {
+                if let Some((block, places, _)) = current
+                    && let Some(place) = places.next()
+                {
+                    entry.key.clear();
+                    entry.key.extend_from_slice(block.key(place));
+                    entry.value = Some(block.value_range(place));
+                    return Ok(true);
+                }
+                *current = rest.next();
+                let Some((block, _, batch)) = current else { return Ok(false) };
+                (entry.block, entry.batch) = (block.bytes().clone(), *batch);
+            },
+            Input::List(source) => {
+                let Some((key, written)) = source.next().transpose()? else { return Ok(false) };
+                entry.key.clear();
+                entry.key.extend_from_slice(&key);
+                entry.batch = written.batch;
+                entry.value = written.value.as_ref().map(|value| 0..value.len());
+                entry.block = written.value.unwrap_or_default();
+                Ok(true)
+            }
+        }
+    }
+}
+
+/// The newest entries of a span as of a view.
+pub(super) struct MergeCursor {
+    lanes: Vec<Lane>,
+    /// Lanes that have not read their first entry.
+    unread: Vec<Input>,
+    /// Whether the entry of the first lane has been lent or skipped.
+    is_taken: bool,
+    _view: OpenView,
+}
+
+impl MergeCursor {
+    pub(super) fn new(layers: &Layers, view: OpenView, keyspace: Keyspace, span: &Span) -> MergeCursor {
+        let mut unread = Vec::new();
+        if span.start < span.end {
+            for memtable in layers.sealed.iter().chain([&layers.active]) {
+                let (rows, list) = memtable.lanes(keyspace, span, view.batch);
+                unread.extend(rows.into_iter().map(|row| Input::Blocks { current: None, rest: row.into_iter() }));
+                unread.push(Input::List(list));
+            }
+            let runs = layers.tables.runs(keyspace, span);
+            unread.extend(runs.into_iter().map(|run| Input::Tables(TableCursor::new(run))));
+        }
+        MergeCursor { lanes: Vec::new(), unread, is_taken: false, _view: view }
+    }
+
+    #[cold]
+    fn start(&mut self) -> Result<(), Error> {
+        while let Some(input) = self.unread.pop() {
+            self.lanes.insert(0, Lane { entry: Entry::default(), input });
+            self.advance_first()?;
+        }
+        Ok(())
+    }
+
+    #[inline]
+    fn advance_first(&mut self) -> Result<(), Error> {
+        let [first, rest @ ..] = self.lanes.as_mut_slice() else { return Ok(()) };
+        if !first.advance()? {
+            self.lanes.remove(0);
+        } else if rest.first().is_some_and(|second| first.entry.key >= second.entry.key) {
+            self.sink()?;
+        }
+        Ok(())
+    }
+
+    /// Brings the first lane to its place among the others.
+    fn sink(&mut self) -> Result<(), Error> {
+        let mut at = 0;
+        while let [lane, next, ..] = &mut self.lanes[at..] {
+            match lane.entry.key.cmp(&next.entry.key) {
+                Ordering::Less => break,
+                Ordering::Greater => {
+                    std::mem::swap(lane, next);
+                    at += 1;
+                }
+                Ordering::Equal => {
+                    if lane.entry.batch > next.entry.batch {
+                        std::mem::swap(lane, next);
+                    }
+                    if !lane.advance()? {
+                        self.lanes.remove(at);
+                        break;
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+impl PairCursor for MergeCursor {
+    fn next_pair(&mut self) -> Result<Option<(&[u8], &[u8])>, Error> {
+        let value = loop {
+            if std::mem::replace(&mut self.is_taken, true) {
+                self.advance_first()?;
+            } else {
+                self.start()?;
+            }
+            let Some(lane) = self.lanes.first() else { return Ok(None) };
+            if let Some(value) = &lane.entry.value {
+                break value.clone();
+            }
+        };
+        let entry = &self.lanes[0].entry;
+        Ok(Some((&entry.key[..], &entry.block[value])))
+    }
+}

@@ -1,0 +1,73 @@
+//! Long ascending scans as of an ID, in steps that lend their pairs.
+
+use super::read::{Limits, SEARCH_BYTES, Versions, older};
+use super::unresolved::Unresolved;
+use super::version::split_newest;
+use crate::TxnId;
+use quorate_storage::engine::PairCursor;
+use quorate_storage::{Engine, Error, Keyspace, Span};
+
+/// The work of one step, counted in bytes: some ten microseconds.
+const STEP_BYTES: usize = 32 << 10;
+/// The cost of a key besides its bytes and those of its value, likewise.
+const KEY_BYTES: usize = 128;
+/// The same as [`STEP_BYTES`] where each step opens a scan.
+const PAGE_BYTES: usize = 256 << 10;
+
+/// The pairs of a span as of an ID.
+pub struct Walk<'a> {
+    engine: &'a dyn Engine,
+    unresolved: Option<&'a Unresolved>,
+    at: TxnId,
+    /// The keys that no step has visited.
+    rest: Span,
+    /// `None` where intents stand for versions: the steps are then pages of [`Versions::scan_at`].
+    cursor: Option<Box<dyn PairCursor + 'a>>,
+}
+
+impl<'a> Walk<'a> {
+    /// `unresolved` is as for [`Versions::new`].
+    pub fn new(engine: &'a dyn Engine, unresolved: Option<&'a Unresolved>, span: Span, at: TxnId) -> Walk<'a> {
+        let has_intents = unresolved.is_some_and(|known| known.span().intersect(&span).is_some());
+        let cursor = (!has_intents).then(|| engine.cursor(Keyspace::Data, &span));
+        Walk { engine, unresolved, at, rest: span, cursor }
+    }
+
+    /// The least key that is still to be visited; `None` at the end.
+    pub fn resume(&self) -> Option<&[u8]> {
+        (self.rest.start < self.rest.end).then_some(&self.rest.start[..])
+    }
+
+    /// Shows the next pairs to `visit`; there may be none although the walk goes on.
+    pub fn step(&mut self, mut visit: impl FnMut(&[u8], &[u8])) -> Result<(), Error> {
+        let Some(cursor) = &mut self.cursor else {
+            let limits = Limits { pairs: usize::MAX, bytes: PAGE_BYTES };
+            let page = Versions::new(self.engine, self.unresolved).scan_at(&self.rest, self.at, false, limits)?;
+            page.pairs.iter().for_each(|(key, value)| visit(key, value));
+            self.rest.start = page.resume.map_or_else(|| self.rest.end.clone(), |rest| rest.start);
+            return Ok(());
+        };
+        let mut bytes = 0;
+        while let Some((key, stored)) = cursor.next_pair()? {
+            let (id, value) = split_newest(stored)?;
+            let is_aborted = self.unresolved.is_some_and(|known| known.is_aborted(id));
+            if id > self.at || is_aborted {
+                bytes += SEARCH_BYTES;
+                let at = if is_aborted { self.at.min(TxnId(id.0 - 1)) } else { self.at };
+                if let Some(value) = older(self.engine, key, at)?.and_then(|version| version.value) {
+                    bytes += value.len();
+                    visit(key, &value);
+                }
+            } else if let Some(value) = value {
+                visit(key, value);
+            }
+            bytes += KEY_BYTES + key.len() + stored.len();
+            if bytes >= STEP_BYTES {
+                self.rest.start = Span::point(key).end;
+                return Ok(());
+            }
+        }
+        self.rest.start.clone_from(&self.rest.end);
+        Ok(())
+    }
+}
