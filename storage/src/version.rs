@@ -9,7 +9,7 @@
 //!   1         0.1.0 and later       -
 //!   2         0.2.0 and later       LockGrants, Definitions
 //!   3         0.2.0 and later       Planner, Reductions, Jobs, LargeWrites
-//!   4         0.3.0 and later       TaggedDescriptors, NamedLocks, Passwords
+//!   4         0.3.0 and later       TaggedDescriptors, NamedLocks, Passwords, Changes
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it (`engine/src/node/version.rs`). Here is
 //! the switch that all layers ask: one atomic number, shared by every [`crate::StoreHandle`].
@@ -51,6 +51,8 @@ pub enum Feature {
     Passwords,
     /// Locks on names, the gates of tables, and posts to all nodes.
     NamedLocks,
+    /// The read of changes, holds, the times of commits, and entries that discard a span.
+    Changes,
 }
 
 impl Feature {
@@ -61,7 +63,7 @@ impl Feature {
             Feature::ColumnScans => 4,
             Feature::LockGrants | Feature::Definitions => 2,
             Feature::Planner | Feature::Reductions | Feature::Jobs | Feature::LargeWrites => 3,
-            Feature::NamedLocks | Feature::TaggedDescriptors | Feature::Passwords => 4,
+            Feature::Changes | Feature::NamedLocks | Feature::TaggedDescriptors | Feature::Passwords => 4,
         }
     }
 }

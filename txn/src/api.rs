@@ -8,8 +8,10 @@
 //! Values travel as [`Blob`], so that a local call hands over the engine's own bytes.
 
 mod blob;
+mod changes;
 mod locks;
 pub use blob::Blob;
+pub use changes::{ChangedVersion, ChangesResume, ReadChanges};
 pub use locks::{Holding, LockMode, LockWait};
 
 use crate::lock::{Grant, Own};
@@ -215,6 +217,14 @@ pub enum Request {
     /// Rows for keys that a prepared attempt has reserved, always under the same ID. Answered by [`Reply::Ok`],
     /// [`Reply::WriteConflict`], [`Reply::TooMuch`], or the register if that is not PREPARED.
     Fill(RecordKey, NewVersions),
+    // From here on: known since `Feature::Changes`.
+    /// One page of the versions between two IDs; promises as [`Request::Read`] does. Answered by [`Reply::Changes`].
+    Changes(ReadChanges),
+    /// Asks how far up to `upto` the changes of these spans are decided. Answered by [`Reply::Frontier`].
+    Frontier { spans: Vec<Span>, upto: TxnId },
+    /// Raises the history floor and deletes all versions of the span. Answered by [`Reply::Ok`], or by [`Reply::Declined`] while a
+    /// transaction needs them.
+    Discard { span: Span, floor: TxnId },
 }
 
 /// Names a participant record: the smallest key of the attempt in the range when it was prepared, and the attempt.
@@ -446,6 +456,11 @@ pub enum Reply {
     },
     /// Answer to a [`Request::Reduce`]: read the span by a plain scan.
     Declined,
+    // From here on: known since `Feature::Changes`.
+    /// Versions ascending by key and descending by ID, and where the next page begins.
+    Changes { versions: Vec<ChangedVersion>, resume: Option<ChangesResume> },
+    /// See [`crate::history::Frontier`].
+    Frontier { reached: TxnId, prepared: Option<Attempt> },
 }
 
 /// The answer to one [`Read`].

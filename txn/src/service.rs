@@ -44,6 +44,8 @@ pub mod kind {
     pub const RANGES: u16 = 0x0211;
     /// News for every node, such as a closed gate. Known since `Feature::NamedLocks`.
     pub const POST: u16 = 0x0218;
+    /// Asks the oracle for the times of IDs. Known since `Feature::Changes`.
+    pub const MARKS: u16 = 0x0220;
 }
 
 /// Largest payload of a request or a reply that is decoded.

@@ -188,4 +188,10 @@ pub trait EngineView: Send + Sync {
     fn get(&self, keyspace: Keyspace, key: &[u8]) -> Result<Option<Bytes>, Error>;
     /// The pairs of `span` in the view, ascending.
     fn scan<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Pairs<'a>;
+
+    /// Pairs of [`Keyspace::Data`] in `span`, ascending, among them all whose value begins with a number (8, BE) above `id`. The
+    /// others may be left out, or be overwritten ones.
+    fn scan_newer<'a>(&'a self, span: &Span, _id: u64) -> Pairs<'a> {
+        self.scan(Keyspace::Data, span)
+    }
 }

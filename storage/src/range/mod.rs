@@ -16,7 +16,7 @@ mod span_data;
 mod split;
 mod versions;
 pub use membership::{ChangeRefusal, MemberChange, ReplicaChange, raft_change};
-pub(crate) use span_data::delete_data;
+pub(crate) use span_data::{delete_data, discard_versions};
 pub(crate) use split::create_right;
 pub use versions::NewVersions;
 
@@ -168,6 +168,8 @@ pub enum Admin {
     /// Writes a block of versions. Its rows count as guards behind those of the command. Known since
     /// [`Feature::LargeWrites`](crate::Feature::LargeWrites).
     Versions(NewVersions),
+    /// Deletes all versions in the span, which lies inside the range. Known since [`Feature::Changes`](crate::Feature::Changes).
+    Discard(Span),
 }
 
 /// What applying a proposal did.

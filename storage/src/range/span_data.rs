@@ -7,3 +7,9 @@ use crate::{Engine, Error, Keyspace, Span};
 pub(crate) fn delete_data(engine: &dyn Engine, span: &Span) -> Result<(), Error> {
     Keyspace::BY_KEY.into_iter().try_for_each(|keyspace| engine.discard(keyspace, &span.in_keyspace(keyspace)))
 }
+
+/// Deletes the versions of `span`. Data goes last, since what is left of a span is found by its keys there.
+pub(crate) fn discard_versions(engine: &dyn Engine, span: &Span) -> Result<(), Error> {
+    let keyspaces = [Keyspace::History, Keyspace::Data];
+    keyspaces.into_iter().try_for_each(|keyspace| engine.discard(keyspace, &span.in_keyspace(keyspace)))
+}

@@ -169,6 +169,11 @@ impl Applier {
                 Err(row) => return Ok((Outcome::GuardFailed { guard: guards + row }, None)),
             }
         }
+        if let Some(Admin::Discard(span)) = &command.admin {
+            // Not atomic, but the applied position follows it: after a crash the entry is applied again.
+            self.flush()?;
+            range::discard_versions(self.engine.as_ref(), span)?;
+        }
         let applied = Outcome::Applied { index: position.index };
         let Some(Admin::Split { key, right }) = command.admin else {
             self.batch.extend(ops);

@@ -74,9 +74,26 @@ impl Recent {
         self.spans.push_back((span, id));
     }
 
+    /// The keys of `span` that got a version above `after`, ascending; `None` if they are not all known.
+    pub fn written_after(&self, span: &Span, after: TxnId) -> Option<Vec<Vec<u8>>> {
+        if self.has_forgotten(span, after) {
+            return None;
+        }
+        let generations = [&self.young, &self.old].into_iter().filter(|generation| generation.greatest > after);
+        let written = generations.flat_map(|generation| generation.keys.range::<[u8], _>(super::bounds(span)));
+        let mut keys: Vec<Vec<u8>> = written.filter(|(_, id)| **id > after).map(|(key, _)| key.clone()).collect();
+        keys.sort();
+        keys.dedup();
+        Some(keys)
+    }
+
+    fn has_forgotten(&self, span: &Span, after: TxnId) -> bool {
+        after < self.low || self.spans.iter().any(|(written, id)| after < *id && written.overlaps(span))
+    }
+
     /// Whether a key of `span` got a version in `(from, to]`.
     pub fn changed(&self, span: &Span, from: TxnId, to: TxnId) -> Change {
-        if from < self.low || self.spans.iter().any(|(written, id)| from < *id && written.overlaps(span)) {
+        if self.has_forgotten(span, from) {
             return Change::Unknown;
         }
         let mut answer = Change::No;

@@ -15,10 +15,12 @@
 //! reserved. Until such an attempt is cleaned up, reads apply its outcome themselves (`unresolved.rs`).
 //!
 //! Old versions, and tombstones that are the newest version for long, are garbage once no transaction may read so far back.
+//! Until then they can also be read as changes (`changes.rs`).
 //!
 //! Invariant: a key that ever had a version has one in Data (a tombstone after a delete, until that is garbage).
 //! Invariant: Data holds the greatest ID of a key; History holds the others.
 
+mod changes;
 mod collect;
 mod read;
 mod unresolved;
@@ -26,6 +28,7 @@ mod version;
 mod walk;
 mod write;
 
+pub use changes::ChangePage;
 pub use collect::{Garbage, Sweep};
 pub use read::{Limits, Looked, Scanned, Tombstones, Versions, newest};
 pub use unresolved::Unresolved;

@@ -15,6 +15,7 @@
 //! Invariant: a caller's answer is produced after the caller asked: it never joins a request that is under way.
 
 use super::machine::{Allocation, Ask};
+use super::marks::{MOST_MARKS, MarkService, MarksRequest, TimeMarks};
 use super::service::OracleService;
 use crate::TxnId;
 use crate::error::{Error, Result};
@@ -54,6 +55,7 @@ pub struct OracleClient {
 #[derive(Debug)]
 struct Shared {
     caller: Caller<OracleService>,
+    marks: Caller<MarkService>,
     /// Readers that wait for S. Held, as the others, for a few instructions.
     reads: Mutex<Queue>,
     /// Writers that wait for S, with or without a commit ID.
@@ -168,9 +170,10 @@ fn ask_for(wants: impl Iterator<Item = Want>) -> Ask {
 impl OracleClient {
     /// Asks the oracle of this node, or whichever node leads r2.
     pub(crate) fn new(node: NodeId, service: OracleService, peers: Peers) -> OracleClient {
+        let marks = Caller::new(node, Arc::new(MarkService(service.clone())), peers.clone());
         let caller = Caller::new(node, Arc::new(service), peers);
         let [reads, writes, commits] = [const { Mutex::new(Queue::NEW) }; 3];
-        OracleClient { shared: Arc::new(Shared { caller, reads, writes, commits }) }
+        OracleClient { shared: Arc::new(Shared { caller, marks, reads, writes, commits }) }
     }
 
     /// The oracle of this node, to serve requests of others.
@@ -206,6 +209,27 @@ impl OracleClient {
         let ask = Ask { as_of: Some(time), confirm: true, ..Ask::default() };
         let id = self.ask(ask).await?.read_id;
         Ok((id > TxnId(0)).then_some(id))
+    }
+
+    /// See [`crate::Client::time_marks`].
+    pub(crate) async fn time_marks(
+        &self,
+        after: TxnId,
+        upto: TxnId,
+        spacing: std::time::Duration,
+    ) -> Result<TimeMarks> {
+        let spacing = u64::try_from(spacing.as_micros()).unwrap_or(u64::MAX);
+        let mut all: Vec<(u64, TxnId)> = Vec::new();
+        loop {
+            let known = all.last().map(|(_, id)| *id);
+            let request = MarksRequest { after: known.unwrap_or(after), upto, spacing };
+            let TimeMarks(marks) = self.shared.marks.ask(&request).await?;
+            let is_cut = marks.len() >= MOST_MARKS;
+            all.extend(marks.into_iter().filter(|(_, id)| Some(*id) > known));
+            if !is_cut {
+                return Ok(TimeMarks(all));
+            }
+        }
     }
 
     /// A commit ID above `above`: the S of the transaction, which was confirmed, or what its commit ID was refused for.

@@ -19,7 +19,7 @@
 //! allocated, and the ID is given out only once it is replicated; so no S at or above the ID of a change is ever given
 //! out without the `catalog_id` that tells of it.
 //!
-//! For reads in the past, `past` translates a time into the ID that was the newest then.
+//! For reads in the past, `past` translates a time into the ID that was the newest then; `marks` gives the times of IDs.
 //!
 //! Invariant: IDs strictly increase over all leaders, and no ID is given to two commits.
 //! Invariant: nothing is served before the limit of this term was applied.
@@ -27,10 +27,13 @@
 mod client;
 mod leadership;
 mod machine;
+mod marks;
 mod past;
 mod service;
 
 pub use client::{CommitIds, OracleClient, Reading};
 pub use leadership::Witness;
 pub use machine::{Allocation, Ask};
+pub(crate) use marks::MarkService;
+pub use marks::TimeMarks;
 pub use service::OracleService;

@@ -103,6 +103,16 @@ impl Past {
         closings
     }
 
+    /// The marks of this term, from the last one at or below `after`; `newest` is the largest ID so far.
+    pub fn marks(&self, after: TxnId, newest: TxnId) -> Vec<Sample> {
+        let from = self.fine.partition_point(|moment| moment.first.1 <= after).saturating_sub(1);
+        let both_ends = |at: usize| {
+            let next = self.fine.get(at + 1).map_or(newest, |next| next.first.1);
+            [self.fine[at].first, (self.fine[at].end, next)]
+        };
+        (from..self.fine.len()).flat_map(both_ends).collect()
+    }
+
     /// The newest ID at `time`, as far as this term knows; else the oldest sample of the term.
     pub fn at(&self, time: u64, newest: TxnId) -> Result<TxnId, Option<Sample>> {
         let after = self.fine.partition_point(|moment| moment.first.0 <= time);
@@ -116,6 +126,11 @@ impl Past {
 /// The newest ID at `time`, or an older one: `before` is the last mark of the log before it, and the next mark has `next`.
 pub(super) fn between(before: Sample, next: TxnId, time: u64) -> TxnId {
     if time.saturating_sub(before.0) >= micros(COARSE) { next } else { before.1 }
+}
+
+/// The latest time at which the IDs between the mark `before` and the next one, at `time`, were handed out.
+pub(super) fn latest_after(before: Sample, time: u64) -> u64 {
+    time.min(before.0.saturating_add(micros(COARSE)))
 }
 
 /// The time between two closings in the log, if they are kept for `retention`.

@@ -13,6 +13,7 @@
 
 use super::leadership::Confirming;
 use super::machine::{Allocation, Ask, Machine};
+use super::marks::{self, MarksRequest, TimeMarks};
 use super::past::{self, Past, Sample};
 use crate::service::{Answer, Peers, Service, kind};
 use crate::{TxnId, Usage};
@@ -57,6 +58,8 @@ struct Shared {
     usage: Mutex<Usage>,
     /// How long samples are kept; none are taken without. Held for one lookup.
     retention: Mutex<Option<Duration>>,
+    /// The ID from which samples are kept beyond the retention. Held for one lookup.
+    held: Mutex<Option<TxnId>>,
     /// Held while the limit or the catalog ID is written.
     writing: tokio::sync::Mutex<()>,
     /// A task renews the window.
@@ -133,6 +136,7 @@ impl OracleService {
             state: Mutex::new(None),
             usage: Mutex::default(),
             retention: Mutex::new(None),
+            held: Mutex::new(None),
             writing: tokio::sync::Mutex::new(()),
             renewing: AtomicBool::new(false),
         };
@@ -227,6 +231,50 @@ impl OracleService {
         *self.shared.retention.lock() = retention;
     }
 
+    /// Remembers the times of the IDs from `held` on, however old they are.
+    pub fn keep_times_from(&self, held: Option<TxnId>) {
+        *self.shared.held.lock() = held;
+    }
+
+    /// Marks from this term's memory, and from the log for what lies before that.
+    pub(super) fn marks(&self, request: &MarksRequest) -> Answer<TimeMarks> {
+        let Some(view) = self.shared.peers.store.view(ORACLE_RANGE) else { return Answer::NotLeader(None) };
+        match view.role {
+            Role::Leader => {}
+            Role::Candidate => return Answer::NotReady,
+            Role::Follower(leader) => return Answer::NotLeader(leader),
+        }
+        let recent = {
+            let state = self.shared.state.lock();
+            let serving = state.as_ref().filter(|serving| serving.term == view.term);
+            serving.map(|serving| serving.past.marks(request.after, serving.machine.newest())).unwrap_or_default()
+        };
+        let stored = match recent.first() {
+            Some((_, id)) if *id <= request.after => None,
+            first => Some(self.stored_marks(self.last_time_of(request.after), first.map_or(u64::MAX, |first| first.0))),
+        };
+        Answer::Done(marks::select(stored.into_iter().flatten().chain(recent), request))
+    }
+
+    /// The samples of the log with a time in `[from, to)`.
+    fn stored_marks(&self, from: u64, to: u64) -> impl Iterator<Item = Sample> {
+        let span = Span::new(sample_key(from), sample_key(to.max(from)));
+        self.shared.engine.scan(Keyspace::Data, &span).map_while(sample_of)
+    }
+
+    /// The time of the last sample in the log that is not above `id`, by bisection; 0 if there is none.
+    fn last_time_of(&self, id: TxnId) -> u64 {
+        let (mut low, mut high) = (0, u64::MAX);
+        while high - low > 1 {
+            let middle = low + (high - low) / 2;
+            match self.stored_marks(middle, high).next() {
+                Some((time, newest)) if newest <= id => low = time,
+                _ => high = middle,
+            }
+        }
+        low
+    }
+
     async fn allocate(&self, ask: &Ask, view: &ReplicaView) -> Option<Allocation> {
         if let Some(time) = ask.as_of {
             if self.with_machine(view.term, |_| ()).is_none() {
@@ -319,22 +367,16 @@ impl OracleService {
                 Err(oldest) => oldest,
             }
         };
-        let sample = |pair: Result<(Bytes, Bytes), quorate_storage::Error>| {
-            let (key, value) =
-                pair.map_err(|error| tracing::error!(%error, "the oracle cannot read its state")).ok()?;
-            let time = key.last_chunk::<8>().map(|bytes| u64::from_be_bytes(*bytes))?;
-            Some((time, TxnId(value.as_ref().try_into().ok().map(u64::from_be_bytes)?)))
-        };
         let (first, end) = (sample_key(0), prefix_end(&SAMPLE_PREFIX));
         let split = sample_key(time.saturating_add(1));
         let engine = &self.shared.engine;
         let mut before = engine.scan_reverse(Keyspace::Data, &Span::new(first, split.clone()));
         let Some(before) = before.next() else { return Some(TxnId(0)) };
         let next = match engine.scan(Keyspace::Data, &Span::new(split, end)).next() {
-            Some(next) => sample(next)?.1,
+            Some(next) => sample_of(next)?.1,
             None => oldest.map_or(newest, |(_, id)| id),
         };
-        Some(past::between(sample(before)?, next, time))
+        Some(past::between(sample_of(before)?, next, time))
     }
 
     /// Writes samples to the log, and takes away those that are older than versions are kept.
@@ -342,6 +384,8 @@ impl OracleService {
         let Some(&(now, _)) = samples.last() else { return };
         let Some(view) = self.shared.peers.store.view(ORACLE_RANGE).filter(|view| view.term == term) else { return };
         let kept = now.saturating_sub(u64::try_from(retention.as_micros()).unwrap_or(u64::MAX));
+        let held = *self.shared.held.lock();
+        let kept = held.map_or(kept, |held| kept.min(self.last_time_of(held)));
         let old = Span::new(sample_key(0), sample_key(kept));
         let mut ops = Vec::new();
         // The newest of the old ones stays: it tells of the time right after.
@@ -385,4 +429,10 @@ impl OracleService {
 
 fn sample_key(time: u64) -> Vec<u8> {
     [SAMPLE_PREFIX.as_slice(), &time.to_be_bytes()].concat()
+}
+
+fn sample_of(pair: Result<(Bytes, Bytes), quorate_storage::Error>) -> Option<Sample> {
+    let (key, value) = pair.map_err(|error| tracing::error!(%error, "the oracle cannot read its state")).ok()?;
+    let time = key.last_chunk::<8>().map(|bytes| u64::from_be_bytes(*bytes))?;
+    Some((time, TxnId(value.as_ref().try_into().ok().map(u64::from_be_bytes)?)))
 }

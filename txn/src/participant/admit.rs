@@ -353,7 +353,7 @@ impl State {
     }
 
     /// Whether all versions that a read at `at` sees are there, and stay until it is over.
-    fn has_history(&self, at: TxnId) -> Result<(), Block> {
+    pub fn has_history(&self, at: TxnId) -> Result<(), Block> {
         if planted("history-unfenced") {
             return Ok(());
         }

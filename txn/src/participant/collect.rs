@@ -2,8 +2,9 @@
 //!
 //! ```text
 //!   1  is there any?            no: nothing is written, a range at rest stays at rest
-//!   2  raise the floor          new requests below it wait, admitted ones finish; one entry
-//!   3  delete                   History and tombstones; markers, records, commit tokens
+//!   2  raise the horizon        for versions only: a transaction that reads all holds, and may stop short
+//!   3  raise the floor          new requests below it wait, admitted ones finish; one entry
+//!   4  delete                   History and tombstones; markers, records, commit tokens
 //! ```
 //! A floor is in the log before anything is deleted by it, so every later leader refuses what would miss the deleted.
 //! Reads take no latch: they look at the floor again after they have read.
@@ -58,7 +59,7 @@ impl Participant {
         let Some(view) = self.serving() else { return Ok(()) };
         // An attempt that is prepared will be validated, by its coordinator or by recovery, from its S on.
         let oldest = self.state.lock().intents.holders().map(|holder| holder.start.read_id).min();
-        let floor = oldest.map_or(floor, |oldest| oldest.min(floor));
+        let mut floor = oldest.map_or(floor, |oldest| oldest.min(floor));
         let mut sweep = Sweep::new(&view.descriptor.span, floor);
         let mut raised = false;
         loop {
@@ -70,11 +71,27 @@ impl Participant {
                 tokio::task::yield_now().await;
                 continue;
             }
+            if self.seams.horizon.load(Ordering::Acquire) < floor.0 {
+                let horizon = self.raise_horizon(floor).await?;
+                if horizon < floor {
+                    (floor, sweep) = (horizon, Sweep::new(&view.descriptor.span, horizon));
+                    continue;
+                }
+            }
             if !std::mem::replace(&mut raised, true) {
                 self.raise(&view, Floors { history: floor, attempts: TxnId(0) }).await?;
             }
             self.delete_versions(&view, garbage).await?;
         }
+    }
+
+    /// The horizon, after it was raised towards `wanted`.
+    async fn raise_horizon(&self, wanted: TxnId) -> Result<TxnId, Halt> {
+        let resolver = self.seams.resolver.get().and_then(std::sync::Weak::upgrade);
+        let resolver = resolver.ok_or_else(|| Box::new(Reply::NotReady))?;
+        let horizon = resolver.raise_horizon(wanted).await.ok_or_else(|| Box::new(Reply::NotReady))?;
+        self.seams.horizon.fetch_max(horizon.0, Ordering::AcqRel);
+        Ok(horizon)
     }
 
     /// Deletes records of attempts born below `floor`.
@@ -168,7 +185,7 @@ impl Participant {
     }
 
     /// Raises floors: later requests below them are refused, and those admitted earlier have finished.
-    async fn raise(self: &Arc<Self>, view: &ReplicaView, to: Floors) -> Result<(), Halt> {
+    pub(super) async fn raise(self: &Arc<Self>, view: &ReplicaView, to: Floors) -> Result<(), Halt> {
         let (raising, admitted, floors) = {
             let mut state = self.state.lock();
             let floors = state.floors.max(to);

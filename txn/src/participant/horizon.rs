@@ -17,6 +17,8 @@ use quorate_net::runtime::Instant;
 use std::collections::VecDeque;
 use std::time::Duration;
 
+/// The default of the setting `hold_limit`.
+pub const HOLD_LIMIT: Duration = Duration::from_hours(24);
 /// Decided records are kept for so long, or for the retention if that is shorter.
 const RECORDS: Duration = Duration::from_secs(60);
 /// Bounds of the pause between two samples.
@@ -34,6 +36,8 @@ pub(super) struct Due {
 #[derive(Debug, Default)]
 pub(super) struct Horizon {
     retention: Option<Duration>,
+    /// The age of history beyond which holds do not count, if it is not [`HOLD_LIMIT`].
+    pub hold_limit: Option<Duration>,
     /// Oldest first.
     samples: VecDeque<(Instant, TxnId)>,
     next_sample: Option<Instant>,
@@ -48,6 +52,10 @@ impl Horizon {
         self.next_sample = retention.map(|_| now);
         self.next_records = retention.map(|retention| now + retention.min(RECORDS));
         self.next_history = retention.map(|retention| now + retention);
+    }
+
+    pub fn retention(&self) -> Option<Duration> {
+        self.retention
     }
 
     /// The retention, unless the samples span it.

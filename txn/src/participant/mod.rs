@@ -15,7 +15,7 @@
 //!   life      registry.rs (one per led range)   start.rs   service.rs (dispatch)   split.rs   holding.rs (locks at hand-over)
 //!   memory    state.rs (behind the mutex)   admit.rs (go, wait or refuse)   wait.rs   gateways.rs (liveness)
 //!   reads     read.rs   locked_read.rs   confirm.rs (lease or round)   ahead.rs (commit IDs for waiters)
-//!             reduce.rs (filters and aggregates of long scans)
+//!             reduce.rs (filters and aggregates of long scans)   changes.rs (versions between two IDs)
 //!   commits   commit_one.rs (one range)   prepare.rs (votes)   registers.rs   token.rs   resolve.rs (intents to versions)
 //!             reserve.rs (large commits)
 //!   to Raft   propose.rs   batcher.rs
@@ -61,6 +61,7 @@
 mod admit;
 mod ahead;
 mod batcher;
+mod changes;
 mod collect;
 mod commit_one;
 mod confirm;
@@ -85,6 +86,7 @@ mod token;
 mod wait;
 
 pub use gateways::{Alive, Gateways};
+pub use horizon::HOLD_LIMIT;
 pub use registry::Participants;
 pub use service::{Ended, Ids, Participant, Resolver};
 pub use start::{ATTEMPT_FLOOR, FLOOR, HISTORY_FLOOR};

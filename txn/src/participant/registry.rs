@@ -2,7 +2,7 @@
 
 use super::batcher::ProposalBatcher;
 use super::gateways::{Alive, Gateways};
-use super::horizon::{Due, Horizon};
+use super::horizon::{Due, HOLD_LIMIT, Horizon};
 use super::service::{Halt, Ids, Participant, Parts, Resolver, Seams};
 use super::state::Floors;
 use crate::deadlock::{Refusal, Wait};
@@ -149,6 +149,37 @@ impl Participants {
         }
         let floors = self.horizon.lock().floors(self.parts.runtime.now(), self.parts.gateways.oldest());
         self.collect_below(floors, due).await;
+    }
+
+    /// How long replaced versions are kept; `None`: for ever.
+    pub fn retention(&self) -> Option<Duration> {
+        self.horizon.lock().retention()
+    }
+
+    pub(crate) fn limit_holds(&self, limit: Duration) {
+        self.horizon.lock().hold_limit = Some(limit);
+    }
+
+    pub(crate) fn hold_limit(&self) -> Duration {
+        self.horizon.lock().hold_limit.unwrap_or(HOLD_LIMIT)
+    }
+
+    /// The ID that was the newest a retention ago, by this process's samples; 0 if they do not reach so far.
+    pub(crate) fn sampled_floor(&self) -> TxnId {
+        self.horizon.lock().floors(self.parts.runtime.now(), None).history
+    }
+
+    /// The ID at which the oldest transaction of all gateways reads, as far as they have told.
+    pub(crate) fn oldest_transaction(&self) -> Option<TxnId> {
+        self.parts.gateways.oldest()
+    }
+
+    /// The first key of `span` of which this node's engine holds a version, whether or not the node leads its range.
+    ///
+    /// # Errors
+    /// The engine cannot be read.
+    pub fn first_key(&self, span: &Span) -> Result<Option<Vec<u8>>, quorate_storage::Error> {
+        Ok(self.parts.engine.scan(Keyspace::Data, span).next().transpose()?.map(|(key, _)| key.to_vec()))
     }
 
     /// The retention, while this process has not run for so long.

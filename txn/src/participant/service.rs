@@ -5,7 +5,7 @@ use super::gateways::Gateways;
 use super::holding::Locking;
 use super::read::Refresh;
 use super::state::State;
-use crate::api::{RangeRequest, Read, RecordKey, Reply, Request, TxnMeta};
+use crate::api::{RangeRequest, Read, ReadChanges, RecordKey, Reply, Request, TxnMeta};
 use crate::columns::{Compare, ReadSpan, Whole};
 use crate::commit::Message;
 use crate::lock::LockTable;
@@ -35,6 +35,9 @@ pub trait Resolver: Send + Sync {
 
     /// Which of these records of committed attempts are known to be decided, without intents, or forgotten.
     async fn ended(&self, records: Vec<RecordKey>) -> Vec<bool>;
+
+    /// Raises the horizon ([`crate::history::holds`]) towards `wanted` and returns it; `None` if that cannot be done now.
+    async fn raise_horizon(&self, wanted: TxnId) -> Option<TxnId>;
 }
 
 /// What came of a try to end an attempt.
@@ -67,6 +70,8 @@ pub(super) struct Seams {
     pub reduce: OnceLock<Arc<dyn Reduce>>,
     /// Told when a request begins to wait for a lock.
     pub waiting: Notify,
+    /// The greatest horizon that this node has learned of.
+    pub horizon: AtomicU64,
 }
 
 impl std::fmt::Debug for Seams {
@@ -241,6 +246,9 @@ impl Participant {
             Request::Reserve(prepare, keys) => boxed(|| self.reserve(&view, prepare, keys)).await,
             Request::Fill(record, versions) => boxed(|| self.fill(&view, record, versions)).await,
             Request::Split { key, right } => boxed(|| self.split(&view, key, right)).await,
+            Request::Changes(read) => boxed(|| self.changes(&view, read)).await,
+            Request::Frontier { spans, upto } => Ok(self.frontier(&spans, upto)),
+            Request::Discard { span, floor } => boxed(|| self.discard(&view, span, floor)).await,
             Request::Ended { records } => self.ended(&records).await,
             Request::CloseToken { record, aborted } => boxed(|| self.close_token(&view, &record, aborted)).await,
             other => match register_message(other) {
@@ -323,6 +331,8 @@ fn is_well_formed(request: &Request) -> bool {
             Read::Scan { span, .. } => span_ok(span),
         }),
         Request::Reduce { span, .. } => span_ok(span),
+        Request::Changes(ReadChanges { spans, .. }) | Request::Frontier { spans, .. } => spans.iter().all(span_ok),
+        Request::Discard { span, .. } => span_ok(span),
         Request::Refresh { spans, .. } => spans_ok(spans),
         Request::Reserve(prepare, keys) => {
             prepare.writes.is_empty()
@@ -368,6 +378,10 @@ fn covers(view: &ReplicaView, request: &Request) -> bool {
             Read::Scan { span, .. } => range.covers(span),
         }),
         Request::Reduce { span, .. } => range.covers(span),
+        Request::Changes(ReadChanges { spans, .. }) | Request::Frontier { spans, .. } => {
+            spans.iter().all(|span| range.covers(span))
+        }
+        Request::Discard { span, .. } => range.covers(span),
         Request::Refresh { spans, .. } => spans.iter().all(|read| range.covers(&read.span)),
         Request::Unlock { .. } | Request::UnlockSince { .. } => true,
         Request::CommitOne(prepare)

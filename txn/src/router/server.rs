@@ -5,7 +5,7 @@ use crate::api::{Blob, RangeRequest, Reply, Request};
 use crate::bulletin::Bulletin;
 use crate::deadlock::Detector;
 use crate::inspect::{Commits, Inspection, Open};
-use crate::oracle::{OracleService, Witness};
+use crate::oracle::{MarkService, OracleService, Witness};
 use crate::participant::Participants;
 use crate::service::{MOST_BYTES, kind, serve_encoded};
 use bytes::Bytes;
@@ -44,6 +44,7 @@ impl Server {
                 Some(Bytes::from(codec::encode(&self.participants.together(join_all(handling)).await)))
             }
             kind::ORACLE => serve_encoded(&*self.oracle, payload).await,
+            kind::MARKS => serve_encoded(&MarkService(OracleService::clone(&self.oracle)), payload).await,
             kind::DIRECTORY => serve_encoded(&*self.directory, payload).await,
             kind::WAITS => serve_encoded(&*self.detector, payload).await,
             kind::ALIVE => {

@@ -12,7 +12,7 @@ use crate::deadlock::{Detector, watch};
 use crate::error::{Error, Result};
 use crate::inspect::{Commits, Inspection, Open};
 use crate::jobs::JobStatus;
-use crate::oracle::{OracleClient, OracleService, Reading};
+use crate::oracle::{OracleClient, OracleService, Reading, TimeMarks};
 use crate::participant::{Alive, Ids, Participants, Resolver};
 use crate::router::{DirectoryService, Router, Server};
 use crate::service::{Caller, Peers, kind};
@@ -308,13 +308,13 @@ impl Client {
         Ok(Some(retention / 4))
     }
 
-    async fn newest_before(&self, age: Duration) -> Result<Option<TxnId>> {
+    pub(crate) async fn newest_before(&self, age: Duration) -> Result<Option<TxnId>> {
         let age = u64::try_from(age.as_micros()).unwrap_or(u64::MAX);
         self.oracle().read_id_at(self.router().runtime().wall().saturating_sub(age)).await
     }
 
     /// Whether this node's clock is at most [`MOST_SKEW`] ahead of the oracle's; otherwise it would take new versions for old.
-    async fn clock_agrees(&self) -> Result<bool> {
+    pub(crate) async fn clock_agrees(&self) -> Result<bool> {
         if self.oracle().service().leads() {
             return Ok(true);
         }
@@ -380,6 +380,21 @@ impl Client {
         all.into_iter().flat_map(|(node, jobs)| jobs.into_iter().map(move |job| (node, job))).collect()
     }
 
+    /// The ranges that this node leads.
+    pub fn participants(&self) -> &Participants {
+        &self.shared.participants
+    }
+
+    /// The times at which the IDs of `(after, upto]` were handed out, no finer than `spacing`, as far as they are remembered.
+    /// Needs [`Feature::Changes`].
+    ///
+    /// # Errors
+    /// [`Error::Unavailable`] when the oracle cannot be reached.
+    #[crate::boxed]
+    pub async fn time_marks(&self, after: TxnId, upto: TxnId, spacing: Duration) -> Result<TimeMarks> {
+        self.oracle().time_marks(after, upto, spacing).await
+    }
+
     /// The timestamp oracle.
     pub fn oracle(&self) -> &OracleClient {
         self.shared.coordinator.oracle()
@@ -411,7 +426,7 @@ impl Client {
     }
 
     /// A new attempt of a transaction that began at `birth`.
-    pub(super) fn next_attempt(&self, birth: TxnId) -> Attempt {
+    pub(crate) fn next_attempt(&self, birth: TxnId) -> Attempt {
         let counter = self.shared.attempts.fetch_add(1, Ordering::Relaxed);
         Attempt { gateway: self.shared.node.0, incarnation: self.shared.incarnation, counter, birth }
     }

@@ -415,6 +415,11 @@ pub(super) struct Recovery {
 
 #[async_trait]
 impl Resolver for Recovery {
+    async fn raise_horizon(&self, wanted: TxnId) -> Option<TxnId> {
+        let raised = Client { shared: self.client.upgrade()? }.raise_horizon(wanted).await;
+        raised.inspect_err(|error| tracing::debug!(%error, "the horizon cannot be raised now")).ok()
+    }
+
     async fn terminate(&self, record: RecordKey, mut plan: Plan) -> Ended {
         let attempt = record.attempt;
         if let Some(name) = plan.detached.as_ref().filter(|_| !planted("detached-terminated")) {

@@ -37,13 +37,29 @@ pub(super) fn choose(version: &Version, smallest: u64) -> Option<Merge> {
         let (urgency, level) = most_urgent(version.levels(keyspace), smallest);
         (urgency >= 100).then_some((urgency, keyspace, level))
     });
-    let (_, keyspace, level) = due.max_by_key(|(urgency, ..)| *urgency)?;
+    let Some((_, keyspace, level)) = due.max_by_key(|(urgency, ..)| *urgency) else {
+        return Keyspace::ALL.into_iter().find_map(|keyspace| reclaim(version, keyspace, smallest));
+    };
     let levels = version.levels(keyspace);
     let (inputs, to) = if level == 0 { flushes(levels, smallest) } else { one_table(levels, level) };
+    Some(merge_of(levels, keyspace, inputs, to))
+}
+
+/// Rewrites a table of which a part was discarded: only that gives the part's bytes back.
+fn reclaim(version: &Version, keyspace: Keyspace, smallest: u64) -> Option<Merge> {
+    let levels = version.levels(keyspace);
+    let mut tables =
+        levels.iter().enumerate().flat_map(|(level, tables)| tables.iter().map(move |table| (level, table)));
+    let (level, table) = tables.find(|(_, table)| !table.record.gone.is_empty())?;
+    let (inputs, to) = if level == 0 { flushes(levels, smallest) } else { (vec![table.clone()], level) };
+    Some(merge_of(levels, keyspace, inputs, to))
+}
+
+fn merge_of(levels: &Levels, keyspace: Keyspace, inputs: Vec<Placed>, to: usize) -> Merge {
     let is_input = |table: &&Placed| inputs.iter().any(|input| input.table.id == table.table.id);
     let others = levels[to].iter().filter(|table| to > 0 && !is_input(table));
     let fences = others.map(|other| other.record.smallest.clone()).collect();
-    Some(Merge { keyspace, inputs, to, fences })
+    Merge { keyspace, inputs, to, fences }
 }
 
 fn bytes<'a>(tables: impl IntoIterator<Item = &'a Placed>) -> u64 {

@@ -127,6 +127,7 @@ impl LsmEngine {
         drop(self.flush_beside_writer()?);
         let edit = Edit { discarded: vec![(keyspace, span.clone())], ..Edit::default() };
         self.install(&[], edit, Vec::new(), |_| {})?;
+        self.pace.discarded();
         if keyspace == Keyspace::Data {
             self.forget_values(span);
         }

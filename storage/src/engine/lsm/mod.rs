@@ -23,6 +23,7 @@
 //! | `table.rs` | table files, by lsm-tree |
 //! | `inventory.rs`, `manifest.rs` | which tables there are, as data and on disk |
 //! | `version.rs` | the open tables of one moment, for readers |
+//! | `newest.rs` | the greatest version ID in each table, as a hint |
 //! | `pace.rs` | lets the writer wait a little rather than long |
 //! | `files.rs` | the seam at which tests let the disk die |
 //!
@@ -45,6 +46,7 @@ mod flush;
 mod inventory;
 mod manifest;
 mod memtable;
+mod newest;
 mod pace;
 mod sample;
 mod scan;
@@ -173,6 +175,7 @@ impl LsmEngine {
         let lock = lock(path)?;
         let tables = Arc::new(Tables::new(path, files.clone(), sizes, cache_bytes / 2)?);
         let book = Book::open(&path.join(MANIFEST), &tables, files)?;
+        book.load_hints(path);
         let batch = book.inventory.batch;
         let version = Arc::new(Version::new(&book.inventory, &book.open, sizes.small));
         let active = Arc::new(Memtable::new(sizes.memtable));
@@ -241,6 +244,7 @@ impl LsmEngine {
             change(layers);
         });
         gone.iter().for_each(|table| table.set_in_use(false));
+        book.store_hints(&self.path);
         Ok(true)
     }
 
@@ -412,6 +416,14 @@ struct LsmView {
 }
 
 impl EngineView for LsmView {
+    fn scan_newer<'a>(&'a self, span: &Span, id: u64) -> Pairs<'a> {
+        if span.start >= span.end {
+            return Box::new(std::iter::empty());
+        }
+        let layers = Layers { tables: Arc::new(self.layers.tables.newer(span, id)), ..Layers::clone(&self.layers) };
+        Box::new(Scan::new(&layers, self.view.batch, Keyspace::Data, span, false))
+    }
+
     fn get(&self, keyspace: Keyspace, key: &[u8]) -> Result<Option<Bytes>, Error> {
         let value = self.layers.get(keyspace, key, self.view.batch)?;
         value.ok_or_else(|| Error::Poisoned("a version that a view sees was dropped".into()))

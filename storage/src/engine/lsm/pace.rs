@@ -88,6 +88,11 @@ impl Pace {
         });
     }
 
+    /// A span was discarded, which may leave tables to be rewritten.
+    pub(super) fn discarded(&self) {
+        self.change(|state| state.news += 1);
+    }
+
     /// A compaction has read so many bytes more. `false` if its thread shall end.
     pub(super) fn merged(&self, bytes: u64) -> bool {
         self.change(|state| state.merged += bytes);

@@ -12,7 +12,7 @@
 
 use super::files::Files;
 use super::inventory::TableRecord;
-use super::{Sizes, UNPLACED, sample};
+use super::{Sizes, UNPLACED, newest, sample};
 use crate::engine::Sample;
 use crate::{Error, Keyspace, Span, descriptors};
 use bytes::Bytes;
@@ -121,6 +121,7 @@ impl Tables {
             resident,
             in_use: AtomicBool::new(true),
             samples: OnceLock::new(),
+            newest_id: AtomicU64::new(newest::UNKNOWN),
         }))
     }
 
@@ -156,6 +157,8 @@ pub(super) struct Table {
     /// Whether the manifest names it, or may do so after a failure.
     in_use: AtomicBool,
     samples: OnceLock<Vec<Sample>>,
+    /// No version in it has a greater ID.
+    newest_id: AtomicU64,
 }
 
 impl Table {
@@ -211,6 +214,14 @@ impl Table {
     /// All entries, past the cache.
     pub(super) fn read_all(&self) -> lsm_tree::Result<Scanner> {
         self.inner.scan()
+    }
+
+    pub(super) fn newest_id(&self) -> u64 {
+        self.newest_id.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn set_newest_id(&self, id: u64) {
+        self.newest_id.store(id, Ordering::Relaxed);
     }
 
     /// Says whether the manifest names the table.
@@ -287,6 +298,8 @@ struct Growing {
     block_bytes: usize,
     smallest: UserKey,
     greatest: UserKey,
+    /// The greatest ID at the front of a value, which means something in Data only.
+    newest_id: u64,
 }
 
 impl<'a> Series<'a> {
@@ -326,11 +339,14 @@ impl<'a> Series<'a> {
     pub(super) fn cut(&mut self) -> Result<(), Error> {
         let Some(growing) = self.current.take() else { return Ok(()) };
         self.tables.files.write_back(&growing.path, &growing.file)?;
-        let Growing { id, path, writer, smallest, greatest, .. } = growing;
+        let Growing { id, path, writer, smallest, greatest, newest_id, .. } = growing;
         let finished = writer.finish().map_err(|error| table_error(error, &path, "writing"))?;
         let checksum = finished.map_or(0, |(_, checksum)| checksum.into_u128());
         let table = self.tables.open(id, self.keyspace, checksum)?;
         table.set_in_use(false);
+        if self.keyspace == Keyspace::Data {
+            table.set_newest_id(newest_id);
+        }
         let record = TableRecord {
             keyspace: self.keyspace,
             level: UNPLACED,
@@ -377,7 +393,7 @@ impl Growing {
             _ => writer,
         };
         let (smallest, greatest) = (first.clone(), first.clone());
-        Ok(Growing { id, path, writer, file, bytes: 0, started: 0, block_bytes: 0, smallest, greatest })
+        Ok(Growing { id, path, writer, file, bytes: 0, started: 0, block_bytes: 0, smallest, greatest, newest_id: 0 })
     }
 
     /// Sets the sizes at which the next entry closes its block, and that block its part of the index.
@@ -391,6 +407,7 @@ impl Growing {
     fn add(&mut self, entry: InternalValue) -> Result<(), Error> {
         self.bytes += (entry.key.user_key.len() + entry.value.len()) as u64;
         self.greatest = entry.key.user_key.clone();
+        self.newest_id = self.newest_id.max(newest::id_of(&entry.value));
         self.writer.write(entry).map_err(|error| table_error(error, &self.path, "writing"))
     }
 }

@@ -65,6 +65,16 @@ impl Version {
         version
     }
 
+    /// Only the tables of Data that may hold a version above `id` in `span`.
+    pub(super) fn newer(&self, span: &Span, id: u64) -> Version {
+        let mut version = Version { small: self.small, ..Version::default() };
+        let is_newer = |placed: &&Placed| placed.table.newest_id() > id && placed.record.overlaps(span);
+        let levels = self.levels(Keyspace::Data).each_ref();
+        version.keyspaces[Keyspace::Data as usize] =
+            levels.map(|level| level.iter().filter(is_newer).cloned().collect());
+        version
+    }
+
     pub(super) fn levels(&self, keyspace: Keyspace) -> &Levels {
         &self.keyspaces[keyspace as usize]
     }

@@ -55,6 +55,10 @@ impl Ids for Seam {
 
 #[async_trait]
 impl Resolver for Seam {
+    async fn raise_horizon(&self, wanted: TxnId) -> Option<TxnId> {
+        Some(wanted)
+    }
+
     async fn terminate(&self, record: RecordKey, plan: Plan) -> Ended {
         self.terminated.lock().push(record);
         if plan.detached.is_some() { Ended::Detached } else { Ended::Perhaps }

@@ -1,0 +1,48 @@
+//! The greatest version ID in each table of Data, so that a search for changes can pass over old tables.
+//!
+//! The numbers are hints that lie beside the manifest, in a file that is never synced. A table without one is searched, so a
+//! file that is missing, stale or torn costs time only, and an earlier release can ignore it.
+
+use super::Book;
+use crate::codec;
+use std::path::Path;
+
+const FILE: &str = "newest";
+/// The hint of a table whose versions are not known.
+pub(super) const UNKNOWN: u64 = u64::MAX;
+
+/// A table's number and checksum, and its greatest ID.
+type Hint = (u64, u128, u64);
+
+/// The ID at the front of a value of Data.
+pub(super) fn id_of(value: &[u8]) -> u64 {
+    value.first_chunk().map_or(0, |id| u64::from_be_bytes(*id))
+}
+
+impl Book {
+    /// Gives the open tables the hints that an earlier process has left in `directory`.
+    pub(super) fn load_hints(&self, directory: &Path) {
+        let Ok(bytes) = std::fs::read(directory.join(FILE)) else { return };
+        let whole = bytes.split_last_chunk().filter(|(body, crc)| crc32fast::hash(body) == u32::from_le_bytes(**crc));
+        let hints: Vec<Hint> = whole.and_then(|(body, _)| codec::decode(body).ok()).unwrap_or_default();
+        for (id, checksum, newest) in hints {
+            let is_same = self.inventory.tables.get(&id).is_some_and(|record| record.checksum == checksum);
+            if let Some(table) = self.open.get(&id).filter(|_| is_same) {
+                table.set_newest_id(newest);
+            }
+        }
+    }
+
+    /// Leaves the hints of the open tables to the next process.
+    pub(super) fn store_hints(&self, directory: &Path) {
+        let known = self.inventory.tables.iter().filter_map(|(id, record)| {
+            let newest = self.open.get(id)?.newest_id();
+            (newest != UNKNOWN).then_some((*id, record.checksum, newest))
+        });
+        let mut bytes = codec::encode(&known.collect::<Vec<Hint>>());
+        bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
+        if let Err(error) = std::fs::write(directory.join(FILE), bytes) {
+            tracing::debug!(%error, "the newest IDs of the tables were not noted");
+        }
+    }
+}

@@ -1,0 +1,108 @@
+//! Holds and the horizon: rows of the catalog's range that decide how much history may be collected.
+//!
+//! ```text
+//!   03 'a' 'h' name    ID (8, BE)    a hold: reads at this ID and the changes above it stay possible
+//!   03 'a' 'z'         ID (8, BE)    the horizon: no range raises its history floor above it; absent, 0
+//! ```
+//! The transaction that raises the horizon reads all holds, and one that sets a hold reads the horizon. So one of the two sees the
+//! other, or fails to commit. A hold that is older than the limit is passed over, and is lost once the horizon is above it.
+//!
+//! The functions work inside the caller's transaction, at any isolation level, so that a hold moves together with the progress
+//! that it protects.
+
+use crate::error::{Error, Result};
+use crate::{Scan, Transaction, TxnId};
+use quorate_storage::Span;
+use quorate_storage::keys::CATALOG_PREFIX;
+use quorate_storage::mutation::planted;
+
+const HOLDS: [u8; 3] = [CATALOG_PREFIX, b'a', b'h'];
+const HORIZON: [u8; 3] = [CATALOG_PREFIX, b'a', b'z'];
+
+/// A named ID from which history is kept.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Hold {
+    pub name: String,
+    pub id: TxnId,
+    /// The horizon has passed it: its history may be collected.
+    pub lost: bool,
+}
+
+/// The oldest ID that is sure to be readable.
+///
+/// # Errors
+/// As [`Transaction::get`], as for all functions of this module.
+pub async fn horizon(txn: &mut Transaction) -> Result<TxnId> {
+    txn.get(&HORIZON, None).await?.map_or(Ok(TxnId(0)), |stored| id_of(&stored))
+}
+
+/// Makes the commit of `txn` depend on the history from `id` on: it fails if the horizon moves meanwhile.
+///
+/// # Errors
+/// [`Error::TooOld`] if the horizon is above `id`.
+pub async fn require(txn: &mut Transaction, id: TxnId) -> Result<()> {
+    txn.must_stay_valid(Span::point(&HORIZON), &None);
+    let floor = horizon(txn).await?;
+    if id < floor { Err(Error::TooOld { read_id: id, floor }) } else { Ok(()) }
+}
+
+/// Creates or moves a hold.
+///
+/// # Errors
+/// [`Error::TooOld`] if the horizon is above `id`.
+pub async fn set(txn: &mut Transaction, name: &str, id: TxnId) -> Result<()> {
+    if !planted("hold-unfenced") {
+        require(txn, id).await?;
+    }
+    txn.put(key(name), id.0.to_be_bytes().to_vec());
+    Ok(())
+}
+
+/// The hold of this name.
+pub async fn get(txn: &mut Transaction, name: &str) -> Result<Option<Hold>> {
+    txn.must_stay_valid(Span::point(&key(name)), &None);
+    let Some(stored) = txn.get(&key(name), None).await? else { return Ok(None) };
+    txn.must_stay_valid(Span::point(&HORIZON), &None);
+    let id = id_of(&stored)?;
+    Ok(Some(Hold { name: name.to_owned(), id, lost: id < horizon(txn).await? }))
+}
+
+/// Removes a hold, if there is one.
+pub fn release(txn: &mut Transaction, name: &str) {
+    txn.delete(key(name));
+}
+
+/// All holds, by name.
+pub async fn list(txn: &mut Transaction) -> Result<Vec<Hold>> {
+    let floor = horizon(txn).await?;
+    let (mut holds, mut rest) = (Vec::new(), Some(Span::prefix(&HOLDS)));
+    while let Some(span) = rest {
+        let page = txn.scan(Scan::all(span)).await?;
+        for (key, stored) in page.pairs {
+            let (name, id) = (String::from_utf8_lossy(&key[HOLDS.len()..]).into_owned(), id_of(&stored)?);
+            holds.push(Hold { name, id, lost: id < floor });
+        }
+        rest = page.resume;
+    }
+    Ok(holds)
+}
+
+/// Raises the horizon towards `wanted`, up to the oldest hold that is not below `expired`; returns it. `txn` is serializable.
+pub(super) async fn raise(txn: &mut Transaction, wanted: TxnId, expired: TxnId) -> Result<TxnId> {
+    let before = horizon(txn).await?;
+    let holds = list(txn).await?.into_iter().filter(|hold| !hold.lost && hold.id >= expired);
+    let allowed = holds.filter(|_| !planted("hold-ignored")).map(|hold| hold.id).fold(wanted, TxnId::min);
+    if allowed > before {
+        txn.put(HORIZON.to_vec(), allowed.0.to_be_bytes().to_vec());
+    }
+    Ok(allowed.max(before))
+}
+
+fn key(name: &str) -> Vec<u8> {
+    [&HOLDS, name.as_bytes()].concat()
+}
+
+fn id_of(stored: &[u8]) -> Result<TxnId> {
+    let bytes = stored.try_into().map_err(|_| Error::Stopped("a hold or the horizon is damaged".into()))?;
+    Ok(TxnId(u64::from_be_bytes(bytes)))
+}

@@ -1,0 +1,29 @@
+//! The past as a sequence of changes, and the means to keep it. Backups, the feed of changes and undo are built on these two.
+//!
+//! ```text
+//!        collected        horizon      hold "cursor:a"         retention            now
+//!   ─────────────────────────┼───────────────┼─────────────────────┼─────────────────►  IDs
+//!                                            └──── changes (after, upto] ────┘
+//! ```
+//! | file | what it does |
+//! |---|---|
+//! | `scan.rs` | the versions of an interval in the order of their keys; the frontier |
+//! | `ordered.rs` | the same in the order of their commits, in bounded memory |
+//! | `holds.rs` | named IDs from which history is kept, and the horizon |
+//! | `upkeep.rs` | raises the horizon; discards spans below it |
+//!
+//! Writers write nothing extra for any of it: the changes are the versions that MVCC keeps anyway. All of it needs
+//! [`Feature::Changes`](quorate_storage::Feature::Changes), except the horizon, which is an ordinary row.
+//!
+//! Invariant: an interval that was read stays as it was read: no later commit lands inside it.
+//! Invariant: a read of changes is complete, or fails with [`Error::TooOld`](crate::Error::TooOld).
+//! Invariant: no range raises its history floor above the horizon, and the horizon passes no hold within the limit.
+
+pub mod holds;
+mod ordered;
+mod scan;
+mod upkeep;
+
+pub use crate::oracle::TimeMarks;
+pub use ordered::OrderedChanges;
+pub use scan::{ChangeScan, Frontier, Interval, KeyChange};

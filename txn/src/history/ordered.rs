@@ -1,0 +1,98 @@
+//! The changes of an interval in the order of their commits.
+//!
+//! Ranges give changes by key. A pass gathers them by ID, and when its memory is full it drops the newest transaction and ends
+//! below that one; the next pass goes on from there. A transaction that is too large for a pass is read alone, and since its
+//! changes come in the order of their keys anyway, they are handed on page by page.
+
+use super::{ChangeScan, Interval, KeyChange};
+use crate::error::Result;
+use crate::{Client, TxnId};
+use std::collections::BTreeMap;
+
+/// Bytes of changes that a pass keeps.
+const PASS_BYTES: usize = 64 << 20;
+/// Bytes after which no further transaction joins a page.
+const PAGE_BYTES: usize = 1 << 20;
+
+/// The changes of an [`Interval`], ascending by ID and, within an ID, by key.
+#[derive(Debug)]
+pub struct OrderedChanges {
+    /// The part that no pass has covered.
+    rest: Interval,
+    most_bytes: usize,
+    /// Whole transactions of the last pass, each with its bytes.
+    gathered: BTreeMap<TxnId, (Vec<KeyChange>, usize)>,
+    /// The large transaction that follows them.
+    large: Option<ChangeScan>,
+}
+
+impl OrderedChanges {
+    pub fn new(interval: Interval) -> OrderedChanges {
+        OrderedChanges::within(interval, PASS_BYTES)
+    }
+
+    /// The same with another bound on the bytes that are kept in memory.
+    pub fn within(interval: Interval, most_bytes: usize) -> OrderedChanges {
+        OrderedChanges { rest: interval, most_bytes, gathered: BTreeMap::new(), large: None }
+    }
+
+    /// The next changes, at least one; `None` at the end. A large transaction may go on in the next page. A call that is dropped
+    /// or fails may be repeated.
+    ///
+    /// # Errors
+    /// As [`ChangeScan::next`].
+    #[crate::boxed]
+    pub async fn next(&mut self, client: &Client) -> Result<Option<Vec<KeyChange>>> {
+        loop {
+            let (mut page, mut bytes) = (Vec::new(), 0);
+            while bytes < PAGE_BYTES
+                && let Some((_, (changes, size))) = self.gathered.pop_first()
+            {
+                page.extend(changes);
+                bytes += size;
+            }
+            if !page.is_empty() {
+                return Ok(Some(page));
+            }
+            if let Some(large) = &mut self.large
+                && let Some(page) = large.next(client).await?
+            {
+                return Ok(Some(page));
+            }
+            self.large = None;
+            if self.rest.after >= self.rest.upto {
+                return Ok(None);
+            }
+            self.pass(client).await?;
+        }
+    }
+
+    async fn pass(&mut self, client: &Client) -> Result<()> {
+        let mut scan = ChangeScan::new(self.rest.clone());
+        let mut gathered: BTreeMap<TxnId, (Vec<KeyChange>, usize)> = BTreeMap::new();
+        let (mut upto, mut bytes, mut is_large) = (self.rest.upto, 0, false);
+        while upto > self.rest.after
+            && let Some(page) = scan.next(client).await?
+        {
+            for change in page.into_iter().filter(|change| change.id <= upto) {
+                let (changes, size) = gathered.entry(change.id).or_default();
+                *size += change.bytes();
+                bytes += change.bytes();
+                changes.push(change);
+            }
+            while bytes > self.most_bytes
+                && let Some((id, (_, size))) = gathered.pop_last()
+            {
+                (upto, bytes, is_large) = (TxnId(id.0 - 1), bytes - size, size > self.most_bytes / 2);
+            }
+            scan.lower(upto);
+        }
+        (self.gathered, self.rest.after) = (gathered, upto);
+        if is_large {
+            let id = TxnId(upto.0 + 1);
+            self.large = Some(ChangeScan::new(Interval { upto: id, ..self.rest.clone() }));
+            self.rest.after = id;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,238 @@
+//! Reads the versions of an interval from all ranges, page by page.
+//!
+//! Progress is kept by span, never by range, so a split or a move between two pages loses and repeats nothing.
+
+use crate::api::{ChangedVersion, ChangesResume, ReadChanges, Reply, Request, TxnMeta};
+use crate::error::{Error, Result};
+use crate::router::{Answer, Route};
+use crate::{Attempt, Client, StartId, TxnId};
+use bytes::Bytes;
+use futures::future::join_all;
+use quorate_storage::Span;
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+/// Ranges that are asked at once.
+const WIDTH: usize = 16;
+/// Spans of one request.
+const MOST_SPANS: usize = 1024;
+
+/// One committed version of a key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct KeyChange {
+    pub key: Bytes,
+    /// The commit ID of the transaction that wrote it.
+    pub id: TxnId,
+    /// `None` for a deletion.
+    pub value: Option<Bytes>,
+    /// The value that it replaced, if there was one and [`Interval::old_values`] asks for it.
+    pub old: Option<Bytes>,
+}
+
+/// The keys and IDs whose changes are read.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Interval {
+    /// Disjoint, in any order.
+    pub spans: Vec<Span>,
+    /// Versions above this ID are read.
+    pub after: TxnId,
+    /// The greatest ID that is read. It must have been handed out; writers that have drawn a lower one must draw again.
+    pub upto: TxnId,
+    /// Whether each version comes with the value that it replaced.
+    pub old_values: bool,
+}
+
+/// How far changes can be read without waiting.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Frontier {
+    /// No undecided transaction can commit at or below it.
+    pub reached: TxnId,
+    /// The attempt that keeps it there, if that is prepared for as long as its client likes.
+    pub prepared: Option<Attempt>,
+}
+
+/// The changes of an [`Interval`], ascending by key and, within a key, descending by ID.
+#[derive(Debug)]
+pub struct ChangeScan {
+    after: TxnId,
+    upto: TxnId,
+    old_values: bool,
+    /// Set once `upto` is known to be handed out.
+    meta: Option<TxnMeta>,
+    /// In the order of the keys.
+    parts: VecDeque<Part>,
+}
+
+#[derive(Debug)]
+enum Part {
+    /// Spans, never none, and the greatest ID wanted of their first key.
+    Unread(Vec<Span>, TxnId),
+    Read(Vec<ChangedVersion>),
+}
+
+impl ChangeScan {
+    pub fn new(interval: Interval) -> ChangeScan {
+        let Interval { spans, after, upto, old_values } = interval;
+        let spans = sorted(spans);
+        let parts = (after < upto && !spans.is_empty()).then_some(Part::Unread(spans, upto));
+        ChangeScan { after, upto, old_values, meta: None, parts: parts.into_iter().collect() }
+    }
+
+    /// Leaves out the versions above `upto` from the pages that are not fetched yet.
+    pub(super) fn lower(&mut self, upto: TxnId) {
+        self.upto = self.upto.min(upto);
+    }
+
+    /// The next changes, at least one and about 1 MiB at most; `None` at the end. Like a scan, it waits for undecided writers
+    /// that may commit in the interval. A call that is dropped or fails may be repeated.
+    ///
+    /// # Errors
+    /// [`Error::TooOld`] if the beginning of the interval is collected, [`Error::NotYet`] if its end is not handed out,
+    /// [`Error::Unavailable`].
+    #[crate::boxed]
+    pub async fn next(&mut self, client: &Client) -> Result<Option<Vec<KeyChange>>> {
+        loop {
+            match self.parts.front_mut() {
+                None => return Ok(None),
+                Some(Part::Unread(..)) => self.fetch(client).await?,
+                Some(Part::Read(versions)) => {
+                    let page: Vec<KeyChange> = std::mem::take(versions).into_iter().map(KeyChange::of).collect();
+                    self.parts.pop_front();
+                    if !page.is_empty() {
+                        return Ok(Some(page));
+                    }
+                    tokio::task::yield_now().await;
+                }
+            }
+        }
+    }
+
+    /// Reads one page of each of the first ranges.
+    async fn fetch(&mut self, client: &Client) -> Result<()> {
+        let meta = match self.meta {
+            Some(meta) => meta,
+            None => reader(client, self.upto).await?,
+        };
+        self.meta = Some(meta);
+        let meta = TxnMeta { read_id: self.upto, ..meta };
+        let mut requests = Vec::new();
+        while let Some(Part::Unread(spans, first_upto)) = self.parts.get_mut(requests.len()) {
+            let (route, rest) = cut(client, spans).await?;
+            let (after, old_values) = (self.after, self.old_values);
+            requests
+                .push((route, ReadChanges { meta, spans: spans.clone(), after, first_upto: *first_upto, old_values }));
+            if !rest.is_empty() {
+                self.parts.insert(requests.len(), Part::Unread(rest, self.upto));
+            }
+            if requests.len() == WIDTH {
+                break;
+            }
+        }
+        let router = client.router();
+        let sent = requests.iter().map(|(route, read)| router.send(route, move || Request::Changes(read.clone())));
+        let deliveries = join_all(sent).await;
+        // From the last, so that the places of the others stay.
+        for (place, ((route, read), delivery)) in requests.into_iter().zip(deliveries).enumerate().rev() {
+            match delivery.answer {
+                Answer::Reply(Reply::Changes { versions, resume }) => {
+                    self.parts[place] = Part::Read(versions);
+                    if let Some(rest) = resume.and_then(|resume| rest_of(read.spans, resume)) {
+                        self.parts.insert(place + 1, rest);
+                    }
+                }
+                Answer::Reply(Reply::TooOld { floor }) => return Err(Error::TooOld { read_id: self.after, floor }),
+                Answer::Moved => {}
+                other => return Err(failure(&route, &other)),
+            }
+        }
+        Ok(())
+    }
+}
+
+impl KeyChange {
+    fn of(ChangedVersion { key, id, value, old }: ChangedVersion) -> KeyChange {
+        KeyChange { key: key.into(), id, value: value.map(Bytes::from), old: old.map(Bytes::from) }
+    }
+
+    /// Approximate bytes in memory.
+    pub fn bytes(&self) -> usize {
+        size_of::<KeyChange>() + self.key.len() + self.value.iter().chain(&self.old).map(Bytes::len).sum::<usize>()
+    }
+}
+
+impl Client {
+    /// The greatest ID up to `upto`, which must have been handed out, to which the changes of `spans` can be read without
+    /// waiting for an undecided transaction. It is advice: the read itself waits wherever it must.
+    ///
+    /// # Errors
+    /// [`Error::NotYet`], [`Error::Unavailable`].
+    #[crate::boxed]
+    pub async fn frontier(&self, spans: &[Span], upto: TxnId) -> Result<Frontier> {
+        reader(self, upto).await?;
+        let (mut frontier, mut rest) = (Frontier { reached: upto, prepared: None }, sorted(spans.to_vec()));
+        while !rest.is_empty() {
+            let mut wave = Vec::new();
+            while !rest.is_empty() && wave.len() < WIDTH {
+                let (route, behind) = cut(self, &mut rest).await?;
+                wave.push((route, std::mem::replace(&mut rest, behind)));
+            }
+            let sent = wave.iter().map(|(route, spans)| {
+                self.router().send(route, move || Request::Frontier { spans: spans.clone(), upto })
+            });
+            let deliveries = join_all(sent).await;
+            for ((route, spans), delivery) in wave.into_iter().zip(deliveries) {
+                match delivery.answer {
+                    Answer::Reply(Reply::Frontier { reached, prepared }) if reached < frontier.reached => {
+                        frontier = Frontier { reached, prepared };
+                    }
+                    Answer::Reply(Reply::Frontier { .. }) => {}
+                    Answer::Moved => rest = sorted([spans, rest].concat()),
+                    other => return Err(failure(&route, &other)),
+                }
+            }
+        }
+        Ok(frontier)
+    }
+}
+
+/// The identity of a read at `upto`. A promise above what was handed out would be in the way of every commit.
+async fn reader(client: &Client, upto: TxnId) -> Result<TxnMeta> {
+    let newest = client.oracle().read_id().await?.read_id;
+    if upto > newest {
+        return Err(Error::NotYet { read_id: upto, newest });
+    }
+    let attempt = client.next_attempt(newest);
+    Ok(TxnMeta { attempt, start: StartId { read_id: newest, first: attempt }, read_id: upto })
+}
+
+fn sorted(mut spans: Vec<Span>) -> Vec<Span> {
+    spans.retain(|span| span.start < span.end);
+    spans.sort();
+    spans
+}
+
+/// Leaves in `spans`, which is not empty, what one request to their first range takes. Returns that range and the rest.
+async fn cut(client: &Client, spans: &mut Vec<Span>) -> Result<(Arc<Route>, Vec<Span>)> {
+    let route = client.router().locate(&spans[0].start).await?;
+    let end = &route.descriptor.span.end;
+    let count = spans.partition_point(|span| span.start < *end).min(MOST_SPANS);
+    let mut rest = spans.split_off(count);
+    if let Some(last) = spans.last_mut().filter(|last| last.end > *end) {
+        rest.insert(0, Span { start: end.clone(), end: std::mem::replace(&mut last.end, end.clone()) });
+    }
+    Ok((route, rest))
+}
+
+/// The part of `spans` that a page has left.
+fn rest_of(mut spans: Vec<Span>, ChangesResume { key, upto }: ChangesResume) -> Option<Part> {
+    spans.retain(|span| span.end > key);
+    spans.first_mut()?.start = key;
+    Some(Part::Unread(spans, upto))
+}
+
+pub(super) fn failure(route: &Route, answer: &Answer) -> Error {
+    match answer {
+        Answer::Reply(reply) => Error::Stopped(format!("{} answered {reply:?}", route.descriptor.id)),
+        Answer::Moved | Answer::Unavailable => Error::Unavailable(Some(route.descriptor.id)),
+    }
+}

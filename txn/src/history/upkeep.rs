@@ -1,0 +1,86 @@
+//! Raises the horizon, and discards the spans that nothing above it reads.
+
+use super::holds;
+use super::scan::failure;
+use crate::api::{Reply, Request};
+use crate::error::Result;
+use crate::router::Answer;
+use crate::{Client, TxnId, TxnOptions};
+use quorate_storage::Span;
+use std::time::Duration;
+
+impl Client {
+    /// The age of history beyond which a hold no longer keeps it.
+    pub fn limit_holds(&self, limit: Duration) {
+        self.participants().limit_holds(limit);
+    }
+
+    /// Raises the horizon as far as the retention, open transactions and holds allow, and returns it.
+    ///
+    /// # Errors
+    /// [`crate::Error::Unavailable`]; [`crate::Error::Retry`] if it was raised or a hold was set meanwhile.
+    #[crate::boxed]
+    pub async fn advance_horizon(&self) -> Result<TxnId> {
+        let participants = self.participants();
+        let aged = match participants.unsampled_retention() {
+            None => participants.sampled_floor(),
+            Some(retention) => self.aged(retention).await?,
+        };
+        self.raise_horizon(participants.oldest_transaction().map_or(aged, |oldest| oldest.min(aged))).await
+    }
+
+    /// Raises the horizon towards `wanted` as far as the holds allow, and returns it.
+    #[crate::boxed]
+    pub(crate) async fn raise_horizon(&self, wanted: TxnId) -> Result<TxnId> {
+        let mut txn = self.begin(TxnOptions::default()).await?;
+        let is_held = holds::list(&mut txn).await?.iter().any(|hold| !hold.lost && hold.id < wanted);
+        let expired = if is_held { self.aged(self.participants().hold_limit()).await? } else { TxnId(0) };
+        let horizon = holds::raise(&mut txn, wanted, expired).await?;
+        txn.commit().await?;
+        Ok(horizon)
+    }
+
+    /// The ID that was the newest `age` ago; 0 if that is not known for sure.
+    async fn aged(&self, age: Duration) -> Result<TxnId> {
+        match self.newest_before(age).await? {
+            Some(id) if self.clock_agrees().await? => Ok(id),
+            _ => Ok(TxnId(0)),
+        }
+    }
+
+    /// Tells this node's oracle which times it must remember beyond the retention: those from the oldest hold on.
+    ///
+    /// # Errors
+    /// [`crate::Error::Unavailable`].
+    #[crate::boxed]
+    pub async fn keep_held_times(&self) -> Result<()> {
+        let mut txn = self.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
+        let holds = holds::list(&mut txn).await?;
+        txn.commit().await?;
+        self.oracle().service().keep_times_from(holds.iter().filter(|hold| !hold.lost).map(|hold| hold.id).min());
+        Ok(())
+    }
+
+    /// Deletes all versions in `span`, which no read at or above `horizon` looks at and nothing writes any more. `false` if a range
+    /// has declined because an older transaction is open.
+    ///
+    /// # Errors
+    /// [`crate::Error::Unavailable`].
+    #[crate::boxed]
+    pub async fn discard(&self, span: &Span, horizon: TxnId) -> Result<bool> {
+        let (mut start, mut is_whole) = (span.start.clone(), true);
+        while start < span.end {
+            let route = self.router().locate(&start).await?;
+            let part = Span { start: start.clone(), end: route.descriptor.span.end.clone().min(span.end.clone()) };
+            let request = || Request::Discard { span: part.clone(), floor: horizon };
+            match self.router().send(&route, request).await.answer {
+                Answer::Reply(Reply::Ok) => {}
+                Answer::Reply(Reply::Declined) => is_whole = false,
+                Answer::Moved => continue,
+                other => return Err(failure(&route, &other)),
+            }
+            start = part.end;
+        }
+        Ok(is_whole)
+    }
+}

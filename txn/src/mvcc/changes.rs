@@ -1,0 +1,182 @@
+//! The versions that were committed between two IDs.
+//!
+//! ```text
+//!                after 20              upto 60
+//!   a   12          |     40              |   70        a@40, which replaced a@12
+//!   b               |  30      55 deleted |             b@55, which replaced b@30; b@30, which replaced nothing
+//!   c   9           |                     |             nothing
+//! ```
+//! The search has two steps. First the keys are named that may have changed: by the leader's recent writes, or by the part of Data
+//! that the engine cannot rule out, together with the intents that stand for versions. Then each key's versions are read, from
+//! one view of Lock, Data and History. So the first step may name too many keys, but must miss none.
+
+use super::{Unresolved, Version, version};
+use crate::TxnId;
+use crate::api::{Blob, ChangedVersion, ChangesResume};
+use bytes::Bytes;
+use quorate_storage::engine::{EngineView, SortedLookup};
+use quorate_storage::mutation::planted;
+use quorate_storage::{Error, Keyspace, Span, keys};
+
+/// Bytes of versions after which a page ends.
+const PAGE_BYTES: usize = 1 << 20;
+/// Bytes that are looked at for names before a page ends, so that its thread is soon free.
+const SEARCH_BYTES: usize = 4 << 20;
+/// The cost of a key or a version besides its own bytes.
+const ENTRY_BYTES: usize = 64;
+
+/// One page of changes in the making.
+pub struct ChangePage<'a> {
+    view: &'a dyn EngineView,
+    unresolved: Option<&'a Unresolved>,
+    after: TxnId,
+    upto: TxnId,
+    old_values: bool,
+    found: Vec<ChangedVersion>,
+    page_room: usize,
+    search_room: usize,
+}
+
+impl<'a> ChangePage<'a> {
+    /// A page of `(after, upto]`. The view and `unresolved` were taken once a read at `upto` was admitted.
+    pub fn new(
+        view: &'a dyn EngineView,
+        unresolved: Option<&'a Unresolved>,
+        (after, upto): (TxnId, TxnId),
+        old_values: bool,
+    ) -> ChangePage<'a> {
+        let (page_room, search_room) = (PAGE_BYTES, SEARCH_BYTES);
+        ChangePage { view, unresolved, after, upto, old_values, found: Vec::new(), page_room, search_room }
+    }
+
+    /// The versions, ascending by key and descending by ID.
+    pub fn finish(self) -> Vec<ChangedVersion> {
+        self.found
+    }
+
+    /// Adds the changes of `span`, but none above `first_upto` for its first key. `named` ascends and holds every changed key, if
+    /// that is known. Returns where to go on if the page is full.
+    pub fn add(
+        &mut self,
+        span: &Span,
+        first_upto: TxnId,
+        named: Option<Vec<Vec<u8>>>,
+    ) -> Result<Option<ChangesResume>, Error> {
+        let (named, end) = match named {
+            Some(named) => (named, span.end.clone()),
+            None => self.search(span)?,
+        };
+        if let (Some(first), Some(last)) = (named.first(), named.last()) {
+            let reach = Span::new(first.as_slice(), Span::point(last).end);
+            // The rows of a load have no history, and need no search there.
+            let has_history = self.view.scan(Keyspace::History, &reach.in_keyspace(Keyspace::History)).next().is_some();
+            let mut data = SortedLookup::new(self.view, Keyspace::Data, reach);
+            for key in named {
+                let upto = if key == span.start { first_upto.min(self.upto) } else { self.upto };
+                let stored = data.get(&key)?.map(version::into_newest).transpose()?;
+                if let Some(upto) = self.add_key(&key, stored, has_history, upto)? {
+                    return Ok(Some(ChangesResume { key, upto }));
+                }
+            }
+        }
+        Ok((end < span.end).then_some(ChangesResume { key: end, upto: self.upto }))
+    }
+
+    /// The keys of a first part of `span` that may have a version above `after`, and the end of that part.
+    fn search(&mut self, span: &Span) -> Result<(Vec<Vec<u8>>, Vec<u8>), Error> {
+        let (mut named, mut part) = (Vec::new(), span.clone());
+        let intents = self.unresolved.and_then(|unresolved| unresolved.span().intersect(span));
+        if let Some(intents) = intents.filter(|_| !planted("changes-miss-intents")) {
+            let mut room = PAGE_BYTES;
+            for pair in self.view.scan(Keyspace::Lock, &intents) {
+                let (key, stored) = pair?;
+                if room == 0 {
+                    part.end = key.to_vec();
+                    break;
+                }
+                room = room.saturating_sub(ENTRY_BYTES + key.len() + stored.len());
+                named.push(key.to_vec());
+            }
+        }
+        let mut room = PAGE_BYTES;
+        for pair in self.view.scan_newer(&part, self.after.0) {
+            let (key, stored) = pair?;
+            if room == 0 || self.search_room == 0 {
+                part.end = key.to_vec();
+                break;
+            }
+            let bytes = ENTRY_BYTES + key.len() + stored.len();
+            self.search_room = self.search_room.saturating_sub(bytes);
+            if version::newest_id(&stored)? > self.after {
+                room = room.saturating_sub(bytes);
+                named.push(key.to_vec());
+            }
+        }
+        named.retain(|key| *key < part.end);
+        named.sort();
+        named.dedup();
+        Ok((named, part.end))
+    }
+
+    /// Adds the versions of `key` in `(after, upto]`. Returns the ID of the first for which there was no room.
+    fn add_key(
+        &mut self,
+        key: &[u8],
+        stored: Option<Version>,
+        has_history: bool,
+        upto: TxnId,
+    ) -> Result<Option<TxnId>, Error> {
+        let (view, after) = (self.view, self.after);
+        let intent = self.intent(key, stored.as_ref())?;
+        let stored = stored.filter(|stored| !self.unresolved.is_some_and(|known| known.is_aborted(stored.id)));
+        let newest = [intent, stored].into_iter().flatten().filter(|version| version.id <= upto).map(Ok);
+        let older = has_history.then_some(()).into_iter().flat_map(|()| history(view, key, upto));
+        let mut versions = newest.chain(older);
+        let mut next = versions.next().transpose()?;
+        while let Some(Version { id, value }) = next.filter(|version| version.id > after) {
+            if self.page_room == 0 {
+                return Ok(Some(id));
+            }
+            next = versions.next().transpose()?;
+            let old = next.as_ref().filter(|_| self.old_values).and_then(|version| version.value.as_deref());
+            let bytes = ENTRY_BYTES + key.len() + value.as_ref().map_or(0, Bytes::len) + old.map_or(0, <[u8]>::len);
+            self.page_room = self.page_room.saturating_sub(bytes);
+            self.found.push(ChangedVersion {
+                key: copy(key),
+                id,
+                value: value.as_deref().map(copy),
+                old: old.map(copy),
+            });
+        }
+        Ok(None)
+    }
+
+    /// The version that an intent on `key` stands for, if it is newer than the one in Data.
+    fn intent(&self, key: &[u8], stored: Option<&Version>) -> Result<Option<Version>, Error> {
+        let Some(unresolved) = self.unresolved.filter(|unresolved| unresolved.span().contains(key)) else {
+            return Ok(None);
+        };
+        let Some(intent) = self.view.get(Keyspace::Lock, key)? else { return Ok(None) };
+        // Deleting what never was makes no version.
+        let counts = |intent: &Version| stored.map_or(intent.value.is_some(), |stored| intent.id > stored.id);
+        Ok(unresolved.version(&intent)?.filter(counts))
+    }
+}
+
+/// A copy, since the engine's own bytes would keep a whole block in memory for as long as a reader keeps the change.
+fn copy(bytes: &[u8]) -> Blob {
+    Blob(Bytes::copy_from_slice(bytes))
+}
+
+/// The versions of `key` in History up to `upto`, newest first.
+fn history<'v>(
+    view: &'v dyn EngineView,
+    key: &[u8],
+    upto: TxnId,
+) -> impl Iterator<Item = Result<Version, Error>> + use<'v> {
+    let span = Span::new(version::history_key(key, upto), keys::prefix_end(&keys::escape_terminated(key)));
+    view.scan(Keyspace::History, &span).map(|pair| {
+        let (engine_key, stored) = pair?;
+        Ok(Version { id: version::history_id(&engine_key)?, value: version::decode_history(&stored)? })
+    })
+}

@@ -1,0 +1,88 @@
+//! The leaseholder's side of [`crate::history`]: pages of changes, the frontier, and spans that are given up.
+//!
+//! A page of changes is admitted like a scan at the end of its interval, so no later commit lands inside the interval, under this
+//! leader or another. The history floor is compared with the beginning of the interval, before and after the read.
+
+use super::admit::Reading;
+use super::propose::{Applied, Entry};
+use super::service::{Halt, Participant};
+use super::state::Floors;
+use crate::TxnId;
+use crate::api::{Read, ReadChanges, Reply};
+use crate::lock::Holder;
+use crate::mvcc::{Batch, ChangePage};
+use quorate_storage::Span;
+use quorate_storage::mutation::planted;
+use quorate_storage::range::Admin;
+use quorate_storage::store::ReplicaView;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+impl Participant {
+    /// A [`crate::api::Request::Changes`].
+    pub(super) async fn changes(self: &Arc<Self>, view: &ReplicaView, request: ReadChanges) -> Result<Reply, Halt> {
+        let ReadChanges { meta, spans, after, mut first_upto, old_values } = request;
+        let upto = meta.read_id;
+        let needed = if planted("changes-fenced-at-end") { upto } else { after };
+        let scan = |span: &Span| Read::Scan { span: span.clone(), limit: 0, reverse: false };
+        let (reads, skipped) = (spans.iter().map(scan).collect::<Vec<Read>>(), BTreeSet::new());
+        let at = if planted("changes-unpromised") { after } else { upto };
+        let reading = Reading { attempt: meta.attempt, reads: &reads, at, settled: upto, skipped: &skipped };
+        self.may_promise(view, upto).await?;
+        let admission = self.admit(view, meta.attempt, |state| {
+            state.has_history(needed)?;
+            let unresolved = state.admit_read(&reading)?;
+            Ok((unresolved, spans.iter().map(|span| state.recent.written_after(span, after)).collect::<Vec<_>>()))
+        });
+        let (unresolved, named) = admission.await?;
+        let engine = self.engine.view();
+        let mut page = ChangePage::new(engine.as_ref(), unresolved.as_deref(), (after, upto), old_values);
+        let mut resume = None;
+        for (span, named) in spans.iter().zip(named) {
+            resume = page.add(span, first_upto, named).map_err(|error| self.failed(error))?;
+            if resume.is_some() {
+                break;
+            }
+            first_upto = upto;
+        }
+        self.still_whole(needed)?;
+        self.current(view.descriptor.generation)?;
+        Ok(Reply::Changes { versions: page.finish(), resume })
+    }
+
+    /// A [`crate::api::Request::Frontier`].
+    pub(super) fn frontier(&self, spans: &[Span], upto: TxnId) -> Reply {
+        let mut state = self.state.lock();
+        // An attempt that is prepared from now on commits above it.
+        state.saw(upto);
+        let in_the_way = |holder: &&Holder| {
+            !holder.state.is_decided()
+                && holder.visible_from() <= upto
+                && spans.iter().any(|span| holder.keys.within(span).next().is_some())
+        };
+        match state.intents.holders().filter(in_the_way).min_by_key(|holder| holder.visible_from()) {
+            Some(holder) => Reply::Frontier {
+                reached: TxnId(holder.visible_from().0.saturating_sub(1)),
+                prepared: holder.detached.then_some(holder.record.attempt),
+            },
+            None => Reply::Frontier { reached: upto, prepared: None },
+        }
+    }
+
+    /// A [`crate::api::Request::Discard`]. The floor rises first, so a read of the span's past fails instead of finding it empty.
+    pub(super) async fn discard(self: &Arc<Self>, view: &ReplicaView, span: Span, floor: TxnId) -> Result<Reply, Halt> {
+        let is_needed = |holder: &Holder| holder.start.read_id < floor || holder.keys.within(&span).next().is_some();
+        let is_held = self.state.lock().intents.holders().any(is_needed);
+        if is_held || self.gateways.oldest().is_some_and(|oldest| oldest < floor) {
+            return Ok(Reply::Declined);
+        }
+        if !planted("discard-unfenced") {
+            self.raise(view, Floors { history: floor, attempts: TxnId(0) }).await?;
+        }
+        let entry = Entry::new(view.descriptor.generation, Batch::default());
+        match self.propose(Entry { admin: Some(Admin::Discard(span)), ..entry }, |_| {}).await? {
+            Applied::Yes(_) => Ok(Reply::Ok),
+            Applied::Guard(_) => Err(Box::new(Reply::NotReady)),
+        }
+    }
+}
