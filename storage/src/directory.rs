@@ -203,9 +203,10 @@ pub fn write_checked(path: &Path, content: &[u8]) -> Result<(), Error> {
     replace_file(path, &bytes)
 }
 
-/// Without a format file the directory must be new: empty, or left by a crash between the first two files.
+/// Without a format file the directory must be new: empty but for a configuration file, or left by a crash between the first two files.
 fn check_unused(path: &Path) -> Result<(), Error> {
-    let leftovers = [LOCK.to_owned(), format!("{FORMAT}.{TEMPORARY}"), "lost+found".to_owned()];
+    let leftovers =
+        [LOCK.to_owned(), format!("{FORMAT}.{TEMPORARY}"), "lost+found".to_owned(), "quorate.toml".to_owned()];
     for file in fs::read_dir(path).map_err(|error| failed("reading", path, error))? {
         let name = file.map_err(|error| failed("reading", path, error))?.file_name();
         if [FJALL, STATE, LOG].iter().any(|ours| name == **ours) && path.join(LOCK).exists() {

@@ -53,6 +53,8 @@ pub enum Feature {
     NamedLocks,
     /// The read of changes, holds, the times of commits, and entries that discard a span.
     Changes,
+    /// The call that asks a node for its sessions, counters and events.
+    Monitoring,
 }
 
 impl Feature {
@@ -64,6 +66,7 @@ impl Feature {
             Feature::LockGrants | Feature::Definitions => 2,
             Feature::Planner | Feature::Reductions | Feature::Jobs | Feature::LargeWrites => 3,
             Feature::Changes | Feature::NamedLocks | Feature::TaggedDescriptors | Feature::Passwords => 4,
+            Feature::Monitoring => 4,
         }
     }
 }

@@ -6,7 +6,7 @@
 use crate::api::{LockMode, RecordKey, RegisterState};
 use crate::jobs::{Job, JobStatus};
 use crate::trace::CommitPath;
-use crate::transaction::Passed;
+use crate::transaction::{Gate, Passed};
 use crate::{Attempt, TxnId};
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
@@ -78,6 +78,19 @@ pub struct Work {
     pub session: i32,
     /// The statement that runs, or ran last.
     pub statement: String,
+}
+
+/// The locks and waits that a node knows of. Known since `Feature::Monitoring`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Contention {
+    /// The locks of the ranges that it leads.
+    pub locks: Vec<Locked>,
+    /// Pairs of a waiter and an attempt that holds its lock or precedes it in the queue.
+    pub waits: Vec<(Attempt, Attempt)>,
+    /// The attempts of its gateway, each with its session.
+    pub sessions: Vec<(Attempt, i32)>,
+    /// The gates that the transactions of its sessions have passed.
+    pub gates: Vec<(i32, Gate)>,
 }
 
 /// The transactions of a gateway that have begun and not ended.
@@ -158,6 +171,15 @@ impl Open {
         all.values().filter_map(work).take(MOST).collect()
     }
 
+    /// Adds the attempts and the gates of the transactions that have named their session.
+    pub fn add_sessions(&self, all: &mut Contention) {
+        for working in self.transactions.lock().values().take(MOST) {
+            let Some(job) = &working.at else { continue };
+            all.sessions.push((working.attempt, job.session));
+            all.gates.extend(working.passed.iter().map(|gate| (job.session, *gate)));
+        }
+    }
+
     /// The statements that run.
     pub fn jobs(&self) -> Vec<JobStatus> {
         let jobs: Vec<Arc<Job>> = self.transactions.lock().values().filter_map(|working| working.at.clone()).collect();
@@ -167,7 +189,7 @@ impl Open {
 }
 
 /// What other sessions may see of a statement.
-pub(crate) fn shown_statement(text: &str) -> String {
+pub fn shown_statement(text: &str) -> String {
     let end = text.char_indices().nth(MOST_TEXT).map_or(text.len(), |(at, _)| at);
     without_password(&text[..end]).to_owned()
 }

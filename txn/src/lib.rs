@@ -27,6 +27,7 @@ pub mod coordinator;
 pub mod deadlock;
 pub mod detached;
 mod error;
+pub mod heat;
 pub mod history;
 mod ids;
 pub mod inspect;

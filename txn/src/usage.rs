@@ -23,8 +23,8 @@ pub struct Usage {
 }
 
 impl Usage {
-    /// Counts a request.
-    pub(crate) fn count(&mut self, from: NodeId) {
+    /// Counts a request, and returns its number.
+    pub(crate) fn count(&mut self, from: NodeId) -> u64 {
         self.requests += 1;
         if self.node == from {
             self.votes = MOST_VOTES.min(self.votes + 1);
@@ -33,6 +33,7 @@ impl Usage {
         } else {
             (self.node, self.votes) = (from, 1);
         }
+        self.requests
     }
 }
 
@@ -42,7 +43,9 @@ mod tests {
 
     fn after(requests: impl IntoIterator<Item = u64>) -> Usage {
         let mut usage = Usage::default();
-        requests.into_iter().for_each(|node| usage.count(NodeId(node)));
+        for node in requests {
+            usage.count(NodeId(node));
+        }
         usage
     }
 

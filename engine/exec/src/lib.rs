@@ -31,6 +31,7 @@ mod function;
 mod kept;
 mod keys;
 mod memory;
+pub mod monitor;
 mod notice;
 mod operands;
 mod operator;

@@ -2,6 +2,7 @@
 //!
 //! Like calls of the cluster they are performed between two evaluations of their row, so each takes effect once.
 
+use crate::monitor::Activity;
 use crate::{Context, Notice};
 use futures::future::BoxFuture;
 use quorate_planner::catalog::DatabaseId;
@@ -19,14 +20,16 @@ const MOST_LOCKS: usize = 10_000;
 pub struct SessionState {
     /// The session's advisory locks, and those of LOCK TABLE.
     pub keeper: Keeper,
+    /// Its row of `pg_stat_activity`, and its counters.
+    pub activity: Activity,
     /// The answer of `txid_current()` in the open transaction; 0 until it is called.
     transaction_id: AtomicU64,
 }
 
 impl SessionState {
     /// The state of a new session.
-    pub fn new(client: Client) -> SessionState {
-        SessionState { keeper: Keeper::new(client), transaction_id: AtomicU64::new(0) }
+    pub fn new(client: Client, activity: Activity) -> SessionState {
+        SessionState { keeper: Keeper::new(client), activity, transaction_id: AtomicU64::new(0) }
     }
 
     /// Forgets what belonged to the transaction. Its locks are released by the next [`Keeper::settle`].

@@ -10,6 +10,14 @@ pub enum Word {
     SequenceSet(SequenceId),
     /// The sessions of a database shall end, as it is being dropped.
     EndSessions(DatabaseId),
+    /// The session with this process id shall cancel its statement.
+    Cancel(i32),
+    /// The session with this process id shall end.
+    Terminate(i32),
+    /// The counters of a database and its tables begin anew.
+    ResetCounters(DatabaseId),
+    /// The counters of statements begin anew.
+    ResetStatements,
 }
 
 impl Word {
@@ -18,6 +26,10 @@ impl Word {
         let (letter, id) = match self {
             Word::SequenceSet(id) => (b's', id.0),
             Word::EndSessions(id) => (b'd', id.0),
+            Word::Cancel(pid) => (b'c', pid.cast_unsigned()),
+            Word::Terminate(pid) => (b't', pid.cast_unsigned()),
+            Word::ResetCounters(id) => (b'r', id.0),
+            Word::ResetStatements => (b'q', 0),
         };
         client.tell_all([&[letter][..], &id.to_be_bytes()].concat()).await;
     }
@@ -29,6 +41,10 @@ impl Word {
         match letter {
             b's' => Some(Word::SequenceSet(SequenceId(id))),
             b'd' => Some(Word::EndSessions(DatabaseId(id))),
+            b'c' => Some(Word::Cancel(id.cast_signed())),
+            b't' => Some(Word::Terminate(id.cast_signed())),
+            b'r' => Some(Word::ResetCounters(DatabaseId(id))),
+            b'q' => Some(Word::ResetStatements),
             _ => None,
         }
     }

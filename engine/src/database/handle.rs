@@ -116,6 +116,14 @@ impl Database {
         self.pool.node()
     }
 
+    /// The metrics of the node underneath, for the program's own monitoring.
+    ///
+    /// # Errors
+    /// The database is closed.
+    pub async fn metrics(&self) -> Result<crate::node::Metrics> {
+        Ok(self.pool.host()?.metrics().await)
+    }
+
     /// Ends all use of the database and, if this handle opened it, stops its node: everything is on disk, and no thread,
     /// task or file handle is left. The database is closed for all clones; closing twice does nothing.
     ///

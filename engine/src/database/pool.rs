@@ -26,6 +26,8 @@ struct State {
     gateway: Option<Arc<Gateway>>,
     /// The node, if it belongs to this database.
     node: Option<Node>,
+    /// The node, whoever it belongs to.
+    host: Option<Node>,
     idle: Vec<Arc<Line>>,
     /// The same database for other roles: it ends with this one.
     of_roles: Vec<Weak<Pool>>,
@@ -36,8 +38,8 @@ impl Pool {
     pub(super) fn new(node: &Node, owned: bool, user: String, database: String) -> Pool {
         let gateway = node.gateway();
         let runtime = gateway.runtime.clone();
-        let node = owned.then(|| node.clone());
-        let state = Mutex::new(State { gateway: Some(gateway), node, ..State::default() });
+        let (host, node) = (Some(node.clone()), owned.then(|| node.clone()));
+        let state = Mutex::new(State { gateway: Some(gateway), node, host, ..State::default() });
         Pool { runtime, user, database, state }
     }
 
@@ -48,7 +50,7 @@ impl Pool {
             runtime: self.runtime.clone(),
             user,
             database: self.database.clone(),
-            state: Mutex::new(State { gateway: state.gateway.clone(), ..State::default() }),
+            state: Mutex::new(State { gateway: state.gateway.clone(), host: state.host.clone(), ..State::default() }),
         });
         state.of_roles.retain(|pool| pool.strong_count() > 0);
         state.of_roles.push(Arc::downgrade(&pool));
@@ -97,6 +99,7 @@ impl Pool {
         let (node, gateway, idle, of_roles) = {
             let mut state = self.state.lock();
             let of_roles = std::mem::take(&mut state.of_roles);
+            state.host = None;
             (state.node.take(), state.gateway.take(), std::mem::take(&mut state.idle), of_roles)
         };
         for pool in of_roles.iter().filter_map(Weak::upgrade) {
@@ -108,6 +111,11 @@ impl Pool {
             Some(node) => node.shutdown().await,
             None => Ok(()),
         }
+    }
+
+    /// The node that the database runs on.
+    pub(super) fn host(&self) -> Result<Node> {
+        self.state.lock().host.clone().ok_or_else(closed)
     }
 
     /// The node that the database owns.

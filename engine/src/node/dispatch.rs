@@ -30,6 +30,9 @@ pub(crate) const DRAIN: u16 = 0x0106;
 /// give out process ids that lead to them, so that no other gets it. Answered by nothing.
 pub(crate) const CANCEL: u16 = 0x0110;
 
+/// Kind of a call with a [`quorate_exec::monitor::Question`]. Known since `Feature::Monitoring`.
+pub(crate) const MONITOR: u16 = 0x0130;
+
 /// The receiving half of a node. The transport is bound before the node is whole: until then only the store and the
 /// transaction layer are served. An empty answer says that a call was not taken.
 pub(crate) struct Dispatch {
@@ -66,6 +69,7 @@ impl Dispatch {
                 node.carry_out(codec::decode::<Vec<Order>>(&message.payload).ok()?).await;
                 Vec::new()
             }
+            MONITOR => node.answer(&codec::decode(&message.payload).ok()?).await?,
             DRAIN => {
                 node.draining.cancel();
                 codec::encode(&true)
@@ -133,7 +137,7 @@ impl Handler for Dispatch {
         if self.refusal(from).is_some() {
             return Bytes::new();
         }
-        if matches!(message.kind, LEADS | SURVEY | ORDERS | DRAIN) {
+        if matches!(message.kind, LEADS | SURVEY | ORDERS | DRAIN | MONITOR) {
             return Box::pin(self.serve_placement(message)).await.unwrap_or_default().into();
         }
         if message.kind == CANCEL {

@@ -12,6 +12,7 @@ use crate::session::{ClusterInfo, NodeStatus, RangeStatus, gives_out};
 use async_trait::async_trait;
 use quorate_exec::catalog::detached::{PreparedTransaction, detached_span, prepared};
 use quorate_exec::cluster::{SettingStatus, no_authority};
+use quorate_exec::monitor::{Answers, Monitor, Question};
 use quorate_net::identity::ServerCertificate;
 
 use quorate_storage::keys::MAX_KEY_BYTES;
@@ -90,7 +91,10 @@ impl ClusterInfo for Inner {
         }
         let right = self.router.new_range_id().await?;
         match self.router.send_to_key(&key, || Request::Split { key: key.clone(), right }).await? {
-            Reply::Ok => Ok(()),
+            Reply::Ok => {
+                self.monitor.history.event("split", format!("split {right} off {}", route.descriptor.id));
+                Ok(())
+            }
             Reply::LockNotAvailable { .. } => Err(Error::new(
                 SqlState::OBJECT_IN_USE,
                 "a transaction that has not ended has written on both sides of the split",
@@ -121,6 +125,14 @@ impl ClusterInfo for Inner {
     async fn inspect(&self) -> Result<Vec<(u64, Inspection)>> {
         let shown = self.running.client.inspect().await;
         Ok(shown.into_iter().map(|(node, shown)| (node.0, shown)).collect())
+    }
+
+    fn monitor(&self) -> Option<std::sync::Arc<Monitor>> {
+        Some(self.monitor.clone())
+    }
+
+    async fn ask(&self, question: &Question) -> Answers {
+        self.ask_all(question).await
     }
 
     async fn cancel(&self, process_id: i32, secret: i32) {
@@ -164,7 +176,11 @@ impl ClusterInfo for Inner {
             .filter(|(_, state)| *state == NodeState::Dead)
             .map(|(node, _)| node)
             .collect();
-        self.membership.set_standing(NodeId(node), standing, &dead, self.settings().replication_factor()).await
+        self.membership.set_standing(NodeId(node), standing, &dead, self.settings().replication_factor()).await?;
+        self.monitor
+            .history
+            .event("node", format!("node {node} {}", if leaves { "is decommissioned" } else { "stays" }));
+        Ok(())
     }
 
     async fn drain(&self, node: u64) -> Result<()> {
@@ -182,6 +198,7 @@ impl ClusterInfo for Inner {
             return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
                 .with_hint("Start the nodes that are down, or let more join. SIGTERM stops it regardless."));
         }
+        self.monitor.history.event("node", format!("node {node} is asked to drain"));
         if id == self.id {
             self.draining.cancel();
             return Ok(());
@@ -210,6 +227,7 @@ impl ClusterInfo for Inner {
         let stored = self.membership.change_settings(change).await?;
         self.adopt_settings(&stored);
         self.learn_password_setting(&stored);
+        self.monitor.history.event("setting", format!("{name} is set to {text}"));
         Ok(())
     }
 

@@ -43,6 +43,7 @@ impl EffectSink for Sink {
 /// Carries out what notices ask for.
 pub(super) struct Leases {
     pub(super) engine: Arc<dyn Engine>,
+    pub(super) monitor: Arc<quorate_exec::monitor::Monitor>,
     pub(super) store: StoreHandle,
     pub(super) transport: Arc<LateTransport>,
     pub(super) tasks: Tasks,
@@ -57,6 +58,10 @@ impl Leases {
                 Notice::Role(change) => {
                     tracing::debug!(range = %change.range, term = change.term, role = ?change.role, "role changed");
                     participants.on_role(change.range);
+                    if change.role == quorate_storage::Role::Leader {
+                        self.monitor.elections.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
+                        self.monitor.history.event("leader", format!("leads {} in term {}", change.range, change.term));
+                    }
                 }
                 Notice::ImageWanted(request) => {
                     let turns =
@@ -73,6 +78,7 @@ impl Leases {
                 }
                 Notice::Removed(range) => {
                     tracing::info!(%range, "a replica was removed");
+                    self.monitor.history.event("replica", format!("holds {range} no more"));
                     participants.on_role(range);
                 }
             }

@@ -1,4 +1,4 @@
-//! How much memory the process may use, for limits that the options leave open.
+//! How much memory the process may use, for limits that the options leave open, and what it uses, for metrics.
 
 use std::fs::read_to_string;
 use std::path::Path;
@@ -9,6 +9,26 @@ const UNKNOWN_MEMORY: u64 = 8 << 30;
 /// Bytes of the machine's memory, or the lowest limit of the control groups around this process.
 pub(super) fn memory() -> u64 {
     memory_in(|path| read_to_string(path).ok())
+}
+
+/// The resources that this process has used.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Process {
+    pub(super) cpu_seconds: f64,
+    pub(super) resident_bytes: u64,
+}
+
+/// `None` on systems without `/proc`.
+pub(super) fn process() -> Option<Process> {
+    /// The unit of times in `/proc`, on all architectures that Quorate runs on.
+    const TICKS: f64 = 100.0;
+    let (stat, status) = (read_to_string("/proc/self/stat").ok()?, read_to_string("/proc/self/status").ok()?);
+    // The name of the program, in parentheses, may hold spaces.
+    let times = stat.rsplit_once(')')?.1.split_ascii_whitespace().skip(11).take(2);
+    let ticks: f64 = times.map(|ticks| ticks.parse::<f64>().ok()).sum::<Option<f64>>()?;
+    let kib =
+        status.lines().find_map(|line| line.strip_prefix("VmRSS:")?.trim().strip_suffix(" kB")?.parse::<u64>().ok())?;
+    Some(Process { cpu_seconds: ticks / TICKS, resident_bytes: kib << 10 })
 }
 
 fn memory_in(read: impl Fn(&Path) -> Option<String>) -> u64 {

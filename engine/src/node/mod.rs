@@ -15,8 +15,8 @@
 //! Nodes find each other through the catalog; until they can read it, by what each has noted in its own directory. A node
 //! that starts again does not wait for others: it serves once a majority runs. How nodes of two releases live in one cluster, and when
 //! what the older one does not understand is switched on, is the chapter of `version.rs`. `placement/` moves and splits
-//! ranges, `settings.rs` and `passwords.rs` have the settings of the cluster, `aging.rs` what is due after a long time, `census.rs`
-//! what operators are shown, and `recover.rs` the way out of a lost quorum.
+//! ranges, `settings.rs` and `passwords.rs` have the settings of the cluster, `aging.rs` what is due after a long time, `census.rs`,
+//! `monitor.rs` and `metrics.rs` what operators are shown, and `recover.rs` the way out of a lost quorum.
 //!
 //! Invariant: only this module knows all layers; it holds no protocol logic of its own.
 //! Invariant: every task and thread of a node ends before [`Node::shutdown`] returns.
@@ -32,6 +32,8 @@ mod leases;
 mod machine;
 mod members;
 mod membership;
+mod metrics;
+mod monitor;
 mod options;
 mod passwords;
 mod placement;
@@ -50,6 +52,7 @@ mod version;
 pub use census::Outage;
 pub use images::RAFT as RAFT_MESSAGE;
 pub use membership::TokenStatus;
+pub use metrics::Metrics;
 pub use options::{MemoryStorage, Network, NodeOptions, Storage};
 pub use placement::Locality;
 pub use quorate_net::token::JoinToken;
@@ -116,6 +119,8 @@ pub(crate) struct Inner {
     /// See [`NodeOptions::peers`].
     peers: BTreeMap<u64, SocketAddr>,
     sizes: Arc<placement::Sizes>,
+    engine: Arc<dyn quorate_storage::Engine>,
+    monitor: Arc<quorate_exec::monitor::Monitor>,
     /// Held while the planner's orders are carried out.
     ordered: Arc<tokio::sync::Mutex<()>>,
     /// Cancelled once the node is about to stop.

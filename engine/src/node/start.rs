@@ -18,6 +18,7 @@ use crate::session::Gateway;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use quorate_exec::catalog::detached::detached_span;
+use quorate_exec::monitor::Monitor;
 use quorate_net::runtime::Runtime;
 use quorate_net::{Handler, Identity, NetError, QuicTransport, Transport};
 use quorate_storage::engine::Duty;
@@ -150,6 +151,8 @@ pub(super) async fn start_release(mut options: NodeOptions, release: u16, runtim
     let ground = Ground { founds, known: release, cluster, settings, retention: Some(RETENTION), profile, ..ground };
     let node = build(ground, options.network.map(Net::Quic)).await?;
     node.inner.running.tasks.spawn(aging::collect_earlier(Arc::downgrade(&node.inner)));
+    node.inner.running.tasks.spawn(super::monitor::sample(Arc::downgrade(&node.inner), Arc::downgrade(&node.gateway)));
+    node.inner.monitor.history.event("node", format!("node {} started, release {}", id.0, env!("CARGO_PKG_VERSION")));
     if known.is_none() && !founds {
         node.inner.learn_version().await;
     }
@@ -214,8 +217,15 @@ pub(super) async fn build(ground: Ground, net: Option<Net>) -> Result<Node> {
 
     tasks.spawn(upkeep::ticks(handle.clone(), runtime.clone()));
     let sizes = Arc::new(Sizes::new(engine.clone()));
-    let leases =
-        leases::Leases { engine, store: handle.clone(), transport: late.clone(), tasks: tasks.clone(), runtime };
+    let monitor = Arc::new(Monitor::new(runtime.clone()));
+    let leases = leases::Leases {
+        engine: engine.clone(),
+        monitor: monitor.clone(),
+        store: handle.clone(),
+        transport: late.clone(),
+        tasks: tasks.clone(),
+        runtime,
+    };
     tasks.spawn(leases.run(notices, participants.clone()));
     tasks.spawn(run_participants(participants.clone()));
     tasks.spawn(run_client(client.clone()));
@@ -228,7 +238,7 @@ pub(super) async fn build(ground: Ground, net: Option<Net>) -> Result<Node> {
     let running =
         Running { tasks, store: handle, participants, client, transport, network_lives, threads, place: kept };
     let running = Arc::new(running);
-    let known = Known { id, founds, cluster, identity, name, place, profile, sizes };
+    let known = Known { id, founds, cluster, identity, name, place, profile, sizes, engine, monitor };
     let node = connect(known, net, &late, Lives(running.clone())).await;
     if node.is_err() {
         running.stop().await;
@@ -247,11 +257,13 @@ struct Known {
     place: Arc<Place>,
     profile: Profile,
     sizes: Arc<Sizes>,
+    engine: Arc<dyn Engine>,
+    monitor: Arc<Monitor>,
 }
 
 /// Connects a node that runs with others, and with its sessions.
 async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: Lives) -> Result<Node> {
-    let Known { id, founds, mut cluster, identity, mut name, place, profile, sizes } = known;
+    let Known { id, founds, mut cluster, identity, mut name, place, profile, sizes, engine, monitor } = known;
     let Running { tasks, store, client, .. } = &*running.0.clone();
     let runtime = tasks.runtime();
     let is_announced = place.noted()? == Some(Noted::founded(store.version().known()));
@@ -322,6 +334,8 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
         locality: profile.locality,
         peers: profile.peers,
         sizes,
+        engine,
+        monitor,
         ordered: Arc::default(),
         draining: dispatch.draining.clone(),
         running,

@@ -21,8 +21,9 @@ use super::socket::split;
 use super::startup::{Arrival, Purpose, Wish};
 use crate::error::{Error, SqlState};
 use crate::session::{Gateway, Session, StartupParams};
+use quorate_exec::monitor::Peer;
 use socket2::{SockRef, TcpKeepalive};
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpStream;
@@ -54,6 +55,8 @@ pub(super) enum Trust {
 /// A client that has said what it wants.
 struct Client {
     from: IpAddr,
+    /// Its port, and the listener's.
+    ports: [u16; 2],
     shown: Option<Arc<Shown>>,
     /// The deadline for authentication.
     deadline: Instant,
@@ -80,6 +83,8 @@ impl Entry {
         }
         let (runtime, patience) = (&self.gateway.runtime, self.options.startup_timeout);
         let deadline = runtime.now() + patience;
+        let ports =
+            [socket.peer_addr(), socket.local_addr()].map(|address| address.map_or(0, |address| address.port()));
         let Ok(mut arrival) = Arrival::new(socket) else {
             return tracing::debug!("a client was gone at once");
         };
@@ -89,7 +94,7 @@ impl Entry {
         let Some(socket) = arrival.socket else { return };
         let (read, write) = split(socket);
         let (input, mut output) = (Input::new(read, self.options.max_message_bytes), Output::new(write));
-        let client = Client { from: arrival.from, shown: arrival.shown, deadline, room };
+        let client = Client { from: arrival.from, ports, shown: arrival.shown, deadline, room };
         let opened = match purpose {
             Ok(Purpose::Session(wish)) => self.open(wish, &client, input, &mut output).await.map(Some),
             Ok(Purpose::Cancel { process_id, secret }) => {
@@ -125,6 +130,12 @@ impl Entry {
             self.check(&user, client, &session, &mut input, output).await?;
         }
         output.authenticated()?;
+        let [port, server_port] = client.ports;
+        session.set_peer(Peer {
+            client: SocketAddr::new(client.from, port),
+            server_port,
+            uses_tls: client.shown.is_some(),
+        });
         session.tell("ssl", if self.certificates.is_some() { "on" } else { "off" });
         session.tell("max_connections", self.options.max_connections.to_string());
         session.tell("superuser_reserved_connections", self.options.reserved().to_string());

@@ -88,6 +88,12 @@ impl Backends {
         self.known.lock().by_number.values().for_each(|(_, cancel)| cancel.expel_from(database));
     }
 
+    /// The handle of the session with this process id, if it is one of this node.
+    pub(super) fn handle(&self, process_id: i32) -> Option<CancelHandle> {
+        let known = self.known.lock().by_number.get(&(process_id as u16)).map(|(_, cancel)| cancel.clone());
+        known.filter(|_| gives_out(self.node, process_id))
+    }
+
     /// Cancels what a session runs, for a client that knows its secret. Says nothing, whatever happens.
     pub(crate) fn cancel(&self, process_id: i32, secret: i32) {
         let known = self.known.lock().by_number.get(&(process_id as u16)).cloned();

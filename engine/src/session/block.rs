@@ -262,8 +262,9 @@ impl Session {
 
     /// Handles the failure of a statement that began at `mark`. Without a mark the whole transaction is given up.
     pub(super) async fn statement_failed(&mut self, mark: Option<Mark>, error: &Error) {
+        self.fail();
+        self.end_open(Err(error));
         let Some(block) = &mut self.block else { return };
-        block.failed = true;
         if block.explicit
             && !block.savepoints.is_empty()
             && !error.is_retryable()
@@ -286,6 +287,9 @@ impl Session {
         self.state.end_transaction();
         for id in self.sequences.dropped.lock().drain(..).filter(|_| committed) {
             self.gateway.sequences.forget(id);
+        }
+        if self.block.as_ref().is_some_and(|block| block.statements > 0 || block.failed) {
+            self.state.activity.transaction_ended(committed);
         }
         let was_block = self.block.take().is_some_and(|block| block.explicit);
         if was_block {
@@ -325,6 +329,7 @@ impl Session {
         }
         let protocol = self.settings.derived().commit_protocol;
         let Some(block) = &mut self.block else { return Ok(()) };
+        let has_writes = block.txn.as_ref().is_some_and(Transaction::has_writes);
         let result = match block.txn.take() {
             Some(mut txn) => {
                 block.start = Some(txn.start_id());
@@ -352,6 +357,9 @@ impl Session {
             None => Ok(()),
         };
         let changed = block.overlay && result.is_ok();
+        if has_writes && result.is_ok() {
+            self.note_commit();
+        }
         self.end_block(result.is_ok());
         if changed && let Err(error) = self.current_catalog().await {
             tracing::debug!(%error, "what was prepared for the old catalog will be tried once more");
@@ -374,6 +382,7 @@ impl Session {
         if let Some(block) = &mut self.block {
             block.failed = true;
         }
+        self.show_state();
     }
 
     /// Ends the implicit transaction of a pipeline: commits it, or drops it if a statement failed.

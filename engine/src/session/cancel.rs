@@ -49,9 +49,14 @@ impl CancelHandle {
     /// Ends the session if it is one of this database.
     pub(super) fn expel_from(&self, database: DatabaseId) {
         if self.inner.database.get() == Some(&database) {
-            self.inner.expelled.store(true, Ordering::Release);
-            self.terminate();
+            self.expel();
         }
+    }
+
+    /// Ends the session, even if it is idle.
+    pub(super) fn expel(&self) {
+        self.inner.expelled.store(true, Ordering::Release);
+        self.terminate();
     }
 
     /// Whether the running statement has been cancelled.

@@ -11,6 +11,7 @@
 
 use super::{ColumnDesc, Row, Session};
 use quorate_exec::cluster::key_text;
+use quorate_exec::monitor::{CommitSample, CommitStep};
 use quorate_planner::catalog::CatalogView;
 use quorate_planner::plan::OutputColumn;
 use quorate_txn::api::RegisterState;
@@ -27,6 +28,37 @@ pub(super) struct LastCommit {
     pub read_id: TxnId,
     /// Names of the tables that it wrote.
     pub view: Arc<CatalogView>,
+}
+
+impl LastCommit {
+    /// The commit as `quorate.recent_commits` and `quorate.commit_steps` show it; of a large one, the first steps.
+    pub(super) fn sample(&self, time: i64, pid: i32) -> CommitSample {
+        const STEPS: usize = 48;
+        let Committed { commit_id, path, trace } = &self.committed;
+        let (name, ranges) = match *path {
+            CommitPath::ReadOnly => ("read only", 0),
+            CommitPath::One => ("one range", 1),
+            CommitPath::Fast { participants } => ("one round", participants),
+            CommitPath::ThreePhase { participants, .. } => ("three-phase", participants),
+        };
+        let step = |step: &Step| CommitStep {
+            at: step.at,
+            took: step.took,
+            event: event(step),
+            place: place(step, &self.view).map(|(range, key, _)| (range, key.chars().take(200).collect())),
+        };
+        CommitSample {
+            time,
+            commit_id: commit_id.map_or(0, |id| id.0),
+            path: name.to_owned(),
+            description: path.to_string(),
+            ranges: ranges as u64,
+            rounds: trace.rounds.into(),
+            took: trace.took,
+            pid,
+            steps: trace.steps.iter().take(STEPS).map(step).collect(),
+        }
+    }
 }
 
 /// Columns of SHOW COMMIT TRACE.

@@ -242,6 +242,7 @@ impl Session {
                 return Err(error);
             }
         };
+        self.end_open(Ok(copy.inserter.count));
         let result = self.after_copy(&tag, rest, sink).await;
         self.leave_text(result).await
     }

@@ -91,6 +91,11 @@ impl Execution {
         Execution { stream: Some(stream), mode: ExecuteMode::Pipelined, ..execution }
     }
 
+    /// Whether the session has nothing left to do for it.
+    pub(super) fn is_over(&self) -> bool {
+        self.stream.is_none() && self.copy_in.is_none()
+    }
+
     /// Columns of the result; `None` if the statement returns no rows.
     pub fn columns(&self) -> Option<&Arc<[ColumnDesc]>> {
         self.columns.as_ref()
@@ -153,6 +158,7 @@ impl Session {
     }
 
     async fn execute_session(&mut self, prepared: &Arc<Prepared>, mode: ExecuteMode) -> Result<Execution, Error> {
+        self.begin_measure(prepared);
         let result = match self.refuse_in_failed(&prepared.statement.kind) {
             Ok(()) => self.command(&prepared.statement, &prepared.sql, mode).await,
             Err(error) => Err(error),
@@ -160,6 +166,7 @@ impl Session {
         if result.is_err() {
             self.fail();
         }
+        self.measured(&result);
         result
     }
 
@@ -174,7 +181,7 @@ impl Session {
         Err(failed_transaction())
     }
 
-    pub(super) async fn execute_planned(
+    pub(super) async fn run_attempts(
         &mut self,
         prepared: &Arc<Prepared>,
         params: Vec<Value>,
@@ -224,7 +231,8 @@ impl Session {
     }
 
     /// The first retry follows at once.
-    async fn back_off(&self, attempt: u32) {
+    async fn back_off(&mut self, attempt: u32) {
+        self.note_retry();
         let pause = BACKOFF.after(attempt).full_jitter(self.gateway.runtime.random_u64());
         if attempt > 1 {
             self.gateway.runtime.sleep(pause).await;
@@ -383,6 +391,7 @@ impl Session {
             self.read_ahead().await;
         }
         self.note_temporary(plan);
+        self.note_tables(&planned.gates);
         if let Some(block) = self.block.as_mut().filter(|block| !block.passes_at_once(&planned.gates)) {
             Box::pin(block.pass(&planned.gates)).await?;
         }
@@ -483,11 +492,14 @@ impl Session {
     /// The next rows, at most `max_rows` (0: as many as come in one batch).
     pub async fn fetch(&mut self, execution: &mut Execution, max_rows: usize) -> Result<Fetch, Error> {
         let wanted = if max_rows == 0 { 1 } else { max_rows };
-        if execution.stream.is_some() {
+        if let Some(stream) = execution.stream {
             execution.memory = None;
-        }
-        while execution.ready.len() < wanted && execution.stream.is_some() {
-            self.fetch_more(execution).await?;
+            while execution.ready.len() < wanted && execution.stream.is_some() {
+                self.fetch_more(execution).await.inspect_err(|error| self.end_stream(stream, Err(error)))?;
+            }
+            if execution.stream.is_none() || max_rows > 0 {
+                self.end_stream(stream, Ok(execution.tag.rows.unwrap_or(0)));
+            }
         }
         let count = if max_rows == 0 { execution.ready.len() } else { max_rows.min(execution.ready.len()) };
         let mut rows: Vec<Row> = execution.ready.drain(..count).collect();
@@ -539,7 +551,10 @@ impl Session {
     /// Gives up a portal before its end.
     pub async fn close(&mut self, execution: Execution) -> Result<(), Error> {
         match execution.stream {
-            Some(number) => self.close_stream(number, execution.mode).await,
+            Some(number) => {
+                self.end_stream(number, Ok(execution.tag.rows.unwrap_or(0)));
+                self.close_stream(number, execution.mode).await
+            }
             None => Ok(()),
         }
     }

@@ -5,6 +5,7 @@ use super::prepared::PlanCache;
 use crate::error::{Error, SqlState};
 use quorate_exec::catalog::CatalogCache;
 pub use quorate_exec::cluster::{ClusterInfo, NodeStatus, RangeStatus};
+use quorate_exec::monitor::Monitor;
 use quorate_exec::{QueryMemory, Sequences, Word, wall_to_pg};
 use quorate_net::runtime::Runtime;
 use quorate_txn::Listener;
@@ -23,6 +24,8 @@ pub struct Gateway {
     pub cluster: Arc<dyn ClusterInfo>,
     /// The sessions, by process id.
     pub(crate) backends: Arc<Backends>,
+    /// The counters and the history of the node.
+    pub(crate) monitor: Arc<Monitor>,
     /// Memory for the rows that statements hold.
     pub(crate) memory: Arc<QueryMemory>,
     /// The temporary schemas that the sessions hold.
@@ -39,6 +42,7 @@ pub struct Gateway {
 struct Words {
     sequences: Arc<Sequences>,
     backends: Arc<Backends>,
+    monitor: std::sync::Weak<Monitor>,
 }
 
 impl Listener for Words {
@@ -46,6 +50,12 @@ impl Listener for Words {
         match Word::from_bytes(word) {
             Some(Word::SequenceSet(id)) => self.sequences.was_set(id),
             Some(Word::EndSessions(database)) => self.backends.expel(database),
+            Some(Word::Cancel(pid)) => self.backends.handle(pid).into_iter().for_each(|session| session.cancel()),
+            Some(Word::Terminate(pid)) => self.backends.handle(pid).into_iter().for_each(|session| session.expel()),
+            Some(Word::ResetCounters(id)) => {
+                self.monitor.upgrade().into_iter().for_each(|all| all.reset_counters(id.0))
+            }
+            Some(Word::ResetStatements) => self.monitor.upgrade().into_iter().for_each(|all| all.shapes.reset()),
             None => tracing::debug!("a word of another node cannot be read"),
         }
     }
@@ -56,8 +66,12 @@ impl Gateway {
     pub fn new(client: quorate_txn::Client, runtime: Runtime, cluster: Arc<dyn ClusterInfo>) -> Gateway {
         let sequences = Arc::<Sequences>::default();
         let backends = Arc::new(Backends::new(cluster.node_id(), &runtime));
-        client.listen(Arc::new(Words { sequences: sequences.clone(), backends: backends.clone() }));
+        let monitor = cluster.monitor().unwrap_or_else(|| Arc::new(Monitor::new(runtime.clone())));
+        let words =
+            Words { sequences: sequences.clone(), backends: backends.clone(), monitor: Arc::downgrade(&monitor) };
+        client.listen(Arc::new(words));
         Gateway {
+            monitor,
             started: wall_to_pg(runtime.wall()),
             backends,
             client,

@@ -80,6 +80,7 @@ impl Session {
 
     /// Works out what depends on the settings.
     pub(super) fn settings_changed(&mut self) {
+        self.state.activity.set_application(self.settings.get("application_name").unwrap_or_default());
         if let Some(view) = self.rights_view().cloned().or_else(|| self.gateway.catalog.latest()) {
             self.identify(&view);
         }

@@ -15,6 +15,7 @@
 //! ```text
 //!   the session    state.rs (the struct)   gateway.rs (shared by a node's sessions)   identity.rs, login.rs (roles)
 //!                  backends.rs (process ids)   cancel.rs   result.rs (columns, tags, notices)   temporary.rs
+//!                  activity.rs (its row of pg_stat_activity, and the counting of statements)
 //!   a statement    simple.rs (a text of several)   prepared.rs (plans and their cache)   named.rs (by name)
 //!                  execution.rs (attempts, rows)   stream.rs (unfetched rows)   closed.rs (waiting for DDL)
 //!                  special.rs (DDL, and other plans without operators)
@@ -46,6 +47,7 @@
 //! Invariant: nothing is run again after a row of it has left the session.
 //! Invariant: in the Failed state only the end of the block (or of a savepoint) is accepted.
 
+mod activity;
 mod backends;
 mod block;
 mod cancel;

@@ -51,6 +51,8 @@ pub struct Prepared {
     pub columns: Option<Arc<[ColumnDesc]>>,
     pub(crate) declared: Declared,
     pub(super) statement: Statement,
+    /// Its entry in `pg_stat_statements`, from its first execution on.
+    pub(super) shape: std::sync::OnceLock<Arc<quorate_exec::monitor::Shape>>,
     /// Types that the client gave.
     given: Vec<Option<Type>>,
     /// The parameters stand for literals of a text.
@@ -129,6 +131,7 @@ impl Prepared {
             declared: None,
             columns,
             statement,
+            shape: Default::default(),
             given: Vec::new(),
             literals: false,
             analysed: (Weak::new(), None),
@@ -298,6 +301,7 @@ impl Session {
             planned: Mutex::new((!self.has_overlay()).then_some(planned)),
             sql,
             statement,
+            shape: Default::default(),
             given,
             literals,
         }))

@@ -28,11 +28,15 @@ impl Session {
             self.fail();
             self.sync().await?;
         }
+        if self.shows_text() {
+            self.show_state();
+        }
         result
     }
 
     async fn run_text(&mut self, sql: &str, sink: &mut dyn ResultSink) -> Result<Option<CopyIn>, Error> {
         self.cancel.reset();
+        self.show_text(sql);
         if let Some(fingerprint) = parser::fingerprint(sql)
             && self.block.as_ref().is_none_or(|block| !block.failed)
             && let Some((prepared, values)) = self.by_fingerprint(sql, &fingerprint).await

@@ -1,5 +1,6 @@
 //! The state of a session: its identity, settings and open transaction.
 
+use super::activity::Measure;
 use super::backends::Backend;
 use super::block::{Block, level_name};
 use super::commit_trace::LastCommit;
@@ -12,6 +13,7 @@ use super::{CancelHandle, Gateway, Notice};
 use crate::error::{Error, SqlState};
 use crate::sql::types::{ObjectKind, TextStyle, TypeContext, Value};
 use quorate_exec::catalog::store;
+use quorate_exec::monitor::Activity;
 use quorate_exec::settings::Settings;
 use quorate_exec::{Env, Facts, SessionLists, SessionMemory, SessionSequences, SessionState, wall_to_pg};
 use quorate_planner::catalog::names::CatalogNames;
@@ -82,6 +84,7 @@ pub struct Session {
     pub(super) state: Arc<SessionState>,
     /// The statement that runs, or ran last.
     pub(super) job: Arc<Job>,
+    pub(super) measure: Measure,
     pub(super) memory: Arc<SessionMemory>,
     pub(super) path: Arc<SearchPath>,
     pub(super) temporary: Option<Temporary>,
@@ -117,7 +120,8 @@ impl Session {
         Session {
             job: Job::new(0, Arc::default(), Arc::default(), gateway.runtime.now()),
             memory,
-            state: Arc::new(SessionState::new(gateway.client.clone())),
+            state: Arc::new(SessionState::new(gateway.client.clone(), Activity::new(gateway.monitor.clone()))),
+            measure: Measure::default(),
             gateway,
             user: params.user.into(),
             identity: Identity::default(),
@@ -183,6 +187,7 @@ impl Session {
             Arc::make_mut(&mut self.settings).set_default(&name, &value)?;
         }
         self.settings_changed();
+        self.state.activity.enter(self.process_id, role.id.0, database.id.0, &self.state.keeper);
         Ok(())
     }
 
@@ -221,7 +226,7 @@ impl Session {
 
     /// Whether nothing at all is open, not even an implicit transaction or an advisory lock.
     pub(crate) fn is_at_rest(&self) -> bool {
-        self.block.is_none() && self.state.keeper.names() == 0
+        self.block.is_none() && self.state.keeper.names() == 0 && self.end_reason().is_none()
     }
 
     /// Whether anything was set for the session, by SET or `set_config`, or it has temporary objects.

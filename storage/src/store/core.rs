@@ -150,6 +150,13 @@ impl Store {
             Event::Successors { range, reply } => {
                 super::event::answer(reply, self.peers.get(&range).map(Peer::successors).unwrap_or_default());
             }
+            Event::Lags { reply } => {
+                let mut lags = BTreeMap::new();
+                for (node, entries) in self.peers.values().flat_map(Peer::lags) {
+                    *lags.entry(node).or_default() += entries;
+                }
+                super::event::answer(reply, lags);
+            }
             Event::Campaign { range } => {
                 if let Some(peer) = self.touch(range) {
                     peer.campaign();

@@ -82,6 +82,7 @@ pub fn raft_loop<S: EffectSink>(
                 let work = store.process(sink)?;
                 if store.take_appended() {
                     fsync = clock().duration_since(began);
+                    views.syncs.lock().add(fsync);
                 }
                 if work.is_empty() {
                     break;

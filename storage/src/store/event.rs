@@ -58,6 +58,11 @@ pub enum Event {
         /// The nodes; none if this store does not lead.
         reply: Sender<Vec<NodeId>>,
     },
+    /// Ask how many entries each other node lacks, over all ranges that this store leads.
+    Lags {
+        /// The entries by node.
+        reply: Sender<std::collections::BTreeMap<NodeId, u64>>,
+    },
     /// Try to lead the range.
     Campaign {
         /// The range.

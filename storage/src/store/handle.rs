@@ -4,7 +4,8 @@ use super::event::{ApplyResult, ChangeOutcome, Results};
 use super::{Event, Lease, Proposal, Views};
 use crate::range::image::{Image, ImageHeader};
 use crate::range::{MAX_COMMAND_BYTES, MemberChange};
-use crate::{ClusterVersion, Command, Error, NodeId, Outcome, RangeDescriptor, RangeId};
+use crate::{ClusterVersion, Command, Error, Histogram, NodeId, Outcome, RangeDescriptor, RangeId};
+use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::sync::Arc;
 use tokio::sync::Notify;
@@ -104,6 +105,18 @@ impl StoreHandle {
         let (reply, answer) = tokio::sync::oneshot::channel();
         self.send(Event::Successors { range, reply });
         answer.await.unwrap_or_default()
+    }
+
+    /// The Raft entries that each other node lacks, over all ranges that this store leads; none while the store is behind.
+    pub async fn lags(&self) -> BTreeMap<NodeId, u64> {
+        let (reply, answer) = tokio::sync::oneshot::channel();
+        self.try_send(Event::Lags { reply });
+        answer.await.unwrap_or_default()
+    }
+
+    /// How long the synced appends to the log have taken.
+    pub fn syncs(&self) -> Histogram {
+        self.views.syncs.lock().clone()
     }
 
     /// Whether the image that this header announces is wanted; asked before the rest of it is received.

@@ -129,6 +129,15 @@ impl Peer {
         voters.iter().filter(|id| knows(id)).count() * 2 > voters.len()
     }
 
+    /// The other members, each with the number of this leader's entries that it has not acknowledged.
+    pub(super) fn lags(&self) -> impl Iterator<Item = (NodeId, u64)> {
+        let members = self.descriptor.iter().filter(|_| self.lead.is_some()).flat_map(|range| &range.replicas);
+        members.filter(|member| member.replica != self.replica).filter_map(|member| {
+            let progress = self.node.raft.prs().get(member.replica.0)?;
+            Some((member.node, raft_last(&self.node).saturating_sub(progress.matched)))
+        })
+    }
+
     /// The nodes of the other voters that keep up with this leader.
     pub(super) fn successors(&self) -> Vec<NodeId> {
         let members = self.descriptor.iter().filter(|_| self.lead.is_some()).flat_map(|range| &range.replicas);

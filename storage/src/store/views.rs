@@ -9,8 +9,8 @@
 
 use super::Lease;
 use super::handle::{ReplicaView, Role};
-use crate::{Error, RangeDescriptor, RangeId};
-use parking_lot::RwLock;
+use crate::{Error, Histogram, RangeDescriptor, RangeId};
+use parking_lot::{Mutex, RwLock};
 use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -31,6 +31,8 @@ pub struct Views {
     failure: OnceLock<Error>,
     /// Wakes tasks that wait for the failure.
     failing: Notify,
+    /// The passes of the store loop that synced the log. Held for one addition or copy.
+    pub(super) syncs: Mutex<Histogram>,
 }
 
 impl Views {

@@ -234,6 +234,11 @@ impl Participants {
         self.map.read().iter().map(|(range, participant)| (*range, participant.usage())).collect()
     }
 
+    /// Takes the sample of the keys that were asked for since the last call.
+    pub fn take_heat(&self) -> crate::heat::HeatSample {
+        std::mem::take(&mut self.parts.seams.heat.lock())
+    }
+
     /// A gateway showed that it lives.
     pub fn heard(&self, alive: Alive) {
         self.parts.gateways.announced(alive);

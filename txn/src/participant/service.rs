@@ -72,6 +72,8 @@ pub(super) struct Seams {
     pub waiting: Notify,
     /// The greatest horizon that this node has learned of.
     pub horizon: AtomicU64,
+    /// Held for one addition.
+    pub heat: Mutex<crate::heat::HeatSample>,
 }
 
 impl std::fmt::Debug for Seams {
@@ -211,7 +213,10 @@ impl Participant {
             return Err(self.epoch_mismatch(&view));
         }
         if let Some(meta) = transaction_of(&request.request) {
-            self.usage.lock().count(NodeId(meta.attempt.gateway));
+            let serial = self.usage.lock().count(NodeId(meta.attempt.gateway));
+            if let Some(touch) = crate::heat::sampled(serial, &request.request) {
+                self.seams.heat.lock().add(touch);
+            }
         }
         match request.request {
             Request::Read { meta, reads, lock: None, .. } => self.read(&view, meta, &reads).await,

@@ -10,7 +10,7 @@ use crate::bulletin::Bulletin;
 use crate::coordinator::Coordinator;
 use crate::deadlock::{Detector, watch};
 use crate::error::{Error, Result};
-use crate::inspect::{Commits, Inspection, Open};
+use crate::inspect::{Commits, Contention, Inspection, Open};
 use crate::jobs::JobStatus;
 use crate::oracle::{OracleClient, OracleService, Reading, TimeMarks};
 use crate::participant::{Alive, Ids, Participants, Resolver};
@@ -368,6 +368,21 @@ impl Client {
         let mut all = vec![(self.shared.node, self.shared.server.inspect())];
         all.extend(self.router().ask_others(kind::INSPECT).await);
         all
+    }
+
+    /// The locks and waits that this node knows of.
+    pub fn contention(&self) -> Contention {
+        let Shared { participants, open, links, .. } = &*self.shared;
+        let waits = participants.waits().into_iter().map(|wait| (wait.waiter.attempt, wait.holder)).collect();
+        let mut all = Contention { locks: participants.inspect().locks, waits, ..Contention::default() };
+        open.add_sessions(&mut all);
+        links.add_waits(&mut all);
+        all
+    }
+
+    /// The commits of this gateway since it started, by the way taken and the reason for it.
+    pub fn commit_counts(&self) -> Vec<(String, Option<String>, u64)> {
+        self.shared.commits.list()
     }
 
     /// The statements that run on this node and, once all nodes can be asked for theirs, on those that can be reached.

@@ -352,6 +352,7 @@ impl Transaction {
                 Request::Read { meta, reads: make(), lock, speculative }
             }
         };
+        let _timer = lock.and_then(|_| self.lock_timer());
         let _waiting = lock.and_then(|_| self.link(Owner { attempt: self.attempt, start: self.start }));
         let delivery = match self.lock_timeout {
             None => router.send(route, request).await,

@@ -16,6 +16,8 @@
 pub(crate) mod jobs;
 
 use crate::catalog::detached::PreparedTransaction;
+use crate::monitor::call::MonitorCall;
+use crate::monitor::{Answers, Monitor, Question};
 use crate::session_call::SessionCall;
 use crate::{Context, Row, wall_to_pg};
 use async_trait::async_trait;
@@ -110,6 +112,16 @@ pub trait ClusterInfo: Send + Sync {
     async fn prepared(&self) -> Result<Vec<PreparedTransaction>>;
     /// What each node that can be reached has to show.
     async fn inspect(&self) -> Result<Vec<(u64, Inspection)>>;
+    /// The counters and the history of this node.
+    #[doc(hidden)]
+    fn monitor(&self) -> Option<Arc<Monitor>> {
+        None
+    }
+    /// Puts a question to all nodes, for a second at most.
+    #[doc(hidden)]
+    async fn ask(&self, _question: &Question) -> Answers {
+        Answers { answers: Vec::new(), silent: vec![self.node_id()] }
+    }
     /// Lets the replicas of a node go to others, or stay after all.
     async fn decommission(&self, _node: u64, _leaves: bool) -> Result<()> {
         Err(no_authority())
@@ -183,6 +195,8 @@ pub enum ClusterCall {
     TxnStatus(CommitToken),
     /// A function that needs the transaction or the locks of the session.
     Session(SessionCall),
+    /// A function that asks all nodes, or acts on their sessions.
+    Monitor(MonitorCall),
 }
 
 impl ClusterCall {
@@ -194,6 +208,7 @@ impl ClusterCall {
         let (cluster, client) = (context.env.facts.cluster.clone(), context.client);
         match self {
             ClusterCall::Session(call) => call.perform(context).await,
+            ClusterCall::Monitor(call) => call.perform(context).await,
             ClusterCall::CreateJoinToken => cluster.create_join_token().await.map(text),
             ClusterCall::RevokeJoinToken(id) => cluster.revoke_join_token(id).await.map(Value::Bool),
             ClusterCall::Decommission(node, leaves) => cluster.decommission(*node, *leaves).await.map(|()| text("")),

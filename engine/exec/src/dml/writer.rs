@@ -167,6 +167,7 @@ impl<'r> TableWriter<'r> {
         }
         self.add_new(context.txn, changes).await?;
         context.env.facts.job.wrote(changes.len());
+        context.env.facts.state.activity.wrote(self.layout.table.id.0, changes);
         if !self.rules.indexes.is_empty() {
             changes.iter_mut().for_each(|change| change.truncate(self.layout.table.columns.len()));
         }

@@ -4,7 +4,8 @@ use super::definition::{
     FunctionPart, column_name, constraint_definition, function_definition, shown_expression, type_name,
 };
 use super::index_definition::{index_definition, key_texts};
-use super::{Call, text_value};
+use super::{Call, monitor, text_value};
+use crate::monitor::call::Counter;
 use crate::system::user_views;
 use quorate_planner::binder::{ShownExpression, view_text};
 use quorate_planner::catalog::names::parse_qualified;
@@ -66,8 +67,11 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
             Ok(Value::Oid(catalog(call).temporary_schema(&call.env.facts.search_path).unwrap_or_default().0))
         }
         F::RelationIsPublishable => Ok(Value::Bool(false)),
-        F::RelationSize | F::TableSize | F::IndexesSize | F::TotalRelationSize | F::DatabaseSize => Ok(Value::Int8(0)),
-        F::TablespaceSize => Ok(Value::Int8(0)),
+        F::RelationSize | F::TableSize | F::IndexesSize | F::TotalRelationSize => {
+            monitor::relation_size(call, function)
+        }
+        F::DatabaseSize => monitor::database_size(call),
+        F::TablespaceSize => monitor::tablespace_size(call),
         F::TablespaceLocation => Ok(text_value("")),
         F::ToRegclass => {
             call.env.types.names.iter().try_for_each(|names| names.check_name(call.text(0)))?;
@@ -91,6 +95,10 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
             None => named(call, ObjectKind::Type),
         }),
         F::StatGet => Ok(Value::Int8(0)),
+        F::StatScans => monitor::count(call, Counter::Scans),
+        F::StatInserted => monitor::count(call, Counter::Inserted),
+        F::StatUpdated => monitor::count(call, Counter::Updated),
+        F::StatDeleted => monitor::count(call, Counter::Deleted),
         F::IndexColumnHasProperty => Ok(index_column_property(call)),
         F::IndexHasProperty => Ok(match call.text(1) {
             _ if index_of(catalog(call), oid(call, 0)).is_none() => Value::Null,

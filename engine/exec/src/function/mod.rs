@@ -6,6 +6,7 @@
 mod catalog;
 mod definition;
 mod index_definition;
+mod monitor;
 mod privilege;
 mod session;
 pub mod sets;

@@ -1,7 +1,8 @@
 //! Functions of the session: roles, database, settings, sequences.
 
 use super::privilege::check_sequence;
-use super::{Call, text_value};
+use super::{Call, monitor, text_value};
+use crate::Word;
 use crate::cluster::{ClusterCall, call_is_misplaced};
 use crate::session_call::{SessionCall, advisory_claim, advisory_name, sharing};
 use crate::settings::table::SERVER_VERSION;
@@ -90,10 +91,14 @@ pub fn call(function: SessionFn, call: &Call<'_>) -> Result<Value> {
         F::IsInRecovery => Ok(Value::Bool(false)),
         F::PostmasterStartTime | F::ConfLoadTime => Ok(Value::Timestamptz(facts.started)),
         F::ClientEncoding => Ok(text_value(call.env.setting("client_encoding").unwrap_or_default())),
-        F::InetClientAddr | F::InetServerPort => Ok(Value::Null),
+        F::InetClientAddr => Ok(facts.state.activity.peer().map(|peer| peer.client.ip().to_string()).into()),
+        F::InetServerPort => Ok(facts.state.activity.peer().map(|peer| i32::from(peer.server_port)).into()),
         F::AdvisoryUnlockAll => ask_session(call, SessionCall::UnlockAll, "pg_advisory_unlock_all()"),
-        F::CancelBackend | F::TerminateBackend => Ok(Value::Bool(false)),
-        F::BlockingPids => Ok(Value::Array(Arc::new(Array::new(Type::Int4, Vec::new())))),
+        F::CancelBackend => monitor::cancel(call),
+        F::TerminateBackend => monitor::terminate(call),
+        F::BlockingPids => monitor::blocking_pids(call),
+        F::ResetStatements => monitor::reset(call, "pg_stat_statements_reset", Word::ResetStatements),
+        F::ResetCounters => monitor::reset(call, "pg_stat_reset", Word::ResetCounters(facts.database_id)),
     }
 }
 
@@ -141,7 +146,7 @@ fn next_value(call: &Call<'_>) -> Result<Value> {
 }
 
 /// Only superusers change the membership of the cluster.
-fn refuse_others(call: &Call<'_>, function: &str) -> Result<()> {
+pub(super) fn refuse_others(call: &Call<'_>, function: &str) -> Result<()> {
     if call.env.facts.actor.superuser {
         return Ok(());
     }
@@ -172,7 +177,7 @@ fn set_cluster_setting(call: &Call<'_>) -> Result<Value> {
 }
 
 /// The cluster's answer if it was asked already, or a wish to ask it.
-fn ask_cluster(call: &Call<'_>, wanted: ClusterCall, function: &str) -> Result<Value> {
+pub(super) fn ask_cluster(call: &Call<'_>, wanted: ClusterCall, function: &str) -> Result<Value> {
     let mut effects = call.env.effects.borrow_mut();
     let (answers, taken) = &mut effects.answers;
     if let Some(answer) = answers.get(*taken) {

@@ -45,6 +45,7 @@ impl Lookup {
             } else {
                 fetch_spans(scan, layout, &keys, &mut memory, context).await?
             };
+            context.env.facts.state.activity.scanned(scan, keys.len(), found.values().map(Vec::len).sum());
             let mut out = Vec::new();
             for (row, key) in left.into_iter().zip(&keys) {
                 let partners = key.as_ref().and_then(|key| found.get(key)).map_or(&[][..], Vec::as_slice);

@@ -91,6 +91,7 @@ impl Evaluation {
         match next {
             Reduced::Piece { output, pairs } => {
                 context.env.facts.job.read(pairs as usize);
+                context.env.facts.state.activity.scanned(scan, 0, pairs as usize);
                 return Ok(Some(match grouping.filter(|_| *aggregates) {
                     Some(grouping) => Batch::Groups(pushdown::groups(&output, grouping)?),
                     None => Batch::Rows(passed_rows(scan, layout, &output, context).await?),

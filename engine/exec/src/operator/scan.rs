@@ -157,6 +157,7 @@ impl ScanOperator {
         }
         let spans = elementwise(&scan.spans, context.env)?;
         self.spans = scan_spans(&layout.index, &spans, scan.reverse, context.env)?.into();
+        context.env.facts.state.activity.scanned(scan, self.spans.len(), 0);
         if !scan.sort.is_empty() {
             self.found = self.sorted(scan, layout, context).await?.into_iter();
         }
@@ -168,7 +169,9 @@ impl ScanOperator {
         let spans = elementwise(&scan.spans, context.env)?;
         if let [span] = &*spans {
             let Some(key) = point_key(&layout.index, span, context.env)? else { return Ok(Vec::new()) };
-            let Some(value) = context.txn.get_columns(&key, lock, &layout.used).await? else { return Ok(Vec::new()) };
+            let value = context.txn.get_columns(&key, lock, &layout.used).await?;
+            context.env.facts.state.activity.scanned(scan, 1, usize::from(value.is_some()));
+            let Some(value) = value else { return Ok(Vec::new()) };
             return Ok(take_row(scan, layout, (&key, &value), context).await?.into_iter().collect());
         }
         let mut keys = Vec::with_capacity(spans.len());
@@ -181,6 +184,7 @@ impl ScanOperator {
             keys.reverse();
         }
         let values = context.txn.get_many_columns(&keys, lock, &layout.used).await?;
+        context.env.facts.state.activity.scanned(scan, keys.len(), values.iter().flatten().count());
         let mut rows = Vec::with_capacity(values.len());
         for (key, value) in keys.iter().zip(values) {
             let Some(value) = value else { continue };
@@ -241,6 +245,7 @@ impl ScanOperator {
         let fitting = (MAX_PAGE_BYTES * page.pairs.len() as u64).checked_div(bytes as u64).unwrap_or(MAX_PAGE);
         self.page = (self.page * 2).min(fitting).clamp(1, MAX_PAGE);
         context.env.facts.job.read(page.pairs.len());
+        context.env.facts.state.activity.scanned(scan, 0, page.pairs.len());
         self.evaluation.count(page.pairs.len(), page.resume.is_some());
         if let Some(resume) = page.resume {
             self.spans.push_front(resume);

@@ -47,6 +47,8 @@ pub struct Derived {
     pub idle_in_transaction_timeout: u64,
     /// `idle_session_timeout` in milliseconds; 0 is none.
     pub idle_timeout: u64,
+    /// `log_min_duration_statement`; `None` logs nothing.
+    pub slow_after: Option<std::time::Duration>,
     /// `client_min_messages`: the least severity that the client is told of.
     pub least_severity: Option<Severity>,
     /// `commit_protocol`
@@ -112,6 +114,7 @@ impl Settings {
                 lock_timeout: 0,
                 idle_in_transaction_timeout: 0,
                 idle_timeout: 0,
+                slow_after: Some(std::time::Duration::from_millis(300)),
                 least_severity: Some(Severity::Notice),
                 commit_protocol: CommitProtocol::Auto,
                 is_replica: false,
@@ -296,6 +299,10 @@ impl Settings {
             "lock_timeout" => self.derived.lock_timeout = milliseconds(&value),
             "idle_in_transaction_session_timeout" => self.derived.idle_in_transaction_timeout = milliseconds(&value),
             "idle_session_timeout" => self.derived.idle_timeout = milliseconds(&value),
+            "log_min_duration_statement" => {
+                let limit = std::time::Duration::from_millis(milliseconds(&value));
+                self.derived.slow_after = (!value.starts_with('-')).then_some(limit);
+            }
             "client_min_messages" => self.derived.least_severity = least_severity(&value),
             "commit_protocol" => self.derived.commit_protocol = commit_protocol(&value),
             "session_replication_role" => self.derived.is_replica = value == "replica",

@@ -318,7 +318,7 @@ pub const DEFINITIONS: &[Definition] = &[
         Unit::Milliseconds,
         "Logs a sample of statements that take longer.",
     ),
-    size("log_min_duration_statement", "-1", (-1, MAX), Unit::Milliseconds, "Logs statements that take longer."),
+    size("log_min_duration_statement", "300ms", (-1, MAX), Unit::Milliseconds, "Logs statements that take longer."),
     word("log_min_error_statement", "error", LOG_LEVELS, "Sets the level of errors whose statements are logged."),
     word("log_min_messages", "warning", LOG_LEVELS, "Sets the message levels that are logged."),
     size("log_parameter_max_length", "-1", (-1, 1_073_741_823), Unit::Bytes, "Sets how much of a value is logged."),

@@ -8,6 +8,7 @@
 //!   views.rs        pg_tables, pg_indexes, pg_sequences, ...      objects.rs   pg_namespace, pg_database, pg_settings, ...
 //!   user_views.rs   pg_views, pg_matviews, pg_rewrite, information_schema.views
 //!   information/    information_schema                         rights.rs    pg_authid, pg_auth_members, pg_default_acl, ...
+//!   monitor/        pg_stat_*, pg_locks, quorate.events, ...: from all nodes
 //! ```
 //! Built-in functions, operators, types and the like are facts (`catalog::system::facts`). Tables of things that do not
 //! exist here (triggers, policies, extensions, ...) are empty, as they would be in a fresh PostgreSQL database.
@@ -20,6 +21,7 @@ mod comments;
 mod depend;
 mod indexes;
 mod information;
+mod monitor;
 mod objects;
 mod rights;
 pub mod session;
@@ -56,6 +58,9 @@ pub struct Rows<'a> {
 
 /// The wanted columns of the rows of a system table. Rows that no key asks for may be missing.
 pub async fn rows(asked: &Asked<'_>, context: &mut Context<'_>) -> Result<Vec<Row>> {
+    if let Some(rows) = monitor::rows(asked, context.env).await {
+        return Ok(rows);
+    }
     let table = asked.table;
     let facts = context.env.facts.clone();
     let whole = if table.schema == system::QUORATE_ID && table.name == "jobs" {

@@ -53,12 +53,6 @@ pub fn fill(rows: &mut Rows<'_>) {
                 rows.push([("objoid", oid(id)), ("classoid", oid(1_262)), ("description", description)]);
             }
         }
-        "pg_stat_activity" => activity(rows),
-        "pg_stat_database" => {
-            for database in rows.env.facts.catalog.databases() {
-                rows.push([("datid", oid(database.id.0)), ("datname", text(&database.name))]);
-            }
-        }
         _ => {}
     }
 }
@@ -121,21 +115,4 @@ fn settings(rows: &mut Rows<'_>, env: &Env) {
             ("pending_restart", Value::Bool(false)),
         ]);
     }
-}
-
-/// This session; others are not known here.
-fn activity(rows: &mut Rows<'_>) {
-    let env = rows.env;
-    rows.push([
-        ("datid", oid(env.facts.database_id.0)),
-        ("datname", text(&env.facts.database)),
-        ("pid", Value::Int4(env.facts.process_id)),
-        ("usesysid", oid(env.facts.session.0)),
-        ("usename", text(&env.facts.session_user)),
-        ("application_name", text(env.setting("application_name").unwrap_or_default())),
-        ("xact_start", Value::Timestamptz(env.types.now)),
-        ("query_start", Value::Timestamptz(env.statement_time)),
-        ("state", text("active")),
-        ("backend_type", text("client backend")),
-    ]);
 }

@@ -15,10 +15,7 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
         "pg_sequences" => rows.asked.relations(rows.env).sequences.iter().for_each(|it| sequence_view(rows, it)),
         "pg_tables" => tables(rows),
         "pg_indexes" => indexes(rows),
-        "pg_stat_user_tables" | "pg_stat_all_tables" | "pg_statio_user_tables" | "pg_statio_all_tables" => {
-            table_counters(rows);
-        }
-        "pg_stat_user_indexes" | "pg_stat_all_indexes" => index_counters(rows),
+        "pg_statio_user_tables" | "pg_statio_all_tables" => table_counters(rows),
         _ => return false,
     }
     true
@@ -111,7 +108,7 @@ fn indexes(rows: &mut Rows<'_>) {
     }
 }
 
-/// Tables by name; what happens to them is not counted.
+/// Tables by name; blocks are not counted.
 fn table_counters(rows: &mut Rows<'_>) {
     for table in rows.asked.relations(rows.env).tables.iter().filter(|table| table.plain_view().is_none()) {
         rows.push([
@@ -119,20 +116,5 @@ fn table_counters(rows: &mut Rows<'_>) {
             ("schemaname", text(schema_name(rows.env, table.schema))),
             ("relname", text(&table.name)),
         ]);
-    }
-}
-
-/// Indexes by name; their use is not counted.
-fn index_counters(rows: &mut Rows<'_>) {
-    for table in rows.asked.relations(rows.env).tables {
-        for index in named_indexes(&table) {
-            rows.push([
-                ("relid", oid(table.id.0)),
-                ("indexrelid", oid(index.id.0)),
-                ("schemaname", text(schema_name(rows.env, table.schema))),
-                ("relname", text(&table.name)),
-                ("indexrelname", text(&index.name)),
-            ]);
-        }
     }
 }

@@ -32,6 +32,7 @@ mod outline;
 mod place;
 mod rows;
 mod settings;
+mod shape;
 mod spellings;
 mod statement;
 mod strings;
@@ -52,6 +53,7 @@ pub use front::room_of;
 pub use front::{no_parameter, parse, parse_expr};
 pub use outline::{Outline, PieceKind};
 pub use place::Places;
+pub use shape::shape;
 pub use spellings::{MAX_ROWS_FROM, ROWS_FROM, TARGET, WEAK};
 pub use statement::{
     AsOf, Copy, CopyFormat, CopySource, Direction, Discard, ExplainOptions, IsolationLevel, Statement, StatementKind,

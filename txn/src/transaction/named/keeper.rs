@@ -18,7 +18,7 @@ use parking_lot::Mutex;
 use quorate_storage::Span;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use tokio::sync::Notify;
 
 /// Whether other sessions may hold a name at the same time.
@@ -61,6 +61,8 @@ pub(super) struct Shared {
     unsettled: AtomicBool,
     lost: AtomicBool,
     loss: Notify,
+    /// Nanoseconds that the session has spent asking for locks since they were last taken.
+    waited: AtomicU64,
 }
 
 #[derive(Debug, Default)]
@@ -113,8 +115,15 @@ impl Kept {
 impl Keeper {
     /// A keeper without claims.
     pub fn new(client: Client) -> Keeper {
-        let (state, unsettled, lost, loss) = Default::default();
-        Keeper(Arc::new(Shared { client, state, unsettled, lost, loss }))
+        let (state, unsettled, lost, loss, waited) = Default::default();
+        Keeper(Arc::new(Shared { client, state, unsettled, lost, loss, waited }))
+    }
+
+    /// The time that the session's requests for locks of any kind have taken since the last call.
+    pub fn take_lock_wait(&self) -> std::time::Duration {
+        let waited = &self.0.waited;
+        let nanos = if waited.load(Ordering::Relaxed) == 0 { 0 } else { waited.swap(0, Ordering::Relaxed) };
+        std::time::Duration::from_nanos(nanos)
     }
 
     /// The number of names that it locks.
@@ -246,7 +255,7 @@ impl Keeper {
     }
 
     /// The attempts that others may wait for.
-    pub(super) fn attempts(&self) -> Vec<Attempt> {
+    pub fn attempts(&self) -> Vec<Attempt> {
         self.0.state.lock().names.values().map(|kept| kept.hold.attempt).collect()
     }
 
@@ -329,6 +338,19 @@ impl Drop for Shared {
     }
 }
 
+/// Times a request for a lock until it is dropped.
+pub(in crate::transaction) struct LockTimer<'a> {
+    keeper: &'a Shared,
+    began: quorate_net::runtime::Instant,
+}
+
+impl Drop for LockTimer<'_> {
+    fn drop(&mut self) {
+        let waited = self.keeper.client.router().runtime().now() - self.began;
+        self.keeper.waited.fetch_add(waited.as_nanos() as u64, Ordering::Relaxed);
+    }
+}
+
 impl Transaction {
     /// Makes it a transaction of the session that has this keeper: it commits only while the keeper's locks hold.
     pub fn belongs_to(&mut self, keeper: &Keeper) {
@@ -353,8 +375,15 @@ impl Transaction {
         Ok(granted)
     }
 
+    /// Begins to time a request for a lock, if the transaction has a session.
+    pub(in crate::transaction) fn lock_timer(&self) -> Option<LockTimer<'_>> {
+        let keeper = &self.named.keeper.as_ref()?.0;
+        Some(LockTimer { keeper, began: self.client.router().runtime().now() })
+    }
+
     /// The result of a wait, unless it takes longer than the transaction waits for a lock.
     pub(super) async fn in_time<T>(&self, waiting: impl Future<Output = Result<T>>) -> Result<T> {
+        let _timer = self.lock_timer();
         match self.lock_timeout {
             None => waiting.await,
             Some(limit) => {

@@ -5,6 +5,7 @@
 
 use super::Keeper;
 use crate::deadlock::{Refusal, Wait};
+use crate::inspect::Contention;
 use crate::lock::{Owner, Ticket};
 use crate::transaction::Transaction;
 use crate::{Attempt, StartId};
@@ -58,6 +59,15 @@ impl Links {
             waits.extend(others.map(|other| wait(oldest(other), link.waiter.attempt)));
         }
         waits
+    }
+
+    /// Adds the waits at gates, and gives each waiting attempt the session of its transaction.
+    pub fn add_waits(&self, all: &mut Contention) {
+        for link in self.all.lock().1.values() {
+            all.waits.extend(link.inside.iter().map(|holder| (link.waiter.attempt, *holder)));
+            let session = all.sessions.iter().find(|(attempt, _)| *attempt == link.transaction).map(|known| known.1);
+            all.sessions.extend(session.map(|session| (link.waiter.attempt, session)));
+        }
     }
 
     pub fn refuse(&self, refusals: &[Refusal]) {

@@ -1,6 +1,18 @@
 //! The tables of the schema `quorate`: what this database knows of itself, in the form of the other system tables.
 
 pub(super) const TABLES: &[&str] = &[
+    "slow_statements 12900 v node_id:int8 time:timestamptz pid:int4 user_name:text database:text duration_ms:float8 \
+     rows:int8 retries:int8 lock_wait_ms:float8 sqlstate:text queryid:int8 query:text commit_id:int8 trace:text",
+    "events 12901 v node_id:int8 time:timestamptz kind:text message:text",
+    "heat 12902 v node_id:int8 time:timestamptz relid:oid table_name:text start_key:text end_key:text reads:int8 \
+     writes:int8 start_bytes:bytea end_bytes:bytea",
+    "metrics 12903 v node_id:int8 time:timestamptz statements:float8 errors:float8 retries:float8 commits:float8 \
+     p50_ms:float8 p99_ms:float8 sessions:float8 cpu_cores:float8 memory_bytes:float8 store_bytes:float8 \
+     disk_free_bytes:float8 fsync_p99_ms:float8 leaders:float8 elections:float8 replica_lag:float8 \
+     round_trip_ms:float8",
+    "recent_commits 12904 v node_id:int8 time:timestamptz commit_id:int8 path:text ranges:int8 rounds:int8 \
+     duration_ms:float8 pid:int4 description:text",
+    "commit_steps 12905 v commit_id:int8 at_ms:float8 took_ms:float8 event:text range_id:int8 key:text",
     "nodes 12800 v node_id:int8 address:text sql_address:text status:text ranges:int8 leases:int8 version:text \
      max_cluster_version:int4 standing:text size_mb:int8 locality:text",
     "ranges 12801 v range_id:int8 start_key:text end_key:text table_name:text lease_holder:int8 replicas:int8[] \

@@ -185,7 +185,7 @@ pub(super) const TABLES: &[&str] = &[
      datid:oid datname:name pid:int4 leader_pid:int4 usesysid:oid usename:name application_name:text \
      client_addr:text client_hostname:text client_port:int4 backend_start:timestamptz xact_start:timestamptz \
      query_start:timestamptz state_change:timestamptz wait_event_type:text wait_event:text state:text \
-     backend_xid:xid backend_xmin:xid query_id:int8 query:text backend_type:text",
+     backend_xid:xid backend_xmin:xid query_id:int8 query:text backend_type:text node_id:int8",
     "pg_stat_all_indexes 12063 v \
      relid:oid indexrelid:oid schemaname:name relname:name indexrelname:name idx_scan:int8 idx_tup_read:int8 \
      idx_tup_fetch:int8",
@@ -209,6 +209,15 @@ pub(super) const TABLES: &[&str] = &[
      sync_state:text reply_time:timestamptz",
     "pg_stat_ssl 12067 v \
      pid:int4 ssl:bool version:text cipher:text bits:int4 client_dn:text client_serial:numeric issuer_dn:text",
+    "pg_stat_statements 12190 v \
+     userid:oid dbid:oid toplevel:bool queryid:int8 query:text plans:int8 total_plan_time:float8 min_plan_time:float8 \
+     max_plan_time:float8 mean_plan_time:float8 stddev_plan_time:float8 calls:int8 total_exec_time:float8 \
+     min_exec_time:float8 max_exec_time:float8 mean_exec_time:float8 stddev_exec_time:float8 rows:int8 \
+     shared_blks_hit:int8 shared_blks_read:int8 shared_blks_dirtied:int8 shared_blks_written:int8 local_blks_hit:int8 \
+     local_blks_read:int8 local_blks_dirtied:int8 local_blks_written:int8 temp_blks_read:int8 temp_blks_written:int8 \
+     blk_read_time:float8 blk_write_time:float8 wal_records:int8 wal_fpi:int8 wal_bytes:numeric \
+     p99_exec_time:float8 errors:int8 retries:int8 lock_wait_time:float8 commits_one_range:int8 \
+     commits_one_round:int8 commits_three_phase:int8 relids:oid[]",
     "pg_stat_user_indexes 12068 v \
      relid:oid indexrelid:oid schemaname:name relname:name indexrelname:name idx_scan:int8 idx_tup_read:int8 \
      idx_tup_fetch:int8",

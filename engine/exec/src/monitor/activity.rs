@@ -1,0 +1,382 @@
+//! The state and the counters of each session of a node.
+//!
+//! A session counts for itself, so that statements share no cache line. Readers add the sessions up, together with the counters
+//! that ended sessions have left behind.
+
+use super::Monitor;
+use super::statements::Finished;
+use crate::dml::Change;
+use crate::wall_to_pg;
+use bincode::{Decode, Encode};
+use parking_lot::Mutex;
+use quorate_net::Runtime;
+use quorate_net::runtime::Instant;
+use quorate_planner::plan::{Bound, IndexSpan, Scan};
+use quorate_storage::Histogram;
+use quorate_txn::inspect::shown_statement;
+use quorate_txn::{Attempt, Keeper};
+use quorate_types::error::SqlState;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Bytes of a statement that are kept, as PostgreSQL's `track_activity_query_size`.
+const TEXT_BYTES: usize = 1024;
+/// A session that has counted for more tables and indexes hands its counters to the node.
+const OWN_TABLES: usize = 256;
+
+/// The column `state` of `pg_stat_activity`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+pub enum State {
+    Active,
+    #[default]
+    Idle,
+    InTransaction,
+    Failed,
+}
+
+impl State {
+    /// All states.
+    pub const ALL: [State; 4] = [State::Active, State::Idle, State::InTransaction, State::Failed];
+
+    /// PostgreSQL's words for it.
+    pub fn name(self) -> &'static str {
+        match self {
+            State::Active => "active",
+            State::Idle => "idle",
+            State::InTransaction => "idle in transaction",
+            State::Failed => "idle in transaction (aborted)",
+        }
+    }
+}
+
+/// The connection of a session that is not embedded.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Peer {
+    pub client: std::net::SocketAddr,
+    pub server_port: u16,
+    pub uses_tls: bool,
+}
+
+/// A session as `pg_stat_activity` shows it. Times are microseconds since 2000.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct SessionStatus {
+    pub pid: i32,
+    /// The role that has logged in.
+    pub role: u32,
+    pub database: u32,
+    pub application: String,
+    pub peer: Option<Peer>,
+    pub connected: i64,
+    /// The begin of its transaction block.
+    pub transaction: Option<i64>,
+    /// The begin of the statement that runs, or ran last.
+    pub statement: Option<i64>,
+    /// The last change of its state.
+    pub changed: Option<i64>,
+    pub state: State,
+    pub query: String,
+    pub query_id: Option<i64>,
+}
+
+/// Counters of statements and transactions.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Counts {
+    /// All statements, failed ones too.
+    pub statements: Histogram,
+    pub errors: u64,
+    /// Attempts that the server has repeated by itself.
+    pub retries: u64,
+    /// Statements that failed with 40001 or 40P01.
+    pub conflicts: u64,
+    /// Commits whose outcome the client was not told.
+    pub ambiguous: u64,
+    pub lock_wait: Duration,
+    pub deadlocks: u64,
+    pub commits: u64,
+    pub rollbacks: u64,
+    pub sessions: u64,
+}
+
+/// Counters of an index, or of a table as a whole.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct TableCounts {
+    pub scans: u64,
+    /// The rows or entries that those have read.
+    pub read: u64,
+    pub inserted: u64,
+    pub updated: u64,
+    pub deleted: u64,
+}
+
+/// The counters of a database.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Tally {
+    pub counts: Counts,
+    /// By table and index. No index stands for writes, and for scans of the whole table.
+    pub tables: BTreeMap<(u32, Option<u32>), TableCounts>,
+}
+
+impl Counts {
+    fn merge(&mut self, other: &Counts) {
+        self.statements.merge(&other.statements);
+        self.errors += other.errors;
+        self.retries += other.retries;
+        self.conflicts += other.conflicts;
+        self.ambiguous += other.ambiguous;
+        self.lock_wait += other.lock_wait;
+        self.deadlocks += other.deadlocks;
+        self.commits += other.commits;
+        self.rollbacks += other.rollbacks;
+        self.sessions += other.sessions;
+    }
+}
+
+impl TableCounts {
+    /// The sum of both.
+    #[must_use]
+    pub fn and(self, other: TableCounts) -> TableCounts {
+        TableCounts {
+            scans: self.scans + other.scans,
+            read: self.read + other.read,
+            inserted: self.inserted + other.inserted,
+            updated: self.updated + other.updated,
+            deleted: self.deleted + other.deleted,
+        }
+    }
+}
+
+impl Tally {
+    pub(super) fn merge(&mut self, other: &Tally) {
+        self.counts.merge(&other.counts);
+        for (key, counts) in &other.tables {
+            let own = self.tables.entry(*key).or_default();
+            *own = own.and(*counts);
+        }
+    }
+
+    /// The counters of one index, or with `None` those of the table as a whole.
+    pub fn of(&self, table: u32, index: Option<u32>) -> TableCounts {
+        self.tables.get(&(table, index)).copied().unwrap_or_default()
+    }
+
+    /// The counters that are exported as metrics stay: those never fall.
+    fn reset(&mut self) {
+        self.tables.clear();
+        let Counts { deadlocks, commits, rollbacks, sessions, .. } = &mut self.counts;
+        (*deadlocks, *commits, *rollbacks, *sessions) = (0, 0, 0, 0);
+    }
+}
+
+#[derive(Debug, Default)]
+struct Live {
+    status: SessionStatus,
+    began: Option<Instant>,
+    changed: Option<Instant>,
+    tally: Tally,
+}
+
+/// The sessions of a node.
+#[derive(Debug, Default)]
+pub(super) struct Sessions(
+    /// Held while sessions are added up; their own mutexes are locked inside.
+    Mutex<Register>,
+);
+
+#[derive(Debug, Default)]
+struct Register {
+    serial: u64,
+    present: BTreeMap<u64, (Arc<Mutex<Live>>, Keeper)>,
+    /// The counters that sessions have handed in, by database.
+    retired: BTreeMap<u32, Tally>,
+}
+
+impl Register {
+    fn retire(&mut self, live: &mut Live) {
+        self.retired.entry(live.status.database).or_default().merge(&std::mem::take(&mut live.tally));
+    }
+}
+
+impl Sessions {
+    pub(super) fn list(&self, runtime: &Runtime) -> Vec<SessionStatus> {
+        let (now, wall) = (runtime.now(), wall_to_pg(runtime.wall()));
+        let time = |at: Instant| wall - now.saturating_duration_since(at).as_micros() as i64;
+        let status = |(live, _): &(Arc<Mutex<Live>>, Keeper)| {
+            let live = live.lock();
+            let (statement, changed) = (live.began.map(time), live.changed.map(time));
+            SessionStatus { statement, changed, query: shown_statement(&live.status.query), ..live.status.clone() }
+        };
+        self.0.lock().present.values().map(status).collect()
+    }
+
+    /// The attempts under which sessions hold named locks, each with its session.
+    pub(super) fn lock_holders(&self) -> Vec<(Attempt, i32)> {
+        let mut holders = Vec::new();
+        for (live, keeper) in self.0.lock().present.values() {
+            let pid = live.lock().status.pid;
+            holders.extend(keeper.attempts().into_iter().map(|attempt| (attempt, pid)));
+        }
+        holders
+    }
+
+    pub(super) fn tallies(&self) -> BTreeMap<u32, Tally> {
+        let register = self.0.lock();
+        let mut all = register.retired.clone();
+        for (live, _) in register.present.values() {
+            let live = live.lock();
+            all.entry(live.status.database).or_default().merge(&live.tally);
+        }
+        all
+    }
+
+    pub(super) fn totals(&self) -> (Counts, BTreeMap<State, u64>) {
+        let (mut counts, mut states) = (Counts::default(), BTreeMap::from(State::ALL.map(|state| (state, 0))));
+        let register = self.0.lock();
+        register.retired.values().for_each(|tally| counts.merge(&tally.counts));
+        for (live, _) in register.present.values() {
+            let live = live.lock();
+            counts.merge(&live.tally.counts);
+            *states.entry(live.status.state).or_default() += 1;
+        }
+        (counts, states)
+    }
+
+    pub(super) fn reset(&self, database: u32) {
+        let mut register = self.0.lock();
+        register.retired.entry(database).and_modify(Tally::reset);
+        for (live, _) in register.present.values() {
+            let mut live = live.lock();
+            if live.status.database == database {
+                live.tally.reset();
+            }
+        }
+    }
+
+    pub(super) fn retain_tables(&self, exists: impl Fn(u32) -> bool) {
+        self.0.lock().retired.values_mut().for_each(|tally| tally.tables.retain(|(table, _), _| exists(*table)));
+    }
+}
+
+/// A session's entry in the monitor of its node. It is listed from [`Activity::enter`] until it is dropped.
+#[derive(Debug)]
+pub struct Activity {
+    monitor: Arc<Monitor>,
+    live: Arc<Mutex<Live>>,
+    serial: std::sync::OnceLock<u64>,
+}
+
+impl Activity {
+    /// An entry that is not listed yet.
+    pub fn new(monitor: Arc<Monitor>) -> Activity {
+        Activity { monitor, live: Arc::default(), serial: std::sync::OnceLock::new() }
+    }
+
+    /// Lists the session, which has logged in.
+    pub fn enter(&self, pid: i32, role: u32, database: u32, keeper: &Keeper) {
+        self.serial.get_or_init(|| {
+            let connected = wall_to_pg(self.monitor.runtime.wall());
+            let mut register = self.monitor.sessions.0.lock();
+            let mut live = self.live.lock();
+            live.status = SessionStatus { pid, role, database, connected, ..std::mem::take(&mut live.status) };
+            live.tally.counts.sessions = 1;
+            register.serial += 1;
+            let serial = register.serial;
+            register.present.insert(serial, (self.live.clone(), keeper.clone()));
+            serial
+        });
+    }
+
+    /// Notes the session's connection.
+    pub fn set_peer(&self, peer: Peer) {
+        self.live.lock().status.peer = Some(peer);
+    }
+
+    pub(crate) fn peer(&self) -> Option<Peer> {
+        self.live.lock().status.peer
+    }
+
+    /// Notes the session's `application_name`.
+    pub fn set_application(&self, name: &str) {
+        name.clone_into(&mut self.live.lock().status.application);
+    }
+
+    /// The session begins to work on `text`.
+    pub fn begin(&self, text: &str, now: Instant) {
+        let mut live = self.live.lock();
+        text[..text.floor_char_boundary(TEXT_BYTES)].clone_into(&mut live.status.query);
+        (live.status.state, live.status.query_id, live.began, live.changed) =
+            (State::Active, None, Some(now), Some(now));
+    }
+
+    /// The session waits for its client, in a transaction block that began at `transaction` if there is one. `finished` is the
+    /// statement that has just ended, with its id.
+    pub fn rest(&self, state: State, transaction: Option<i64>, now: Instant, finished: Option<(i64, &Finished)>) {
+        let mut live = self.live.lock();
+        (live.status.state, live.status.transaction, live.changed) = (state, transaction, Some(now));
+        let Some((query_id, finished)) = finished else { return };
+        live.status.query_id = Some(query_id);
+        let counts = &mut live.tally.counts;
+        counts.statements.add(finished.took);
+        counts.retries += finished.retries;
+        counts.lock_wait += finished.lock_wait;
+        if let Some(error) = finished.error {
+            counts.errors += 1;
+            counts.deadlocks += u64::from(error == SqlState::DEADLOCK_DETECTED);
+            counts.conflicts +=
+                u64::from([SqlState::SERIALIZATION_FAILURE, SqlState::DEADLOCK_DETECTED].contains(&error));
+            counts.ambiguous += u64::from(error == SqlState::STATEMENT_COMPLETION_UNKNOWN);
+        }
+    }
+
+    /// Counts a transaction that has ended.
+    pub fn transaction_ended(&self, committed: bool) {
+        let counts = &mut self.live.lock().tally.counts;
+        *if committed { &mut counts.commits } else { &mut counts.rollbacks } += 1;
+    }
+
+    /// Counts `scans` descents into the index of `scan`, and `read` entries that came of them.
+    pub(crate) fn scanned(&self, scan: &Scan, scans: usize, read: usize) {
+        let is_whole = |span: &IndexSpan| {
+            span.equal.is_empty() && matches!((&span.lower, &span.upper), (Bound::Unbounded, Bound::Unbounded))
+        };
+        let is_sequential = scan.index == scan.table.primary.id && scan.spans.iter().any(is_whole);
+        let key = (scan.table.id.0, (!is_sequential).then_some(scan.index.0));
+        self.count(key, TableCounts { scans: scans as u64, read: read as u64, ..TableCounts::default() });
+    }
+
+    /// Counts written rows, whether their transaction will commit or not.
+    pub(crate) fn wrote(&self, table: u32, changes: &[Change]) {
+        let mut counts = TableCounts::default();
+        for change in changes {
+            *match change {
+                Change::Insert(_) => &mut counts.inserted,
+                Change::Update { .. } => &mut counts.updated,
+                Change::Delete(_) => &mut counts.deleted,
+            } += 1;
+        }
+        self.count((table, None), counts);
+    }
+
+    fn count(&self, key: (u32, Option<u32>), more: TableCounts) {
+        let mut live = self.live.lock();
+        let counts = live.tally.tables.entry(key).or_default();
+        *counts = counts.and(more);
+        if live.tally.tables.len() > OWN_TABLES {
+            drop(live);
+            let mut register = self.monitor.sessions.0.lock();
+            register.retire(&mut self.live.lock());
+        }
+    }
+}
+
+impl Drop for Activity {
+    fn drop(&mut self) {
+        let Some(serial) = self.serial.get() else { return };
+        let mut register = self.monitor.sessions.0.lock();
+        register.retire(&mut self.live.lock());
+        let entry = register.present.remove(serial);
+        // The keeper releases the session's locks when it is dropped.
+        drop(register);
+        drop(entry);
+    }
+}

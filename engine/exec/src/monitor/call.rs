@@ -1,0 +1,136 @@
+//! The functions that ask all nodes or act on their sessions: sizes, counters, waits, cancel and terminate.
+
+use super::waits::Waits;
+use super::{Question, SessionStatus, TableCounts, ask, ask_all, tallies};
+use crate::{Context, Env, Notice, Word};
+use futures::future::BoxFuture;
+use quorate_planner::catalog::{Relation, RoleId};
+use quorate_storage::Span;
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Array, Type, Value};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// `pg_signal_backend`
+const SIGNAL_BACKEND: RoleId = RoleId(4_200);
+/// Between two looks for a session that shall end.
+const ENDING: Duration = Duration::from_millis(20);
+
+/// The request of such a function.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum MonitorCall {
+    /// `pg_cancel_backend(pid)`
+    Cancel(i32),
+    /// `pg_terminate_backend(pid, timeout)`; with a time-out, it waits that long for the end.
+    Terminate(i32, Duration),
+    /// `pg_blocking_pids(pid)`
+    Blocking(i32),
+    /// `pg_relation_size` and its kin.
+    Size(Vec<Span>),
+    /// `pg_stat_get_numscans` and its kin, of a table or an index.
+    Count(u32, Counter),
+    /// `pg_stat_reset()`, `pg_stat_statements_reset()`
+    Reset(Word),
+}
+
+/// One of [`TableCounts`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Counter {
+    Scans,
+    Inserted,
+    Updated,
+    Deleted,
+}
+
+impl MonitorCall {
+    pub(crate) fn perform<'a>(&'a self, context: &'a mut Context<'_>) -> BoxFuture<'a, Result<Value>> {
+        Box::pin(self.answer(context))
+    }
+
+    async fn answer(&self, context: &mut Context<'_>) -> Result<Value> {
+        let number = |number: u64| Value::Int8(i64::try_from(number).unwrap_or(i64::MAX));
+        Ok(match self {
+            MonitorCall::Cancel(pid) => signal(context, *pid, Word::Cancel(*pid)).await?.into(),
+            MonitorCall::Terminate(pid, patience) => {
+                let is_told = signal(context, *pid, Word::Terminate(*pid)).await?;
+                (is_told && (patience.is_zero() || ends(context.env, *pid, *patience).await)).into()
+            }
+            MonitorCall::Blocking(pid) => {
+                let pids = Waits::ask(context.env).await.blocking(*pid);
+                Value::Array(Arc::new(Array::new(Type::Int4, pids.into_iter().map(Value::Int4).collect())))
+            }
+            MonitorCall::Size(spans) => number(
+                ask::<u64>(context.env, Question::Size(spans.clone())).await.iter().map(|(_, bytes)| bytes).sum(),
+            ),
+            MonitorCall::Count(relation, counter) => {
+                let counts = counts_of(context.env, *relation).await;
+                number(match counter {
+                    Counter::Scans => counts.scans,
+                    Counter::Inserted => counts.inserted,
+                    Counter::Updated => counts.updated,
+                    Counter::Deleted => counts.deleted,
+                })
+            }
+            MonitorCall::Reset(word) => {
+                word.tell(context.client).await;
+                Value::text("")
+            }
+        })
+    }
+}
+
+async fn counts_of(env: &mut Env, relation: u32) -> TableCounts {
+    let tally = tallies(env).await.remove(&env.facts.database_id.0).unwrap_or_default();
+    match env.facts.catalog.relation(relation) {
+        Some(Relation::Index(table, index)) => tally.of(table.id.0, Some(index.0)),
+        _ => tally.of(relation, None),
+    }
+}
+
+async fn find(env: &mut Env, pid: i32) -> Option<SessionStatus> {
+    let sessions = ask_all::<SessionStatus>(env, Question::Sessions).await;
+    sessions.into_iter().map(|(_, session)| session).find(|session| session.pid == pid)
+}
+
+/// Gives `word` to a session under PostgreSQL's rules; whether there is such a session.
+async fn signal(context: &mut Context<'_>, pid: i32, word: Word) -> Result<bool> {
+    let Some(session) = find(context.env, pid).await else {
+        context
+            .env
+            .notice(Notice::warning(SqlState::WARNING, format!("PID {pid} is not a PostgreSQL backend process")));
+        return Ok(false);
+    };
+    let (facts, role) = (context.env.facts.clone(), RoleId(session.role));
+    let (verb, object) = if word == Word::Cancel(pid) { ("cancel", "query") } else { ("terminate", "process") };
+    let refused = |message: String| Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message));
+    if facts.rights.role(role).is_none_or(|role| role.superuser) && !facts.actor.superuser {
+        return refused(format!("must be a superuser to {verb} superuser {object}"));
+    }
+    if !facts.actor.holds(role) && !facts.actor.holds(SIGNAL_BACKEND) {
+        let done = if word == Word::Cancel(pid) { "canceled" } else { "terminated" };
+        return refused(format!(
+            "must be a member of the role whose {object} is being {done} or member of pg_signal_backend"
+        ));
+    }
+    if let Some(monitor) = facts.cluster.monitor() {
+        monitor.history.event("session", format!("{} asked to {verb} the {object} of session {pid}", facts.actor.name));
+    }
+    word.tell(context.client).await;
+    Ok(true)
+}
+
+/// Whether the session is gone within `patience`.
+async fn ends(env: &mut Env, pid: i32, patience: Duration) -> bool {
+    let runtime = env.facts.runtime.clone();
+    let began = runtime.now();
+    while find(env, pid).await.is_some() {
+        if runtime.now() - began >= patience {
+            let message =
+                format!("backend with PID {pid} did not terminate within {} milliseconds", patience.as_millis());
+            env.notice(Notice::warning(SqlState::WARNING, message));
+            return false;
+        }
+        runtime.sleep(ENDING).await;
+    }
+    true
+}

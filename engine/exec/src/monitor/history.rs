@@ -1,0 +1,250 @@
+//! The recent past of a node, in rings that drop their oldest entries. Times are microseconds since 2000.
+
+use crate::wall_to_pg;
+use bincode::{Decode, Encode};
+use parking_lot::Mutex;
+use quorate_net::Runtime;
+use quorate_txn::heat::HeatSample;
+use quorate_types::row::TableKey;
+use std::collections::VecDeque;
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::time::Duration;
+
+/// The columns of `quorate.metrics` that a [`Sample`] holds, in its order.
+pub const SERIES: [&str; 16] = [
+    "statements",
+    "errors",
+    "retries",
+    "commits",
+    "p50_ms",
+    "p99_ms",
+    "sessions",
+    "cpu_cores",
+    "memory_bytes",
+    "store_bytes",
+    "disk_free_bytes",
+    "fsync_p99_ms",
+    "leaders",
+    "elections",
+    "replica_lag",
+    "round_trip_ms",
+];
+
+/// Samples that are averaged into one when they leave the first ring: five minutes of them.
+const AVERAGED: usize = 60;
+/// The buckets that one sample of keys is cut into, besides the cuts between indexes.
+const HEAT_BUCKETS: usize = 64;
+/// How long heat is kept.
+const HEAT_MICROS: i64 = 15 * 60 * 1_000_000;
+/// The least time between two commits that are kept.
+const COMMIT_MICROS: i64 = 50_000;
+
+/// A row of `quorate.events`.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Event {
+    pub time: i64,
+    pub kind: String,
+    pub message: String,
+}
+
+/// A row of `quorate.slow_statements`.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct SlowStatement {
+    pub time: i64,
+    pub pid: i32,
+    pub user: String,
+    pub database: String,
+    pub took: Duration,
+    pub rows: u64,
+    pub retries: u64,
+    pub lock_wait: Duration,
+    pub sqlstate: Option<String>,
+    pub query_id: i64,
+    /// Its shape.
+    pub query: String,
+    /// The ID and the trace of the commit that it ended with.
+    pub commit: Option<(u64, String)>,
+}
+
+/// A row of `quorate.recent_commits`, with its rows of `quorate.commit_steps`.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct CommitSample {
+    pub time: i64,
+    pub commit_id: u64,
+    pub path: String,
+    pub description: String,
+    pub ranges: u64,
+    pub rounds: u64,
+    pub took: Duration,
+    pub pid: i32,
+    pub steps: Vec<CommitStep>,
+}
+
+/// One step of a commit.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct CommitStep {
+    /// Its begin, after that of the commit.
+    pub at: Duration,
+    pub took: Duration,
+    pub event: String,
+    /// The range that has answered, and a key of the transaction there.
+    pub place: Option<(u64, String)>,
+}
+
+/// A row of `quorate.heat`: the estimated requests for keys of one index, from `first` to `last`.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct HeatBucket {
+    pub time: i64,
+    pub first: Vec<u8>,
+    pub last: Vec<u8>,
+    pub reads: u64,
+    pub writes: u64,
+}
+
+/// A row of `quorate.metrics`. NaN stands for a value that is not known.
+#[derive(Clone, Copy, Debug, PartialEq, Encode, Decode)]
+pub struct Sample {
+    pub time: i64,
+    pub values: [f64; SERIES.len()],
+}
+
+/// The last `MOST` entries. The mutex is held for one addition or copy.
+#[derive(Debug)]
+pub struct Ring<T, const MOST: usize>(Mutex<VecDeque<T>>);
+
+impl<T: Clone, const MOST: usize> Ring<T, MOST> {
+    fn new() -> Self {
+        Ring(Mutex::default())
+    }
+
+    /// Adds an entry, and returns the one that makes room for it.
+    pub fn push(&self, entry: T) -> Option<T> {
+        let mut entries = self.0.lock();
+        let oldest = if entries.len() == MOST { entries.pop_front() } else { None };
+        entries.push_back(entry);
+        oldest
+    }
+
+    /// All entries, the oldest first.
+    pub fn list(&self) -> Vec<T> {
+        self.0.lock().iter().cloned().collect()
+    }
+}
+
+/// The rings of a node.
+#[derive(Debug)]
+pub struct History {
+    runtime: Runtime,
+    pub events: Ring<Event, 1_000>,
+    pub slow: Ring<SlowStatement, 1_000>,
+    pub commits: Ring<CommitSample, 600>,
+    last_commit: AtomicI64,
+    pub(super) heat: Ring<HeatBucket, 16_384>,
+    /// An hour of samples.
+    recent: Ring<Sample, 720>,
+    /// The samples that have left `recent` and are not averaged yet.
+    leaving: Mutex<Vec<Sample>>,
+    /// The day before.
+    averages: Ring<Sample, 276>,
+}
+
+impl History {
+    pub(super) fn new(runtime: Runtime) -> History {
+        History {
+            runtime,
+            events: Ring::new(),
+            slow: Ring::new(),
+            commits: Ring::new(),
+            last_commit: AtomicI64::new(0),
+            heat: Ring::new(),
+            recent: Ring::new(),
+            leaving: Mutex::default(),
+            averages: Ring::new(),
+        }
+    }
+
+    /// The time now.
+    pub fn now(&self) -> i64 {
+        wall_to_pg(self.runtime.wall())
+    }
+
+    /// Notes something that has just happened.
+    pub fn event(&self, kind: &str, message: String) {
+        self.events.push(Event { time: self.now(), kind: kind.to_owned(), message });
+    }
+
+    /// Whether a commit at `time` is one of those that are kept.
+    pub fn wants_commit(&self, time: i64) -> bool {
+        let is_due = time.abs_diff(self.last_commit.load(Ordering::Relaxed)) >= COMMIT_MICROS.unsigned_abs();
+        if is_due {
+            self.last_commit.store(time, Ordering::Relaxed);
+        }
+        is_due
+    }
+
+    /// Keeps a sample of keys, as buckets with about the same number of requests. A single hot key gets a bucket of its own.
+    pub fn add_heat(&self, mut sample: HeatSample) {
+        let (time, weight) = (self.now(), sample.weight());
+        let index_of = |key: &[u8]| TableKey::parse(key).map(|(table, index, _)| (table, index));
+        sample.touches.retain(|touch| index_of(&touch.key).is_some());
+        sample.touches.sort_unstable();
+        let full = sample.touches.len().div_ceil(HEAT_BUCKETS) as u64 * weight;
+        let mut buckets: Vec<HeatBucket> = Vec::new();
+        for touches in sample.touches.chunk_by(|one, next| one.key == next.key) {
+            let (key, all) = (&touches[0].key, touches.len() as u64 * weight);
+            let writes = touches.iter().filter(|touch| touch.is_write).count() as u64 * weight;
+            match buckets.last_mut() {
+                Some(last) if last.reads + last.writes + all <= full && index_of(&last.first) == index_of(key) => {
+                    last.last.clone_from(key);
+                    last.reads += all - writes;
+                    last.writes += writes;
+                }
+                _ => buckets.push(HeatBucket {
+                    time,
+                    first: key.clone(),
+                    last: key.clone(),
+                    reads: all - writes,
+                    writes,
+                }),
+            }
+        }
+        self.heat.0.lock().retain(|bucket| bucket.time > time - HEAT_MICROS);
+        for bucket in buckets {
+            self.heat.push(bucket);
+        }
+    }
+
+    /// Keeps a sample of the metrics.
+    pub fn add_sample(&self, sample: Sample) {
+        let Some(oldest) = self.recent.push(sample) else { return };
+        let mut leaving = self.leaving.lock();
+        leaving.push(oldest);
+        if leaving.len() == AVERAGED {
+            let mean = |at: usize| {
+                let known = || leaving.iter().map(|sample| sample.values[at]).filter(|value| !value.is_nan());
+                known().sum::<f64>() / known().count() as f64
+            };
+            self.averages.push(Sample { time: oldest.time, values: std::array::from_fn(mean) });
+            leaving.clear();
+        }
+    }
+
+    pub(super) fn samples(&self) -> Vec<Sample> {
+        let leaving = self.leaving.lock().clone();
+        [self.averages.list(), leaving, self.recent.list()].concat()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn old_samples_are_averaged_and_then_dropped() {
+        let history = History::new(Runtime::seeded(1));
+        (0..24_000).for_each(|time| history.add_sample(Sample { time, values: [(time % 2) as f64; SERIES.len()] }));
+        let samples = history.samples();
+        assert_eq!((samples.len(), samples[0].values[0]), (276 + 720, 0.5));
+        assert!(samples.is_sorted_by_key(|sample| sample.time));
+    }
+}

@@ -1,0 +1,169 @@
+//! The counters and recent history of a node, which operators read through SQL.
+//!
+//! ```text
+//!   session ──► activity.rs     its state and counters, under a mutex that only readers contend for
+//!           ──► statements.rs   counters by role, database and shape, shared by the node's sessions
+//!   node    ──► history.rs      rings of events, slow statements, commits, heat and samples of metrics
+//!
+//!   system table, function (call.rs) ──Question──► every node ──► Monitor::answer        waits.rs: who blocks whom
+//! ```
+//! All of it lives in memory, so it begins anew with the node, and it is there when no range has a majority.
+//!
+//! Invariant: nothing is decided by what is counted here.
+//! Invariant: every collection has a bound.
+
+mod activity;
+pub(crate) mod call;
+mod history;
+mod statements;
+pub(crate) mod waits;
+
+pub use activity::{Activity, Counts, Peer, SessionStatus, State, TableCounts, Tally};
+pub use history::{CommitSample, CommitStep, Event, HeatBucket, History, SERIES, Sample, SlowStatement};
+pub use statements::{Finished, Shape, ShapeCounts, ShapeStatus, Shapes};
+
+use crate::{Env, Notice};
+use activity::Sessions;
+use bincode::{Decode, Encode};
+use quorate_net::Runtime;
+use quorate_storage::{Span, codec};
+use quorate_txn::Client;
+use quorate_types::error::SqlState;
+use std::collections::BTreeMap;
+use std::sync::atomic::AtomicU64;
+
+/// The counters and history of one node.
+#[derive(Debug)]
+pub struct Monitor {
+    runtime: Runtime,
+    sessions: Sessions,
+    /// `pg_stat_statements`
+    pub shapes: Shapes,
+    pub history: History,
+    /// The leaderships that the node has gained.
+    pub elections: AtomicU64,
+}
+
+/// A request to a node, each with the type of its answer. Known since `Feature::Monitoring`.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Question {
+    /// A list of [`SessionStatus`].
+    Sessions,
+    /// A [`quorate_txn::inspect::Contention`].
+    Contention,
+    /// A list of [`ShapeStatus`].
+    Shapes,
+    /// A [`Tally`] by database.
+    Tallies,
+    /// A list of [`SlowStatement`].
+    Slow,
+    /// A list of [`Event`].
+    Events,
+    /// A list of [`CommitSample`].
+    Commits,
+    /// A list of [`HeatBucket`].
+    Heat,
+    /// A list of [`Sample`].
+    Samples,
+    /// The bytes of these spans in the ranges that the node leads, as a `u64`.
+    Size(Vec<Span>),
+}
+
+/// The outcome of a [`Question`] to all nodes.
+#[derive(Debug, Default)]
+pub struct Answers {
+    /// The encoded answers by node.
+    pub answers: Vec<(u64, Vec<u8>)>,
+    /// The members that have not answered.
+    pub silent: Vec<u64>,
+}
+
+impl Monitor {
+    /// A monitor that has counted nothing.
+    pub fn new(runtime: Runtime) -> Monitor {
+        let history = History::new(runtime.clone());
+        Monitor {
+            runtime,
+            sessions: Sessions::default(),
+            shapes: Shapes::default(),
+            history,
+            elections: AtomicU64::new(0),
+        }
+    }
+
+    /// The encoded answer; `None` if only the node's store knows it.
+    pub fn answer(&self, question: &Question, client: &Client) -> Option<Vec<u8>> {
+        Some(match question {
+            Question::Sessions => codec::encode(&self.sessions()),
+            Question::Contention => {
+                let mut contention = client.contention();
+                contention.sessions.extend(self.sessions.lock_holders());
+                codec::encode(&contention)
+            }
+            Question::Shapes => codec::encode(&self.shapes.list()),
+            Question::Tallies => codec::encode(&self.sessions.tallies()),
+            Question::Slow => codec::encode(&self.history.slow.list()),
+            Question::Events => codec::encode(&self.history.events.list()),
+            Question::Commits => codec::encode(&self.history.commits.list()),
+            Question::Heat => codec::encode(&self.history.heat.list()),
+            Question::Samples => codec::encode(&self.history.samples()),
+            Question::Size(_) => return None,
+        })
+    }
+
+    /// The sessions of this node, oldest first.
+    pub fn sessions(&self) -> Vec<SessionStatus> {
+        self.sessions.list(&self.runtime)
+    }
+
+    /// The counters of all sessions that this node has had, and the number of present ones by state.
+    pub fn totals(&self) -> (Counts, BTreeMap<State, u64>) {
+        self.sessions.totals()
+    }
+
+    /// `pg_stat_reset()`: forgets the counters of a database and its tables.
+    pub fn reset_counters(&self, database: u32) {
+        self.sessions.reset(database);
+    }
+
+    /// Forgets the counters of dropped tables.
+    pub fn retain_tables(&self, exists: impl Fn(u32) -> bool) {
+        self.sessions.retain_tables(exists);
+    }
+}
+
+/// The answers of all nodes. The client is warned of the nodes that have given none.
+pub(crate) async fn ask<T: Decode<()>>(env: &mut Env, question: Question) -> Vec<(u64, T)> {
+    let cluster = env.facts.cluster.clone();
+    let Answers { answers, mut silent } = cluster.ask(&question).await;
+    let mut decoded = Vec::with_capacity(answers.len());
+    for (node, bytes) in answers {
+        match codec::decode(&bytes) {
+            Ok(answer) => decoded.push((node, answer)),
+            Err(_) => silent.push(node),
+        }
+    }
+    for node in silent {
+        let notice = Notice::warning(SqlState::WARNING, format!("node {node} did not answer; its part is missing"));
+        let notices = &mut env.effects.get_mut().notices;
+        if !notices.iter().any(|told| told.message == notice.message) {
+            notices.push(notice);
+        }
+    }
+    decoded
+}
+
+/// The entries of the lists that all nodes answer with, each with its node.
+pub(crate) async fn ask_all<T: Decode<()>>(env: &mut Env, question: Question) -> Vec<(u64, T)> {
+    let lists = ask::<Vec<T>>(env, question).await;
+    lists.into_iter().flat_map(|(node, list)| list.into_iter().map(move |entry| (node, entry))).collect()
+}
+
+/// The counters of all nodes, added up by database.
+pub(crate) async fn tallies(env: &mut Env) -> BTreeMap<u32, Tally> {
+    let mut all = BTreeMap::<u32, Tally>::new();
+    for (_, tallies) in ask::<BTreeMap<u32, Tally>>(env, Question::Tallies).await {
+        tallies.iter().for_each(|(database, tally)| all.entry(*database).or_default().merge(tally));
+    }
+    all
+}

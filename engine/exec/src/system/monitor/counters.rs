@@ -1,0 +1,108 @@
+//! The counters of statements, databases, tables and indexes, added up over all nodes.
+
+use super::{HIDDEN, may_see, milliseconds, number};
+use crate::monitor::{SessionStatus, ShapeStatus, TableCounts, Tally};
+use crate::system::{Rows, named_indexes, oid, schema_name, text};
+use quorate_types::{Array, Type, Value};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+pub fn statements(rows: &mut Rows<'_>, of_nodes: Vec<(u64, ShapeStatus)>) {
+    let mut shapes = BTreeMap::<_, ShapeStatus>::new();
+    for (_, shape) in of_nodes {
+        shapes.entry(shape.key).and_modify(|known| known.counts.merge(&shape.counts)).or_insert(shape);
+    }
+    for ShapeStatus { key: (role, database, query_id), text: query, relations, counts } in shapes.into_values() {
+        let is_shown = may_see(rows.env, role);
+        let (calls, total) = (counts.calls.count(), counts.calls.sum());
+        let mean = total.as_secs_f64() / calls.max(1) as f64;
+        let deviation = (counts.squares / calls.max(1) as f64 - mean * mean).max(0.0).sqrt();
+        let p99 = counts.calls.quantile(0.99).map(|p99| milliseconds(p99.min(counts.longest)));
+        let relations = Value::Array(Arc::new(Array::new(Type::Oid, relations.into_iter().map(oid).collect())));
+        rows.push([
+            ("userid", oid(role)),
+            ("dbid", oid(database)),
+            ("toplevel", true.into()),
+            ("queryid", is_shown.then_some(query_id).into()),
+            ("query", text(if is_shown { &query } else { HIDDEN })),
+            ("calls", number(calls)),
+            ("total_exec_time", milliseconds(total)),
+            ("min_exec_time", milliseconds(counts.shortest.unwrap_or_default())),
+            ("max_exec_time", milliseconds(counts.longest)),
+            ("mean_exec_time", (mean * 1_000.0).into()),
+            ("stddev_exec_time", (deviation * 1_000.0).into()),
+            ("p99_exec_time", p99.into()),
+            ("rows", number(counts.rows)),
+            ("errors", number(counts.errors)),
+            ("retries", number(counts.retries)),
+            ("lock_wait_time", milliseconds(counts.lock_wait)),
+            ("commits_one_range", number(counts.commits[0])),
+            ("commits_one_round", number(counts.commits[1])),
+            ("commits_three_phase", number(counts.commits[2])),
+            ("relids", is_shown.then_some(relations).into()),
+            // Planning counts as execution, as with PostgreSQL's `track_planning = off`. Common queries add the two up.
+            ("plans", number(0)),
+            ("total_plan_time", 0.0_f64.into()),
+        ]);
+    }
+}
+
+pub fn databases(rows: &mut Rows<'_>, (mut tallies, sessions): (BTreeMap<u32, Tally>, Vec<(u64, SessionStatus)>)) {
+    for database in rows.env.facts.catalog.databases() {
+        let Tally { counts, tables } = tallies.remove(&database.id.0).unwrap_or_default();
+        let all = tables.values().copied().fold(TableCounts::default(), TableCounts::and);
+        let fetched = tables.iter().filter(|((_, index), _)| index.is_some()).map(|(_, counts)| counts.read).sum();
+        let present = sessions.iter().filter(|(_, session)| session.database == database.id.0).count();
+        rows.push([
+            ("datid", oid(database.id.0)),
+            ("datname", text(&database.name)),
+            ("numbackends", i32::try_from(present).ok().into()),
+            ("xact_commit", number(counts.commits)),
+            ("xact_rollback", number(counts.rollbacks)),
+            ("tup_returned", number(all.read)),
+            ("tup_fetched", number(fetched)),
+            ("tup_inserted", number(all.inserted)),
+            ("tup_updated", number(all.updated)),
+            ("tup_deleted", number(all.deleted)),
+            ("deadlocks", number(counts.deadlocks)),
+            ("sessions", number(counts.sessions)),
+        ]);
+    }
+}
+
+pub fn tables(rows: &mut Rows<'_>, tally: Tally) {
+    for table in rows.asked.relations(rows.env).tables.iter().filter(|table| table.plain_view().is_none()) {
+        let whole = tally.of(table.id.0, None);
+        let indexed = named_indexes(table).map(|index| tally.of(table.id.0, Some(index.id.0))).reduce(TableCounts::and);
+        rows.push([
+            ("relid", oid(table.id.0)),
+            ("schemaname", text(schema_name(rows.env, table.schema))),
+            ("relname", text(&table.name)),
+            ("seq_scan", number(whole.scans)),
+            ("seq_tup_read", number(whole.read)),
+            ("idx_scan", indexed.map(|counts| number(counts.scans)).into()),
+            ("idx_tup_fetch", indexed.map(|counts| number(counts.read)).into()),
+            ("n_tup_ins", number(whole.inserted)),
+            ("n_tup_upd", number(whole.updated)),
+            ("n_tup_del", number(whole.deleted)),
+        ]);
+    }
+}
+
+pub fn indexes(rows: &mut Rows<'_>, tally: Tally) {
+    for table in rows.asked.relations(rows.env).tables {
+        for index in named_indexes(&table) {
+            let counts = tally.of(table.id.0, Some(index.id.0));
+            rows.push([
+                ("relid", oid(table.id.0)),
+                ("indexrelid", oid(index.id.0)),
+                ("schemaname", text(schema_name(rows.env, table.schema))),
+                ("relname", text(&table.name)),
+                ("indexrelname", text(&index.name)),
+                ("idx_scan", number(counts.scans)),
+                ("idx_tup_read", number(counts.read)),
+                ("idx_tup_fetch", number(counts.read)),
+            ]);
+        }
+    }
+}

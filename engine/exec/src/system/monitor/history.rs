@@ -1,0 +1,92 @@
+//! The rows of the tables that show the rings of the nodes.
+
+use super::{milliseconds, number};
+use crate::cluster::key_text;
+use crate::monitor::{CommitSample, Event, HeatBucket, SERIES, Sample, SlowStatement};
+use crate::system::{Rows, oid};
+use quorate_planner::catalog::TableId;
+use quorate_types::Value;
+use quorate_types::row::TableKey;
+
+pub fn event(rows: &mut Rows<'_>, node: Value, event: Event) {
+    rows.push([
+        ("node_id", node),
+        ("time", Value::Timestamptz(event.time)),
+        ("kind", event.kind.into()),
+        ("message", event.message.into()),
+    ]);
+}
+
+pub fn slow_statement(rows: &mut Rows<'_>, node: Value, slow: SlowStatement) {
+    let (commit_id, trace) = slow.commit.unzip();
+    rows.push([
+        ("node_id", node),
+        ("time", Value::Timestamptz(slow.time)),
+        ("pid", slow.pid.into()),
+        ("user_name", slow.user.into()),
+        ("database", slow.database.into()),
+        ("duration_ms", milliseconds(slow.took)),
+        ("rows", number(slow.rows)),
+        ("retries", number(slow.retries)),
+        ("lock_wait_ms", milliseconds(slow.lock_wait)),
+        ("sqlstate", slow.sqlstate.into()),
+        ("queryid", slow.query_id.into()),
+        ("query", slow.query.into()),
+        ("commit_id", commit_id.map(number).into()),
+        ("trace", trace.into()),
+    ]);
+}
+
+pub fn commit(rows: &mut Rows<'_>, node: Value, commit: CommitSample) {
+    rows.push([
+        ("node_id", node),
+        ("time", Value::Timestamptz(commit.time)),
+        ("commit_id", number(commit.commit_id)),
+        ("path", commit.path.into()),
+        ("ranges", number(commit.ranges)),
+        ("rounds", number(commit.rounds)),
+        ("duration_ms", milliseconds(commit.took)),
+        ("pid", commit.pid.into()),
+        ("description", commit.description.into()),
+    ]);
+}
+
+pub fn commit_steps(rows: &mut Rows<'_>, _node: Value, commit: CommitSample) {
+    for step in commit.steps {
+        let (range, key) = step.place.unzip();
+        rows.push([
+            ("commit_id", number(commit.commit_id)),
+            ("at_ms", milliseconds(step.at)),
+            ("took_ms", milliseconds(step.took)),
+            ("event", step.event.into()),
+            ("range_id", range.map(number).into()),
+            ("key", key.into()),
+        ]);
+    }
+}
+
+pub fn heat(rows: &mut Rows<'_>, node: Value, bucket: HeatBucket) {
+    let view = &rows.env.facts.catalog;
+    let Some(table) = TableKey::parse(&bucket.first).and_then(|(table, ..)| view.table(TableId(table))) else { return };
+    rows.push([
+        ("node_id", node),
+        ("time", Value::Timestamptz(bucket.time)),
+        ("relid", oid(table.id.0)),
+        ("table_name", table.name.as_str().into()),
+        ("start_key", rows.if_wanted("start_key", || key_text(view, &bucket.first).into())),
+        ("end_key", rows.if_wanted("end_key", || key_text(view, &bucket.last).into())),
+        ("reads", number(bucket.reads)),
+        ("writes", number(bucket.writes)),
+        ("start_bytes", Value::bytea(&bucket.first)),
+        ("end_bytes", Value::bytea(&bucket.last)),
+    ]);
+}
+
+pub fn sample(rows: &mut Rows<'_>, node: Value, sample: Sample) {
+    let values: [_; SERIES.len() + 2] = std::array::from_fn(|at| match at {
+        0 => ("node_id", node.clone()),
+        1 => ("time", Value::Timestamptz(sample.time)),
+        _ => (SERIES[at - 2], Some(sample.values[at - 2]).filter(|value| !value.is_nan()).into()),
+    });
+    rows.push(values);
+}

@@ -1,0 +1,112 @@
+//! The system tables whose rows all nodes are asked for.
+//!
+//! ```text
+//!   sessions.rs   pg_stat_activity, pg_stat_ssl, pg_locks
+//!   counters.rs   pg_stat_statements, pg_stat_database, pg_stat_user_tables, pg_stat_user_indexes
+//!   history.rs    quorate.events, slow_statements, recent_commits, commit_steps, heat, metrics
+//! ```
+//! Invariant: a role without `pg_read_all_stats` sees the texts of no other role's statements.
+
+mod counters;
+mod history;
+mod sessions;
+
+use super::{Asked, Rows};
+use crate::monitor::waits::Waits;
+use crate::monitor::{Question, ask_all, tallies};
+use crate::{Env, Row};
+use futures::future::BoxFuture;
+use quorate_planner::catalog::{RoleId, system};
+use quorate_types::Value;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// The text that stands for a statement which the role may not see, as in PostgreSQL.
+const HIDDEN: &str = "<insufficient privilege>";
+
+/// The rows of the table, if it is one of these.
+pub fn rows<'a>(asked: &'a Asked<'_>, env: &'a mut Env) -> BoxFuture<'a, Option<Vec<Row>>> {
+    Box::pin(async move {
+        match asked.table.schema {
+            system::PG_CATALOG_ID => of_postgresql(asked, env).await,
+            system::QUORATE_ID => of_quorate(asked, env).await,
+            _ => None,
+        }
+    })
+}
+
+async fn of_postgresql(asked: &Asked<'_>, env: &mut Env) -> Option<Vec<Row>> {
+    Some(match asked.table.name {
+        "pg_stat_activity" => {
+            let wants_waits = asked.wants("wait_event") || asked.wants("wait_event_type");
+            let waits = if wants_waits { Some(Waits::ask(env).await) } else { None };
+            let all = ask_all(env, Question::Sessions).await;
+            filled(asked, env, (all, waits), sessions::activity)
+        }
+        "pg_stat_ssl" => {
+            let all = ask_all(env, Question::Sessions).await;
+            filled(asked, env, all, sessions::ssl)
+        }
+        "pg_locks" => {
+            let waits = Waits::ask(env).await;
+            filled(asked, env, waits, sessions::locks)
+        }
+        "pg_stat_statements" => {
+            let all = ask_all(env, Question::Shapes).await;
+            filled(asked, env, all, counters::statements)
+        }
+        "pg_stat_database" => {
+            let all = (tallies(env).await, ask_all(env, Question::Sessions).await);
+            filled(asked, env, all, counters::databases)
+        }
+        name @ ("pg_stat_user_tables" | "pg_stat_all_tables" | "pg_stat_user_indexes" | "pg_stat_all_indexes") => {
+            let tally = tallies(env).await.remove(&env.facts.database_id.0).unwrap_or_default();
+            filled(asked, env, tally, if name.ends_with("tables") { counters::tables } else { counters::indexes })
+        }
+        _ => return None,
+    })
+}
+
+async fn of_quorate(asked: &Asked<'_>, env: &mut Env) -> Option<Vec<Row>> {
+    Some(match asked.table.name {
+        "events" => listed(asked, env, Question::Events, history::event).await,
+        "slow_statements" => listed(asked, env, Question::Slow, history::slow_statement).await,
+        "recent_commits" => listed(asked, env, Question::Commits, history::commit).await,
+        "commit_steps" => listed(asked, env, Question::Commits, history::commit_steps).await,
+        "heat" => listed(asked, env, Question::Heat, history::heat).await,
+        "metrics" => listed(asked, env, Question::Samples, history::sample).await,
+        _ => return None,
+    })
+}
+
+fn filled<T>(asked: &Asked<'_>, env: &Env, answers: T, fill: fn(&mut Rows<'_>, T)) -> Vec<Row> {
+    let mut rows = Rows::new(asked, env, BTreeMap::new());
+    fill(&mut rows, answers);
+    rows.rows
+}
+
+/// The rows that `add` makes of each entry of the nodes' lists.
+async fn listed<T: bincode::Decode<()>>(
+    asked: &Asked<'_>,
+    env: &mut Env,
+    question: Question,
+    add: fn(&mut Rows<'_>, Value, T),
+) -> Vec<Row> {
+    let entries = ask_all::<T>(env, question).await;
+    let mut rows = Rows::new(asked, env, BTreeMap::new());
+    entries.into_iter().for_each(|(node, entry)| add(&mut rows, number(node), entry));
+    rows.rows
+}
+
+/// Whether the current role may see what `role` runs.
+fn may_see(env: &Env, role: u32) -> bool {
+    env.facts.actor.sees_others() || env.facts.actor.holds(RoleId(role))
+}
+
+fn number(number: u64) -> Value {
+    Value::Int8(i64::try_from(number).unwrap_or(i64::MAX))
+}
+
+fn milliseconds(duration: Duration) -> Value {
+    Value::Float8(duration.as_micros() as f64 / 1_000.0)
+}

@@ -1,0 +1,142 @@
+//! `pg_stat_activity`, `pg_stat_ssl` and `pg_locks`.
+
+use super::{HIDDEN, may_see, number};
+use crate::monitor::waits::Waits;
+use crate::monitor::{SessionStatus, State};
+use crate::system::{Rows, oid, text};
+use quorate_planner::catalog::{DatabaseId, RoleId, TableId};
+use quorate_storage::keys::NAMED_PREFIX;
+use quorate_txn::LockMode;
+use quorate_txn::inspect::Locked;
+use quorate_types::Value;
+use quorate_types::row::TableKey;
+use std::collections::BTreeMap;
+
+pub fn activity(rows: &mut Rows<'_>, (sessions, waits): (Vec<(u64, SessionStatus)>, Option<Waits>)) {
+    let (env, awaited) = (rows.env, waits.as_ref().map(awaited_locks).unwrap_or_default());
+    let time = |time: Option<i64>| time.map_or(Value::Null, Value::Timestamptz);
+    for (node, session) in sessions {
+        let is_shown = may_see(env, session.role);
+        let shown = |value: Value| if is_shown { value } else { Value::Null };
+        let is_active = session.state == State::Active;
+        let wait = if is_active {
+            awaited.get(&session.pid).map(|lock| ("Lock", *lock))
+        } else {
+            Some(("Client", "ClientRead"))
+        };
+        let database = env.facts.catalog.database(DatabaseId(session.database));
+        rows.push([
+            ("datid", oid(session.database)),
+            ("datname", database.map(|database| database.name.as_str()).into()),
+            ("pid", session.pid.into()),
+            ("usesysid", oid(session.role)),
+            ("usename", env.facts.rights.role(RoleId(session.role)).map(|role| role.name.as_str()).into()),
+            ("application_name", text(&session.application)),
+            ("client_addr", shown(session.peer.map(|peer| peer.client.ip().to_string()).into())),
+            ("client_port", shown(session.peer.map_or(-1, |peer| i32::from(peer.client.port())).into())),
+            ("backend_start", shown(Value::Timestamptz(session.connected))),
+            ("xact_start", shown(time(session.transaction.or(session.statement.filter(|_| is_active))))),
+            ("query_start", shown(time(session.statement))),
+            ("state_change", shown(time(session.changed))),
+            ("wait_event_type", shown(wait.map(|wait| wait.0).into())),
+            ("wait_event", shown(wait.map(|wait| wait.1).into())),
+            ("state", shown(text(session.state.name()))),
+            ("query_id", shown(session.query_id.into())),
+            ("query", text(if is_shown { &session.query } else { HIDDEN })),
+            ("backend_type", shown(text("client backend"))),
+            ("node_id", number(node)),
+        ]);
+    }
+}
+
+pub fn ssl(rows: &mut Rows<'_>, sessions: Vec<(u64, SessionStatus)>) {
+    for (_, session) in sessions {
+        let uses_tls = session.peer.map(|peer| peer.uses_tls).filter(|_| may_see(rows.env, session.role));
+        if let Some(uses_tls) = uses_tls {
+            rows.push([("pid", session.pid.into()), ("ssl", uses_tls.into())]);
+        }
+    }
+}
+
+/// The type of the lock that each waiting session asks for.
+fn awaited_locks(waits: &Waits) -> BTreeMap<i32, &'static str> {
+    // A session that waits at no range is closing the gate of a table.
+    let at_gates = waits.all.waits.iter().map(|(waiter, _)| (*waiter, "relation"));
+    let at_ranges = waits.all.locks.iter().filter(|lock| !lock.granted);
+    let at_ranges = at_ranges.filter_map(|lock| Some((lock.attempt, target(lock)?.0.lock_type())));
+    at_gates.chain(at_ranges).filter_map(|(attempt, kind)| Some((waits.session_of(attempt)?, kind))).collect()
+}
+
+/// The object of a lock, in PostgreSQL's terms.
+#[derive(Clone, Copy)]
+enum Target {
+    Row(u32),
+    Table(u32),
+    /// Database, key, and the number of arguments that the key was made of.
+    Advisory(u32, u64, i16),
+}
+
+impl Target {
+    fn lock_type(self) -> &'static str {
+        match self {
+            Target::Row(_) => "tuple",
+            Target::Table(_) => "relation",
+            Target::Advisory(..) => "advisory",
+        }
+    }
+}
+
+/// The object and the mode of a lock; `None` for the locks of the database's own bookkeeping.
+fn target(lock: &Locked) -> Option<(Target, &'static str)> {
+    let is_shared = matches!(lock.mode, Some(LockMode::Share | LockMode::KeyShare));
+    let plain = if is_shared { "ShareLock" } else { "ExclusiveLock" };
+    let [NAMED_PREFIX, b'l', kind, name @ ..] = lock.key.as_slice() else {
+        return Some((Target::Row(TableKey::parse(&lock.key)?.0), plain));
+    };
+    let (id, rest) = name.split_first_chunk().map(|(id, rest)| (u32::from_be_bytes(*id), rest))?;
+    let advisory =
+        |arguments| Some((Target::Advisory(id, u64::from_be_bytes(rest.try_into().ok()?), arguments), plain));
+    match (kind, rest) {
+        (b'a', _) => advisory(1),
+        (b'b', _) => advisory(2),
+        (b'g', [0]) => Some((Target::Table(id), "AccessExclusiveLock")),
+        (b'g', [1]) => Some((Target::Table(id), "ExclusiveLock")),
+        (b'g', _) => Some((Target::Table(id), if is_shared { "ShareLock" } else { "ShareRowExclusiveLock" })),
+        _ => None,
+    }
+}
+
+pub fn locks(rows: &mut Rows<'_>, waits: Waits) {
+    for (pid, gate) in &waits.all.gates {
+        let mode = ["AccessShareLock", "RowShareLock"].get(usize::from(gate.level)).unwrap_or(&"RowExclusiveLock");
+        if rows.env.facts.catalog.table(TableId(gate.object)).is_some() {
+            lock(rows, (Target::Table(gate.object), mode), Some(*pid), true);
+        }
+    }
+    for held in &waits.all.locks {
+        if let Some(target) = target(held) {
+            lock(rows, target, waits.session_of(held.attempt), held.granted);
+        }
+    }
+}
+
+fn lock(rows: &mut Rows<'_>, (target, mode): (Target, &str), pid: Option<i32>, granted: bool) {
+    let view = &rows.env.facts.catalog;
+    let database_of = |table| Some(view.schema(view.table(TableId(table))?.schema)?.database.0);
+    let (database, relation, key) = match target {
+        Target::Row(table) | Target::Table(table) => (database_of(table), Some(table), None),
+        Target::Advisory(database, key, arguments) => (Some(database), None, Some((key, arguments))),
+    };
+    rows.push([
+        ("locktype", text(target.lock_type())),
+        ("database", database.map(oid).into()),
+        ("relation", relation.map(oid).into()),
+        ("classid", key.map(|(key, _)| oid((key >> 32) as u32)).into()),
+        ("objid", key.map(|(key, _)| oid(key as u32)).into()),
+        ("objsubid", key.map(|(_, arguments)| arguments).into()),
+        ("pid", pid.into()),
+        ("mode", text(mode)),
+        ("granted", granted.into()),
+        ("fastpath", false.into()),
+    ]);
+}

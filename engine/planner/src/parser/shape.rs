@@ -1,0 +1,70 @@
+//! The shape of a statement: its text without values, by which statistics group statements.
+//!
+//! ```text
+//!  SELECT bal  FROM acc /* mine */ WHERE id = 42 LIMIT 1  ─►  select bal from acc where id = $1 limit 1
+//! ```
+//! Unlike a fingerprint, every text has one, and it need not be valid SQL.
+//!
+//! Invariant: a shape holds no string, and no number but a limit or the ordinal of a column.
+
+use super::lexer::{Lexer, Rare, Token};
+use std::fmt::Write as _;
+
+/// The rest of a longer text, a bulk INSERT for one, is not looked at.
+const MAX_BYTES: usize = 16 << 10;
+
+/// The shape of one statement.
+pub fn shape(sql: &str) -> String {
+    let sql = &sql[..sql.floor_char_boundary(MAX_BYTES)];
+    let lexemes = || {
+        let mut lexer = Lexer::new(sql);
+        std::iter::from_fn(move || lexer.next())
+    };
+    let given = lexemes().filter(|lexeme| lexeme.token == Token::Placeholder);
+    let mut parameters =
+        given.filter_map(|lexeme| sql[lexeme.start + 1..lexeme.end].parse::<u32>().ok()).max().map_or(0, u64::from);
+    let (mut shape, mut end, mut keeps_integer) = (String::with_capacity(sql.len()), None, false);
+    let mut was_kept = false;
+    for lexeme in lexemes() {
+        let text = &sql[lexeme.start..lexeme.end];
+        if end.replace(lexeme.end).is_some_and(|end| end < lexeme.start) {
+            shape.push(' ');
+        }
+        let is_kept = keeps_integer && lexeme.token == Token::Integer;
+        match lexeme.token {
+            Token::Word => shape.extend(text.chars().map(|letter| letter.to_ascii_lowercase())),
+            Token::Quoted | Token::Placeholder | Token::Symbol => shape.push_str(text),
+            Token::Other(Rare::UnicodeName | Rare::NamedPlaceholder) => shape.push_str(text),
+            _ if is_kept => shape.push_str(text),
+            _ => {
+                parameters += 1;
+                // Writing to a string cannot fail.
+                write!(shape, "${parameters}").unwrap_or_default();
+            }
+        }
+        keeps_integer =
+            text.eq_ignore_ascii_case("limit") || text.eq_ignore_ascii_case("by") || was_kept && text == ",";
+        was_kept = is_kept;
+    }
+    shape
+}
+
+#[cfg(test)]
+mod tests {
+    use super::shape;
+
+    #[test]
+    fn values_become_parameters() {
+        for (sql, expected) in [
+            (
+                "SELECT a,\n 1.5 /* x */ FROM \"T\" WHERE b=$1 ORDER BY 1, 2 LIMIT 3",
+                "select a, $2 from \"T\" where b=$1 order by 1, 2 limit 3",
+            ),
+            ("ALTER ROLE ann PASSWORD E'se\\'cret'", "alter role ann password $1"),
+            ("DO $$ secret $$", "do $1"),
+            ("SELECT 'cut off", "select $1"),
+        ] {
+            assert_eq!(shape(sql), expected);
+        }
+    }
+}

@@ -1,0 +1,218 @@
+//! Tells the node's monitor what the session does, and counts its statements.
+//!
+//! ```text
+//!   show(text) ─► measure(prepared) ─► attempts, commit ─► measured(result) ─► idle, or idle in transaction
+//!                                                              └ rows or COPY data follow: open until they end
+//! ```
+//! A portal that is suspended counts as a statement that ends there.
+
+use super::execution::{ExecuteMode, Execution};
+use super::{Prepared, Session, TransactionStatus};
+use crate::error::{Error, SqlState};
+use crate::sql::types::Value;
+use quorate_exec::monitor::{Finished, Shape, SlowStatement, State};
+use quorate_net::runtime::Instant;
+use quorate_txn::Gate;
+use std::sync::Arc;
+
+/// The statement that a session is measuring.
+#[derive(Default)]
+pub(super) struct Measure {
+    /// When the text was shown whose first statement has not begun yet.
+    shown: Option<Instant>,
+    running: Option<Running>,
+    /// The session's statements stay out of all counters.
+    is_off: bool,
+}
+
+struct Running {
+    shape: Arc<Shape>,
+    began: Instant,
+    so_far: Finished,
+    /// Its call has returned, and the client is fetching its rows or sending its data.
+    is_open: bool,
+    /// The stream of those rows.
+    stream: Option<u64>,
+}
+
+impl Session {
+    /// Keeps the session's statements out of the counters: those of the console would crowd out the ones that it shows.
+    #[cfg(feature = "http")]
+    pub(crate) fn leave_uncounted(&mut self) {
+        self.measure.is_off = true;
+    }
+
+    /// Notes the connection that the session serves.
+    pub(crate) fn set_peer(&self, peer: quorate_exec::monitor::Peer) {
+        self.state.activity.set_peer(peer);
+    }
+
+    /// The session begins to work on a text, which the statements in it may not spell out.
+    pub(super) fn show_text(&mut self, text: &str) {
+        if self.measure.running.is_some() {
+            self.end_open(Ok(0));
+        }
+        let now = self.gateway.runtime.now();
+        self.state.activity.begin(text, now);
+        self.measure.shown = Some(now);
+    }
+
+    /// Runs a statement that has a plan.
+    pub(super) async fn execute_planned(
+        &mut self,
+        prepared: &Arc<Prepared>,
+        params: Vec<Value>,
+        mode: ExecuteMode,
+    ) -> Result<Execution, Error> {
+        self.begin_measure(prepared);
+        let result = self.run_attempts(prepared, params, mode).await;
+        self.measured(&result);
+        result
+    }
+
+    /// A statement begins. One that runs another, as EXECUTE does, is replaced by that.
+    pub(super) fn begin_measure(&mut self, prepared: &Prepared) {
+        if self.measure.shown.is_none() {
+            self.show_text(&prepared.sql);
+        }
+        let Some(began) = self.measure.shown.take().filter(|_| !self.measure.is_off) else { return };
+        let text = prepared.sql.get(prepared.statement.start..prepared.statement.end).unwrap_or(&prepared.sql);
+        let (role, database) = (self.identity.current_role().0, self.database_id.0);
+        let shape = self.gateway.monitor.shapes.of(&prepared.shape, text, role, database);
+        self.measure.running =
+            Some(Running { shape, began, so_far: Finished::default(), is_open: false, stream: None });
+    }
+
+    /// The running statement uses the tables behind these gates.
+    pub(super) fn note_tables(&self, gates: &[Gate]) {
+        if let Some(running) = &self.measure.running {
+            running.shape.uses(gates.iter().map(|gate| gate.object));
+        }
+    }
+
+    /// The running statement is about to be run again.
+    pub(super) fn note_retry(&mut self) {
+        if let Some(running) = &mut self.measure.running {
+            running.so_far.retries += 1;
+        }
+    }
+
+    /// The transaction in `last_commit` has just committed.
+    pub(super) fn note_commit(&mut self) {
+        let Some(last) = self.last_commit.as_ref().filter(|last| last.committed.commit_id.is_some()) else { return };
+        if let Some(running) = &mut self.measure.running {
+            running.so_far.path = Some(last.committed.path);
+        }
+        let history = &self.gateway.monitor.history;
+        let now = history.now();
+        if history.wants_commit(now) {
+            history.commits.push(last.sample(now, self.process_id));
+        }
+    }
+
+    /// The call that began the statement returns.
+    pub(super) fn measured(&mut self, result: &Result<Execution, Error>) {
+        match (result, &mut self.measure.running) {
+            (Ok(execution), Some(running)) if !execution.is_over() => {
+                (running.is_open, running.stream) = (true, execution.stream);
+            }
+            (Ok(execution), _) => self.end_measure(Ok(execution.tag().rows.unwrap_or(0))),
+            (Err(error), _) => self.end_measure(Err(error)),
+        }
+    }
+
+    /// The statement that is open ends with this number of rows, if there is one.
+    pub(super) fn end_open(&mut self, rows: Result<u64, &Error>) {
+        if self.measure.running.as_ref().is_some_and(|running| running.is_open) {
+            self.end_measure(rows);
+        }
+    }
+
+    /// The same, if it is the statement of this stream.
+    pub(super) fn end_stream(&mut self, stream: u64, rows: Result<u64, &Error>) {
+        if self.measure.running.as_ref().is_some_and(|running| running.stream == Some(stream)) {
+            self.end_measure(rows);
+        }
+    }
+
+    /// Shows the state of the transaction after something other than a statement has changed it, or a text has run none.
+    pub(super) fn show_state(&mut self) {
+        if self.measure.running.is_none() {
+            self.measure.shown = None;
+            self.end_measure(Ok(0));
+        }
+    }
+
+    /// Whether a text is shown of which no statement has run.
+    pub(super) fn shows_text(&self) -> bool {
+        self.measure.shown.is_some()
+    }
+
+    fn end_measure(&mut self, rows: Result<u64, &Error>) {
+        let state = match self.transaction_status() {
+            TransactionStatus::Idle => State::Idle,
+            TransactionStatus::Open => State::InTransaction,
+            TransactionStatus::Failed => State::Failed,
+        };
+        let transaction = self.block.as_ref().filter(|block| block.explicit).map(|block| block.now);
+        let now = self.gateway.runtime.now();
+        let Some(Running { shape, began, so_far, .. }) = self.measure.running.take() else {
+            return self.state.activity.rest(state, transaction, now, None);
+        };
+        let finished = Finished {
+            took: now - began,
+            rows: rows.unwrap_or(0),
+            lock_wait: self.state.keeper.take_lock_wait(),
+            error: rows.err().map(|error| error.sqlstate().unwrap_or(SqlState::INTERNAL_ERROR)),
+            ..so_far
+        };
+        shape.count(&finished);
+        self.state.activity.rest(state, transaction, now, Some((shape.query_id(), &finished)));
+        if self.settings.derived().slow_after.is_some_and(|limit| finished.took >= limit) {
+            self.log_slow(&shape, &finished);
+        }
+    }
+
+    #[cold]
+    fn log_slow(&self, shape: &Shape, finished: &Finished) {
+        let commit_id = self.last_commit.as_ref().filter(|_| finished.path.is_some());
+        let commit_id = commit_id.and_then(|last| last.committed.commit_id).map(|id| id.0);
+        let sqlstate = finished.error.map(|state| state.as_str().to_owned());
+        tracing::info!(
+            duration_ms = finished.took.as_millis() as u64,
+            lock_wait_ms = finished.lock_wait.as_millis() as u64,
+            retries = finished.retries,
+            rows = finished.rows,
+            user = &*self.user,
+            database = &*self.database,
+            pid = self.process_id,
+            commit_id,
+            sqlstate = sqlstate.as_deref(),
+            query = shape.text(),
+            "slow statement"
+        );
+        let history = &self.gateway.monitor.history;
+        history.slow.push(SlowStatement {
+            time: history.now(),
+            pid: self.process_id,
+            user: self.user.to_string(),
+            database: self.database.to_string(),
+            took: finished.took,
+            rows: finished.rows,
+            retries: finished.retries,
+            lock_wait: finished.lock_wait,
+            sqlstate,
+            query_id: shape.query_id(),
+            query: shape.text().to_owned(),
+            commit: commit_id.map(|id| (id, self.commit_lines())),
+        });
+    }
+
+    /// The trace of the last commit; of a large one, its beginning.
+    fn commit_lines(&self) -> String {
+        const LINES: usize = 24;
+        let mut lines = self.explain_commit();
+        lines.truncate(LINES);
+        lines.join("\n")
+    }
+}

@@ -1,0 +1,87 @@
+//! A sample of the keys that this node's leaders are asked for.
+//!
+//! One request in 64 is noted. The node takes the sample away every few seconds; one that grows too large meanwhile is thinned
+//! out, and each of its keys then stands for more requests.
+
+use crate::api::{Read, Request};
+
+/// One request in 2 to the power of this is noted.
+const RARITY: u32 = 6;
+/// Keys of a sample.
+const MOST_KEYS: usize = 4096;
+/// Bytes of a key that are kept.
+const KEY_BYTES: usize = 48;
+
+/// The beginning of a key that a request has named.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Touch {
+    pub key: Vec<u8>,
+    pub is_write: bool,
+}
+
+/// The keys that were noted since the sample was last taken.
+#[derive(Debug, Default)]
+pub struct HeatSample {
+    /// In the order of their requests.
+    pub touches: Vec<Touch>,
+    /// How often the sample was halved.
+    halvings: u32,
+    offered: u64,
+}
+
+impl HeatSample {
+    /// The requests that each key stands for.
+    pub fn weight(&self) -> u64 {
+        1 << (RARITY + self.halvings)
+    }
+
+    pub(crate) fn add(&mut self, touch: Touch) {
+        self.offered += 1;
+        if !self.offered.is_multiple_of(1 << self.halvings) {
+            return;
+        }
+        self.touches.push(touch);
+        if self.touches.len() == MOST_KEYS {
+            self.touches = std::mem::take(&mut self.touches).into_iter().step_by(2).collect();
+            self.halvings += 1;
+        }
+    }
+}
+
+/// The key to note of a range's request number `serial`, if it is one of the sample. Multiples of the golden ratio choose
+/// evenly, also where transactions repeat one sequence of requests.
+pub(crate) fn sampled(serial: u64, request: &Request) -> Option<Touch> {
+    let mixed = serial.wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    if mixed >> (u64::BITS - RARITY) != 0 {
+        return None;
+    }
+    let any = |count: usize| ((mixed >> 32) as usize).checked_rem(count);
+    let (key, is_write) = match request {
+        Request::Read { reads, .. } | Request::Lock { reads, .. } => match &reads[any(reads.len())?] {
+            Read::Get { key } => (key, false),
+            Read::Scan { span, .. } => (&span.start, false),
+        },
+        Request::Reduce { span, .. } => (&span.start, false),
+        Request::CommitOne(prepare)
+        | Request::CommitOneHolding(prepare, _)
+        | Request::CanCommit(prepare)
+        | Request::PrepareFast(prepare)
+        | Request::PrepareFastHolding(prepare, _)
+        | Request::Spill(prepare) => (&prepare.writes[any(prepare.writes.len())?].key, true),
+        _ => return None,
+    };
+    Some(Touch { key: key[..key.len().min(KEY_BYTES)].to_vec(), is_write })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_thinned_sample_keeps_its_weight() {
+        let mut sample = HeatSample::default();
+        (0..100_000).for_each(|_| sample.add(Touch { key: vec![1], is_write: false }));
+        assert!(sample.touches.len() < MOST_KEYS);
+        assert!((sample.touches.len() as u64 * sample.weight()).abs_diff(6_400_000) <= sample.weight());
+    }
+}
