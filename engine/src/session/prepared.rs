@@ -343,6 +343,7 @@ impl Session {
             && planned.basis.holds_in(view)
             && planned.path == self.path
             && planned.options == self.planning()
+            && planned.program.plan.needs.suits(view, &self.identity.actor)
         {
             return Ok(planned);
         }

@@ -65,6 +65,9 @@ impl Session {
         let block = self.block.as_ref().ok_or_else(|| Error::internal("no transaction is open"))?;
         let view = block.view.as_deref().ok_or_else(|| Error::internal("the transaction has no catalog"))?;
         let (needs, actor) = (&planned.program.plan.needs, &self.identity.actor);
+        if self.settings.derived().refuses_policies {
+            needs.refuse_policies(view)?;
+        }
         match (&block.rights, block.base.as_ref().filter(|_| block.overlay)) {
             (None, _) => needs.check(view, actor),
             (Some(now), None) => needs.check_past(now, view, actor),

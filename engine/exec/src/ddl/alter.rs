@@ -103,6 +103,8 @@ async fn change(writer: &mut Writer<'_, '_>, id: TableId, action: &AlterAction) 
             column_mut(&mut table, *column)?.name = name.clone();
             table.rewrite_checks(checks);
         }
+        AlterAction::EnableRowSecurity(enabled) => table.security.enabled = *enabled,
+        AlterAction::ForceRowSecurity(forced) => table.security.forced = *forced,
         AlterAction::SetLogged(logged) => super::temporary::set_logged(writer, &mut table, *logged)?,
         AlterAction::RenameConstraint { from, to } => rename_constraint(&mut table, from, to)?,
         other => return Err(Error::internal(format!("{other:?} is more than a change of the descriptor"))),
@@ -245,9 +247,14 @@ async fn drop_column(
 /// The query of a view is bound to the types of the columns that it reads.
 fn refuse_viewed(writer: &Writer<'_, '_>, id: TableId, types: &[(ColumnId, Type)]) -> Result<()> {
     let mut edges = types.iter().flat_map(|(column, _)| writer.view.users_of(Object::column(id.0, *column)));
+    let is_policy = |user: Object| super::policy::describe(writer, user.id).is_some();
     let is_view = |user: Object| user.part == Part::Whole && writer.view.table(TableId(user.id)).is_some();
-    let Some(edge) = edges.find(|edge| is_view(edge.user)) else { return Ok(()) };
+    let Some(edge) = edges.find(|edge| is_view(edge.user) || is_policy(edge.user)) else { return Ok(()) };
     let detail = format!("{} depends on {}", writer.describe_object(edge.user), writer.describe_object(edge.used));
+    if is_policy(edge.user) {
+        let message = "cannot alter type of a column used in a policy definition";
+        return Err(Error::unsupported(message, "Drop the policy, and create it again afterwards.").with_detail(detail));
+    }
     let message = "cannot alter type of a column used by a view or rule";
     Err(Error::unsupported(message, "Drop the view, and create it again afterwards.").with_detail(detail))
 }

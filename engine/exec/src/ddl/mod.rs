@@ -29,6 +29,7 @@ mod object;
 mod online;
 mod owner;
 pub mod password;
+mod policy;
 mod refresh;
 mod role;
 mod schema_elements;
@@ -149,6 +150,9 @@ async fn change_in(
         Ddl::Rename { id, name } => {
             name::rename(&mut writer, *id, name).await?;
             definition::rename(&mut writer, &view, database).await?;
+        }
+        Ddl::Policy { table, policy, roles } => {
+            Box::pin(policy::put(&mut writer, *table, policy, roles.as_deref())).await?
         }
         Ddl::AlterSequence(change) => object::alter_sequence(&mut writer, change).await?,
         Ddl::Comment { object, column, text } => writer.set_comment(*object, *column, text.as_deref()),

@@ -66,6 +66,9 @@ impl Writer<'_, '_> {
     }
 
     fn describe_constraint(&self, id: u32) -> Option<String> {
+        if let Some(policy) = super::policy::describe(self, id) {
+            return Some(policy);
+        }
         let holder = self.view.holder(id)?;
         let of_index = match holder {
             Shared::Table(table) => table.index(IndexId(id)).filter(|index| index.constraint),

@@ -133,6 +133,7 @@ pub async fn drop_owned(writer: &mut Writer<'_, '_>, specs: &[RoleSpec], cascade
         }
     }
     drop::drop_objects(writer, &owned, cascade).await?;
+    super::policy::forget_roles(writer, &ids).await?;
     forget_defaults(writer, &ids).await
 }
 
@@ -162,6 +163,7 @@ async fn forget_defaults(writer: &mut Writer<'_, '_>, ids: &[RoleId]) -> Result<
 /// Fails if a role owns something, or has rights on something.
 pub fn refuse_needed(writer: &Writer<'_, '_>, role: &Role) -> Result<()> {
     let mut lines = default_lines(writer, role);
+    lines.extend(super::policy::naming(writer, role.id));
     for (class, id) in objects(writer) {
         let Some(ownership) = writer.view.ownership(class, id) else { continue };
         let what = writer.describe(id);

@@ -260,6 +260,9 @@ impl<'w, 'a> Writer<'w, 'a> {
         for id in checks.chain(keys) {
             self.move_comments(id, None);
         }
+        for policy in before.security.policies.iter().filter(|policy| after.security.policy(policy.id).is_none()) {
+            self.move_comments(policy.id, None);
+        }
         for column in before.columns.iter().filter(|column| after.column(column.id).is_none()) {
             if self.view.comment(before.id.0, column.id.0).is_some() {
                 self.set_comment(before.id.0, column.id.0, None);

@@ -22,6 +22,11 @@ pub async fn apply(
     touched: &mut BTreeSet<Vec<u8>>,
 ) -> Result<()> {
     writer.prepare(context, changes)?;
+    let rules = writer.rules;
+    if !rules.policies.is_empty() {
+        // A row that is not written must not learn of a conflict either.
+        Box::pin(super::check_option::must_pass(context, rules, changes)).await?;
+    }
     let (layout, proposed) = (writer.layout.clone(), std::mem::take(changes));
     let Some(update) = &clause.update else {
         *changes = without_conflicts(context, &layout, clause, proposed).await?;
@@ -31,6 +36,9 @@ pub async fn apply(
         let mut change = match existing_row(context, &layout, clause, update, &row).await? {
             None => [Change::Insert(row)],
             Some(old) => {
+                if !rules.policies.is_empty() {
+                    Box::pin(super::check_option::must_pass_existing(context, rules, &old)).await?;
+                }
                 let Some(new) = updated(context, &layout, update, (&old, row), touched).await? else { continue };
                 let mut change = [Change::Update { old, new }];
                 writer.prepare(context, &mut change)?;

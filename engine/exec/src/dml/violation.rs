@@ -1,6 +1,6 @@
 //! Constraint violations in PostgreSQL's words.
 //!
-//! Invariant: a DETAIL shows only values of columns that the current role may read.
+//! Invariant: a DETAIL shows only values of columns that the current role may read, and none under row security.
 
 use crate::Env;
 use crate::function::{key_texts, key_types};
@@ -125,12 +125,14 @@ fn with_failing_row(env: &Env, table: &Table, row: &[Value], error: Error) -> Er
 }
 
 fn reads_table(env: &Env, table: &Table) -> bool {
-    env.facts.actor.rights_on(&env.facts.catalog, ObjectClass::Table, table.id.0).has(Rights::SELECT)
+    !env.facts.catalog.hides_rows(&env.facts.actor, table)
+        && env.facts.actor.rights_on(&env.facts.catalog, ObjectClass::Table, table.id.0).has(Rights::SELECT)
 }
 
 fn reads_column(env: &Env, table: &Table, column: &Column) -> bool {
     reads_table(env, table)
-        || env.facts.actor.rights_on_column(&env.facts.catalog, table.id.0, column.id).has(Rights::SELECT)
+        || !env.facts.catalog.hides_rows(&env.facts.actor, table)
+            && env.facts.actor.rights_on_column(&env.facts.catalog, table.id.0, column.id).has(Rights::SELECT)
 }
 
 fn shown(env: &Env, value: &Value, ty: &Type) -> String {

@@ -84,7 +84,7 @@ struct Claim {
 /// Writes changes of one table.
 pub struct TableWriter<'r> {
     pub(super) layout: Arc<TableLayout>,
-    rules: &'r WriteRules,
+    pub(super) rules: &'r WriteRules,
     /// The actions of the whole statement, those of other tables among them.
     actions: &'r Arc<[ForeignKeyAction]>,
     /// The change of the last batch that is to blame for an error.
@@ -151,6 +151,9 @@ impl<'r> TableWriter<'r> {
 
     /// Writes changes that are prepared.
     pub(super) async fn write(&mut self, context: &mut Context<'_>, changes: &mut [Change]) -> Result<()> {
+        if !self.rules.policies.is_empty() {
+            Box::pin(super::check_option::must_pass(context, self.rules, changes)).await?;
+        }
         for change in changes.iter_mut() {
             if let Change::Update { old, .. } | Change::Delete(old) = change {
                 self.layout.compute(context.env, &self.rules.indexes, old)?;

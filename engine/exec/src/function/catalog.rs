@@ -116,6 +116,10 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
         F::IsUpdatable => {
             Ok(Value::Int4(updatable(call).map_or(0, |columns| if columns.contains(&true) { 28 } else { 16 })))
         }
+        F::RowSecurityActive => {
+            let table = catalog(call).table(TableId(oid(call, 0)));
+            Ok(Value::Bool(table.is_some_and(|table| catalog(call).hides_rows(&call.env.facts.actor, table))))
+        }
         F::CharMaxLength => Ok(char_max_length(call)),
     }
 }

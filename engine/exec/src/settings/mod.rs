@@ -55,6 +55,8 @@ pub struct Derived {
     pub commit_protocol: CommitProtocol,
     /// `session_replication_role = replica`: foreign keys are suspended.
     pub is_replica: bool,
+    /// `row_security` is off.
+    pub refuses_policies: bool,
     /// `txn_token`
     pub txn_token: bool,
     /// `search_path`, as written: `$user` is not replaced yet.
@@ -118,6 +120,7 @@ impl Settings {
                 least_severity: Some(Severity::Notice),
                 commit_protocol: CommitProtocol::Auto,
                 is_replica: false,
+                refuses_policies: false,
                 txn_token: false,
                 search_path: vec!["$user".into(), "public".into()],
                 read_only: false,
@@ -305,6 +308,7 @@ impl Settings {
             }
             "client_min_messages" => self.derived.least_severity = least_severity(&value),
             "commit_protocol" => self.derived.commit_protocol = commit_protocol(&value),
+            "row_security" => self.derived.refuses_policies = value == "off",
             "session_replication_role" => self.derived.is_replica = value == "replica",
             "txn_token" => self.derived.txn_token = value == "on",
             "search_path" => self.derived.search_path = split_names(&value),

@@ -62,6 +62,7 @@ fn class(rows: &mut Rows<'_>, class: Class<'_>) {
     let row_type = if matches!(class.kind, 'r' | 'v' | 'm') { system::row_type(class.id) } else { 0 };
     let object = if class.kind == 'S' { ObjectClass::Sequence } else { ObjectClass::Table };
     let view = &rows.env.facts.catalog;
+    let table = view.table(quorate_planner::catalog::TableId(class.id));
     // What every database begins with is not told: dumps would repeat it.
     let acl = view.ownership(object, class.id).and_then(|known| known.acl.as_ref());
     let access = acl.map_or(Value::Null, |acl| acl_value(view, acl));
@@ -88,8 +89,8 @@ fn class(rows: &mut Rows<'_>, class: Class<'_>) {
         ("relhasrules", Value::Bool(matches!(class.kind, 'v' | 'm'))),
         ("relhastriggers", Value::Bool(class.has_triggers)),
         ("relhassubclass", Value::Bool(false)),
-        ("relrowsecurity", Value::Bool(false)),
-        ("relforcerowsecurity", Value::Bool(false)),
+        ("relrowsecurity", Value::Bool(table.is_some_and(|table| table.security.enabled))),
+        ("relforcerowsecurity", Value::Bool(table.is_some_and(|table| table.security.forced))),
         ("relispopulated", Value::Bool(class.view.is_none_or(|view| !view.unpopulated))),
         ("reloptions", user_views::options(class.view)),
         ("relreplident", letter(if matches!(class.kind, 'r' | 'm') { 'd' } else { 'n' })),

@@ -69,6 +69,7 @@ fn address(catalog: &CatalogView, Object { id, part }: Object) -> Option<Address
             (CONSTRAINT, id, 0)
         }
         _ if catalog.relation(id).is_some() => (CLASS, id, 0),
+        _ if super::policies::is_policy(catalog, id) => (super::policies::PG_POLICY, id, 0),
         (_, Some(holder)) if holder.id() != id => (CONSTRAINT, id, 0),
         _ => (TYPE, id, 0),
     })

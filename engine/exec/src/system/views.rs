@@ -83,6 +83,7 @@ fn tables(rows: &mut Rows<'_>) {
 }
 
 fn table_view(rows: &mut Rows<'_>, id: u32, [schema, name]: [&str; 2], has_indexes: bool, has_triggers: bool) {
+    let table = rows.env.facts.catalog.table(quorate_planner::catalog::TableId(id));
     rows.push([
         ("schemaname", text(schema)),
         ("tablename", text(name)),
@@ -90,7 +91,7 @@ fn table_view(rows: &mut Rows<'_>, id: u32, [schema, name]: [&str; 2], has_index
         ("hasindexes", Value::Bool(has_indexes)),
         ("hasrules", Value::Bool(false)),
         ("hastriggers", Value::Bool(has_triggers)),
-        ("rowsecurity", Value::Bool(false)),
+        ("rowsecurity", Value::Bool(table.is_some_and(|table| table.security.enabled))),
     ]);
 }
 

@@ -61,6 +61,7 @@ pub enum CatalogFn {
     IsUpdatable,
     ColumnIsUpdatable,
     CharMaxLength,
+    RowSecurityActive,
 }
 
 pub(crate) static BUILTINS: &[Builtin] = &[
@@ -130,6 +131,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     catalog("pg_sequence_last_value(regclass) -> int8", Volatile, F::SequenceLastValue),
     catalog("pg_relation_is_updatable(regclass, bool) -> int4", Stable, F::IsUpdatable),
     catalog("pg_column_is_updatable(regclass, int2, bool) -> bool", Stable, F::ColumnIsUpdatable),
+    catalog("row_security_active(regclass) -> bool", Stable, F::RowSecurityActive),
     catalog("_pg_char_max_length(oid, int4) -> int4", Immutable, F::CharMaxLength),
     // No table has partitions.
     builtin("pg_partition_ancestors(regclass) -> setof (relid regclass)", Volatile, |_| Ok(Value::Null)),

@@ -48,6 +48,7 @@ impl Binder<'_> {
 
     /// The statement reads a column that FROM made.
     pub(super) fn reads(&self, column: ColId) {
+        self.note_read(column);
         if let Some(notes) = self.notes.borrow_mut().as_mut() {
             notes.read.insert(column);
         }

@@ -183,6 +183,10 @@ impl Binder<'_> {
             Op::OwnerTo { new_owner } => AlterAction::SetOwner(owner_spec(new_owner)),
             // What a logical subscriber would be told: there are none.
             Op::ReplicaIdentity { identity: _ } => return Ok(None),
+            Op::EnableRowLevelSecurity => AlterAction::EnableRowSecurity(true),
+            Op::DisableRowLevelSecurity => AlterAction::EnableRowSecurity(false),
+            Op::ForceRowLevelSecurity => AlterAction::ForceRowSecurity(true),
+            Op::NoForceRowLevelSecurity => AlterAction::ForceRowSecurity(false),
             Op::SetLogged => AlterAction::SetLogged(true),
             Op::SetUnlogged => AlterAction::SetLogged(false),
             other => {
@@ -576,6 +580,8 @@ fn foresee(table: &mut Table, action: &AlterAction) {
         AlterAction::SetView(view) => table.view = Some(view.clone()),
         AlterAction::RenameConstraint { from: _, to: _ }
         | AlterAction::SetLogged(_)
+        | AlterAction::EnableRowSecurity(_)
+        | AlterAction::ForceRowSecurity(_)
         | AlterAction::SetOwner(_)
         | AlterAction::Validate { name: _, condition: _ } => {}
     }

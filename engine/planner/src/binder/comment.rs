@@ -41,6 +41,7 @@ impl Binder<'_> {
                 self.need_relation(&Relation::Table(table.clone()), false);
                 self.constraint_id(&table, name)?
             }
+            Commented::Policy(name, table) => (self.commented_policy(name, table)?, 0),
             Commented::Type(name, is_domain) => {
                 let known = self.user_type(name, *is_domain)?;
                 self.need(Need::Owner(ObjectClass::Type, known.id));

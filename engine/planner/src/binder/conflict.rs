@@ -24,10 +24,12 @@ pub(super) struct RowScope {
 impl Binder<'_> {
     /// The row of the table that a statement changes, as the statement sees it: through the view that it names, if any.
     pub(super) fn row_scope(&mut self, table: &Table, alias: &str, schema: Option<String>) -> RowScope {
-        match self.through(table) {
+        let row = match self.through(table) {
             Some(written) => self.view_scope(&written, alias, schema),
             None => self.own_scope(table, alias, schema),
-        }
+        };
+        self.watch_target(table, row.table.columns.iter().map(|column| column.col.id));
+        row
     }
 
     /// The row of a table under the names of its own columns.

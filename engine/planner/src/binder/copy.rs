@@ -22,6 +22,7 @@ impl Binder<'_> {
         self.tag = "COPY";
         let table = self.table_named(name)?;
         let places = self.copy_columns(&table, columns)?;
+        self.secure_copy(&table)?;
         self.need_columns(&table, Rights::INSERT, &places);
         let mut row = self.defaults(&table)?;
         let (mut types, mut names) = (Vec::new(), Vec::new());

@@ -83,6 +83,7 @@ impl Binder<'_> {
                 self.create_database(name, *if_not_exists, options)?
             }
             Definition::Type(statement) => self.type_statement(statement)?,
+            Definition::Policy(statement) => self.policy_statement(statement)?,
             Definition::DropDatabase { name, if_exists, force } => self.drop_database(name, *if_exists, *force)?,
             Definition::Access(statement) => self.access(statement)?,
             Definition::Comment { object, text } => self.comment(object, text.as_deref())?,

@@ -97,7 +97,8 @@ impl Binder<'_> {
         let returning = self.returning(&table, alias, insert.returning.as_deref())?;
         let set = on_conflict.iter().flat_map(|conflict| &conflict.update).flat_map(|update| &update.set);
         let changed: Vec<usize> = set.map(|(place, _)| *place).collect();
-        let rules = self.write_rules(&table, Writes { inserts: true, updates: &changed, deletes: false })?;
+        let mut rules = self.write_rules(&table, Writes { inserts: true, updates: &changed, deletes: false })?;
+        self.secure_insert(&mut rules, on_conflict.as_ref())?;
         let insert = plan::Insert { source: no_source(), on_conflict, rules, returning, table };
         Ok(Bound::Insert(Box::new(insert), query))
     }

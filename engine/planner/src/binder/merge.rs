@@ -216,6 +216,7 @@ impl Binder<'_> {
         }
         let mode = if deletes || table.has_key_among(&updates) { LockMode::Update } else { LockMode::NoKeyUpdate };
         let lock = (deletes || !updates.is_empty()).then_some(Lock { mode, wait: LockWait::Wait, must_hold: false });
+        let first = columns.first().map(|col| col.id);
         let target = Box::new(Rel::Table { table: table.clone(), columns: columns.clone(), alias, lock });
         let kind = if inserts { JoinKind::Left } else { JoinKind::Inner };
         let joined = Rel::Join { left: Box::new(source), right: target, kind, on, lateral: false };
@@ -223,7 +224,8 @@ impl Binder<'_> {
         let choice = vec![(chosen.clone(), Expr::Case { branches, otherwise: None, ty: Type::Int4 })];
         let columns = columns.into_iter().chain([chosen]).chain(values.iter().map(|(col, _)| col.clone())).collect();
         let rel = [choice, rows, values].into_iter().fold(joined, extended);
-        let rules = self.write_rules(&table, Writes { inserts, updates: &updates, deletes })?;
+        let mut rules = self.write_rules(&table, Writes { inserts, updates: &updates, deletes })?;
+        self.secure_merge(&mut rules, first, &actions)?;
         Ok(Bound::Merge(Box::new(plan::Merge { table, source: no_source(), actions, rules }), Query { rel, columns }))
     }
 }

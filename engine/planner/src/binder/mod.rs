@@ -10,6 +10,7 @@
 //!     with, recursion   WITH queries;  set_calls  set-returning functions in the select list
 //!     insert, update, merge, conflict, changes   rows to change;  ddl  changes of the catalog (see there)
 //!     view     views, bound as their queries;  stored  the SQL that the catalog keeps
+//!     security   policies of row security, put on the tables of the bound statement
 //!     access   what a role must be allowed: noted with each name that is found
 //! ```
 //! Untyped literals and parameters have the type `unknown` until their place asks for one; a parameter keeps the first
@@ -65,6 +66,7 @@ mod row_ops;
 mod rows_from;
 mod rules;
 mod scope;
+mod security;
 mod select;
 mod sequence;
 mod set_calls;
@@ -104,7 +106,7 @@ use std::sync::Arc;
 
 pub use index_keys::bind_indexes;
 pub use shown::ShownExpression;
-pub use view::{updatable_columns, view_text};
+pub use view::{condition_text, updatable_columns, view_text};
 
 /// The protocol counts the columns of a result in 16 bits.
 const MAX_RESULT_COLUMNS: usize = u16::MAX as usize;
@@ -129,7 +131,7 @@ pub struct BindContext<'a> {
 /// Binds a statement. Session statements are not bound: 0A000 for those.
 pub fn bind(statement: &Statement, context: BindContext<'_>) -> Result<BoundStatement> {
     view::with_room(context, statement.room.max(context.catalog.room()), |mut binder| {
-        let bound = binder.statement(statement);
+        let bound = binder.statement(statement).and_then(|bound| binder.secured(bound));
         let room = binder.views.most_room;
         let bound = match bound {
             Ok(bound) => binder.finish(bound),
@@ -154,7 +156,8 @@ pub fn bind_arguments(args: &[ast::Expr], types: &[Type], context: BindContext<'
     }
     let query = Query { rel: Rel::Values { rows: vec![row], columns: columns.clone() }, columns };
     binder.result = Some(Vec::new());
-    binder.finish(Bound::Query(query))
+    let bound = binder.secured(Bound::Query(query))?;
+    binder.finish(bound)
 }
 
 /// Where a column of a table came from, by column id.
@@ -202,6 +205,7 @@ struct Binder<'a> {
     /// Set while a text is bound that the catalog is to keep.
     notes: RefCell<Option<stored::Notes>>,
     views: view::Views,
+    security: security::Security,
     /// For each level of a query that is being shown: the aliases of its relations, and the names that they are shown by.
     shown_aliases: Vec<Vec<(String, String)>>,
 }
@@ -233,6 +237,7 @@ impl<'a> Binder<'a> {
             domains: Vec::new(),
             notes: RefCell::default(),
             views: view::Views::default(),
+            security: security::Security::default(),
             shown_aliases: Vec::new(),
         }
     }

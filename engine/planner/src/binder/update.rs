@@ -6,8 +6,8 @@ use super::query::lock_tables;
 use super::rules::Writes;
 use super::scope::{Level, ident};
 use super::{Binder, Bound};
-use crate::catalog::Table;
 use crate::catalog::acl::Rights;
+use crate::catalog::{PolicyCommand, Table};
 use crate::plan::logical::{Col, Query, Rel};
 use crate::plan::{self, Expr, JoinKind, Lock};
 use quorate_txn::{LockMode, LockWait};
@@ -71,14 +71,16 @@ impl Binder<'_> {
             let lock = Lock { mode: LockMode::NoKeyUpdate, wait: LockWait::Wait, must_hold: false };
             lock_tables(&mut rel, Some(&alias), lock);
         }
+        let first = cols.first().map(|col| col.id);
         let (query, set, returning) = self.change_query(cols, rel, set, returning)?;
-        let update = plan::Update {
+        let mut update = plan::Update {
             source: super::insert::no_source(),
             set,
             rules: self.write_rules(&table, Writes { inserts: false, updates: &changed, deletes: false })?,
             returning,
             table,
         };
+        self.secure_change(&mut update.rules, first, PolicyCommand::Update)?;
         Ok(Bound::Update(Box::new(update), query))
     }
 
@@ -117,13 +119,15 @@ impl Binder<'_> {
         let returning = returning.as_deref().map(|list| self.in_returning(list)).transpose();
         self.levels.pop();
         let Target { table, alias: _, cols, rel } = target;
+        let first = cols.first().map(|col| col.id);
         let (query, _, returning) = self.change_query(cols, rel, Vec::new(), returning?)?;
-        let delete = plan::Delete {
+        let mut delete = plan::Delete {
             source: super::insert::no_source(),
             rules: self.write_rules(&table, Writes { inserts: false, updates: &[], deletes: true })?,
             returning,
             table,
         };
+        self.secure_change(&mut delete.rules, first, PolicyCommand::Delete)?;
         Ok(Bound::Delete(Box::new(delete), query))
     }
 

@@ -98,6 +98,7 @@ pub(super) fn of_table(table: &Table, catalog: &CatalogView) -> Vec<Dependency> 
         edges.extend(index.used_columns().into_iter().map(|id| user.uses(own(id), Tie::Auto)));
         edges.extend(index.texts().flat_map(|text| of_text(user, text)));
     }
+    edges.extend(table.security.uses());
     for key in &table.foreign_keys {
         let (user, parent) = (Object::whole(key.id), key.parent.0);
         edges.extend(key.parent_columns.iter().map(|id| user.uses(Object::column(parent, *id), Tie::Normal)));

@@ -108,6 +108,7 @@ pub struct Table {
     /// Writes wait while a schema change scans all rows.
     pub closed: bool,
     pub persistence: Persistence,
+    pub security: super::RowSecurity,
     /// Set for a view or materialized view.
     pub view: Option<Arc<View>>,
 }
@@ -116,6 +117,7 @@ tagged! {
     struct Table {
         1 id, 2 schema, 3 name, 4 columns, 5 next_column, 6 primary,
         7 indexes, 8 checks, 9 foreign_keys, 10 referenced_by, 11 closed, 12 persistence,
+        42 security,
         20 view,
     }
 }

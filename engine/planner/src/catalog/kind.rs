@@ -134,6 +134,11 @@ pub trait Described: 'static {
         Vec::new()
     }
 
+    /// The ids of the policies that are stored within it.
+    fn policies(&self) -> Vec<u32> {
+        Vec::new()
+    }
+
     /// Takes out one of its indexes, constraints, columns or defaults.
     fn remove(&mut self, _part: Object) {}
 
@@ -157,7 +162,7 @@ impl dyn Described {
     /// The ids of its indexes and constraints.
     pub fn members(&self) -> Vec<u32> {
         let indexes = self.indexes().into_iter().map(|(id, _)| id);
-        indexes.chain(self.constraints().into_iter().map(|(id, _)| id)).collect()
+        indexes.chain(self.policies()).chain(self.constraints().into_iter().map(|(id, _)| id)).collect()
     }
 
     /// Its schema, if it is in one.
@@ -279,11 +284,16 @@ impl Described for Table {
         checks.chain(self.foreign_keys.iter().map(|key| (key.id, key.name.as_str()))).collect()
     }
 
+    fn policies(&self) -> Vec<u32> {
+        self.security.policies.iter().map(|policy| policy.id).collect()
+    }
+
     fn remove(&mut self, Object { id, part }: Object) {
         match part {
             Part::Whole => {
                 self.indexes.retain(|index| index.id.0 != id);
                 self.checks.retain(|check| check.id != id);
+                self.security.policies.retain(|policy| policy.id != id);
                 self.foreign_keys.retain(|key| key.id != id);
             }
             Part::Column(id) => self.columns.retain(|column| column.id != id),

@@ -21,6 +21,7 @@ mod kind;
 pub mod names;
 mod object;
 mod path;
+mod policy;
 pub mod rights;
 mod role;
 pub mod stored;
@@ -29,6 +30,7 @@ pub mod user_type;
 mod view;
 pub mod view_definition;
 
+pub use crate::parser::PolicyCommand;
 pub use basis::Basis;
 pub use codec::Record;
 pub use descriptor::{
@@ -41,6 +43,7 @@ pub use kind::{Described, Descriptor, Kind, Name, NameKind, Shared};
 pub use names::{CatalogNames, parse_qualified};
 pub use object::{Dependency, Object, Part, Tie};
 pub use path::{SearchPath, TEMPORARY_SCHEMA};
+pub use policy::{Policy, RowSecurity};
 pub use quorate_types::identifier::{closest, quote_ident};
 pub use rights::Actor;
 pub use role::{DefaultAcl, Membership, Ownership, Role, RoleRecord, Settings};

@@ -127,6 +127,7 @@ impl Planner {
             }
             Bound::Merge(mut merge, query) => {
                 merge.source = self.plan(query)?;
+                self.plan_check_options(&mut merge.rules)?;
                 PlanBody::Merge(merge)
             }
             Bound::With(main, changes) => PlanBody::With(self.parts(*main, changes, room)?),
@@ -134,12 +135,18 @@ impl Planner {
         })
     }
 
-    /// Plans the conditions of WITH CHECK OPTION that have subqueries.
+    /// Plans the conditions of WITH CHECK OPTION and of policies that have subqueries.
     fn plan_check_options(&mut self, rules: &mut std::sync::Arc<WriteRules>) -> Result<()> {
         for place in 0..rules.check_options.len() {
             if let ViewCondition::Bound(query) = &rules.check_options[place].condition {
                 let planned = ViewCondition::Planned(self.plan(query.clone())?);
                 std::sync::Arc::make_mut(rules).check_options[place].condition = planned;
+            }
+        }
+        for place in 0..rules.policies.len() {
+            if let ViewCondition::Bound(query) = &rules.policies[place].condition {
+                let planned = ViewCondition::Planned(self.plan(query.clone())?);
+                std::sync::Arc::make_mut(rules).policies[place].condition = planned;
             }
         }
         Ok(())

@@ -218,7 +218,7 @@ fn list<T>(cursor: &mut Cursor<'_>, mut item: impl FnMut(&mut Cursor<'_>) -> Res
     Ok(items)
 }
 
-fn role_specs(cursor: &mut Cursor<'_>) -> Result<Vec<RoleSpec>> {
+pub(super) fn role_specs(cursor: &mut Cursor<'_>) -> Result<Vec<RoleSpec>> {
     list(cursor, role_spec)
 }
 

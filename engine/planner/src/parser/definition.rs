@@ -65,6 +65,7 @@ pub enum Definition {
     },
     CreateView(super::CreateView),
     Refresh(super::Refresh),
+    Policy(super::PolicyStatement),
     /// DROP DATABASE; with `force`, its sessions are ended.
     DropDatabase {
         name: ObjectName,
@@ -103,6 +104,8 @@ pub enum Commented {
     Column(ObjectName),
     /// A constraint of a table.
     Constraint(ast::Ident, ObjectName),
+    /// A policy of a table.
+    Policy(String, ObjectName),
     /// A schema.
     Schema(ast::Ident),
     /// A database.
@@ -512,6 +515,11 @@ pub(super) fn comment(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
             let is_domain = cursor.is_word(0, "domain") && !cursor.is_word(1, "is") && cursor.eat("domain");
             let owner = cursor.object_name()?;
             if is_domain { Commented::DomainConstraint(name, owner) } else { Commented::Constraint(name, owner) }
+        }
+        "policy" => {
+            let name = cursor.name()?;
+            cursor.expect("on")?;
+            Commented::Policy(name, cursor.object_name()?)
         }
         "schema" => Commented::Schema(ident(cursor)?),
         "database" => Commented::Database(ident(cursor)?),

@@ -192,6 +192,7 @@ fn read(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         "close" => after(cursor, cursor_statement::close),
         "unlisten" => after(cursor, unlisten),
         "create" | "alter" | "drop" if super::user_type::is_about_types(cursor) => super::user_type::statement(cursor),
+        "create" | "alter" | "drop" if cursor.is_word(1, "policy") => super::policy::statement(cursor),
         "alter" if is_split(cursor) => split(cursor),
         "create" if access::is_about_roles(cursor) => access::create_role(cursor),
         "alter" if access::is_about_roles(cursor) => access::alter_role(cursor),

@@ -30,6 +30,7 @@ mod lexer;
 mod merge;
 mod outline;
 mod place;
+mod policy;
 mod rows;
 mod settings;
 mod shape;
@@ -53,6 +54,7 @@ pub use front::room_of;
 pub use front::{no_parameter, parse, parse_expr};
 pub use outline::{Outline, PieceKind};
 pub use place::Places;
+pub use policy::{PolicyAction, PolicyClauses, PolicyCommand, PolicyStatement};
 pub use shape::shape;
 pub use spellings::{MAX_ROWS_FROM, ROWS_FROM, TARGET, WEAK};
 pub use statement::{

@@ -87,6 +87,13 @@ pub enum Ddl {
     Rename { id: u32, name: String },
     /// SET SCHEMA of any object with a descriptor; indexes and the sequences of columns go along.
     SetSchema { id: u32, schema: SchemaId },
+    /// CREATE POLICY, or with an id ALTER POLICY.
+    Policy {
+        table: TableId,
+        policy: Box<crate::catalog::Policy>,
+        /// The roles that replace those of `policy`.
+        roles: Option<Vec<RoleSpec>>,
+    },
     /// ALTER SEQUENCE with options.
     AlterSequence(SequenceChange),
     /// COMMENT ON.
@@ -303,6 +310,10 @@ pub struct Conversion {
 pub enum AlterAction {
     /// SET LOGGED, or SET UNLOGGED.
     SetLogged(bool),
+    /// ENABLE ROW LEVEL SECURITY, or DISABLE.
+    EnableRowSecurity(bool),
+    /// FORCE ROW LEVEL SECURITY, or NO FORCE.
+    ForceRowSecurity(bool),
     /// ADD COLUMN.
     AddColumn {
         /// The column, with the next id of the table.

@@ -31,9 +31,11 @@ pub mod logical;
 pub mod needs;
 pub mod node;
 pub mod rules;
+pub mod security;
 mod set_function;
 mod show;
 mod volatility;
+pub mod walk;
 pub mod window;
 
 pub use ddl::Ddl;

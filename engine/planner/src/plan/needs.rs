@@ -10,6 +10,7 @@
 //!
 //! Invariant: a role that has passed its check is checked again under each other version of the catalog.
 
+use super::security::{Secured, refuse_outdated};
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::{Actor, CatalogView, ColumnId, DatabaseId, Relation, RoleId, SchemaId, TableId, VirtualTable};
 use quorate_types::error::{Error, Result, SqlState};
@@ -64,13 +65,20 @@ pub struct Needs {
     list: Vec<Need>,
     /// The needs of the queries of views: each of the owner of this view, or else of the current role.
     in_views: Vec<(Option<TableId>, Need)>,
+    /// The tables with row security, and the policies that the plan applies to them.
+    secured: Vec<Secured>,
     /// The last role that passed the check, and the version of the catalog at which it did.
     allowed: Mutex<Option<(RoleId, u64)>>,
 }
 
 impl Clone for Needs {
     fn clone(&self) -> Needs {
-        Needs { list: self.list.clone(), in_views: self.in_views.clone(), allowed: Mutex::default() }
+        Needs {
+            list: self.list.clone(),
+            in_views: self.in_views.clone(),
+            secured: self.secured.clone(),
+            allowed: Mutex::default(),
+        }
     }
 }
 
@@ -107,6 +115,7 @@ impl Needs {
             }
         }
         inner.in_views.into_iter().for_each(|need| self.add_in_view(need));
+        inner.secured.into_iter().for_each(|secured| self.secure(secured));
     }
 
     /// Adds a right on a relation below a view, or on one of its columns.
@@ -136,14 +145,7 @@ impl Needs {
     fn check_views<'c>(&self, actor: &Actor, catalog_of: impl Fn(&Need) -> &'c CatalogView) -> Result<()> {
         self.in_views.iter().try_for_each(|(view, need)| {
             let catalog = catalog_of(need);
-            let owner = view.map(|view| {
-                let schema = catalog.table(view).and_then(|table| catalog.schema(table.schema));
-                let database = schema.map(|schema| schema.database).unwrap_or_default();
-                // A view that has gone since has no owner, and so no rights.
-                catalog.table(view).map_or_else(Actor::public, |_| {
-                    Actor::new(catalog, database, catalog.owner(ObjectClass::Table, view.0))
-                })
-            });
+            let owner = view.map(|view| catalog.owner_of_relation(view));
             let actor = owner.as_ref().unwrap_or(actor);
             if actor.superuser { Ok(()) } else { need.check(catalog, actor) }
         })
@@ -179,6 +181,7 @@ impl Needs {
     /// # Errors
     /// 42501 as PostgreSQL words it.
     pub fn check(&self, view: &CatalogView, actor: &Actor) -> Result<()> {
+        self.check_secured(view, actor)?;
         let allowed = || self.allowed.lock().unwrap_or_else(PoisonError::into_inner);
         let asking = Some((actor.role, view.version()));
         if (actor.superuser || self.list.is_empty()) && self.in_views.is_empty() || *allowed() == asking {
@@ -195,6 +198,8 @@ impl Needs {
     /// # Errors
     /// As for [`Needs::check`].
     pub fn check_past(&self, now: &CatalogView, then: &CatalogView, actor: &Actor) -> Result<()> {
+        self.check_secured(then, actor)?;
+        self.check_policies(now, then, actor)?;
         let check = |need: &Need| need.check(if need.is_about_object_of(now) { now } else { then }, actor);
         self.list.iter().filter(|_| !actor.superuser).try_for_each(check)?;
         self.check_views(actor, |need| if need.is_about_object_of(now) { now } else { then })
@@ -205,6 +210,7 @@ impl Needs {
     /// # Errors
     /// As for [`Needs::check`].
     pub fn check_kept(&self, now: &CatalogView, then: &CatalogView, actor: &Actor) -> Result<()> {
+        self.check_policies(now, then, actor)?;
         let had = |need: &&Need| need.is_about_object_of(now) && need.check(then, actor).is_ok();
         self.list.iter().filter(had).try_for_each(|need| need.check(now, actor))?;
         if self.check_views(actor, |_| then).is_err() {
@@ -231,6 +237,46 @@ impl Needs {
     pub fn check_names(&self, view: &CatalogView, actor: &Actor) -> Result<()> {
         let early = self.list.iter().filter(|need| !matches!(need, Need::Rows { .. }));
         if actor.superuser { Ok(()) } else { early.into_iter().try_for_each(|need| need.check(view, actor)) }
+    }
+}
+
+/// Row security.
+impl Needs {
+    /// Notes a table with row security.
+    pub fn secure(&mut self, secured: Secured) {
+        if !self.secured.contains(&secured) {
+            self.secured.push(secured);
+        }
+    }
+
+    /// Whether the plan has the policies that bind this role. If not, the statement must be planned again for it.
+    pub fn suits(&self, view: &CatalogView, actor: &Actor) -> bool {
+        self.secured.iter().all(|secured| secured.suits(view, actor))
+    }
+
+    /// For `row_security = off`.
+    ///
+    /// # Errors
+    /// 42501 if the plan applies policies.
+    pub fn refuse_policies(&self, view: &CatalogView) -> Result<()> {
+        self.secured.iter().find(|secured| secured.policies.is_some()).map_or(Ok(()), |it| Err(it.refusal(view)))
+    }
+
+    fn check_secured(&self, view: &CatalogView, actor: &Actor) -> Result<()> {
+        if self.suits(view, actor) {
+            Ok(())
+        } else {
+            denied("the statement was planned with the policies of another role")
+        }
+    }
+
+    fn check_policies(&self, now: &CatalogView, then: &CatalogView, actor: &Actor) -> Result<()> {
+        let own = self.list.iter().map(|need| (None, need));
+        own.chain(self.in_views.iter().map(|(view, need)| (*view, need))).try_for_each(|(view, need)| {
+            let Need::Rows { relation, .. } = need else { return Ok(()) };
+            let owner = view.map(|view| now.owner_of_relation(view));
+            refuse_outdated(now, then, owner.as_ref().unwrap_or(actor), TableId(*relation))
+        })
     }
 }
 

@@ -15,6 +15,8 @@ pub struct WriteRules {
     pub generated: Vec<(usize, Expr)>,
     /// The conditions of the views WITH CHECK OPTION that rows are written through.
     pub check_options: Vec<ViewCheck>,
+    /// The policies that written rows must pass.
+    pub policies: Vec<super::security::PolicyCheck>,
     /// CHECK constraints, over the new row.
     pub checks: Vec<TableCheck>,
     /// Those of its indexes that have expressions or a predicate, all of them and in order.
@@ -33,6 +35,7 @@ impl WriteRules {
             table,
             generated: Vec::new(),
             check_options: Vec::new(),
+            policies: Vec::new(),
             checks: Vec::new(),
             indexes: Vec::new(),
             foreign_keys: Vec::new(),

@@ -4,11 +4,13 @@
 //!   this file   the query in place of the view, with the rights of its owner
 //!   create      CREATE, ALTER and REFRESH          keep    the query as the catalog keeps it
 //!   written     changes of rows through a view     text    the query as `pg_get_viewdef` shows it
+//!   condition   the conditions of policies, which are kept as queries
 //! ```
 //! The optimizer sees no views. A `security_barrier` is a fence, below which no condition of the reader goes.
 //!
 //! Invariant: the relations in the query of a view are found by their ids, with the columns and names that they had at CREATE.
 
+mod condition;
 mod create;
 mod keep;
 mod text;
@@ -32,6 +34,7 @@ use std::ops::Range;
 use std::rc::Rc;
 use std::sync::Arc;
 
+pub use condition::condition_text;
 pub use text::view_text;
 pub use written::updatable_columns;
 
@@ -58,6 +61,8 @@ pub(super) struct Views {
     written: Option<Rc<written::Written>>,
     /// The values of its columns that are no columns of the table.
     computed: BTreeMap<ColId, Expr>,
+    /// The ids of the copies of its query, each with its distance from those of the original.
+    copies: Vec<(Range<ColId>, usize)>,
 }
 
 /// A reference to a view that was bound.
@@ -154,7 +159,17 @@ impl Binder<'_> {
     /// Binds the query of a view, and tells why rows cannot be changed through it.
     fn own_query(&mut self, tree: &ast::Query, room: Room) -> Result<(Query, Option<&'static str>)> {
         let outer = self.views.room;
-        let room = outer.plus(room);
+        self.take_room(room)?;
+        let bound = self.apart(|binder| binder.subquery(tree));
+        self.views.room = outer;
+        let (query, _) = bound?;
+        let obstacle = self.obstacle(tree, &query.rel)?;
+        Ok((query, obstacle))
+    }
+
+    /// Adds the stack of a kept query to that of the open ones.
+    fn take_room(&mut self, room: Room) -> Result<()> {
+        let room = self.views.room.plus(room);
         if room > parser::most_room() {
             return Err(Error::new(SqlState::STATEMENT_TOO_COMPLEX, "views are nested too deeply"));
         }
@@ -163,11 +178,7 @@ impl Binder<'_> {
             return Err(Error::internal("the statement is to be bound again, with more stack"));
         }
         self.views.room = room;
-        let bound = self.apart(|binder| binder.subquery(tree));
-        self.views.room = outer;
-        let (query, _) = bound?;
-        let obstacle = self.obstacle(tree, &query.rel)?;
-        Ok((query, obstacle))
+        Ok(())
     }
 
     /// The query with a copy of each column that it shows more than once.

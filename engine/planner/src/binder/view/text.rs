@@ -55,7 +55,7 @@ impl Binder<'_> {
 }
 
 /// The text that was written, with today's names.
-fn with_names(catalog: &CatalogView, path: &SearchPath, table: &Table) -> Option<String> {
+pub(super) fn with_names(catalog: &CatalogView, path: &SearchPath, table: &Table) -> Option<String> {
     let view = table.view.as_deref()?;
     let outline = Outline::of(view.query.written());
     let fields = view.query.places().iter().filter(|place| matches!(place.name, Name::Field(..)));

@@ -140,6 +140,11 @@ impl Written {
         Query { rel: Rel::Filter { input: Box::new(rel), predicate }, columns: Vec::new() }
     }
 
+    /// The id of the first column of the table.
+    pub(super) fn first_column(&self) -> Option<ColId> {
+        self.cols.first().map(|col| col.id)
+    }
+
     /// The words for the statement in errors.
     fn verb(&self) -> &'static str {
         verb(self.right)
@@ -275,6 +280,7 @@ impl Binder<'_> {
     /// The row of the table under the names of the view.
     pub(in crate::binder) fn view_scope(&mut self, written: &Written, alias: &str, schema: Option<String>) -> RowScope {
         let shift = self.next_col - written.made.start;
+        self.views.copies.push((self.next_col..self.next_col + written.made.len(), shift));
         self.next_col += written.made.len();
         let moved = |col: &Col| Col { id: col.id + shift, ty: col.ty.clone() };
         for (id, mut value) in written.computed.clone() {

@@ -1,0 +1,79 @@
+//! Policies of row security, and the roles that they name.
+
+use super::definition;
+use super::role::role_of;
+use super::writer::Writer;
+use crate::Notice;
+use quorate_planner::catalog::acl::PUBLIC;
+use quorate_planner::catalog::{Policy, RoleId, Table, TableId};
+use quorate_planner::parser::RoleSpec;
+use quorate_types::error::Result;
+use std::sync::Arc;
+
+/// CREATE POLICY, or ALTER POLICY of one that has an id.
+pub async fn put(writer: &mut Writer<'_, '_>, id: TableId, policy: &Policy, roles: Option<&[RoleSpec]>) -> Result<()> {
+    let mut policy = policy.clone();
+    if policy.id == 0 {
+        policy.id = writer.id().await?;
+    }
+    if let Some(specs) = roles {
+        policy.roles = role_ids(writer, specs).await?;
+    }
+    for text in [&mut policy.using, &mut policy.check] {
+        if let Some(kept) = text {
+            *kept = definition::settled(writer, kept).await?;
+        }
+    }
+    let mut table = writer.table(id)?.as_ref().clone();
+    let policies = &mut table.security.policies;
+    policies.retain(|known| known.id != policy.id);
+    policies.push(policy);
+    policies.sort_by(|one, other| one.name.cmp(&other.name));
+    writer.put_table(table).await
+}
+
+async fn role_ids(writer: &mut Writer<'_, '_>, specs: &[RoleSpec]) -> Result<Vec<RoleId>> {
+    if specs.contains(&RoleSpec::Public) {
+        if specs.len() > 1 {
+            writer.context.env.notice(Notice::new("ignoring specified roles other than PUBLIC"));
+        }
+        return Ok(vec![PUBLIC]);
+    }
+    let mut ids = Vec::with_capacity(specs.len());
+    for spec in specs {
+        let id = role_of(writer, spec)?.id;
+        writer.rely_on(id.0).await?;
+        ids.push(id);
+    }
+    Ok(ids)
+}
+
+/// The policies that keep a role from being dropped, as lines of the error.
+pub fn naming(writer: &Writer<'_, '_>, role: RoleId) -> Vec<(u32, String)> {
+    let policies = writer.view.tables().flat_map(|table| &table.security.policies);
+    let named = policies.filter(|policy| policy.roles.contains(&role));
+    named.map(|policy| (policy.id, format!("target of {}", describe(writer, policy.id).unwrap_or_default()))).collect()
+}
+
+/// DROP OWNED: takes roles out of the policies of this database. A policy that is left without roles goes.
+pub async fn forget_roles(writer: &mut Writer<'_, '_>, roles: &[RoleId]) -> Result<()> {
+    let names_one = |table: &&Arc<Table>| {
+        table.security.policies.iter().flat_map(|policy| &policy.roles).any(|role| roles.contains(role))
+    };
+    let tables: Vec<Arc<Table>> = writer.view.tables_of(writer.database()).filter(names_one).cloned().collect();
+    for table in tables {
+        let mut table = table.as_ref().clone();
+        table.security.policies.retain_mut(|policy| {
+            policy.roles.retain(|role| !roles.contains(role));
+            !policy.roles.is_empty()
+        });
+        writer.put_table(table).await?;
+    }
+    Ok(())
+}
+
+/// `policy p on table t`, if this is the id of a policy.
+pub fn describe(writer: &Writer<'_, '_>, id: u32) -> Option<String> {
+    let table = writer.view.table_of_constraint(id)?;
+    Some(format!("policy {} on {}", table.security.policy(id)?.name, writer.describe(table.id.0)))
+}

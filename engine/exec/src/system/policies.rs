@@ -1,0 +1,70 @@
+//! `pg_policy` and `pg_policies`.
+
+use super::super::function::shown_expression;
+use super::{Rows, letter, oid, schema_name, text};
+use quorate_planner::binder::{ShownExpression, condition_text};
+use quorate_planner::catalog::{CatalogView, Policy, Stored, Table};
+use quorate_types::{Array, Type, Value};
+use std::sync::Arc;
+
+/// The OID of `pg_policy`.
+pub const PG_POLICY: u32 = 3_256;
+
+/// Whether an id is that of a policy.
+pub fn is_policy(catalog: &CatalogView, id: u32) -> bool {
+    catalog.table_of_constraint(id).is_some_and(|table| table.security.policy(id).is_some())
+}
+
+/// Fills the table if it is one of these; whether it was.
+pub fn fill(rows: &mut Rows<'_>) -> bool {
+    let push = match rows.name() {
+        "pg_policy" => policy_row,
+        "pg_policies" => view_row,
+        _ => return false,
+    };
+    for table in rows.asked.relations(rows.env).tables {
+        table.security.policies.iter().for_each(|policy| push(rows, &table, policy));
+    }
+    true
+}
+
+fn condition(rows: &Rows<'_>, table: &Table, kept: Option<&Stored>) -> Value {
+    let facts = &rows.env.facts;
+    kept.and_then(|kept| condition_text(&facts.catalog, &facts.search_path, table, kept)).map_or(Value::Null, |sql| {
+        let shown = ShownExpression { text: &sql, table: Some(table), target: Some(&Type::Bool), pretty: false };
+        text(shown_expression(rows.env, shown))
+    })
+}
+
+fn policy_row(rows: &mut Rows<'_>, table: &Table, policy: &Policy) {
+    let roles = policy.roles.iter().map(|role| oid(role.0)).collect();
+    rows.push([
+        ("oid", oid(policy.id)),
+        ("polname", text(&policy.name)),
+        ("polrelid", oid(table.id.0)),
+        ("polcmd", letter(policy.command.spelling().1)),
+        ("polpermissive", Value::Bool(!policy.restrictive)),
+        ("polroles", Value::Array(Arc::new(Array::new(Type::Oid, roles)))),
+        ("polqual", condition(rows, table, policy.using.as_ref())),
+        ("polwithcheck", condition(rows, table, policy.check.as_ref())),
+    ]);
+}
+
+fn view_row(rows: &mut Rows<'_>, table: &Table, policy: &Policy) {
+    let catalog = &rows.env.facts.catalog;
+    let mut names: Vec<&str> =
+        policy.roles.iter().map(|role| catalog.role(*role).map_or("public", |role| role.name.as_str())).collect();
+    names.sort_unstable();
+    names.dedup();
+    let roles = Array::new(Type::Name, names.into_iter().map(text).collect());
+    rows.push([
+        ("schemaname", text(schema_name(rows.env, table.schema))),
+        ("tablename", text(&table.name)),
+        ("policyname", text(&policy.name)),
+        ("permissive", text(if policy.restrictive { "RESTRICTIVE" } else { "PERMISSIVE" })),
+        ("roles", Value::Array(Arc::new(roles))),
+        ("cmd", text(policy.command.spelling().0)),
+        ("qual", condition(rows, table, policy.using.as_ref())),
+        ("with_check", condition(rows, table, policy.check.as_ref())),
+    ]);
+}

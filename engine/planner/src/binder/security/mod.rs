@@ -1,0 +1,180 @@
+//! Row security: policies become conditions on the rows that a statement reads, and checks of those that it writes.
+//!
+//! ```text
+//!   this file   finds the tables of a bound statement, and filters each by the policies that bind its reader
+//!   barrier     keeps the statement's own conditions from seeing hidden rows
+//!   checks      WITH CHECK, and USING where a statement fails instead of passing a row over
+//!   ddl         CREATE, ALTER and DROP POLICY
+//! ```
+//! Policies are applied to the finished tree, so no way to name a table can miss them. The reader of a table below a view is
+//! the owner of the view.
+//!
+//! Invariant: the plan notes each table with row security in its `Needs`, which refuse it to a role with other policies.
+
+mod barrier;
+mod checks;
+mod ddl;
+
+use super::{Binder, Bound};
+use crate::catalog::{Actor, Policy, PolicyCommand, Table, TableId};
+use crate::plan::Expr;
+use crate::plan::logical::{Col, ColId, Rel};
+use crate::plan::security::Secured;
+use crate::plan::walk::{queries_mut, rels_mut};
+use quorate_types::error::{Error, Result, SqlState};
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The state of row security in the statement that is being bound.
+#[derive(Default)]
+pub(super) struct Security {
+    /// The columns of the table that is being changed, if it has row security, and whether the statement reads each.
+    target_columns: RefCell<BTreeMap<ColId, bool>>,
+    /// The commands whose USING filters a table that is changed, by its first column.
+    targets: BTreeMap<ColId, Vec<PolicyCommand>>,
+    /// The WITH queries whose tables have been guarded.
+    guarded_ctes: BTreeSet<usize>,
+    /// The tables that have a barrier, by their first column.
+    guarded: BTreeSet<ColId>,
+    /// The tables whose policies are being bound, each with its reader.
+    open: Vec<(TableId, Option<TableId>)>,
+}
+
+/// The conditions of the policies for one command.
+struct Conditions {
+    /// Those of the permissive policies, joined by OR.
+    permissive: Expr,
+    /// With the names of their policies.
+    restrictive: Vec<(String, Expr)>,
+}
+
+impl Binder<'_> {
+    /// The statement with the policies of all tables that it reads.
+    pub(super) fn secured(&mut self, mut bound: Bound) -> Result<Bound> {
+        queries_mut(&mut bound, &mut |query| self.guard_tables(&mut query.rel))?;
+        self.guard_ctes(0)?;
+        if !self.security.guarded.is_empty() {
+            barrier::lower(&mut bound, &mut self.cte_queries, &self.security.guarded)?;
+        }
+        Ok(bound)
+    }
+
+    /// Notes the columns under which a statement names the table that it changes.
+    pub(super) fn watch_target(&self, table: &Table, columns: impl Iterator<Item = ColId>) {
+        if table.security.enabled {
+            self.security.target_columns.borrow_mut().extend(columns.map(|id| (id, false)));
+        }
+    }
+
+    /// Notes that the statement reads a column.
+    pub(super) fn note_read(&self, column: ColId) {
+        self.security.target_columns.borrow_mut().entry(column).and_modify(|is_read| *is_read = true);
+    }
+
+    /// Whether the statement has read a column of the table that it changes. The next change begins anew.
+    fn take_reads_target(&self) -> bool {
+        self.security.target_columns.take().into_values().any(|is_read| is_read)
+    }
+
+    /// Guards the WITH queries from this one on.
+    fn guard_ctes(&mut self, first: usize) -> Result<()> {
+        for place in first..self.cte_queries.len() {
+            if !self.security.guarded_ctes.insert(place) {
+                continue;
+            }
+            let empty = Rel::Values { rows: Vec::new(), columns: Vec::new() };
+            let mut rel = std::mem::replace(&mut self.cte_queries[place].rel, empty);
+            self.guard_tables(&mut rel)?;
+            self.cte_queries[place].rel = rel;
+        }
+        Ok(())
+    }
+
+    fn guard_tables(&mut self, rel: &mut Rel) -> Result<()> {
+        rels_mut(rel, &mut |rel| self.guard_table(rel))
+    }
+
+    /// Puts a table behind a filter of its policies and a fence.
+    fn guard_table(&mut self, rel: &mut Rel) -> Result<()> {
+        let Rel::Table { table, columns, lock, .. } = &*rel else { return Ok(()) };
+        let Some(first) = columns.first().map(|col| col.id).filter(|_| table.security.enabled) else { return Ok(()) };
+
+        let reader = self.reader_of(first);
+        let Some(policies) = self.policies_of(table, reader) else { return Ok(()) };
+        let commands = match self.security.targets.get(&first) {
+            Some(commands) => commands.clone(),
+            None if lock.is_some() => vec![PolicyCommand::Update, PolicyCommand::Select],
+            None => vec![PolicyCommand::Select],
+        };
+        let mut parts = Vec::new();
+        for command in commands {
+            let conditions = self.policy_conditions((&**table, reader), columns, &policies, command, false)?;
+            for part in conditions.restrictive.into_iter().map(|(_, part)| part).chain([conditions.permissive]) {
+                if !parts.contains(&part) {
+                    parts.push(part);
+                }
+            }
+        }
+        self.security.guarded.insert(first);
+        let input = Box::new(rel.clone());
+        *rel = Rel::fence(Rel::Filter { input, predicate: Expr::and(parts) });
+        Ok(())
+    }
+
+    /// The view whose owner reads the table with this column; `None` if the current role does.
+    fn reader_of(&self, column: ColId) -> Option<TableId> {
+        self.view_reading(column).unwrap_or_else(|| self.security.open.last().and_then(|(_, reader)| *reader))
+    }
+
+    /// The policies that bind the reader of a table, if any do. The plan is valid for these alone.
+    fn policies_of(&self, table: &Table, reader: Option<TableId>) -> Option<Vec<Policy>> {
+        let catalog = self.context.catalog;
+        let actor = match reader {
+            Some(view) => catalog.owner_of_relation(view),
+            None => self.context.actor.cloned().unwrap_or_else(Actor::public),
+        };
+        let policies = catalog.policies_for(&actor, table);
+        let ids = policies.as_ref().map(|policies| policies.iter().map(|policy| policy.id).collect());
+        self.needs.borrow_mut().secure(Secured { table: table.id, reader, policies: ids });
+        policies.map(|policies| policies.into_iter().cloned().collect())
+    }
+
+    /// The conditions for a command over the columns of a table: those on new rows, or on existing ones.
+    fn policy_conditions(
+        &mut self,
+        (table, reader): (&Table, Option<TableId>),
+        columns: &[Col],
+        policies: &[Policy],
+        command: PolicyCommand,
+        of_new: bool,
+    ) -> Result<Conditions> {
+        let (mut permissive, mut restrictive) = (Vec::new(), Vec::new());
+        for policy in policies.iter().filter(|policy| [command, PolicyCommand::All].contains(&policy.command)) {
+            let Some(text) = policy.check.as_ref().filter(|_| of_new).or(policy.using.as_ref()) else { continue };
+            if text.sources().nth(1).is_some() && self.security.open.iter().any(|(open, _)| *open == table.id) {
+                let message = format!("infinite recursion detected in policy for relation \"{}\"", table.name);
+                return Err(Error::new(SqlState::INVALID_OBJECT_DEFINITION, message));
+            }
+            let (outer, ctes) = (self.needs.take(), self.cte_queries.len());
+            self.security.open.push((table.id, reader));
+            let condition = self.kept_condition(table, columns, text, &mut |binder, condition| {
+                binder.guard_ctes(ctes)?;
+                crate::plan::walk::subquery_rels_mut(condition, &mut |rel| binder.guard_table(rel))
+            });
+            self.security.open.pop();
+            let inner = self.needs.replace(outer);
+            self.needs.borrow_mut().add_of_view(inner, reader);
+            if policy.restrictive {
+                restrictive.push((policy.name.clone(), condition?));
+            } else {
+                permissive.push(condition?);
+            }
+        }
+        let permissive = match permissive.len() {
+            0 => Expr::bool(false),
+            1 => permissive.remove(0),
+            _ => Expr::Or(permissive),
+        };
+        Ok(Conditions { permissive, restrictive })
+    }
+}

@@ -1,0 +1,106 @@
+//! Conditions on the rows of a table that may have subqueries, as policies do. One is kept as the query
+//! `SELECT 1 FROM table WHERE condition`, and bound like that of a view.
+
+use super::super::Binder;
+use super::super::scope::{Level, Scope, ScopeColumn, ScopeTable};
+use super::{checked_as, text, with_query};
+use crate::catalog::stored::{Name, Place};
+use crate::catalog::{CatalogView, Column, SearchPath, Stored, Table, TableId, View, quote_ident};
+use crate::parser::Outline;
+use crate::plan::Expr;
+use crate::plan::logical::{Col, ColId};
+use quorate_types::Type;
+use quorate_types::error::{Error, Result, SqlState};
+use sqlparser::ast::{self, SetExpr};
+use sqlparser::tokenizer::Span;
+use std::rc::Rc;
+use std::sync::Arc;
+
+/// A kept condition with today's names, as a session with this search path would write it.
+pub fn condition_text(catalog: &CatalogView, path: &SearchPath, table: &Table, kept: &Stored) -> Option<String> {
+    // The table cannot get an alias, as a relation in a view does when it is renamed.
+    let own = |place: &Place| {
+        let Name::Field(0, id) = place.name else { return None };
+        Some((place.bytes.clone(), format!("{}.{}", quote_ident(&table.name), quote_ident(&table.column(id)?.name))))
+    };
+    let kept = kept.edited(kept.places().iter().filter_map(own));
+    let mut places = kept.places().to_vec();
+    if let Some(Place { name: Name::Source(source), .. }) = places.first_mut() {
+        source.alias.clone_from(&table.name);
+        source.columns = table.visible_columns().map(|(_, column)| (column.id, column.name.clone())).collect();
+    }
+    let column = Column::new("?column?", Type::Int4);
+    let (query, names) = (Stored::new(kept.written().to_owned(), places), vec![column.name.clone()]);
+    let view = Some(Arc::new(View { query, names, ..View::default() }));
+    let sql = text::with_names(catalog, path, &Table { view, columns: vec![column], ..Table::default() })?;
+    let outline = Outline::of(&sql);
+    let at = (0..outline.pieces.len()).find(|at| outline.is(*at, "("))?;
+    Some(sql[outline.pieces[at].bytes.start..].to_owned())
+}
+
+impl Binder<'_> {
+    /// A condition in parentheses as the catalog keeps it.
+    pub(in crate::binder) fn keep_condition(&mut self, table: &Table, condition: &str) -> Result<Stored> {
+        let schema = quote_ident(self.context.catalog.schema_name(table.schema).unwrap_or_default());
+        let outer = self.needs.take();
+        self.views.only_defines = true;
+        let kept = self.keep_query(&format!("SELECT 1 FROM {schema}.{} WHERE {condition}", quote_ident(&table.name)));
+        let mut inner = self.needs.replace(outer);
+        inner.forget_rows();
+        self.needs.borrow_mut().add_all(&inner, false);
+        if !self.parameters.is_empty() {
+            return Err(Error::new(SqlState::UNDEFINED_PARAMETER, "there is no parameter $1"));
+        }
+        kept
+    }
+
+    /// Binds a kept condition over the columns of its table, which need no rights. `finish` runs with the stack that it takes.
+    pub(in crate::binder) fn kept_condition(
+        &mut self,
+        table: &Table,
+        columns: &[Col],
+        kept: &Stored,
+        finish: &mut dyn FnMut(&mut Self, &mut Expr) -> Result<()>,
+    ) -> Result<Expr> {
+        quorate_types::interrupt::spend(kept.written().len())?;
+        let text = Rc::new(kept.current(self.context.catalog, None));
+        let source = text.sources().next().ok_or_else(|| Error::internal("a condition has lost its table"))?;
+        let named = source.columns.iter().filter_map(|(id, name)| {
+            Some(ScopeColumn { name: name.clone(), col: columns.get(table.place(*id)?)?.clone(), hidden: false })
+        });
+        let own = ScopeTable { schema: source.schema.clone(), alias: source.alias.clone(), columns: named.collect() };
+        let facts: Vec<_> = columns.iter().filter_map(|col| self.facts.remove_entry(&col.id)).collect();
+        let (outer_text, outer_room) = (self.views.text.replace(text.clone()), self.views.room);
+        let bound = with_query(text.written(), |tree, room| {
+            self.take_room(room)?;
+            let mut bound = self.apart(|binder| binder.selection(tree, own))?;
+            finish(self, &mut bound).map(|()| bound)
+        });
+        (self.views.text, self.views.room) = (outer_text, outer_room);
+        self.facts.extend(facts);
+        bound
+    }
+
+    fn selection(&mut self, tree: &ast::Query, table: ScopeTable) -> Result<Expr> {
+        let selection = if let SetExpr::Select(select) = &*tree.body { select.selection.as_ref() } else { None };
+        let selection = selection.ok_or_else(|| Error::internal("a kept query has lost its condition"))?;
+        self.levels.push(Level::with_scope("policy expressions", Scope::of_table(table)));
+        let bound = self.expr(selection)?;
+        self.condition(bound, "POLICY", Span::empty())
+    }
+
+    /// For a column that the query of a view makes, the view whose owner reads it: `Some(None)` if the current role does.
+    pub(in crate::binder) fn view_reading(&self, column: ColId) -> Option<Option<TableId>> {
+        let copy = self.views.copies.iter().find(|(copy, _)| copy.contains(&column));
+        let column = copy.map_or(column, |(_, shift)| column - shift);
+        let mut around = self.views.expanded.iter().filter(|it| it.made.contains(&column)).map(|it| &*it.view);
+        let innermost = around.next()?;
+        // A materialized view is filled as its owner.
+        Some(checked_as(innermost).or_else(|| around.find(|view| view.plain_view().is_none()).map(|view| view.id)))
+    }
+
+    /// The view whose owner changes the table of a statement; `None` if the current role does.
+    pub(in crate::binder) fn view_writing(&self, table: &Table) -> Option<TableId> {
+        self.through(table).and_then(|written| self.view_reading(written.first_column()?)?)
+    }
+}

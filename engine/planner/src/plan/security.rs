@@ -1,0 +1,77 @@
+//! Row security in a plan: the checks of written rows, and the policies that the plan was made with.
+
+use super::rules::ViewCondition;
+use crate::catalog::{Actor, CatalogView, TableId};
+use quorate_types::error::{Error, Result, SqlState};
+
+/// A condition of the policies that a row must meet, or the statement fails.
+#[derive(Clone, Debug)]
+pub struct PolicyCheck {
+    pub event: PolicyEvent,
+    /// The name of a restrictive policy; `None` for the permissive ones together.
+    pub policy: Option<String>,
+    pub condition: ViewCondition,
+}
+
+/// The rows that a [`PolicyCheck`] is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PolicyEvent {
+    /// Rows that are inserted.
+    Insert,
+    /// The new versions of updated rows.
+    Update,
+    /// The existing row of ON CONFLICT DO UPDATE.
+    Conflict,
+    /// The old versions of the rows that MERGE updates.
+    MergeUpdate,
+    /// The rows that MERGE deletes.
+    MergeDelete,
+}
+
+impl PolicyEvent {
+    /// Whether WITH CHECK decides, rather than USING.
+    pub fn is_about_new_row(self) -> bool {
+        matches!(self, PolicyEvent::Insert | PolicyEvent::Update)
+    }
+}
+
+/// A table with row security that a plan reads or writes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Secured {
+    pub table: TableId,
+    /// The view whose owner reads the table; `None`: the current role does.
+    pub reader: Option<TableId>,
+    /// The ids of the policies that bind the reader; `None` if it passes row security.
+    pub policies: Option<Vec<u32>>,
+}
+
+impl Secured {
+    /// Whether the same policies bind the reader when `actor` runs the plan.
+    pub(super) fn suits(&self, catalog: &CatalogView, actor: &Actor) -> bool {
+        let Some(table) = catalog.table(self.table) else { return false };
+        let owner = self.reader.map(|view| catalog.owner_of_relation(view));
+        match (catalog.policies_for(owner.as_ref().unwrap_or(actor), table), &self.policies) {
+            (Some(now), Some(planned)) => now.iter().map(|policy| policy.id).eq(planned.iter().copied()),
+            (now, planned) => now.is_none() && planned.is_none(),
+        }
+    }
+
+    /// The error of a statement that policies affect while `row_security` is off.
+    pub(super) fn refusal(&self, catalog: &CatalogView) -> Error {
+        let name = catalog.table(self.table).map_or("", |table| &table.name);
+        let message = format!("query would be affected by row-level security policy for table \"{name}\"");
+        Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message)
+    }
+}
+
+/// Fails if a statement that is planned with the catalog of `then` would see rows of a table under other policies than those that
+/// bind the role `now`.
+pub(super) fn refuse_outdated(now: &CatalogView, then: &CatalogView, actor: &Actor, table: TableId) -> Result<()> {
+    let (Some(new), Some(old)) = (now.table(table), then.table(table)) else { return Ok(()) };
+    let policies = now.policies_for(actor, new);
+    if policies.is_none() || policies == then.policies_for(actor, old) {
+        return Ok(());
+    }
+    let message = format!("row-level security of table \"{}\" has changed since the state that is read", new.name);
+    Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message).with_hint("Read a later state, in a new transaction."))
+}
