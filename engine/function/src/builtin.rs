@@ -16,6 +16,7 @@ pub struct Builtin {
     pub(crate) text: &'static str,
     volatility: Volatility,
     strict: bool,
+    setting: Option<&'static str>,
     body: Body,
 }
 
@@ -40,12 +41,22 @@ pub(crate) const fn builtin(
 
 impl Builtin {
     pub(crate) const fn new(signatures: &'static str, volatility: Volatility, body: Body) -> Builtin {
-        Builtin { text: signatures, volatility, strict: true, body }
+        Builtin { text: signatures, volatility, strict: true, setting: None, body }
     }
 
     /// Makes the function see NULL arguments.
     pub(crate) const fn takes_nulls(self) -> Builtin {
         Builtin { strict: false, ..self }
+    }
+
+    /// Gives the function the value of a setting behind its other arguments.
+    pub(crate) const fn reads(self, setting: &'static str) -> Builtin {
+        Builtin { setting: Some(setting), ..self }
+    }
+
+    /// The setting that the binder passes as the last argument.
+    pub fn setting(&self) -> Option<&'static str> {
+        self.setting
     }
 
     /// The name in the first signature, which EXPLAIN shows.

@@ -25,7 +25,9 @@ mod bytes;
 mod call;
 pub mod encode;
 mod enums;
+pub mod extension;
 pub mod hosted;
+pub mod inverted;
 pub mod json;
 mod json_build;
 mod json_edit;
@@ -37,6 +39,7 @@ mod postgres;
 mod quote;
 pub mod regexes;
 mod regexp;
+pub mod search;
 pub mod series;
 mod signature;
 pub mod syntax;
@@ -77,6 +80,12 @@ pub static FAMILIES: &[(&str, &[Builtin])] = &[
     ("Times with a zone", base::timetz::BUILTINS),
     ("JSON", json_rows::BUILTINS),
     ("JSON", json_path::BUILTINS),
+    ("Full text search", search::BUILTINS),
+    ("Extensions", extension::citext::BUILTINS),
+    ("Extensions", extension::crypto::BUILTINS),
+    ("Extensions", extension::trigram::BUILTINS),
+    ("Extensions", extension::unaccent::BUILTINS),
+    ("Extensions", extension::uuid::BUILTINS),
     ("Catalog", postgres::BUILTINS),
     ("Session, sequences and cluster", hosted::session::BUILTINS),
     ("Catalog", hosted::catalog::BUILTINS),

@@ -68,3 +68,14 @@ pub static JSONB_SUBSCRIPT: Builtin =
 /// The jsonb after `SET j['a'] = value`.
 pub static JSONB_ASSIGN: Builtin =
     builtin("jsonb_assign(jsonb, text[], jsonb) -> jsonb", Immutable, json::assign).takes_nulls();
+
+/// The sort key of a string in the collation with this OID.
+pub static SORT_KEY: Builtin = builtin("sort_key(any, oid) -> bytea", Immutable, |c| {
+    let collation = u32::try_from(c.int(1)).ok().and_then(quorate_types::Collation::from_oid);
+    let _budget = quorate_types::budget::Budget::of(4 * c.text(0).len())?;
+    Ok(collation.map_or(Value::Null, |collation| collation.key(c.arg(0))))
+});
+
+/// The string that a sort key was made of.
+pub static SORTED_TEXT: Builtin =
+    builtin("sorted_text(bytea) -> text", Immutable, |c| Ok(quorate_types::collation::text_of_key(c.bytes(0)).into()));

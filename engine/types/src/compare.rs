@@ -113,10 +113,16 @@ enum Family {
     Null,
 }
 
-/// The bytes that count of a char(n).
+/// The part of a `bpchar` that counts: without trailing blanks, and of a `citext` without its spelling.
+#[inline]
+pub(crate) fn significant(text: &str) -> &str {
+    if text.ends_with('\0') { text.split('\0').next().unwrap_or_default() } else { text.trim_end_matches(' ') }
+}
+
+/// The same as bytes.
 #[inline]
 pub(crate) fn trimmed(text: &str) -> &[u8] {
-    text.trim_end_matches(' ').as_bytes()
+    significant(text).as_bytes()
 }
 
 /// NaN is equal to itself and greater than all others; the zeros are equal.

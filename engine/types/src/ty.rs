@@ -198,6 +198,7 @@ impl Type {
     pub fn array_of(element: Type) -> Type {
         match element {
             Type::Array(_) => element,
+            _ if matches!(element.uncollated(), Type::Array(_)) => element,
             element => Type::Array(Box::new(element)),
         }
     }
@@ -288,6 +289,7 @@ impl Type {
             Type::Interval(Some(fields)) => fields.typmod(),
             Type::Array(element) => element.typmod(),
             _ if let Some(Form::Base(_, typmod)) = self.form() => *typmod,
+            _ if let Some(Form::Collated(base, _)) = self.form() => base.typmod(),
             _ => -1,
         }
     }

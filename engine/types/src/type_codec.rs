@@ -8,7 +8,7 @@
 //! those descriptors.
 
 use crate::named::{Form, Labels, NamedType};
-use crate::{RowType, Type};
+use crate::{Collation, RowType, Type};
 use bincode::de::{BorrowDecoder, Decoder};
 use bincode::enc::Encoder;
 use bincode::error::{DecodeError, EncodeError};
@@ -19,6 +19,7 @@ const ARRAY: i32 = 1;
 const ROW: i32 = 2;
 const ENUM: i32 = 3;
 const DOMAIN: i32 = 4;
+const COLLATED: i32 = 5;
 
 /// Bounds the stack that damaged bytes can ask for.
 const MAX_DEPTH: u8 = 64;
@@ -33,6 +34,7 @@ impl Encode for Type {
                 match &named.form {
                     Form::Enum(labels) => (0u32, ENUM, head, labels).encode(encoder),
                     Form::Domain(base) => (0u32, DOMAIN, head, base).encode(encoder),
+                    Form::Collated(base, collation) => (0u32, COLLATED, collation.oid(), base).encode(encoder),
                     Form::Base(_, typmod) => (named.oid, typmod).encode(encoder),
                 }
             }
@@ -59,6 +61,11 @@ fn decode<D: Decoder>(decoder: &mut D, depth: u8) -> Result<Type, DecodeError> {
     }
     match <(u32, i32)>::decode(decoder)? {
         (0, ARRAY) => Ok(Type::array_of(decode(decoder, depth + 1)?)),
+        (0, COLLATED) => {
+            let collation =
+                Collation::from_oid(u32::decode(decoder)?).ok_or(DecodeError::Other("unknown collation"))?;
+            Ok(decode(decoder, depth + 1)?.collated(collation))
+        }
         (0, ROW) => {
             let (table, oids, count) = <(Option<String>, Option<(u32, u32)>, u64)>::decode(decoder)?;
             let mut fields = Vec::new();

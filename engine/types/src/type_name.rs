@@ -154,6 +154,7 @@ impl fmt::Display for Type {
             // Without quotes it would mean bit(1).
             Type::Named(named) if *self == base::bit::BIT.ty() => write!(f, "\"{}\"", named.name),
             _ if let Some(Form::Base(base, typmod)) = self.form() => f.write_str(&base.spelled(*typmod)),
+            _ if let Some(Form::Collated(base, _)) = self.form() => write!(f, "{base}"),
             other => f.write_str(&other.sql_name()),
         }
     }

@@ -30,6 +30,8 @@ pub fn call(function: SessionFn, call: &Call<'_>) -> Result<Value> {
         F::ClockTimestamp => Ok(Value::Timestamptz(call.env.clock())),
         F::TimeOfDay => quorate_function::time_of_day(call.env.clock(), &call.types.zone),
         F::GenRandomUuid => Ok(random_uuid(call)),
+        F::TimeUuid => Ok(quorate_function::extension::uuid::of_time(call.env.clock(), facts.runtime.random_bytes())),
+        F::RandomBytes => random_bytes(call),
         F::NextVal => next_value(call),
         F::CurrVal => current_value(call),
         F::SetVal => set_value(call),
@@ -100,6 +102,12 @@ pub fn call(function: SessionFn, call: &Call<'_>) -> Result<Value> {
         F::ResetStatements => monitor::reset(call, "pg_stat_statements_reset", Word::ResetStatements),
         F::ResetCounters => monitor::reset(call, "pg_stat_reset", Word::ResetCounters(facts.database_id)),
     }
+}
+
+fn random_bytes(call: &Call<'_>) -> Result<Value> {
+    let bytes = call.env.facts.runtime.random_bytes::<1024>();
+    let wanted = usize::try_from(call.int(0)).ok().filter(|length| *length > 0).and_then(|length| bytes.get(..length));
+    wanted.map(Value::bytea).ok_or_else(|| Error::new(SqlState::INVALID_PARAMETER_VALUE, "Length not in range"))
 }
 
 /// A random UUID, version 4.

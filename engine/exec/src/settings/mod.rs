@@ -411,6 +411,13 @@ fn check(definition: &Definition, value: &str) -> Result<String, Error> {
         Kind::Choice(words) => choose(definition, value, words),
         Kind::Isolation => choose(definition, value, ISOLATION_LEVELS),
         Kind::Encoding => encoding(value),
+        Kind::SearchConfiguration => match quorate_types::search::Configuration::named(value) {
+            Some(known) => Ok(format!("pg_catalog.{}", known.name())),
+            None => {
+                let message = format!("invalid value for parameter \"{}\": \"{value}\"", definition.name);
+                Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message))
+            }
+        },
         Kind::TimeZone => Ok(zone(value)?.name().to_owned()),
         Kind::Transaction => Err(Error::unsupported(
             format!("parameter \"{}\" belongs to the transaction", definition.name),

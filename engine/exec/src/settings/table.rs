@@ -34,6 +34,8 @@ pub enum Kind {
     DateStyle,
     /// A time zone.
     TimeZone,
+    /// The name of a text search configuration.
+    SearchConfiguration,
     /// An isolation level.
     Isolation,
     /// Belongs to the open transaction; SET TRANSACTION changes it.
@@ -113,6 +115,9 @@ impl Definition {
         }
     }
 }
+
+/// A number from 0 to 1.
+const SHARE: Kind = Kind::Real(0.0, 1.0, Unit::None);
 
 const fn define(name: &'static str, default: &'static str, kind: Kind, about: &'static str) -> Definition {
     Definition { name, default, kind, supported: &[], reported: false, about }
@@ -220,7 +225,15 @@ pub const DEFINITIONS: &[Definition] = &[
     int("default_statistics_target", "100", (1, 10_000), "Sets the default statistics target."),
     define("default_table_access_method", "heap", Kind::Choice(&["heap"]), "Sets the default table access method."),
     define("default_tablespace", "", Kind::Choice(&[""]), "Sets the default tablespace."),
-    define("default_text_search_config", "pg_catalog.simple", Kind::Fixed, "Sets default text search configuration."),
+    define(
+        "default_text_search_config",
+        "pg_catalog.english",
+        Kind::SearchConfiguration,
+        "Sets default text search configuration.",
+    ),
+    define("pg_trgm.similarity_threshold", "0.3", SHARE, "Sets the threshold used by the % operator."),
+    define("pg_trgm.strict_word_similarity_threshold", "0.5", SHARE, "Sets the threshold used by the <<% operator."),
+    define("pg_trgm.word_similarity_threshold", "0.6", SHARE, "Sets the threshold used by the <% operator."),
     word("default_toast_compression", "pglz", &["pglz", "lz4"], "Sets the compression of large values."),
     define("default_transaction_deferrable", "off", Kind::Bool, "Sets the default deferrable status of transactions.")
         .only(&["off"]),

@@ -7,7 +7,13 @@ pub(crate) mod timetz;
 use crate::{Signature, signatures};
 
 /// Symbols, each with the name of a function that it calls.
-static OPERATORS: &[&[(&str, &str)]] = &[inet::OPERATORS, bit::OPERATORS, timetz::OPERATORS];
+static OPERATORS: &[&[(&str, &str)]] = &[
+    inet::OPERATORS,
+    bit::OPERATORS,
+    timetz::OPERATORS,
+    crate::search::OPERATORS,
+    crate::extension::trigram::OPERATORS,
+];
 
 /// The signatures of the functions behind an operator.
 pub fn operator_signatures(symbol: &str) -> impl Iterator<Item = &'static Signature> {

@@ -13,6 +13,8 @@ pub enum SessionFn {
     ClockTimestamp,
     TimeOfDay,
     GenRandomUuid,
+    TimeUuid,
+    RandomBytes,
     NextVal,
     CurrVal,
     SetVal,

@@ -178,6 +178,7 @@ fn is_foldable(value: &Value, from: &Type, to: &Type) -> bool {
     match to {
         Type::Timestamptz(_) | Type::Time(_) | Type::Row(_) => false,
         _ if [from, to].iter().any(|ty| ty.base_type().is_some_and(|base| base.needs_session)) => false,
+        Type::Named(_) if to.is_oid() && from.is_string() => true,
         Type::Regtype if from.is_string() => value.as_str().and_then(Type::by_spelling).is_some(),
         Type::Array(element) => is_foldable(value, from, element),
         _ if to.is_oid() && !from.is_number() => *to == Type::Oid || *to == Type::Regtype,

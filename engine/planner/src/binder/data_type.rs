@@ -3,7 +3,7 @@
 use super::{Binder, scope};
 use crate::catalog::acl::Rights;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::named::base::{bit, timetz};
+use quorate_types::named::base::{bit, search, timetz};
 use quorate_types::{IntervalFields, Type};
 use sqlparser::ast::{self, ArrayElemTypeDef, CharacterLength, DataType, ExactNumberInfo, TimezoneInfo};
 
@@ -98,10 +98,10 @@ impl Binder<'_> {
 /// PostgreSQL's built-in types that Quorate does not have.
 const LACKING: &str = "aclitem box cid circle datemultirange daterange int4multirange int4range int8multirange int8range line lseg \
     macaddr macaddr8 money nummultirange numrange path pg_lsn pg_node_tree pg_snapshot point polygon refcursor regcollation \
-    regconfig regdictionary regoper regoperator tid tsmultirange tsquery tsrange tstzmultirange tstzrange tsvector txid_snapshot \
+    regoper regoperator tid tsmultirange tsrange tstzmultirange tstzrange txid_snapshot \
     xid8 xml";
 
-const SUPPORTED: &str = "Supported are smallint, integer, bigint, numeric, real, double precision, boolean, text, varchar, char, bytea, date, time, timestamp, timestamptz, interval, uuid, json, jsonb, inet, cidr, bit, enums, domains, composite types, and arrays of these.";
+const SUPPORTED: &str = "Supported are smallint, integer, bigint, numeric, real, double precision, boolean, text, varchar, char, bytea, date, time, timestamp, timestamptz, interval, uuid, json, jsonb, inet, cidr, bit, tsvector, tsquery, enums, domains, composite types, and arrays of these.";
 
 fn information_schema_type(name: &str) -> Option<Type> {
     match name {
@@ -151,6 +151,8 @@ fn builtin(data_type: &DataType) -> Option<(Type, Vec<i64>)> {
         D::JSON => plain(Type::Json),
         D::JSONB => plain(Type::Jsonb),
         D::Regclass => plain(Type::Regclass),
+        D::TsVector => plain(search::TSVECTOR.ty()),
+        D::TsQuery => plain(search::TSQUERY.ty()),
         _ => None,
     }
 }

@@ -106,6 +106,7 @@ codes! {
     "22009" INVALID_TIME_ZONE_DISPLACEMENT_VALUE "invalid_time_zone_displacement_value";
     "2200D" INVALID_ESCAPE_OCTET "invalid_escape_octet";
     "22010" INVALID_INDICATOR_PARAMETER_VALUE "invalid_indicator_parameter_value";
+    "2200F" ZERO_LENGTH_CHARACTER_STRING "zero_length_character_string";
     "22011" SUBSTRING_ERROR "substring_error";
     "22012" DIVISION_BY_ZERO "division_by_zero";
     "22013" INVALID_PRECEDING_OR_FOLLOWING_SIZE "invalid_preceding_or_following_size";

@@ -4,6 +4,7 @@
 //!  form      stored as              outside the engine
 //!  enum      bytea: the rank        text: the label
 //!  domain    its base type          its base type
+//!  collated  its string type        its string type
 //!  base      as it declares         text: its text form
 //! ```
 //! Values, keys and rows know only the stored type, so comparing, hashing and indexes need nothing from here. Input and output
@@ -20,7 +21,7 @@ pub use labels::{Label, Labels};
 
 use crate::error::{Error, Result, SqlState};
 use crate::oid::Oid;
-use crate::{Category, Type, TypeContext, Value, binary};
+use crate::{Category, Collation, Type, TypeContext, Value, binary};
 use base::BaseType;
 
 /// A type that is represented by another.
@@ -45,6 +46,8 @@ pub enum Form {
     Domain(Type),
     /// A built-in type with its modifier, or -1.
     Base(&'static BaseType, i32),
+    /// This type with a collation. It has the same OID and name, and like a domain it is not part of [`Type::base`].
+    Collated(Type, Collation),
 }
 
 impl NamedType {
@@ -52,7 +55,7 @@ impl NamedType {
     pub fn stored(&self) -> &Type {
         match &self.form {
             Form::Enum(_) => &Type::Bytea,
-            Form::Domain(base) => base.stored(),
+            Form::Domain(base) | Form::Collated(base, _) => base.stored(),
             Form::Base(base, _) => &base.stored,
         }
     }
@@ -60,10 +63,11 @@ impl NamedType {
     pub(crate) fn category(&self) -> Category {
         match &self.form {
             Form::Enum(_) => Category::UserDefined,
-            Form::Domain(base) => base.category(),
+            Form::Domain(base) | Form::Collated(base, _) => base.category(),
             Form::Base(base, _) => match base.category {
                 'D' => Category::DateTime,
                 'N' => Category::Numeric,
+                'S' => Category::String,
                 _ => Category::UserDefined,
             },
         }
@@ -72,7 +76,7 @@ impl NamedType {
     pub(crate) fn type_len(&self) -> i16 {
         match &self.form {
             Form::Enum(_) => 4,
-            Form::Domain(base) => base.type_len(),
+            Form::Domain(base) | Form::Collated(base, _) => base.type_len(),
             Form::Base(base, _) => base.length,
         }
     }
@@ -80,6 +84,7 @@ impl NamedType {
     pub(crate) fn sql_name(&self) -> String {
         match &self.form {
             Form::Base(base, _) => base.spelled(-1),
+            Form::Collated(base, _) => base.sql_name(),
             Form::Enum(_) | Form::Domain(_) => crate::identifier::quote_ident(&self.name),
         }
     }
@@ -87,7 +92,7 @@ impl NamedType {
     pub(crate) fn parse(&self, text: &str, ctx: &TypeContext) -> Result<Value> {
         match &self.form {
             Form::Enum(labels) => self.label(labels, text),
-            Form::Domain(base) => Value::parse(text, base, ctx),
+            Form::Domain(base) | Form::Collated(base, _) => Value::parse(text, base, ctx),
             Form::Base(base, typmod) => base.parse(text, *typmod, ctx),
         }
     }
@@ -95,7 +100,7 @@ impl NamedType {
     pub(crate) fn write_text(&self, value: &Value, ctx: &TypeContext, out: &mut String) {
         match &self.form {
             Form::Enum(labels) => out.push_str(labels.text_of(value)),
-            Form::Domain(base) => value.write_text(base, ctx, out),
+            Form::Domain(base) | Form::Collated(base, _) => value.write_text(base, ctx, out),
             Form::Base(base, _) => (base.write)(value, ctx, out),
         }
     }
@@ -103,7 +108,7 @@ impl NamedType {
     pub(crate) fn encode(&self, value: &Value, out: &mut Vec<u8>) {
         match &self.form {
             Form::Enum(labels) => out.extend_from_slice(labels.text_of(value).as_bytes()),
-            Form::Domain(base) => binary::encode(value, base, out),
+            Form::Domain(base) | Form::Collated(base, _) => binary::encode(value, base, out),
             Form::Base(base, _) => (base.send)(value, out),
         }
     }
@@ -111,7 +116,7 @@ impl NamedType {
     pub(crate) fn decode(&self, bytes: &[u8]) -> Result<Value> {
         match &self.form {
             Form::Enum(labels) => self.label(labels, binary::utf8(bytes)?),
-            Form::Domain(base) => binary::decode(bytes, base),
+            Form::Domain(base) | Form::Collated(base, _) => binary::decode(bytes, base),
             Form::Base(base, typmod) => base.decode(bytes, *typmod),
         }
     }
@@ -125,10 +130,10 @@ impl NamedType {
 }
 
 impl Type {
-    /// The type below all domains.
+    /// The type below all domains and collations.
     pub fn base(&self) -> &Type {
         match self.form() {
-            Some(Form::Domain(base)) => base.base(),
+            Some(Form::Domain(base) | Form::Collated(base, _)) => base.base(),
             _ => self,
         }
     }
@@ -139,6 +144,33 @@ impl Type {
             Type::Named(named) => named.stored(),
             other => other,
         }
+    }
+
+    /// Whether values are strings, or arrays of them, and so have a collation.
+    pub fn is_collatable(&self) -> bool {
+        self.element().unwrap_or(self).category() == Category::String
+    }
+
+    /// The collation that was declared for the type, its domain or its elements.
+    pub fn collation(&self) -> Option<Collation> {
+        match (self, self.form()) {
+            (_, Some(Form::Collated(_, collation))) => Some(*collation),
+            (_, Some(Form::Domain(base))) => base.collation(),
+            (Type::Array(element), _) => element.collation(),
+            _ => None,
+        }
+    }
+
+    /// The type with this collation in the place of its own.
+    pub fn collated(&self, collation: Collation) -> Type {
+        let (oid, array_oid, name) = (self.oid(), self.array_oid(), self.internal_name());
+        let form = Form::Collated(self.uncollated().clone(), collation);
+        Type::Named(std::sync::Arc::new(NamedType { oid, array_oid, name, form }))
+    }
+
+    /// The type without a collation of its own; that of a domain stays.
+    pub fn uncollated(&self) -> &Type {
+        if let Some(Form::Collated(base, _)) = self.form() { base } else { self }
     }
 
     /// The form of a named type.

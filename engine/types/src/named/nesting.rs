@@ -15,7 +15,7 @@ const MAX_PARTS: usize = 10_000;
 impl Type {
     fn parts(&self) -> impl Iterator<Item = &Type> {
         let (only, fields) = match (self, self.form()) {
-            (_, Some(Form::Domain(base))) => (Some(base), &[][..]),
+            (_, Some(Form::Domain(base) | Form::Collated(base, _))) => (Some(base), &[][..]),
             (Type::Array(element), _) => (Some(&**element), &[][..]),
             (Type::Row(row), _) => (None, &row.fields[..]),
             _ => (None, &[][..]),

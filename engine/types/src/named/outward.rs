@@ -27,7 +27,7 @@ impl Type {
 
     /// A value of [`Type::outward`], or a text, as one of this type.
     pub fn import(&self, value: &Value, ctx: &TypeContext) -> Result<Value> {
-        if let Some(Form::Domain(base)) = self.form() {
+        if let Some(Form::Domain(base) | Form::Collated(base, _)) = self.form() {
             return base.import(value, ctx);
         }
         Ok(match (self, value) {

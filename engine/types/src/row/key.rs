@@ -77,7 +77,7 @@ fn encode_other(out: &mut Vec<u8>, value: &Value) {
         }
         Value::Numeric(number) => key_number::encode(number, out),
         Value::Text(text) | Value::Json(text) => put_bytes(TEXT, text.as_bytes(), out),
-        Value::Bpchar(text) => put_bytes(TEXT, text.trim_end_matches(' ').as_bytes(), out),
+        Value::Bpchar(text) => put_bytes(TEXT, crate::compare::trimmed(text), out),
         Value::Bytea(bytes) => put_bytes(BYTEA, bytes, out),
         Value::Interval(interval) => {
             out.push(INTERVAL);

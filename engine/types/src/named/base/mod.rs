@@ -3,8 +3,10 @@
 //! Invariant: stored values sort as the type's values do, and are equal exactly if those are.
 
 pub mod bit;
+pub mod citext;
 pub mod inet;
 mod regprocedure;
+pub mod search;
 pub mod timetz;
 
 use super::{Form, NamedType};
@@ -16,9 +18,19 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-/// All base types.
-pub static ALL: &[&BaseType] =
-    &[&inet::INET, &inet::CIDR, &bit::BIT, &bit::VARBIT, &timetz::TIMETZ, &regprocedure::REGPROCEDURE];
+/// All base types that need no extension.
+pub static ALL: &[&BaseType] = &[
+    &inet::INET,
+    &inet::CIDR,
+    &bit::BIT,
+    &bit::VARBIT,
+    &timetz::TIMETZ,
+    &regprocedure::REGPROCEDURE,
+    &search::TSVECTOR,
+    &search::TSQUERY,
+    &search::REGCONFIG,
+    &search::REGDICTIONARY,
+];
 
 /// The declaration of a built-in type. Declarations are equal if their OIDs are.
 pub struct BaseType {
@@ -105,7 +117,7 @@ impl BaseType {
 
 /// The base type with this OID, or the array of one.
 pub(crate) fn by_oid(oid: Oid, typmod: i32) -> Option<Type> {
-    let base = ALL.iter().find(|base| base.oid == oid || base.array_oid == oid)?;
+    let base = ALL.iter().copied().chain([&citext::CITEXT]).find(|base| base.oid == oid || base.array_oid == oid)?;
     let ty = base.with_typmod(typmod);
     Some(if base.oid == oid { ty } else { Type::array_of(ty) })
 }
@@ -131,6 +143,12 @@ pub(crate) fn cast(value: &Value, from: &Type, to: &Type, kind: CastKind, ctx: &
         (Some(BaseCast { convert: Some(convert), .. }), _) => convert(value, to.typmod(), ctx)?,
         (Some(_), _) => value.clone(),
         (None, Some(_)) if from.same_base(to) => value.clone(),
+        (None, _) if from.is_citext() => {
+            return crate::cast(&citext::spelling(value).into(), &Type::Text, to, kind, ctx).map(Some);
+        }
+        (None, Some(base)) if to.is_citext() && !from.is_string() => {
+            (base.parse)(crate::cast(value, from, &Type::Text, kind, ctx)?.as_str().unwrap_or_default(), ctx)?
+        }
         (None, Some(base)) if let Value::Bpchar(padded) = value => (base.parse)(padded.trim_end_matches(' '), ctx)?,
         (None, Some(base)) if from.is_string() => (base.parse)(value.as_str().unwrap_or_default(), ctx)?,
         (None, _) => return Ok(None),

@@ -1,0 +1,51 @@
+//! `uuid-ossp`: UUIDs from time, from names and from chance (RFC 9562).
+
+use crate::Volatility::{Immutable, Volatile};
+use crate::hosted::{SessionFn, session};
+use crate::{Builtin, Call, builtin};
+use quorate_types::Value;
+use sha2::Digest;
+
+/// Microseconds from 1582-10-15, when the clock of UUIDs begins, to 2000-01-01.
+const EPOCH: i64 = 13_165_977_600_000_000;
+
+pub(crate) static BUILTINS: &[Builtin] = &[
+    session(
+        "uuid-ossp.uuid_generate_v1() -> uuid; uuid-ossp.uuid_generate_v1mc() -> uuid",
+        Volatile,
+        SessionFn::TimeUuid,
+    ),
+    builtin("uuid-ossp.uuid_generate_v3(uuid, text) -> uuid", Immutable, |c| Ok(of_name::<md5::Md5>(c, 3))),
+    session("uuid-ossp.uuid_generate_v4() -> uuid", Volatile, SessionFn::GenRandomUuid),
+    builtin("uuid-ossp.uuid_generate_v5(uuid, text) -> uuid", Immutable, |c| Ok(of_name::<sha1::Sha1>(c, 5))),
+    builtin("uuid-ossp.uuid_nil() -> uuid", Immutable, |_| Ok(Value::Uuid([0; 16]))),
+    builtin("uuid-ossp.uuid_ns_dns() -> uuid", Immutable, |_| Ok(namespace(0))),
+    builtin("uuid-ossp.uuid_ns_url() -> uuid", Immutable, |_| Ok(namespace(1))),
+    builtin("uuid-ossp.uuid_ns_oid() -> uuid", Immutable, |_| Ok(namespace(2))),
+    builtin("uuid-ossp.uuid_ns_x500() -> uuid", Immutable, |_| Ok(namespace(4))),
+];
+
+fn namespace(number: u128) -> Value {
+    Value::Uuid((0x6ba7_b810_9dad_11d1_80b4_00c0_4fd4_30c8_u128 | number << 96).to_be_bytes())
+}
+
+/// Sets the bits that tell the version and the variant.
+fn stamped(mut bytes: [u8; 16], version: u8) -> Value {
+    bytes[6] = bytes[6] & 0x0f | version << 4;
+    bytes[8] = bytes[8] & 0x3f | 0x80;
+    Value::Uuid(bytes)
+}
+
+fn of_name<D: Digest>(call: &Call<'_>, version: u8) -> Value {
+    let Value::Uuid(namespace) = call.arg(0) else { return Value::Null };
+    let digest = D::new().chain_update(namespace).chain_update(call.bytes(1)).finalize();
+    stamped(std::array::from_fn(|at| digest[at]), version)
+}
+
+/// A UUID of version 1 for a timestamp. Its node is random, and marked as no address of a network card.
+pub fn of_time(micros: i64, mut bytes: [u8; 16]) -> Value {
+    let ticks = (micros.wrapping_add(EPOCH).wrapping_mul(10) + i64::from(bytes[0] % 10)).to_be_bytes();
+    bytes[..8].copy_from_slice(&[4, 5, 6, 7, 2, 3, 0, 1].map(|at| ticks[at]));
+    bytes[10] |= 0x03;
+    stamped(bytes, 1)
+}

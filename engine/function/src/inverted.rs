@@ -1,0 +1,316 @@
+//! The terms under which an inverted index lists a value, and the terms that the rows of a condition must have.
+//!
+//! ```text
+//!   class       terms of a value
+//!   Array       its elements; NULL if it has none but NULLs
+//!   JsonbPath   for each scalar, a hash of it and of the keys that lead to it
+//!   Jsonb       the same, and the strings that `?` finds
+//!   Vector      its words
+//!   Trigram     its trigrams
+//!   Plain       the value itself
+//! ```
+//! Invariant: a value that passes a test has the terms that [`wanted`] asks for. Others may have them too, so the test is
+//! made again on the rows that an index finds.
+
+use crate::extension::trigram::{self, Trigram};
+use quorate_types::error::Result;
+use quorate_types::search::{Node, Op, Operand, Query, lexemes};
+use quorate_types::{Json, Text, Value, interrupt, row, stack};
+
+/// The version of the terms. It must be raised when they change, and when an update of the stemmers changes `to_tsvector`.
+pub const VERSION: u32 = 1;
+
+/// Longer strings are listed by their first bytes.
+const MAX_TERM: usize = 256;
+/// Parts of a query that are nested deeper do not narrow the search.
+const MAX_DEPTH: usize = 32;
+
+/// The way in which values are taken apart.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Class {
+    Array,
+    Jsonb,
+    JsonbPath,
+    Vector,
+    Trigram,
+    Plain,
+}
+
+/// A condition on an indexed value, with one operand unless it says otherwise.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Test {
+    Contains,
+    ContainedBy,
+    Overlaps,
+    /// Equal to any of its operands.
+    Equals,
+    AtLeast,
+    AtMost,
+    /// `?` and `?|`
+    HasAnyKey,
+    HasAllKeys,
+    Matches,
+    /// LIKE or ILIKE with the usual escape character.
+    Like,
+    Regex,
+    /// Shares a part of the trigrams of its first operand; the second is the threshold.
+    Similar,
+}
+
+impl Class {
+    /// Whether an index of this class narrows the search for a test.
+    pub fn serves(self, test: Test) -> bool {
+        use Test as T;
+        match self {
+            Class::Array => matches!(test, T::Contains | T::ContainedBy | T::Overlaps | T::Equals),
+            Class::Jsonb => matches!(test, T::Contains | T::HasAnyKey | T::HasAllKeys),
+            Class::JsonbPath => test == T::Contains,
+            Class::Vector => test == T::Matches,
+            Class::Trigram => matches!(test, T::Like | T::Regex | T::Similar | T::Equals),
+            Class::Plain => matches!(test, T::Equals | T::AtLeast | T::AtMost),
+        }
+    }
+}
+
+/// A condition on the terms of a row.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Wanted {
+    /// Every row may pass.
+    Anything,
+    Term(Value),
+    /// A term that begins with this text.
+    Prefix(Text),
+    /// A term between two others, which are included.
+    Between(Option<Value>, Option<Value>),
+    /// At least so many of these; never 0.
+    AtLeast(usize, Vec<Wanted>),
+}
+
+impl Wanted {
+    fn all(parts: impl IntoIterator<Item = Wanted>) -> Wanted {
+        let parts: Vec<Wanted> = parts.into_iter().filter(|part| *part != Wanted::Anything).collect();
+        if parts.is_empty() { Wanted::Anything } else { Wanted::AtLeast(parts.len(), parts) }
+    }
+
+    fn any(parts: impl IntoIterator<Item = Wanted>) -> Wanted {
+        let parts: Vec<Wanted> = parts.into_iter().collect();
+        if parts.contains(&Wanted::Anything) { Wanted::Anything } else { Wanted::AtLeast(1, parts) }
+    }
+}
+
+fn cut(text: &str) -> Text {
+    Text::new(&text[..text.floor_char_boundary(MAX_TERM)])
+}
+
+/// A value as a term.
+fn term(value: &Value) -> Value {
+    match value {
+        Value::Text(text) if text.len() > MAX_TERM => Value::Text(cut(text)),
+        Value::Bytea(bytes) if bytes.len() > MAX_TERM => Value::bytea(&bytes[..MAX_TERM]),
+        other => other.clone(),
+    }
+}
+
+/// The elements of an array that are not NULL, or a value that is no array.
+fn elements(value: &Value) -> impl Iterator<Item = Value> {
+    let all = crate::value::as_array(value).map_or(std::slice::from_ref(value), |array| array.values());
+    all.iter().filter(|element| !element.is_null()).map(term)
+}
+
+/// The terms of a value, each once.
+pub fn terms(class: Class, value: &Value) -> Result<Vec<Value>> {
+    let mut terms = Vec::new();
+    match (class, value) {
+        (_, Value::Null) => {}
+        (Class::Trigram, _) => {
+            return Ok(trigram::distinct(value.as_str().unwrap_or_default())?
+                .into_iter()
+                .map(trigram::value)
+                .collect());
+        }
+        (Class::Vector, _) => terms.extend(lexemes(value).map(|word| Value::Text(cut(word.text)))),
+        (Class::Array, _) => {
+            terms.extend(elements(value));
+            terms.extend(terms.is_empty().then_some(Value::Null));
+        }
+        (Class::Jsonb | Class::JsonbPath, Value::Jsonb(json)) => {
+            hash_scalars(json, FNV_OFFSET, &mut terms);
+            if class == Class::Jsonb {
+                terms.extend(top_strings(json));
+            }
+        }
+        _ => terms.push(term(value)),
+    }
+    interrupt::spend(terms.len())?;
+    terms.sort_unstable();
+    terms.dedup();
+    Ok(terms)
+}
+
+const FNV_OFFSET: u64 = 0xcbf2_9ce4_8422_2325;
+
+/// FNV-1a, which is the same on every machine and in every release.
+fn fnv(hash: u64, bytes: &[u8]) -> u64 {
+    bytes.iter().fold(hash, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3))
+}
+
+/// Arrays are no part of a path: containment does not look at places.
+fn hash_scalars(json: &Json, path: u64, out: &mut Vec<Value>) {
+    let hash = match json {
+        Json::Array(all) => return all.iter().for_each(|it| stack::deeper(|| hash_scalars(it, path, out))),
+        Json::Object(pairs) => {
+            for (key, value) in pairs {
+                stack::deeper(|| hash_scalars(value, fnv(fnv(path, key.as_bytes()), &[0]), out));
+            }
+            return;
+        }
+        Json::Null => fnv(path, &[1]),
+        Json::Bool(value) => fnv(path, &[2, u8::from(*value)]),
+        Json::String(text) => fnv(fnv(path, &[3]), text.as_bytes()),
+        Json::Number(number) => {
+            let mut key = vec![4];
+            row::encode_key(&mut key, &Value::Numeric(number.clone()), false);
+            fnv(path, &key)
+        }
+    };
+    out.push(Value::Int8(hash as i64));
+}
+
+fn top_strings(json: &Json) -> Vec<Value> {
+    let string = |json: &Json| if let Json::String(text) = json { Some(Value::Text(cut(text))) } else { None };
+    match json {
+        Json::Object(pairs) => pairs.iter().map(|(key, _)| Value::Text(cut(key))).collect(),
+        Json::Array(all) => all.iter().filter_map(string).collect(),
+        scalar => Vec::from_iter(string(scalar)),
+    }
+}
+
+/// The terms that a value must have to pass a test that its class serves.
+pub fn wanted(class: Class, test: Test, operands: &[Value]) -> Result<Wanted> {
+    if test == Test::Equals {
+        let each = |operand: &Value| Ok(Wanted::all(terms(class, operand)?.into_iter().map(Wanted::Term)));
+        return Ok(Wanted::any(operands.iter().filter(|it| !it.is_null()).map(each).collect::<Result<Vec<_>>>()?));
+    }
+    let Some(operand) = operands.first().filter(|operand| !operand.is_null()) else { return Ok(Wanted::any([])) };
+    let (each, text) = (|| elements(operand).map(Wanted::Term), operand.as_str().unwrap_or_default());
+    Ok(match (test, operand) {
+        (Test::Contains, Value::Jsonb(json)) => match terms(Class::JsonbPath, operand)? {
+            none if none.is_empty() && class == Class::Jsonb => {
+                Wanted::all(top_strings(json).into_iter().map(Wanted::Term))
+            }
+            scalars => Wanted::all(scalars.into_iter().map(Wanted::Term)),
+        },
+        (Test::Contains | Test::HasAllKeys, _) => Wanted::all(each()),
+        (Test::Overlaps | Test::HasAnyKey | Test::Equals, _) => Wanted::any(each()),
+        (Test::ContainedBy, _) => Wanted::any(each().chain([Wanted::Term(Value::Null)])),
+        // Texts that are cut between characters do not keep their order.
+        (Test::AtLeast | Test::AtMost, Value::Text(bound)) if bound.len() > MAX_TERM - 4 => Wanted::Anything,
+        (Test::AtLeast, _) => Wanted::Between(Some(term(operand)), None),
+        (Test::AtMost, _) => Wanted::Between(None, Some(term(operand))),
+        (Test::Matches, _) => Query::of(operand)?.root().map_or(Wanted::any([]), |root| of_query(root, 0)),
+        (Test::Like, _) => all_trigrams(of_like(text)),
+        (Test::Regex, _) => all_trigrams(of_regex(text).unwrap_or_default()),
+        (Test::Similar, _) => {
+            let all: Vec<Wanted> = terms(class, operand)?.into_iter().map(Wanted::Term).collect();
+            // The margin covers the rounding of a similarity to single precision.
+            let needed = (all.len() as f64 * operands.get(1).map_or(0.0, trigram::threshold) * 0.9999).ceil() as usize;
+            if needed == 0 { Wanted::Anything } else { Wanted::AtLeast(needed, all) }
+        }
+    })
+}
+
+/// Whether the rows with the wanted terms are exactly those that pass the test.
+pub fn is_exact(test: Test, operands: &[Value]) -> bool {
+    let is_plain = |query: &Query| {
+        query.size() <= MAX_DEPTH
+            && query.terms().all(|term| term.weights == 0 && term.text.len() <= MAX_TERM - 4)
+            && query.root().is_none_or(has_only_and_or)
+    };
+    matches!((test, operands), (Test::Matches, [query]) if Query::of(query).is_ok_and(|query| is_plain(&query)))
+}
+
+fn has_only_and_or(operand: Operand<'_>) -> bool {
+    match operand.node() {
+        Node::Term(_) => true,
+        Node::Binary(left, Op::And | Op::Or, right) => has_only_and_or(left) && has_only_and_or(right),
+        Node::Not(_) | Node::Binary(..) => false,
+    }
+}
+
+fn of_query(operand: Operand<'_>, depth: usize) -> Wanted {
+    match operand.node() {
+        Node::Term(term) if term.prefix => Wanted::Prefix(cut(&term.text)),
+        Node::Term(term) => Wanted::Term(Value::Text(cut(&term.text))),
+        Node::Binary(_, op, _) if depth < MAX_DEPTH => {
+            // A chain of one operator leans to the left, and is as deep as it is long.
+            let (mut rest, mut parts) = (operand, Vec::new());
+            while let Node::Binary(left, next, right) = rest.node()
+                && (next == Op::Or) == (op == Op::Or)
+            {
+                parts.push(of_query(right, depth + 1));
+                rest = left;
+            }
+            parts.push(of_query(rest, depth + 1));
+            if op == Op::Or { Wanted::any(parts) } else { Wanted::all(parts) }
+        }
+        Node::Not(_) | Node::Binary(..) => Wanted::Anything,
+    }
+}
+
+fn all_trigrams(mut all: Vec<Trigram>) -> Wanted {
+    all.sort_unstable();
+    all.dedup();
+    Wanted::all(all.into_iter().map(|it| Wanted::Term(trigram::value(it))))
+}
+
+fn of_like(pattern: &str) -> Vec<Trigram> {
+    let (mut all, mut literal, mut is_start, mut chars) = (Vec::new(), String::new(), true, pattern.chars());
+    while let Some(next) = chars.next() {
+        match next {
+            '\\' => literal.extend(chars.next()),
+            '%' | '_' => {
+                let ends = (std::mem::take(&mut is_start), false);
+                trigram::each(&std::mem::take(&mut literal), ends, &mut |it| all.push(it));
+            }
+            other => literal.push(other),
+        }
+    }
+    trigram::each(&literal, (is_start, true), &mut |it| all.push(it));
+    all
+}
+
+/// The trigrams of the runs of ASCII letters and digits that every match has; `None` if the pattern is not simple enough to tell.
+fn of_regex(pattern: &str) -> Option<Vec<Trigram>> {
+    if pattern.contains(['|', '(']) || pattern.starts_with('*') {
+        return None;
+    }
+    let (mut all, mut literal, mut chars) = (Vec::new(), String::new(), pattern.chars());
+    while let Some(next) = chars.next() {
+        match next {
+            _ if next.is_ascii_alphanumeric() || next == ' ' => {
+                literal.push(next);
+                continue;
+            }
+            // The character before is optional.
+            '*' | '?' => literal.truncate(literal.len().saturating_sub(1)),
+            '{' => {
+                literal.pop();
+                chars.find(|it| *it == '}')?;
+            }
+            '[' => {
+                let (inside, after) = chars.as_str().split_once(']')?;
+                if inside.contains(['[', '\\']) || matches!(inside, "" | "^") {
+                    return None;
+                }
+                chars = after.chars();
+            }
+            '\\' => {
+                chars.next().filter(|it| it.is_ascii_punctuation() || "dDsSwWmMyYAZ".contains(*it))?;
+            }
+            _ => {}
+        }
+        trigram::each(&std::mem::take(&mut literal), (false, false), &mut |it| all.push(it));
+    }
+    trigram::each(&literal, (false, false), &mut |it| all.push(it));
+    Some(all)
+}

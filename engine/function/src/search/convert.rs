@@ -1,0 +1,168 @@
+//! From text to vectors and queries.
+
+use super::configured;
+use super::dictionary::{Token, analyze};
+use crate::Call;
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::search::{
+    Configuration, MAX_DISTANCE, MAX_POSITIONS, Op, Partial, Position, Query, Term, VectorBuilder, parse_query,
+};
+use quorate_types::{Json, Value, interrupt, stack};
+use std::borrow::Cow;
+
+/// The vector of several texts, with `gap` unused places between them.
+pub fn to_vector<'t>(config: Configuration, texts: impl IntoIterator<Item = &'t str>, gap: usize) -> Result<Value> {
+    let (mut vector, mut before) = (VectorBuilder::default(), 0);
+    for text in texts {
+        let (mut last, mut has_words) = (0, false);
+        analyze(config, text, &mut |Token { place, word, .. }| {
+            (last, has_words) = (place, has_words || word.is_some());
+            word.map_or(Ok(()), |word| vector.push(&word, Some(Position::new(before + place, 0))))
+        })?;
+        before += last + if has_words { gap } else { 0 };
+    }
+    vector.finish(MAX_POSITIONS - 1)
+}
+
+/// The parts of a JSON document that are searched.
+#[derive(Default)]
+struct Parts {
+    keys: bool,
+    strings: bool,
+    numbers: bool,
+    booleans: bool,
+}
+
+impl Parts {
+    fn named(filter: &Json) -> Result<Parts> {
+        let mut parts = Parts::default();
+        for name in if let Json::Array(names) = filter { names.as_slice() } else { std::slice::from_ref(filter) } {
+            match if let Json::String(name) = name { name.to_lowercase() } else { name.to_text() }.as_str() {
+                "all" => parts = Parts { keys: true, strings: true, numbers: true, booleans: true },
+                "key" => parts.keys = true,
+                "string" => parts.strings = true,
+                "numeric" => parts.numbers = true,
+                "boolean" => parts.booleans = true,
+                other => {
+                    let error =
+                        Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("wrong flag in flag array: \"{other}\""));
+                    return Err(error.with_hint(
+                        "Possible values are: \"string\", \"numeric\", \"boolean\", \"key\", and \"all\".",
+                    ));
+                }
+            }
+        }
+        Ok(parts)
+    }
+
+    fn collect<'j>(&self, json: &'j Json, texts: &mut Vec<Cow<'j, str>>) {
+        stack::deeper(|| match json {
+            Json::String(text) if self.strings => texts.push(text.as_str().into()),
+            Json::Number(_) if self.numbers => texts.push(json.to_text().into()),
+            Json::Bool(_) if self.booleans => texts.push(json.to_text().into()),
+            Json::Array(elements) => elements.iter().for_each(|element| self.collect(element, texts)),
+            Json::Object(pairs) => {
+                for (key, value) in pairs {
+                    texts.extend(self.keys.then_some(Cow::Borrowed(key.as_str())));
+                    self.collect(value, texts);
+                }
+            }
+            _ => {}
+        });
+    }
+}
+
+/// `to_tsvector` of a text or of JSON, and `jsonb_to_tsvector`.
+pub(super) fn vector(call: &Call<'_>) -> Result<Value> {
+    let (config, call) = configured(call)?;
+    if let Value::Text(text) = call.arg(0) {
+        return to_vector(config, [text.as_str()], 0);
+    }
+    let parts = match call.given(1) {
+        Some(filter) => Parts::named(&*crate::json::tree(filter)?)?,
+        None => Parts { strings: true, ..Parts::default() },
+    };
+    let (json, mut texts) = (crate::json::tree(call.arg(0))?, Vec::new());
+    parts.collect(&json, &mut texts);
+    to_vector(config, texts.iter().map(|text| &**text), 1)
+}
+
+/// The ways to write a query.
+#[derive(Clone, Copy)]
+pub(super) enum Syntax {
+    /// As the type reads it.
+    Operators,
+    /// All words, in any order.
+    Plain,
+    /// All words, in this order.
+    Phrase,
+    /// With quotes, `or` and `-`; never an error.
+    Web,
+}
+
+pub(super) fn to_query(config: Configuration, text: &str, syntax: Syntax) -> Result<Query> {
+    match syntax {
+        Syntax::Operators => {
+            parse_query(text, &mut |term| words(config, &term.text, (term.weights, term.prefix), true))
+        }
+        Syntax::Plain => Ok(words(config, text, (0, false), false)?.query),
+        Syntax::Phrase => Ok(words(config, text, (0, false), true)?.query),
+        Syntax::Web => web(config, text),
+    }
+}
+
+/// The normal forms of a text as one operand.
+fn words(config: Configuration, text: &str, (weights, prefix): (u8, bool), is_phrase: bool) -> Result<Partial> {
+    let (mut query, mut last) = (Query::default(), 0);
+    analyze(config, text, &mut |Token { place, word, .. }| {
+        let Some(text) = word else { return Ok(()) };
+        let distance = (place - std::mem::replace(&mut last, place)).min(usize::from(MAX_DISTANCE));
+        let op = if is_phrase { Op::Phrase(distance as u16) } else { Op::And };
+        query = std::mem::take(&mut query).join(op, Query::term(Term { text, weights, prefix })?)?;
+        Ok(())
+    })?;
+    Ok(query.into())
+}
+
+fn is_skipped(next: char) -> bool {
+    next.is_whitespace() || "!&|()<".contains(next)
+}
+
+fn web(config: Configuration, text: &str) -> Result<Query> {
+    let (mut any, mut all) = (Query::default(), Query::default());
+    let (mut rest, mut negations, mut after_operand) = (text, 0, false);
+    loop {
+        interrupt::spend(1)?;
+        rest = rest.trim_start_matches(is_skipped);
+        if rest.is_empty() {
+            return any.join(Op::Or, all);
+        }
+        if std::mem::take(&mut after_operand) && is_or(rest) {
+            any = any.join(Op::Or, std::mem::take(&mut all))?;
+            rest = &rest[2..];
+        } else if let Some(after) = rest.strip_prefix('-') {
+            (rest, negations) = (after, negations + 1);
+        } else {
+            let (operand, after) = match rest.strip_prefix('"') {
+                Some(quoted) => quoted.split_once('"').unwrap_or((quoted, "")),
+                None => {
+                    let ends = |(_, next): &(usize, char)| is_skipped(*next) || "\":".contains(*next);
+                    rest.split_at(rest.char_indices().skip(1).find(ends).map_or(rest.len(), |(at, _)| at))
+                }
+            };
+            let operand = words(config, operand, (0, false), true)?.query;
+            all = all.join(Op::And, (0..negations).try_fold(operand, |query, _| query.negated())?)?;
+            (rest, negations, after_operand) = (after, 0, true);
+        }
+    }
+}
+
+/// Whether a text begins with the word `or`, and has something behind it.
+fn is_or(text: &str) -> bool {
+    let Some((_, after)) = text.split_at_checked(2).filter(|(word, _)| word.eq_ignore_ascii_case("or")) else {
+        return false;
+    };
+    let mut after = after.chars();
+    after.next().is_some_and(|next| !next.is_alphanumeric() && !"-_".contains(next))
+        && after.any(|next| !next.is_whitespace())
+}

@@ -1,0 +1,139 @@
+//! Dictionaries: the normal form of a word in a language, and the stop words that have none.
+//!
+//! `stop_words.txt` holds the lists of the Snowball project (BSD licence) as PostgreSQL 15 ships them.
+
+use super::configured;
+use super::parser::{self, KINDS, Kind};
+use crate::Call;
+use frostem::Stemmer;
+use quorate_types::budget::ListBuilder;
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::search::{Configuration, MAX_WORD};
+use quorate_types::{Text, Type, Value};
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
+
+/// Longer words are no words of a language, and are not stemmed.
+const MAX_STEMMED: usize = 1_000;
+
+struct Dictionary {
+    stemmer: Option<Stemmer>,
+    stop_words: BTreeSet<&'static str>,
+    longest_stop_word: usize,
+}
+
+static DICTIONARIES: LazyLock<Vec<Dictionary>> = LazyLock::new(|| {
+    let dictionary = |config: Configuration| {
+        let mut lists = include_str!("stop_words.txt").split('[').filter_map(|list| list.split_once(']'));
+        let list = lists.find(|(language, _)| *language == config.name()).map_or("", |(_, list)| list);
+        let stop_words: BTreeSet<&str> = list.split_ascii_whitespace().collect();
+        // Snowball has since given the name `dutch` to another algorithm.
+        let algorithm = if config.name() == "dutch" { "dutch_porter" } else { config.name() };
+        let longest_stop_word = stop_words.iter().map(|word| word.len()).max().unwrap_or(0);
+        Dictionary { stemmer: Stemmer::try_from_name(algorithm).ok(), stop_words, longest_stop_word }
+    };
+    Configuration::all().map(dictionary).collect()
+});
+
+/// The configuration that an OID or a name means.
+pub fn configuration(value: &Value) -> Result<Configuration> {
+    let found = match value {
+        Value::Oid(oid) => Configuration::from_oid(*oid).ok_or_else(|| oid.to_string()),
+        name => Configuration::named(name.as_str().unwrap_or_default())
+            .ok_or_else(|| format!("\"{}\"", name.as_str().unwrap_or_default())),
+    };
+    found.map_err(|name| {
+        Error::new(SqlState::UNDEFINED_OBJECT, format!("text search configuration {name} does not exist"))
+    })
+}
+
+/// The dictionary for a kind of token; `None` if such tokens are not searched for.
+fn dictionary_of(config: Configuration, kind: Kind) -> Option<Configuration> {
+    match kind {
+        Kind::Blank | Kind::Tag | Kind::Protocol | Kind::Entity => None,
+        Kind::AsciiWord | Kind::AsciiPart | Kind::AsciiHyphenated if matches!(config.name(), "russian" | "hindi") => {
+            Some(Configuration::ENGLISH)
+        }
+        Kind::AsciiWord | Kind::AsciiPart | Kind::AsciiHyphenated => Some(config),
+        Kind::Word | Kind::Part | Kind::Hyphenated => Some(config),
+        _ => Some(Configuration::SIMPLE),
+    }
+}
+
+/// The normal form of a word; `None` for a stop word.
+fn normal_form(dictionary: Configuration, word: &str) -> Option<Text> {
+    let lower: Cow<'_, str> = match word.bytes().all(|byte| byte.is_ascii() && !byte.is_ascii_uppercase()) {
+        true => word.into(),
+        false => word.chars().filter_map(|next| next.to_lowercase().next()).collect(),
+    };
+    let Dictionary { stemmer, stop_words, longest_stop_word } = DICTIONARIES.get(dictionary.0)?;
+    if lower.is_empty() || lower.len() <= *longest_stop_word && stop_words.contains(&*lower) {
+        return None;
+    }
+    let stem = stemmer.filter(|_| lower.len() <= MAX_STEMMED).map(|stemmer| stemmer.stem(&lower));
+    let form = stem.as_deref().filter(|stem| !stem.is_empty()).unwrap_or(&lower);
+    Some(Text::new(&form[..form.floor_char_boundary(MAX_WORD)]))
+}
+
+/// A token of a document.
+pub struct Token<'t> {
+    pub kind: Kind,
+    pub text: &'t str,
+    /// The number of words so far, stop words included.
+    pub place: usize,
+    /// Its normal form, if it is searched for.
+    pub word: Option<Text>,
+}
+
+/// Visits the tokens of a text with their normal forms. Tokens that are too long for a vector are left out.
+pub fn analyze<'t>(config: Configuration, text: &'t str, visit: &mut dyn FnMut(Token<'t>) -> Result<()>) -> Result<()> {
+    let mut place = 0;
+    parser::parse(text, &mut |kind, text| {
+        let dictionary = dictionary_of(config, kind).filter(|_| text.len() <= MAX_WORD);
+        place += usize::from(dictionary.is_some());
+        visit(Token { kind, text, place, word: dictionary.and_then(|dictionary| normal_form(dictionary, text)) })
+    })
+}
+
+fn array(values: impl IntoIterator<Item = Value>, element: Type) -> Result<Value> {
+    Ok(ListBuilder::collect(values.into_iter().map(Ok))?.finish(element))
+}
+
+pub(super) fn lexize(call: &Call<'_>) -> Result<Value> {
+    array(normal_form(configuration(call.arg(0))?, call.text(1)).map(Value::Text), Type::Text)
+}
+
+fn default_parser(name: &str) -> Result<()> {
+    if name.strip_prefix("pg_catalog.").unwrap_or(name) == "default" {
+        return Ok(());
+    }
+    Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("text search parser \"{name}\" does not exist")))
+}
+
+pub(super) fn tokens(call: &Call<'_>) -> Result<Value> {
+    default_parser(call.text(0))?;
+    let mut rows = ListBuilder::default();
+    parser::parse(call.text(1), &mut |kind, text| {
+        rows.push(Value::Record([Value::Int4(kind as i32), text.into()].into()))
+    })?;
+    Ok(rows.finish(Type::Record))
+}
+
+pub(super) fn kinds(call: &Call<'_>) -> Result<Value> {
+    default_parser(call.text(0))?;
+    let row = |((alias, about), id): ((&str, &str), i32)| Value::Record([id.into(), alias.into(), about.into()].into());
+    array(KINDS.into_iter().zip(1..).map(row), Type::Record)
+}
+
+pub(super) fn debug(call: &Call<'_>) -> Result<Value> {
+    let ((config, call), mut rows) = (configured(call)?, ListBuilder::default());
+    analyze(config, call.text(0), &mut |Token { kind, text, word, .. }| {
+        let (alias, about) = KINDS[kind as usize - 1];
+        let dictionary = dictionary_of(config, kind).map(|dictionary| Value::Oid(dictionary.dictionary_oid()));
+        let words = if dictionary.is_some() { array(word.map(Value::Text), Type::Text)? } else { Value::Null };
+        let all = array(dictionary.clone(), Type::Oid)?;
+        rows.push(Value::Record([alias.into(), about.into(), text.into(), all, dictionary.into(), words].into()))
+    })?;
+    Ok(rows.finish(Type::Record))
+}

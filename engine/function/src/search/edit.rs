@@ -1,0 +1,138 @@
+//! Functions that take vectors and queries apart and put them together.
+
+use crate::Call;
+use quorate_types::budget::ListBuilder;
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::search::{Lexeme, MAX_POSITIONS, Node, Op, Operand, Position, Query, VectorBuilder, lexemes};
+use quorate_types::{Type, Value, stack};
+use std::collections::BTreeSet;
+
+/// A vector made of the words of the first argument.
+fn rebuilt(call: &Call<'_>, mut add: impl FnMut(&mut VectorBuilder, Lexeme<'_>) -> Result<()>) -> Result<Value> {
+    let mut vector = VectorBuilder::default();
+    lexemes(call.arg(0)).try_for_each(|word| add(&mut vector, word))?;
+    vector.finish(MAX_POSITIONS)
+}
+
+/// The elements of an array, or a value that is none.
+fn elements(value: &Value) -> &[Value] {
+    crate::value::as_array(value).map_or(std::slice::from_ref(value), |array| array.values())
+}
+
+fn strings(value: &Value) -> BTreeSet<&str> {
+    elements(value).iter().filter_map(Value::as_str).collect()
+}
+
+fn weight(letter: &Value) -> Result<u8> {
+    let letter = letter.as_str().unwrap_or_default();
+    let unknown = || Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("unrecognized weight: \"{letter}\""));
+    letter.chars().next().and_then(Position::weight_of).ok_or_else(unknown)
+}
+
+pub(super) fn length(call: &Call<'_>) -> Result<Value> {
+    Ok(Value::Int4(lexemes(call.arg(0)).count() as i32))
+}
+
+pub(super) fn strip(call: &Call<'_>) -> Result<Value> {
+    rebuilt(call, |vector, word| vector.push(word.text, None))
+}
+
+pub(super) fn set_weight(call: &Call<'_>) -> Result<Value> {
+    let (weight, only) = (weight(call.arg(1))?, call.given(2).map(strings));
+    rebuilt(call, |vector, word| {
+        let is_meant = only.as_ref().is_none_or(|only| only.contains(word.text));
+        vector.push_all(
+            word.text,
+            word.positions().map(|it| if is_meant { Position::new(it.place(), weight) } else { it }),
+        )
+    })
+}
+
+pub(super) fn delete(call: &Call<'_>) -> Result<Value> {
+    let deleted = strings(call.arg(1));
+    rebuilt(call, |vector, word| match deleted.contains(word.text) {
+        true => Ok(()),
+        false => vector.push_all(word.text, word.positions()),
+    })
+}
+
+pub(super) fn filter(call: &Call<'_>) -> Result<Value> {
+    let kept = elements(call.arg(1)).iter().map(weight).collect::<Result<BTreeSet<u8>>>()?;
+    rebuilt(call, |vector, word| {
+        word.positions().filter(|it| kept.contains(&it.weight())).try_for_each(|it| vector.push(word.text, Some(it)))
+    })
+}
+
+/// `||`: the places of the second vector follow those of the first.
+pub(super) fn concat(call: &Call<'_>) -> Result<Value> {
+    let last = lexemes(call.arg(0)).flat_map(Lexeme::positions).map(Position::place).max().unwrap_or(0);
+    let mut vector = VectorBuilder::default();
+    for (side, shift) in [(call.arg(0), 0), (call.arg(1), last)] {
+        for word in lexemes(side) {
+            vector.push_all(word.text, word.positions().map(|it| Position::new(it.place() + shift, it.weight())))?;
+        }
+    }
+    vector.finish(MAX_POSITIONS)
+}
+
+pub(super) fn to_array(call: &Call<'_>) -> Result<Value> {
+    Ok(ListBuilder::collect(lexemes(call.arg(0)).map(|word| Ok(word.text.into())))?.finish(Type::Text))
+}
+
+pub(super) fn from_array(call: &Call<'_>) -> Result<Value> {
+    let mut vector = VectorBuilder::default();
+    for word in elements(call.arg(0)) {
+        match word.as_str() {
+            None => return Err(Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, "lexeme array may not contain nulls")),
+            Some("") => {
+                let message = "lexeme array may not contain empty strings";
+                return Err(Error::new(SqlState::ZERO_LENGTH_CHARACTER_STRING, message));
+            }
+            Some(word) => vector.push(word, None)?,
+        }
+    }
+    vector.finish(MAX_POSITIONS)
+}
+
+pub(super) fn unnest(call: &Call<'_>) -> Result<Value> {
+    let row = |word: Lexeme<'_>| {
+        let list = |value: fn(Position) -> Value, ty: Type| match word.has_positions() {
+            true => ListBuilder::collect(word.positions().map(|it| Ok(value(it)))).map(|list| list.finish(ty)),
+            false => Ok(Value::Null),
+        };
+        let places = list(|it| Value::Int2(it.place() as i16), Type::Int2)?;
+        let weights = list(|it| it.letter().to_string().into(), Type::Text)?;
+        Ok(Value::Record([word.text.into(), places, weights].into()))
+    };
+    Ok(ListBuilder::collect(lexemes(call.arg(0)).map(row))?.finish(Type::Record))
+}
+
+pub(super) fn join(call: &Call<'_>, op: Op) -> Result<Value> {
+    Ok(Query::of(call.arg(0))?.join(op, Query::of(call.arg(1))?)?.value())
+}
+
+/// `@>`: whether a query has all words of another.
+pub(super) fn contains(whole: &Value, part: &Value) -> Result<Value> {
+    let (whole, part) = (Query::of(whole)?, Query::of(part)?);
+    let words: BTreeSet<&str> = whole.terms().map(|term| term.text.as_str()).collect();
+    Ok(part.terms().all(|term| words.contains(term.text.as_str())).into())
+}
+
+/// `querytree`: the query without its negations, or `T` if nothing is left.
+pub(super) fn indexable_part(call: &Call<'_>) -> Result<Value> {
+    let (query, mut text) = (Query::of(call.arg(0))?, String::new());
+    let Some(root) = query.root() else { return Ok(text.into()) };
+    positive(root)?.write(&mut text);
+    Ok(if text.is_empty() { "T".into() } else { text.into() })
+}
+
+fn positive(operand: Operand<'_>) -> Result<Query> {
+    stack::deeper(|| match operand.node() {
+        Node::Term(term) => Query::term(term.clone()),
+        Node::Not(_) => Ok(Query::default()),
+        Node::Binary(left, op, right) => match (positive(left)?, positive(right)?) {
+            (left, right) if op == Op::Or && left.size().min(right.size()) == 0 => Ok(Query::default()),
+            (left, right) => left.join(op, right),
+        },
+    })
+}

@@ -1,0 +1,102 @@
+//! Whether a query holds for a document.
+//!
+//! Below a phrase operator, an operand stands for the places at which its matches end. A negation stands for all other places.
+
+use quorate_types::error::Result;
+use quorate_types::search::{Lexeme, Node, Op, Operand, Query, Term, lexemes};
+use quorate_types::{Value, interrupt, stack};
+
+/// Tells the ascending places of a word of the query; `None` if it occurs at places that are not known.
+pub(super) type Find<'f> = &'f dyn Fn(&Term) -> Option<Vec<usize>>;
+
+/// `@@`
+pub(super) fn matches(vector: &Value, query: &Query) -> Result<Value> {
+    let words: Vec<Lexeme<'_>> = lexemes(vector).collect();
+    let find = |term: &Term| {
+        let mut places = Vec::new();
+        for word in matching(&words, term) {
+            if !word.has_positions() {
+                return None;
+            }
+            places.extend(word.positions().filter(|it| term.matches_weight(it.weight())).map(|it| it.place()));
+        }
+        places.sort_unstable();
+        places.dedup();
+        Some(places)
+    };
+    query.root().map_or(Ok(false), |root| holds(root, &find)).map(Value::Bool)
+}
+
+/// The words of a vector that a word of a query stands for.
+pub(super) fn matching<'w, 'v>(words: &'w [Lexeme<'v>], term: &Term) -> &'w [Lexeme<'v>] {
+    let rest = &words[words.partition_point(|word| word.text < term.text.as_str())..];
+    &rest[..rest.partition_point(|word| term.matches_word(word.text))]
+}
+
+pub(super) fn holds(operand: Operand<'_>, find: Find<'_>) -> Result<bool> {
+    interrupt::spend(1)?;
+    stack::deeper(|| {
+        Ok(match operand.node() {
+            Node::Term(term) => find(term).is_none_or(|places| !places.is_empty()),
+            Node::Not(input) => !holds(input, find)?,
+            Node::Binary(left, Op::And, right) => holds(left, find)? && holds(right, find)?,
+            Node::Binary(left, Op::Or, right) => holds(left, find)? || holds(right, find)?,
+            Node::Binary(_, Op::Phrase(_), _) => ends(operand, find)?.is_some_and(|ends| !ends.is_none()),
+        })
+    })
+}
+
+/// The places at which the matches of an operand end.
+#[derive(Default)]
+struct Ends {
+    places: Vec<usize>,
+    /// It matches everywhere but at `places`.
+    negated: bool,
+    /// The distance from the first word of a match to its last.
+    width: usize,
+}
+
+impl Ends {
+    fn is_none(&self) -> bool {
+        self.places.is_empty() && !self.negated
+    }
+}
+
+/// `None` if the answer depends on places that are not known.
+fn ends(operand: Operand<'_>, find: Find<'_>) -> Result<Option<Ends>> {
+    let below = |operand| stack::deeper(|| ends(operand, find));
+    let (left, op, right) = match operand.node() {
+        Node::Term(term) => return Ok(find(term).map(|places| Ends { places, ..Ends::default() })),
+        Node::Not(input) => return Ok(below(input)?.map(|ends| Ends { negated: !ends.negated, ..ends })),
+        Node::Binary(left, op, right) => (below(left)?, op, below(right)?),
+    };
+    let failed = [&left, &right].map(|side| side.as_ref().is_some_and(Ends::is_none));
+    if if op == Op::Or { failed == [true; 2] } else { failed.contains(&true) } {
+        return Ok(Some(Ends::default()));
+    }
+    let (Some(left), Some(right)) = (left, right) else { return Ok(None) };
+    interrupt::spend(1 + left.places.len() + right.places.len())?;
+    let width_of = |side: &Ends| if side.is_none() { 0 } else { side.width };
+    // Matches of different widths begin at the same place.
+    let (width, shifts) = match op {
+        Op::Phrase(distance) => {
+            let shift = usize::from(distance) + right.width;
+            (left.width + shift, [shift, 0])
+        }
+        Op::And | Op::Or => {
+            let width = width_of(&left).max(width_of(&right));
+            (width, [width - width_of(&left), width - width_of(&right)])
+        }
+    };
+    let combine = |a: bool, b: bool| if op == Op::Or { a || b } else { a && b };
+    let negated = combine(left.negated, right.negated);
+    let is_at = |side: &Ends, shift: usize, place: usize| {
+        place.checked_sub(shift).is_some_and(|own| side.places.binary_search(&own).is_ok()) != side.negated
+    };
+    let sides = [&left, &right].into_iter().zip(shifts);
+    let mut places: Vec<usize> = sides.flat_map(|(side, shift)| side.places.iter().map(move |it| it + shift)).collect();
+    places.sort_unstable();
+    places.dedup();
+    places.retain(|place| combine(is_at(&left, shifts[0], *place), is_at(&right, shifts[1], *place)) != negated);
+    Ok(Some(Ends { places, negated, width }))
+}

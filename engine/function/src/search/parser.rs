@@ -1,0 +1,362 @@
+//! Cuts a document into tokens of the kinds that PostgreSQL's default parser has.
+//!
+//! Each rule gets the place at which a token would begin, and gives the place behind its longest match. A compound token is
+//! followed by its parts: `a-b` by `a`, `-` and `b`; a URL by its host and path.
+
+use quorate_types::error::Result;
+use quorate_types::interrupt;
+use unicode_normalization::char::is_combining_mark;
+
+/// The kinds of tokens, numbered as in `ts_token_type`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Kind {
+    AsciiWord = 1,
+    Word,
+    NumWord,
+    Email,
+    Url,
+    Host,
+    Scientific,
+    Version,
+    NumPart,
+    Part,
+    AsciiPart,
+    Blank,
+    Tag,
+    Protocol,
+    NumHyphenated,
+    AsciiHyphenated,
+    Hyphenated,
+    UrlPath,
+    File,
+    Float,
+    Int,
+    Unsigned,
+    Entity,
+}
+
+/// The alias and the description of each kind.
+pub const KINDS: [(&str, &str); 23] = [
+    ("asciiword", "Word, all ASCII"),
+    ("word", "Word, all letters"),
+    ("numword", "Word, letters and digits"),
+    ("email", "Email address"),
+    ("url", "URL"),
+    ("host", "Host"),
+    ("sfloat", "Scientific notation"),
+    ("version", "Version number"),
+    ("hword_numpart", "Hyphenated word part, letters and digits"),
+    ("hword_part", "Hyphenated word part, all letters"),
+    ("hword_asciipart", "Hyphenated word part, all ASCII"),
+    ("blank", "Space symbols"),
+    ("tag", "XML tag"),
+    ("protocol", "Protocol head"),
+    ("numhword", "Hyphenated word, letters and digits"),
+    ("asciihword", "Hyphenated word, all ASCII"),
+    ("hword", "Hyphenated word, all letters"),
+    ("url_path", "URL path"),
+    ("file", "File or path name"),
+    ("float", "Decimal notation"),
+    ("int", "Signed integer"),
+    ("uint", "Unsigned integer"),
+    ("entity", "XML entity"),
+];
+
+impl Kind {
+    /// Whether the tokens that follow repeat its text.
+    pub fn is_compound(self) -> bool {
+        matches!(self, Kind::Url | Kind::NumHyphenated | Kind::AsciiHyphenated | Kind::Hyphenated)
+    }
+}
+
+/// Gets each token in turn.
+pub type Visit<'v, 't> = &'v mut dyn FnMut(Kind, &'t str) -> Result<()>;
+
+/// Visits the tokens of a text.
+pub fn parse<'t>(text: &'t str, visit: Visit<'_, 't>) -> Result<()> {
+    let (mut scanner, mut at) = (Scanner { text, in_script: false }, 0);
+    while at < text.len() {
+        interrupt::spend(4)?;
+        let (kind, end) = scanner.token(at);
+        visit(kind, &text[at..end])?;
+        at = if kind.is_compound() { scanner.parts(kind, at, end, visit)? } else { end };
+    }
+    Ok(())
+}
+
+struct Scanner<'t> {
+    text: &'t str,
+    /// Within `<script>` or `<style>`, where all but tags is blank.
+    in_script: bool,
+}
+
+fn is_letter(next: char) -> bool {
+    // The digits of other scripts count as letters.
+    next.is_alphabetic() || next.is_numeric() && ('\u{600}'..'\u{2000}').contains(&next)
+}
+
+fn is_name_byte(byte: u8) -> bool {
+    byte.is_ascii_alphanumeric() || byte == b'_'
+}
+
+/// Chooses among three kinds by the characters of a word: only ASCII letters, any letters, or digits too.
+fn classify(word: &str, [ascii, letters, mixed]: [Kind; 3]) -> Kind {
+    if word.bytes().any(|byte| byte.is_ascii_digit()) {
+        mixed
+    } else if word.is_ascii() {
+        ascii
+    } else {
+        letters
+    }
+}
+
+impl<'t> Scanner<'t> {
+    /// The byte at a place; 0 behind the end.
+    fn byte(&self, at: usize) -> u8 {
+        self.text.as_bytes().get(at).copied().unwrap_or(0)
+    }
+
+    fn is(&self, at: usize, test: impl Fn(char) -> bool) -> bool {
+        self.text.get(at..).and_then(|rest| rest.chars().next()).is_some_and(test)
+    }
+
+    /// The place behind the characters that pass a test.
+    fn skip(&self, at: usize, test: impl Fn(char) -> bool) -> usize {
+        let rest = self.text.get(at..).unwrap_or_default();
+        at + rest.find(|next| !test(next)).unwrap_or(rest.len())
+    }
+
+    fn digits(&self, at: usize) -> usize {
+        self.skip(at, |next| next.is_ascii_digit())
+    }
+
+    fn word_end(&self, at: usize) -> usize {
+        self.skip(at, |next| {
+            next.is_ascii_alphanumeric() || !next.is_ascii() && (is_letter(next) || is_combining_mark(next))
+        })
+    }
+
+    fn token(&mut self, at: usize) -> (Kind, usize) {
+        let found = match self.byte(at) {
+            b'<' => self.tag(at).map(|end| (Kind::Tag, end)),
+            _ if self.in_script => None,
+            b'0'..=b'9' => Some(self.unsigned(at)),
+            b'-' | b'+' => self.signed(at),
+            b'&' => self.entity(at).map(|end| (Kind::Entity, end)),
+            b'~' | b'/' | b'.' => self.path(at).map(|end| (Kind::File, end)),
+            _ if self.is(at, is_letter) => Some(self.word(at)),
+            _ => None,
+        };
+        found.unwrap_or_else(|| {
+            let goes_on = |next: char| {
+                next != '<' && (self.in_script || !("-+&/".contains(next) || next.is_ascii_digit() || is_letter(next)))
+            };
+            (Kind::Blank, self.skip(self.text.ceil_char_boundary(at + 1), goes_on))
+        })
+    }
+
+    fn word(&self, at: usize) -> (Kind, usize) {
+        let end = self.word_end(at);
+        let kind = classify(&self.text[at..end], [Kind::AsciiWord, Kind::Word, Kind::NumWord]);
+        let is_ascii = || self.text[at..end].is_ascii();
+        if matches!(self.byte(end), b'.' | b'-' | b'_' | b'@')
+            && is_ascii()
+            && let Some(address) = self.address(at)
+        {
+            return address;
+        }
+        let longer = match self.byte(end) {
+            b'-' => self.hyphenated(at, end),
+            _ if kind == Kind::Word => None,
+            b'@' => self.host(end + 1, false).map(|(_, end)| (Kind::Email, end)),
+            b'/' => self.path(end).map(|end| (Kind::File, end)),
+            b'.' if is_name_byte(self.byte(end + 1)) => self.path(end + 1).map(|end| (Kind::File, end)),
+            b':' if kind == Kind::AsciiWord && self.text[end..].starts_with("://") => Some((Kind::Protocol, end + 3)),
+            _ => None,
+        };
+        longer.unwrap_or((kind, end))
+    }
+
+    /// The end of a part of a hyphenated word: digits alone are none.
+    fn part(&self, at: usize) -> Option<usize> {
+        let letters = self.digits(at);
+        (self.is(letters, is_letter) || letters > at && self.is(letters, is_combining_mark)).then(|| self.word_end(at))
+    }
+
+    fn hyphenated(&self, at: usize, first: usize) -> Option<(Kind, usize)> {
+        let mut end = self.part(first + 1)?;
+        while self.byte(end) == b'-'
+            && let Some(further) = self.part(end + 1)
+        {
+            end = further;
+        }
+        Some((classify(&self.text[at..end], [Kind::AsciiHyphenated, Kind::Hyphenated, Kind::NumHyphenated]), end))
+    }
+
+    /// Visits the parts of a compound token; returns the place at which the next token begins.
+    fn parts(&self, kind: Kind, start: usize, end: usize, visit: Visit<'_, 't>) -> Result<usize> {
+        let whole = &self.text[start..end];
+        if kind == Kind::Url {
+            let (host, path) = whole.split_at(whole.find('/').unwrap_or(0));
+            visit(Kind::Host, host)?;
+            return visit(Kind::UrlPath, path).map(|()| end);
+        }
+        for (at, part) in whole.split('-').enumerate() {
+            if at > 0 {
+                visit(Kind::Blank, "-")?;
+            }
+            visit(classify(part, [Kind::AsciiPart, Kind::Part, Kind::NumPart]), part)?;
+        }
+        // A number behind the word gets no sign from the hyphen.
+        let is_hyphen = self.byte(end) == b'-' && self.byte(end + 1).is_ascii_digit();
+        if is_hyphen { visit(Kind::Blank, "-").map(|()| end + 1) } else { Ok(end) }
+    }
+
+    fn unsigned(&self, at: usize) -> (Kind, usize) {
+        let end = self.digits(at);
+        let longer = self.exponent(end).or_else(|| match self.byte(end) {
+            b'.' => self.address(at).or_else(|| self.fraction(end)),
+            b'-' | b'_' | b'@' => self.address(at),
+            b'/' => self.path(end).map(|end| (Kind::File, end)),
+            _ => (self.word_end(at) > end).then(|| self.word(at)),
+        });
+        longer.unwrap_or((Kind::Unsigned, end))
+    }
+
+    fn signed(&self, at: usize) -> Option<(Kind, usize)> {
+        let end = Some(self.digits(at + 1)).filter(|end| *end > at + 1)?;
+        let number = self.exponent(end).or_else(|| self.fraction(end)).unwrap_or((Kind::Int, end));
+        (number.0 != Kind::Version).then_some(number)
+    }
+
+    /// The rest of a number or version from its first point.
+    fn fraction(&self, point: usize) -> Option<(Kind, usize)> {
+        let group =
+            |at: usize| (self.byte(at) == b'.' && self.byte(at + 1).is_ascii_digit()).then(|| self.digits(at + 1));
+        let end = group(point)?;
+        match std::iter::successors(group(end), |end| group(*end)).last() {
+            Some(end) => Some((Kind::Version, end)),
+            None => self.exponent(end).or(Some((Kind::Float, end))),
+        }
+    }
+
+    fn exponent(&self, at: usize) -> Option<(Kind, usize)> {
+        let digits = at + 1 + usize::from(matches!(self.byte(at + 1), b'+' | b'-'));
+        let is_exponent = matches!(self.byte(at), b'e' | b'E') && self.byte(digits).is_ascii_digit();
+        is_exponent.then(|| (Kind::Scientific, self.digits(digits)))
+    }
+
+    /// A host, an email address or a URL.
+    fn address(&self, at: usize) -> Option<(Kind, usize)> {
+        let (kind, end) = self.host(at, true)?;
+        if kind == Kind::Email || self.byte(end) != b'/' {
+            return Some((kind, end));
+        }
+        let path = self.skip(end + 1, |next| next.is_ascii_graphic() && !"\"<>\\^`{|}".contains(next));
+        Some(if path > end + 1 { (Kind::Url, path) } else { (kind, end) })
+    }
+
+    /// Labels between `.`, `-` and `_`, up to the last that follows a point and has two or more letters and no digit.
+    fn host(&self, start: usize, may_be_email: bool) -> Option<(Kind, usize)> {
+        let (mut at, mut found) = (start, None);
+        while self.byte(at).is_ascii_alphanumeric() && !interrupt::stopped(1) {
+            let end = self.skip(at, |next| next.is_ascii_alphanumeric());
+            let is_domain = at > start && self.byte(at - 1) == b'.' && end - at >= 2;
+            if is_domain && self.text[at..end].bytes().all(|byte| byte.is_ascii_alphabetic()) {
+                let has_port = self.byte(end) == b':' && self.byte(end + 1).is_ascii_digit();
+                found = Some((Kind::Host, if has_port { self.digits(end + 1) } else { end }));
+            }
+            match self.byte(end) {
+                b'.' | b'-' | b'_' => at = end + 1,
+                b'@' if may_be_email => return self.host(end + 1, false).map(|(_, end)| (Kind::Email, end)).or(found),
+                _ => break,
+            }
+        }
+        found
+    }
+
+    /// The end of a file's name from a separator, or from within the name.
+    fn path(&self, start: usize) -> Option<usize> {
+        let (mut at, mut found) = (start, None);
+        while !interrupt::stopped(1) {
+            let after_slash = at > start && self.byte(at - 1) == b'/';
+            let may_begin = at == start || after_slash;
+            at = match (self.byte(at), self.byte(at + 1)) {
+                (byte, _) if is_name_byte(byte) => {
+                    let end = self.skip(at, |next| next.is_ascii_alphanumeric() || next == '_' || next == '-');
+                    found = Some(end);
+                    end + usize::from(self.byte(end) == b'.' && is_name_byte(self.byte(end + 1)))
+                }
+                (b'/', _) if !after_slash => at + 1,
+                (b'~', next) if may_begin && (next == b'/' || is_name_byte(next)) => at + 1,
+                (b'.', b'.') if may_begin && matches!(self.byte(at + 2), 0 | b'/' | b' ' | b'\t'..=b'\r') => {
+                    found = Some(at + 2);
+                    at + 2
+                }
+                (b'.', next) if may_begin && next == b'/' || after_slash && is_name_byte(next) => at + 1,
+                _ => break,
+            };
+        }
+        found
+    }
+
+    fn entity(&self, at: usize) -> Option<usize> {
+        let (start, end) = match (self.byte(at + 1), self.byte(at + 2)) {
+            (b'#', b'x' | b'X') => (at + 3, self.skip(at + 3, |next| next.is_ascii_hexdigit())),
+            (b'#', _) => (at + 2, self.digits(at + 2)),
+            _ => (at + 1, self.xml_name(at + 1)?),
+        };
+        (end > start && self.byte(end) == b';').then_some(end + 1)
+    }
+
+    fn xml_name(&self, at: usize) -> Option<usize> {
+        let begins = self.byte(at).is_ascii_alphabetic() || matches!(self.byte(at), b':' | b'_');
+        begins.then(|| self.skip(at, |next| next.is_alphanumeric() || ":_.-".contains(next)))
+    }
+
+    fn tag(&mut self, at: usize) -> Option<usize> {
+        let name_end = match (self.byte(at + 1), self.byte(at + 2)) {
+            (b'!', b'-') if self.byte(at + 3) == b'-' => {
+                let length = self.text[at + 4..].find("-->");
+                let is_stopped = interrupt::stopped(length.unwrap_or(self.text.len() - at) / 64);
+                return length.filter(|_| !is_stopped).map(|length| at + 4 + length + 3);
+            }
+            (b'!', b'D' | b'd') | (b'?', b'x') => return self.attributes(at + 3),
+            (b'/', first) if first.is_ascii_alphabetic() => self.xml_name(at + 2)?,
+            _ => self.xml_name(at + 1)?,
+        };
+        if self.text[name_end..].starts_with("/>") {
+            return Some(name_end + 2);
+        }
+        if self.byte(name_end) != b'>' && !self.is(name_end, char::is_whitespace) {
+            return None;
+        }
+        let name = &self.text[at + 1..name_end];
+        if ["script", "style"].iter().any(|known| known.eq_ignore_ascii_case(name.trim_start_matches('/'))) {
+            self.in_script = !name.starts_with('/');
+        }
+        self.attributes(name_end)
+    }
+
+    /// The place behind the `>` that ends a tag.
+    fn attributes(&self, mut at: usize) -> Option<usize> {
+        loop {
+            at = self
+                .skip(at, |next| next.is_ascii_alphanumeric() || next.is_whitespace() || "=-_#/:.&?%~".contains(next));
+            let quote = self.byte(at);
+            at += 1;
+            match quote {
+                b'>' => return Some(at),
+                b'"' | b'\'' => {}
+                _ => return None,
+            }
+            while self.byte(at) != quote {
+                if at >= self.text.len() || interrupt::stopped(1) {
+                    return None;
+                }
+                at += 1 + usize::from(self.byte(at) == b'\\');
+            }
+            at += 1;
+        }
+    }
+}

@@ -1,0 +1,162 @@
+//! The values of full text search.
+//!
+//! ```text
+//!   tsvector    'cat':3 'fat':2A,4      words with their places and weights         vector.rs
+//!   tsquery     'fat' <-> 'cat':*       a condition on those                        query.rs, query_text.rs
+//! ```
+//! Both are stored as bytes in PostgreSQL's binary format. The parser of documents, the dictionaries and the matching are in
+//! `quorate_function`.
+
+mod query;
+mod query_text;
+mod vector;
+
+pub use query::{MAX_DISTANCE, Node, Op, Operand, Partial, Query, Term};
+pub use query_text::parse_query;
+pub use vector::{Lexeme, MAX_PLACE, MAX_POSITIONS, Position, VectorBuilder, lexemes};
+pub(crate) use vector::{parse_vector, receive_vector, write_vector};
+
+use crate::oid::Oid;
+
+/// The most bytes of a word.
+pub const MAX_WORD: usize = 2_046;
+
+/// The OID of the dictionary that the function `unaccent` takes.
+pub const UNACCENT_DICTIONARY: Oid = 13_799;
+
+/// The configurations, each with a dictionary of the same language. Values store their OIDs, so new ones are appended.
+pub const CONFIGURATIONS: [&str; 29] = [
+    "simple",
+    "arabic",
+    "armenian",
+    "basque",
+    "catalan",
+    "danish",
+    "dutch",
+    "english",
+    "finnish",
+    "french",
+    "german",
+    "greek",
+    "hindi",
+    "hungarian",
+    "indonesian",
+    "irish",
+    "italian",
+    "lithuanian",
+    "nepali",
+    "norwegian",
+    "portuguese",
+    "romanian",
+    "russian",
+    "serbian",
+    "spanish",
+    "swedish",
+    "tamil",
+    "turkish",
+    "yiddish",
+];
+
+/// A text search configuration, by its place in [`CONFIGURATIONS`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Configuration(pub usize);
+
+impl Configuration {
+    pub const SIMPLE: Configuration = Configuration(0);
+    pub const ENGLISH: Configuration = Configuration(7);
+
+    /// All of them.
+    pub fn all() -> impl Iterator<Item = Configuration> {
+        (0..CONFIGURATIONS.len()).map(Configuration)
+    }
+
+    /// The configuration that a name in a string means.
+    pub fn named(name: &str) -> Option<Configuration> {
+        let name = bare(name);
+        CONFIGURATIONS.iter().position(|known| known.eq_ignore_ascii_case(name)).map(Configuration)
+    }
+
+    /// The configuration whose dictionary has this name.
+    pub fn of_dictionary(name: &str) -> Option<Configuration> {
+        Configuration::all().find(|known| known.dictionary_name().eq_ignore_ascii_case(bare(name)))
+    }
+
+    /// The configuration with this OID, or whose dictionary has it.
+    pub fn from_oid(oid: Oid) -> Option<Configuration> {
+        Configuration::all().find(|known| known.oid() == oid || known.dictionary_oid() == oid)
+    }
+
+    pub fn name(self) -> &'static str {
+        CONFIGURATIONS.get(self.0).copied().unwrap_or_default()
+    }
+
+    /// The OID in `pg_ts_config`.
+    pub fn oid(self) -> Oid {
+        if self == Configuration::SIMPLE { 3_748 } else { 13_700 + self.0 as Oid }
+    }
+
+    /// The name in `pg_ts_dict`.
+    pub fn dictionary_name(self) -> String {
+        if self == Configuration::SIMPLE { "simple".to_owned() } else { format!("{}_stem", self.name()) }
+    }
+
+    /// The OID in `pg_ts_dict`.
+    pub fn dictionary_oid(self) -> Oid {
+        if self == Configuration::SIMPLE { 3_765 } else { 13_750 + self.0 as Oid }
+    }
+}
+
+fn bare(name: &str) -> &str {
+    let name = name.trim();
+    name.strip_prefix("pg_catalog.").unwrap_or(name).trim_matches('"')
+}
+
+/// Reads a word from the front of `rest`: in quotes, or up to a blank or a character that `ends` it. `None` if it is malformed.
+fn read_word(rest: &mut &str, ends: fn(char) -> bool) -> Option<String> {
+    let is_quoted = rest.starts_with('\'');
+    let (mut chars, mut word) = (rest[usize::from(is_quoted)..].chars(), String::new());
+    loop {
+        let here = chars.as_str();
+        match chars.next() {
+            Some('\\') => word.push(chars.next()?),
+            Some('\'') if is_quoted && chars.as_str().starts_with('\'') => word.push(chars.next()?),
+            Some('\'') if is_quoted => {
+                *rest = chars.as_str();
+                break;
+            }
+            None if is_quoted => return None,
+            Some(next) if is_quoted || !(next.is_whitespace() || ends(next) || next == ':' && !word.is_empty()) => {
+                word.push(next);
+            }
+            _ => {
+                *rest = here;
+                break;
+            }
+        }
+    }
+    (!word.is_empty()).then_some(word)
+}
+
+fn write_word(word: &str, out: &mut String) {
+    out.push('\'');
+    for next in word.chars() {
+        if next == '\'' || next == '\\' {
+            out.push(next);
+        }
+        out.push(next);
+    }
+    out.push('\'');
+}
+
+/// Takes the bytes up to a zero from the front of `rest`.
+fn take_word<'a>(rest: &mut &'a [u8]) -> Option<&'a str> {
+    let (word, after) = rest.split_at(rest.iter().position(|byte| *byte == 0)?);
+    *rest = &after[1..];
+    std::str::from_utf8(word).ok()
+}
+
+fn take<const N: usize>(rest: &mut &[u8]) -> Option<[u8; N]> {
+    let (first, after) = rest.split_first_chunk::<N>()?;
+    *rest = after;
+    Some(*first)
+}

@@ -1,0 +1,284 @@
+//! `tsquery`: a tree of words and operators. It is kept flat in postfix order, so that a subtree is a slice.
+//!
+//! ```text
+//!   stored, from the last item to the first:   count (i32)   { 01 weights prefix word 00  |  02 operator [distance (u16)] } ...
+//! ```
+
+use super::{MAX_WORD, take, take_word, write_word};
+use crate::binary::malformed;
+use crate::error::{Error, Result, SqlState};
+use crate::{Text, Value, interrupt, stack};
+
+/// The greatest distance of a phrase operator.
+pub const MAX_DISTANCE: u16 = 16_384;
+/// The most words and operators of a query.
+const MAX_ITEMS: usize = 1 << 16;
+
+/// A word of a query.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Term {
+    pub text: Text,
+    /// One bit for each weight that may match; 0 for all.
+    pub weights: u8,
+    /// Matches all words that begin so.
+    pub prefix: bool,
+}
+
+impl Term {
+    pub fn matches_word(&self, word: &str) -> bool {
+        if self.prefix { word.starts_with(self.text.as_str()) } else { word == self.text.as_str() }
+    }
+
+    pub fn matches_weight(&self, weight: u8) -> bool {
+        self.weights == 0 || self.weights >> weight & 1 == 1
+    }
+}
+
+/// A binary operator.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Op {
+    Or,
+    And,
+    /// The right side follows the left one at this distance.
+    Phrase(u16),
+}
+
+impl Op {
+    pub(super) fn precedence(self) -> u8 {
+        match self {
+            Op::Or => 1,
+            Op::And => 2,
+            Op::Phrase(_) => 3,
+        }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Item {
+    Term(Term),
+    Not,
+    /// With the number of items of its right side.
+    Binary(Op, usize),
+}
+
+/// A query; it may be empty.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Query(Vec<Item>);
+
+/// A subtree, which is never empty.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Operand<'a>(&'a [Item]);
+
+/// The root of a subtree.
+pub enum Node<'a> {
+    Term(&'a Term),
+    Not(Operand<'a>),
+    Binary(Operand<'a>, Op, Operand<'a>),
+}
+
+impl<'a> Operand<'a> {
+    pub fn node(self) -> Node<'a> {
+        let (below, root) = self.0.split_at(self.0.len() - 1);
+        match &root[0] {
+            Item::Term(term) => Node::Term(term),
+            Item::Not => Node::Not(Operand(below)),
+            Item::Binary(op, right) => {
+                let (left, right) = below.split_at(below.len() - right);
+                Node::Binary(Operand(left), *op, Operand(right))
+            }
+        }
+    }
+
+    fn write(self, around: u8, out: &mut String) {
+        stack::deeper(|| match self.node() {
+            Node::Term(term) => {
+                write_word(&term.text, out);
+                out.push_str(if term.prefix || term.weights != 0 { ":" } else { "" });
+                out.push_str(if term.prefix { "*" } else { "" });
+                out.extend("ABCD".chars().zip([8, 4, 2, 1]).filter(|(_, bit)| term.weights & bit != 0).map(|it| it.0));
+            }
+            Node::Not(input) => {
+                out.push('!');
+                input.write(4, out);
+            }
+            Node::Binary(left, op, right) => {
+                let own = op.precedence();
+                out.push_str(if own < around { "( " } else { "" });
+                left.write(own, out);
+                match op {
+                    Op::Or => out.push_str(" | "),
+                    Op::And => out.push_str(" & "),
+                    Op::Phrase(1) => out.push_str(" <-> "),
+                    Op::Phrase(distance) => out.push_str(&format!(" <{distance}> ")),
+                }
+                // Phrases are not associative.
+                right.write(own + u8::from(matches!(op, Op::Phrase(_))), out);
+                out.push_str(if own < around { " )" } else { "" });
+            }
+        });
+    }
+}
+
+impl Query {
+    /// The query of one word.
+    pub fn term(term: Term) -> Result<Query> {
+        if term.text.len() > MAX_WORD {
+            let message = format!("word is too long in tsquery: \"{}\"", term.text.as_str());
+            return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
+        }
+        Ok(Query(vec![Item::Term(term)]))
+    }
+
+    /// The whole tree, unless the query is empty.
+    pub fn root(&self) -> Option<Operand<'_>> {
+        (!self.0.is_empty()).then_some(Operand(&self.0))
+    }
+
+    /// The number of words and operators.
+    pub fn size(&self) -> usize {
+        self.0.len()
+    }
+
+    /// The words from left to right.
+    pub fn terms(&self) -> impl Iterator<Item = &Term> {
+        self.0.iter().filter_map(|item| if let Item::Term(term) = item { Some(term) } else { None })
+    }
+
+    /// The opposite; an empty query stays so.
+    pub fn negated(mut self) -> Result<Query> {
+        if self.0.is_empty() {
+            return Ok(self);
+        }
+        self.0.push(Item::Not);
+        self.limited()
+    }
+
+    /// Both queries under an operator; if one is empty, the other.
+    pub fn join(mut self, op: Op, right: Query) -> Result<Query> {
+        let length = right.0.len();
+        let has_both = length > 0 && !self.0.is_empty();
+        interrupt::spend(length)?;
+        self.0.extend(right.0);
+        self.0.extend(has_both.then_some(Item::Binary(op, length)));
+        self.limited()
+    }
+
+    fn limited(self) -> Result<Query> {
+        if self.0.len() <= MAX_ITEMS {
+            return Ok(self);
+        }
+        let message = format!("a tsquery can have at most {MAX_ITEMS} words and operators");
+        Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message))
+    }
+
+    /// The query in a stored value.
+    pub fn of(value: &Value) -> Result<Query> {
+        if let Value::Bytea(bytes) = value { Query::decode(bytes) } else { Err(malformed()) }
+    }
+
+    pub(crate) fn decode(mut rest: &[u8]) -> Result<Query> {
+        let count = u32::from_be_bytes(take(&mut rest).ok_or_else(malformed)?);
+        let items: Option<Vec<Item>> = (0..count).map(|_| take_item(&mut rest)).collect();
+        let mut items = items.filter(|_| rest.is_empty()).ok_or_else(malformed)?;
+        items.reverse();
+        let mut sizes: Vec<usize> = Vec::new();
+        for item in &mut items {
+            let mut operand = || sizes.pop().ok_or_else(malformed);
+            let below = match item {
+                Item::Term(_) => 0,
+                Item::Not => operand()?,
+                Item::Binary(_, right) => {
+                    *right = operand()?;
+                    *right + operand()?
+                }
+            };
+            sizes.push(below + 1);
+        }
+        if sizes.len() > 1 { Err(malformed()) } else { Query(items).limited() }
+    }
+
+    /// The stored value.
+    pub fn value(&self) -> Value {
+        let mut bytes = (self.0.len() as u32).to_be_bytes().to_vec();
+        for item in self.0.iter().rev() {
+            match item {
+                Item::Term(term) => {
+                    bytes.extend([1, term.weights, u8::from(term.prefix)]);
+                    bytes.extend_from_slice(term.text.as_bytes());
+                    bytes.push(0);
+                }
+                Item::Not => bytes.extend([2, 1]),
+                Item::Binary(Op::And, _) => bytes.extend([2, 2]),
+                Item::Binary(Op::Or, _) => bytes.extend([2, 3]),
+                Item::Binary(Op::Phrase(distance), _) => bytes.extend([2, 4].into_iter().chain(distance.to_be_bytes())),
+            }
+        }
+        Value::Bytea(bytes.into())
+    }
+
+    /// Appends the text form.
+    pub fn write(&self, out: &mut String) {
+        if let Some(root) = self.root() {
+            root.write(0, out);
+        }
+    }
+}
+
+fn take_item(rest: &mut &[u8]) -> Option<Item> {
+    Some(match take::<2>(rest)? {
+        [1, weights @ 0..16] => {
+            let [prefix] = take::<1>(rest)?;
+            let word = take_word(rest).filter(|word| (1..=MAX_WORD).contains(&word.len()))?;
+            Item::Term(Term { text: Text::new(word), weights, prefix: prefix != 0 })
+        }
+        [2, 1] => Item::Not,
+        [2, 2] => Item::Binary(Op::And, 0),
+        [2, 3] => Item::Binary(Op::Or, 0),
+        [2, 4] => {
+            let distance = Some(u16::from_be_bytes(take(rest)?)).filter(|distance| *distance <= MAX_DISTANCE)?;
+            Item::Binary(Op::Phrase(distance), 0)
+        }
+        _ => return None,
+    })
+}
+
+/// A query from which stop words are left out. The places that they took at its ends widen the phrases that it becomes part of.
+/// The default is one stop word.
+#[derive(Clone, Debug, Default)]
+pub struct Partial {
+    pub query: Query,
+    before: u16,
+    after: u16,
+}
+
+impl From<Query> for Partial {
+    fn from(query: Query) -> Partial {
+        Partial { query, before: 0, after: 0 }
+    }
+}
+
+impl Partial {
+    pub fn negated(self) -> Result<Partial> {
+        Ok(Partial { query: self.query.negated()?, ..self })
+    }
+
+    pub fn join(self, op: Op, right: Partial) -> Result<Partial> {
+        let sum = |a: u16, b: u16, c: u16| (a + b + c).min(MAX_DISTANCE);
+        let (op, before, after) = match (op, self.query.0.is_empty(), right.query.0.is_empty()) {
+            (Op::Phrase(distance), true, true) => {
+                let width = sum(self.before, distance, right.before);
+                (op, width, width)
+            }
+            (Op::Phrase(distance), true, false) => (op, sum(self.before, distance, right.before), right.after),
+            (Op::Phrase(distance), false, true) => (op, self.before, sum(self.after, distance, right.after)),
+            (Op::Phrase(distance), false, false) => {
+                (Op::Phrase(sum(self.after, distance, right.before)), self.before, right.after)
+            }
+            (_, true, true) => (op, self.before.max(right.before), self.before.max(right.before)),
+            (_, true, false) => (op, right.before, right.after),
+            (_, false, true) => (op, self.before, self.after),
+            (_, false, false) => (op, 0, 0),
+        };
+        Ok(Partial { query: self.query.join(op, right.query)?, before, after })
+    }
+}
