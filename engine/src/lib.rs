@@ -35,6 +35,8 @@
 #![warn(missing_docs)]
 
 pub mod database;
+#[cfg(feature = "http")]
+pub mod http;
 pub mod node;
 pub mod server;
 pub mod session;

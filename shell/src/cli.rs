@@ -1,6 +1,6 @@
 //! The command line: what was typed, as data; and what happens at the end.
 
-use crate::command::{self, bench, cluster, demo, sql, start, version};
+use crate::command::{self, bench, cluster, completions, console, demo, sql, start, version};
 use crate::exit::{Exit, Failure};
 use crate::logging::{self, LogFormat};
 use crate::terminal::{ColorChoice, Terminal};
@@ -37,7 +37,7 @@ pub struct Global {
     #[arg(short, long, global = true, action = ArgAction::Count)]
     pub verbose: u8,
     /// Form of log lines
-    #[arg(long, global = true, value_enum, default_value_t, hide = true, env = "QUORATE_LOG_FORMAT")]
+    #[arg(long, global = true, value_enum, default_value_t, hide_short_help = true, env = "QUORATE_LOG_FORMAT")]
     pub log_format: LogFormat,
 }
 
@@ -51,8 +51,12 @@ enum Command {
     Demo(demo::DemoArgs),
     /// Look at a cluster, let nodes join and leave
     Cluster(cluster::ClusterArgs),
+    /// Print an address that logs in to a node's console
+    Console(console::ConsoleArgs),
     /// Measure and check
     Bench(bench::BenchArgs),
+    /// Print the completions for a shell
+    Completions(completions::CompletionsArgs),
     /// Print the release
     Version(version::VersionArgs),
 }
@@ -75,7 +79,14 @@ impl Command {
 
 /// Runs the program.
 pub fn run() -> ExitCode {
-    let cli = match Cli::try_parse() {
+    let line = match crate::config::with_file(&command(), std::env::args_os().collect()) {
+        Ok(line) => line,
+        Err(failure) => {
+            tell(&failure);
+            return failure.exit.into();
+        }
+    };
+    let cli = match Cli::try_parse_from(line) {
         Ok(cli) => cli,
         Err(error) => return usage(&error),
     };
@@ -89,6 +100,8 @@ pub fn run() -> ExitCode {
         Command::Demo(args) => demo::run(&context, args),
         Command::Cluster(args) => cluster::run(&context, args),
         Command::Bench(args) => bench::run(&context, args),
+        Command::Console(args) => console::run(&context, &args),
+        Command::Completions(args) => completions::run(&args),
         Command::Version(args) => version::run(&args),
     };
     match done {

@@ -17,6 +17,7 @@
 pub mod cli;
 pub mod client;
 pub mod command;
+mod config;
 pub mod exit;
 mod logging;
 pub mod render;

@@ -2,6 +2,7 @@
 
 use super::{Cell, Connection, Param, Row, Statement, Target, TargetError};
 use std::fmt::Write as _;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, NoTls, SimpleQueryMessage};
 
@@ -44,17 +45,57 @@ impl Target for Postgres {
     async fn connect(&self, index: usize) -> Result<Box<dyn Connection>, TargetError> {
         let url = &self.urls[index % self.urls.len()];
         let (client, connection) = tokio_postgres::connect(url, NoTls).await.map_err(error)?;
-        let driver = tokio::spawn(async move {
-            if let Err(error) = connection.await {
-                tracing::debug!(%error, "connection ended");
-            }
-        });
-        Ok(Box::new(Wire { client, protocol: self.protocol, prepared: Vec::new(), text: String::new(), driver }))
+        Ok(Wire::start(client, connection, self.protocol))
     }
 
     fn describe(&self) -> String {
         let places: Vec<String> = self.urls.iter().map(|url| without_secrets(url)).collect();
         format!("{} ({:?} protocol)", places.join(", "), self.protocol).to_lowercase()
+    }
+}
+
+/// A connection that is ready for the startup message, and the login to send over it.
+pub struct Dialled {
+    /// Inside TLS, for one.
+    pub stream: Box<dyn Stream>,
+    pub user: String,
+    pub database: String,
+    pub password: Option<Vec<u8>>,
+}
+
+/// Bytes in both directions.
+pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
+
+/// Opens the connections of a [`Secured`] target.
+#[async_trait::async_trait]
+pub trait Dial: Send + Sync {
+    /// Connection number `index`.
+    async fn dial(&self, index: usize) -> Result<Dialled, TargetError>;
+}
+
+/// The same servers over connections that the caller encrypts, by its own rules for certificates.
+pub struct Secured {
+    pub servers: Postgres,
+    pub dial: Box<dyn Dial>,
+}
+
+#[async_trait::async_trait]
+impl Target for Secured {
+    async fn connect(&self, index: usize) -> Result<Box<dyn Connection>, TargetError> {
+        let Dialled { stream, user, database, password } = self.dial.dial(index).await?;
+        let mut config = tokio_postgres::Config::new();
+        config.user(user).dbname(database).ssl_mode(tokio_postgres::config::SslMode::Disable);
+        if let Some(password) = password {
+            config.password(password);
+        }
+        let (client, connection) = config.connect_raw(stream, NoTls).await.map_err(error)?;
+        Ok(Wire::start(client, connection, self.servers.protocol))
+    }
+
+    fn describe(&self) -> String {
+        format!("{}, TLS", self.servers.describe())
     }
 }
 
@@ -70,6 +111,21 @@ struct Wire {
     prepared: Vec<Option<tokio_postgres::Statement>>,
     text: String,
     driver: tokio::task::JoinHandle<()>,
+}
+
+impl Wire {
+    fn start(
+        client: Client,
+        connection: impl Future<Output = Result<(), tokio_postgres::Error>> + Send + 'static,
+        protocol: Protocol,
+    ) -> Box<dyn Connection> {
+        let driver = tokio::spawn(async move {
+            if let Err(error) = connection.await {
+                tracing::debug!(%error, "connection ended");
+            }
+        });
+        Box::new(Wire { client, protocol, prepared: Vec::new(), text: String::new(), driver })
+    }
 }
 
 impl Drop for Wire {

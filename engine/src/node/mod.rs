@@ -24,6 +24,7 @@
 mod aging;
 mod census;
 mod dispatch;
+mod health;
 mod identity;
 mod images;
 mod info;
@@ -50,6 +51,8 @@ mod upkeep;
 mod version;
 
 pub use census::Outage;
+#[doc(hidden)]
+pub use health::Health;
 pub use images::RAFT as RAFT_MESSAGE;
 pub use membership::TokenStatus;
 pub use metrics::Metrics;
@@ -254,6 +257,12 @@ impl Node {
     /// Begins to give all leaderships to other nodes, ahead of [`Node::shutdown`]. The node keeps its replicas and serves on.
     pub fn drain(&self) {
         self.inner.draining.cancel();
+    }
+
+    /// Whether the node is about to stop.
+    #[must_use]
+    pub fn is_draining(&self) -> bool {
+        self.inner.draining.is_cancelled()
     }
 
     /// Resolves once the node drains, by [`Node::drain`], by `quorate.drain_node(id)` or because it was removed from the cluster:

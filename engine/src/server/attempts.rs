@@ -21,7 +21,7 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(8);
 const REMEMBERED: NonZeroUsize = NonZeroUsize::MIN.saturating_add(9_999);
 
 /// Recent failed logins.
-pub(super) struct Attempts {
+pub(crate) struct Attempts {
     runtime: Runtime,
     /// Held for moments only.
     failed: Mutex<LruCache<(IpAddr, String), Failed>>,
@@ -34,12 +34,12 @@ struct Failed {
 }
 
 impl Attempts {
-    pub(super) fn new(runtime: Runtime) -> Attempts {
+    pub(crate) fn new(runtime: Runtime) -> Attempts {
         Attempts { runtime, failed: Mutex::new(LruCache::new(REMEMBERED)) }
     }
 
     /// Waits for the turn of an attempt.
-    pub(super) async fn turn(&self, from: IpAddr, role: &str) {
+    pub(crate) async fn turn(&self, from: IpAddr, role: &str) {
         let now = self.runtime.now();
         let turn = match self.failed.lock().get_mut(&key(from, role)) {
             Some(failed) if failed.failures >= FREE => {
@@ -53,7 +53,7 @@ impl Attempts {
     }
 
     /// The password was wrong.
-    pub(super) fn failed(&self, from: IpAddr, role: &str) {
+    pub(crate) fn failed(&self, from: IpAddr, role: &str) {
         let now = self.runtime.now();
         let mut all = self.failed.lock();
         let failed = all.get_or_insert_mut(key(from, role), || Failed { failures: 0, turn: now });
@@ -62,7 +62,7 @@ impl Attempts {
     }
 
     /// The password was right.
-    pub(super) fn succeeded(&self, from: IpAddr, role: &str) {
+    pub(crate) fn succeeded(&self, from: IpAddr, role: &str) {
         self.failed.lock().pop(&key(from, role));
     }
 }

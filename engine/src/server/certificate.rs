@@ -37,7 +37,7 @@ const TRYING: Duration = Duration::from_secs(60);
 const MOST_ADDRESSES: usize = 64;
 
 /// Where the certificate comes from, and the one that is shown now.
-pub(super) struct Certificates {
+pub(crate) struct Certificates {
     gateway: Arc<Gateway>,
     source: Source,
     /// Held for moments only.
@@ -61,8 +61,8 @@ struct State {
 }
 
 /// A certificate, ready to be shown.
-pub(super) struct Shown {
-    pub(super) acceptor: TlsAcceptor,
+pub(crate) struct Shown {
+    pub(crate) acceptor: TlsAcceptor,
     /// The server's half of SCRAM-SHA-256-PLUS: both sides prove that they see this certificate.
     pub(super) binding: Option<ScramServerAuth>,
     from: ServerCertificate,
@@ -71,7 +71,7 @@ pub(super) struct Shown {
 
 impl Certificates {
     /// Those that a listener shows; `None` if there is neither an authority nor a file.
-    pub(super) async fn new(gateway: &Arc<Gateway>, options: &ServerOptions) -> Result<Option<Certificates>> {
+    pub(crate) async fn new(gateway: &Arc<Gateway>, options: &ServerOptions) -> Result<Option<Certificates>> {
         let config = |error: &dyn std::fmt::Display| Error::of_kind(ErrorKind::Config, error.to_string());
         options.names.iter().try_for_each(|name| check_server_name(name)).map_err(|error| config(&error))?;
         let source = match &options.certificate {
@@ -90,7 +90,7 @@ impl Certificates {
     }
 
     /// The certificate for a client that has come to the address `at` of this machine.
-    pub(super) async fn shown(&self, at: IpAddr) -> Result<Arc<Shown>> {
+    pub(crate) async fn shown(&self, at: IpAddr) -> Result<Arc<Shown>> {
         if let Some(shown) = self.good(at) {
             return Ok(shown);
         }

@@ -60,6 +60,8 @@ mod startup;
 pub use descriptors::raise_file_limit;
 pub use listener::Listener;
 pub use options::{CertificateFiles, ServerOptions};
+#[cfg(feature = "http")]
+pub(crate) use {attempts::Attempts, certificate::Certificates};
 
 #[cfg(test)]
 mod tests;

@@ -130,6 +130,27 @@ impl RemoteConnector {
         RemoteConnector { asks, ..self }
     }
 
+    /// Whether the connection string demands TLS.
+    pub fn requires_tls(&self) -> bool {
+        self.tls.is_required()
+    }
+
+    /// A connection to the first server for another client of the protocol, encrypted as the connection string wants it.
+    pub async fn dial(&self) -> Result<quorate_bench::target::Dialled, SqlError> {
+        let server = self.servers.first().ok_or_else(|| SqlError::connection("no host was given"))?;
+        let failed = |error: io::Error| SqlError::connection(format!("cannot connect to {}: {error}", server.place()));
+        let socket = tokio::net::TcpStream::connect(server.place()).await.map_err(failed)?;
+        socket.set_nodelay(true).map_err(failed)?;
+        let stream = Box::new(self.tls.secure(socket, &server.host).await?.stream);
+        let password = self.password(server, &self.database);
+        Ok(quorate_bench::target::Dialled {
+            stream,
+            user: self.user.clone(),
+            database: self.database.clone(),
+            password,
+        })
+    }
+
     async fn ask(&self) -> Result<(), SqlError> {
         let prompt = format!("Password for user {}: ", self.user);
         let typed = tokio::task::spawn_blocking(move || rpassword::prompt_password(prompt)).await;

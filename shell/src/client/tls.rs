@@ -103,6 +103,11 @@ impl Tls {
         }
     }
 
+    /// Whether plain text is ruled out.
+    pub(super) fn is_required(&self) -> bool {
+        self.mode >= Mode::Require
+    }
+
     /// Shakes hands with the server `host`, if that is wanted and possible.
     pub(super) async fn secure(&self, mut socket: TcpStream, host: &str) -> Result<Secured, SqlError> {
         let broken = |error: std::io::Error| SqlError::connection(format!("no TLS connection to {host}: {error}"));

@@ -1,7 +1,9 @@
 //! `quorate demo`: a cluster in this process, a shell on it, and ways to break it.
 
 use super::local::{Cluster, Keep, NodeState};
+use super::playground::Playground;
 use super::sql::{converse, run_scripts};
+use super::web::USUAL_PORT;
 use super::{Context, runtime};
 use crate::client::{LocalConnector, SqlError};
 use crate::exit::{Exit, Failure};
@@ -9,10 +11,11 @@ use crate::render::Format;
 use crate::repl::{DemoControl, Options, Shell, Told};
 use async_trait::async_trait;
 use clap::Args;
+use quorate::http::{ConsoleKey, HttpListener};
 use quorate::node::Node;
 use quorate_bench::target::{Connection, Embedded, Row, Target as _, TargetError};
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
@@ -28,7 +31,7 @@ Examples:
 const WATCHING: Duration = Duration::from_secs(15);
 /// Between two looks at it.
 const SETTLE_STEP: Duration = Duration::from_millis(20);
-const MOST_NODES: u64 = 9;
+pub(super) const MOST_NODES: u64 = 9;
 /// How long a node that is to go waits until the others have all replicas.
 const SETTLING: Duration = Duration::from_secs(5);
 
@@ -64,19 +67,26 @@ pub fn run(context: &Context, args: DemoArgs) -> Result<(), Failure> {
     let started = runtime.block_on(Cluster::start(count, &keep, true)).map_err(|error| Failure::of_start(&error))?;
     let cluster = Arc::new(started);
     let interactive = context.terminal.stdin && !args.no_shell;
+    let control = Arc::new(Control { cluster: cluster.clone(), paused: Mutex::default(), console: OnceLock::new() });
+    let playground = Arc::new(Playground::new(cluster.clone(), control.clone()));
+    let bind = |port| runtime.block_on(HttpListener::bind_demo(port, playground.clone()));
+    let console = bind(USUAL_PORT).or_else(|_| bind(0)).ok();
+    let key = console.as_ref().map(|console| control.console.get_or_init(|| console.key().clone()));
     if interactive && !context.global.quiet {
-        greet(&cluster, &args);
+        greet(&cluster, &args, key);
     }
     let connector = Arc::new(LocalConnector::new(cluster.clone()));
     let options =
         Options { format: args.format, keep_going: false, quiet: context.global.quiet, setup: Vec::new(), interactive };
     let shell = Shell::connect(runtime.handle().clone(), connector, options, context.terminal);
     let done = shell.map_err(Failure::from).and_then(|shell| {
-        let mut shell = shell.with_demo(Arc::new(Control { cluster: cluster.clone(), paused: Mutex::default() }));
+        let mut shell = shell.with_demo(control.clone());
         let done = talk(&mut shell, &args, interactive);
         shell.close();
         done
     });
+    drop(console);
+    runtime.block_on(playground.close());
     let stopped = runtime.block_on(cluster.shutdown()).map_err(|error| Failure::of_start(&error));
     done.and(stopped)
 }
@@ -101,7 +111,7 @@ fn made(directory: &PathBuf) -> Result<PathBuf, Failure> {
     Ok(directory.clone())
 }
 
-fn greet(cluster: &Cluster, args: &DemoArgs) {
+fn greet(cluster: &Cluster, args: &DemoArgs, console: Option<&ConsoleKey>) {
     let states = cluster.states();
     let data = match &args.dir {
         Some(directory) => format!("data is kept in {}", directory.display()),
@@ -112,14 +122,18 @@ fn greet(cluster: &Cluster, args: &DemoArgs) {
     if let Some(sql) = states.first().and_then(|state| state.sql) {
         eprintln!("  psql   psql \"postgres://root@{sql}/postgres\"");
     }
+    if let Some(console) = console {
+        eprintln!("  watch  {}", console.login_url());
+    }
     eprintln!("  help   \\?  meta-commands   \\h SELECT  syntax   \\demo  break things");
 }
 
 /// What `\demo` does.
-struct Control {
+pub(super) struct Control {
     cluster: Arc<Cluster>,
     /// The transfer that is paused, if one is. Held for moments only.
     paused: Mutex<Option<Paused>>,
+    console: OnceLock<ConsoleKey>,
 }
 
 /// A transfer between two ranges that has all votes and no outcome.
@@ -142,6 +156,9 @@ impl DemoControl for Control {
             ["stop", node] => (self.number(node)?, self.stop(self.number(node)?).await?),
             ["start", node] => (0, self.start(self.number(node)?).await?),
             ["pause", "pre-commit"] => (0, self.pause().await?),
+            ["console"] => {
+                (0, self.console.get().ok_or_else(|| SqlError::usage("the console found no port"))?.login_url())
+            }
             ["resume"] => (0, self.resume().await?),
             _ => return Ok(None),
         };
@@ -175,7 +192,7 @@ impl Control {
         Err(error.with_hint("Try again in a moment; SHOW RANGES tells where replicas are."))
     }
 
-    async fn kill(&self, number: usize) -> Result<String, SqlError> {
+    pub(super) async fn kill(&self, number: usize) -> Result<String, SqlError> {
         self.spare().await?;
         if !self.cluster.kill(number).await {
             return Err(not_running(number));
@@ -300,7 +317,7 @@ impl Control {
     }
 
     /// What the cluster stands now.
-    fn outlook(&self) -> String {
+    pub(super) fn outlook(&self) -> String {
         let states = self.cluster.states();
         outlook(states.iter().filter(|state| state.running).count(), states.len())
     }

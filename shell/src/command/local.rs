@@ -61,6 +61,7 @@ struct Slot {
     storage: Storage,
     /// Kept over restarts, so that other nodes find it.
     address: SocketAddr,
+    id: Option<u64>,
     running: Option<Running>,
 }
 
@@ -74,6 +75,8 @@ struct Running {
 pub struct NodeState {
     /// Its number, from 1.
     pub number: usize,
+    /// Its id in the cluster, once it has run. Nodes join side by side, so this may be another number.
+    pub id: Option<u64>,
     /// Whether it runs.
     pub running: bool,
     /// Where nodes reach it.
@@ -95,6 +98,7 @@ pub enum Keep {
 pub struct Cluster {
     /// Held for moments only, never while a node starts or stops.
     slots: Mutex<Vec<Slot>>,
+    keep: Keep,
     listens: bool,
     /// The node, from 0, that sessions were sent to last.
     current: AtomicUsize,
@@ -103,7 +107,12 @@ pub struct Cluster {
 impl Cluster {
     /// Starts `count` nodes; with `listens`, each accepts SQL clients on a free loopback port (the first on 7432 if it can).
     pub async fn start(count: usize, keep: &Keep, listens: bool) -> Result<Cluster> {
-        let cluster = Cluster { slots: Mutex::new(slots(count, keep)), listens, current: AtomicUsize::new(0) };
+        let cluster = Cluster {
+            slots: Mutex::new((0..count).map(|at| slot(at, keep)).collect()),
+            keep: keep.clone(),
+            listens,
+            current: AtomicUsize::new(0),
+        };
         // Members that ran before need each other to serve, and the others need them to join.
         let (members, others): (Vec<usize>, Vec<usize>) = (0..count).partition(|at| *at == 0 || cluster.is_member(*at));
         let started = members.into_iter().map(|at| cluster.start_node(at, None));
@@ -132,6 +141,7 @@ impl Cluster {
         }
         let mut slots = self.slots();
         slots[at].address = node.node_address().unwrap_or(address);
+        slots[at].id = Some(node.id());
         slots[at].running = Some(Running { node: node.clone(), listener });
         Ok(node)
     }
@@ -154,6 +164,7 @@ impl Cluster {
         let slots = self.slots();
         let states = slots.iter().enumerate().map(|(at, slot)| NodeState {
             number: at + 1,
+            id: slot.id,
             running: slot.running.is_some(),
             address: slot.address,
             sql: slot.running.as_ref().and_then(|running| Some(running.listener.as_ref()?.local_addr())),
@@ -193,6 +204,14 @@ impl Cluster {
     /// How many replicas of a range vote once the cluster has settled.
     pub fn voters(&self) -> usize {
         if self.slots().len() < 3 { 1 } else { 3 }
+    }
+
+    /// Lets one more node join through `member`. One call at a time.
+    pub async fn add(&self, member: &Node) -> Result<Node> {
+        let token = member.create_join_token().await?;
+        let at = self.slots().len();
+        self.slots().push(slot(at, &self.keep));
+        self.start_node(at, Some(token)).await.inspect_err(|_| self.slots().truncate(at))
     }
 
     /// Starts node `number` again; false if it runs.
@@ -254,17 +273,12 @@ impl GatewaySource for Cluster {
     }
 }
 
-fn slots(count: usize, keep: &Keep) -> Vec<Slot> {
-    (0..count)
-        .map(|at| Slot {
-            storage: match keep {
-                Keep::Memory => Storage::Held(Arc::new(MemoryStorage::with_crashes())),
-                Keep::Directory(directory) => Storage::Directory(directory.join(format!("n{}", at + 1))),
-            },
-            address: SocketAddr::from((Ipv4Addr::LOCALHOST, 0)),
-            running: None,
-        })
-        .collect()
+fn slot(at: usize, keep: &Keep) -> Slot {
+    let storage = match keep {
+        Keep::Memory => Storage::Held(Arc::new(MemoryStorage::with_crashes())),
+        Keep::Directory(directory) => Storage::Directory(directory.join(format!("n{}", at + 1))),
+    };
+    Slot { storage, address: SocketAddr::from((Ipv4Addr::LOCALHOST, 0)), id: None, running: None }
 }
 
 /// The first node takes the usual port if it is free.

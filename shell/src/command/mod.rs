@@ -2,13 +2,17 @@
 
 pub mod bench;
 pub mod cluster;
+pub mod completions;
+pub mod console;
 pub mod demo;
 mod founding;
 mod local;
+mod playground;
 pub mod sql;
 pub mod start;
 mod units;
 pub mod version;
+mod web;
 
 use crate::cli::Global;
 use crate::exit::{Exit, Failure};

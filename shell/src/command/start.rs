@@ -9,13 +9,16 @@
 //! `quorate cluster drain` has the effect of the first signal. SIGHUP has none.
 
 use super::cluster::outage;
+use super::console::KeyFile;
 use super::founding::{self, Expected};
+use super::web::HttpAddress;
 use super::{Context, runtime, units};
 use crate::client::NodeFile;
 use crate::exit::{Exit, Failure};
 use crate::terminal::tell;
 use clap::Args;
 use quorate::error::{Error, ErrorKind, SqlState};
+use quorate::http::HttpListener;
 use quorate::node::{ClusterSettings, JoinToken, Locality, Network, Node, NodeOptions};
 use quorate::server::{Listener, ServerOptions, raise_file_limit};
 use std::io::Write;
@@ -57,6 +60,16 @@ pub struct StartArgs {
     /// Where SQL clients connect (TCP); beyond loopback they need TLS and a password
     #[arg(long, default_value = "127.0.0.1:7432", env = "QUORATE_SQL_ADDR")]
     sql_addr: SocketAddr,
+    /// Console, /metrics, /livez and /readyz
+    ///
+    /// An address; `off`; or `auto`: 127.0.0.1:7480, or a free port if that is taken.
+    #[arg(long, value_name = "ADDR", default_value = "auto", env = "QUORATE_HTTP_ADDR", hide_env = true)]
+    http_addr: HttpAddress,
+    /// Flags from a file [default: DIR/quorate.toml]
+    ///
+    /// Its keys are the long names of flags. Flags go before the environment, and that before the file.
+    #[arg(long, value_name = "FILE", env = "QUORATE_CONFIG", hide_short_help = true)]
+    config: Option<PathBuf>,
     /// Names of the server in its certificate
     ///
     /// Host names and addresses by which clients come, those of a load balancer included; the machine's own are in it anyway.
@@ -257,6 +270,9 @@ fn check_ports(args: &StartArgs, options: &NodeOptions) -> Result<(), Failure> {
     };
     std::net::TcpListener::bind(args.sql_addr)
         .map_err(|error| taken("SQL clients", "--sql-addr", args.sql_addr, error))?;
+    if let HttpAddress::At(address) = args.http_addr {
+        std::net::TcpListener::bind(address).map_err(|error| taken("HTTP", "--http-addr", address, error))?;
+    }
     if let Some(network) = &options.network {
         std::net::UdpSocket::bind(network.listen)
             .map_err(|error| taken("nodes", "--node-addr", network.listen, error))?;
@@ -271,17 +287,18 @@ async fn serve(context: &Context, args: &StartArgs, options: NodeOptions) -> Res
         () = signals.next() => return Err(Failure::told(Exit::NotDrained)),
     };
 
-    let listener = match listen(args, &node).await {
-        Ok(listener) => listener,
+    let (listener, http) = match listen(args, &node).await {
+        Ok(listeners) => listeners,
         Err(failure) => {
             node.kill().await;
             return Err(failure);
         }
     };
     let sql = listener.local_addr();
+    let _key = KeyFile::write(&args.dir, http.as_ref().map(HttpListener::key))?;
     let file = NodeFile::write(&args.dir, sql)?;
     let served = tokio::select! {
-        Err(failure) = introduce(context, args, &node, &listener) => Err(failure),
+        Err(failure) = introduce(context, args, &node, &listener, http.as_ref()) => Err(failure),
         Err(failure) = founding::watch(&node, &args.dir, args.expected(), founding::WATCH) => Err(failure),
         never = outage::publish(&node, &args.dir) => match never {},
         () = node.draining() => Ok(()),
@@ -305,12 +322,13 @@ async fn serve(context: &Context, args: &StartArgs, options: NodeOptions) -> Res
     drained
 }
 
-async fn listen(args: &StartArgs, node: &Node) -> Result<Listener, Failure> {
+async fn listen(args: &StartArgs, node: &Node) -> Result<(Listener, Option<HttpListener>), Failure> {
     if node.node_address().is_some_and(|address| !address.ip().is_loopback()) {
         founding::watch(node, &args.dir, args.expected(), founding::LISTEN).await?;
     }
     let bound = Listener::bind(args.sql_addr, node.gateway(), args.server_options()).await;
-    bound.map_err(|error| Failure::of_start(&error))
+    let sql = bound.map_err(|error| Failure::of_start(&error))?;
+    Ok((sql, args.http_addr.listen(node, &args.server_options()).await?))
 }
 
 async fn drain(node: &Node, listener: Listener) -> Result<(), Failure> {
@@ -324,10 +342,16 @@ async fn drain(node: &Node, listener: Listener) -> Result<(), Failure> {
 }
 
 /// Tells the cluster where this node is, and the person how to use it. Waits for the other nodes if that needs them.
-async fn introduce(context: &Context, args: &StartArgs, node: &Node, listener: &Listener) -> Result<(), Failure> {
+async fn introduce(
+    context: &Context,
+    args: &StartArgs,
+    node: &Node,
+    listener: &Listener,
+    http: Option<&HttpListener>,
+) -> Result<(), Failure> {
     let introduced = async {
         loop {
-            match introduction(args, node, listener).await {
+            match introduction(args, node, listener, http).await {
                 Err(error) if wants_majority(&error) => tracing::debug!(%error, "not introduced yet"),
                 done => return done,
             }
@@ -362,7 +386,12 @@ fn wants_majority(error: &Error) -> bool {
 }
 
 /// What is said first, and the line of it that tells the password which `root` was given.
-async fn introduction(args: &StartArgs, node: &Node, listener: &Listener) -> Result<(String, Option<String>), Error> {
+async fn introduction(
+    args: &StartArgs,
+    node: &Node,
+    listener: &Listener,
+    http: Option<&HttpListener>,
+) -> Result<(String, Option<String>), Error> {
     let sql = args.reached(listener.local_addr());
     node.announce(Some(sql.clone())).await?;
     let mut text = headline(args, node);
@@ -377,6 +406,9 @@ async fn introduction(args: &StartArgs, node: &Node, listener: &Listener) -> Res
         format!("  password {password}   (of root, told once; to change it: ALTER ROLE root PASSWORD '...')\n")
     });
     text.push_str(password.as_deref().unwrap_or_default());
+    if let Some(http) = http {
+        text.push_str(&format!("  console  {}   (to log in: quorate console {dir})\n", http.key().url()));
+    }
     if let Some(address) = node.node_address() {
         text.push_str(&format!("  nodes    {address} (QUIC, mutual TLS)\n"));
     }

@@ -1,5 +1,6 @@
 //! `quorate bench`: measure and check.
 
+mod html;
 mod progress;
 mod steps;
 mod target;
@@ -101,6 +102,9 @@ struct TpccArgs {
     /// The report as a JSON object
     #[arg(long)]
     json: bool,
+    /// The report also as a page with charts
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
 }
 
 impl TpccArgs {

@@ -1,6 +1,7 @@
 //! The steps: load, run, check; and the report at the end.
 
 use super::super::Context;
+use super::html::{self, Record};
 use super::progress;
 use super::{Step, TpccArgs};
 use crate::exit::{Exit, Failure};
@@ -14,11 +15,15 @@ use tokio::time::Instant;
 pub(super) async fn run(context: &Context, args: &TpccArgs, target: &Arc<dyn Target>) -> Result<(), Failure> {
     let options = args.options();
     let all = args.step.is_none();
+    let page = args.html.as_deref().map(|path| create(path, args)).transpose()?;
+    let mut record = Record::default();
     if all || args.step == Some(Step::Init) {
         load(context, target, &options).await?;
     }
     let results = match args.step {
-        None | Some(Step::Run) => Some(measure(context, target, &options).await?),
+        None | Some(Step::Run) => {
+            Some(measure(context, target, &options, page.is_some().then_some(&mut record)).await?)
+        }
         _ => None,
     };
     let checked = match args.step {
@@ -29,11 +34,24 @@ pub(super) async fn run(context: &Context, args: &TpccArgs, target: &Arc<dyn Tar
         (Some(results), checked) => {
             // What was committed before this run is not in the driver's counts.
             let known = checked.as_ref().map(|(conditions, counted)| (conditions.as_slice(), *counted));
-            report(args, &Report::new(target.describe(), &options, &results, known))
+            let found = Report::new(target.describe(), &options, &results, known);
+            if let Some(mut page) = page {
+                page.write_all(html::page(&found, &record, known.map_or(&[], |known| known.0)).as_bytes())?;
+            }
+            report(args, &found)
         }
         (None, Some((conditions, _))) => verdict(args, &conditions),
         (None, None) => Ok(()),
     }
+}
+
+/// The file of `--html` is made first, so that no run is lost to a wrong path.
+fn create(path: &std::path::Path, args: &TpccArgs) -> Result<std::fs::File, Failure> {
+    if matches!(args.step, Some(Step::Init | Step::Check)) {
+        return Err(Failure::new(Exit::Usage, "--html reports a run, and this step has none"));
+    }
+    std::fs::File::create(path)
+        .map_err(|error| Failure::new(Exit::Failed, format!("cannot write {}: {error}", path.display())))
 }
 
 async fn load(context: &Context, target: &Arc<dyn Target>, options: &Options) -> Result<(), Failure> {
@@ -47,7 +65,12 @@ async fn load(context: &Context, target: &Arc<dyn Target>, options: &Options) ->
     Ok(())
 }
 
-async fn measure(context: &Context, target: &Arc<dyn Target>, options: &Options) -> Result<Results, Failure> {
+async fn measure(
+    context: &Context,
+    target: &Arc<dyn Target>,
+    options: &Options,
+    record: Option<&mut Record>,
+) -> Result<Results, Failure> {
     let live = Arc::new(Live::default());
     let shown = progress::running(context, options, live.clone());
     let stop = live.clone();
@@ -57,7 +80,19 @@ async fn measure(context: &Context, target: &Arc<dyn Target>, options: &Options)
             stop.stop();
         }
     });
-    let results = tpcc::run(target.clone(), options, wall(), live).await;
+    let running = tpcc::run(target.clone(), options, wall(), live.clone());
+    let results = match record {
+        None => running.await,
+        Some(record) => {
+            record.count_commits(target.as_ref(), -1).await;
+            let results = tokio::select! {
+                results = running => results,
+                never = record.follow(&live, options.ramp + options.duration) => match never {},
+            };
+            record.count_commits(target.as_ref(), 1).await;
+            results
+        }
+    };
     interrupted.abort();
     shown.finish();
     results.map_err(failure)

@@ -4,9 +4,9 @@ use super::super::Context;
 use super::super::local::{Cluster, Keep};
 use super::steps::say;
 use super::{Step, TpccArgs};
-use crate::client::is_url;
+use crate::client::{RemoteConnector, is_url};
 use crate::exit::{Exit, Failure};
-use quorate_bench::target::{Embedded, Postgres, Target};
+use quorate_bench::target::{Dial, Dialled, Embedded, Postgres, Secured, Target, TargetError};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -84,8 +84,26 @@ fn servers(args: &TpccArgs) -> Result<Prepared, Failure> {
     if !args.url.iter().all(|url| is_url(url)) {
         return Err(Failure::new(Exit::Usage, "--url takes URLs").with_hint("postgres://USER@HOST:PORT/DATABASE"));
     }
-    let target = Postgres { urls: args.url.clone(), protocol: args.protocol };
-    Ok(Prepared { target: Arc::new(target), cluster: None, temporary: None })
+    let servers = Postgres { urls: args.url.clone(), protocol: args.protocol };
+    let parsed: Vec<_> = args.url.iter().map(|url| RemoteConnector::parse(url, &super::super::variable)).collect();
+    // TLS only on demand: it would cost the figures of runs on loopback a share.
+    let target: Arc<dyn Target> = if parsed.iter().flatten().any(RemoteConnector::requires_tls) {
+        let all = parsed.into_iter().collect::<Result<_, _>>().map_err(|why| Failure::new(Exit::Usage, why))?;
+        Arc::new(Secured { servers, dial: Box::new(InTurn(all)) })
+    } else {
+        Arc::new(servers)
+    };
+    Ok(Prepared { target, cluster: None, temporary: None })
+}
+
+/// Servers that are dialled in turn.
+struct InTurn(Vec<RemoteConnector>);
+
+#[async_trait::async_trait]
+impl Dial for InTurn {
+    async fn dial(&self, index: usize) -> Result<Dialled, TargetError> {
+        self.0[index % self.0.len()].dial().await.map_err(|error| TargetError::new("08001", error.message))
+    }
 }
 
 fn description(count: usize, args: &TpccArgs) -> String {

@@ -1,13 +1,14 @@
 //! `quorate cluster`: what a running cluster looks like, tokens for nodes that are to join, and nodes that leave. All of
 //! it is SQL, sent to one node, except for what must work without a quorum.
 //!
-//! `health.rs` is `status`; `leave.rs` drains, decommissions and removes; `outage.rs` answers without a quorum; `recover.rs`
+//! `health.rs` is `status`, `top.rs` is `top`; `leave.rs` drains, decommissions and removes; `outage.rs` answers without a quorum; `recover.rs`
 //! recovers from its loss.
 
 mod health;
 mod leave;
 pub(super) mod outage;
 mod recover;
+mod top;
 
 use super::sql::Opened;
 use super::{Context, runtime};
@@ -28,6 +29,7 @@ Examples:
   quorate cluster ca ./n1 > ca.crt";
 
 const STATUS_EXAMPLES: &str = "Examples:\n  quorate cluster status ./n1\n  quorate cluster status ./n1 --format json";
+const TOP_EXAMPLES: &str = "Examples:\n  quorate cluster top ./n1\n  quorate cluster top URL --once";
 const NODES_EXAMPLES: &str = "Examples:\n  quorate cluster nodes ./n1\n  quorate cluster nodes ./n1 --format csv";
 const RANGES_EXAMPLES: &str = "Examples:\n  quorate cluster ranges ./n1\n  quorate cluster ranges ./n1 --format jsonl";
 const DECOMMISSION_EXAMPLES: &str =
@@ -71,6 +73,15 @@ enum What {
     /// Whether it is healthy, in one sentence
     #[command(before_help = STATUS_EXAMPLES)]
     Status(Query),
+    /// Its load, sessions, statements and hot keys, until ^C
+    #[command(before_help = TOP_EXAMPLES)]
+    Top {
+        /// Print one screen and leave
+        #[arg(long)]
+        once: bool,
+        #[command(flatten)]
+        query: Query,
+    },
     /// Its nodes
     #[command(before_help = NODES_EXAMPLES)]
     Nodes(Query),
@@ -207,6 +218,7 @@ impl What {
         match self {
             What::Status(query) | What::Nodes(query) | What::Ranges(query) | What::Ca(query) => query,
             What::Settings { query, .. }
+            | What::Top { query, .. }
             | What::Drain { query, .. }
             | What::Decommission { query, .. }
             | What::Remove { query, .. } => query,
@@ -230,6 +242,7 @@ fn open(runtime: &Runtime, text: &str) -> Result<Opened, Failure> {
 async fn ask(connection: &mut dyn Connection, what: &What, format: Answer, context: &Context) -> Result<(), Failure> {
     match what {
         What::Status(_) => health::status(connection, format).await,
+        What::Top { once, .. } => top::run(connection, *once, format, context).await,
         What::Nodes(_) => list(connection, "nodes", "SHOW NODES", format, context).await,
         What::Ranges(_) => list(connection, "ranges", "SHOW RANGES", format, context).await,
         What::Settings { set, .. } => {

@@ -1,0 +1,57 @@
+//! The buttons of pages. Each runs one statement as the visitor's role, and is logged.
+
+use super::demo::{self, DemoAction};
+use super::parts::button;
+use super::query::Page;
+use super::{Fields, Kind, PATIENCE};
+use crate::http::listener::{Host, Site};
+use crate::http::logins::Login;
+use crate::node::Node;
+use maud::Markup;
+
+/// The function that each action calls with its target.
+const FUNCTIONS: [(&str, &str); 3] =
+    [("cancel", "pg_cancel_backend"), ("terminate", "pg_terminate_backend"), ("drain", "quorate.drain_node")];
+
+fn statement(action: &str, target: i64) -> Option<String> {
+    FUNCTIONS.iter().find(|(name, _)| *name == action).map(|(_, function)| format!("SELECT {function}({target})"))
+}
+
+/// The button of an action.
+pub(super) fn offer(page: &Page<'_>, label: &str, action: &str, target: i64) -> Markup {
+    button(page.login, page.kind, label, (action, target), statement(action, target).as_deref())
+}
+
+/// Carries out the action of a form, and returns a sentence on its outcome.
+pub(in crate::http) async fn act(site: &Site, login: &Login, form: &Fields) -> Result<String, String> {
+    let (action, target) = (form.get("action"), form.get("target").parse().map_err(|_| "The target is no number.")?);
+    if let (Host::Demo(demo), Some(action)) = (&site.host, DemoAction::named(action, target)) {
+        return if login.role == demo::OWNER {
+            demo.act(action).await
+        } else {
+            Err("Only root controls the demo.".into())
+        };
+    }
+    let statement = statement(action, target).ok_or("There is no such action.")?;
+    let node = site.node().ok_or("No node runs.")?;
+    let outcome = site.runtime.timeout(PATIENCE, run(&node, login, &statement)).await;
+    let outcome = outcome.unwrap_or_else(|| Err("no answer in time".to_owned()));
+    let result = outcome.as_ref().map_or_else(String::as_str, |()| "done");
+    tracing::info!(role = login.role, statement, result, "console action");
+    if outcome.is_ok() {
+        node.gateway().monitor.history.event("console", format!("{} ran {statement}", login.role));
+    }
+    outcome.map(|()| format!("Done: {statement}")).map_err(|why| format!("{statement}: {why}"))
+}
+
+async fn run(node: &Node, login: &Login, statement: &str) -> Result<(), String> {
+    let told = |error: &crate::Error| error.message().to_owned();
+    let mut page = Page::open(node, login, Kind::Overview, Fields::default()).await.map_err(|error| told(&error))?;
+    page.query("SET default_transaction_read_only = off", &[]).await.rows.map_err(|error| told(&error))?;
+    let rows = page.query(statement, &[]).await.rows.map_err(|error| told(&error))?;
+    let warnings = page.close().await;
+    match rows.first().and_then(|row| row.first()?.as_bool()) {
+        Some(false) => Err(Vec::from_iter(warnings).join("; ")),
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,141 @@
+//! The page of heat: requests by key and time. Each table is a map of its own, with its keys from top to bottom.
+
+use super::Kind;
+use super::chart::Unit;
+use super::parts::{card, link, tabs};
+use super::query::{Page, Row};
+use crate::sql::types::Value;
+use maud::{Markup, html};
+use std::collections::BTreeMap;
+
+const HEAT: &str = "SELECT * FROM quorate.heat WHERE time > now() - interval '15 minutes'";
+/// The busiest tables that are drawn.
+const TABLES: usize = 12;
+/// The most columns and rows of a map.
+const SIZE: (usize, usize) = (60, 24);
+/// Microseconds between two samples of a node.
+const PERIOD: i64 = 5_000_000;
+/// The shades of the style sheet.
+const SHADES: f64 = 8.0;
+
+/// The requests for one table.
+struct Map {
+    relid: String,
+    name: String,
+    total: f64,
+    /// The single key with the most requests, and their number.
+    hottest: Option<(String, f64)>,
+    /// The first key of each row.
+    keys: Vec<String>,
+    /// Requests by row and column.
+    cells: BTreeMap<(usize, usize), f64>,
+}
+
+/// The division of time into columns.
+#[derive(Clone, Copy)]
+struct Columns {
+    now: i64,
+    width: i64,
+    count: usize,
+}
+
+pub(super) async fn page(page: &mut Page<'_>) -> Markup {
+    let heat = page.query(HEAT, &[]).await;
+    let of = page.fields.get("of");
+    let oldest = heat.rows().filter_map(|row| row.time("time")).min().unwrap_or(page.now);
+    let width = ((page.now - oldest) / SIZE.0 as i64 / PERIOD + 1) * PERIOD;
+    let columns =
+        Columns { now: page.now, width, count: ((page.now - oldest) / width + 1).clamp(12, SIZE.0 as i64) as usize };
+    let mut tables = BTreeMap::<i64, Vec<Row<'_>>>::new();
+    heat.rows()
+        .filter(|row| requests(*row, of) > 0.0)
+        .for_each(|row| tables.entry(row.int("relid")).or_default().push(row));
+    let mut maps: Vec<Map> = tables.values().map(|rows| Map::of(rows, of, columns)).collect();
+    maps.sort_by(|one, other| other.total.total_cmp(&one.total));
+    let most = maps.iter().flat_map(|map| map.cells.values().copied()).fold(1.0, f64::max);
+    let body = html! {
+        (tabs(Kind::Heat, ("of", of), &[("", "All requests"), ("reads", "Reads"), ("writes", "Writes")]))
+        .heat {
+            @for map in maps.iter().take(TABLES) { (map.draw(columns, most)) }
+            span {}
+            .ends { span { (Unit::Milliseconds.show((width * columns.count as i64) as f64 / 1e3)) " ago" } span { "now" } }
+        }
+        .legend {
+            span { "few" @for shade in 1..=SHADES as usize { i class={ "swatch h" (shade) } {} } "many" }
+            span { "A line is a hot row; a diagonal, an ascending key. Click a table for its statements." }
+        }
+    };
+    card(
+        "Requests by key and time",
+        &heat,
+        "No table has been busy in the last 15 minutes. Leaders note one request in 64.",
+        body,
+    )
+}
+
+fn requests(bucket: Row<'_>, of: &str) -> f64 {
+    match of {
+        "reads" | "writes" => bucket.int(of) as f64,
+        _ => (bucket.int("reads") + bucket.int("writes")) as f64,
+    }
+}
+
+fn bytes<'a>(bucket: Row<'a>, column: &str) -> &'a [u8] {
+    if let Value::Bytea(bytes) = bucket.value(column) { bytes } else { &[] }
+}
+
+impl Map {
+    /// `buckets` are those of one table, and at least one.
+    fn of(buckets: &[Row<'_>], of: &str, columns: Columns) -> Map {
+        let firsts: BTreeMap<&[u8], Row<'_>> = buckets.iter().map(|row| (bytes(*row, "start_bytes"), *row)).collect();
+        let bands: Vec<(&[u8], Row<'_>)> =
+            firsts.iter().step_by(firsts.len().div_ceil(SIZE.1)).map(|(key, row)| (*key, *row)).collect();
+        let band = |key: &[u8]| bands.partition_point(|(first, _)| *first <= key).saturating_sub(1);
+        let (mut cells, mut singles, mut total) = (BTreeMap::new(), BTreeMap::<&[u8], f64>::new(), 0.0);
+        for bucket in buckets {
+            let (first, last, requests) =
+                (bytes(*bucket, "start_bytes"), bytes(*bucket, "end_bytes"), requests(*bucket, of));
+            let back = ((columns.now - bucket.time("time").unwrap_or(0)).max(0) / columns.width) as usize;
+            let (rows, column) = (band(first)..=band(last), columns.count.saturating_sub(back + 1));
+            let share = requests / rows.clone().count() as f64;
+            rows.for_each(|row| *cells.entry((row, column)).or_default() += share);
+            total += requests;
+            if first == last {
+                *singles.entry(first).or_default() += requests;
+            }
+        }
+        let hottest = singles.into_iter().max_by(|one, other| one.1.total_cmp(&other.1));
+        Map {
+            relid: buckets[0].text("relid"),
+            name: buckets[0].text("table_name"),
+            total,
+            hottest: hottest.map(|(key, requests)| (firsts[key].text("start_key"), requests)),
+            keys: bands.iter().map(|(_, row)| row.text("start_key")).collect(),
+            cells,
+        }
+    }
+
+    fn draw(&self, columns: Columns, most: f64) -> Markup {
+        let statements = link(Kind::Statements, &[("table", &self.relid), ("name", &self.name)]);
+        let hot = self.hottest.as_ref().filter(|(_, requests)| *requests > self.total / 10.0 && *requests > 1_000.0);
+        html! {
+            div {
+                a.text href=(statements) { b { (self.name) } }
+                small { (Unit::Count.show(self.total)) " requests" }
+                @if let Some((key, requests)) = hot { small { (format!("{:.0}", 100.0 * requests / self.total)) " % at " code.text { (key) } } }
+            }
+            a.map href=(statements) aria-label={ "Statements on " (self.name) } {
+                svg viewBox={ "0 0 " (columns.count) " " (self.keys.len()) } preserveAspectRatio="none" height=((self.keys.len() * 6).max(48)) {
+                    @for (row, key) in self.keys.iter().enumerate() {
+                        g {
+                            title { "from " (key) }
+                            @for ((_, column), requests) in self.cells.range((row, 0)..(row + 1, 0)) {
+                                rect class={ "h" (((requests / most).sqrt() * SHADES).ceil()) } x=(column) y=(row) width="1" height="1" {}
+                            }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}

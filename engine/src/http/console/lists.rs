@@ -1,0 +1,45 @@
+//! The pages that are lists as SQL gives them: jobs and settings.
+
+use super::parts::plain_card;
+use super::query::Page;
+use maud::{Markup, html};
+
+/// The title of a list, its query, and the sentence for when it is empty.
+type List = (&'static str, &'static str, &'static str);
+
+const JOBS: [List; 3] = [
+    (
+        "Running",
+        "SELECT node_id, user_name, state, date_trunc('second', elapsed) AS elapsed, done, total, unit, statement\n\
+         FROM quorate.jobs WHERE elapsed > interval '1 second'",
+        "No job runs, and no statement has been running for a second.",
+    ),
+    ("Backups", "SELECT * FROM quorate.backups", "There is no backup. Make one with: quorate backup TARGET DEST"),
+    ("Holds on history", "SELECT * FROM quorate.holds", "No backup and no cursor of a feed holds old versions back."),
+];
+
+const SETTINGS: [List; 2] = [
+    ("Settings of the cluster", "SELECT * FROM quorate.cluster_settings", "This database is not a cluster."),
+    (
+        "Join tokens",
+        "SELECT * FROM quorate.join_tokens",
+        "There is no token. Make one with: quorate cluster token create TARGET",
+    ),
+];
+
+pub(super) async fn jobs(page: &mut Page<'_>) -> Markup {
+    lists(page, &JOBS).await
+}
+
+pub(super) async fn settings(page: &mut Page<'_>) -> Markup {
+    let lists = lists(page, &SETTINGS).await;
+    html! { (lists) p.dim { "To change one: " code { "quorate cluster settings --set NAME=VALUE TARGET" } } }
+}
+
+async fn lists(page: &mut Page<'_>, lists: &[List]) -> Markup {
+    let mut cards = Vec::new();
+    for (title, sql, if_empty) in lists {
+        cards.push(plain_card(title, &page.query(sql, &[]).await, if_empty));
+    }
+    html! { @for card in cards { (card) } }
+}

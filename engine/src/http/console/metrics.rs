@@ -1,0 +1,107 @@
+//! The page of charts, from the samples that nodes keep of their metrics.
+
+use super::Kind;
+use super::chart::{Line, Unit, chart};
+use super::parts::{card, tabs};
+use super::query::{Page, Query, Row};
+use maud::{Markup, html};
+use std::collections::BTreeMap;
+
+const SAMPLES: &str = "SELECT * FROM quorate.metrics WHERE time > now() - $1::text::interval";
+/// Values of a line.
+const POINTS: i64 = 90;
+/// A sample stands for at least this many microseconds after it, a little more than the time until the next.
+const LASTING: i64 = 6_000_000;
+/// The same for one of the averages that are kept after an hour.
+const AVERAGE_LASTING: i64 = 360_000_000;
+const HOUR: i64 = 3_600_000_000;
+
+/// Title, column and unit.
+const CHARTS: [(&str, &str, Unit); 12] = [
+    ("Statements a second", "statements", Unit::Count),
+    ("Latency, 99th percentile", "p99_ms", Unit::Milliseconds),
+    ("Commits a second", "commits", Unit::Count),
+    ("Retries a second", "retries", Unit::Count),
+    ("Errors a second", "errors", Unit::Count),
+    ("Sessions", "sessions", Unit::Count),
+    ("CPU cores of the process", "cpu_cores", Unit::Count),
+    ("Memory of the process", "memory_bytes", Unit::Bytes),
+    ("Stored", "store_bytes", Unit::Bytes),
+    ("fsync, 99th percentile", "fsync_p99_ms", Unit::Milliseconds),
+    ("Ranges led", "leaders", Unit::Count),
+    ("Entries that followers lack", "replica_lag", Unit::Count),
+];
+
+/// The way from the values of the nodes to that of the cluster.
+#[derive(Clone, Copy)]
+pub(super) enum Combine {
+    Sum,
+    Most,
+}
+
+/// The samples of a window of time.
+pub(super) struct Samples {
+    pub(super) query: Query,
+    from: i64,
+    to: i64,
+}
+
+impl Samples {
+    /// Those of the last `seconds`. The window is narrower if they reach back less far.
+    pub(super) async fn read(page: &mut Page<'_>, seconds: u32) -> Samples {
+        let query = page.query(SAMPLES, &[&format!("{seconds} seconds")]).await;
+        let oldest = query.rows().filter_map(|row| row.time("time")).min().unwrap_or(page.now);
+        Samples { query, from: oldest.min(page.now - 60_000_000), to: page.now }
+    }
+
+    /// A line for each node.
+    fn lines(&self, column: &str) -> Vec<Line> {
+        let mut nodes = BTreeMap::<i64, Vec<(i64, f64)>>::new();
+        for row in self.query.rows() {
+            let sample = |row: Row<'_>| row.time("time").zip(row.number(column));
+            nodes.entry(row.int("node_id")).or_default().extend(sample(row));
+        }
+        nodes
+            .into_iter()
+            .map(|(node, samples)| Line { name: format!("node {node}"), values: self.resample(&samples) })
+            .collect()
+    }
+
+    /// The mean of the samples before each point. They are in the order of their times.
+    fn resample(&self, samples: &[(i64, f64)]) -> Vec<Option<f64>> {
+        let step = (self.to - self.from) / POINTS;
+        let value = |point: i64| {
+            let end = self.to - step * (POINTS - point);
+            let reach = step.max(if self.to - end > HOUR { AVERAGE_LASTING } else { LASTING });
+            let [first, last] = [end - reach, end].map(|bound| samples.partition_point(|(time, _)| *time <= bound));
+            let within = samples.get(first..last).filter(|within| !within.is_empty())?;
+            Some(within.iter().map(|(_, value)| value).sum::<f64>() / within.len() as f64)
+        };
+        (0..=POINTS).map(value).collect()
+    }
+
+    /// One line for the cluster.
+    pub(super) fn combined(&self, column: &str, combine: Combine) -> Line {
+        let lines = self.lines(column);
+        let both = |one: f64, other: f64| if matches!(combine, Combine::Sum) { one + other } else { one.max(other) };
+        let value = |at: usize| lines.iter().filter_map(|line| line.values[at]).reduce(both);
+        Line { name: column.to_owned(), values: (0..=POINTS as usize).map(value).collect() }
+    }
+}
+
+pub(super) async fn page(page: &mut Page<'_>) -> Markup {
+    let seconds = page.fields.get("last").parse().unwrap_or(900_u32).min(86_400);
+    let samples = Samples::read(page, seconds).await;
+    let begin = format!("{} ago", Unit::Milliseconds.show(((samples.to - samples.from) / 60_000_000 * 60_000) as f64));
+    html! {
+        (tabs(Kind::Metrics, ("last", &seconds.to_string()), &[("900", "15 minutes"), ("3600", "1 hour"), ("86400", "24 hours")]))
+        @if samples.query.first().is_none() {
+            (card("Charts", &samples.query, "Nodes measure themselves every five seconds. The first figures are on their way.", Markup::default()))
+        } @else {
+            .charts { @for (title, column, unit) in CHARTS {
+                section.card { h2 { (title) } (chart(&samples.lines(column), unit, [&begin, "now"])) }
+            } }
+            p.dim { "From " code { "quorate.metrics" } ", which each node keeps in memory for a day. For longer, let Prometheus scrape " code { "/metrics" } "." }
+        }
+    }
+}

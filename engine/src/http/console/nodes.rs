@@ -1,0 +1,62 @@
+//! The page of nodes.
+
+use super::action::offer;
+use super::chart::Unit;
+use super::parts::{amount, badge, card, table};
+use super::query::{Page, Row};
+use maud::{Markup, html};
+
+pub(super) const NODES: &str = "SELECT * FROM quorate.nodes ORDER BY node_id";
+const LATEST: &str = "SELECT DISTINCT ON (node_id) *
+FROM quorate.metrics
+WHERE time > now() - interval '1 minute'
+ORDER BY node_id, time DESC";
+
+/// Heading, column of `quorate.metrics`, and unit.
+const MEASURED: [(&str, &str, Unit); 8] = [
+    (">Statements/s", "statements", Unit::Count),
+    (">CPU cores", "cpu_cores", Unit::Count),
+    (">Memory", "memory_bytes", Unit::Bytes),
+    (">Stored", "store_bytes", Unit::Bytes),
+    (">Disk free", "disk_free_bytes", Unit::Bytes),
+    (">fsync p99", "fsync_p99_ms", Unit::Milliseconds),
+    (">Round trip", "round_trip_ms", Unit::Milliseconds),
+    (">Followers lack", "replica_lag", Unit::Count),
+];
+
+pub(super) async fn page(page: &mut Page<'_>) -> Markup {
+    let nodes = page.query(NODES, &[]).await;
+    let latest = page.query(LATEST, &[]).await;
+    let member = |row: Row<'_>| {
+        html! {
+            td { b { (row.text("node_id")) } }
+            td { (status(row)) }
+            td { code { (row.text("sql_address")) } }
+            td { code { (row.text("address")) } }
+            td { (row.text("locality")) }
+            td { (row.text("version")) }
+            (amount(row.number("ranges"), Unit::Count))
+            (amount(row.number("leases"), Unit::Count))
+            td.actions { @if row.text("status") == "live" { (offer(page, "Drain", "drain", row.int("node_id"))) } }
+        }
+    };
+    let measured = |row: Row<'_>| {
+        html! { td { b { (row.text("node_id")) } } @for (_, column, unit) in MEASURED { (amount(row.number(column), unit)) } }
+    };
+    let headings = ["Node", "Status", "For clients", "For nodes", "Locality", "Release", ">Replicas", ">Leads", ""];
+    let resources: Vec<&str> = ["Node"].into_iter().chain(MEASURED.map(|(heading, ..)| heading)).collect();
+    html! {
+        (page.controls)
+        (card("Members", &nodes, "No node is known.", table(&headings, nodes.rows(), &member)))
+        (card("Resources", &latest, "Nodes measure themselves every five seconds. The first figures are on their way.", table(&resources, latest.rows(), &measured)))
+    }
+}
+
+fn status(node: Row<'_>) -> Markup {
+    match (node.text("status").as_str(), node.text("standing").as_str()) {
+        ("live", "member") => badge("ok", "live"),
+        ("live", standing) => badge("warn", standing),
+        (_, "member") => badge("bad", "down"),
+        (_, standing) => badge("bad", standing),
+    }
+}

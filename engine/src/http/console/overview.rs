@@ -1,0 +1,131 @@
+//! The first page: whether all is well, the load, the ranges by node, and the last events.
+
+use super::chart::{Unit, spark};
+use super::metrics::{Combine, Samples};
+use super::parts::{badge, card, table};
+use super::query::{Page, Query, Row};
+use super::{nodes, ranges};
+use crate::http::logins::Login;
+use crate::node::{Health, Node};
+use maud::{Markup, html};
+use quorate_planner::catalog::{Actor, DatabaseId};
+
+const EVENTS: &str = "SELECT time, node_id, kind, message\nFROM quorate.events\nORDER BY time DESC LIMIT 8";
+const FACTOR: &str = "SELECT value::int8 AS factor FROM quorate.cluster_settings WHERE name = 'replication_factor'";
+const BACKUP: &str = "SELECT max(restorable_until) AS newest FROM quorate.backups";
+
+/// Title, column of `quorate.metrics`, unit, and how the nodes add up.
+const TILES: [(&str, &str, Unit, Combine); 4] = [
+    ("Statements a second", "statements", Unit::Count, Combine::Sum),
+    ("Commits a second", "commits", Unit::Count, Combine::Sum),
+    ("Latency, 99th percentile", "p99_ms", Unit::Milliseconds, Combine::Most),
+    ("Retries a second", "retries", Unit::Count, Combine::Sum),
+];
+
+pub(super) async fn page(page: &mut Page<'_>) -> Markup {
+    let nodes = page.query(nodes::NODES, &[]).await;
+    let ranges = page.query(ranges::PLACES, &[]).await;
+    let factor = page.query(FACTOR, &[]).await.first().map_or(3, |row| row.int("factor"));
+    let backup = page.query(BACKUP, &[]).await;
+    let samples = Samples::read(page, 900).await;
+    let events = page.query(EVENTS, &[]).await;
+    let backup = backup.first().map(|row| match page.age(row, "newest") {
+        Some(age) => format!(" The newest backup is {} old.", Unit::Milliseconds.show(age.round() * 1e3)),
+        None => " There is no backup.".to_owned(),
+    });
+    let (state, sentences) = verdict(&nodes, &ranges, factor);
+    let event =
+        |row: Row<'_>| event(page.age(row, "time"), row.int("node_id"), &row.text("kind"), &row.text("message"));
+    html! {
+        (hero(state, &(sentences + &backup.unwrap_or_default())))
+        (page.controls)
+        @if samples.query.error().is_none() {
+            .tiles {
+                @for (title, column, unit, combine) in TILES {
+                    @let line = samples.combined(column, combine);
+                    .card.tile { h2 { (title) } b { (line.last().map_or_else(|| "–".to_owned(), |last| unit.show(last))) } (spark(&line)) }
+                }
+            }
+        }
+        (card("Ranges by node", &ranges, "No range is known.", ranges::grid(&nodes, &ranges)))
+        (card("Events", &events, "Nothing has happened since the nodes started.", table(&["When", "Node", "Kind", "Event"], events.rows(), &event)))
+    }
+}
+
+fn verdict(nodes: &Query, ranges: &Query, factor: i64) -> (&'static str, String) {
+    let members: Vec<_> =
+        nodes.rows().map(|row| (row.int("node_id").unsigned_abs(), row.text("status") == "live")).collect();
+    if ranges.error().is_some() {
+        let up = members.iter().filter(|(_, is_live)| *is_live).count();
+        let state = if up == members.len() { "ok" } else { "warn" };
+        return (
+            state,
+            format!("{up} of {} nodes are up. Your role sees no more of the cluster's health.", members.len()),
+        );
+    }
+    let voters = |row: Row<'_>| row.ints("replicas").into_iter().map(i64::unsigned_abs).collect();
+    let placed = ranges.rows().map(|row| (voters(row), !row.value("lease_holder").is_null()));
+    let health = Health::of(&members, placed, usize::try_from(factor).unwrap_or(3));
+    let state = if health.is_healthy() {
+        "ok"
+    } else if health.without_majority == 0 {
+        "warn"
+    } else {
+        "bad"
+    };
+    (state, health.sentence())
+}
+
+/// The first sentence stands out.
+fn hero(state: &str, sentences: &str) -> Markup {
+    let (first, rest) = sentences.split_once(". ").unwrap_or((sentences, ""));
+    html! { section #verdict class={ "hero " (state) } { i.pulse {} div { h2 { (first) } p { (rest) } } } }
+}
+
+fn event(age: Option<f64>, node: i64, kind: &str, message: &str) -> Markup {
+    html! {
+        td.dim { (Unit::Milliseconds.show(age.unwrap_or(0.0).ceil() * 1e3)) " ago" }
+        td { (node) }
+        td { (badge("idle", kind)) }
+        td.wide { (message) }
+    }
+}
+
+/// Every page while no query can run: what this node knows by itself.
+pub(super) fn without_quorum(node: Option<&Node>, login: &Login, controls: &Markup) -> Markup {
+    let Some(node) = node else { return html! { (hero("bad", "Not available. No node runs.")) (controls) } };
+    let Some(outage) = node.outage() else {
+        return html! { (hero("warn", "No answer in time. The queries of this page took too long; it tries again.")) (controls) };
+    };
+    let (all, up) = (outage.members.len(), outage.members.iter().filter(|(.., is_up)| *is_up).count());
+    let sentences = format!(
+        "Not available. {up} of {all} nodes are up. {outage} Nothing that was committed is lost: start the missing nodes. \
+         Until then, the console shows what this node knows by itself."
+    );
+    let gateway = node.gateway();
+    let may_see = gateway.catalog.latest().is_some_and(|view| {
+        view.role_named(&login.role).is_some_and(|role| Actor::new(&view, DatabaseId::default(), role.id).sees_others())
+    });
+    let history = &gateway.monitor.history;
+    html! {
+        (hero("bad", &sentences))
+        (controls)
+        section.card {
+            h2 { "Nodes" }
+            .scroll { table {
+                thead { tr { th { "Node" } th { "Status" } th { "Address" } } }
+                tbody { @for (id, address, is_up) in &outage.members {
+                    tr { td { (id) } td { (if *is_up { badge("ok", "live") } else { badge("bad", "down") }) } td.wide { code { (address) } } }
+                } }
+            } }
+        }
+        @if may_see {
+            section.card {
+                h2 { "Events of this node" }
+                .scroll { table { tbody { @for past in history.events.list().iter().rev().take(8) {
+                    tr { (event(Some((history.now() - past.time) as f64 / 1e6), node.id().cast_signed(), &past.kind, &past.message)) }
+                } } } }
+            }
+        }
+    }
+}

@@ -1,0 +1,145 @@
+//! The session behind a page, and the rows of its queries.
+
+use super::{Fields, Kind};
+use crate::error::{Error, Result};
+use crate::http::logins::Login;
+use crate::node::Node;
+use crate::session::{ColumnDesc, ExecuteMode, Session, StartupParams};
+use crate::sql::types::{TypeContext, Value};
+use futures::future::BoxFuture;
+use maud::Markup;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// The `application_name` of the console's sessions.
+const APPLICATION: &str = "quorate console";
+
+/// A page that is being made.
+pub(super) struct Page<'a> {
+    pub(super) login: &'a Login,
+    pub(super) kind: Kind,
+    pub(super) fields: Fields,
+    /// The buttons of the demo, if it has any here.
+    pub(super) controls: Markup,
+    /// Microseconds since 2000.
+    pub(super) now: i64,
+    session: Session,
+}
+
+/// A query with its outcome.
+pub(super) struct Query {
+    pub(super) sql: String,
+    pub(super) columns: Arc<[ColumnDesc]>,
+    pub(super) rows: Result<Vec<Vec<Value>>>,
+}
+
+/// A row whose columns are found by name. A column that it lacks is NULL.
+#[derive(Clone, Copy)]
+pub(super) struct Row<'a> {
+    columns: &'a [ColumnDesc],
+    values: &'a [Value],
+}
+
+impl<'a> Page<'a> {
+    /// Opens a session of the visitor's role, in the database that the field `db` names or else in that of the login.
+    pub(super) async fn open(node: &Node, login: &'a Login, kind: Kind, fields: Fields) -> Result<Page<'a>> {
+        let database = Some(fields.get("db")).filter(|name| !name.is_empty()).unwrap_or(&login.database).to_owned();
+        let settings = [("application_name", APPLICATION), ("default_transaction_read_only", "on")];
+        let settings = settings.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
+        let params = StartupParams { user: login.role.clone(), database, settings, process_id: 0 };
+        let mut session = Session::new(node.gateway(), params);
+        session.leave_uncounted();
+        session.start().await?;
+        let now = node.gateway().monitor.history.now();
+        Ok(Page { login, kind, fields, controls: Markup::default(), now, session })
+    }
+
+    /// Ends the session, and returns its warnings.
+    pub(super) async fn close(mut self) -> BTreeSet<String> {
+        self.session.end().await;
+        self.session.notices().into_iter().map(|notice| notice.message).collect()
+    }
+
+    /// Runs a query. The parameters that it has beyond `params` are NULL.
+    pub(super) fn query<'s>(&'s mut self, sql: &'s str, params: &'s [&str]) -> BoxFuture<'s, Query> {
+        Box::pin(async move {
+            let mut columns = Arc::default();
+            let rows = self.rows(sql, params, &mut columns).await;
+            Query { sql: sql.to_owned(), columns, rows }
+        })
+    }
+
+    async fn rows(&mut self, sql: &str, params: &[&str], columns: &mut Arc<[ColumnDesc]>) -> Result<Vec<Vec<Value>>> {
+        let prepared = self.session.prepare(sql, &[]).await?;
+        let value = |at: usize| params.get(at).map_or(Value::Null, |text| Value::text(*text));
+        let values = (0..prepared.param_types.len()).map(value).collect();
+        let mut execution = self.session.execute(&prepared, values, ExecuteMode::Autocommit).await?;
+        *columns = execution.columns().cloned().unwrap_or_default();
+        let mut rows = Vec::new();
+        loop {
+            let fetch = self.session.fetch(&mut execution, 0).await?;
+            rows.extend(fetch.rows);
+            if fetch.done {
+                return Ok(rows);
+            }
+        }
+    }
+
+    /// Seconds since the time in a column.
+    pub(super) fn age(&self, row: Row<'_>, column: &str) -> Option<f64> {
+        row.time(column).map(|time| (self.now - time).max(0) as f64 / 1e6)
+    }
+}
+
+impl Query {
+    /// No rows if it has failed.
+    pub(super) fn rows(&self) -> impl DoubleEndedIterator<Item = Row<'_>> + ExactSizeIterator + Clone {
+        self.rows.as_deref().unwrap_or_default().iter().map(|values| Row { columns: &self.columns, values })
+    }
+
+    pub(super) fn first(&self) -> Option<Row<'_>> {
+        self.rows().next()
+    }
+
+    pub(super) fn error(&self) -> Option<&Error> {
+        self.rows.as_ref().err()
+    }
+}
+
+impl<'a> Row<'a> {
+    pub(super) fn value(self, column: &str) -> &'a Value {
+        let place = self.columns.iter().position(|known| &*known.name == column);
+        place.and_then(|place| self.values.get(place)).unwrap_or(&Value::Null)
+    }
+
+    /// NULL is empty.
+    pub(super) fn text(self, column: &str) -> String {
+        match self.value(column) {
+            Value::Null => String::new(),
+            value => value.to_text(&TypeContext::default()),
+        }
+    }
+
+    pub(super) fn number(self, column: &str) -> Option<f64> {
+        let value = self.value(column);
+        value.as_f64().or_else(|| value.as_i64().map(|number| number as f64))
+    }
+
+    /// NULL is 0.
+    pub(super) fn int(self, column: &str) -> i64 {
+        self.value(column).as_i64().unwrap_or(0)
+    }
+
+    /// The numbers in an array.
+    pub(super) fn ints(self, column: &str) -> Vec<i64> {
+        match self.value(column) {
+            Value::Array(array) => array.values().iter().filter_map(Value::as_i64).collect(),
+            _ => Vec::new(),
+        }
+    }
+
+    /// Microseconds since 2000.
+    pub(super) fn time(self, column: &str) -> Option<i64> {
+        if let Value::Timestamptz(time) = self.value(column) { Some(*time) } else { None }
+    }
+}

@@ -1,0 +1,125 @@
+//! The page of ranges, and the grid of ranges by node.
+
+use super::chart::{Unit, grouped};
+use super::parts::{amount, card, link, table, tabs};
+use super::query::{Page, Query, Row};
+use super::{Kind, nodes};
+use maud::{Markup, html};
+
+pub(super) const PLACES: &str = "SELECT range_id, lease_holder, replicas, learners FROM quorate.ranges";
+const RANGES: &str = "SELECT * FROM quorate.ranges";
+/// Columns of the grid; with more ranges, each stands for several.
+const GRID: usize = 120;
+/// Rows of one page of the list.
+const LISTED: usize = 50;
+
+/// The part that a node plays in a range, in ascending order of what a cell of several ranges should show.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Part {
+    Absent,
+    Learner,
+    Voter,
+    Leader,
+    Down,
+}
+
+/// A node's id, and whether it is live.
+type Member = (i64, bool);
+
+impl Part {
+    fn of(range: Row<'_>, (node, is_live): Member) -> Part {
+        match (range.ints("replicas").contains(&node), range.ints("learners").contains(&node)) {
+            (false, false) => Part::Absent,
+            _ if !is_live => Part::Down,
+            (true, _) if range.int("lease_holder") == node => Part::Leader,
+            (true, _) => Part::Voter,
+            (false, true) => Part::Learner,
+        }
+    }
+
+    fn name(self) -> &'static str {
+        ["absent", "learner", "voter", "leader", "down"][self as usize]
+    }
+}
+
+fn members(nodes: &Query) -> Vec<Member> {
+    nodes.rows().map(|row| (row.int("node_id"), row.text("status") == "live")).collect()
+}
+
+/// A row for each node, with the ranges in the order of their keys.
+pub(super) fn grid(nodes: &Query, ranges: &Query) -> Markup {
+    let ranges: Vec<Row<'_>> = ranges.rows().collect();
+    let together = ranges.len().div_ceil(GRID).max(1);
+    html! {
+        .grid.dense[ranges.len() > 40] {
+            @for (member, row) in members(nodes).into_iter().zip(nodes.rows()) {
+                span { "node " (member.0) }
+                .cells { @for group in ranges.chunks(together) {
+                    @let part = group.iter().map(|range| Part::of(*range, member)).max().unwrap_or(Part::Absent);
+                    i class={ "cell " (part.name()) } title={ "r" (group[0].int("range_id")) ": " (part.name()) } {}
+                } }
+                span.dim { "leads " (grouped(row.int("leases") as f64)) }
+            }
+        }
+        .legend {
+            @for part in [Part::Leader, Part::Voter, Part::Learner, Part::Down] { span { i class={ "cell " (part.name()) } {} (part.name()) } }
+            @if together > 1 { span { "each column stands for " (together) " ranges" } }
+        }
+    }
+}
+
+pub(super) async fn page(page: &mut Page<'_>) -> Markup {
+    let nodes = page.query(nodes::NODES, &[]).await;
+    let ranges = page.query(RANGES, &[]).await;
+    let (members, show) = (members(&nodes), page.fields.get("show"));
+    let is_troubled = |range: &Row<'_>| {
+        range.value("lease_holder").is_null() || members.iter().any(|member| Part::of(*range, *member) == Part::Down)
+    };
+    let mut chosen: Vec<Row<'_>> = ranges.rows().filter(|range| show != "troubled" || is_troubled(range)).collect();
+    if show == "largest" {
+        chosen.sort_by_key(|range| std::cmp::Reverse(range.int("size_mb")));
+    }
+    let from = page.fields.get("from").parse().unwrap_or(0_usize).min(chosen.len());
+    let range = |row: Row<'_>| {
+        let (start, tables) = (row.text("start_key"), row.text("table_name"));
+        html! {
+            td { b { "r" (row.text("range_id")) } }
+            td.wide { @if tables.is_empty() { span.dim { (purpose(row.int("range_id"), &start)) } } @else { span.text { (tables) } } }
+            td.wide { code.text { (start) } }
+            @for member in &members { @let part = Part::of(row, *member).name(); td { i class={ "cell " (part) } title=(part) {} } }
+            @if row.number("size_mb") == Some(0.0) { td.n.dim { "< 1 MiB" } } @else { (amount(row.number("size_mb").map(|mib| mib * 1_048_576.0), Unit::Bytes)) }
+        }
+    };
+    let names: Vec<String> = members.iter().map(|(id, _)| format!("n{id}")).collect();
+    let headings: Vec<&str> =
+        ["Range", "Holds", "First key"].into_iter().chain(names.iter().map(String::as_str)).chain([">Size"]).collect();
+    let turn = |to: usize, label: &str| html! { a href=(link(Kind::Ranges, &[("show", show), ("from", &to.to_string())])) { (label) } };
+    let list = html! {
+        (tabs(Kind::Ranges, ("show", show), &[("", "By key"), ("largest", "Largest"), ("troubled", "Need attention")]))
+        @if chosen.is_empty() {
+            p.empty { "Every range has a leader, and all its replicas are on live nodes." }
+        } @else {
+            (table(&headings, chosen.iter().copied().skip(from).take(LISTED), &range))
+        }
+        nav.tabs {
+            @if from > 0 { (turn(from.saturating_sub(LISTED), "Previous")) }
+            @if from + LISTED < chosen.len() { (turn(from + LISTED, "Next")) }
+        }
+    };
+    html! {
+        (page.controls)
+        (card("Ranges by node", &ranges, "No range is known.", grid(&nodes, &ranges)))
+        @if ranges.error().is_none() { (card(&format!("{} ranges", grouped(ranges.rows().len() as f64)), &ranges, "No range is known.", list)) }
+    }
+}
+
+/// The contents of a range that holds no table.
+fn purpose(range: i64, start: &str) -> &'static str {
+    match range {
+        1 => "directory of ranges",
+        2 => "oracle of transaction IDs",
+        3 => "catalog",
+        _ if start.starts_with("/arbiter") => "arbiter of commits",
+        _ => "no table",
+    }
+}

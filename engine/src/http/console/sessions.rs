@@ -1,0 +1,62 @@
+//! The page of sessions: who runs what, and who waits for whom.
+
+use super::action::offer;
+use super::chart::Unit;
+use super::parts::{amount, badge, card, table};
+use super::query::{Page, Row};
+use maud::{Markup, html};
+
+const SESSIONS: &str =
+    "SELECT pid, node_id, usename, datname, application_name, client_addr, state, state_change, wait_event_type, query
+FROM pg_stat_activity
+WHERE application_name <> 'quorate console'
+ORDER BY state = 'idle', state_change LIMIT 200";
+const WAITS: &str = "SELECT waiter.pid, waiter.wait_event, waiter.query_start, waiter.query,
+       waiter.blocker, holder.state AS holder_state, holder.query AS holder_query
+FROM (SELECT *, unnest(pg_blocking_pids(pid)) AS blocker
+      FROM (SELECT * FROM pg_stat_activity WHERE wait_event_type = 'Lock' ORDER BY query_start LIMIT 20) waiting) waiter
+LEFT JOIN pg_stat_activity holder ON holder.pid = waiter.blocker
+ORDER BY waiter.query_start";
+
+pub(super) async fn page(page: &mut Page<'_>) -> Markup {
+    let waits = page.query(WAITS, &[]).await;
+    let sessions = page.query(SESSIONS, &[]).await;
+    let since = |row: Row<'_>, column: &str| amount(page.age(row, column).map(|age| age * 1e3), Unit::Milliseconds);
+    let wait = |row: Row<'_>| {
+        html! {
+            td.wide { .who { b { (row.text("pid")) } (badge("warn", &row.text("wait_event"))) } code.text { (row.text("query")) } }
+            (since(row, "query_start"))
+            td.wide { .who { b { (row.text("blocker")) } (state(&row.text("holder_state"), false)) } code.text { (row.text("holder_query")) } }
+            td.actions { @if row.int("blocker") != 0 { (offer(page, "End the holder", "terminate", row.int("blocker"))) } }
+        }
+    };
+    let session = |row: Row<'_>| {
+        let client = [row.text("application_name"), row.text("client_addr")];
+        html! {
+            td { b { (row.text("pid")) } small { "node " (row.text("node_id")) } }
+            td { (row.text("usename")) " on " (row.text("datname")) small { (client.join(" ").trim()) } }
+            td { (state(&row.text("state"), row.text("wait_event_type") == "Lock")) }
+            (since(row, "state_change"))
+            td.wide { code.text { (row.text("query")) } }
+            td.actions {
+                @if row.text("state") == "active" { (offer(page, "Cancel", "cancel", row.int("pid"))) }
+                (offer(page, "End", "terminate", row.int("pid")))
+            }
+        }
+    };
+    html! {
+        (card("Waiting for locks", &waits, "No session waits for a lock.", table(&["Session", ">For", "Held by", ""], waits.rows(), &wait)))
+        (card("Sessions of all nodes", &sessions, "No client is connected. The page of nodes has the addresses.", table(&["Session", "Role", "State", ">Since", "Statement", ""], sessions.rows(), &session)))
+    }
+}
+
+fn state(state: &str, is_waiting: bool) -> Markup {
+    match state {
+        "" => Markup::default(),
+        "active" if is_waiting => badge("warn", "waiting"),
+        "active" => badge("ok", state),
+        "idle" => badge("idle", state),
+        "idle in transaction" => badge("warn", state),
+        _ => badge("bad", "failed transaction"),
+    }
+}

@@ -1,0 +1,64 @@
+//! The page of statements: those that take the most time, the slow ones, and the tables.
+
+use super::Kind;
+use super::chart::Unit;
+use super::parts::{amount, bar, card, link, table};
+use super::query::{Page, Row};
+use maud::{Markup, html};
+
+const TOP: &str = "SELECT queryid, datname, query, calls, total_exec_time, mean_exec_time, p99_exec_time, rows, retries, errors, lock_wait_time
+FROM pg_stat_statements JOIN pg_database ON oid = dbid
+WHERE queryid IS NOT NULL AND ($1::text = '' OR $1::text = ANY (relids::text[]))
+ORDER BY total_exec_time DESC LIMIT 25";
+const SLOW: &str = "SELECT * FROM quorate.slow_statements ORDER BY time DESC LIMIT 10";
+const TABLES: &str = "SELECT *, pg_total_relation_size(relid) AS bytes
+FROM (SELECT * FROM pg_stat_user_tables ORDER BY seq_tup_read + coalesce(idx_tup_fetch, 0) + n_tup_ins DESC LIMIT 10) busiest";
+
+pub(super) async fn page(page: &mut Page<'_>) -> Markup {
+    let relation = page.fields.get("table").to_owned();
+    let top = page.query(TOP, &[&relation]).await;
+    let most = top.first().and_then(|row| row.number("total_exec_time")).unwrap_or(0.0).max(1e-9);
+    let statement = |row: Row<'_>| {
+        let time = |column: &str| amount(row.number(column), Unit::Milliseconds);
+        let count = |column: &str| amount(row.number(column), Unit::Count);
+        html! {
+            td.wide { (to_plan(row, "datname")) (bar(row.number("total_exec_time").unwrap_or(0.0) / most)) }
+            (time("total_exec_time")) (count("calls")) (time("mean_exec_time")) (time("p99_exec_time"))
+            (time("lock_wait_time")) (count("retries")) (count("errors"))
+        }
+    };
+    let headings = ["Statement", ">Total", ">Calls", ">Mean", ">p99", ">In locks", ">Retries", ">Errors"];
+    let list = table(&headings, top.rows(), &statement);
+    if !relation.is_empty() {
+        let title = format!("Statements on {}", page.fields.get("name"));
+        return html! { (card(&title, &top, "No statement that you may see has used this table.", list)) p { a href=(Kind::Statements.path()) { "All statements" } } };
+    }
+    let slow = page.query(SLOW, &[]).await;
+    let tables = page.query(TABLES, &[]).await;
+    let late = |row: Row<'_>| {
+        html! {
+            td.dim { (Unit::Milliseconds.show(page.age(row, "time").unwrap_or(0.0).ceil() * 1e3)) " ago" }
+            td.wide { (to_plan(row, "database")) }
+            (amount(row.number("duration_ms"), Unit::Milliseconds)) (amount(row.number("lock_wait_ms"), Unit::Milliseconds))
+            td { (row.text("user_name")) }
+            td { @if row.value("sqlstate").is_null() { span.dim { "done" } } @else { "error " (row.text("sqlstate")) } }
+        }
+    };
+    let used = |row: Row<'_>| {
+        html! {
+            td.wide { a href=(link(Kind::Statements, &[("table", &row.text("relid")), ("name", &row.text("relname"))])) { (row.text("relname")) } }
+            (amount(row.number("bytes"), Unit::Bytes))
+            @for column in ["seq_scan", "idx_scan", "n_tup_ins", "n_tup_upd", "n_tup_del"] { (amount(row.number(column), Unit::Count)) }
+        }
+    };
+    let of_tables = ["Table", ">Size", ">Full scans", ">Index scans", ">Inserted", ">Updated", ">Deleted"];
+    html! {
+        (card("Most time", &top, "No statement has run since the nodes started.", list))
+        (card("Slow", &slow, "No statement has taken longer than log_min_duration_statement, 300 ms by default.", table(&["When", "Statement", ">Took", ">In locks", "Role", "Outcome"], slow.rows(), &late)))
+        (card(&format!("Busiest tables of {}", page.login.database), &tables, "This database has no tables yet.", table(&of_tables, tables.rows(), &used)))
+    }
+}
+
+fn to_plan(row: Row<'_>, database: &str) -> Markup {
+    html! { a href=(link(Kind::Plan, &[("id", &row.text("queryid")), ("db", &row.text(database))])) { code.text { (row.text("query")) } } }
+}

@@ -1,0 +1,210 @@
+//! Accepts HTTP connections and gives each a task.
+
+use super::console::Demo;
+use super::logins::Logins;
+use super::probes::Probes;
+use super::routes::{self, Visitor};
+use super::ticket::ConsoleKey;
+use crate::error::{Error, ErrorKind, Result};
+use crate::node::Node;
+use crate::server::{Certificates, ServerOptions};
+use futures::StreamExt as _;
+use futures::stream::FuturesUnordered;
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper_util::rt::{TokioIo, TokioTimer};
+use quorate_net::runtime::Runtime;
+use std::convert::Infallible;
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::net::{TcpListener, TcpStream};
+use tokio_rustls::TlsAcceptor;
+use tokio_util::either::Either;
+use tokio_util::sync::{CancellationToken, DropGuard};
+
+/// Connections at a time; more wait to be accepted.
+const CONNECTIONS: usize = 64;
+/// How long a client may take for its handshake, and for the head of each request.
+const PATIENCE: Duration = Duration::from_secs(10);
+/// Pause after the system refused a connection.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
+/// The first byte of TLS.
+const TLS_HANDSHAKE: u8 = 0x16;
+
+/// Serves `/metrics`, `/livez`, `/readyz` and the console of a node, until it is dropped.
+///
+/// ```no_run
+/// # async fn example(node: quorate::Node) -> quorate::Result<()> {
+/// use quorate::{http::HttpListener, server::ServerOptions};
+/// let listener = HttpListener::bind(([127, 0, 0, 1], 7480).into(), &node, &ServerOptions::default()).await?;
+/// println!("console: {}", listener.key().login_url());
+/// # Ok(())
+/// # }
+/// ```
+#[derive(Debug)]
+pub struct HttpListener {
+    address: SocketAddr,
+    key: ConsoleKey,
+    _stop: DropGuard,
+}
+
+/// The node that pages come from.
+pub(super) enum Host {
+    Node(Node),
+    /// Any node of the demo that runs, so that the console outlives each of them.
+    Demo(Arc<dyn Demo>),
+}
+
+/// The state that the connections of a listener share.
+pub(super) struct Site {
+    pub(super) runtime: Runtime,
+    pub(super) host: Host,
+    /// Host names by which visitors may come.
+    pub(super) names: Vec<String>,
+    pub(super) is_loopback: bool,
+    pub(super) logins: Logins,
+    pub(super) probes: Probes,
+    certificates: Option<Certificates>,
+}
+
+impl Site {
+    pub(super) fn node(&self) -> Option<Node> {
+        match &self.host {
+            Host::Node(node) => Some(node.clone()),
+            Host::Demo(demo) => demo.node(),
+        }
+    }
+}
+
+impl HttpListener {
+    /// Listens on `address`; port 0 takes a free one. Of `options`, the names and the certificate count.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Config`] for an address that others can reach if there is no certificate; [`ErrorKind::Io`] if the port
+    /// is taken.
+    #[crate::boxed]
+    pub async fn bind(address: SocketAddr, node: &Node, options: &ServerOptions) -> Result<HttpListener> {
+        let certificates = Certificates::new(&node.gateway(), options).await?;
+        if !address.ip().to_canonical().is_loopback() && certificates.is_none() {
+            let message = format!("cannot listen on {address}: other machines need TLS, and there is no certificate");
+            return Err(Error::of_kind(ErrorKind::Config, message));
+        }
+        HttpListener::start(address, Host::Node(node.clone()), options.names.clone(), certificates).await
+    }
+
+    /// The console of `quorate demo`, on loopback.
+    ///
+    /// # Errors
+    /// The port is taken.
+    #[doc(hidden)]
+    #[crate::boxed]
+    pub async fn bind_demo(port: u16, demo: Arc<dyn Demo>) -> Result<HttpListener> {
+        HttpListener::start((Ipv4Addr::LOCALHOST, port).into(), Host::Demo(demo), Vec::new(), None).await
+    }
+
+    async fn start(
+        address: SocketAddr,
+        host: Host,
+        names: Vec<String>,
+        certificates: Option<Certificates>,
+    ) -> Result<HttpListener> {
+        let socket = TcpListener::bind(address).await.map_err(|error| {
+            Error::of_kind(ErrorKind::Io, format!("cannot listen for HTTP on {address}: {error}")).with_source(error)
+        })?;
+        let (address, runtime, stop) = (socket.local_addr()?, Runtime::real(), CancellationToken::new());
+        let key = ConsoleKey::new(local_url(address), runtime.random_bytes());
+        let site = Arc::new(Site {
+            logins: Logins::new(runtime.clone(), key.clone(), address.port()),
+            probes: Probes::default(),
+            is_loopback: address.ip().to_canonical().is_loopback(),
+            runtime: runtime.clone(),
+            host,
+            names,
+            certificates,
+        });
+        drop(runtime.spawn(stop.clone().run_until_cancelled_owned(accept_all(socket, site))));
+        Ok(HttpListener { address, key, _stop: stop.drop_guard() })
+    }
+
+    /// Where it listens.
+    #[must_use]
+    pub fn local_addr(&self) -> SocketAddr {
+        self.address
+    }
+
+    /// The secret from which one-time addresses are made.
+    #[must_use]
+    pub fn key(&self) -> &ConsoleKey {
+        &self.key
+    }
+}
+
+/// The address of the listener for a browser on this machine.
+fn local_url(address: SocketAddr) -> String {
+    let ip = match address.ip() {
+        IpAddr::V4(ip) if ip.is_unspecified() => Ipv4Addr::LOCALHOST.into(),
+        IpAddr::V6(ip) if ip.is_unspecified() => Ipv6Addr::LOCALHOST.into(),
+        ip => ip,
+    };
+    let scheme = if ip.to_canonical().is_loopback() { "http" } else { "https" };
+    format!("{scheme}://{}", SocketAddr::new(ip, address.port()))
+}
+
+/// Connections are tasks, so that a page which is being made delays no health check. They end with this one.
+async fn accept_all(socket: TcpListener, site: Arc<Site>) {
+    let (mut connections, stop) = (FuturesUnordered::new(), CancellationToken::new());
+    let _stop = stop.clone().drop_guard();
+    loop {
+        tokio::select! {
+            biased;
+            Some(_) = connections.next() => {}
+            accepted = socket.accept(), if connections.len() < CONNECTIONS => match accepted {
+                Ok((stream, from)) => {
+                    let served = stop.clone().run_until_cancelled_owned(serve(stream, from, site.clone()));
+                    connections.push(site.runtime.spawn(served));
+                }
+                Err(error) => {
+                    tracing::warn!(%error, "an HTTP connection could not be accepted");
+                    site.runtime.sleep(ACCEPT_PAUSE).await;
+                }
+            },
+        }
+    }
+}
+
+async fn serve(socket: TcpStream, from: SocketAddr, site: Arc<Site>) {
+    let stream = match site.runtime.timeout(PATIENCE, secure(socket, &site)).await {
+        Some(Ok(stream)) => stream,
+        Some(Err(error)) => return tracing::debug!(%from, %error, "an HTTP client got no TLS"),
+        None => return,
+    };
+    let visitor = Visitor { from: from.ip().to_canonical(), uses_tls: matches!(stream, Either::Right(_)) };
+    let service = service_fn(|request| {
+        let site = site.clone();
+        async move { Ok::<_, Infallible>(routes::answer(&site, visitor, request).await) }
+    });
+    let mut builder = http1::Builder::new();
+    builder.timer(TokioTimer::new()).header_read_timeout(PATIENCE).max_buf_size(64 << 10);
+    if let Err(error) = builder.serve_connection(TokioIo::new(stream), service).await {
+        tracing::debug!(%from, %error, "an HTTP connection ended");
+    }
+}
+
+/// Shakes hands if the client begins so. One port takes both, since the probes of orchestrators speak plain HTTP.
+async fn secure(
+    socket: TcpStream,
+    site: &Site,
+) -> io::Result<Either<TcpStream, tokio_rustls::server::TlsStream<TcpStream>>> {
+    socket.set_nodelay(true)?;
+    let mut first = [0];
+    socket.peek(&mut first).await?;
+    let Some(certificates) = site.certificates.as_ref().filter(|_| first == [TLS_HANDSHAKE]) else {
+        return Ok(Either::Left(socket));
+    };
+    let shown = certificates.shown(socket.local_addr()?.ip().to_canonical()).await.map_err(io::Error::other)?;
+    let mut config = rustls::ServerConfig::clone(shown.acceptor.config());
+    config.alpn_protocols = vec![b"http/1.1".to_vec()];
+    TlsAcceptor::from(Arc::new(config)).accept(socket).await.map(Either::Right)
+}

@@ -1,0 +1,150 @@
+//! The logins of the console, kept in the node's memory under random cookies, and the check of passwords.
+//!
+//! Without a quorum, roles are those of the newest catalog that the node has seen.
+
+use super::ticket::{ConsoleKey, Ticket, hex};
+use crate::server::Attempts;
+use crate::session::Gateway;
+use lru::LruCache;
+use parking_lot::Mutex;
+use quorate_exec::password::{self, SALT_BYTES};
+use quorate_exec::wall_to_pg;
+use quorate_net::runtime::{Instant, Runtime};
+use quorate_planner::catalog::{CatalogView, Role};
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+use std::num::NonZeroUsize;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Logins that are kept; the one that was used longest ago makes room.
+const MOST: NonZeroUsize = NonZeroUsize::MIN.saturating_add(999);
+/// How long a login lasts.
+const LIFE: Duration = Duration::from_hours(12);
+/// How long the newest catalog is waited for.
+const PATIENCE: Duration = Duration::from_secs(1);
+
+/// A visitor who has logged in.
+#[derive(Clone)]
+pub(super) struct Login {
+    pub(super) cookie: String,
+    pub(super) role: String,
+    pub(super) database: String,
+    /// The token that the forms of its pages carry.
+    pub(super) token: String,
+    /// The verifier of the password that it has shown; the login ends when that changes.
+    verifier: Option<String>,
+    until: Instant,
+    /// The outcome of its last action, for the next page.
+    pub(super) outcome: Option<Result<String, String>>,
+}
+
+pub(super) struct Logins {
+    runtime: Runtime,
+    key: ConsoleKey,
+    /// Browsers share cookies between ports, so the name has the port in it.
+    pub(super) cookie_name: String,
+    attempts: Attempts,
+    /// By cookie. Held for one look-up.
+    known: Mutex<LruCache<String, Login>>,
+    /// The tickets that have been used and have not run out. Held for one look-up.
+    used: Mutex<BTreeSet<Ticket>>,
+}
+
+impl Logins {
+    pub(super) fn new(runtime: Runtime, key: ConsoleKey, port: u16) -> Logins {
+        let (attempts, known) = (Attempts::new(runtime.clone()), Mutex::new(LruCache::new(MOST)));
+        Logins { runtime, key, cookie_name: format!("quorate_{port}"), attempts, known, used: Mutex::default() }
+    }
+
+    /// The cookie of a new login as `root`, if the ticket is good and unused.
+    pub(super) fn by_ticket(&self, text: &str) -> Option<String> {
+        let ticket = self.key.check(text, &self.runtime)?;
+        let mut used = self.used.lock();
+        used.retain(|ticket| !ticket.is_over(&self.runtime));
+        used.insert(ticket).then(|| self.open("root", "postgres", None))
+    }
+
+    /// The cookie of a new login, if the password is that of the role.
+    pub(super) async fn by_password(
+        &self,
+        gateway: &Gateway,
+        from: IpAddr,
+        [role, database, given]: [&str; 3],
+    ) -> Option<String> {
+        let (_, role) = self.authenticate(gateway, from, role, given).await?;
+        Some(self.open(&role.name, database, role.verifier.clone()))
+    }
+
+    /// The role and its catalog, if it may log in with this password. Guessing is slowed down as at the SQL listener.
+    pub(super) async fn authenticate(
+        &self,
+        gateway: &Gateway,
+        from: IpAddr,
+        name: &str,
+        given: &str,
+    ) -> Option<(Arc<CatalogView>, Arc<Role>)> {
+        self.attempts.turn(from, name).await;
+        let view = catalog(gateway).await?;
+        let now = wall_to_pg(self.runtime.wall());
+        let role =
+            view.role_named(name).filter(|role| role.login && role.record.valid_until.is_none_or(|until| until >= now));
+        let (role, given) = (role.cloned(), given.to_owned());
+        let verifier = role.as_ref().and_then(|role| role.verifier.clone());
+        let fits = move || match verifier {
+            Some(verifier) => password::is_of(&verifier, &given),
+            None => {
+                // The same work for a role that has no password, or does not exist.
+                drop(password::verifier_of(&given, [0; SALT_BYTES]));
+                false
+            }
+        };
+        if self.runtime.blocking(fits).await != Some(true) {
+            self.attempts.failed(from, name);
+            tracing::info!(role = name, %from, "a login over HTTP was refused");
+            return None;
+        }
+        self.attempts.succeeded(from, name);
+        Some((view, role?))
+    }
+
+    fn open(&self, role: &str, database: &str, verifier: Option<String>) -> String {
+        let [cookie, token] = [(); 2].map(|()| hex(&self.runtime.random_bytes::<16>()));
+        let (role, database, until) = (role.to_owned(), database.to_owned(), self.runtime.now() + LIFE);
+        let login = Login { cookie: cookie.clone(), role, database, token, verifier, until, outcome: None };
+        self.known.lock().put(cookie.clone(), login);
+        cookie
+    }
+
+    /// The login of a request with this Cookie header.
+    pub(super) fn find(&self, header: &str, gateway: Option<&Gateway>) -> Option<Login> {
+        let mut cookies = header.split(';').filter_map(|pair| pair.trim().split_once('='));
+        let (_, cookie) = cookies.find(|(name, _)| *name == self.cookie_name)?;
+        let login = self.known.lock().get(cookie).filter(|login| login.until > self.runtime.now()).cloned()?;
+        let view = gateway.and_then(|gateway| gateway.catalog.latest()).filter(|_| login.verifier.is_some());
+        let stands =
+            |view: Arc<CatalogView>| view.role_named(&login.role).is_some_and(|role| role.verifier == login.verifier);
+        view.is_none_or(stands).then_some(login)
+    }
+
+    pub(super) fn set_outcome(&self, login: &Login, outcome: Option<Result<String, String>>) {
+        if let Some(login) = self.known.lock().get_mut(&login.cookie) {
+            login.outcome = outcome;
+        }
+    }
+
+    pub(super) fn end(&self, login: &Login) {
+        self.known.lock().pop(&login.cookie);
+    }
+}
+
+async fn catalog(gateway: &Gateway) -> Option<Arc<CatalogView>> {
+    let newest = async {
+        let mut txn =
+            gateway.client.begin(quorate_txn::TxnOptions { read_only: true, ..Default::default() }).await.ok()?;
+        let view = gateway.catalog.at(&txn).await;
+        txn.rollback().await;
+        view.ok()
+    };
+    gateway.runtime.timeout(PATIENCE, newest).await.flatten().or_else(|| gateway.catalog.latest())
+}

@@ -1,0 +1,31 @@
+//! The HTTP listener of a node: health checks and metrics for machines, and the console for people.
+//!
+//! ```text
+//!   listener.rs ── connection ──► routes.rs ──► probes.rs    /livez  /healthz  /readyz  /metrics
+//!   plain or TLS                  Host, Origin  logins.rs    passwords, one-time addresses (ticket.rs), cookies
+//!                                               console/     pages, each made of SQL that runs as the visitor's role
+//! ```
+//! |                   | loopback listener | other listener |
+//! |---|---|---|
+//! | health checks     | open              | open, also without TLS |
+//! | metrics           | open              | password of a member of `pg_monitor`; TLS from other machines |
+//! | console           | login             | login; TLS from other machines |
+//!
+//! Invariant: the console shows a role nothing that it may not read in SQL.
+//! Invariant: a GET changes nothing; a POST needs our origin and, but for the login, the token of the visitor's pages.
+//! Invariant: pages load nothing from elsewhere, and hold no inline script.
+
+mod console;
+mod listener;
+mod logins;
+mod probes;
+mod routes;
+mod ticket;
+
+#[doc(hidden)]
+pub use console::{Demo, DemoAction, DemoNode, DemoState, Workload, chart};
+pub use listener::HttpListener;
+pub use ticket::ConsoleKey;
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,69 @@
+//! The answers for machines: `/livez`, `/readyz` and `/metrics`.
+
+use super::listener::Site;
+use super::routes::{Answer, Visitor, plain, with_header, with_type};
+use crate::node::Node;
+use hyper::StatusCode;
+use hyper::header::WWW_AUTHENTICATE;
+use parking_lot::Mutex;
+use quorate_function::encode::base64_decode;
+use quorate_net::runtime::Instant;
+use quorate_planner::catalog::{Actor, DatabaseId};
+use std::time::Duration;
+
+/// How long one check waits for the oracle.
+const ASKING: Duration = Duration::from_millis(500);
+/// A node stays ready for this long without the oracle, so that an election takes no node out of a load balancer.
+const GRACE: Duration = Duration::from_secs(10);
+
+/// When the oracle last answered a check. The mutex is held for one copy.
+#[derive(Default)]
+pub(super) struct Probes(Mutex<Option<Instant>>);
+
+/// Of this process and its disk alone: an orchestrator that restarted nodes for want of a quorum would stop the survivors.
+pub(super) fn live(node: &Node) -> Answer {
+    verdict(node.failure().map(|failure| failure.message().to_owned()).into_iter().collect())
+}
+
+pub(super) async fn ready(site: &Site, node: &Node) -> Answer {
+    let mut reasons: Vec<String> = node.failure().map(|failure| failure.message().to_owned()).into_iter().collect();
+    if node.is_draining() {
+        reasons.push("the node is draining".to_owned());
+    }
+    let client = node.gateway().client.clone();
+    if let Some(Ok(_)) = site.runtime.timeout(ASKING, client.oracle().read_id()).await {
+        *site.probes.0.lock() = Some(site.runtime.now());
+    }
+    if site.probes.0.lock().is_none_or(|answered| site.runtime.now() - answered > GRACE) {
+        reasons.push("no transaction can begin: the oracle does not answer".to_owned());
+        reasons.extend(node.outage().map(|outage| outage.to_string()));
+    }
+    verdict(reasons)
+}
+
+fn verdict(reasons: Vec<String>) -> Answer {
+    let status = if reasons.is_empty() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
+    let body = serde_json::json!({"ok": reasons.is_empty(), "reasons": reasons});
+    with_type(status, "application/json", format!("{body}\n"))
+}
+
+/// `authorization` is the header of that name.
+pub(super) async fn metrics(site: &Site, node: &Node, visitor: Visitor, authorization: &str) -> Answer {
+    if !site.is_loopback {
+        let given =
+            authorization.strip_prefix("Basic ").and_then(base64_decode).and_then(|it| String::from_utf8(it).ok());
+        let known = match given.as_deref().and_then(|given| given.split_once(':')) {
+            Some((role, password)) => site.logins.authenticate(&node.gateway(), visitor.from, role, password).await,
+            None => None,
+        };
+        let Some((view, role)) = known else {
+            let refusal = plain(StatusCode::UNAUTHORIZED, "Give the name and the password of a member of pg_monitor.");
+            return with_header(refusal, WWW_AUTHENTICATE, "Basic realm=\"quorate\"");
+        };
+        if !Actor::new(&view, DatabaseId::default(), role.id).sees_others() {
+            return plain(StatusCode::FORBIDDEN, "This role is no member of pg_monitor.");
+        }
+    }
+    let text = node.metrics().await.to_string();
+    with_type(StatusCode::OK, "application/openmetrics-text; version=1.0.0; charset=utf-8", text)
+}

@@ -1,0 +1,178 @@
+//! From a request to its answer: the checks that every request passes, and the paths.
+
+use super::console::{self, Fields};
+use super::listener::Site;
+use super::logins::Login;
+use super::probes;
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use http_body_util::{BodyExt as _, Full, Limited};
+use hyper::body::Incoming;
+use hyper::header::{self, HeaderName, HeaderValue};
+use hyper::http::request::Parts;
+use hyper::http::uri::Authority;
+use hyper::{Method, Request, Response, StatusCode};
+use maud::Markup;
+use std::net::IpAddr;
+use std::time::Duration;
+
+/// Bytes of a form.
+const FORM_BYTES: usize = 64 << 10;
+/// How long a client may take to send one.
+const SENDING: Duration = Duration::from_secs(10);
+
+/// The headers of every answer.
+const HEADERS: [(HeaderName, &str); 4] = [
+    (
+        header::CONTENT_SECURITY_POLICY,
+        "default-src 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'self'",
+    ),
+    (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
+    (header::REFERRER_POLICY, "same-origin"),
+    (header::CACHE_CONTROL, "no-store"),
+];
+
+pub(super) type Answer = Response<Full<Bytes>>;
+
+/// The other end of a connection.
+#[derive(Clone, Copy)]
+pub(super) struct Visitor {
+    pub(super) from: IpAddr,
+    pub(super) uses_tls: bool,
+}
+
+pub(super) fn answer(site: &Site, visitor: Visitor, request: Request<Incoming>) -> BoxFuture<'_, Answer> {
+    Box::pin(async move {
+        let answer = route(site, visitor, request).await;
+        HEADERS.into_iter().fold(answer, |answer, (name, value)| with_header(answer, name, value))
+    })
+}
+
+async fn route(site: &Site, visitor: Visitor, request: Request<Incoming>) -> Answer {
+    let (head, body) = request.into_parts();
+    let (path, node) = (head.uri.path(), site.node());
+    match (path, &node) {
+        ("/livez" | "/healthz", Some(node)) => return probes::live(node),
+        ("/readyz", Some(node)) => return probes::ready(site, node).await,
+        _ => {}
+    }
+    if !visitor.uses_tls && !visitor.from.is_loopback() {
+        return plain(StatusCode::FORBIDDEN, "Other machines need TLS: use https:// with the same host and port.");
+    }
+    if !is_our_name(field(&head, header::HOST), &site.names) {
+        return plain(
+            StatusCode::MISDIRECTED_REQUEST,
+            "This is not a name of the node. Start it with --sql-name NAME.",
+        );
+    }
+    let gateway = node.as_ref().map(crate::Node::gateway);
+    let login = site.logins.find(field(&head, header::COOKIE), gateway.as_deref());
+    match (&head.method, path, &node, login) {
+        (&Method::POST, _, _, login) => post(site, visitor, &head, body, login).await,
+        (&Method::GET | &Method::HEAD, "/metrics", Some(node), _) => {
+            probes::metrics(site, node, visitor, field(&head, header::AUTHORIZATION)).await
+        }
+        (&Method::GET | &Method::HEAD, _, _, login) => get(site, &head, login).await,
+        _ => with_header(plain(StatusCode::METHOD_NOT_ALLOWED, "Use GET or POST."), header::ALLOW, "GET, HEAD, POST"),
+    }
+}
+
+async fn get(site: &Site, head: &Parts, login: Option<Login>) -> Answer {
+    let path = head.uri.path();
+    if let Some((kind, content)) = console::asset(path) {
+        return with_type(StatusCode::OK, kind, content);
+    }
+    if path == "/login" {
+        return html(StatusCode::OK, console::login_page(None));
+    }
+    let Some(page) = console::Kind::at(path) else { return plain(StatusCode::NOT_FOUND, "There is no such page.") };
+    let Some(login) = login else { return see("/login") };
+    let fields = Fields::parse(head.uri.query().unwrap_or_default().as_bytes());
+    site.logins.set_outcome(&login, None);
+    html(StatusCode::OK, console::page(site, page, &login, fields).await)
+}
+
+async fn post(site: &Site, visitor: Visitor, head: &Parts, body: Incoming, login: Option<Login>) -> Answer {
+    // The scheme may differ behind a proxy that ends TLS.
+    if field(head, header::ORIGIN).split_once("://").map(|(_, host)| host) != Some(field(head, header::HOST)) {
+        return plain(StatusCode::FORBIDDEN, "This request does not come from the console's own pages.");
+    }
+    let form = match site.runtime.timeout(SENDING, Limited::new(body, FORM_BYTES).collect()).await {
+        Some(Ok(form)) => Fields::parse(&form.to_bytes()),
+        _ => return plain(StatusCode::PAYLOAD_TOO_LARGE, "The form is too large, or did not arrive."),
+    };
+    if head.uri.path() == "/login" {
+        return log_in(site, visitor, &form).await;
+    }
+    let Some(login) = login.filter(|login| login.token == form.get("token")) else {
+        return plain(StatusCode::FORBIDDEN, "This form is not of your login. Load the page again.");
+    };
+    match head.uri.path() {
+        "/logout" => {
+            site.logins.end(&login);
+            see("/login")
+        }
+        "/plan" => html(StatusCode::OK, console::page(site, console::Kind::Plan, &login, form).await),
+        "/action" => {
+            site.logins.set_outcome(&login, Some(console::act(site, &login, &form).await));
+            see(console::Kind::at(form.get("back")).unwrap_or(console::Kind::Overview).path())
+        }
+        _ => plain(StatusCode::NOT_FOUND, "There is no such action."),
+    }
+}
+
+async fn log_in(site: &Site, visitor: Visitor, form: &Fields) -> Answer {
+    let (cookie, refusal) = match (form.get("ticket"), site.node()) {
+        ("", Some(node)) => {
+            let given = ["role", "database", "password"].map(|name| form.get(name));
+            (
+                site.logins.by_password(&node.gateway(), visitor.from, given).await,
+                "This role does not log in with this password.",
+            )
+        }
+        (ticket, _) => (site.logins.by_ticket(ticket), "This address has been used, or is older than ten minutes."),
+    };
+    let Some(cookie) = cookie else { return html(StatusCode::FORBIDDEN, console::login_page(Some(refusal))) };
+    let secure = if visitor.uses_tls { "; Secure" } else { "" };
+    let cookie = format!("{}={cookie}; Path=/; HttpOnly; SameSite=Strict{secure}", site.logins.cookie_name);
+    with_header(see("/"), header::SET_COOKIE, &cookie)
+}
+
+/// Whether a Host header names this node. A page of another site can reach it only under that site's name, by making the name
+/// resolve to this machine; addresses are therefore safe.
+fn is_our_name(host: &str, names: &[String]) -> bool {
+    let Ok(authority) = host.parse::<Authority>() else { return false };
+    let host = authority.host().to_ascii_lowercase();
+    let fits = |name: &String| match name.strip_prefix("*.") {
+        Some(domain) => host.split_once('.').is_some_and(|(_, rest)| rest.eq_ignore_ascii_case(domain)),
+        None => name.eq_ignore_ascii_case(&host),
+    };
+    host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok() || host == "localhost" || names.iter().any(fits)
+}
+
+fn field(head: &Parts, name: HeaderName) -> &str {
+    head.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
+}
+
+pub(super) fn with_type(status: StatusCode, kind: &str, body: impl Into<Bytes>) -> Answer {
+    let mut answer = Response::new(Full::new(body.into()));
+    *answer.status_mut() = status;
+    with_header(answer, header::CONTENT_TYPE, kind)
+}
+
+pub(super) fn with_header(mut answer: Answer, name: HeaderName, value: &str) -> Answer {
+    answer.headers_mut().extend(HeaderValue::from_str(value).ok().map(|value| (name, value)));
+    answer
+}
+
+pub(super) fn plain(status: StatusCode, text: &str) -> Answer {
+    with_type(status, "text/plain; charset=utf-8", format!("{text}\n"))
+}
+
+fn html(status: StatusCode, page: Markup) -> Answer {
+    with_type(status, "text/html; charset=utf-8", page.into_string())
+}
+
+fn see(path: &str) -> Answer {
+    with_header(plain(StatusCode::SEE_OTHER, path), header::LOCATION, path)
+}

@@ -1,0 +1,104 @@
+//! One-time addresses that log in to the console as `root`.
+//!
+//! ```text
+//!   http://127.0.0.1:7480/login#END NONCE TAG        END: Unix time, 4 bytes   NONCE: 4 bytes   TAG: 16 bytes of HMAC-SHA-256
+//! ```
+//! Whoever can read a node's directory can read its key and make one, so neither a connection nor a quorum is needed. The ticket
+//! is in the fragment, which browsers keep out of requests and logs: the page posts it.
+
+use crate::error::{Error, ErrorKind};
+use quorate_net::runtime::Runtime;
+use ring::hmac;
+use std::fmt;
+use std::str::FromStr;
+
+/// Seconds for which an address is good.
+const VALIDITY: u32 = 600;
+
+/// The address of a console, and the secret that opens it. Its text form holds the secret.
+#[derive(Clone)]
+pub struct ConsoleKey {
+    url: String,
+    secret: [u8; 32],
+}
+
+/// A ticket that is genuine and has not run out. Tickets sort by their end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Ticket([u8; 8]);
+
+impl ConsoleKey {
+    pub(super) fn new(url: String, secret: [u8; 32]) -> ConsoleKey {
+        ConsoleKey { url, secret }
+    }
+
+    /// The address of the console for a browser on the node's machine.
+    #[must_use]
+    pub fn url(&self) -> &str {
+        &self.url
+    }
+
+    /// An address that logs in as `root`, once, within ten minutes.
+    #[must_use]
+    pub fn login_url(&self) -> String {
+        let runtime = Runtime::real();
+        let ticket = [(seconds(&runtime) + VALIDITY).to_be_bytes(), runtime.random_bytes()].concat();
+        format!("{}/login#{}{}", self.url, hex(&ticket), hex(&self.tag(&ticket)))
+    }
+
+    pub(super) fn check(&self, text: &str, runtime: &Runtime) -> Option<Ticket> {
+        let bytes = from_hex(text)?;
+        let (ticket, tag) = bytes.split_first_chunk()?;
+        // Comparing the tags of both tags takes a time that tells nothing.
+        hmac::verify(&self.hmac(), tag, hmac::sign(&self.hmac(), &self.tag(ticket)).as_ref()).ok()?;
+        Some(Ticket(*ticket)).filter(|ticket| !ticket.is_over(runtime))
+    }
+
+    fn hmac(&self) -> hmac::Key {
+        hmac::Key::new(hmac::HMAC_SHA256, &self.secret)
+    }
+
+    fn tag(&self, ticket: &[u8]) -> Vec<u8> {
+        hmac::sign(&self.hmac(), ticket).as_ref()[..16].to_vec()
+    }
+}
+
+impl Ticket {
+    pub(super) fn is_over(self, runtime: &Runtime) -> bool {
+        self.0[..4] < seconds(runtime).to_be_bytes()[..]
+    }
+}
+
+fn seconds(runtime: &Runtime) -> u32 {
+    u32::try_from(runtime.wall() / 1_000_000).unwrap_or(u32::MAX - VALIDITY)
+}
+
+pub(super) fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+fn from_hex(text: &str) -> Option<Vec<u8>> {
+    (0..text.len()).step_by(2).map(|at| u8::from_str_radix(text.get(at..at + 2)?, 16).ok()).collect()
+}
+
+impl fmt::Display for ConsoleKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.url, hex(&self.secret))
+    }
+}
+
+impl FromStr for ConsoleKey {
+    type Err = Error;
+
+    fn from_str(text: &str) -> Result<ConsoleKey, Error> {
+        let parts = text.trim().split_once(' ');
+        let key =
+            parts.and_then(|(url, secret)| Some(ConsoleKey::new(url.to_owned(), from_hex(secret)?.try_into().ok()?)));
+        key.ok_or_else(|| Error::of_kind(ErrorKind::Config, "this is not the key of a console"))
+    }
+}
+
+impl fmt::Debug for ConsoleKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ConsoleKey").field("url", &self.url).finish_non_exhaustive()
+    }
+}

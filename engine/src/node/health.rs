@@ -1,0 +1,81 @@
+//! The health of a cluster in a few sentences, for `quorate cluster status` and the console.
+
+use super::placement::voters_among;
+
+/// The sum of the nodes and ranges of a cluster.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Health {
+    pub nodes: usize,
+    pub live: usize,
+    pub ranges: usize,
+    pub leaderless: usize,
+    pub under_replicated: usize,
+    pub without_majority: usize,
+    /// The ids of the nodes that are down.
+    pub down: Vec<u64>,
+    /// The voters that each range should have.
+    pub voters: usize,
+    /// How many more nodes may fail before some range stops.
+    pub tolerated: usize,
+}
+
+impl Health {
+    /// From the id of each node and whether it is live, and from the voters of each range and whether it has a leader.
+    pub fn of(nodes: &[(u64, bool)], ranges: impl Iterator<Item = (Vec<u64>, bool)>, factor: usize) -> Health {
+        let down: Vec<u64> = nodes.iter().filter(|(_, is_live)| !is_live).map(|(id, _)| *id).collect();
+        let (live, voters) = (nodes.len() - down.len(), voters_among(nodes.len().min(factor)));
+        let mut health = Health { nodes: nodes.len(), live, down, voters, tolerated: voters / 2, ..Health::default() };
+        for (voters, has_leader) in ranges {
+            let up = voters.iter().filter(|voter| nodes.contains(&(**voter, true))).count();
+            health.ranges += 1;
+            health.leaderless += usize::from(!has_leader);
+            health.under_replicated += usize::from(voters.len() < health.voters);
+            health.tolerated = health.tolerated.min(up.saturating_sub(voters.len() / 2 + 1));
+            health.without_majority += usize::from(up * 2 <= voters.len());
+        }
+        health
+    }
+
+    /// Whether all nodes are up and all ranges have their replicas.
+    #[must_use]
+    pub fn is_healthy(&self) -> bool {
+        self.live == self.nodes && self.under_replicated == 0 && self.without_majority == 0
+    }
+
+    /// The verdict in one sentence, and the facts in a few more.
+    #[must_use]
+    pub fn sentence(&self) -> String {
+        let Health { nodes, live, ranges, under_replicated, without_majority, voters, .. } = self;
+        let mut facts = format!("{live} of {nodes} nodes are up, {ranges} ranges.");
+        if !self.down.is_empty() {
+            facts += &format!(
+                " Down: node {}; start again, or replace and remove.",
+                self.down.iter().map(u64::to_string).collect::<Vec<_>>().join(", node ")
+            );
+        }
+        if *without_majority > 0 {
+            return format!("Not available in part. {facts} {without_majority} ranges have no majority of replicas.");
+        }
+        if self.is_healthy() {
+            return format!("Healthy. {facts} {}", self.redundancy());
+        }
+        if *under_replicated > 0 {
+            facts += &format!(" {under_replicated} ranges have fewer than {voters} replicas.");
+        }
+        if self.tolerated == 0 {
+            facts += " One more failure can stop the cluster.";
+        }
+        format!("Degraded, still available. {facts}")
+    }
+
+    /// What a healthy cluster survives.
+    fn redundancy(&self) -> &'static str {
+        match (self.voters, self.nodes) {
+            (1, 1) => "No node may fail: a third one would change that.",
+            (1, 2) => "One node alone decides each range, and must not fail: a third one would change that.",
+            (1, _) => "No node may fail: replication_factor is 1.",
+            (3, _) => "Every range has 3 replicas. One node may fail without data loss or downtime.",
+            _ => "Every range has 5 replicas. Two nodes may fail without data loss or downtime.",
+        }
+    }
+}

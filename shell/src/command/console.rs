@@ -1,0 +1,70 @@
+//! `quorate console`: a one-time address of a node's console. The node keeps the key for it in its directory while it runs.
+
+use super::Context;
+use crate::client::Place;
+use crate::exit::{Exit, Failure};
+use clap::Args;
+use quorate::http::ConsoleKey;
+use std::fs;
+use std::io::{self, Write as _};
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::path::{Path, PathBuf};
+
+const EXAMPLES: &str = "\
+Examples:
+  quorate console ./n1
+  quorate console ./n1 | xargs xdg-open";
+
+const FILE: &str = "quorate.console";
+
+/// Print an address that logs in to a node's console as root, once.
+#[derive(Debug, Args)]
+#[command(before_help = EXAMPLES)]
+pub struct ConsoleArgs {
+    /// Data directory of a node that runs on this machine
+    #[arg(env = "QUORATE_DIR", hide_env = true)]
+    dir: PathBuf,
+}
+
+pub fn run(context: &Context, ConsoleArgs { dir }: &ConsoleArgs) -> Result<(), Failure> {
+    let shown = dir.display();
+    if Place::find(dir).is_none() {
+        return Err(Failure::new(Exit::NoConnection, format!("no node is running in {shown}"))
+            .with_hint(format!("Start it with: quorate start {shown}")));
+    }
+    let key = fs::read_to_string(dir.join(FILE)).ok().and_then(|text| text.parse::<ConsoleKey>().ok());
+    let key = key.ok_or_else(|| {
+        Failure::new(Exit::Failed, format!("the node in {shown} serves no console to this user"))
+            .with_hint("Run this as the owner of the directory, and start the node without --http-addr off.")
+    })?;
+    writeln!(io::stdout(), "{}", key.login_url())?;
+    context.note("It logs in as root, once, within ten minutes.");
+    Ok(())
+}
+
+/// The file with the key, which only the directory's owner can read. It is removed when this is dropped.
+pub(super) struct KeyFile(PathBuf);
+
+impl KeyFile {
+    /// Without a key, only the file that a killed node has left is removed.
+    pub(super) fn write(directory: &Path, key: Option<&ConsoleKey>) -> io::Result<KeyFile> {
+        let file = KeyFile(directory.join(FILE));
+        file.remove();
+        if let Some(key) = key {
+            writeln!(fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(&file.0)?, "{key}")?;
+        }
+        Ok(file)
+    }
+
+    fn remove(&self) {
+        if let Err(error) = fs::remove_file(&self.0) {
+            tracing::debug!(%error, "the console's key was not removed");
+        }
+    }
+}
+
+impl Drop for KeyFile {
+    fn drop(&mut self) {
+        self.remove();
+    }
+}

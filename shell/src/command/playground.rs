@@ -1,0 +1,164 @@
+//! The buttons of the demo's console: a bank that is audited while it works, and nodes that come and go.
+
+use super::demo::{Control, MOST_NODES};
+use super::local::Cluster;
+use async_trait::async_trait;
+use quorate::http::{Demo, DemoAction, DemoNode, DemoState, Workload};
+use quorate::{Database, Node};
+use std::hash::{BuildHasher as _, RandomState};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+
+const ACCOUNTS: u64 = 1_000;
+/// Clients that make transfers; they are spread over the nodes that run.
+const TELLERS: usize = 6;
+/// Between two transfers of a teller: the demo shares its machine with a browser.
+const PAUSE: Duration = Duration::from_millis(20);
+/// Between two audits.
+const AUDITS: Duration = Duration::from_millis(500);
+/// After this long, a statement is left to a node that may have been killed under it.
+const PATIENCE: Duration = Duration::from_secs(2);
+/// How long a button may take.
+const ACTING: Duration = Duration::from_secs(20);
+
+const OPEN: [&str; 3] = [
+    "CREATE TABLE IF NOT EXISTS demo_bank (id INT PRIMARY KEY, balance INT NOT NULL)",
+    "ALTER TABLE demo_bank SPLIT AT VALUES (125), (250), (375), (500), (625), (750), (875)",
+    "INSERT INTO demo_bank SELECT id, 1000 FROM generate_series(0, 999) id ON CONFLICT DO NOTHING",
+];
+const TRANSFER: &str =
+    "UPDATE demo_bank SET balance = balance + CASE id WHEN $1 THEN -$3::int ELSE $3::int END WHERE id IN ($1, $2)";
+const TOTAL: &str = "SELECT sum(balance) FROM demo_bank";
+
+pub(super) struct Playground {
+    control: Arc<Control>,
+    bank: Arc<Bank>,
+    /// The tellers and the auditor. Held while a button is carried out.
+    staff: tokio::sync::Mutex<JoinSet<()>>,
+}
+
+struct Bank {
+    cluster: Arc<Cluster>,
+    /// Held for moments only.
+    progress: Mutex<Option<Workload>>,
+}
+
+impl Playground {
+    pub(super) fn new(cluster: Arc<Cluster>, control: Arc<Control>) -> Playground {
+        Playground { control, bank: Arc::new(Bank { cluster, progress: Mutex::default() }), staff: Default::default() }
+    }
+
+    /// Ends the workload.
+    pub(super) async fn close(&self) {
+        self.staff.lock().await.shutdown().await;
+    }
+
+    async fn carry_out(&self, action: DemoAction) -> Result<String, String> {
+        let (mut staff, cluster) = (self.staff.lock().await, &self.bank.cluster);
+        let number = |id| cluster.states().iter().find(|state| state.id == Some(id)).map(|state| state.number);
+        let number = |id| number(id).ok_or("There is no such node.");
+        let member = || self.node().ok_or("No node runs.");
+        match action {
+            DemoAction::StartWorkload => {
+                staff.shutdown().await;
+                self.bank.open(&member()?.db()).await.map_err(|error| error.message().to_owned())?;
+                for teller in 0..TELLERS {
+                    staff.spawn(self.bank.clone().transfer(teller));
+                }
+                staff.spawn(self.bank.clone().audit());
+                Ok("Transfers run between 1,000 accounts in eight ranges, in the table demo_bank.".to_owned())
+            }
+            DemoAction::StopWorkload => {
+                staff.shutdown().await;
+                self.bank.progress().iter_mut().for_each(|bank| bank.is_running = false);
+                Ok("Transfers have stopped.".to_owned())
+            }
+            DemoAction::AddNode if cluster.states().len() as u64 >= MOST_NODES => {
+                Err(format!("The demo has room for {MOST_NODES} nodes."))
+            }
+            DemoAction::AddNode => {
+                let node = cluster.add(&member()?).await.map_err(|error| error.message().to_owned())?;
+                Ok(format!("Node {} has joined. Replicas move to it by themselves.", node.id()))
+            }
+            DemoAction::Kill(id) => {
+                self.control.kill(number(id)?).await.map_err(|error| error.message)?;
+                Ok(format!("Node {id} is killed, as by a crash. {}", self.control.outlook()))
+            }
+            DemoAction::Restart(id) => {
+                cluster.restart(number(id)?).await.map_err(|error| error.message().to_owned())?;
+                Ok(format!("Node {id} is back. {}", self.control.outlook()))
+            }
+        }
+    }
+}
+
+#[async_trait]
+impl Demo for Playground {
+    fn node(&self) -> Option<Node> {
+        self.bank.cluster.nodes().into_iter().next()
+    }
+
+    fn state(&self) -> DemoState {
+        let states = self.bank.cluster.states().into_iter();
+        let mut nodes: Vec<_> =
+            states.filter_map(|state| Some(DemoNode { id: state.id?, is_running: state.running })).collect();
+        nodes.sort_by_key(|node| node.id);
+        DemoState { nodes, workload: *self.bank.progress() }
+    }
+
+    async fn act(&self, action: DemoAction) -> Result<String, String> {
+        timeout(ACTING, self.carry_out(action))
+            .await
+            .unwrap_or_else(|_| Err("That needs a majority of the nodes.".into()))
+    }
+}
+
+impl Bank {
+    fn progress(&self) -> MutexGuard<'_, Option<Workload>> {
+        self.progress.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    async fn open(&self, db: &Database) -> quorate::Result<()> {
+        for statement in OPEN {
+            db.batch(statement).await?;
+        }
+        let total = db.query_one(TOTAL, ()).await?;
+        self.progress().get_or_insert(Workload { opening: total, total, ..Workload::default() }).is_running = true;
+        Ok(())
+    }
+
+    /// The database through the node whose turn this is. No handle is kept: a killed node must be free to start again.
+    fn db(&self, turn: usize) -> Option<Database> {
+        let nodes = self.cluster.nodes();
+        Some(nodes[turn.checked_rem(nodes.len())?].db())
+    }
+
+    async fn transfer(self: Arc<Self>, teller: usize) {
+        let random = RandomState::new();
+        for count in 0_u64.. {
+            sleep(PAUSE).await;
+            let Some(db) = self.db(teller) else { continue };
+            let draw = |what: u8, below: u64| (random.hash_one((count, what)) % below) as i32;
+            // Account 0 is hot, and every other transfer stays near its source, mostly in one range.
+            let from = if draw(0, 8) == 0 { 0 } else { draw(1, ACCOUNTS) };
+            let to = (from + 1 + draw(2, if draw(3, 2) == 0 { 10 } else { ACCOUNTS - 1 })) % ACCOUNTS as i32;
+            if let Ok(Ok(_)) = timeout(PATIENCE, db.execute(TRANSFER, (from, to, 1 + draw(4, 20)))).await {
+                self.progress().iter_mut().for_each(|bank| bank.transfers += 1);
+            }
+        }
+    }
+
+    async fn audit(self: Arc<Self>) {
+        for turn in 0.. {
+            sleep(AUDITS).await;
+            let Some(db) = self.db(turn) else { continue };
+            let Ok(Ok(total)) = timeout(PATIENCE, db.query_one::<i64>(TOTAL, ())).await else { continue };
+            if let Some(bank) = self.progress().as_mut() {
+                (bank.total, bank.audits, bank.wrong) =
+                    (total, bank.audits + 1, bank.wrong + u64::from(total != bank.opening));
+            }
+        }
+    }
+}

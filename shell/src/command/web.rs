@@ -1,0 +1,51 @@
+//! The choice of a node's HTTP address.
+
+use crate::exit::Failure;
+use quorate::Node;
+use quorate::http::HttpListener;
+use quorate::server::ServerOptions;
+use std::net::{Ipv4Addr, SocketAddr};
+
+/// The port that is taken if none is named and it is free.
+pub(super) const USUAL_PORT: u16 = 7480;
+
+/// The value of `--http-addr`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum HttpAddress {
+    /// On loopback: the usual port, or any if that is taken, as by another node on this machine.
+    Auto,
+    Off,
+    At(SocketAddr),
+}
+
+impl std::str::FromStr for HttpAddress {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<HttpAddress, &'static str> {
+        match text {
+            "auto" => Ok(HttpAddress::Auto),
+            "off" => Ok(HttpAddress::Off),
+            _ => text.parse().map(HttpAddress::At).map_err(|_| "an address such as 127.0.0.1:7480, auto or off"),
+        }
+    }
+}
+
+impl HttpAddress {
+    pub(super) async fn listen(self, node: &Node, options: &ServerOptions) -> Result<Option<HttpListener>, Failure> {
+        let local = |port| HttpListener::bind((Ipv4Addr::LOCALHOST, port).into(), node, options);
+        match self {
+            HttpAddress::Off => Ok(None),
+            HttpAddress::At(address) => {
+                let bound = HttpListener::bind(address, node, options).await;
+                bound.map(Some).map_err(|error| Failure::of_start(&error).with_hint("Choose another with --http-addr."))
+            }
+            HttpAddress::Auto => {
+                let bound = match local(USUAL_PORT).await {
+                    Err(_) => local(0).await,
+                    usual => usual,
+                };
+                Ok(bound.inspect_err(|error| tracing::warn!(%error, "there is no console")).ok())
+            }
+        }
+    }
+}
