@@ -222,7 +222,7 @@ pub enum Request {
     Changes(ReadChanges),
     /// Asks how far up to `upto` the changes of these spans are decided. Answered by [`Reply::Frontier`].
     Frontier { spans: Vec<Span>, upto: TxnId },
-    /// Raises the history floor and deletes all versions of the span. Answered by [`Reply::Ok`], or by [`Reply::Declined`] while a
+    /// Raises both floors and deletes all versions of the span, which may be empty. Answered by [`Reply::Ok`], or by [`Reply::Declined`] while a
     /// transaction needs them.
     Discard { span: Span, floor: TxnId },
 }

@@ -28,6 +28,7 @@ mod domain;
 mod env;
 mod eval;
 mod function;
+pub mod history;
 mod kept;
 mod keys;
 mod memory;

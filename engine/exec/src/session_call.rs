@@ -24,18 +24,35 @@ pub struct SessionState {
     pub activity: Activity,
     /// The answer of `txid_current()` in the open transaction; 0 until it is called.
     transaction_id: AtomicU64,
+    /// The ID of the last commit that wrote; 0 before the first.
+    last_commit: AtomicU64,
 }
 
 impl SessionState {
     /// The state of a new session.
     pub fn new(client: Client, activity: Activity) -> SessionState {
-        SessionState { keeper: Keeper::new(client), activity, transaction_id: AtomicU64::new(0) }
+        SessionState {
+            keeper: Keeper::new(client),
+            activity,
+            transaction_id: AtomicU64::new(0),
+            last_commit: AtomicU64::new(0),
+        }
     }
 
     /// Forgets what belonged to the transaction. Its locks are released by the next [`Keeper::settle`].
     pub fn end_transaction(&self) {
         self.transaction_id.store(0, Ordering::Relaxed);
         self.keeper.give_up_since(0);
+    }
+
+    /// Notes a commit of the session that wrote.
+    pub fn committed(&self, id: TxnId) {
+        self.last_commit.store(id.0, Ordering::Relaxed);
+    }
+
+    /// The ID of the last such commit.
+    pub fn last_commit(&self) -> Option<TxnId> {
+        Some(self.last_commit.load(Ordering::Relaxed)).filter(|id| *id != 0).map(TxnId)
     }
 
     /// The ID that `txid_current()` has drawn for the open transaction.

@@ -74,6 +74,7 @@ impl Inner {
         runtime.timeout(LAST_TIMES, client.oracle().service().write_closings()).await;
         if self.running.transport.is_none() {
             runtime.timeout(LAST_COLLECTION, client.collect_earlier()).await;
+            runtime.timeout(LAST_COLLECTION, super::space::round(client)).await;
         }
     }
 }

@@ -210,7 +210,7 @@ impl ClusterInfo for Inner {
     async fn cluster_settings(&self) -> Result<Vec<SettingStatus>> {
         self.read_roster().await?;
         let password = self.password_status().await?;
-        Ok(self.settings().shown().into_iter().chain([password]).collect())
+        Ok(self.settings().shown().into_iter().chain([self.hold_limit_status(), password]).collect())
     }
 
     async fn set_cluster_setting(&self, name: &str, text: &str) -> Result<()> {

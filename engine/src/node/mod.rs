@@ -43,6 +43,7 @@ mod recover;
 mod running;
 mod settings;
 mod simulated;
+mod space;
 mod start;
 mod storage;
 mod temporary;

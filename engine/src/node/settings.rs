@@ -74,9 +74,23 @@ const DEFINITIONS: [Definition; 4] = [
     },
 ];
 
+/// It stands apart because [`ClusterSettings`] is released without it.
+const HOLD_LIMIT: Definition = Definition {
+    name: "hold_limit",
+    unit: Unit::Milliseconds,
+    default: Some(quorate_txn::participant::HOLD_LIMIT.as_millis() as u64),
+    allows: |millis| (20_000..=90 * DAY_MS).contains(&millis),
+    description: "How long cursors and backups may keep history: 20s to 90d.",
+};
+
 impl Definition {
     fn show(&self, value: Option<u64>) -> String {
         value.map_or_else(|| "auto".to_owned(), |value| self.unit.show(value as f64))
+    }
+
+    fn status(&self, value: Option<u64>) -> SettingStatus {
+        let (value, default) = (self.show(value.or(self.default)), self.show(self.default));
+        SettingStatus { name: self.name, value, default, description: self.description }
     }
 
     fn invalid(&self, text: &str) -> Error {
@@ -87,10 +101,11 @@ impl Definition {
 
 /// The value to store for `text`. `default` is stored too where it is a number, so that no node's flag replaces it.
 pub(super) fn parse(name: &str, text: &str) -> Result<Option<u64>> {
-    let Some(definition) = DEFINITIONS.iter().find(|definition| definition.name == name) else {
+    let Some(definition) = DEFINITIONS.into_iter().chain([HOLD_LIMIT]).find(|definition| definition.name == name)
+    else {
         let names = DEFINITIONS.map(|definition| definition.name).join(", ");
         return Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("unrecognized cluster setting \"{name}\""))
-            .with_hint(format!("The settings are: {names}, {}.", super::passwords::NAME)));
+            .with_hint(format!("The settings are: {names}, {}, {}.", HOLD_LIMIT.name, super::passwords::NAME)));
     };
     if text.eq_ignore_ascii_case("default") || text == definition.show(definition.default) {
         return Ok(definition.default);
@@ -141,13 +156,7 @@ impl ClusterSettings {
     }
 
     pub(super) fn shown(&self) -> Vec<SettingStatus> {
-        let status = |(definition, value): (Definition, Option<u64>)| SettingStatus {
-            name: definition.name,
-            value: definition.show(value.or(definition.default)),
-            default: definition.show(definition.default),
-            description: definition.description,
-        };
-        self.defined().map(status).collect()
+        self.defined().map(|(definition, value)| definition.status(value)).collect()
     }
 }
 
@@ -157,8 +166,15 @@ impl Inner {
         *self.settings.lock()
     }
 
+    /// The row of `hold_limit`.
+    pub(super) fn hold_limit_status(&self) -> SettingStatus {
+        HOLD_LIMIT.status(u64::try_from(self.running.client.participants().hold_limit().as_millis()).ok())
+    }
+
     /// Puts the cluster's values into effect; this node's own fill the gaps. Without a network its own come first.
     pub(super) fn adopt_settings(&self, stored: &Values) {
+        let hold_limit = stored.get(HOLD_LIMIT.name).copied().or(HOLD_LIMIT.default);
+        self.running.client.limit_holds(Duration::from_millis(hold_limit.unwrap_or_default()));
         let (own, stored) = (self.own_settings.values(), stored.clone());
         let layers = if self.running.transport.is_some() { [own, stored] } else { [stored, own] };
         let new = ClusterSettings::of(&layers.into_iter().flatten().collect());

@@ -214,6 +214,8 @@ pub(super) async fn build(ground: Ground, net: Option<Net>) -> Result<Node> {
     });
     client.connect_participants();
     client.retain(retention);
+    // Until the holds are read, no time is forgotten.
+    client.oracle().service().keep_times_from(Some(quorate_txn::TxnId(0)));
 
     tasks.spawn(upkeep::ticks(handle.clone(), runtime.clone()));
     let sizes = Arc::new(Sizes::new(engine.clone()));
@@ -371,6 +373,7 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
 fn start_upkeep(inner: &Arc<Inner>, cluster: Cluster) {
     let (tasks, node) = (&inner.running.tasks, || Arc::downgrade(inner));
     tasks.spawn(upkeep::directory(node()));
+    tasks.spawn(super::space::free_space(node()));
     let Some(transport) = inner.running.transport.clone() else { return };
     for unknown in
         inner.peers.keys().filter(|id| **id != inner.id.0 && cluster.members.iter().all(|(known, _)| known != *id))

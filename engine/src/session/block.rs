@@ -342,6 +342,7 @@ impl Session {
                         if let Some(changed_at) = committed.commit_id.filter(|_| block.changes_rights) {
                             self.gateway.client.post_catalog(changed_at).await;
                         }
+                        committed.commit_id.into_iter().for_each(|id| self.state.committed(id));
                         self.last_commit = Some(LastCommit { committed, read_id, view });
                         Ok(())
                     }

@@ -28,6 +28,7 @@ impl Session {
                     self.gateway.cluster.split_at(key).await?;
                 }
                 let tag = match changed.rows {
+                    Some(rows) if matches!(**ddl, Ddl::Undo { .. }) => CommandTag::counted(plan.tag, rows),
                     Some(rows) => CommandTag::counted("SELECT", rows),
                     None => CommandTag::new(plan.tag),
                 };

@@ -61,6 +61,17 @@ impl Client {
         Ok(())
     }
 
+    /// Keeps the transactions that began below `horizon` from writing in the range of `key`. `false` while one of them is known
+    /// to be open.
+    ///
+    /// # Errors
+    /// [`crate::Error::Unavailable`].
+    #[crate::boxed]
+    pub async fn fence(&self, key: &[u8], horizon: TxnId) -> Result<bool> {
+        let request = || Request::Discard { span: Span::new(key, key), floor: horizon };
+        Ok(self.router().send_to_key(key, request).await? == Reply::Ok)
+    }
+
     /// Deletes all versions in `span`, which no read at or above `horizon` looks at and nothing writes any more. `false` if a range
     /// has declined because an older transaction is open.
     ///

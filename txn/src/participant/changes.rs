@@ -69,7 +69,7 @@ impl Participant {
         }
     }
 
-    /// A [`crate::api::Request::Discard`]. The floor rises first, so a read of the span's past fails instead of finding it empty.
+    /// A [`crate::api::Request::Discard`]. The floors rise first, so a read of the span's past fails instead of finding it empty.
     pub(super) async fn discard(self: &Arc<Self>, view: &ReplicaView, span: Span, floor: TxnId) -> Result<Reply, Halt> {
         let is_needed = |holder: &Holder| holder.start.read_id < floor || holder.keys.within(&span).next().is_some();
         let is_held = self.state.lock().intents.holders().any(is_needed);
@@ -77,7 +77,10 @@ impl Participant {
             return Ok(Reply::Declined);
         }
         if !planted("discard-unfenced") {
-            self.raise(view, Floors { history: floor, attempts: TxnId(0) }).await?;
+            self.raise(view, Floors { history: floor, attempts: floor }).await?;
+        }
+        if span.start == span.end {
+            return Ok(Reply::Ok);
         }
         let entry = Entry::new(view.descriptor.generation, Batch::default());
         match self.propose(Entry { admin: Some(Admin::Discard(span)), ..entry }, |_| {}).await? {

@@ -160,7 +160,8 @@ impl Participants {
         self.horizon.lock().hold_limit = Some(limit);
     }
 
-    pub(crate) fn hold_limit(&self) -> Duration {
+    /// The age of history beyond which a hold no longer keeps it.
+    pub fn hold_limit(&self) -> Duration {
         self.horizon.lock().hold_limit.unwrap_or(HOLD_LIMIT)
     }
 

@@ -197,6 +197,8 @@ pub enum ClusterCall {
     Session(SessionCall),
     /// A function that asks all nodes, or acts on their sessions.
     Monitor(MonitorCall),
+    /// A function of the feed of changes.
+    History(crate::history::HistoryCall),
 }
 
 impl ClusterCall {
@@ -208,6 +210,7 @@ impl ClusterCall {
         let (cluster, client) = (context.env.facts.cluster.clone(), context.client);
         match self {
             ClusterCall::Session(call) => call.perform(context).await,
+            ClusterCall::History(call) => call.perform(context).await,
             ClusterCall::Monitor(call) => call.perform(context).await,
             ClusterCall::CreateJoinToken => cluster.create_join_token().await.map(text),
             ClusterCall::RevokeJoinToken(id) => cluster.revoke_join_token(id).await.map(Value::Bool),

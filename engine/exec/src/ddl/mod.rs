@@ -10,8 +10,8 @@
 //! has read the whole table, so that its commit fails if another transaction wrote to it meanwhile. Inside a block the data
 //! go into the transaction itself, because later statements of it must see them.
 //!
-//! Invariant: a dropped or truncated table's data are left in place under ids that are never used again, unless it is
-//! temporary.
+//! Invariant: a dropped or truncated table's data are left in place under ids that no other table gets, unless it is
+//! temporary. They are freed below the horizon (`history/space.rs`).
 
 mod alter;
 mod apart;
@@ -35,6 +35,7 @@ mod role;
 mod schema_elements;
 mod temporary;
 mod truncate;
+mod undrop;
 mod user_type;
 mod writer;
 
@@ -62,7 +63,7 @@ pub struct DdlContext<'a> {
 pub struct CatalogChange {
     /// The catalog as the transaction sees it from now on; `None` if nothing changed.
     pub view: Option<Arc<CatalogView>>,
-    /// Rows that CREATE TABLE AS filled in.
+    /// Rows that CREATE TABLE AS filled in, or that UNDO TRANSACTION wrote.
     pub rows: Option<u64>,
     /// Keys at which ranges are to be split.
     pub splits: Vec<Vec<u8>>,
@@ -161,6 +162,12 @@ async fn change_in(
         }
         Ddl::Truncate { tables, restart_identity, cascade } => {
             truncate::truncate(&mut writer, tables, *restart_identity, *cascade).await?;
+        }
+        Ddl::Undo { id, skip_changed } => {
+            rows = Some(Box::pin(crate::history::undo(writer.context, id.as_ref(), *skip_changed)).await?);
+        }
+        Ddl::Undrop { schemas, name, new_name } => {
+            Box::pin(undrop::undrop(&mut writer, schemas, name, new_name)).await?
         }
         Ddl::SplitAt { table, index, rows } => splits = split_keys(writer.context, table, *index, rows)?,
         Ddl::Access { statement, objects } => Box::pin(access(&mut writer, statement, objects)).await?,

@@ -95,7 +95,7 @@ fn refuse_shared_name(now: &CatalogView, before: &CatalogView, id: u32) -> Resul
 }
 
 /// The table with today's types; `None` if it has them.
-fn refreshed_table(view: &CatalogView, table: &Table) -> Result<Option<Table>> {
+pub(super) fn refreshed_table(view: &CatalogView, table: &Table) -> Result<Option<Table>> {
     let mut changed: Option<Table> = None;
     for (place, column) in table.columns.iter().enumerate().filter(|(_, column)| column.ty.has_named()) {
         let now = view.current_type(&column.ty);

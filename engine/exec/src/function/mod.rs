@@ -5,6 +5,7 @@
 
 mod catalog;
 mod definition;
+mod history;
 mod index_definition;
 mod monitor;
 mod privilege;

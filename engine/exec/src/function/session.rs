@@ -73,6 +73,12 @@ pub fn call(function: SessionFn, call: &Call<'_>) -> Result<Value> {
         F::CaCertificate => ask_cluster(call, ClusterCall::CaCertificate, "ca_certificate()"),
         F::TxnStatus => commit_token(call.text(0))
             .and_then(|token| ask_cluster(call, ClusterCall::TxnStatus(token), "txn_status(token)")),
+        F::Changes => Err(Error::internal("quorate.changes is called like a function of one value")),
+        F::LastCommitId => Ok(facts.state.last_commit().and_then(|id| i64::try_from(id.0).ok()).into()),
+        F::WaitForChanges => super::history::wait_for_changes(call),
+        F::CreateCursor => super::history::create_cursor(call),
+        F::AdvanceCursor => super::history::advance_cursor(call),
+        F::DropCursor => super::history::drop_cursor(call),
         F::TypeOf => Ok(type_of(call)),
         F::TxidCurrent => ask_session(call, SessionCall::TransactionId, "txid_current()"),
         F::TxidIfAssigned => ask_session(call, SessionCall::AssignedId, "txid_current_if_assigned()"),
@@ -161,7 +167,7 @@ pub(super) fn refuse_others(call: &Call<'_>, function: &str) -> Result<()> {
     Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, format!("permission denied for function {function}")))
 }
 
-fn refuse_in_read_only(call: &Call<'_>, function: &str) -> Result<()> {
+pub(super) fn refuse_in_read_only(call: &Call<'_>, function: &str) -> Result<()> {
     if !call.env.facts.read_only {
         return Ok(());
     }

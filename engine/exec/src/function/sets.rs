@@ -45,6 +45,10 @@ fn row_of(value: &Value, fields: Option<usize>) -> Row {
 pub fn set_returning(function: TableFunction, args: Vec<Value>) -> Result<Returned> {
     let (array, fields) = match (function, args.first()) {
         (TableFunction::Series, _) => return Series::new(&args).map(Returned::Series),
+        (TableFunction::Changes, _) => {
+            let message = "quorate.changes is not supported here";
+            return Err(quorate_types::error::Error::unsupported(message, "Call it alone in FROM."));
+        }
         (TableFunction::Elements { fields, .. }, Some(Value::Array(array))) => (array.clone(), fields),
         (TableFunction::Elements { fields, .. }, _) => (Arc::new(Array::new(Type::Unknown, Vec::new())), fields),
         (TableFunction::Scalar { fields }, _) => (Arc::new(Array::new(Type::Unknown, args)), fields),

@@ -5,6 +5,7 @@ use super::super::program::{Step, Tree};
 use super::super::system::{self, Asked, Key};
 use super::super::{Context, Row};
 use super::{BATCH, recursive, some_rows, spool};
+use crate::history::ChangeRows;
 use quorate_planner::plan::{Expr, TableFunction};
 use quorate_types::Value;
 use quorate_types::error::Result;
@@ -15,6 +16,7 @@ pub struct Leaf {
     tree: Arc<Tree>,
     place: usize,
     returned: Option<Returned>,
+    changes: Option<Box<ChangeRows>>,
     /// Of a system table: keys that the operators above have added.
     keys: Vec<Key>,
 }
@@ -22,7 +24,7 @@ pub struct Leaf {
 impl Leaf {
     /// An operator at its beginning.
     pub fn new(tree: Arc<Tree>) -> Leaf {
-        Leaf { tree, place: 0, returned: None, keys: Vec::new() }
+        Leaf { tree, place: 0, returned: None, changes: None, keys: Vec::new() }
     }
 
     /// See `Operator::ask_for`.
@@ -39,6 +41,9 @@ impl Leaf {
         let tree = self.tree.clone();
         match &tree.step {
             Step::Values(rows) => self.values(rows, context).await,
+            Step::FunctionScan { function: TableFunction::Changes, args, ordinality } => {
+                quorate_net::runtime::boxed(|| self.changes(args, *ordinality, context)).await
+            }
             Step::FunctionScan { function, args, ordinality } => {
                 self.function(*function, args, *ordinality, context).await
             }
@@ -74,6 +79,27 @@ impl Leaf {
             self.place += 1;
         }
         Ok(some_rows(out))
+    }
+
+    async fn changes(
+        &mut self,
+        args: &[Expr],
+        ordinality: bool,
+        context: &mut Context<'_>,
+    ) -> Result<Option<Vec<Row>>> {
+        let changes = match &mut self.changes {
+            Some(changes) => changes,
+            none => {
+                let values = context.evaluate(args, &[]).await?;
+                none.insert(Box::new(ChangeRows::open(context, &values).await?))
+            }
+        };
+        let mut rows = changes.next(context).await?;
+        for row in rows.iter_mut().filter(|_| ordinality) {
+            self.place += 1;
+            row.push(Value::Int8(self.place as i64));
+        }
+        Ok(some_rows(rows))
     }
 
     async fn function(

@@ -66,6 +66,8 @@ pub async fn rows(asked: &Asked<'_>, context: &mut Context<'_>) -> Result<Vec<Ro
     let facts = context.env.facts.clone();
     let whole = if table.schema == system::QUORATE_ID && table.name == "jobs" {
         cluster::jobs::rows(context.client, &facts).await
+    } else if table.schema == system::QUORATE_ID && table.name == "holds" {
+        Box::pin(crate::history::hold_rows(context)).await?
     } else if table.schema == system::QUORATE_ID {
         cluster::rows(table.name, facts.cluster.as_ref(), &facts.catalog).await?
     } else if table.name == "pg_prepared_xacts" {

@@ -64,6 +64,12 @@ pub enum SessionFn {
     SetClusterSetting,
     CaCertificate,
     TxnStatus,
+    Changes,
+    LastCommitId,
+    WaitForChanges,
+    CreateCursor,
+    AdvanceCursor,
+    DropCursor,
 }
 
 pub(crate) static BUILTINS: &[Builtin] = &[
@@ -163,4 +169,21 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     session("quorate.remove_node(int8) -> void", Volatile, F::RemoveNode),
     session("quorate.ca_certificate() -> text", Volatile, F::CaCertificate),
     session("quorate.txn_status(text) -> text", Volatile, F::TxnStatus),
+    session(
+        "quorate.changes(after int8 = NULL, upto int8 = NULL, relation regclass = NULL) -> setof (commit_id int8, \
+         time timestamptz, table_name text, op text, old jsonb, new jsonb, key jsonb, schema_name text)",
+        Volatile,
+        F::Changes,
+    )
+    .takes_nulls(),
+    session("quorate.last_commit_id() -> int8", Volatile, F::LastCommitId),
+    session(
+        "quorate.wait_for_changes(after int8, timeout interval = NULL, relation regclass = NULL) -> int8",
+        Volatile,
+        F::WaitForChanges,
+    )
+    .takes_nulls(),
+    session("quorate.create_cursor(name text, after int8?) -> int8", Volatile, F::CreateCursor),
+    session("quorate.advance_cursor(name text, upto int8) -> int8", Volatile, F::AdvanceCursor),
+    session("quorate.drop_cursor(name text) -> void", Volatile, F::DropCursor),
 ];

@@ -81,7 +81,8 @@ impl Binder<'_> {
             match (named.iter().position(|(known, _)| *known == name), default) {
                 (Some(at), _) => args.push(named.remove(at).1),
                 (None, Some(default)) if !named.is_empty() => {
-                    args.push(Expr::literal(Value::text(default), Type::Unknown))
+                    let value = if default == "NULL" { Value::Null } else { Value::text(default) };
+                    args.push(Expr::literal(value, Type::Unknown))
                 }
                 (None, _) => break,
             }

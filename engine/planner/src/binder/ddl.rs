@@ -85,6 +85,8 @@ impl Binder<'_> {
             Definition::Type(statement) => self.type_statement(statement)?,
             Definition::Policy(statement) => self.policy_statement(statement)?,
             Definition::DropDatabase { name, if_exists, force } => self.drop_database(name, *if_exists, *force)?,
+            Definition::Undo { id, skip_changed } => self.undo(id.as_deref(), *skip_changed)?,
+            Definition::Undrop { name, new_name } => self.undrop(name, new_name.as_ref())?,
             Definition::Access(statement) => self.access(statement)?,
             Definition::Comment { object, text } => self.comment(object, text.as_deref())?,
         };

@@ -7,6 +7,7 @@ use super::{Binder, arguments, functions};
 use crate::catalog::system::QUORATE;
 use crate::plan::logical::Rel;
 use crate::plan::{Expr, TableFunction};
+use quorate_function::hosted::{SessionFn, Tag};
 use quorate_function::{Body, syntax};
 use quorate_types::error::{Result, SqlState};
 use quorate_types::{RowType, Type};
@@ -80,6 +81,7 @@ impl Binder<'_> {
                 *fields = Some(row.fields.len());
                 row.fields.clone()
             }
+            (Type::Row(row), TableFunction::Changes) => row.fields.clone(),
             _ => vec![(column.unwrap_or(table).to_string(), ty.clone())],
         };
         if ordinality {
@@ -162,6 +164,9 @@ impl Binder<'_> {
         };
         if matches!(function.body(), Body::Series) {
             return Ok(Rows { function: TableFunction::Series, args, ty, column });
+        }
+        if matches!(function.body(), Body::Hosted(Tag::Session(SessionFn::Changes))) {
+            return Ok(Rows { function: TableFunction::Changes, args, ty, column });
         }
         let call = Expr::Call { function, args, ty: Type::array_of(ty.clone()) };
         Ok(Rows { function: TableFunction::Elements { name, fields: None }, args: vec![call], ty, column })

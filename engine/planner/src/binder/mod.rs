@@ -46,6 +46,7 @@ mod functions;
 mod generated;
 mod group;
 mod grouping;
+mod history;
 mod identity;
 mod index;
 mod index_keys;
@@ -104,6 +105,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+pub use history::{UndoRules, bind_undo_rules};
 pub use index_keys::bind_indexes;
 pub use shown::ShownExpression;
 pub use view::{condition_text, updatable_columns, view_text};

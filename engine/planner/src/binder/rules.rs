@@ -24,7 +24,7 @@ impl Binder<'_> {
     }
 
     /// The rules that concern the written rows themselves.
-    fn own_rules(&mut self, table: &Arc<Table>, writes: Writes<'_>) -> Result<WriteRules> {
+    pub(super) fn own_rules(&mut self, table: &Arc<Table>, writes: Writes<'_>) -> Result<WriteRules> {
         let mut rules = WriteRules::of_plain(table.clone());
         rules.indexes = self.bound_indexes(table)?;
         if writes.inserts || !writes.updates.is_empty() {
@@ -61,7 +61,7 @@ impl Binder<'_> {
     }
 
     /// The same without those that are suspended.
-    fn enforced_to(&self, table: &Table, changed: Option<&[usize]>) -> Result<Vec<ForeignKeyLink>> {
+    pub(super) fn enforced_to(&self, table: &Table, changed: Option<&[usize]>) -> Result<Vec<ForeignKeyLink>> {
         let mut links = self.links_to(table, changed)?;
         links.retain(|link| !table.referenced_by.iter().any(|it| it.suspended && it.foreign_key == link.key.id));
         Ok(links)

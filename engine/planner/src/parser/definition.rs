@@ -82,6 +82,16 @@ pub enum Definition {
         /// The comment; `None` removes it.
         text: Option<String>,
     },
+    /// UNDO TRANSACTION; without an ID, UNDO LAST TRANSACTION.
+    Undo {
+        id: Option<Box<ast::Expr>>,
+        skip_changed: bool,
+    },
+    /// UNDROP TABLE.
+    Undrop {
+        name: ObjectName,
+        new_name: Option<ast::Ident>,
+    },
 }
 
 /// What may change of any named object.

@@ -208,6 +208,8 @@ fn read(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         "create" if super::view::is_create(cursor) => super::view::create(cursor),
         "refresh" => after(cursor, super::view::refresh),
         "comment" => after(cursor, definition::comment),
+        "undo" => after(cursor, super::history::undo),
+        "undrop" => after(cursor, super::history::undrop),
         "drop" if cursor.is_word(1, "database") => definition::drop_database(cursor),
         "create" if cursor.is_word(1, "unlogged") && cursor.is_word(2, "sequence") => {
             cursor.expect("create unlogged sequence")?;

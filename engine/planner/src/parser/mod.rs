@@ -26,6 +26,7 @@ mod error;
 mod fingerprint;
 mod front;
 mod grammar;
+mod history;
 mod lexer;
 mod merge;
 mod outline;

@@ -146,6 +146,10 @@ pub enum Ddl {
         /// The new owner.
         owner: RoleSpec,
     },
+    /// UNDO TRANSACTION; without an ID, of the session's last commit. It changes rows only, of tables that no plan can name.
+    Undo { id: Option<Expr>, skip_changed: bool },
+    /// UNDROP TABLE from one of these schemas.
+    Undrop { schemas: Vec<SchemaId>, name: String, new_name: String },
 }
 
 /// CREATE TABLE.

@@ -14,6 +14,8 @@ pub enum TableFunction {
     Elements { name: &'static str, fields: Option<usize> },
     /// The argument is the value of the only row.
     Scalar { fields: Option<usize> },
+    /// The arguments are those of `quorate.changes`, whose rows have all its columns.
+    Changes,
 }
 
 impl TableFunction {
@@ -21,6 +23,7 @@ impl TableFunction {
     pub fn name(self) -> &'static str {
         match self {
             TableFunction::Series => "generate_series",
+            TableFunction::Changes => "quorate.changes",
             TableFunction::Elements { name, .. } => name,
             TableFunction::Scalar { .. } => "function",
         }

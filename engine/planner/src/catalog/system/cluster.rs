@@ -25,5 +25,6 @@ pub(super) const TABLES: &[&str] = &[
      silent:interval recovering:bool gid:text",
     "jobs 12840 v node_id:int8 session:int4 user_name:text state:text elapsed:interval rows_read:int8 \
      rows_written:int8 done:int8 total:int8 unit:text statement:text",
+    "holds 12870 v kind:text name:text commit_id:int8 time:timestamptz state:text blocked_by:text",
     "commits 12805 v node_id:int8 path:text reason:text transactions:int8",
 ];

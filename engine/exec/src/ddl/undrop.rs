@@ -1,0 +1,268 @@
+//! UNDROP TABLE: puts the last descriptor of a dropped table back into the catalog. Its rows have never moved.
+//!
+//! The statement depends on the horizon, so either it commits or the table's space is freed, never both.
+
+use super::super::sequence;
+use super::user_type::refreshed_table;
+use super::writer::{Writer, name_taken};
+use crate::Notice;
+use crate::catalog::CatalogCache;
+use crate::history::{descriptors, need_changes};
+use quorate_planner::catalog::acl::{ObjectClass, PUBLIC, Rights};
+use quorate_planner::catalog::definition::{for_all, retold_where_known};
+use quorate_planner::catalog::{
+    CatalogView, Descriptor, ForeignKey, NameKind, Object, Ownership, Reference, RoleId, SchemaId, Sequence,
+    SequenceId, Stored, Table, Tie, quote_ident,
+};
+use quorate_planner::plan::ForeignKeyLink;
+use quorate_planner::plan::needs::{denied_object, denied_owner};
+use quorate_planner::plan::rules::may_refer;
+use quorate_txn::history::{ChangeScan, Interval, holds};
+use quorate_txn::{Error as TxnError, Transaction, TxnId};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::row::TableKey;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// Bytes of an identifier.
+const MOST_NAME_BYTES: usize = 63;
+
+/// A table just before it was dropped.
+struct Dropped {
+    table: Table,
+    /// The schema that has its schema's name now.
+    schema: SchemaId,
+    /// The commit that dropped it.
+    by: TxnId,
+    /// Reads just before that commit.
+    txn: Transaction,
+    then: Arc<CatalogView>,
+}
+
+/// Brings back the table of this name that was dropped last from one of `schemas`.
+pub async fn undrop(writer: &mut Writer<'_, '_>, schemas: &[SchemaId], name: &str, new_name: &str) -> Result<()> {
+    need_changes(writer.context.client, "UNDROP TABLE")?;
+    let mut dropped = find(writer, schemas, name).await?;
+    check(writer, &dropped, new_name).await?;
+    holds::require(writer.context.txn, dropped.txn.read_id()).await?;
+    let (then, id) = (dropped.then.clone(), dropped.table.id);
+    let mut table = Table { schema: dropped.schema, name: new_name.to_owned(), ..dropped.table.clone() };
+    table.foreign_keys.retain(|key| key.parent == id);
+    table.referenced_by.retain(|reference| reference.child == id);
+    let mut names = Names { schema: dropped.schema, old: name, new: new_name, taken: [new_name.to_owned()].into() };
+    for index in std::iter::once(&mut table.primary).chain(&mut table.indexes) {
+        index.name = names.free(&writer.view, &index.name);
+    }
+    let sequences: Vec<Arc<Sequence>> = then.sequences_owned_by(id.0).cloned().collect();
+    for sequence in sequences {
+        // A new counter: a concurrent UNDROP that fails must not set back the one in use.
+        let (counter, state) = (SequenceId(writer.id().await?), sequence::state(&mut dropped.txn, &sequence).await?);
+        writer.start_sequence(counter, state).await?;
+        let (name, renewed) = (names.free(&writer.view, &sequence.name), Some(counter));
+        writer.put_sequence(Sequence { schema: dropped.schema, name, renewed, ..Sequence::clone(&sequence) }).await?;
+        restore_records(writer, &then, ObjectClass::Sequence, sequence.id.0, Vec::new()).await?;
+    }
+    retell_bare_texts(writer, &then, &mut table);
+    let table = refreshed_table(&writer.view, &table)?.unwrap_or(table);
+    writer.put_table(table).await?;
+    restore_foreign_keys(writer, &dropped.table).await?;
+    let members = writer.view.descriptor(id.0).map(|table| table.members()).unwrap_or_default();
+    restore_records(writer, &then, ObjectClass::Table, id.0, members).await?;
+    tell_lost_users(writer, &then, &dropped.table);
+    Ok(())
+}
+
+async fn find(writer: &mut Writer<'_, '_>, schemas: &[SchemaId], name: &str) -> Result<Dropped> {
+    let (client, upto) = (writer.context.client, writer.context.txn.read_id());
+    let mut after = holds::horizon(writer.context.txn).await?;
+    let mut candidates = loop {
+        match dropped_tables(writer, name, after, upto).await {
+            // An earlier release has collected without a horizon.
+            Err(TxnError::TooOld { floor, .. }) if floor > after => after = floor,
+            found => break found?,
+        }
+    };
+    candidates.sort_by_key(|(by, _)| *by);
+    while let Some((by, table)) = candidates.pop() {
+        let txn = client.begin_as_of(TxnId(by.0 - 1)).await?;
+        let then = CatalogCache::new().at(&txn).await?;
+        let own = then.schema(table.schema).filter(|own| own.node.is_none() && own.database == writer.database());
+        let now = own.and_then(|own| {
+            writer.view.schema(own.id).map(|same| same.id).or_else(|| writer.view.schema_named(own.database, &own.name))
+        });
+        if let Some(schema) = now.filter(|schema| schemas.contains(schema)) {
+            return Ok(Dropped { table, schema, by, txn, then });
+        }
+    }
+    Err(Error::new(SqlState::UNDEFINED_TABLE, format!("there is no dropped table \"{name}\""))
+        .with_hint("A dropped table is kept for as long as the cluster setting retention says."))
+}
+
+/// The tables of this name that were dropped in `(after, upto]` and are still gone, each with its commit.
+async fn dropped_tables(
+    writer: &mut Writer<'_, '_>,
+    name: &str,
+    after: TxnId,
+    upto: TxnId,
+) -> std::result::Result<Vec<(TxnId, Table)>, TxnError> {
+    let mut scan = ChangeScan::new(Interval { spans: vec![descriptors()], after, upto, old_values: true });
+    let (mut found, mut last_key) = (Vec::new(), None);
+    while let Some(page) = scan.next(writer.context.client).await? {
+        for change in page {
+            let is_newest = last_key.replace(change.key.clone()).is_none_or(|last| last != change.key);
+            if let Some(old) = change.old.filter(|_| is_newest && change.value.is_none())
+                && let Ok(Descriptor::Table(table)) = Descriptor::from_bytes(&old)
+                && table.name == name
+                && table.view.is_none()
+                && writer.view.table(table.id).is_none()
+            {
+                found.push((change.id, table));
+            }
+        }
+    }
+    Ok(found)
+}
+
+/// Fails unless the role may bring the table back, and the table can be as it was.
+async fn check(writer: &mut Writer<'_, '_>, dropped: &Dropped, new_name: &str) -> Result<()> {
+    let (actor, table, then) = (writer.actor(), &dropped.table, &dropped.then);
+    if !actor.superuser && !actor.owns(then, ObjectClass::Table, table.id.0) {
+        return denied_owner(then, ObjectClass::Table, table.id.0);
+    }
+    if !actor.rights_on(&writer.view, ObjectClass::Schema, dropped.schema.0).has(Rights::CREATE) {
+        return denied_object(&writer.view, ObjectClass::Schema, dropped.schema.0);
+    }
+    if writer.view.id_named(NameKind::Relation, dropped.schema.0, new_name).is_some() {
+        let hint = format!("Give the table another name: UNDROP TABLE {} AS name.", quote_ident(&table.name));
+        return Err(name_taken(NameKind::Relation, new_name).with_hint(hint));
+    }
+    let before = dropped.txn.read_id();
+    let refused = |reason: String| {
+        Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, format!("cannot undrop table \"{}\"", table.name))
+            .with_detail(reason)
+            .with_hint(format!("Its rows can be read AS OF SYSTEM TIME {before}."))
+    };
+    let own: BTreeSet<u32> = then.sequences_owned_by(table.id.0).map(|it| it.id.0).chain([table.id.0]).collect();
+    let is_key = |user: Object| table.foreign_keys.iter().any(|key| key.id == user.id);
+    for edge in then.uses_of(table.id.0).iter().filter(|edge| !own.contains(&edge.used.id) && !is_key(edge.user)) {
+        if let Some(used) = then.holder(edge.used.id).filter(|_| writer.view.holder(edge.used.id).is_none()) {
+            return Err(refused(format!("It needs {} \"{}\", which is gone.", used.noun(), used.name().text)));
+        }
+    }
+    // The dropping transaction may have written rows under a definition that was never committed.
+    let spans = vec![TableKey::table_span(table.id.0)];
+    let mut written = ChangeScan::new(Interval { spans, after: before, upto: dropped.by, old_values: false });
+    match written.next(writer.context.client).await? {
+        Some(_) => Err(refused(format!("Transaction {} changed its rows before it dropped it.", dropped.by))),
+        None => Ok(()),
+    }
+}
+
+/// Chooses the names of the indexes and sequences, which a later table may have taken.
+struct Names<'a> {
+    schema: SchemaId,
+    /// The names of the table.
+    old: &'a str,
+    new: &'a str,
+    taken: BTreeSet<String>,
+}
+
+impl Names<'_> {
+    fn free(&mut self, view: &CatalogView, name: &str) -> String {
+        let is_free =
+            |name: &str| !self.taken.contains(name) && view.id_named(NameKind::Relation, self.schema.0, name).is_none();
+        let stem = match name.strip_prefix(self.old) {
+            Some(rest) if !is_free(name) => format!("{}{rest}", self.new),
+            _ => name.to_owned(),
+        };
+        let numbered = |number: u32| {
+            let suffix = if number == 0 { String::new() } else { number.to_string() };
+            format!("{}{suffix}", &stem[..stem.floor_char_boundary(MOST_NAME_BYTES - suffix.len())])
+        };
+        let free = (0..u32::MAX).map(numbered).find(|name| is_free(name)).unwrap_or_default();
+        self.taken.insert(free.clone());
+        free
+    }
+}
+
+/// Texts of releases before 0.3.0 name sequences instead of pointing to them.
+fn retell_bare_texts(writer: &Writer<'_, '_>, then: &Arc<CatalogView>, table: &mut Table) {
+    let (from, to) = (for_all(then, writer.database()), for_all(&writer.view, writer.database()));
+    let defaults = table.columns.iter_mut().filter_map(|column| column.default.as_mut());
+    for text in defaults.chain(table.checks.iter_mut().map(|check| &mut check.expression)).filter(|it| it.is_bare()) {
+        *text = Stored::bare(retold_where_known(text.written(), &from, &to));
+    }
+}
+
+/// Adds the foreign keys to other tables as NOT VALID, since parents may have gone meanwhile.
+async fn restore_foreign_keys(writer: &mut Writer<'_, '_>, dropped: &Table) -> Result<()> {
+    let actor = writer.actor();
+    for key in dropped.foreign_keys.iter().filter(|key| key.parent != dropped.id) {
+        let child = writer.table(dropped.id)?;
+        let link = ForeignKeyLink::of_child(&writer.view, &child, key).ok();
+        let is_allowed = actor.rights_on(&writer.view, ObjectClass::Table, key.parent.0).has(Rights::REFERENCES);
+        let is_whole = |link: &ForeignKeyLink| link.types().all(|(own, other)| may_refer(own, other));
+        let Some(link) = link.filter(|link| is_allowed && is_whole(link)) else {
+            let message =
+                format!("foreign key \"{}\" is not restored: the key that it referred to is not available", key.name);
+            writer.context.env.notice(Notice::new(message));
+            continue;
+        };
+        let (mut table, mut parent) = (Table::clone(&child), Table::clone(&link.parent));
+        table.foreign_keys.push(ForeignKey { validated: false, ..key.clone() });
+        parent.referenced_by.push(Reference { child: dropped.id, foreign_key: key.id, suspended: false });
+        writer.put_table(table).await?;
+        writer.put_table(parent).await?;
+        let hint = format!(
+            "ALTER TABLE {} VALIDATE CONSTRAINT {} checks its rows.",
+            quote_ident(&child.name),
+            quote_ident(&key.name)
+        );
+        let notice = Notice::new(format!("foreign key \"{}\" is restored as NOT VALID", key.name));
+        writer.context.env.notice(Notice { hint: Some(hint), ..notice });
+    }
+    Ok(())
+}
+
+/// Gives an object its former owner, rights and comments, without the roles that are gone.
+async fn restore_records(
+    writer: &mut Writer<'_, '_>,
+    then: &CatalogView,
+    class: ObjectClass,
+    id: u32,
+    members: Vec<u32>,
+) -> Result<()> {
+    let mut ownership = then.ownership(class, id).map_or_else(Ownership::default, |known| Ownership::clone(known));
+    let is_gone = |role: &RoleId| *role != PUBLIC && writer.view.role(*role).is_none();
+    let gone: Vec<RoleId> = then.roles().map(|role| role.id).filter(is_gone).collect();
+    let owner = if gone.contains(&ownership.owner) { writer.actor().role } else { ownership.owner };
+    let former = std::mem::replace(&mut ownership.owner, owner);
+    for acl in ownership.acl.iter_mut().chain(ownership.columns.iter_mut().map(|(_, acl)| acl)) {
+        if former != owner {
+            acl.change_owner(former, owner);
+        }
+        acl.forget(&gone);
+    }
+    writer.put_ownership(class, id, ownership).await?;
+    for object in members.into_iter().chain([id]) {
+        for (column, comment) in then.comments_on(object) {
+            writer.set_comment(object, column, Some(comment));
+        }
+    }
+    Ok(())
+}
+
+/// Names what CASCADE took with the table.
+fn tell_lost_users(writer: &mut Writer<'_, '_>, then: &Arc<CatalogView>, table: &Table) {
+    let users =
+        then.users_of(Object::whole(table.id.0)).filter(|edge| edge.tie == Tie::Normal).map(|edge| edge.user.id);
+    let is_own = |id: u32| then.holder(id).is_some_and(|holder| holder.id() == table.id.0);
+    let lost: BTreeSet<u32> = users.filter(|id| !is_own(*id) && writer.view.holder(*id).is_none()).collect();
+    // Descriptions are made from the catalog in which the objects exist.
+    let now = std::mem::replace(&mut writer.view, then.clone());
+    let lost: Vec<String> = lost.into_iter().map(|id| writer.describe_object(Object::whole(id))).collect();
+    writer.view = now;
+    for object in lost {
+        writer.context.env.notice(Notice::new(format!("{object} was dropped with the table and is not restored")));
+    }
+}

@@ -1,0 +1,49 @@
+//! The arguments of the functions that [`HistoryCall`] carries out.
+
+use super::Call;
+use super::session::{ask_cluster, refuse_in_read_only};
+use crate::cluster::ClusterCall;
+use crate::history::{HistoryCall, id_of};
+use quorate_txn::TxnId;
+use quorate_types::Value;
+use quorate_types::error::Result;
+use std::time::Duration;
+
+/// The default of `quorate.wait_for_changes`.
+const TIMEOUT: Duration = Duration::from_secs(1);
+
+fn id(call: &Call<'_>, place: usize) -> Result<Option<TxnId>> {
+    call.args.get(place).map_or(Ok(None), id_of)
+}
+
+fn change(call: &Call<'_>, wanted: HistoryCall, function: &str) -> Result<Value> {
+    refuse_in_read_only(call, function)?;
+    ask_cluster(call, ClusterCall::History(wanted), function)
+}
+
+pub fn create_cursor(call: &Call<'_>) -> Result<Value> {
+    change(call, HistoryCall::CreateCursor(call.text(0).to_owned(), id(call, 1)?), "create_cursor(name)")
+}
+
+pub fn advance_cursor(call: &Call<'_>) -> Result<Value> {
+    let wanted = HistoryCall::AdvanceCursor(call.text(0).to_owned(), id(call, 1)?.unwrap_or_default());
+    change(call, wanted, "advance_cursor(name, upto)")
+}
+
+pub fn drop_cursor(call: &Call<'_>) -> Result<Value> {
+    change(call, HistoryCall::DropCursor(call.text(0).to_owned()), "drop_cursor(name)")
+}
+
+pub fn wait_for_changes(call: &Call<'_>) -> Result<Value> {
+    let Some(after) = id(call, 0)? else { return Ok(Value::Null) };
+    let timeout = match call.args.get(1) {
+        Some(Value::Interval(time)) => {
+            let days = i64::from(time.months) * 30 + i64::from(time.days);
+            let micros = days.saturating_mul(86_400_000_000).saturating_add(time.micros);
+            Duration::from_micros(u64::try_from(micros).unwrap_or(0))
+        }
+        _ => TIMEOUT,
+    };
+    let relation = call.args.get(2).and_then(Value::as_i64).map(|oid| u32::try_from(oid).unwrap_or(0));
+    ask_cluster(call, ClusterCall::History(HistoryCall::Wait(after, timeout, relation)), "wait_for_changes(after)")
+}

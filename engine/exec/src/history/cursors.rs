@@ -1,0 +1,168 @@
+//! Named cursors, `quorate.holds`, and the wait of a feed for its next changes.
+//!
+//! A cursor is a hold and nothing else: the ID up to which its reader has handled the changes. It is changed in the caller's
+//! transaction, so a reader that writes its results to the same database handles each change exactly once.
+
+use super::rows::shown_tables;
+use super::{descriptors, id_value, need_changes, of_history};
+use crate::cluster::Layout;
+use crate::{Context, Row, wall_to_pg};
+use futures::future::BoxFuture;
+use quorate_planner::catalog::TableId;
+use quorate_storage::Span;
+use quorate_storage::keys::{END_PREFIX, USER_PREFIX};
+use quorate_txn::TxnId;
+use quorate_txn::history::holds;
+use quorate_types::Value;
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::row::TableKey;
+use std::time::Duration;
+
+/// The kind of the holds that are cursors: a hold's name is its kind, a colon, and the rest.
+const CURSOR: &str = "cursor";
+/// Bytes of a cursor's name, as of any identifier.
+const MOST_NAME_BYTES: usize = 63;
+/// How far a feed stays behind the oracle. A writer that takes longer from drawing its ID to its vote must draw another.
+const TRAIL: Duration = Duration::from_millis(20);
+/// The pause between two looks at an oracle that hands out nothing.
+const IDLE_PAUSE: Duration = Duration::from_millis(40);
+
+/// The request of a function of the feed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum HistoryCall {
+    /// `quorate.create_cursor(name, after)`
+    CreateCursor(String, Option<TxnId>),
+    /// `quorate.advance_cursor(name, upto)`
+    AdvanceCursor(String, TxnId),
+    /// `quorate.drop_cursor(name)`
+    DropCursor(String),
+    /// `quorate.wait_for_changes(after, timeout, relation)`
+    Wait(TxnId, Duration, Option<u32>),
+}
+
+impl HistoryCall {
+    /// The type of the future is erased, as in [`crate::session_call::SessionCall::perform`].
+    pub(crate) fn perform<'a>(&'a self, context: &'a mut Context<'_>) -> BoxFuture<'a, Result<Value>> {
+        Box::pin(async move {
+            need_changes(context.client, "the feed of changes")?;
+            match self {
+                HistoryCall::CreateCursor(name, after) => create(context, name, *after).await.map(id_value),
+                HistoryCall::AdvanceCursor(name, upto) => advance(context, name, *upto).await.map(id_value),
+                HistoryCall::DropCursor(name) => {
+                    position(context, name).await?;
+                    holds::release(context.txn, &hold_name(name));
+                    Ok(Value::text(""))
+                }
+                HistoryCall::Wait(after, timeout, relation) => {
+                    wait(context, *after, *timeout, *relation).await.map(id_value)
+                }
+            }
+        })
+    }
+}
+
+fn hold_name(cursor: &str) -> String {
+    format!("{CURSOR}:{cursor}")
+}
+
+/// The position of a cursor, for a role that may change it.
+async fn find(context: &mut Context<'_>, name: &str) -> Result<Option<TxnId>> {
+    let facts = context.env.facts.clone();
+    if !facts.actor.superuser && !facts.rights.role(facts.actor.role).is_some_and(|role| role.record.replication) {
+        return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, "permission denied to change cursors")
+            .with_detail("A cursor keeps the history of the whole cluster, which needs the attribute REPLICATION."));
+    }
+    if !(1..=MOST_NAME_BYTES).contains(&name.len()) {
+        return Err(Error::new(
+            SqlState::INVALID_NAME,
+            format!("the name of a cursor has 1 to {MOST_NAME_BYTES} bytes"),
+        ));
+    }
+    Ok(holds::get(context.txn, &hold_name(name)).await?.map(|hold| hold.id))
+}
+
+async fn position(context: &mut Context<'_>, name: &str) -> Result<TxnId> {
+    find(context, name).await?.ok_or_else(|| {
+        Error::new(SqlState::UNDEFINED_OBJECT, format!("cursor \"{name}\" does not exist"))
+            .with_hint("quorate.holds lists the cursors of the feed.")
+    })
+}
+
+async fn create(context: &mut Context<'_>, name: &str, after: Option<TxnId>) -> Result<TxnId> {
+    if find(context, name).await?.is_some() {
+        return Err(Error::new(SqlState::DUPLICATE_OBJECT, format!("cursor \"{name}\" already exists")));
+    }
+    let after = after.unwrap_or(context.txn.read_id());
+    set(context, name, after).await
+}
+
+/// A cursor never moves back, so an acknowledgement that comes late or twice does no harm.
+async fn advance(context: &mut Context<'_>, name: &str, upto: TxnId) -> Result<TxnId> {
+    let before = position(context, name).await?;
+    if upto <= before { Ok(before) } else { set(context, name, upto).await }
+}
+
+async fn set(context: &mut Context<'_>, name: &str, id: TxnId) -> Result<TxnId> {
+    if id > context.txn.read_id() {
+        newest_beyond(context, id).await?;
+    }
+    holds::set(context.txn, &hold_name(name), id).await.map_err(of_history)?;
+    Ok(id)
+}
+
+/// The newest ID, which must not be below `id`.
+async fn newest_beyond(context: &mut Context<'_>, id: TxnId) -> Result<TxnId> {
+    let newest = context.client.oracle().read_id().await?.read_id;
+    if id > newest { Err(quorate_txn::Error::NotYet { read_id: id, newest }.into()) } else { Ok(newest) }
+}
+
+/// An ID above `after` up to which the changes are decided; `after` if there is none within the time.
+async fn wait(context: &mut Context<'_>, after: TxnId, timeout: Duration, relation: Option<u32>) -> Result<TxnId> {
+    let facts = context.env.facts.clone();
+    let tables = shown_tables(&facts.catalog, &facts, relation)?.into_iter();
+    let tables = tables.filter_map(|id| Some(TableKey::span(id, facts.catalog.table(TableId(id))?.primary.id.0)));
+    let (spans, began) = (tables.chain([descriptors()]).collect::<Vec<Span>>(), facts.runtime.now());
+    loop {
+        let newest = newest_beyond(context, after).await?;
+        if newest > after {
+            facts.runtime.sleep(TRAIL).await;
+            let reached = context.client.frontier(&spans, newest).await?.reached;
+            if reached > after {
+                return Ok(reached);
+            }
+        }
+        let left = timeout.saturating_sub(facts.runtime.now() - began);
+        if left.is_zero() {
+            return Ok(after);
+        }
+        facts.runtime.sleep(left.min(IDLE_PAUSE)).await;
+    }
+}
+
+/// The rows of `quorate.holds`.
+pub async fn hold_rows(context: &mut Context<'_>) -> Result<Vec<Row>> {
+    let holds = holds::list(context.txn).await?;
+    if holds.is_empty() {
+        return Ok(Vec::new());
+    }
+    let (client, cluster) = (context.client, context.env.facts.cluster.clone());
+    let spans = [descriptors(), Span::new([USER_PREFIX], [END_PREFIX])];
+    let blocker = match client.frontier(&spans, context.txn.read_id()).await?.prepared {
+        Some(attempt) => cluster.prepared().await?.into_iter().find(|txn| txn.attempt == attempt).map(|txn| txn.gid),
+        None => None,
+    };
+    let (layout, mut rows) = (Layout::of("holds"), Vec::new());
+    for hold in holds {
+        let marks = client.time_marks(TxnId(hold.id.0.saturating_sub(1)), hold.id, Duration::ZERO).await?;
+        let (kind, name) = hold.name.split_once(':').unwrap_or(("", hold.name.as_str()));
+        rows.push(layout.row([
+            ("kind", kind.into()),
+            ("name", name.into()),
+            ("commit_id", id_value(hold.id)),
+            ("time", marks.time_of(hold.id).map(|time| Value::Timestamptz(wall_to_pg(time))).into()),
+            ("state", if hold.lost { "lost" } else { "active" }.into()),
+            ("blocked_by", blocker.clone().into()),
+        ]));
+    }
+    Ok(rows)
+}

@@ -1,0 +1,65 @@
+//! The past of tables: their changes as rows, undo, cursors, and the space of what was dropped.
+//!
+//! All of it is the read of changes of [`quorate_txn::history`], decoded with the catalog of each commit.
+//!
+//! | file | what it does |
+//! |---|---|
+//! | `timeline.rs` | the tables as they were at each ID of an interval |
+//! | `rows.rs`, `json.rs` | `quorate.changes` |
+//! | `cursors.rs` | named cursors, `quorate.holds`, waiting for changes |
+//! | `undo.rs` | UNDO TRANSACTION; UNDROP TABLE is in `ddl/undrop.rs` |
+//! | `space.rs` | frees the indexes that no catalog above the horizon has |
+//!
+//! Invariant: applying the changes of `(a, b]` to the tables as of `a` gives the tables as of `b`.
+//! Invariant: the changes of a table are shown only to a role that may read all of it.
+
+mod cursors;
+mod json;
+mod rows;
+mod space;
+mod timeline;
+mod undo;
+
+pub use cursors::HistoryCall;
+pub(crate) use cursors::hold_rows;
+pub(crate) use rows::ChangeRows;
+pub use space::free_space;
+pub(crate) use undo::undo;
+
+use crate::catalog::store::descriptor_key;
+use quorate_storage::{Feature, Span};
+use quorate_txn::{Client, TxnId};
+use quorate_types::Value;
+use quorate_types::error::{Error, Result, SqlState};
+
+/// The keys of all descriptors.
+pub(crate) fn descriptors() -> Span {
+    Span::new(descriptor_key(0), Span::point(&descriptor_key(u32::MAX)).end)
+}
+
+/// Fails while nodes of an earlier release may be in the cluster.
+pub(crate) fn need_changes(client: &Client, what: &str) -> Result<()> {
+    if client.version().has(Feature::Changes) {
+        return Ok(());
+    }
+    let message = format!("{what} needs cluster version {}", Feature::Changes.since());
+    Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first."))
+}
+
+/// A transaction ID that a statement gives; `None` for NULL.
+pub(crate) fn id_of(value: &Value) -> Result<Option<TxnId>> {
+    let negative = |id| Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("{id} is not a transaction ID"));
+    value.as_i64().map(|id| u64::try_from(id).map(TxnId).map_err(|_| negative(id))).transpose()
+}
+
+fn id_value(id: TxnId) -> Value {
+    Value::Int8(i64::try_from(id.0).unwrap_or(i64::MAX))
+}
+
+/// The error of a read of changes, in the words of its user.
+fn of_history(error: quorate_txn::Error) -> Error {
+    let quorate_txn::Error::TooOld { read_id, floor } = error else { return error.into() };
+    Error::new(SqlState::SNAPSHOT_TOO_OLD, format!("the changes after transaction {read_id} are no longer kept"))
+        .with_detail(format!("The history that is kept begins at {floor}."))
+        .with_hint("The cluster setting retention says how long it is kept; a cursor keeps it up to hold_limit.")
+}

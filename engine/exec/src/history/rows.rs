@@ -1,0 +1,282 @@
+//! The rows of `quorate.changes(after, upto, relation)`: whole transactions in the order of their commits.
+//!
+//! ```text
+//!   within a commit   create, alter, truncate, drop ─► all rows of each new primary index ─► changed rows, by table and key
+//! ```
+//! A primary index is read whole at the commit that puts it into the catalog, since a rewrite, a restore or UNDROP has written
+//! its rows under lower IDs. Its changes up to that commit are passed over.
+
+use super::timeline::{Placed, Timeline, lasting_tables, reads_whole};
+use super::{id_of, id_value, json, need_changes, of_history};
+use crate::dml::TableLayout;
+use crate::{Context, Facts, Row, wall_to_pg};
+use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::{CatalogView, TableId};
+use quorate_planner::plan::needs::denied_object;
+use quorate_storage::Span;
+use quorate_storage::mutation::planted;
+use quorate_txn::history::{Interval, KeyChange, OrderedChanges, TimeMarks, holds};
+use quorate_txn::{Scan, Transaction, TxnId, TxnOptions};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::row::TableKey;
+use quorate_types::{Json, TypeContext, Value, interrupt};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Rows, and their stored bytes, after which a batch ends.
+const BATCH: (usize, usize) = (512, 1 << 20);
+/// The precision of the column `time`.
+const TIME_STEP: Duration = Duration::from_millis(1);
+/// Tries to begin at the horizon, which may move meanwhile.
+const ATTEMPTS: u32 = 3;
+
+/// The state of one call.
+pub struct ChangeRows {
+    interval: (TxnId, TxnId),
+    timeline: Timeline,
+    wanted: BTreeSet<u32>,
+    /// `None` once it has given its last page.
+    changes: Option<OrderedChanges>,
+    page: VecDeque<KeyChange>,
+    /// Primary indexes to be read whole: the commit, the table, and the rest of the span.
+    loads: VecDeque<(TxnId, u32, Span)>,
+    /// The commit at which each table got its primary index, if that lies in the interval.
+    loaded: BTreeMap<u32, TxnId>,
+    sources: BTreeMap<u32, Arc<Source>>,
+    marks: Option<TimeMarks>,
+    /// Keeps the history of the interval while the call is open.
+    _beginning: Transaction,
+}
+
+/// A table as it is at the ID reached.
+struct Source {
+    placed: Placed,
+    layout: TableLayout,
+    key: Vec<usize>,
+}
+
+/// One row of the result but for its time.
+struct Event {
+    id: TxnId,
+    source: Arc<Source>,
+    op: &'static str,
+    /// The old row, the new row and the key.
+    documents: [Option<Json>; 3],
+}
+
+impl ChangeRows {
+    /// Begins a call with these arguments.
+    pub async fn open(context: &mut Context<'_>, args: &[Value]) -> Result<ChangeRows> {
+        need_changes(context.client, "quorate.changes")?;
+        let id = |place: usize| args.get(place).map_or(Ok(None), id_of);
+        let (after, upto) = (id(0)?, id(1)?.unwrap_or(context.txn.read_id()));
+        let relation = args.get(2).and_then(Value::as_i64).map(|oid| u32::try_from(oid).unwrap_or(0));
+        if let Some(after) = after {
+            return ChangeRows::between(context, (after, upto), relation).await;
+        }
+        let mut attempt = 1;
+        loop {
+            let mut txn = context.client.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
+            let horizon = holds::horizon(&mut txn).await?;
+            match ChangeRows::between(context, (horizon, upto), relation).await {
+                Err(error) if error.is(SqlState::SNAPSHOT_TOO_OLD) && attempt < ATTEMPTS => {
+                    // An earlier release has collected without a horizon.
+                    context.client.advance_horizon().await?;
+                    attempt += 1;
+                }
+                opened => return opened,
+            }
+        }
+    }
+
+    async fn between(context: &mut Context<'_>, interval: (TxnId, TxnId), relation: Option<u32>) -> Result<ChangeRows> {
+        let (after, upto) = interval;
+        let _beginning = context.client.begin_as_of(after).await?;
+        let timeline = Timeline::read(context, after, upto).await?;
+        let wanted = shown_tables(&timeline.known, &context.env.facts, relation)?;
+        let mut changes =
+            OrderedChanges::new(Interval { spans: timeline.spans(&wanted), after, upto, old_values: true });
+        let page = changes.next(context.client).await.map_err(of_history)?;
+        Ok(ChangeRows {
+            interval,
+            timeline,
+            wanted,
+            changes: page.is_some().then_some(changes),
+            page: page.unwrap_or_default().into(),
+            loads: VecDeque::new(),
+            loaded: BTreeMap::new(),
+            sources: BTreeMap::new(),
+            marks: None,
+            _beginning,
+        })
+    }
+
+    /// The next rows; none at the end.
+    pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Vec<Row>> {
+        let (mut events, mut bytes) = (Vec::new(), 0);
+        while events.len() < BATCH.0 && bytes < BATCH.1 {
+            interrupt::turn(8).await?;
+            if let Some((id, table, span)) = self.loads.pop_front() {
+                bytes += self.load(context, (id, table, span), &mut events).await?;
+            } else if let Some(changes) = self.changes.as_mut().filter(|_| self.page.is_empty()) {
+                match changes.next(context.client).await.map_err(of_history)? {
+                    Some(page) => self.page = page.into(),
+                    None => self.changes = None,
+                }
+            } else if let Some(id) = self.timeline.next_commit()
+                && self.page.front().is_none_or(|change| id <= change.id)
+            {
+                self.change_catalog(id, &context.env.types, &mut events)?;
+            } else if let Some(change) = self.page.pop_front() {
+                bytes += change.bytes();
+                events.extend(self.changed_row(&change, &context.env.types)?);
+            } else {
+                break;
+            }
+        }
+        if self.marks.is_none() && !events.is_empty() {
+            self.marks = Some(context.client.time_marks(self.interval.0, self.interval.1, TIME_STEP).await?);
+        }
+        context.env.facts.job.read(events.len());
+        Ok(events.into_iter().map(|event| event.into_row(self.marks.as_ref())).collect())
+    }
+
+    fn source(&mut self, table: u32) -> Option<Arc<Source>> {
+        if let Some(source) = self.sources.get(&table) {
+            return Some(source.clone());
+        }
+        let source = Source::of(self.timeline.table(table)?);
+        self.sources.insert(table, source.clone());
+        Some(source)
+    }
+
+    /// Adds one page of a new primary index as inserts; returns its bytes.
+    async fn load(
+        &mut self,
+        context: &mut Context<'_>,
+        (id, table, span): (TxnId, u32, Span),
+        events: &mut Vec<Event>,
+    ) -> Result<usize> {
+        let Some(source) = self.source(table) else { return Ok(0) };
+        let mut txn = context.client.begin_as_of(id).await?;
+        let page = txn.scan(Scan { limit: Some(8 * BATCH.0 as u64), ..Scan::all(span) }).await.map_err(of_history)?;
+        if let Some(rest) = page.resume {
+            self.loads.push_front((id, table, rest));
+        }
+        for (_, value) in &page.pairs {
+            events.extend(source.event(id, None, Some(value), &context.env.types)?);
+        }
+        Ok(page.pairs.iter().map(|(_, value)| value.len()).sum())
+    }
+
+    /// Applies the next change of the catalog, and adds what it means for each table.
+    fn change_catalog(&mut self, id: TxnId, types: &TypeContext, events: &mut Vec<Event>) -> Result<()> {
+        for (table, before) in self.timeline.apply_next() {
+            if !self.wanted.contains(&table) {
+                continue;
+            }
+            self.sources.remove(&table);
+            let old = before.as_ref().map(json::definition);
+            let Some(source) = self.source(table) else {
+                let dropped =
+                    |placed| Event { id, source: Source::of(placed), op: "drop", documents: [old, None, None] };
+                events.extend(before.map(dropped));
+                continue;
+            };
+            let (now, new) = (&source.placed.table, json::definition(&source.placed));
+            let mut add =
+                |op, old, new| events.push(Event { id, source: source.clone(), op, documents: [old, new, None] });
+            match &before {
+                None => add("create", None, Some(new)),
+                Some(before) if old.as_ref() != Some(&new) => {
+                    add("alter", old, Some(json::with_fill(new, &before.table, &source.layout, types)?));
+                }
+                Some(_) => {}
+            }
+            if before.as_ref().is_none_or(|before| before.table.primary.id != now.primary.id) {
+                if before.is_some() {
+                    add("truncate", None, None);
+                }
+                if !planted("new-index-unread") {
+                    self.loaded.insert(table, id);
+                    self.loads.push_back((id, table, TableKey::span(table, now.primary.id.0)));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn changed_row(&mut self, change: &KeyChange, types: &TypeContext) -> Result<Option<Event>> {
+        let Some((table, index, _)) = TableKey::parse(&change.key) else { return Ok(None) };
+        match self.source(table) {
+            Some(source)
+                if source.placed.table.primary.id.0 == index && self.loaded.get(&table) != Some(&change.id) =>
+            {
+                source.event(change.id, change.old.as_deref(), change.value.as_deref(), types)
+            }
+            _ => Ok(None),
+        }
+    }
+}
+
+impl Source {
+    fn of(placed: Placed) -> Arc<Source> {
+        let (layout, key) = (TableLayout::new(placed.table.clone()), placed.table.key_places(&placed.table.primary));
+        Arc::new(Source { placed, layout, key })
+    }
+
+    /// The event of a row with these stored values; none if it neither was nor is.
+    fn event(
+        self: &Arc<Self>,
+        id: TxnId,
+        old: Option<&[u8]>,
+        new: Option<&[u8]>,
+        types: &TypeContext,
+    ) -> Result<Option<Event>> {
+        let decode = |value: Option<&[u8]>| value.map(|value| self.layout.decode(value)).transpose();
+        let (table, old, new) = (&self.placed.table, decode(old)?, decode(new)?);
+        let (op, keyed) = match (&old, &new) {
+            (None, None) => return Ok(None),
+            (None, Some(new)) => ("insert", new),
+            (Some(_), Some(new)) => ("update", new),
+            (Some(old), None) => ("delete", old),
+        };
+        let whole = |row: &Row| json::object(table, table.visible_columns().map(|(place, _)| place), row, types);
+        let key = json::object(table, self.key.iter().copied(), keyed, types);
+        let documents = [old.as_ref().map(whole), new.as_ref().map(whole), Some(key)];
+        Ok(Some(Event { id, source: self.clone(), op, documents }))
+    }
+}
+
+impl Event {
+    /// The columns are those of the function's declaration.
+    fn into_row(self, marks: Option<&TimeMarks>) -> Row {
+        let time = marks.and_then(|marks| marks.time_of(self.id)).map(|time| Value::Timestamptz(wall_to_pg(time)));
+        let ([old, new, key], Placed { table, schema }) = (self.documents.map(json::value), &self.source.placed);
+        let (name, schema) = (table.name.as_str().into(), schema.as_str().into());
+        vec![id_value(self.id), time.into(), name, self.op.into(), old, new, key, schema]
+    }
+}
+
+/// The tables whose changes a role is shown: all that it may read whole, or the one that it names.
+pub(super) fn shown_tables(catalog: &CatalogView, facts: &Facts, relation: Option<u32>) -> Result<BTreeSet<u32>> {
+    let mut tables = lasting_tables(catalog, facts.database_id);
+    let Some(id) = relation else {
+        return Ok(tables.filter(|table| reads_whole(catalog, &facts.actor, table)).map(|table| table.id.0).collect());
+    };
+    let Some(table) = tables.find(|table| table.id == TableId(id)) else {
+        let name = catalog.relation(id).map_or_else(|| id.to_string(), |relation| relation.name().to_owned());
+        return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, format!("\"{name}\" has no history of changes"))
+            .with_detail("Only tables have one, unless they are temporary."));
+    };
+    if catalog.hides_rows(&facts.actor, table) {
+        let message = format!("the changes of table \"{}\" would be affected by row-level security", table.name);
+        return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message));
+    }
+    if reads_whole(catalog, &facts.actor, table) {
+        Ok([id].into())
+    } else {
+        denied_object(catalog, ObjectClass::Table, id)
+    }
+}

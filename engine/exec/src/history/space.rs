@@ -1,0 +1,105 @@
+//! Frees the space of dropped, truncated and rewritten tables, of dropped indexes, and of builds that failed.
+//!
+//! No statement records what it leaves behind. Each node lists the indexes of which its engine holds keys, and compares them with
+//! the catalog, so whatever an earlier release or a crash has left is found as well:
+//!
+//! ```text
+//!   1  stored, and not in the catalog now             else nothing more is asked or written
+//!   2  raise the horizon H                            UNDROP reads it, and fails unless its table was there at H or later
+//!   3  fence the catalog's range at H                 a build that began before H can no longer publish its index
+//!   4  in no catalog from H on, no version above H    a build that began later has only such versions
+//!   5  discard, range by range                        the history floor rises first; declined under intents
+//! ```
+
+use super::descriptors;
+use super::timeline::object_of;
+use crate::catalog::store::descriptor_key;
+use quorate_planner::catalog::Descriptor;
+use quorate_storage::keys::{END_PREFIX, USER_PREFIX};
+use quorate_storage::mutation::planted;
+use quorate_storage::{Feature, Span};
+use quorate_txn::history::{ChangeScan, Interval};
+use quorate_txn::{Client, TxnId, TxnOptions};
+use quorate_types::error::Result;
+use quorate_types::row::TableKey;
+use std::collections::BTreeSet;
+
+/// Descriptors that are read at a time.
+const LOOKUPS: usize = 256;
+
+/// Ids of tables, each with that of an index.
+type Indexes = BTreeSet<(u32, u32)>;
+
+/// Frees those indexes of this node's replicas that nothing can read any more; their number.
+///
+/// # Errors
+/// Those of transactions. What is left is found again by the next call.
+pub async fn free_space(client: &Client) -> Result<usize> {
+    if !client.version().has(Feature::Changes) {
+        return Ok(0);
+    }
+    let mut unused = stored_indexes(client).await?;
+    keep_unlisted(client, &mut unused).await?;
+    if unused.is_empty() {
+        return Ok(0);
+    }
+    let horizon = client.advance_horizon().await?;
+    if horizon == TxnId(0) || !client.fence(&descriptor_key(0), horizon).await? {
+        return Ok(0);
+    }
+    let now = keep_unlisted(client, &mut unused).await?;
+    let mut dropped =
+        ChangeScan::new(Interval { spans: vec![descriptors()], after: horizon, upto: now, old_values: true });
+    while let Some(page) = dropped.next(client).await? {
+        for change in page.iter().filter(|_| !planted("freed-above-horizon")) {
+            remove_listed(&mut unused, object_of(change), change.old.as_deref())?;
+        }
+    }
+    let mut freed = 0;
+    for (table, index) in unused {
+        let span = TableKey::span(table, index);
+        let mut written =
+            ChangeScan::new(Interval { spans: vec![span.clone()], after: horizon, upto: now, old_values: false });
+        if written.next(client).await?.is_none() && client.discard(&span, horizon).await? {
+            tracing::debug!(table, index, "the space of an index is freed");
+            freed += 1;
+        }
+    }
+    Ok(freed)
+}
+
+/// One seek for each index.
+async fn stored_indexes(client: &Client) -> Result<Indexes> {
+    let (mut stored, mut rest) = (Indexes::new(), Span::new([USER_PREFIX], [END_PREFIX]));
+    while let Some(key) = client.participants().first_key(&rest).map_err(quorate_txn::Error::from)?
+        && let Some((table, index, _)) = TableKey::parse(&key)
+    {
+        stored.insert((table, index));
+        rest.start = TableKey::span(table, index).end;
+        tokio::task::yield_now().await;
+    }
+    Ok(stored)
+}
+
+/// Takes the indexes out that the catalog has now; returns the ID at which it was read.
+async fn keep_unlisted(client: &Client, indexes: &mut Indexes) -> Result<TxnId> {
+    let tables: BTreeSet<u32> = indexes.iter().map(|(table, _)| *table).collect();
+    let tables = Vec::from_iter(tables);
+    let mut txn = client.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
+    for some in tables.chunks(LOOKUPS) {
+        let keys = some.iter().map(|table| descriptor_key(*table)).collect();
+        for (table, stored) in some.iter().zip(txn.get_many(keys, None).await?) {
+            remove_listed(indexes, *table, stored.as_deref())?;
+        }
+    }
+    Ok(txn.read_id())
+}
+
+fn remove_listed(indexes: &mut Indexes, id: u32, stored: Option<&[u8]>) -> Result<()> {
+    if let Some(Descriptor::Table(table)) = stored.map(Descriptor::from_bytes).transpose()? {
+        for index in table.all_indexes() {
+            indexes.remove(&(id, index.id.0));
+        }
+    }
+    Ok(())
+}

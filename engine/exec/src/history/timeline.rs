@@ -1,0 +1,156 @@
+//! The tables as they were at each ID of an interval.
+//!
+//! The newest catalog is rolled back to the beginning of the interval by the old values of its changes, so the cost follows
+//! the number of schema changes and not the size of the catalog.
+
+use super::{descriptors, of_history};
+use crate::Context;
+use crate::catalog::CatalogCache;
+use crate::catalog::store::{descriptor_key, record_key};
+use quorate_planner::catalog::acl::{ObjectClass, Rights};
+use quorate_planner::catalog::{Actor, CatalogView, DatabaseId, Descriptor, Record, Schema, Table};
+use quorate_storage::Span;
+use quorate_txn::history::{Interval, KeyChange, OrderedChanges};
+use quorate_txn::{TxnId, TxnOptions};
+use quorate_types::error::Result;
+use quorate_types::row::TableKey;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+
+/// The new state of an object by its id; `None` if it is gone.
+type Edit = (u32, Option<Descriptor>);
+
+/// The catalog at one ID, and its later changes within an interval.
+pub(super) struct Timeline {
+    /// The newest catalog, and the objects that were dropped since the interval began with their last rights.
+    pub known: CatalogView,
+    tables: BTreeMap<u32, Arc<Table>>,
+    schemas: BTreeMap<u32, Arc<Schema>>,
+    /// The commits that changed the catalog and are not applied yet.
+    commits: VecDeque<(TxnId, Vec<Edit>)>,
+}
+
+/// A table with the name of its schema.
+#[derive(Clone)]
+pub(super) struct Placed {
+    pub table: Arc<Table>,
+    pub schema: String,
+}
+
+impl Timeline {
+    /// The catalog at `after`, with the changes up to `upto`.
+    pub async fn read(context: &mut Context<'_>, after: TxnId, upto: TxnId) -> Result<Timeline> {
+        let txn = context.client.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
+        if let Some(read_id) = Some(after.max(upto)).filter(|id| *id > txn.read_id()) {
+            return Err(quorate_txn::Error::NotYet { read_id, newest: txn.read_id() }.into());
+        }
+        let planned = context.env.facts.catalog.clone();
+        let is_newest = planned.version() == txn.catalog_id().0 && !context.txn.is_changing_catalog();
+        let newest = if is_newest { planned } else { CatalogCache::new().at(&txn).await? };
+        let spans = vec![Span::new(descriptor_key(0), Span::point(&record_key(u32::MAX)).end)];
+        let mut read = OrderedChanges::new(Interval { spans, after, upto: txn.catalog_id(), old_values: true });
+        let mut changes = Vec::new();
+        while let Some(page) = read.next(context.client).await.map_err(of_history)? {
+            changes.extend(page);
+        }
+        Timeline::of(&newest, &changes, upto)
+    }
+
+    fn of(newest: &CatalogView, changes: &[KeyChange], upto: TxnId) -> Result<Timeline> {
+        let mut timeline = Timeline {
+            known: newest.clone(),
+            tables: newest.tables().map(|table| (table.id.0, table.clone())).collect(),
+            schemas: newest.all::<Schema>().map(|schema| (schema.id.0, schema.clone())).collect(),
+            commits: VecDeque::new(),
+        };
+        let (descriptors, decode) =
+            (descriptors(), |bytes: Option<&[u8]>| bytes.map(Descriptor::from_bytes).transpose());
+        for change in changes.iter().rev().filter(|change| descriptors.contains(&change.key)) {
+            timeline.set(object_of(change), decode(change.old.as_deref())?);
+        }
+        for change in changes {
+            let (id, is_descriptor) = (object_of(change), descriptors.contains(&change.key));
+            if change.id <= upto && timeline.commits.back().is_none_or(|(commit, _)| *commit != change.id) {
+                timeline.commits.push_back((change.id, Vec::new()));
+            }
+            if let Some((_, edits)) = timeline.commits.back_mut().filter(|_| is_descriptor && change.id <= upto) {
+                edits.push((id, decode(change.value.as_deref())?));
+            }
+            match change.old.as_deref().filter(|_| change.value.is_none() && newest.descriptor(id).is_none()) {
+                Some(last) if is_descriptor => timeline.known = timeline.known.with(Descriptor::from_bytes(last)?),
+                Some(last) if change.key == record_key(id) => timeline.known.set_record(id, Record::from_bytes(last)?),
+                _ => {}
+            }
+        }
+        Ok(timeline)
+    }
+
+    fn set(&mut self, id: u32, descriptor: Option<Descriptor>) {
+        match descriptor {
+            Some(Descriptor::Table(table)) => drop(self.tables.insert(id, Arc::new(table))),
+            Some(Descriptor::Schema(schema)) => drop(self.schemas.insert(id, Arc::new(schema))),
+            Some(_) => {}
+            None => drop((self.tables.remove(&id), self.schemas.remove(&id))),
+        }
+    }
+
+    /// A table as it is at the ID reached.
+    pub fn table(&self, id: u32) -> Option<Placed> {
+        let table = self.tables.get(&id)?.clone();
+        let schema = self.schemas.get(&table.schema.0).map(|schema| schema.name.clone()).unwrap_or_default();
+        Some(Placed { table, schema })
+    }
+
+    /// The spans in which these tables have had their rows during the interval.
+    pub fn spans(&self, wanted: &BTreeSet<u32>) -> Vec<Span> {
+        let later = self.commits.iter().flat_map(|(_, edits)| edits).filter_map(|(_, descriptor)| match descriptor {
+            Some(Descriptor::Table(table)) => Some(table),
+            _ => None,
+        });
+        let tables = self.tables.values().map(Arc::as_ref).chain(later).filter(|table| wanted.contains(&table.id.0));
+        let indexes: BTreeSet<(u32, u32)> = tables.map(|table| (table.id.0, table.primary.id.0)).collect();
+        indexes.into_iter().map(|(table, index)| TableKey::span(table, index)).collect()
+    }
+
+    /// The ID of the next change of the catalog.
+    pub fn next_commit(&self) -> Option<TxnId> {
+        self.commits.front().map(|(id, _)| *id)
+    }
+
+    /// Applies that change; returns the tables that it concerns, each as it was before.
+    pub fn apply_next(&mut self) -> BTreeMap<u32, Option<Placed>> {
+        let edits = self.commits.pop_front().map(|(_, edits)| edits).unwrap_or_default();
+        let mut concerned = BTreeMap::new();
+        for (id, descriptor) in &edits {
+            if self.tables.contains_key(id) || matches!(descriptor, Some(Descriptor::Table(_))) {
+                concerned.insert(*id, self.table(*id));
+            } else if self.schemas.contains_key(id) {
+                let inside = self.tables.values().filter(|table| table.schema.0 == *id);
+                concerned.extend(inside.map(|table| (table.id.0, self.table(table.id.0))));
+            }
+        }
+        for (id, descriptor) in edits {
+            self.set(id, descriptor);
+        }
+        concerned
+    }
+}
+
+/// The id in a key of a descriptor, a comment or a record.
+pub(super) fn object_of(change: &KeyChange) -> u32 {
+    change.key.get(3..).and_then(<[u8]>::first_chunk).map_or(0, |id| u32::from_be_bytes(*id))
+}
+
+/// The tables of a database that have a history: neither views of any kind nor temporary tables.
+pub(super) fn lasting_tables(catalog: &CatalogView, database: DatabaseId) -> impl Iterator<Item = &Arc<Table>> {
+    catalog.tables().filter(move |table| {
+        table.view.is_none() && catalog.is_in(table.schema, database) && !catalog.is_temporary(table.schema)
+    })
+}
+
+/// Whether a role may read every row and column of a table.
+pub(super) fn reads_whole(catalog: &CatalogView, actor: &Actor, table: &Table) -> bool {
+    actor.rights_on(catalog, ObjectClass::Table, table.id.0).has(Rights::SELECT)
+        && actor.rights_on(catalog, ObjectClass::Schema, table.schema.0).has(Rights::USAGE)
+        && !catalog.hides_rows(actor, table)
+}

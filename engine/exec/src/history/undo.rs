@@ -1,0 +1,263 @@
+//! UNDO TRANSACTION: writes the old values of one commit back, as an ordinary transaction.
+//!
+//! ```text
+//!   pass 1   each row must be as the commit left it ─► inserted rows go; updates are reversed, or their rows go if a unique key moves
+//!   pass 2   deleted rows, and those that went in pass 1, come back
+//!   end      foreign keys are checked
+//! ```
+//! So rows may have exchanged unique keys in any way. Neither cascades nor triggers fire: what they did is part of the commit.
+
+use super::timeline::{Timeline, lasting_tables, reads_whole};
+use super::{id_of, need_changes, of_history};
+use crate::catalog::store::descriptor_key;
+use crate::catalog::{GATE_OF_ROW_LOCKS, GATE_OF_WRITES};
+use crate::cluster::key_text;
+use crate::dml::{Change, TableLayout, TableWriter, finish_statement};
+use crate::{Context, MemoryCharge, Notice};
+use bytes::Bytes;
+use quorate_planner::binder::{UndoRules, bind_undo_rules};
+use quorate_planner::catalog::acl::{ObjectClass, Rights};
+use quorate_planner::catalog::{Table, TableId};
+use quorate_planner::plan::Expr;
+use quorate_planner::plan::needs::denied_object;
+use quorate_storage::Span;
+use quorate_txn::history::{ChangeScan, Interval, KeyChange};
+use quorate_txn::{Error as TxnError, Gate, Isolation, LockMode, LockWait, RetryReason, TxnId};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::row::TableKey;
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// Rows that are looked up and written at a time.
+const BATCH: usize = 2_048;
+/// Rows after which a serializable undo relies on the validation at its commit instead of locks.
+const MOST_LOCKS: u64 = 4_096;
+/// Changed rows that an error names.
+const MOST_NAMED: usize = 5;
+
+/// One run of the statement.
+struct Undo {
+    id: TxnId,
+    skip_changed: bool,
+    timeline: Timeline,
+    targets: BTreeMap<u32, Arc<Target>>,
+    /// The keys of the rows that have changed since.
+    skipped: BTreeSet<Bytes>,
+    memory: MemoryCharge,
+    undone: u64,
+    /// Whether pass 2 has work.
+    inserts: bool,
+}
+
+/// A table that is written.
+struct Target {
+    layout: Arc<TableLayout>,
+    rules: UndoRules,
+    rights: Rights,
+    /// The places of the columns that unique indexes depend on.
+    unique: Vec<usize>,
+}
+
+/// Undoes the transaction with this ID, or the session's last; the number of rows.
+pub async fn undo(context: &mut Context<'_>, id: Option<&Expr>, skip_changed: bool) -> Result<u64> {
+    need_changes(context.client, "UNDO TRANSACTION")?;
+    let id = commit_id(context, id).await?;
+    let before = TxnId(id.0.saturating_sub(1));
+    let _beginning = context.client.begin_as_of(before).await?;
+    let timeline = Timeline::read(context, before, id).await?;
+    if timeline.next_commit().is_some() {
+        let hint = format!(
+            "UNDROP TABLE brings a dropped table back, and RESTORE TABLE name AS OF SYSTEM TIME {before} its earlier rows."
+        );
+        return Err(Error::unsupported(format!("transaction {id} changed the catalog and cannot be undone"), hint));
+    }
+    let tables = lasting_tables(&timeline.known, context.env.facts.database_id).map(|table| table.id.0).collect();
+    let interval = Interval { spans: timeline.spans(&tables), after: before, upto: id, old_values: true };
+    let (targets, skipped, memory) = (BTreeMap::new(), BTreeSet::new(), context.reserve("UNDO TRANSACTION"));
+    let mut undo = Undo { id, skip_changed, timeline, targets, skipped, memory, undone: 0, inserts: false };
+    undo.pass(context, &interval, false).await?;
+    if undo.inserts {
+        undo.pass(context, &interval, true).await?;
+    }
+    if undo.targets.is_empty() {
+        let message = format!("transaction {id} changed no rows in database \"{}\"", context.env.facts.database);
+        return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
+            .with_hint("SELECT * FROM quorate.changes() shows the commits that can be undone."));
+    }
+    finish_statement(context).await?;
+    match undo.skipped.len() {
+        0 => {}
+        1 => context.env.notice(Notice::new("1 row was changed since, and stays as it is")),
+        count => context.env.notice(Notice::new(format!("{count} rows were changed since, and stay as they are"))),
+    }
+    Ok(undo.undone)
+}
+
+async fn commit_id(context: &mut Context<'_>, given: Option<&Expr>) -> Result<TxnId> {
+    let Some(given) = given else {
+        return context.env.facts.state.last_commit().ok_or_else(|| {
+            Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, "this session has not committed any change")
+                .with_hint("Find the commit in quorate.changes(), and give its ID: UNDO TRANSACTION id.")
+        });
+    };
+    let value = context.evaluate(std::slice::from_ref(given), &[]).await?.pop().unwrap_or_default();
+    id_of(&value)?
+        .ok_or_else(|| Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, "the ID of the transaction to undo is NULL"))
+}
+
+impl Undo {
+    async fn pass(&mut self, context: &mut Context<'_>, interval: &Interval, inserts: bool) -> Result<()> {
+        let table_of = |change: &KeyChange| TableKey::parse(&change.key).map_or(0, |(table, ..)| table);
+        let mut scan = ChangeScan::new(interval.clone());
+        while let Some(mut page) = scan.next(context.client).await.map_err(of_history)? {
+            page.retain(|change| change.old.is_some() || change.value.is_some());
+            let mut rest = page.as_slice();
+            while let Some(table) = rest.first().map(table_of) {
+                let count = rest.iter().take(BATCH).take_while(|change| table_of(change) == table).count();
+                let (batch, target) = (&rest[..count], self.target(context, table).await?);
+                let mut changes = if inserts {
+                    self.bring_back(&target, batch)?
+                } else {
+                    self.take_back(context, &target, batch).await?
+                };
+                for row in changes.iter().filter_map(Change::after) {
+                    target.rules.domains.iter().try_for_each(|check| context.env.eval(check, row).map(drop))?;
+                }
+                TableWriter::new(target.layout.clone(), &target.rules.rules).apply(context, &mut changes).await?;
+                rest = &rest[count..];
+            }
+        }
+        Ok(())
+    }
+
+    /// The writes of pass 1.
+    async fn take_back(
+        &mut self,
+        context: &mut Context<'_>,
+        target: &Target,
+        batch: &[KeyChange],
+    ) -> Result<Vec<Change>> {
+        if !batch.iter().all(|change| target.rights.has(right_for(change))) {
+            return denied_object(&context.env.facts.catalog, ObjectClass::Table, target.layout.table.id.0);
+        }
+        let locks = self.undone < MOST_LOCKS || context.txn.isolation() != Isolation::Serializable;
+        let keys = batch.iter().map(|change| change.key.to_vec()).collect();
+        let present = context.txn.get_many(keys, locks.then_some((LockMode::Update, LockWait::Wait))).await?;
+        let (mut changes, mut changed) = (Vec::new(), Vec::new());
+        for (change, present) in batch.iter().zip(present) {
+            if present != change.value {
+                changed.push(change.key.clone());
+                continue;
+            }
+            self.undone += 1;
+            let (first, second) = target.reverse(change)?;
+            self.inserts |= second.is_some();
+            changes.extend(first);
+        }
+        if !changed.is_empty() && !self.skip_changed {
+            return Err(changed_since(context, self.id, &changed).await?);
+        }
+        self.memory.grow(changed.iter().map(|key| 2 * size_of::<Bytes>() + key.len()).sum())?;
+        self.skipped.extend(changed);
+        Ok(changes)
+    }
+
+    /// The writes of pass 2.
+    fn bring_back(&self, target: &Target, batch: &[KeyChange]) -> Result<Vec<Change>> {
+        let undone = batch.iter().filter(|change| !self.skipped.contains(&change.key));
+        undone.filter_map(|change| target.reverse(change).map(|(_, second)| second).transpose()).collect()
+    }
+
+    async fn target(&mut self, context: &mut Context<'_>, id: u32) -> Result<Arc<Target>> {
+        let vacant = match self.targets.entry(id) {
+            Entry::Occupied(known) => return Ok(known.get().clone()),
+            Entry::Vacant(vacant) => vacant,
+        };
+        let facts = context.env.facts.clone();
+        let (known, lost) = (&self.timeline.known, || Error::internal("a changed row belongs to no table"));
+        let (then, last) =
+            (self.timeline.table(id).ok_or_else(lost)?.table, known.table(TableId(id)).ok_or_else(lost)?);
+        if !reads_whole(known, &facts.actor, last) {
+            return denied_object(known, ObjectClass::Table, id);
+        }
+        let table = match facts.catalog.table(TableId(id)) {
+            Some(table) if table.primary.id == then.primary.id => table.clone(),
+            now => return Err(replaced(self.id, &then, now.is_some())),
+        };
+        let rules = bind_undo_rules(&facts.catalog, &table)?;
+        let rights = facts.actor.rights_on(known, ObjectClass::Table, id);
+        let target = Target { unique: unique_places(&table), layout: Arc::new(TableLayout::new(table)), rules, rights };
+        target.enter(context).await?;
+        Ok(vacant.insert(Arc::new(target)).clone())
+    }
+}
+
+impl Target {
+    /// Does what the session does for the tables of a planned statement: relies on them, and passes their gates.
+    async fn enter(&self, context: &mut Context<'_>) -> Result<()> {
+        let (table, rules) = (&self.layout.table, &self.rules.rules);
+        let parents = rules.foreign_keys.iter().map(|link| link.parent.id.0);
+        let children = rules.referenced_by.iter().map(|action| action.link.child.id.0);
+        let mut levels: BTreeMap<u32, u8> = parents.chain(children).map(|id| (id, GATE_OF_ROW_LOCKS)).collect();
+        levels.insert(table.id.0, GATE_OF_WRITES);
+        let relied: Arc<[Span]> = levels.keys().map(|id| Span::point(&descriptor_key(*id))).collect();
+        let gates: Vec<Gate> = levels.into_iter().map(|(object, level)| Gate { object, level }).collect();
+        if table.closed {
+            return Err(TxnError::Retry(RetryReason::CatalogChanged).into());
+        }
+        context.txn.rely_on(&relied);
+        if context.txn.pass(&gates, LockWait::Wait).await? { Err(TxnError::RestartStatement.into()) } else { Ok(()) }
+    }
+
+    /// The writes that reverse a change, in pass 1 and in pass 2.
+    fn reverse(&self, change: &KeyChange) -> Result<(Option<Change>, Option<Change>)> {
+        let decode = |value: &Option<Bytes>| value.as_deref().map(|value| self.layout.decode(value)).transpose();
+        Ok(match (decode(&change.value)?, decode(&change.old)?) {
+            (Some(old), Some(new)) if self.unique.iter().all(|place| old[*place] == new[*place]) => {
+                (Some(Change::Update { old, new }), None)
+            }
+            (present, earlier) => (present.map(Change::Delete), earlier.map(Change::Insert)),
+        })
+    }
+}
+
+fn unique_places(table: &Table) -> Vec<usize> {
+    let unique = table.indexes.iter().filter(|index| index.unique);
+    unique.flat_map(|index| index.used_columns()).filter_map(|column| table.place(column)).collect()
+}
+
+fn right_for(change: &KeyChange) -> Rights {
+    match (&change.old, &change.value) {
+        (Some(_), Some(_)) => Rights::UPDATE,
+        (Some(_), None) => Rights::INSERT,
+        (None, _) => Rights::DELETE,
+    }
+}
+
+fn replaced(id: TxnId, table: &Table, exists: bool) -> Error {
+    let (what, hint) = if exists {
+        ("truncated or rewritten", "RESTORE TABLE name AS OF SYSTEM TIME id brings its earlier rows back.")
+    } else {
+        ("dropped", "UNDROP TABLE brings it back.")
+    };
+    let message = format!("cannot undo transaction {id} because table \"{}\" was {what} since", table.name);
+    Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint(hint)
+}
+
+/// The error for rows that are no longer as the transaction left them; it names the last writer of some.
+async fn changed_since(context: &mut Context<'_>, id: TxnId, keys: &[Bytes]) -> Result<Error> {
+    let mut lines = Vec::new();
+    for key in keys.iter().take(MOST_NAMED) {
+        let interval =
+            Interval { spans: vec![Span::point(key)], after: id, upto: context.txn.read_id(), old_values: false };
+        let page = ChangeScan::new(interval).next(context.client).await.map_err(of_history)?.unwrap_or_default();
+        let writer = page.first().map_or("this transaction".to_owned(), |last| format!("transaction {}", last.id));
+        lines.push(format!("Row {} was changed by {writer}.", key_text(&context.env.facts.catalog, key)));
+    }
+    lines.extend((keys.len() > MOST_NAMED).then(|| "There are more such rows.".to_owned()));
+    let message = format!("cannot undo transaction {id} because its rows were changed since");
+    Ok(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+        .with_detail(lines.join("\n"))
+        .with_hint("Undo the later transactions first, or add SKIP CHANGED to leave these rows as they are."))
+}
