@@ -35,6 +35,7 @@ pub mod range;
 pub mod scratch;
 pub mod sorted;
 mod space;
+pub mod spill;
 pub mod store;
 pub mod version;
 

@@ -53,7 +53,7 @@ impl Scratch {
         self.file().map(Spool::File)
     }
 
-    fn file(&self) -> Result<File, Error> {
+    pub(crate) fn file(&self) -> Result<File, Error> {
         let path = self.directory.join(format!("{}.spool", self.next.fetch_add(1, Ordering::Relaxed)));
         let io = |error| Error::io(format!("making {}", path.display()), error);
         fs::create_dir_all(&self.directory).map_err(io)?;

@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-/// Bytes after which a scan stops, so that a reply stays a small message and its thread, which may be the network's, is soon free.
+/// Bytes after which the scans of a request stop, so that a reply stays a small message and its thread, which may be the network's, is soon free.
 const SCAN_BYTES: usize = 1 << 20;
 /// Bytes that a refresh looks at before it answers how far it came: what took longer than its caller waits would begin anew
 /// for ever, and other requests of the caller's node wait meanwhile.
@@ -132,12 +132,21 @@ impl Participant {
     ) -> Result<Evaluated, Error> {
         let versions = Versions::new(self.engine.as_ref(), unresolved);
         let mut evaluated = Evaluated { results: Vec::with_capacity(reads.len()), ..Evaluated::default() };
+        let mut room = SCAN_BYTES;
         for read in reads {
             let (result, (newest, shown)) = match read {
                 Read::Get { key } => get(versions, key, at)?,
+                Read::Scan { span, .. } if room == 0 => {
+                    (ReadResult::Pairs { pairs: Vec::new(), resume: Some(span.clone()) }, Default::default())
+                }
                 Read::Scan { span, limit, reverse } => {
                     let pairs = usize::try_from(*limit).ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX);
-                    self.scan(versions, span, *reverse, pairs, at, &mut evaluated.vacant)?
+                    let limits = Limits { pairs, bytes: room };
+                    let scanned = self.scan(versions, span, *reverse, limits, at, &mut evaluated.vacant)?;
+                    if reads.len() > 1 {
+                        room = room_after(&scanned.0, limits);
+                    }
+                    scanned
                 }
             };
             evaluated.greatest = evaluated.greatest.max(newest);
@@ -153,7 +162,7 @@ impl Participant {
         versions: Versions<'_>,
         span: &Span,
         reverse: bool,
-        pairs: usize,
+        limits: Limits,
         at: TxnId,
         vacant: &mut Vec<Vacancy>,
     ) -> Result<(ReadResult, (TxnId, TxnId)), Error> {
@@ -167,7 +176,6 @@ impl Participant {
             Some(known) => rest.start.clone_from(&known.span.end),
             None => {}
         }
-        let limits = Limits { pairs, bytes: SCAN_BYTES };
         let scanned = versions.scan_at(&rest, at, reverse, limits)?;
         let since = known.as_ref().map_or(TxnId(0), |known| known.since);
         // A scan that has read nothing behind it knows nothing new; its part of the vacancy would only hide the rest.
@@ -258,6 +266,15 @@ impl Participant {
         let newest = || mvcc::newest(self.engine.as_ref(), key);
         planted("deletions-unseen") && matches!(newest(), Ok(Some(version)) if version.value.is_none())
     }
+}
+
+/// The bytes that a scan leaves to later ones of its request: none if it has stopped short of its own limit.
+fn room_after(result: &ReadResult, limits: Limits) -> usize {
+    let ReadResult::Pairs { pairs, resume } = result else { return limits.bytes };
+    if resume.is_some() && pairs.len() < limits.pairs {
+        return 0;
+    }
+    limits.bytes.saturating_sub(pairs.iter().map(|(key, value)| key.len() + value.len()).sum())
 }
 
 /// The value, and the ID of the newest version: of any, and of one that has a value.

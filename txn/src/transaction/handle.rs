@@ -67,6 +67,7 @@ pub struct Transaction {
     pub(super) memory: Used,
     /// Rows that came from their ranges.
     pub(super) known: Known,
+    pub(super) requests: super::scan_many::RequestCounter,
     /// A row that was read before it was applied.
     pub(super) speculated: Option<Speculated>,
     /// Everything read (SERIALIZABLE only).
@@ -124,6 +125,7 @@ impl Transaction {
             overlay: Overlay::default(),
             frozen: None,
             known: Known::default(),
+            requests: Default::default(),
             speculated: None,
             reads: ReadSet::default(),
             promised: ReadSet::default(),

@@ -21,6 +21,8 @@ const LONGEST: usize = 16 << 10;
 pub(super) struct Known {
     read_id: TxnId,
     rows: AHashMap<Vec<u8>, Row>,
+    /// Rows that are kept beyond [`MOST_ROWS`], until all start anew.
+    extra: usize,
 }
 
 #[derive(Debug)]
@@ -36,9 +38,18 @@ impl Known {
         rows.get(key).filter(|row| row.lock >= lock).map(|row| row.value.clone())
     }
 
+    /// Forgets all rows, and makes room for `extra` more than usual.
+    pub fn start_anew(&mut self, extra: usize) {
+        self.rows.clear();
+        self.extra = extra;
+    }
+
     /// Keeps what a range has answered.
     pub fn add(&mut self, key: &[u8], value: Option<&Bytes>, read_id: TxnId, lock: Option<LockMode>) {
-        if self.read_id != read_id || self.rows.len() >= MOST_ROWS {
+        if self.rows.len() >= MOST_ROWS + self.extra {
+            self.start_anew(0);
+        }
+        if self.read_id != read_id {
             self.rows.clear();
             self.read_id = read_id;
         }

@@ -20,7 +20,7 @@
 //! ```
 //! Reads may be told to ignore the newest writes (`frozen`).
 //!
-//! A long scan may be filtered and aggregated by the leaseholders (`reduce`).
+//! A long scan may be filtered and aggregated by the leaseholders (`reduce`). Many short ones share their requests (`scan_many`).
 //!
 //! A row that many lock one after the other may be read before it is applied (`speculation`).
 //!
@@ -57,6 +57,7 @@ mod progress;
 mod read;
 mod reads;
 mod reduce;
+mod scan_many;
 mod snapshot;
 mod speculation;
 mod spilled;
@@ -72,6 +73,7 @@ pub use observer::{End, Observed, ObservedRead, Observer};
 pub use options::{CommitProtocol, Committed, First, Isolation, Mark, Page, Scan, TxnOptions};
 pub use progress::Progress;
 pub use reduce::{Reduced, ReducedScan};
+pub use scan_many::Requests;
 
 #[cfg(test)]
 mod tests;

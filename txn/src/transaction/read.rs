@@ -23,12 +23,12 @@ pub(super) type Lock = Option<(LockMode, LockWait)>;
 
 /// What a range answered to reads.
 pub(super) struct Rows {
-    range: RangeId,
+    pub range: RangeId,
     /// What it calls the transaction's locks there.
-    grant: Option<Grant>,
+    pub grant: Option<Grant>,
     pub results: Vec<ReadResult>,
-    newest: Option<TxnId>,
-    drawn: Option<CommitIds>,
+    pub newest: Option<TxnId>,
+    pub drawn: Option<CommitIds>,
     speculated: Option<TxnId>,
 }
 
@@ -151,7 +151,7 @@ impl Transaction {
         Ok(true)
     }
 
-    async fn read_many(
+    pub(super) async fn read_many(
         &mut self,
         keys: &[Vec<u8>],
         lock: Lock,
@@ -343,6 +343,7 @@ impl Transaction {
         let meta = self.meta();
         let router = self.client.router();
         let range = route.descriptor.id;
+        self.count_request(range);
         let held = self.locked.get(&range).and_then(|locked| locked.grant);
         let (order, keeps_track) = (self.lock_requests, self.keeps_track());
         let request = || match lock {
@@ -390,13 +391,13 @@ impl Transaction {
         }
     }
 
-    fn count_locks<'k>(&mut self, keys: impl Iterator<Item = &'k [u8]>, lock: Lock) {
+    pub(super) fn count_locks<'k>(&mut self, keys: impl Iterator<Item = &'k [u8]>, lock: Lock) {
         if lock.is_some() {
             self.memory.lock(self.lock_requests, keys);
         }
     }
 
-    fn note_lock(&mut self, range: RangeId, span: impl FnOnce() -> Span, lock: Lock) {
+    pub(super) fn note_lock(&mut self, range: RangeId, span: impl FnOnce() -> Span, lock: Lock) {
         if lock.is_none() {
             return;
         }
@@ -439,7 +440,7 @@ impl Transaction {
     }
 
     /// Of a scan that skips locked rows, the rows that it gives have to hold, not what it passes over.
-    fn note_span(&mut self, span: &Span, pairs: &[(Blob, Blob)], scan: &Scan, columns: &Columns) {
+    pub(super) fn note_span(&mut self, span: &Span, pairs: &[(Blob, Blob)], scan: &Scan, columns: &Columns) {
         if scan.looks_only {
             return;
         }
@@ -476,7 +477,7 @@ pub(super) fn shows_all(lock: Lock) -> bool {
 }
 
 /// The part of `span` that a scan has covered when it goes on at `resume`.
-fn before(span: &Span, resume: &Span, reverse: bool) -> Span {
+pub(super) fn before(span: &Span, resume: &Span, reverse: bool) -> Span {
     if reverse {
         Span::new(resume.end.clone(), span.end.clone())
     } else {
@@ -485,12 +486,12 @@ fn before(span: &Span, resume: &Span, reverse: bool) -> Span {
 }
 
 /// What is left of `rest` when its first part is done.
-fn behind(rest: Span, done: &Span, reverse: bool) -> Span {
+pub(super) fn behind(rest: Span, done: &Span, reverse: bool) -> Span {
     if reverse { Span::new(rest.start, done.start.clone()) } else { Span::new(done.end.clone(), rest.end) }
 }
 
 /// What is left of the scan behind the last pair of `pairs`.
-fn after_last(scan: &Scan, pairs: &[(Bytes, Bytes)]) -> Span {
+pub(super) fn after_last(scan: &Scan, pairs: &[(Bytes, Bytes)]) -> Span {
     match pairs.last() {
         Some((last, _)) if scan.reverse => Span::new(scan.span.start.clone(), last.to_vec()),
         Some((last, _)) => Span { start: Span::point(last).end, end: scan.span.end.clone() },
@@ -498,7 +499,7 @@ fn after_last(scan: &Scan, pairs: &[(Bytes, Bytes)]) -> Span {
     }
 }
 
-fn misfit(result: Option<&ReadResult>) -> Error {
+pub(super) fn misfit(result: Option<&ReadResult>) -> Error {
     Error::Stopped(format!("a range answered a read with {result:?}"))
 }
 

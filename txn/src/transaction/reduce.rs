@@ -175,6 +175,7 @@ impl Transaction {
             return Ok(Reduced::Declined(scan.rest.clone()));
         };
         scan.took(output.len());
+        self.count_request_at(&span.start).await?;
         if let Some(ended) = scan.running.pop_front_if(|_| ends_range) {
             scan.ranges.0 += u64::from(ended.is_last_part);
         }

@@ -1,0 +1,257 @@
+//! Batched reads: many spans in one request for each range, and keys that are read before a statement asks for them.
+//!
+//! ```text
+//!   spans     a  b  c | d  e    f        `|` is the border between two ranges, which are asked at the same time
+//!   replies   ██ ██ █ | ██ █░   ░░       the second reply is full within e
+//!   pages     a  b  c   d  e+   +        `+`: the page has a `resume`, and its caller asks again if it wants more
+//! ```
+//! A span that crosses a border, or whose range has moved, is continued in another round. Only the part of a span that a reply
+//! covers enters the read set.
+//!
+//! Invariant: the page of the first span has a pair unless that span is exhausted, so a caller that asks again gets on.
+
+use super::handle::Transaction;
+use super::options::{Page, Scan};
+use super::read::{Lock, Rows, after_last, before, behind, check_key, misfit, shows_all};
+use super::reads::MOST_SPANS;
+use crate::Columns;
+use crate::api::{Blob, Read, ReadResult};
+use crate::error::{Error, Result};
+use crate::router::{Route, waves};
+use futures::future::try_join_all;
+use quorate_storage::mutation::planted;
+use quorate_storage::{Feature, RangeId, Span};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+/// Spans of one request, which a leaseholder admits under one hold of its mutex.
+const SPANS_PER_REQUEST: usize = 1_024;
+/// Ranges that are asked in one round; each may answer with a megabyte.
+const RANGES_PER_ROUND: usize = 32;
+
+/// The read requests of a transaction.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Requests {
+    /// To any range.
+    pub all: u64,
+    /// To ranges that another node leads.
+    pub remote: u64,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct RequestCounter {
+    all: AtomicU64,
+    remote: AtomicU64,
+    /// Whether remote requests are told apart, which costs a look-up each.
+    is_watched: bool,
+}
+
+/// The part of a scan that lies in one range.
+struct Part {
+    /// The place of the scan.
+    at: usize,
+    span: Span,
+    limit: u64,
+}
+
+impl Transaction {
+    /// The first page of each scan, with one request for each range. All scans take the lock of the first. A page behind
+    /// the first may be empty although its span is not exhausted.
+    ///
+    /// # Errors
+    /// As [`Transaction::get`].
+    #[crate::boxed]
+    pub async fn scan_many(&mut self, scans: &[Scan], columns: &Columns) -> Result<Vec<Page>> {
+        self.check_open()?;
+        for bound in scans.iter().flat_map(|scan| [&scan.span.start, &scan.span.end]) {
+            check_key(bound.strip_suffix(&[0]).unwrap_or(bound))?;
+        }
+        self.make_room().await?;
+        self.bound_reads();
+        let unread = |scan: &Scan| Page { pairs: Vec::new(), resume: unless_empty(scan.span.clone()) };
+        let mut pages: Vec<Page> = scans.iter().map(unread).collect();
+        let Some(first) = scans.first() else { return Ok(pages) };
+        // An older leaseholder would fill a whole reply for each span.
+        if scans.len() > 1 && shows_all(first.lock) && self.client.version().has(Feature::BatchedReads) {
+            let is_wanted = |at: &usize| pages[*at].resume.is_some() && scans[*at].limit != Some(0);
+            let mut open: Vec<usize> = (0..scans.len()).filter(is_wanted).collect();
+            while !open.is_empty() {
+                open = self.scan_round(scans, &open, &mut pages, columns).await?;
+            }
+        }
+        if pages[0].pairs.is_empty()
+            && let Some(span) = pages[0].resume.take()
+        {
+            pages[0] = self.scan_columns(Scan { span, ..*first }, columns).await?;
+        }
+        Ok(pages)
+    }
+
+    /// Extends the pages at `open` by what the next range of each has; returns those that go on in another range.
+    async fn scan_round(
+        &mut self,
+        scans: &[Scan],
+        open: &[usize],
+        pages: &mut [Page],
+        columns: &Columns,
+    ) -> Result<Vec<usize>> {
+        let lock = scans[0].lock;
+        let requests = self.parts_by_range(scans, open, pages).await?;
+        for (route, parts) in &requests {
+            parts.iter().for_each(|part| self.note_lock(route.descriptor.id, || part.span.clone(), lock));
+        }
+        let (answered, mut again) = self.send_parts(scans, requests).await?;
+        answered.iter().try_for_each(|(_, rows)| self.granted(rows.range, rows.grant))?;
+        self.drawn = answered.iter().find_map(|(_, rows)| rows.drawn).or(self.drawn);
+        if let Some(newest) = answered.iter().filter_map(|(_, rows)| rows.newest).max()
+            && !self.overtaken(newest, answered.len() == 1).await?
+        {
+            return Ok(open.to_vec());
+        }
+        for (parts, rows) in answered {
+            if parts.len() != rows.results.len() {
+                return Err(misfit(None));
+            }
+            for (part, result) in parts.into_iter().zip(rows.results) {
+                let ReadResult::Pairs { pairs, resume } = result else { return Err(misfit(Some(&result))) };
+                let scan = Scan { span: part.span, lock, ..scans[part.at] };
+                if self.extend_page(&mut pages[part.at], &scan, (pairs, resume), part.at, columns)? {
+                    again.push(part.at);
+                }
+            }
+        }
+        again.sort_unstable();
+        Ok(again)
+    }
+
+    /// The next part of each open scan, as far as a round has room.
+    async fn parts_by_range(
+        &self,
+        scans: &[Scan],
+        open: &[usize],
+        pages: &[Page],
+    ) -> Result<Vec<(Arc<Route>, Vec<Part>)>> {
+        let router = self.client.router();
+        let mut by_range: BTreeMap<RangeId, (Arc<Route>, Vec<Part>)> = BTreeMap::new();
+        for &at in open {
+            let (scan, Some(rest)) = (&scans[at], &pages[at].resume) else { continue };
+            let route =
+                if scan.reverse { router.locate_below(&rest.end).await? } else { router.locate(&rest.start).await? };
+            let Some(span) = rest.intersect(&route.descriptor.span) else { continue };
+            if by_range.len() == RANGES_PER_ROUND && !by_range.contains_key(&route.descriptor.id) {
+                continue;
+            }
+            let left = scan.limit.map(|limit| limit - pages[at].pairs.len() as u64);
+            let limit = left.map_or(0, |left| left.saturating_add(self.visible().deletes_in(&span) as u64));
+            let (_, parts) = by_range.entry(route.descriptor.id).or_insert_with(|| (route, Vec::new()));
+            if parts.len() < SPANS_PER_REQUEST {
+                parts.push(Part { at, span, limit });
+            }
+        }
+        Ok(by_range.into_values().collect())
+    }
+
+    /// The answers of the ranges, and the places of the scans whose range has moved.
+    async fn send_parts(
+        &self,
+        scans: &[Scan],
+        requests: Vec<(Arc<Route>, Vec<Part>)>,
+    ) -> Result<(Vec<(Vec<Part>, Rows)>, Vec<usize>)> {
+        let send = |(route, parts): (Arc<Route>, Vec<Part>)| async move {
+            let read =
+                |part: &Part| Read::Scan { span: part.span.clone(), limit: part.limit, reverse: scans[part.at].reverse };
+            let make = || parts.iter().map(read).collect();
+            let rows = self.send_read(&route, &make, scans[0].lock, false).await?;
+            Ok::<_, Error>((parts, rows))
+        };
+        let (mut answered, mut moved) = (Vec::new(), Vec::new());
+        for wave in waves(requests) {
+            for (parts, rows) in try_join_all(wave.into_iter().map(send)).await? {
+                match rows {
+                    Some(rows) => answered.push((parts, rows)),
+                    None => moved.extend(parts.into_iter().map(|part| part.at)),
+                }
+            }
+        }
+        Ok((answered, moved))
+    }
+
+    /// Adds a range's answer to `part` of the scan at place `at` to its page; whether to go on in the next range.
+    fn extend_page(
+        &mut self,
+        page: &mut Page,
+        part: &Scan,
+        (stored, resume): (Vec<(Blob, Blob)>, Option<Span>),
+        at: usize,
+        columns: &Columns,
+    ) -> Result<bool> {
+        let covered = resume.map_or_else(|| part.span.clone(), |resume| before(&part.span, &resume, part.reverse));
+        if covered.start >= covered.end {
+            return Ok(false);
+        }
+        let Some(rest) = page.resume.take() else { return Ok(false) };
+        self.count_locks(stored.iter().map(|(key, _)| &**key), part.lock);
+        if !(at > 0 && planted("batch-unnoted")) {
+            self.note_span(&covered, &stored, part, columns);
+        }
+        let (merged, covered) = self.visible().merge(covered, part.reverse, stored)?;
+        page.pairs.extend(merged);
+        let limit = part.limit.map_or(usize::MAX, |limit| usize::try_from(limit).unwrap_or(usize::MAX));
+        if page.pairs.len() > limit {
+            page.pairs.truncate(limit);
+            page.resume = unless_empty(after_last(&Scan { span: rest, ..*part }, &page.pairs));
+            return Ok(false);
+        }
+        if !planted("batch-ends-at-border") || covered != part.span {
+            page.resume = unless_empty(behind(rest, &covered, part.reverse));
+        }
+        // A span that has filled its first range goes on at its caller's wish, or a page could be a whole table.
+        Ok(page.resume.is_some() && covered == part.span && page.pairs.len() < limit.min(SPANS_PER_REQUEST))
+    }
+
+    /// Makes room to remember so many more rows of [`Transaction::read_ahead`], and forgets those before.
+    pub fn expect_reads(&mut self, rows: usize) {
+        self.known.start_anew(rows);
+    }
+
+    /// Reads and locks keys together that will be asked for one by one; they enter the read set only then.
+    ///
+    /// # Errors
+    /// As [`Transaction::get`].
+    #[crate::boxed]
+    pub async fn read_ahead(&mut self, keys: &[Vec<u8>], lock: Lock) -> Result<Vec<Option<bytes::Bytes>>> {
+        self.read_many(keys, lock, &None, false).await
+    }
+
+    /// Whether a scan of their table in place of `keys` look-ups adds no conflicts: the transaction does not validate its
+    /// reads, or would not keep so many apart.
+    pub fn may_widen_reads(&self, keys: usize) -> bool {
+        !self.notes_reads() || keys > MOST_SPANS
+    }
+
+    /// Its read requests so far; remote ones are told apart from the first call on.
+    pub fn requests(&mut self) -> Requests {
+        self.requests.is_watched = true;
+        Requests { all: self.requests.all.load(Relaxed), remote: self.requests.remote.load(Relaxed) }
+    }
+
+    pub(super) fn count_request(&self, range: RangeId) {
+        self.requests.all.fetch_add(1, Relaxed);
+        if self.requests.is_watched && !self.client.router().is_local(range) {
+            self.requests.remote.fetch_add(1, Relaxed);
+        }
+    }
+
+    /// Counts a request that a task has sent for the span that begins at `key`.
+    pub(super) async fn count_request_at(&self, key: &[u8]) -> Result<()> {
+        if self.requests.is_watched {
+            self.count_request(self.client.router().locate(key).await?.descriptor.id);
+        }
+        Ok(())
+    }
+}
+
+fn unless_empty(span: Span) -> Option<Span> {
+    (span.start < span.end).then_some(span)
+}
