@@ -90,6 +90,12 @@ impl Accumulator {
         self.state.finish(types)
     }
 
+    /// Whether a call with DISTINCT would take these arguments.
+    pub fn is_unseen(&self, args: &[Value], call: &AggregateCall) -> bool {
+        let is_left_out = args.first().is_some_and(Value::is_null) && !call.function.keeps_nulls();
+        !is_left_out && !self.distinct.as_ref().is_some_and(|seen| seen.contains(args))
+    }
+
     #[inline]
     fn admits(&mut self, args: &[Value], call: &AggregateCall, memory: &mut MemoryCharge) -> Result<bool> {
         if args.first().is_some_and(Value::is_null) && !call.function.keeps_nulls() {
@@ -105,8 +111,9 @@ impl Accumulator {
         Ok(true)
     }
 
+    /// Takes arguments without asking whether they are distinct.
     #[inline]
-    fn step(&mut self, args: &[Value], types: &TypeContext, memory: &mut MemoryCharge) -> Result<()> {
+    pub fn step(&mut self, args: &[Value], types: &TypeContext, memory: &mut MemoryCharge) -> Result<()> {
         if self.state.step(args, types)? > 0 { self.charge(memory) } else { Ok(()) }
     }
 

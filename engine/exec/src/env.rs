@@ -113,6 +113,10 @@ pub struct Env {
     pub settings: Arc<Settings>,
     /// Volatile expressions are evaluated for one row at a time, so that rows which are never asked for have no effects.
     pub row_by_row: bool,
+    /// The reads that the runs of a subquery share, while one of them is under way.
+    pub(crate) batching: Option<Box<super::operator::Batching>>,
+    /// The measurements of EXPLAIN ANALYZE.
+    pub(crate) profile: Option<Box<super::profile::Profile>>,
 }
 
 /// What evaluation did or wants besides its value.
@@ -193,7 +197,17 @@ impl Env {
             events: Events::default(),
             settings,
             row_by_row: false,
+            batching: None,
+            profile: None,
         }
+    }
+
+    /// An empty reservation of memory for the running operator.
+    pub fn reserve(&self, purpose: &'static str) -> MemoryCharge {
+        let mut memory = self.facts.memory.reserve(purpose);
+        let gauges = self.profile.as_ref().and_then(|profile| profile.gauges());
+        memory.configure(self.settings.derived().operator_memory, gauges);
+        memory
     }
 
     /// The time now, in microseconds since 2000.

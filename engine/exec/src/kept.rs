@@ -21,8 +21,8 @@ use std::sync::Arc;
 pub struct Kept {
     members: Uses<Members>,
     relations: Uses<ByKey>,
-    /// Hashed sides of joins between two runs of them.
-    pub hashed: BTreeMap<usize, Hashed>,
+    /// Hashed sides of joins that serve many runs of them.
+    pub hashed: BTreeMap<usize, Arc<Hashed>>,
 }
 
 type Uses<T> = RefCell<BTreeMap<usize, Use<T>>>;

@@ -12,7 +12,8 @@
 //! ```
 //! Operators are pulled: `next` gives a batch of rows or the end. A batch is what one page of a scan gives, so that the
 //! cost of an asynchronous call is paid once for many rows. Long scans leave filters and aggregates to the leaseholders
-//! (`pushdown`). Rows that an operator keeps are charged to the node (`memory`).
+//! (`pushdown`). Rows that an operator keeps are charged to the node (`memory`), and go to disk when they are too many
+//! (`spill`). `profile` measures operators for EXPLAIN ANALYZE.
 //!
 //! Invariant: nothing in here knows a client or its protocol.
 //! Invariant: evaluating an expression never waits and never reads the map.
@@ -37,12 +38,14 @@ mod notice;
 mod operands;
 mod operator;
 mod operator_kernel;
+mod profile;
 mod program;
 mod pushdown;
 mod run;
 mod sequence;
 mod session_call;
 pub mod settings;
+pub mod spill;
 mod system;
 mod word;
 

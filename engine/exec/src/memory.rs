@@ -8,15 +8,21 @@
 //! A session that holds less than one step never touches the node's account, so small statements cost no shared write and go on
 //! beside a statement that has taken everything. Sizes are estimates that include the allocator's share.
 //!
+//! An operator that can spill asks [`MemoryCharge::must_spill`]. Its share is a quarter of the node's limit, and the last quarter
+//! of the limit is left to those that cannot spill.
+//!
 //! Invariant: an operator whose state grows with its input has a reservation for it.
 
 use super::Row;
+use super::profile::Gauges;
+use parking_lot::Mutex;
+use quorate_storage::spill::SpillArea;
 use quorate_types::Value;
 use quorate_types::budget::Account;
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
-use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicUsize};
 
 /// One MiB, the unit of the node's account.
 const STEP: usize = 1 << 20;
@@ -32,12 +38,17 @@ const SHARED_BYTES: usize = 256;
 pub struct QueryMemory {
     used: AtomicUsize,
     limit: AtomicUsize,
+    /// The lock is held to clone the pointer.
+    area: Mutex<Arc<SpillArea>>,
+    /// Whether the area is on a disk: otherwise operators spill only where `operator_memory` asks for it.
+    has_disk: AtomicBool,
 }
 
 impl Default for QueryMemory {
     /// An account without a limit.
     fn default() -> QueryMemory {
-        QueryMemory { used: AtomicUsize::new(0), limit: AtomicUsize::new(usize::MAX) }
+        let area = Mutex::new(Arc::new(SpillArea::new(None, u64::MAX)));
+        QueryMemory { used: AtomicUsize::new(0), limit: AtomicUsize::new(usize::MAX), area, has_disk: false.into() }
     }
 }
 
@@ -47,9 +58,25 @@ impl QueryMemory {
         self.limit.store(usize::try_from(bytes).unwrap_or(usize::MAX) / STEP, Relaxed);
     }
 
+    /// Sets the place of the rows that do not fit.
+    pub fn spill_to(&self, area: SpillArea) {
+        self.has_disk.store(area.is_on_disk(), Relaxed);
+        *self.area.lock() = Arc::new(area);
+    }
+
+    /// The place of the rows that do not fit.
+    pub fn spill_area(&self) -> Arc<SpillArea> {
+        self.area.lock().clone()
+    }
+
+    /// Bytes that one operator may hold before it spills.
+    fn share(&self) -> usize {
+        self.limit.load(Relaxed).max(1).saturating_mul(STEP) / 4
+    }
+
     /// The share of a new session.
     pub fn session(self: &Arc<Self>) -> Arc<SessionMemory> {
-        Arc::new(SessionMemory { node: self.clone(), bytes: AtomicUsize::new(0) })
+        Arc::new(SessionMemory { node: self.clone(), bytes: AtomicUsize::new(0), spilled: AtomicUsize::new(0) })
     }
 }
 
@@ -58,12 +85,18 @@ impl QueryMemory {
 pub struct SessionMemory {
     node: Arc<QueryMemory>,
     bytes: AtomicUsize,
+    /// Bytes of its spilled rows.
+    pub(crate) spilled: AtomicUsize,
 }
 
 impl SessionMemory {
     /// An empty reservation; `purpose` completes "no memory for ...".
     pub fn reserve(self: &Arc<Self>, purpose: &'static str) -> MemoryCharge {
-        MemoryCharge { session: self.clone(), purpose, bytes: 0, shared: Vec::new() }
+        MemoryCharge { session: self.clone(), purpose, bytes: 0, shared: Vec::new(), share: 0, gauges: None }
+    }
+
+    pub(crate) fn spill_area(&self) -> Arc<SpillArea> {
+        self.node.spill_area()
     }
 
     fn take(&self, bytes: usize, purpose: &str) -> Result<()> {
@@ -114,6 +147,9 @@ pub struct MemoryCharge {
     bytes: usize,
     /// For each column, the address of the last large value. A join repeats such a value in many rows without copying it.
     shared: Vec<usize>,
+    /// `operator_memory`, in bytes; 0 leaves the share to the node.
+    share: usize,
+    gauges: Option<Arc<Gauges>>,
 }
 
 impl MemoryCharge {
@@ -121,10 +157,55 @@ impl MemoryCharge {
         self.bytes
     }
 
+    /// Sets the share of an empty charge, and the gauges of its operator under EXPLAIN ANALYZE.
+    pub(crate) fn configure(&mut self, share: usize, gauges: Option<Arc<Gauges>>) {
+        (self.share, self.gauges) = (share, gauges);
+    }
+
+    /// An empty charge of the same holder.
+    pub(crate) fn another(&self) -> MemoryCharge {
+        let mut charge = self.session.reserve(self.purpose);
+        charge.configure(self.share, self.gauges.clone());
+        charge
+    }
+
+    pub(crate) fn session(&self) -> &Arc<SessionMemory> {
+        &self.session
+    }
+
+    pub(crate) fn gauges(&self) -> Option<&Arc<Gauges>> {
+        self.gauges.as_ref()
+    }
+
+    /// Bytes beyond which its holder spills.
+    pub fn share(&self) -> usize {
+        match self.share {
+            0 if self.session.node.has_disk.load(Relaxed) => self.session.node.share(),
+            0 => usize::MAX,
+            share => share,
+        }
+    }
+
+    /// Whether its holder should move rows to disk instead of keeping more.
+    pub fn must_spill(&self) -> bool {
+        self.bytes > self.share() || self.is_node_short()
+    }
+
+    /// Whether the node has only its last quarter left, and this charge is large enough to be worth spilling.
+    pub fn is_node_short(&self) -> bool {
+        let node = &self.session.node;
+        self.bytes > node.share() / 16
+            && node.used.load(Relaxed) * STEP / 3 >= node.share()
+            && node.has_disk.load(Relaxed)
+    }
+
     /// Takes `bytes` more.
     pub fn grow(&mut self, bytes: usize) -> Result<()> {
         self.session.take(bytes, self.purpose)?;
         self.bytes += bytes;
+        if let Some(gauges) = &self.gauges {
+            gauges.memory.add(bytes);
+        }
         Ok(())
     }
 
@@ -143,6 +224,9 @@ impl MemoryCharge {
     /// Returns everything.
     pub fn clear(&mut self) {
         if self.bytes > 0 {
+            if let Some(gauges) = &self.gauges {
+                gauges.memory.remove(self.bytes);
+            }
             self.session.give_back(std::mem::take(&mut self.bytes));
             self.shared.clear();
         }

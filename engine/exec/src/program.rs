@@ -8,7 +8,7 @@ use super::keys::ScanLayout;
 use quorate_planner::catalog::VirtualTable;
 use quorate_planner::plan::{
     AggregateCall, ApplyKind, CteId, Delete, Expr, Insert, JoinKind, Node, NodeKind, Plan, PlanBody, Scan,
-    SetOperation, SortKey, TableFunction, Window,
+    SetOperation, SortKey, TableFunction, Window, actual,
 };
 use quorate_txn::LockMode;
 use quorate_types::Type;
@@ -43,6 +43,8 @@ pub struct Tree {
     pub inputs: Vec<Arc<Tree>>,
     /// Types of the values of its rows.
     pub types: Vec<Type>,
+    /// Names its node in the plan, for EXPLAIN ANALYZE.
+    pub origin: usize,
 }
 
 /// What a node does; see [`NodeKind`], whose cases these are.
@@ -207,7 +209,7 @@ impl Tree {
         for input in children(&node.kind) {
             inputs.push(Tree::new(input)?);
         }
-        Ok(Arc::new(Tree { step: step(&node.kind)?, inputs, types: node.types.clone() }))
+        Ok(Arc::new(Tree { step: step(&node.kind)?, inputs, types: node.types.clone(), origin: actual::origin(node) }))
     }
 
     /// Leaves those columns of a plain scan NULL that a DELETE has no use for: they are most of a wide row.

@@ -106,7 +106,7 @@ impl Context<'_> {
 
     /// An empty reservation of memory.
     pub fn reserve(&self, purpose: &'static str) -> MemoryCharge {
-        self.env.facts.memory.reserve(purpose)
+        self.env.reserve(purpose)
     }
 
     /// All rows of a tree, for a caller that uses them up at once: they are charged only while they are collected.
@@ -179,6 +179,13 @@ impl Run {
 
     /// The next rows. INSERT, UPDATE and DELETE run to their end in the first call, and give all rows of RETURNING.
     pub async fn next(&mut self, txn: &mut Transaction, client: &Client) -> Result<Outcome> {
+        self.env.profile.iter_mut().for_each(|profile| profile.count_requests(txn));
+        let outcome = self.advance(txn, client).await;
+        self.env.profile.iter_mut().for_each(|profile| profile.count_requests(txn));
+        outcome
+    }
+
+    async fn advance(&mut self, txn: &mut Transaction, client: &Client) -> Result<Outcome> {
         let Run { program, env, ctes, operator, started, changed, returned } = self;
         let program: &Program = program;
         let mut context = Context { txn, client, env, ctes, program };
@@ -244,20 +251,49 @@ pub async fn subquery_value(
     tree: &Arc<super::program::Tree>,
     outer: &[Value],
 ) -> Result<Value> {
-    let mut operator = Operator::new(tree);
+    let (mut operator, mut memory, mut rows) = (Operator::new(tree), context.reserve("a subquery"), Vec::new());
+    if let ApplyKind::Exists = kind {
+        operator.expect(1);
+    }
+    while rows.len() < enough_rows(kind)
+        && let Some(batch) = operator.next(context).await?
+    {
+        memory.charge_rows(&batch)?;
+        rows.extend(batch);
+    }
+    value_of_rows(context, kind, tree, rows, outer)
+}
+
+/// The number of rows that decide the value of a subquery.
+pub fn enough_rows(kind: &ApplyKind) -> usize {
     match kind {
-        ApplyKind::Scalar => scalar(context, &mut operator).await,
-        ApplyKind::Exists => Ok(Value::Bool(operator.next(context).await?.is_some())),
+        ApplyKind::Exists => 1,
+        ApplyKind::Scalar => 2,
+        ApplyKind::Array | ApplyKind::Quantified { .. } => usize::MAX,
+    }
+}
+
+/// The value of a subquery that has given `rows`; the left side of a quantified comparison is over `outer`.
+pub fn value_of_rows(
+    context: &Context<'_>,
+    kind: &ApplyKind,
+    tree: &super::program::Tree,
+    mut rows: Vec<Row>,
+    outer: &[Value],
+) -> Result<Value> {
+    match kind {
+        ApplyKind::Scalar if rows.len() > 1 => Err(Error::new(
+            SqlState::CARDINALITY_VIOLATION,
+            "more than one row returned by a subquery used as an expression",
+        )),
+        ApplyKind::Scalar => Ok(rows.pop().and_then(|row| row.into_iter().next()).unwrap_or_default()),
+        ApplyKind::Exists => Ok(Value::Bool(!rows.is_empty())),
         ApplyKind::Array => {
-            let rows = context.collect(tree).await?;
             let element = tree.types.first().cloned().unwrap_or(quorate_types::Type::Unknown);
             let values: Vec<Value> = rows.into_iter().filter_map(|row| row.into_iter().next()).collect();
             quorate_function::aggregate::array_of_rows(&element, values)
         }
-        ApplyKind::Quantified { left, op, all } => {
-            let rows = context.collect(tree).await?;
-            quantified(context, left, *op, *all, &rows, outer)
-        }
+        ApplyKind::Quantified { left, op, all } => quantified(context, left, *op, *all, &rows, outer),
     }
 }
 
@@ -272,22 +308,6 @@ pub fn quantified(
 ) -> Result<Value> {
     let left = context.env.eval_all(left, row)?;
     Ok(super::eval::quantify(rows.iter().map(|row| super::eval::compare_rows(op, &left, row)), all))
-}
-
-async fn scalar(context: &mut Context<'_>, operator: &mut Operator) -> Result<Value> {
-    let mut value = None;
-    while let Some(batch) = operator.next(context).await? {
-        for row in batch {
-            if value.is_some() {
-                return Err(Error::new(
-                    SqlState::CARDINALITY_VIOLATION,
-                    "more than one row returned by a subquery used as an expression",
-                ));
-            }
-            value = Some(row.into_iter().next().unwrap_or(Value::Null));
-        }
-    }
-    Ok(value.unwrap_or(Value::Null))
 }
 
 /// The operators and events go first: trees that they share with the program are dropped with it, where there is the stack for them.

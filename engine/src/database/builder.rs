@@ -14,6 +14,7 @@ pub struct Builder {
     retention: Option<Duration>,
     txn_memory: Option<u64>,
     query_memory: Option<u64>,
+    query_disk: Option<u64>,
     user: String,
     database: String,
 }
@@ -27,6 +28,7 @@ impl Default for Builder {
             retention: None,
             txn_memory: None,
             query_memory: None,
+            query_disk: None,
             user,
             database,
         }
@@ -61,10 +63,16 @@ impl Builder {
     }
 
     /// Bytes of memory for the rows that statements sort, join, group and buffer; by default a quarter of the machine's or
-    /// the container's. A statement that needs more fails with 53200.
+    /// the container's. Beyond it they spill to the directory; what cannot spill fails with 53200.
     #[must_use]
     pub fn query_memory(self, bytes: u64) -> Builder {
         Builder { query_memory: Some(bytes), ..self }
+    }
+
+    /// Bytes of disk for the rows that do not fit in that memory; 32 GiB by default. A statement that needs more fails with 53400.
+    #[must_use]
+    pub fn query_disk(self, bytes: u64) -> Builder {
+        Builder { query_disk: Some(bytes), ..self }
     }
 
     /// The role that statements run as; `root` by default.
@@ -103,6 +111,9 @@ impl Builder {
         options.txn_memory = self.txn_memory.unwrap_or(options.txn_memory);
         options.query_memory = self.query_memory;
         let node = Node::start(options).await?;
+        if let Some(bytes) = self.query_disk {
+            node.limit_query_disk(bytes);
+        }
         Ok(Database::on(&node, true, self.user, self.database))
     }
 }

@@ -120,7 +120,7 @@ impl NodeBuilder {
     }
 
     /// Bytes of memory for the rows that statements sort, join, group and buffer; by default a quarter of the machine's or
-    /// the container's. A statement that needs more fails with 53200.
+    /// the container's. Beyond it they spill to the directory; what cannot spill fails with 53200.
     #[must_use]
     pub fn query_memory(mut self, bytes: u64) -> NodeBuilder {
         self.options.query_memory = Some(bytes);

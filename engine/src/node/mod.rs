@@ -177,6 +177,12 @@ impl Node {
         self.gateway.clone()
     }
 
+    /// Sets the bytes of disk for the rows that statements cannot keep in memory; 32 GiB by default. A statement that needs more
+    /// fails with 53400.
+    pub fn limit_query_disk(&self, bytes: u64) {
+        self.gateway.memory.spill_area().limit(bytes);
+    }
+
     /// Where the node listens for other nodes, if it does.
     #[must_use]
     pub fn node_address(&self) -> Option<SocketAddr> {

@@ -103,6 +103,9 @@ impl Network {
     }
 }
 
+/// Bytes that the statements of a node may spill to its disk, until [`Node::limit_query_disk`](super::Node::limit_query_disk).
+pub(super) const QUERY_DISK: u64 = 32 << 30;
+
 /// Everything that decides how a node starts.
 #[derive(Clone, Debug)]
 pub struct NodeOptions {
@@ -121,7 +124,7 @@ pub struct NodeOptions {
     /// directory 600 MB.
     pub txn_memory: u64,
     /// Bytes of memory for the rows that statements sort, join, group and buffer; by default a quarter of the machine's or
-    /// the container's. A statement that needs more fails with 53200.
+    /// the container's. Beyond it they spill to the node's directory; what cannot spill fails with 53200.
     pub query_memory: Option<u64>,
     /// Whether leaders are granted bounds of IDs up to which they read without asking a quorum.
     pub leases: bool,

@@ -13,11 +13,18 @@ use super::{ClusterSettings, Node, options::MemoryStorage};
 use crate::error::Result;
 use quorate_net::runtime::Runtime;
 use quorate_net::{Handler, Transport};
+use quorate_storage::spill::SpillArea;
 use quorate_storage::store::StoreSettings;
 use quorate_storage::store::driver::Pace;
 use quorate_storage::{Engine, LogStore, NodeId};
 use quorate_txn::transaction::Observer;
+use rand::Rng;
 use std::sync::Arc;
+
+/// The stream of random numbers that seeds the faults of spilling.
+const SPILL_FAULTS: u64 = 0x0073_7069_6c6c;
+/// Bytes that the statements of a simulated node may spill.
+const SPILL_QUOTA: u64 = 64 << 20;
 
 /// What a simulated node stands on.
 pub struct Simulated {
@@ -71,7 +78,10 @@ impl Node {
             runs: StoreRuns::Tasks(pace),
             profile: Profile { settings: cluster, ..Profile::default() },
         };
-        start::build(ground, Some(Net::Given(attach))).await
+        let faults = ground.runtime.rng(SPILL_FAULTS).next_u64();
+        let node = start::build(ground, Some(Net::Given(attach))).await?;
+        node.gateway().memory.spill_to(SpillArea::new(None, SPILL_QUOTA).with_faults(faults));
+        Ok(node)
     }
 
     /// Makes one more node a member of the cluster, without a certificate: for simulated nodes.

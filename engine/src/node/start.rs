@@ -157,7 +157,11 @@ pub(super) async fn start_release(mut options: NodeOptions, release: u16, runtim
         node.inner.learn_version().await;
     }
     node.gateway.client.limit_writes(options.txn_memory);
-    node.gateway.memory.limit(options.query_memory.unwrap_or_else(|| super::machine::memory() / 4));
+    let (query_memory, scratch) =
+        (options.query_memory.unwrap_or_else(|| super::machine::memory() / 4), node.gateway.client.scratch().cloned());
+    node.gateway.memory.limit(query_memory);
+    let quota = if scratch.is_some() { super::options::QUERY_DISK } else { query_memory };
+    node.gateway.memory.spill_to(quorate_storage::spill::SpillArea::new(scratch, quota));
     Ok(node)
 }
 

@@ -8,7 +8,7 @@ use crate::sql::types::Value;
 use quorate_exec::{Outcome, Program, Run, cluster};
 use quorate_planner::catalog::Table;
 use quorate_planner::parser::ExplainOptions;
-use quorate_planner::plan::{Plan, explain};
+use quorate_planner::plan::{Plan, actual, explain};
 use std::sync::Arc;
 
 impl Session {
@@ -30,7 +30,7 @@ impl Session {
         options: ExplainOptions,
         params: &[Value],
     ) -> Result<Attempted, Error> {
-        let mut measured = Vec::new();
+        let (mut measured, mut actuals) = (Vec::new(), None);
         if options.analyze {
             let begin = self.gateway.runtime.now();
             let program = Arc::new(Program::new(plan.clone())?);
@@ -38,6 +38,7 @@ impl Session {
                 refuse_writes(&program)?;
             }
             let mut run = Run::new(program, self.env(params.to_vec())?);
+            run.env_mut().begin_profile();
             let mut returned = 0;
             loop {
                 match self.pull(&mut run).await? {
@@ -49,13 +50,18 @@ impl Session {
                 }
             }
             let time = self.gateway.runtime.now().saturating_duration_since(begin);
-            measured.push(("Rows", run.count().max(returned as u64).to_string()));
-            measured.push(("Execution Time", format!("{:.3} ms", time.as_secs_f64() * 1_000.0)));
+            let (rows, actuals) = (run.count().max(returned as u64), actuals.insert(run.env_mut().end_profile()));
+            let statement = actuals.entry(actual::STATEMENT).or_default();
+            (statement.rows, statement.times) = (rows, Some((time, time)));
+            if !options.no_summary {
+                measured.push(("Rows", rows.to_string()));
+                measured.push(("Execution Time", format!("{:.3} ms", time.as_secs_f64() * 1_000.0)));
+            }
             if options.txn && !self.block.as_ref().is_some_and(|block| block.alone) {
                 measured.push(("Commit", "with the transaction; ask SHOW COMMIT TRACE after it".to_owned()));
             }
         }
-        let lines = explain::explain_run(plan, options, &measured);
+        let lines = explain::explain_run(plan, options, actuals.as_ref(), &measured);
         let rows: Vec<Row> = lines
             .into_iter()
             .map(|line| vec![if options.json { Value::Json(line.into()) } else { Value::Text(line.into()) }])

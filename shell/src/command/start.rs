@@ -120,6 +120,9 @@ pub struct StartArgs {
     /// Memory for sorts, joins and groups [default: 1/4 of all]
     #[arg(long, value_name = "SIZE", value_parser = units::size, env = "QUORATE_QUERY_MEMORY", hide_short_help = true)]
     query_memory: Option<u64>,
+    /// Disk for sorts, joins and groups that do not fit in memory
+    #[arg(long, value_name = "SIZE", default_value = "32GiB", value_parser = units::size, env = "QUORATE_QUERY_DISK", hide_short_help = true)]
+    query_disk: u64,
     /// Most SQL sessions at a time; the last three are for superusers
     #[arg(long, value_name = "N", default_value_t = 1000, env = "QUORATE_MAX_CONNECTIONS")]
     max_connections: usize,
@@ -326,6 +329,7 @@ async fn listen(args: &StartArgs, node: &Node) -> Result<(Listener, Option<HttpL
     if node.node_address().is_some_and(|address| !address.ip().is_loopback()) {
         founding::watch(node, &args.dir, args.expected(), founding::LISTEN).await?;
     }
+    node.limit_query_disk(args.query_disk);
     let bound = Listener::bind(args.sql_addr, node.gateway(), args.server_options()).await;
     let sql = bound.map_err(|error| Failure::of_start(&error))?;
     Ok((sql, args.http_addr.listen(node, &args.server_options()).await?))

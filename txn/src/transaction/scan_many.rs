@@ -159,8 +159,11 @@ impl Transaction {
         requests: Vec<(Arc<Route>, Vec<Part>)>,
     ) -> Result<(Vec<(Vec<Part>, Rows)>, Vec<usize>)> {
         let send = |(route, parts): (Arc<Route>, Vec<Part>)| async move {
-            let read =
-                |part: &Part| Read::Scan { span: part.span.clone(), limit: part.limit, reverse: scans[part.at].reverse };
+            let read = |part: &Part| Read::Scan {
+                span: part.span.clone(),
+                limit: part.limit,
+                reverse: scans[part.at].reverse,
+            };
             let make = || parts.iter().map(read).collect();
             let rows = self.send_read(&route, &make, scans[0].lock, false).await?;
             Ok::<_, Error>((parts, rows))

@@ -18,6 +18,9 @@ use quorate_types::error::{Error, Result};
 use quorate_types::{CastKind, Value, cast};
 use std::sync::Arc;
 
+/// Children that are locked with one request for each range.
+const LOCKED_AT_ONCE: usize = 4_096;
+
 /// Keys that parents have lost in one batch, for one foreign key.
 pub(super) struct Cascade {
     actions: Arc<[ForeignKeyAction]>,
@@ -73,19 +76,25 @@ pub(super) async fn run(context: &mut Context<'_>, cascade: Cascade) -> Result<(
     let action = &cascade.actions[cascade.action];
     let (link, layout) = (&action.link, Arc::new(TableLayout::new(action.link.child.clone())));
     // All are found before any is changed: a row may take over the key that another one had.
+    let restricts = |key: &LostKey| key.rule(link) == ForeignKeyRule::Restrict;
+    let most = if cascade.keys.iter().all(restricts) { 1 } else { usize::MAX };
+    let lost: Vec<Row> = cascade.keys.iter().map(|key| key.old.clone()).collect();
+    let found = find_children(context.txn, context.env, &layout, link, &lost, most).await?;
+    let mut families: Vec<(LostKey, Vec<Row>)> = cascade.keys.into_iter().zip(found).collect();
+    families.retain(|(_, children)| !children.is_empty());
+    if let Some((key, _)) = families.iter().find(|(key, _)| restricts(key)) {
+        return Err(violation::still_referenced(context.env, link, &key.old));
+    }
+    for mode in [LockMode::Update, LockMode::NoKeyUpdate] {
+        let children = families.iter().filter(|(key, _)| lock_mode(link, key) == mode).flat_map(|(_, rows)| rows);
+        let rows: Vec<Vec<u8>> = children.map(|row| layout.primary.row_key(row)).collect();
+        for rows in rows.chunks(LOCKED_AT_ONCE) {
+            context.txn.get_many_columns(rows, Some((mode, LockWait::Wait)), &None).await?;
+        }
+    }
     let mut changes = Vec::new();
-    for key in cascade.keys {
+    for (key, children) in families {
         let rule = key.rule(link);
-        let most = if rule == ForeignKeyRule::Restrict { 1 } else { usize::MAX };
-        let children = find_children(context.txn, context.env, &layout, link, &key.old, most).await?;
-        if children.is_empty() {
-            continue;
-        }
-        if rule == ForeignKeyRule::Restrict {
-            return Err(violation::still_referenced(context.env, link, &key.old));
-        }
-        let rows = children.iter().map(|row| layout.primary.row_key(row)).collect();
-        context.txn.get_many(rows, Some((lock_mode(link, &key), LockWait::Wait))).await?;
         for child in children {
             changes.push(follow(context, action, &key, child).await?);
         }

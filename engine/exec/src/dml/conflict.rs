@@ -1,17 +1,22 @@
-//! ON CONFLICT.
+//! ON CONFLICT. DO UPDATE decides row by row, since a row may meet one that the statement has just written; the keys for these
+//! decisions are read and locked ahead, many at a time.
 
 use super::super::keys::UniqueKey;
 use super::super::memory::HASHED;
 use super::super::run::Context;
-use super::Row;
 use super::layout::TableLayout;
 use super::unique::{depend_on, find_keys, read_keys, waits};
 use super::writer::{Change, TableWriter};
+use super::{Row, foreign_key};
+use quorate_net::runtime::boxed;
 use quorate_planner::plan::dml::ConflictUpdate;
 use quorate_planner::plan::{CteId, OnConflict};
-use quorate_txn::api::LockWait;
+use quorate_txn::api::{LockMode, LockWait};
 use quorate_types::error::{Error, Result, SqlState};
 use std::collections::BTreeSet;
+
+/// Rows of DO UPDATE whose keys are read at a time.
+const READ_AHEAD: usize = 256;
 
 /// Writes a batch of new rows as the clause says, and leaves in `changes` those that were written.
 pub async fn apply(
@@ -32,7 +37,13 @@ pub async fn apply(
         *changes = without_conflicts(context, &layout, clause, proposed).await?;
         return writer.write(context, changes).await;
     };
-    for row in proposed.into_iter().map(Change::into_row) {
+    let (count, mut proposed) = (proposed.len(), proposed.into_iter());
+    for place in 0..count {
+        if place % READ_AHEAD == 0 && proposed.len() > 1 {
+            let next = &proposed.as_slice()[..proposed.len().min(READ_AHEAD)];
+            boxed(|| read_ahead(context, writer, clause, update.lock, next)).await?;
+        }
+        let Some(row) = proposed.next().map(Change::into_row) else { break };
         let mut change = match existing_row(context, &layout, clause, update, &row).await? {
             None => [Change::Insert(row)],
             Some(old) => {
@@ -48,6 +59,44 @@ pub async fn apply(
         writer.write(context, &mut change).await?;
         touch(context, touched, layout.primary.row_key(change[0].row()))?;
         changes.extend(change);
+    }
+    Ok(())
+}
+
+/// Reads the keys that writing `proposed` rows one by one will ask for, with the same locks, so that the transaction knows them.
+async fn read_ahead(
+    context: &mut Context<'_>,
+    writer: &TableWriter<'_>,
+    clause: &OnConflict,
+    row_lock: LockMode,
+    proposed: &[Change],
+) -> Result<()> {
+    let (layout, links) = (&writer.layout, &writer.rules.foreign_keys);
+    context.txn.expect_reads(2 * proposed.len() * (1 + layout.secondary.len() + links.len()));
+    let (mut rows, mut keys, mut arbiters) = (Vec::new(), Vec::new(), Vec::new());
+    for index in layout.indexes().filter(|index| layout.checks_keys(*index)) {
+        let is_arbiter = clause.arbiters.as_ref().is_none_or(|ids| ids.contains(&layout.descriptor(index).id));
+        let unique = proposed.iter().filter_map(|change| layout.index(index).unique_key(change.row()));
+        for UniqueKey { key, .. } in unique.filter(|key| !key.is_prefix) {
+            if is_arbiter && index.is_none() {
+                rows.push(key);
+            } else {
+                keys.push(key);
+                arbiters.push(index.filter(|_| is_arbiter));
+            }
+        }
+    }
+    let key_lock = waits(context.txn).then_some((LockMode::NoKeyUpdate, LockWait::Wait));
+    for (entry, index) in context.txn.read_ahead(&keys, key_lock).await?.into_iter().zip(arbiters) {
+        if let (Some(entry), Some(_)) = (entry, index) {
+            rows.push(layout.index(index).row_key_of(&layout.primary.prefix, &entry)?);
+        }
+    }
+    rows.sort_unstable();
+    rows.dedup();
+    context.txn.read_ahead(&rows, Some((row_lock, LockWait::Wait))).await?;
+    for link in links.iter() {
+        foreign_key::read_parents_ahead(context, link, proposed).await?;
     }
     Ok(())
 }

@@ -14,6 +14,7 @@
 use super::super::Env;
 use super::super::keys::IndexLayout;
 use super::super::memory::LISTED;
+use super::super::operator::table;
 use super::super::run::Context;
 use super::events::{Cause, Check, check_later};
 use super::layout::TableLayout;
@@ -22,9 +23,14 @@ use super::writer::Change;
 use super::{Row, violation};
 use bytes::Bytes;
 use quorate_planner::plan::ForeignKeyLink;
+use quorate_storage::Span;
 use quorate_txn::{Columns, Isolation, LockMode, LockWait, Scan, Transaction};
 use quorate_types::error::Result;
 use quorate_types::{CastKind, Value, cast, interrupt};
+use std::collections::BTreeMap;
+
+/// Entries of a page of children at most, and the keys whose children are looked for at a time.
+const PAGE: usize = 1_024;
 
 /// The values of a row at some places, unless one is NULL.
 pub(super) fn key_at(row: &[Value], places: &[usize]) -> Option<Row> {
@@ -63,6 +69,20 @@ pub(super) async fn children_written(
     Ok(())
 }
 
+/// Reads the parents of rows that are about to be written one by one, so that the transaction knows them.
+pub(super) async fn read_parents_ahead(
+    context: &mut Context<'_>,
+    link: &ForeignKeyLink,
+    rows: &[Change],
+) -> Result<()> {
+    // A conversion may fail, which must not happen for a row that is never written.
+    if !link.converts && !context.env.facts.deferred.defers(link.key.id, link.key.deferral) {
+        let keys: Vec<Row> = rows.iter().filter_map(|change| key_of_child(link, change.row())).collect();
+        without_parent(context.txn, context.env, link, &keys).await?;
+    }
+    Ok(())
+}
+
 /// Fails if one of these rows has no parent.
 pub async fn check_children(context: &mut Context<'_>, link: &ForeignKeyLink, rows: &[Row]) -> Result<()> {
     let keys: Vec<Row> = rows.iter().filter_map(|row| key_of_child(link, row)).collect();
@@ -75,15 +95,13 @@ pub async fn check_children(context: &mut Context<'_>, link: &ForeignKeyLink, ro
 /// Fails if one of these rows of the parent changes a key that has children.
 pub async fn check_parents(context: &mut Context<'_>, link: &ForeignKeyLink, changes: &[(Row, Row)]) -> Result<()> {
     let (places, layout) = (&link.parent_columns, TableLayout::new(link.child.clone()));
-    for (old, new) in changes {
-        if places.iter().any(|place| old[*place] != new[*place])
-            && let Some(key) = key_at(old, places)
-            && !find_children(context.txn, context.env, &layout, link, &key, 1).await?.is_empty()
-        {
-            return Err(violation::still_referenced(context.env, link, &key));
-        }
+    let changed = changes.iter().filter(|(old, new)| places.iter().any(|place| old[*place] != new[*place]));
+    let keys: Vec<Row> = changed.filter_map(|(old, _)| key_at(old, places)).collect();
+    let children = find_children(context.txn, context.env, &layout, link, &keys, 1).await?;
+    match children.iter().position(|rows| !rows.is_empty()) {
+        Some(at) => Err(violation::still_referenced(context.env, link, &keys[at])),
+        None => Ok(()),
     }
-    Ok(())
 }
 
 /// Fails if one of the keys has a child and no parent.
@@ -94,24 +112,31 @@ pub(super) async fn verify(
     checks: &[&Check],
 ) -> Result<()> {
     let layout = TableLayout::new(link.child.clone());
-    let (mut children, mut keys) = (Vec::new(), Vec::new());
+    let (mut children, mut keys, mut lost) = (Vec::new(), Vec::new(), Vec::new());
     for check in checks {
         if let Cause::Child(row_key) = &check.cause {
             children.push(row_key);
             keys.push(check.values.clone());
-        } else if let Some(child) = find_children(txn, env, &layout, link, &check.values, 1).await?.pop() {
-            let key = Vec::from_iter(key_at(&child, &link.child_columns));
-            if !without_parent(txn, env, link, &key).await?.is_empty() {
-                return Err(violation::still_referenced(env, link, &check.values));
-            }
+        } else {
+            lost.push(check.values.clone());
         }
+    }
+    let (mut places, mut referred) = (Vec::new(), Vec::new());
+    for (at, rows) in find_children(txn, env, &layout, link, &lost, 1).await?.into_iter().enumerate() {
+        if let Some(key) = rows.first().and_then(|child| key_at(child, &link.child_columns)) {
+            places.push(at);
+            referred.push(key);
+        }
+    }
+    if let Some(at) = without_parent(txn, env, link, &referred).await?.first() {
+        return Err(violation::still_referenced(env, link, &lost[places[*at]]));
     }
     for at in without_parent(txn, env, link, &keys).await? {
         // The row that was written spares a search of the table, unless it has changed again.
         let row = txn.get(children[at], None).await?.map(|value| layout.decode(&value)).transpose()?;
-        let wanted = as_parent(env, link, &keys[at])?;
+        let wanted = [as_parent(env, link, &keys[at])?];
         if row.is_some_and(|row| key_of_child(link, &row).as_ref() == Some(&keys[at]))
-            || !find_children(txn, env, &layout, link, &wanted, 1).await?.is_empty()
+            || !find_children(txn, env, &layout, link, &wanted, 1).await?[0].is_empty()
         {
             return Err(violation::no_parent(env, link, &keys[at]));
         }
@@ -195,39 +220,56 @@ fn as_child(env: &Env, link: &ForeignKeyLink, key: &[Value]) -> Option<Row> {
     as_parent(env, link, &converted).is_ok_and(|back| back == key).then_some(converted)
 }
 
-/// Whole rows of the child table that refer to a parent's key, up to `most`.
+/// For each of these keys of parents, the whole rows of the child table that refer to it, up to `most`. Keys that the index
+/// cannot tell apart share one scan, so a table without an index is read once for all of them.
 pub(super) async fn find_children(
     txn: &mut Transaction,
     env: &mut Env,
     layout: &TableLayout,
     link: &ForeignKeyLink,
-    key: &[Value],
+    keys: &[Row],
     most: usize,
-) -> Result<Vec<Row>> {
-    let Some(key) = as_child(env, link, key) else { return Ok(Vec::new()) };
+) -> Result<Vec<Vec<Row>>> {
     let index = layout.index(link.child_index);
-    let span = quorate_storage::Span::prefix(&index.key_from(&link.child_columns, &key));
-    if txn.isolation() != Isolation::Serializable {
-        txn.must_stay_valid(span.clone(), &None);
+    let (mut places, mut prefixes) = (table::<Vec<usize>>(), BTreeMap::<Vec<u8>, Vec<usize>>::new());
+    for (at, key) in keys.iter().enumerate() {
+        let Some(key) = as_child(env, link, key) else { continue };
+        prefixes.entry(index.key_from(&link.child_columns, &key)).or_default().push(at);
+        places.entry(key).or_default().push(at);
     }
-    let (mut rows, mut next, lock) = (Vec::new(), Some(span), lock_of_rows(txn));
-    while let Some(span) = next.filter(|_| rows.len() < most) {
-        let page = txn.scan(Scan { limit: Some(1_024), lock, ..Scan::all(span) }).await?;
-        interrupt::turn(8 * (1 + page.pairs.len())).await?;
-        next = page.resume;
-        let mut values: Vec<Bytes> = page.pairs.into_iter().map(|(_, value)| value).collect();
-        if link.child_index.is_some() {
+    // The spans that are left, each with the places of its keys.
+    let mut open: Vec<(Span, Vec<usize>)> = prefixes.into_iter().map(|(key, at)| (Span::prefix(&key), at)).collect();
+    open.iter().for_each(|(span, _)| txn.must_stay_valid(span.clone(), &None));
+    let (mut found, lock) = (vec![Vec::<Row>::new(); keys.len()], lock_of_rows(txn));
+    let mut limit = most.saturating_mul(16).min(PAGE);
+    while !open.is_empty() {
+        let later = open.split_off(open.len().min(PAGE));
+        let scan = |(span, _): &(Span, Vec<usize>)| Scan { limit: Some(limit as u64), lock, ..Scan::all(span.clone()) };
+        let scans: Vec<Scan> = open.iter().map(scan).collect();
+        let (pages, mut values) = (txn.scan_many(&scans, &None).await?, Vec::<Bytes>::new());
+        for (page, (_, keys)) in pages.into_iter().zip(std::mem::take(&mut open)) {
+            values.extend(page.pairs.into_iter().map(|(_, value)| value));
+            open.extend(page.resume.map(|rest| (rest, keys)));
+        }
+        if link.child_index.is_some() && !values.is_empty() {
             let keys = values.iter().map(|entry| index.row_key_of(&layout.primary.prefix, entry));
             let keys = keys.collect::<Result<_>>()?;
             values = txn.get_many(keys, None).await?.into_iter().flatten().collect();
         }
         for value in values {
+            interrupt::turn(8).await?;
             let row = layout.decode(&value)?;
-            if rows.len() < most && link.child_columns.iter().zip(&key).all(|(place, value)| row[*place] == *value) {
-                env.memory.charge(&row, LISTED)?;
-                rows.push(row);
+            let key: Row = link.child_columns.iter().map(|place| row[*place].clone()).collect();
+            for at in places.get(&key).into_iter().flatten() {
+                if found[*at].len() < most {
+                    env.memory.charge(&row, LISTED)?;
+                    found[*at].push(row.clone());
+                }
             }
         }
+        open.retain(|(_, keys)| keys.iter().any(|at| found[*at].len() < most));
+        open.extend(later);
+        limit = PAGE;
     }
-    Ok(rows)
+    Ok(found)
 }

@@ -26,7 +26,9 @@ impl PartProgram {
     pub fn new(part: &Part, ctes: &[Arc<Tree>]) -> Result<PartProgram> {
         let mut program = Program::new(part.plan.clone())?;
         let source = program.source.take().ok_or_else(|| Error::internal("a part of a statement has no source"))?;
-        let list = Tree { step: Step::CteScan(CteId(ctes.len())), inputs: Vec::new(), types: source.types.clone() };
+        // The list has no node in the plan.
+        let (step, origin) = (Step::CteScan(CteId(ctes.len())), usize::MAX);
+        let list = Tree { step, inputs: Vec::new(), types: source.types.clone(), origin };
         (program.source, program.reads_own_writes) = (Some(Arc::new(list)), false);
         program.ctes = ctes.to_vec();
         Ok(PartProgram { source, program })

@@ -1,16 +1,16 @@
-//! GROUP BY and aggregates. Groups come out in the order in which they were met first.
+//! GROUP BY and aggregates. Groups come out in the order in which they were met first; `groups.rs` holds them.
 
-use super::super::aggregate::Accumulator;
-use super::super::memory::{HASHED, LISTED, MemoryCharge};
+use super::super::memory::MemoryCharge;
 use super::super::program::{Step, Tree};
+use super::super::spill::{RowSorter, SortedRows};
 use super::super::{Context, Row};
-use super::hash_join::{Table, table};
+use super::groups::{self, Group, Groups, Input, Shape};
 use super::reduced::Batch;
 use super::scan::ScanOperator;
-use super::{Operator, some_rows};
+use super::{BATCH, Operator};
 use quorate_net::runtime::boxed;
+use quorate_planner::plan::Expr;
 use quorate_planner::plan::fragment::Grouping;
-use quorate_planner::plan::{AggregateCall, AggregateFunction, Expr};
 use quorate_types::Value;
 use quorate_types::error::Result;
 use quorate_types::interrupt;
@@ -19,170 +19,121 @@ use std::sync::Arc;
 /// State of an aggregation.
 pub struct Aggregate {
     tree: Arc<Tree>,
-    done: bool,
-    /// Kept until the next call, when the operator above is done with the groups.
+    is_begun: bool,
+    /// The groups in memory that have yet to come out.
+    groups: std::vec::IntoIter<Group>,
     memory: Option<MemoryCharge>,
+    /// The inputs of the other groups, and then these groups.
+    overflow: Option<Box<RowSorter>>,
+    spilled: Option<SortedRows>,
 }
 
 impl Aggregate {
     /// An operator at its beginning.
     pub fn new(tree: Arc<Tree>) -> Aggregate {
-        Aggregate { tree, done: false, memory: None }
+        Aggregate { tree, is_begun: false, groups: Vec::new().into_iter(), memory: None, overflow: None, spilled: None }
     }
 
-    /// All groups.
+    /// The next groups.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
-        let Step::Aggregate { groups, aggregates, sets } = &self.tree.step else { return Ok(None) };
-        if std::mem::replace(&mut self.done, true) {
-            self.memory = None;
-            return Ok(None);
+        let Step::Aggregate { groups: keys, aggregates, sets } = &self.tree.step else { return Ok(None) };
+        let shape = Shape { calls: aggregates, sets, width: keys.len() };
+        if !std::mem::replace(&mut self.is_begun, true) {
+            let found = gather(&self.tree.inputs[0], keys, shape, context).await?;
+            self.overflow = found.overflow.map(|(sorter, _)| sorter);
+            (self.groups, self.memory) = (found.list.into_iter(), Some(found.memory));
         }
-        let mut input = Input::new(&self.tree.inputs[0], sets);
-        let places = (0..sets.len().max(1)).map(|_| table()).collect();
-        let memory = self.memory.insert(context.reserve("an aggregation"));
-        let mut found = Groups { aggregates, memory, states: Vec::new(), places };
-        let all: Vec<usize> = (0..groups.len()).collect();
-        let sets = if sets.is_empty() { std::slice::from_ref(&all) } else { sets.as_slice() };
-        // A set without keys has one group, also of no rows.
-        let mut add = |(at, set): (usize, &Vec<usize>)| {
-            set.is_empty().then(|| found.add(&masked(&[], groups.len(), set), at)).transpose()
-        };
-        let only: Vec<Option<usize>> = sets.iter().enumerate().map(&mut add).collect::<Result<_>>()?;
-        while let Some(batch) = input.next((groups, aggregates), context).await? {
-            let rows = match batch {
-                Batch::Rows(rows) => rows,
-                Batch::Groups(partial) => {
-                    found.merge(&partial, groups.len()).await?;
-                    continue;
-                }
-            };
-            for row in &rows {
-                interrupt::turn(1).await?;
-                let key = context.env.eval_all(groups, row)?;
-                for (at, set) in sets.iter().enumerate() {
-                    let place = match only[at] {
-                        Some(place) => place,
-                        None if set.len() == key.len() => found.place(&key, at)?,
-                        None => found.place(&masked(&key, groups.len(), set), at)?,
-                    };
-                    for (state, call) in found.states[place].2.iter_mut().zip(aggregates) {
-                        feed(state, call, row, found.memory, context)?;
-                    }
-                }
-            }
+        let mut out = Vec::with_capacity(self.groups.len().min(BATCH));
+        while out.len() < BATCH
+            && let Some(group) = self.groups.next()
+        {
+            out.push(group.finish(shape, context).await?);
         }
-        let mut out = Vec::with_capacity(found.states.len());
-        for (mut row, at, states) in found.states {
-            for (state, call) in states.into_iter().zip(aggregates) {
-                row.push(match call.function {
-                    AggregateFunction::Grouping => missing_keys(call, &sets[at]),
-                    _ => state.finish(call, &context.env.types).await?,
-                });
-            }
-            out.push(row);
+        if !out.is_empty() {
+            return Ok(Some(out));
         }
-        Ok(some_rows(out))
+        (self.groups, self.memory) = (Vec::new().into_iter(), None);
+        if let Some(overflow) = self.overflow.take() {
+            self.spilled = Some(boxed(|| groups::fold(shape, *overflow, context)).await?);
+        }
+        match &mut self.spilled {
+            Some(spilled) => spilled.next_batch().await,
+            None => Ok(None),
+        }
     }
+}
+
+/// Reads all rows of `input` into their groups.
+async fn gather(input: &Arc<Tree>, keys: &[Expr], shape: Shape<'_>, context: &mut Context<'_>) -> Result<Groups> {
+    let (mut source, mut found) = (Source::new(input, shape.sets), Groups::new(shape, context.env));
+    let all: Vec<usize> = (0..keys.len()).collect();
+    let sets = if shape.sets.is_empty() { std::slice::from_ref(&all) } else { shape.sets };
+    // A set without keys has one group, also of no rows.
+    let mut only = Vec::with_capacity(sets.len());
+    for (at, set) in sets.iter().enumerate() {
+        only.push(if set.is_empty() { Some(found.begin(shape, vec![Value::Null; keys.len()], at)?) } else { None });
+    }
+    while let Some(batch) = source.next((keys, shape.calls), context).await? {
+        let is_partial = matches!(batch, Batch::Groups(_));
+        let (Batch::Rows(rows) | Batch::Groups(rows)) = batch;
+        for row in &rows {
+            interrupt::turn(1).await?;
+            let (key, input) = if is_partial {
+                (row[..keys.len()].to_vec(), Input::Partial(&row[keys.len()..]))
+            } else {
+                (context.env.eval_all(keys, row)?, Input::Row(row))
+            };
+            for (at, set) in sets.iter().enumerate() {
+                match only[at] {
+                    Some(place) => found.feed(shape, place, input, context.env)?,
+                    None if set.len() == key.len() => found.add(shape, &key, at, input, context.env)?,
+                    None => found.add(shape, &masked(&key, set), at, input, context.env)?,
+                }
+            }
+            if found.spills() {
+                found.make_room().await?;
+            }
+        }
+    }
+    if found.spills() {
+        boxed(|| found.settle(context)).await?;
+    }
+    Ok(found)
 }
 
 /// Where the rows come from.
-enum Input {
-    /// A table, whose leaseholders may aggregate.
-    Scan(Box<ScanOperator>),
+enum Source {
+    /// A table, whose leaseholders may aggregate; with the origin of its node, and whether it has yet to begin.
+    Scan(Box<ScanOperator>, usize, bool),
     Other(Operator),
 }
 
-impl Input {
-    fn new(tree: &Arc<Tree>, sets: &[Vec<usize>]) -> Input {
+impl Source {
+    fn new(tree: &Arc<Tree>, sets: &[Vec<usize>]) -> Source {
         match tree.step {
-            Step::Scan(..) if sets.is_empty() => Input::Scan(Box::new(ScanOperator::new(tree.clone()))),
-            _ => Input::Other(Operator::new(tree)),
+            Step::Scan(..) if sets.is_empty() => {
+                Source::Scan(Box::new(ScanOperator::new(tree.clone())), tree.origin, true)
+            }
+            _ => Source::Other(Operator::new(tree)),
         }
     }
 
     async fn next(&mut self, grouping: Grouping<'_>, context: &mut Context<'_>) -> Result<Option<Batch>> {
         match self {
-            Input::Scan(scan) => boxed(|| scan.next_batch(Some(grouping), context)).await,
-            Input::Other(operator) => Ok(operator.next(context).await?.map(Batch::Rows)),
+            Source::Scan(scan, origin, is_first) => {
+                let entered = context.enter(*origin, std::mem::take(is_first));
+                let batch = boxed(|| scan.next_batch(Some(grouping), context)).await;
+                let rows = batch.iter().flatten().map(|(Batch::Rows(rows) | Batch::Groups(rows))| rows.len()).sum();
+                context.leave(entered, rows);
+                batch
+            }
+            Source::Other(operator) => Ok(operator.next(context).await?.map(Batch::Rows)),
         }
     }
 }
 
 /// The keys of a row in one grouping set: those that it does not group by are NULL.
-fn masked(key: &[Value], width: usize, set: &[usize]) -> Row {
+fn masked(key: &[Value], set: &[usize]) -> Row {
     let value = |place: usize| if set.contains(&place) { key[place].clone() } else { Value::Null };
-    (0..width).map(value).collect()
-}
-
-/// `grouping(a, b)`: a bit for each argument, the last one lowest; set if the row is not grouped by it.
-fn missing_keys(call: &AggregateCall, set: &[usize]) -> Value {
-    let places = call.args.iter().filter_map(Expr::as_literal).filter_map(Value::as_i64);
-    let is_missing = |place: i64| !usize::try_from(place).is_ok_and(|place| set.contains(&place));
-    Value::Int4(places.fold(0, |bits, place| bits << 1 | i32::from(is_missing(place))))
-}
-
-/// The groups met so far.
-struct Groups<'a> {
-    aggregates: &'a [AggregateCall],
-    /// Keys, grouping set, and the aggregates under way.
-    states: Vec<(Row, usize, Vec<Accumulator>)>,
-    /// For each grouping set, the groups by their keys.
-    places: Vec<Table<usize>>,
-    memory: &'a mut MemoryCharge,
-}
-
-impl Groups<'_> {
-    /// Takes groups that a leaseholder has made, with keys of `width` values.
-    async fn merge(&mut self, groups: &[Row], width: usize) -> Result<()> {
-        for group in groups {
-            interrupt::turn(1).await?;
-            let (key, partials) = group.split_at(width);
-            let place = self.place(key, 0)?;
-            for (state, [rows, value]) in self.states[place].2.iter_mut().zip(partials.as_chunks().0) {
-                state.merge(rows.as_i64().unwrap_or(0), value, self.memory)?;
-            }
-        }
-        Ok(())
-    }
-
-    fn place(&mut self, key: &[Value], set: usize) -> Result<usize> {
-        match self.places[set].get(key) {
-            Some(place) => Ok(*place),
-            None => self.add(key, set),
-        }
-    }
-
-    fn add(&mut self, key: &[Value], set: usize) -> Result<usize> {
-        let states = self.aggregates.len() * (size_of::<Accumulator>() + LISTED);
-        self.memory.charge(key, HASHED + 2 * LISTED + size_of_val(key) + states)?;
-        let place = self.states.len();
-        self.places[set].insert(key.to_vec(), place);
-        self.states.push((key.to_vec(), set, start(self.aggregates)));
-        Ok(place)
-    }
-}
-
-fn start(aggregates: &[AggregateCall]) -> Vec<Accumulator> {
-    aggregates.iter().map(Accumulator::new).collect()
-}
-
-fn feed(
-    state: &mut Accumulator,
-    call: &AggregateCall,
-    row: &[Value],
-    memory: &mut MemoryCharge,
-    context: &Context<'_>,
-) -> Result<()> {
-    if let Some(filter) = &call.filter
-        && !context.env.holds(filter, row)?
-    {
-        return Ok(());
-    }
-    if let ([arg], true) = (call.args.as_slice(), call.order_by.is_empty()) {
-        let value = context.env.look(arg, row)?;
-        return state.add_one(&value, call, &context.env.types, memory);
-    }
-    let args = context.env.eval_all(&call.args, row)?;
-    let order = call.order_by.iter().map(|key| context.env.eval(&key.expr, row)).collect::<Result<_>>()?;
-    state.add(args, order, call, &context.env.types, memory)
+    (0..key.len()).map(value).collect()
 }

@@ -4,9 +4,10 @@ use super::super::eval::truth;
 use super::super::kept::Members;
 use super::super::memory::{HASHED, LISTED, MemoryCharge};
 use super::super::program::{Step, Tree};
-use super::super::run::{quantified, subquery_value};
+use super::super::run::{enough_rows, quantified, subquery_value, value_of_rows};
 use super::super::{Context, Row};
-use super::Operator;
+use super::subquery::Subquery;
+use super::{BatchSize, Operator};
 use quorate_planner::plan::{ApplyKind, CompareOp};
 use quorate_types::Value;
 use quorate_types::error::Result;
@@ -16,6 +17,10 @@ use std::sync::Arc;
 pub struct Apply {
     tree: Arc<Tree>,
     input: Operator,
+    /// Rows of the input that have no value yet.
+    rest: std::vec::IntoIter<Row>,
+    size: BatchSize,
+    subquery: Subquery,
     once: Option<Once>,
     memory: Option<MemoryCharge>,
 }
@@ -32,33 +37,62 @@ impl Apply {
     /// An operator at its beginning.
     pub fn new(tree: Arc<Tree>) -> Apply {
         let input = Operator::new(&tree.inputs[0]);
-        Apply { tree, input, once: None, memory: None }
+        let enough = if let Step::Apply(kind, ..) = &tree.step { enough_rows(kind) } else { usize::MAX };
+        let subquery = Subquery::new(&tree.inputs[1], enough);
+        Apply {
+            tree,
+            input,
+            rest: Vec::new().into_iter(),
+            size: BatchSize::default(),
+            subquery,
+            once: None,
+            memory: None,
+        }
+    }
+
+    /// See `Operator::expect`.
+    pub fn expect(&mut self, rows: usize) {
+        self.size = BatchSize::beginning_at(rows);
+        self.input.expect(rows);
     }
 
     /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let tree = self.tree.clone();
         let Step::Apply(kind, correlated, guard) = &tree.step else { return Ok(None) };
-        let Some(mut batch) = self.input.next(context).await? else { return Ok(None) };
-        let mut memory = context.reserve("a subquery");
-        for row in &mut batch {
+        if self.rest.len() == 0 {
+            let Some(batch) = self.input.next(context).await? else { return Ok(None) };
+            self.rest = batch.into_iter();
+        }
+        let mut batch: Vec<Row> = self.rest.by_ref().take(self.size.take()).collect();
+        let mut reached = Vec::with_capacity(batch.len());
+        for (place, row) in batch.iter().enumerate() {
             let is_reached = match guard {
                 Some(guard) => context.holds(guard, row).await?,
                 None => true,
             };
-            let value = if !is_reached {
-                Value::Null
-            } else if *correlated {
-                context.env.outer.push(row.clone());
-                let value = correlated_value(context, kind, &tree.inputs[1], row).await;
-                context.env.outer.pop();
-                value?
-            } else {
-                self.shared_value(context, kind, row).await?
-            };
-            memory.charge([&value], 0)?;
-            row.push(value);
+            reached.extend(is_reached.then_some(place));
         }
+        let (mut memory, mut values) = (context.reserve("a subquery"), vec![Value::Null; batch.len()]);
+        let mut reached = &reached[..];
+        while let Some(&first) = reached.first() {
+            let mut made = Vec::new();
+            if *correlated {
+                let mut outer = Vec::new();
+                reached.iter().take(self.subquery.at_once(reached.len())).for_each(|place| outer.push(&batch[*place]));
+                for (rows, row) in self.subquery.run(&outer, context).await?.into_iter().zip(&outer) {
+                    made.push(value_of_rows(context, kind, &tree.inputs[1], rows, row)?);
+                }
+            } else {
+                made.push(self.shared_value(context, kind, &batch[first]).await?);
+            }
+            for value in made {
+                memory.charge([&value], 0)?;
+                values[reached[0]] = value;
+                reached = &reached[1..];
+            }
+        }
+        batch.iter_mut().zip(values).for_each(|(row, value)| row.push(value));
         Ok(Some(batch))
     }
 
@@ -92,21 +126,4 @@ impl Apply {
             (Once::Rows(_) | Once::Members(_), _) => Ok(Value::Null),
         }
     }
-}
-
-/// The row is outside of the subquery, but `left` of a quantified comparison is over the row itself.
-async fn correlated_value(
-    context: &mut Context<'_>,
-    kind: &ApplyKind,
-    tree: &Arc<Tree>,
-    row: &[Value],
-) -> Result<Value> {
-    let ApplyKind::Quantified { left, op, all } = kind else {
-        return subquery_value(context, kind, tree, row).await;
-    };
-    let rows = context.collect(tree).await?;
-    let own = context.env.outer.pop();
-    let value = quantified(context, left, *op, *all, &rows, row);
-    context.env.outer.extend(own);
-    value
 }

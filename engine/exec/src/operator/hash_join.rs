@@ -1,11 +1,15 @@
-//! Join by equality: the right input is hashed, the left one probes.
+//! Join by equality: the right input is hashed, the left one probes. If the right input passes the share of the memory, the
+//! join goes on in `sorted_join.rs`.
 
-use super::super::memory::{HASHED, MemoryCharge};
+use super::super::memory::{HASHED, LISTED, MemoryCharge};
 use super::super::program::{Step, Tree};
+use super::super::spill::SortedRows;
 use super::super::{Context, Row};
 use super::join::{Matched, Pairing};
+use super::sorted_join::{self, Side};
 use super::{BATCH, Operator};
 use ahash::RandomState;
+use quorate_net::runtime::boxed;
 use quorate_planner::plan::{Expr, JoinKind};
 use quorate_types::Value;
 use quorate_types::error::Result;
@@ -29,14 +33,17 @@ pub struct HashJoin {
     ahead: VecDeque<Vec<Row>>,
     /// Left rows that have no partners yet.
     rows: std::vec::IntoIter<Row>,
-    hashed: Option<Hashed>,
+    hashed: Option<Arc<Hashed>>,
+    /// Of a join that keeps right rows without a partner: whether each has found one.
+    marks: Vec<bool>,
+    /// The joined rows, if the right side did not fit.
+    spilled: Option<SortedRows>,
     left_done: bool,
 }
 
 /// The right side of a join.
 pub struct Hashed {
     rows: Vec<Row>,
-    matched: Vec<bool>,
     places: Table<Vec<usize>>,
     _memory: MemoryCharge,
 }
@@ -46,7 +53,21 @@ impl HashJoin {
     pub fn new(tree: Arc<Tree>) -> HashJoin {
         let left = Operator::new(&tree.inputs[0]);
         let rows = Vec::new().into_iter();
-        HashJoin { tree, left, ahead: VecDeque::new(), rows, hashed: None, left_done: false }
+        HashJoin {
+            tree,
+            left,
+            ahead: VecDeque::new(),
+            rows,
+            hashed: None,
+            marks: Vec::new(),
+            spilled: None,
+            left_done: false,
+        }
+    }
+
+    /// See `Operator::expect`.
+    pub fn expect(&mut self, rows: usize) {
+        self.left.expect(rows);
     }
 
     /// Passes on which values of the left rows matter; see `Operator::ask_for`.
@@ -62,53 +83,82 @@ impl HashJoin {
         let tree = self.tree.clone();
         let Step::HashJoin { kind, left_keys, right_keys, filter, reuse } = &tree.step else { return Ok(None) };
         let pairing = Pairing { kind: *kind, filter: filter.as_ref(), right_width: tree.inputs[1].types.len() };
-        // Of a system table, only the partners of one run are hashed.
-        let part = (*reuse && !reads_system_table(&tree.inputs[1])).then(|| Arc::as_ptr(&tree).addr());
-        if self.left_done {
-            return Ok(None);
-        }
-        if self.hashed.is_none() {
-            self.hashed = part.and_then(|part| context.env.kept.hashed.remove(&part));
-        }
-        if self.hashed.is_none() {
-            let mut right = Operator::new(&tree.inputs[1]);
-            if reads_system_table(&tree.inputs[1]) && !matches!(kind, JoinKind::Right | JoinKind::Full) {
-                self.ask_for_partners(&mut right, left_keys, right_keys, context).await?;
+        if self.hashed.is_none() && !self.left_done {
+            // Of a system table, only the partners of one run are hashed.
+            let part = (*reuse && !reads_system_table(&tree.inputs[1])).then(|| Arc::as_ptr(&tree).addr());
+            self.hashed = part.and_then(|part| context.env.kept.hashed.get(&part).cloned());
+            if self.hashed.is_none() {
+                boxed(|| self.build(&pairing, (left_keys, right_keys), part, context)).await?;
             }
-            self.hashed = Some(hash(right, right_keys, context).await?);
         }
-        let Some(hashed) = &mut self.hashed else { return Ok(None) };
+        if let Some(spilled) = &mut self.spilled {
+            return spilled.next_batch().await;
+        }
+        let Some(hashed) = self.hashed.clone() else { return Ok(None) };
         let mut out = Vec::new();
         while out.len() < BATCH {
             if let Some(row) = self.rows.next() {
                 let key = context.env.eval_all(left_keys, &row)?;
-                let any = hashed.pair_all(&pairing, &row, &key, &mut out, context).await?;
+                let any = hashed.pair_all(&pairing, (&row, &key), &mut self.marks, &mut out, context).await?;
                 pairing.finish(row, &any, &mut out);
-                continue;
-            }
-            if self.left_done || !out.is_empty() {
+            } else if !out.is_empty() {
                 break;
-            }
-            let batch = match self.ahead.pop_front() {
-                Some(batch) => Some(batch),
-                None => self.left.next(context).await?,
-            };
-            if let Some(batch) = batch {
+            } else if let Some(batch) = self.next_left(context).await? {
                 self.rows = batch.into_iter();
             } else {
-                self.left_done = true;
-                if let Some(part) = part {
-                    context.env.kept.hashed.extend(self.hashed.take().map(|hashed| (part, hashed)));
-                    break;
+                for (row, _) in hashed.rows.iter().zip(&self.marks).filter(|(_, matched)| !**matched) {
+                    pairing.lonely_right(tree.inputs[0].types.len(), row, &mut out);
                 }
-                for (row, matched) in hashed.rows.iter().zip(&hashed.matched) {
-                    if !matched {
-                        pairing.lonely_right(tree.inputs[0].types.len(), row, &mut out);
-                    }
-                }
+                (self.hashed, self.left_done) = (None, true);
+                break;
             }
         }
         Ok(super::some_rows(out))
+    }
+
+    async fn next_left(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
+        match self.ahead.pop_front() {
+            Some(batch) => Ok(Some(batch)),
+            None => self.left.next(context).await,
+        }
+    }
+
+    /// Hashes the right side, and keeps it as `part` for later runs; or joins all rows on disk.
+    async fn build(
+        &mut self,
+        pairing: &Pairing<'_>,
+        (left_keys, right_keys): (&[Expr], &[Expr]),
+        part: Option<usize>,
+        context: &mut Context<'_>,
+    ) -> Result<()> {
+        let mut right = Operator::new(&self.tree.inputs[1]);
+        if reads_system_table(&self.tree.inputs[1]) && !pairing.keeps_right() {
+            self.ask_for_partners(&mut right, left_keys, right_keys, context).await?;
+        }
+        // A side that serves all runs of a subquery must not wait for the batch of one.
+        let batching = context.env.batching.take_if(|_| part.is_some());
+        let hashed = hash(&mut right, right_keys, part.is_some(), context).await;
+        context.env.batching = context.env.batching.take().or(batching);
+        let (hashed, is_whole) = hashed?;
+        if is_whole {
+            self.marks = vec![false; if pairing.keeps_right() { hashed.rows.len() } else { 0 }];
+            let hashed = self.hashed.insert(Arc::new(hashed));
+            context.env.kept.hashed.extend(part.map(|part| (part, hashed.clone())));
+            return Ok(());
+        }
+        let (mut rights, mut next) = (Side::right(context), Some(hashed.into_rows()));
+        while let Some(batch) = next {
+            rights.push(batch, right_keys, context).await?;
+            next = right.next(context).await?;
+        }
+        let (rights, mut lefts) = (rights.finish().await?, Side::left(context));
+        while let Some(batch) = self.next_left(context).await? {
+            lefts.push(batch, left_keys, context).await?;
+        }
+        let (sides, left_width) = ((lefts.finish().await?, rights), self.tree.inputs[0].types.len());
+        self.spilled = Some(boxed(|| sorted_join::merge(pairing, left_width, sides, context)).await?);
+        self.left_done = true;
+        Ok(())
     }
 
     /// Reads the left side first, if it is short: a system table then makes only the rows that have partners there.
@@ -153,12 +203,16 @@ fn reads_system_table(tree: &Tree) -> bool {
 }
 
 impl Hashed {
+    fn into_rows(self) -> Vec<Row> {
+        self.rows
+    }
+
     /// Tries the left row with all right rows of its key; NULL keys match nothing.
     async fn pair_all(
-        &mut self,
+        &self,
         pairing: &Pairing<'_>,
-        left: &[Value],
-        key: &[Value],
+        (left, key): (&Row, &Row),
+        marks: &mut [bool],
         out: &mut Vec<Row>,
         context: &mut Context<'_>,
     ) -> Result<Matched> {
@@ -167,13 +221,8 @@ impl Hashed {
             return Ok(any);
         }
         for &place in self.places.get(key).map_or(&[][..], Vec::as_slice) {
-            let mut matched = Matched::default();
-            let enough = pairing.pair(left, &self.rows[place], &mut matched, out, context).await?;
-            if matched.is_set() {
-                self.matched[place] = true;
-                any = matched;
-            }
-            if enough {
+            let (right, mark) = (&self.rows[place..=place], marks.get_mut(place..).unwrap_or_default());
+            if pairing.pair_each(left, right, mark, &mut any, out, context).await? {
                 break;
             }
         }
@@ -181,17 +230,29 @@ impl Hashed {
     }
 }
 
-async fn hash(mut right: Operator, keys: &[Expr], context: &mut Context<'_>) -> Result<Hashed> {
-    let mut memory = context.reserve("a hash join");
-    let rows = right.collect_into(&mut memory, context).await?;
-    let mut places: Table<Vec<usize>> = table();
-    for (place, row) in rows.iter().enumerate() {
-        interrupt::turn(1).await?;
-        let key = context.env.eval_all(keys, row)?;
-        if !key.iter().any(Value::is_null) {
-            memory.charge(&key, HASHED)?;
-            places.entry(key).or_default().push(place);
+/// The rows of `right`, and whether they are all: the others are left unread when these have to spill. A side that `is_reused`
+/// would spill once for each run, so it takes more than its share.
+async fn hash(
+    right: &mut Operator,
+    keys: &[Expr],
+    is_reused: bool,
+    context: &mut Context<'_>,
+) -> Result<(Hashed, bool)> {
+    let (mut memory, mut rows, mut places) = (context.reserve("a hash join"), Vec::new(), table::<Vec<usize>>());
+    let mut fits = true;
+    while fits && let Some(batch) = right.next(context).await? {
+        for row in batch {
+            interrupt::turn(1).await?;
+            if fits {
+                let key = context.env.eval_all(keys, &row)?;
+                memory.charge(key.iter().chain(&row), HASHED + LISTED)?;
+                if !key.iter().any(Value::is_null) {
+                    places.entry(key).or_default().push(rows.len());
+                }
+                fits = !(if is_reused { memory.is_node_short() } else { memory.must_spill() });
+            }
+            rows.push(row);
         }
     }
-    Ok(Hashed { matched: vec![false; rows.len()], rows, places, _memory: memory })
+    Ok((Hashed { rows, places, _memory: memory }, fits))
 }

@@ -1,13 +1,15 @@
 //! The common parts of joins, and the nested-loop join.
 
-use super::super::memory::MemoryCharge;
 use super::super::program::{Step, Tree};
+use super::super::spill::RowBuffer;
 use super::super::{Context, Row};
-use super::{BATCH, Operator};
+use super::subquery::Subquery;
+use super::{BATCH, BatchSize, Operator};
 use quorate_planner::plan::{Expr, JoinKind};
 use quorate_types::Value;
 use quorate_types::error::Result;
 use quorate_types::interrupt;
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 /// Decides which rows come out of a join.
@@ -55,6 +57,36 @@ impl Pairing<'_> {
         Ok(false)
     }
 
+    /// Tries a left row with each of `rights`, and sets the `marks` of those that fit, as far as there are marks; `true` if no
+    /// further partner matters.
+    pub async fn pair_each(
+        &self,
+        left: &[Value],
+        rights: &[Row],
+        marks: &mut [bool],
+        any: &mut Matched,
+        out: &mut Vec<Row>,
+        context: &mut Context<'_>,
+    ) -> Result<bool> {
+        for (place, right) in rights.iter().enumerate() {
+            let mut matched = Matched::default();
+            let enough = self.pair(left, right, &mut matched, out, context).await?;
+            any.0 |= matched.0;
+            if let Some(mark) = marks.get_mut(place) {
+                *mark |= matched.0;
+            }
+            if enough {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Whether right rows without a partner come out.
+    pub fn keeps_right(&self) -> bool {
+        matches!(self.kind, JoinKind::Right | JoinKind::Full)
+    }
+
     /// All partners of a left row have been tried.
     pub fn finish(&self, mut left: Row, matched: &Matched, out: &mut Vec<Row>) {
         match (self.kind, matched.0) {
@@ -69,23 +101,11 @@ impl Pairing<'_> {
 
     /// A right row without partner, if the kind of join wants it.
     pub fn lonely_right(&self, left_width: usize, right: &[Value], out: &mut Vec<Row>) {
-        if matches!(self.kind, JoinKind::Right | JoinKind::Full) {
+        if self.keeps_right() {
             let mut row = vec![Value::Null; left_width];
             row.extend_from_slice(right);
             out.push(row);
         }
-    }
-}
-
-impl Matched {
-    /// Forgets; returns what was.
-    pub fn take(&mut self) -> bool {
-        std::mem::take(&mut self.0)
-    }
-
-    /// Whether a partner was found.
-    pub fn is_set(&self) -> bool {
-        self.0
     }
 }
 
@@ -94,19 +114,28 @@ pub struct NestedLoop {
     tree: Arc<Tree>,
     left: Operator,
     /// Left rows that have no partners yet.
-    rows: std::vec::IntoIter<Row>,
-    right: Option<Vec<Row>>,
-    right_matched: Vec<bool>,
+    rows: VecDeque<Row>,
+    /// The right rows of a join that is not lateral, and for one that keeps them without a partner, whether each has found one.
+    right: Option<(RowBuffer, Vec<bool>)>,
+    /// The right rows that the first left row has met; behind the last left row, those that were looked at once more.
+    met: (usize, Matched),
     left_done: bool,
-    memory: Option<MemoryCharge>,
+    lateral: Subquery,
+    size: BatchSize,
 }
 
 impl NestedLoop {
     /// A join at its beginning.
     pub fn new(tree: Arc<Tree>) -> NestedLoop {
-        let left = Operator::new(&tree.inputs[0]);
-        let rows = Vec::new().into_iter();
-        NestedLoop { tree, left, rows, right: None, right_matched: Vec::new(), left_done: false, memory: None }
+        let (left, lateral) = (Operator::new(&tree.inputs[0]), Subquery::new(&tree.inputs[1], usize::MAX));
+        let (rows, met, size) = Default::default();
+        NestedLoop { tree, left, rows, right: None, met, left_done: false, lateral, size }
+    }
+
+    /// See `Operator::expect`.
+    pub fn expect(&mut self, rows: usize) {
+        self.size = BatchSize::beginning_at(rows);
+        self.left.expect(rows);
     }
 
     /// The next rows.
@@ -116,77 +145,76 @@ impl NestedLoop {
         let right_width = tree.inputs[1].types.len();
         let pairing = Pairing { kind: *kind, filter: filter.as_ref(), right_width };
         if !lateral && self.right.is_none() {
-            let memory = self.memory.insert(context.reserve("a join"));
-            let rows = Operator::new(&tree.inputs[1]).collect_into(memory, context).await?;
-            self.right_matched = vec![false; rows.len()];
-            self.right = Some(rows);
-        }
-        let mut out = Vec::new();
-        while out.len() < BATCH {
-            if let Some(row) = self.rows.next() {
-                super::give_way().await;
-                if *lateral {
-                    self.lateral(&pairing, row, &mut out, context).await?;
-                } else {
-                    self.pair_all(&pairing, row, &mut out, context).await?;
-                }
-            } else if self.left_done || !out.is_empty() {
-                break;
-            } else if let Some(batch) = self.left.next(context).await? {
-                self.rows = batch.into_iter();
-            } else {
-                self.left_done = true;
-                for (row, matched) in self.right.iter().flatten().zip(&self.right_matched) {
-                    if !matched {
-                        pairing.lonely_right(tree.inputs[0].types.len(), row, &mut out);
-                    }
+            let (mut input, mut rows) = (Operator::new(&tree.inputs[1]), RowBuffer::new(context.env, "a join"));
+            while let Some(batch) = input.next(context).await? {
+                for row in batch {
+                    rows.push(row).await?;
                 }
             }
+            let marks = vec![false; if pairing.keeps_right() { rows.count() } else { 0 }];
+            self.right = Some((rows, marks));
         }
+        let mut out = Vec::new();
+        while out.is_empty() || (out.len() < self.size.0 && !self.rows.is_empty()) {
+            super::give_way().await;
+            if self.left_done {
+                if !self.lonely_rights(&pairing, &mut out).await? {
+                    break;
+                }
+            } else if self.rows.is_empty() {
+                let batch = self.left.next(context).await?;
+                self.left_done = batch.is_none();
+                self.rows = batch.unwrap_or_default().into();
+            } else if *lateral {
+                self.join_lateral(&pairing, &mut out, context).await?;
+            } else {
+                self.join_first(&pairing, &mut out, context).await?;
+            }
+        }
+        self.size.take();
         Ok(super::some_rows(out))
     }
 
-    async fn pair_all(
-        &mut self,
-        pairing: &Pairing<'_>,
-        left: Row,
-        out: &mut Vec<Row>,
-        context: &mut Context<'_>,
-    ) -> Result<()> {
-        let mut any = Matched::default();
-        for (place, right) in self.right.iter().flatten().enumerate() {
-            let mut matched = Matched::default();
-            let enough = pairing.pair(&left, right, &mut matched, out, context).await?;
-            if matched.take() {
-                any.0 = true;
-                self.right_matched[place] = true;
-            }
-            if enough {
-                break;
-            }
+    /// Tries the first left row with the next right rows.
+    async fn join_first(&mut self, pairing: &Pairing<'_>, out: &mut Vec<Row>, context: &mut Context<'_>) -> Result<()> {
+        let (Some((right, marks)), Some(left)) = (&mut self.right, self.rows.front()) else { return Ok(()) };
+        let (at, matched) = &mut self.met;
+        let (rows, marks) = (right.read(*at).await?, marks.get_mut(*at..).unwrap_or_default());
+        let enough = pairing.pair_each(left, &rows, marks, matched, out, context).await?;
+        *at += rows.len();
+        if enough || *at == right.count() {
+            let (_, matched) = std::mem::take(&mut self.met);
+            pairing.finish(self.rows.pop_front().unwrap_or_default(), &matched, out);
         }
-        pairing.finish(left, &any, out);
         Ok(())
     }
 
-    /// Runs the right side anew with the left row outside.
-    async fn lateral(
+    /// Looks among the next right rows for those without a partner; `false` if there are no more.
+    async fn lonely_rights(&mut self, pairing: &Pairing<'_>, out: &mut Vec<Row>) -> Result<bool> {
+        let at = &mut self.met.0;
+        let Some((right, marks)) = self.right.as_ref().filter(|(_, marks)| *at < marks.len()) else { return Ok(false) };
+        let rows = right.read(*at).await?;
+        for (row, _) in rows.iter().zip(&marks[*at..]).filter(|(_, matched)| !**matched) {
+            pairing.lonely_right(self.tree.inputs[0].types.len(), row, out);
+        }
+        *at += rows.len();
+        Ok(true)
+    }
+
+    /// Runs the right side anew for the next left rows.
+    async fn join_lateral(
         &mut self,
         pairing: &Pairing<'_>,
-        left: Row,
         out: &mut Vec<Row>,
         context: &mut Context<'_>,
     ) -> Result<()> {
-        context.env.outer.push(left.clone());
-        let right = context.collect(&self.tree.inputs[1]).await;
-        context.env.outer.pop();
-        let mut matched = Matched::default();
-        for right in &right? {
-            if pairing.pair(&left, right, &mut matched, out, context).await? {
-                break;
-            }
+        let outer: Vec<&Row> = self.rows.iter().take(self.lateral.at_once(self.size.0)).collect();
+        let results = self.lateral.run(&outer, context).await?;
+        for rights in results {
+            let (left, mut matched) = (self.rows.pop_front().unwrap_or_default(), Matched::default());
+            pairing.pair_each(&left, &rights, &mut [], &mut matched, out, context).await?;
+            pairing.finish(left, &matched, out);
         }
-        pairing.finish(left, &matched, out);
         Ok(())
     }
 }

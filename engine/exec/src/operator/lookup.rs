@@ -1,71 +1,165 @@
-//! Join with rows found by keys made from the left row: a batch of gets when the key is whole, a scan per left row
-//! otherwise.
+//! Join with rows found by keys made from the left rows, a batch of keys at a time.
+//!
+//! ```text
+//!   a whole unique key   get_many    one request for each range
+//!   a part of a key      scan_many   the same; a key with more partners than a page holds goes on alone
+//!   a secondary index    then one get_many for the rows of all keys
+//! ```
+//! Batches begin at the number of rows that a LIMIT above expects, and double.
+//!
+//! Invariant: rows come out in the order of the left ones.
 
 use super::super::keys::{IndexLayout, ScanLayout};
-use super::super::memory::{LISTED, MemoryCharge};
+use super::super::memory::{HASHED, MemoryCharge};
 use super::super::program::{Step, Tree};
 use super::super::{Context, Row};
-use super::Operator;
+use super::batching::is_unanswered;
 use super::join::{Matched, Pairing};
-use super::scan::{lock_request, read_entries, take_row};
+use super::scan::{entry_rows, lock_request, take_row};
+use super::{BATCH, BatchSize, Operator};
+use ahash::RandomState;
 use bytes::Bytes;
-use quorate_planner::plan::Scan;
+use quorate_planner::plan::{JoinKind, Scan};
+use quorate_storage::Span;
+use quorate_txn::Page;
 use quorate_types::Value;
 use quorate_types::error::Result;
-use std::collections::BTreeMap;
+use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
+
+/// Keys of the first batch at least: fewer would cost the same request.
+const LEAST_KEYS: usize = 16;
+/// Index entries whose rows are held at a time.
+const PAGE: usize = 4 * BATCH;
+
+/// Partners by their key; the order of iteration is never used.
+pub(super) type Found = HashMap<Vec<u8>, Partners, RandomState>;
+
+/// The first partners of a key.
+#[derive(Default)]
+pub(super) struct Partners {
+    pub rows: Vec<Row>,
+    /// The entries of the others.
+    rest: Option<Span>,
+}
 
 /// State of a lookup join.
 pub struct Lookup {
     tree: Arc<Tree>,
     left: Operator,
+    /// Left rows that are not joined yet, each with its key unless that has a NULL.
+    pending: VecDeque<(Row, Option<Vec<u8>>)>,
+    size: BatchSize,
+    found: Found,
+    memory: Option<MemoryCharge>,
+    /// The entries that the first pending row has yet to meet, if it has met some.
+    begun: Option<(Span, Matched)>,
 }
 
 impl Lookup {
     /// A join at its beginning.
     pub fn new(tree: Arc<Tree>) -> Lookup {
-        let left = Operator::new(&tree.inputs[0]);
-        Lookup { tree, left }
+        let (left, found) = (Operator::new(&tree.inputs[0]), Found::with_hasher(RandomState::with_seeds(1, 2, 3, 4)));
+        Lookup { tree, left, pending: VecDeque::new(), size: BatchSize::default(), found, memory: None, begun: None }
+    }
+
+    /// See `Operator::expect`.
+    pub fn expect(&mut self, rows: usize) {
+        self.size = BatchSize::beginning_at(rows.max(LEAST_KEYS));
+        self.left.expect(rows);
     }
 
     /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let tree = self.tree.clone();
-        let Step::LookupJoin { scan, layout, kind, filter } = &tree.step else { return Ok(None) };
+        let Step::LookupJoin { scan, layout, kind, filter, .. } = &tree.step else { return Ok(None) };
         let pairing = Pairing { kind: *kind, filter: filter.as_ref(), right_width: layout.width };
-        while let Some(left) = self.left.next(context).await? {
-            let mut keys = Vec::with_capacity(left.len());
-            for row in &left {
-                keys.push(lookup_key(scan, &layout.index, row, context)?);
+        let one_suffices = matches!(kind, JoinKind::Semi | JoinKind::Anti) && filter.is_none() && scan.filter.is_none();
+        let table = TableSide { scan, layout, one_suffices };
+        let mut out = Vec::new();
+        loop {
+            if let Some((span, matched)) = self.begun.take() {
+                let partners = table.read_spans(vec![span], context).await?.pop().unwrap_or_default();
+                self.begun = join_first(&mut self.pending, &pairing, &partners, matched, &mut out, context).await?;
             }
-            let whole = scan.spans.first().is_some_and(|span| span.equal.len() == layout.index.columns.len());
-            let mut memory = context.reserve("a join");
-            let found = if whole && layout.is_primary {
-                fetch_points(scan, layout, &keys, context).await?
-            } else {
-                fetch_spans(scan, layout, &keys, &mut memory, context).await?
-            };
-            context.env.facts.state.activity.scanned(scan, keys.len(), found.values().map(Vec::len).sum());
-            let mut out = Vec::new();
-            for (row, key) in left.into_iter().zip(&keys) {
-                let partners = key.as_ref().and_then(|key| found.get(key)).map_or(&[][..], Vec::as_slice);
-                let before = out.len();
-                let mut matched = Matched::default();
-                for partner in partners {
-                    if pairing.pair(&row, partner, &mut matched, &mut out, context).await? {
-                        break;
-                    }
-                }
-                pairing.finish(row, &matched, &mut out);
-                // The contents of long values are shared with the rows that were joined.
-                memory.grow((out.len() - before) * (LISTED + tree.types.len() * size_of::<Value>()))?;
+            let none = Partners::default();
+            while self.begun.is_none() && out.len() < BATCH {
+                let Some((_, key)) = self.pending.front() else { break };
+                let Some(partners) = key.as_ref().map_or(Some(&none), |key| self.found.get(key)) else { break };
+                let matched = Matched::default();
+                self.begun = join_first(&mut self.pending, &pairing, partners, matched, &mut out, context).await?;
             }
             if !out.is_empty() {
                 return Ok(Some(out));
             }
+            if self.pending.is_empty() {
+                let Some(batch) = self.left.next(context).await? else {
+                    self.found.clear();
+                    self.memory = None;
+                    return Ok(None);
+                };
+                for row in batch {
+                    let key = lookup_key(scan, &layout.index, &row, context)?;
+                    self.pending.push_back((row, key));
+                }
+            } else if self.begun.is_none() {
+                self.look_up(&table, context).await?;
+            }
         }
-        Ok(None)
     }
+
+    /// Finds the partners of the next pending rows, at least of the first.
+    async fn look_up(&mut self, table: &TableSide<'_>, context: &mut Context<'_>) -> Result<()> {
+        self.found.clear();
+        let mut keys = Vec::new();
+        for key in self.pending.iter().take(self.size.take()).filter_map(|(_, key)| key.as_ref()) {
+            if !self.found.contains_key(key) {
+                self.found.insert(key.clone(), Partners::default());
+                keys.push(key.clone());
+            }
+        }
+        let partners = if table.is_unique() {
+            table.read_points(&keys, context).await?
+        } else {
+            table.read_spans(keys.iter().map(|key| Span::prefix(key)).collect(), context).await?
+        };
+        let rows = partners.iter().map(|partners| partners.rows.len()).sum();
+        context.env.facts.state.activity.scanned(table.scan, partners.len(), rows);
+        if partners.len() < keys.len() {
+            self.size = BatchSize::beginning_at(partners.len());
+        }
+        let memory = self.memory.insert(context.reserve("a join"));
+        let mut partners = partners.into_iter();
+        for key in keys {
+            if let Some(partners) = partners.next() {
+                memory.grow(HASHED + key.len())?;
+                memory.charge_rows(&partners.rows)?;
+                self.found.insert(key, partners);
+            } else {
+                self.found.remove(&key);
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Joins the first pending row with `partners`, and takes it off unless it has to meet more.
+async fn join_first(
+    pending: &mut VecDeque<(Row, Option<Vec<u8>>)>,
+    pairing: &Pairing<'_>,
+    partners: &Partners,
+    mut matched: Matched,
+    out: &mut Vec<Row>,
+    context: &mut Context<'_>,
+) -> Result<Option<(Span, Matched)>> {
+    let Some((row, key)) = pending.pop_front() else { return Ok(None) };
+    let enough = pairing.pair_each(&row, &partners.rows, &mut [], &mut matched, out, context).await?;
+    if let Some(rest) = partners.rest.as_ref().filter(|_| !enough) {
+        pending.push_front((row, key));
+        return Ok(Some((rest.clone(), matched)));
+    }
+    pairing.finish(row, &matched, out);
+    Ok(None)
 }
 
 /// The key made from a left row; `None` if a value is NULL.
@@ -75,61 +169,79 @@ fn lookup_key(scan: &Scan, index: &IndexLayout, row: &[Value], context: &Context
     Ok((!values.iter().any(Value::is_null)).then(|| index.prefix_key(&values)))
 }
 
-type Found = BTreeMap<Vec<u8>, Vec<Row>>;
-
-fn distinct(keys: &[Option<Vec<u8>>]) -> Vec<Vec<u8>> {
-    let mut distinct: Vec<Vec<u8>> = keys.iter().flatten().cloned().collect();
-    distinct.sort();
-    distinct.dedup();
-    distinct
+/// The table of a lookup join.
+struct TableSide<'p> {
+    scan: &'p Scan,
+    layout: &'p ScanLayout,
+    /// Only the existence of an entry matters.
+    one_suffices: bool,
 }
 
-async fn fetch_points(
-    scan: &Scan,
-    layout: &ScanLayout,
-    keys: &[Option<Vec<u8>>],
-    context: &mut Context<'_>,
-) -> Result<Found> {
-    let keys = distinct(keys);
-    let mut found = Found::new();
-    if keys.is_empty() {
-        return Ok(found);
+impl TableSide<'_> {
+    /// Whether a key of the join is the whole key of an entry.
+    fn is_unique(&self) -> bool {
+        let (index, spans) = (&self.layout.index, &self.scan.spans);
+        let is_whole = spans.first().is_some_and(|span| span.equal.len() == index.columns.len());
+        is_whole && (self.layout.is_primary || (index.unique && !index.deferrable))
     }
-    let values = context.txn.get_many_columns(&keys, lock_request(scan.lock), &layout.used).await?;
-    for (key, value) in keys.into_iter().zip(values) {
-        let Some(value) = value else { continue };
-        if let Some(row) = take_row(scan, layout, (&key, &value), context).await? {
-            found.insert(key, vec![row]);
+
+    /// The partner of each key.
+    async fn read_points(&self, keys: &[Vec<u8>], context: &mut Context<'_>) -> Result<Vec<Partners>> {
+        let (scan, layout) = (self.scan, self.layout);
+        let mut rows = Vec::with_capacity(keys.len());
+        if !layout.is_primary {
+            let values = context.get_rows(keys, None, &None).await?;
+            let mut pages = Vec::with_capacity(keys.len());
+            for (key, value) in keys.iter().zip(values) {
+                let pairs = Vec::from_iter(value.map(|value| (Bytes::copy_from_slice(key), value)));
+                pages.push(Page { pairs, resume: None });
+            }
+            return self.rows_of(pages, context).await;
         }
+        let values = context.get_rows(keys, lock_request(scan.lock), &layout.used).await?;
+        context.count_entries(values.iter().flatten().count());
+        for (key, value) in keys.iter().zip(values) {
+            let row = match value {
+                Some(value) => take_row(scan, layout, (key, &value), context).await?,
+                None => None,
+            };
+            rows.push(Partners { rows: Vec::from_iter(row), rest: None });
+        }
+        Ok(rows)
     }
-    Ok(found)
-}
 
-async fn fetch_spans(
-    scan: &Scan,
-    layout: &ScanLayout,
-    keys: &[Option<Vec<u8>>],
-    memory: &mut MemoryCharge,
-    context: &mut Context<'_>,
-) -> Result<Found> {
-    let mut found = Found::new();
-    for key in distinct(keys) {
+    /// The first partners in each of the first spans; of one span at least.
+    async fn read_spans(&self, spans: Vec<Span>, context: &mut Context<'_>) -> Result<Vec<Partners>> {
+        let (scan, layout) = (self.scan, self.layout);
         let lock = if layout.is_primary && scan.filter.is_none() { lock_request(scan.lock) } else { None };
-        let mut next = Some(quorate_storage::Span::prefix(&key));
-        let mut pairs: Vec<(Bytes, Bytes)> = Vec::new();
-        while let Some(span) = next {
-            let request = quorate_txn::Scan { reverse: scan.reverse, lock, ..quorate_txn::Scan::all(span) };
-            let used = if layout.is_primary { &layout.used } else { &None };
-            let page = context.txn.scan_columns(request, used).await?;
-            memory.grow(page.pairs.iter().map(|(key, value)| key.len() + value.len() + LISTED).sum())?;
-            pairs.extend(page.pairs);
-            next = page.resume;
+        let limit = Some(if self.one_suffices && scan.lock.is_none() { 1 } else { PAGE as u64 });
+        let request = |span| quorate_txn::Scan { span, limit, reverse: scan.reverse, lock, looks_only: false };
+        let requests: Vec<quorate_txn::Scan> = spans.into_iter().map(request).collect();
+        let used = if layout.is_primary { &layout.used } else { &None };
+        let (mut pages, mut entries) = (Vec::new(), 0);
+        for page in context.scan_pages(&requests, used).await? {
+            if entries >= PAGE || is_unanswered(&page) {
+                break;
+            }
+            entries += page.pairs.len();
+            pages.push(page);
         }
-        if !pairs.is_empty() {
-            let rows = read_entries(scan, layout, pairs, context).await?;
-            memory.charge_rows(&rows)?;
-            found.insert(key, rows);
-        }
+        self.rows_of(pages, context).await
     }
-    Ok(found)
+
+    /// The rows of the entries of each page, which are fetched together.
+    async fn rows_of(&self, pages: Vec<Page>, context: &mut Context<'_>) -> Result<Vec<Partners>> {
+        let (mut pairs, mut ends) = (Vec::new(), Vec::with_capacity(pages.len()));
+        for page in pages {
+            ends.push((page.pairs.len(), page.resume));
+            pairs.extend(page.pairs);
+        }
+        context.count_entries(pairs.len());
+        let mut rows = entry_rows(self.scan, self.layout, pairs, context).await?.into_iter();
+        let mut all = Vec::with_capacity(ends.len());
+        for (count, rest) in ends {
+            all.push(Partners { rows: rows.by_ref().take(count).flatten().collect(), rest });
+        }
+        Ok(all)
+    }
 }

@@ -5,6 +5,8 @@
 //!   row-wise   rowwise.rs (filter, project, limit), project_set.rs (set-returning functions)
 //!   joins      join.rs (nested loop), hash_join.rs, lookup.rs, probe.rs (for subqueries)
 //!   whole      sort.rs, aggregate.rs, set.rs (distinct, append, set operations), apply.rs, window/
+//!   batches    spans.rs (IN on an index), subquery.rs and batching.rs (correlated subqueries, LATERAL)
+//!   spilling   sorted_join.rs (hash joins), groups.rs (aggregations); the other operators spill in their own files
 //!   WITH       spool.rs (rows that several scans read), recursive.rs
 //! ```
 //! The call between them is in pull.rs.
@@ -13,6 +15,8 @@
 
 mod aggregate;
 mod apply;
+mod batching;
+mod groups;
 mod hash_join;
 mod join;
 mod leaf;
@@ -26,7 +30,10 @@ mod rowwise;
 mod scan;
 mod set;
 mod sort;
+mod sorted_join;
+mod spans;
 mod spool;
+mod subquery;
 mod window;
 
 use super::program::{Step, Tree};
@@ -38,6 +45,7 @@ use quorate_types::error::Result;
 use quorate_types::stack;
 use std::sync::Arc;
 
+pub use batching::Batching;
 pub use hash_join::{Hashed, Table, table};
 pub use sort::{SORTED, compare_keys, sorted};
 pub use spool::Spool;
@@ -47,7 +55,13 @@ const BATCH: usize = 1_024;
 
 /// An operator with its inputs.
 #[derive(quorate_derive::SendSync)]
-pub struct Operator(State);
+pub struct Operator {
+    state: State,
+    /// See [`Tree::origin`].
+    origin: usize,
+    /// Under EXPLAIN ANALYZE: it has been pulled.
+    is_begun: bool,
+}
 
 enum State {
     Scan(Box<scan::ScanOperator>),
@@ -73,7 +87,7 @@ enum State {
 /// Operators own those below them.
 impl Drop for Operator {
     fn drop(&mut self) {
-        let state = std::mem::replace(&mut self.0, State::Gone);
+        let state = std::mem::replace(&mut self.state, State::Gone);
         stack::deeper(|| drop(state));
     }
 }
@@ -81,12 +95,24 @@ impl Drop for Operator {
 impl Operator {
     /// The operator of a tree, at its beginning.
     pub fn new(tree: &Arc<Tree>) -> Operator {
-        stack::deeper(|| Operator(State::new(tree)))
+        stack::deeper(|| Operator { state: State::new(tree), origin: tree.origin, is_begun: false })
     }
 
     /// The next rows; `None` at the end.
     pub fn next<'s>(&'s mut self, context: &'s mut Context<'_>) -> Pull<'s> {
-        Pull::new(match &mut self.0 {
+        if context.env.profile.is_none() {
+            return self.pull(context);
+        }
+        Pull::new(Box::pin(async move {
+            let entered = context.enter(self.origin, !std::mem::replace(&mut self.is_begun, true));
+            let rows = self.pull(context).await;
+            context.leave(entered, rows.iter().flatten().map(Vec::len).sum());
+            rows
+        }))
+    }
+
+    fn pull<'s>(&'s mut self, context: &'s mut Context<'_>) -> Pull<'s> {
+        Pull::new(match &mut self.state {
             State::Scan(operator) => boxed(|| operator.next(context)),
             State::Leaf(operator) => boxed(|| async move {
                 give_way().await;
@@ -113,12 +139,27 @@ impl Operator {
     /// Tells an operator that has not begun which values in a place of its rows matter: others may be missing. Only
     /// scans of system tables listen.
     pub fn ask_for(&mut self, slot: usize, values: &[Value]) {
-        match &mut self.0 {
+        match &mut self.state {
             State::Leaf(leaf) => leaf.ask_for(slot, values),
             State::Rowwise(filter) => filter.ask_for(slot, values),
             State::HashJoin(join) => join.ask_for(slot, values),
             _ => {}
         }
+    }
+
+    /// Tells an operator that has not begun that only so many of its first rows may be wanted, so that it reads little ahead.
+    pub fn expect(&mut self, rows: usize) {
+        stack::deeper(|| match &mut self.state {
+            _ if rows >= BATCH => {}
+            State::Scan(scan) => scan.expect(rows),
+            State::Rowwise(operator) => operator.expect(rows),
+            State::Gate(gate) => gate.expect(rows),
+            State::NestedLoop(join) => join.expect(rows),
+            State::HashJoin(join) => join.expect(rows),
+            State::Lookup(join) => join.expect(rows),
+            State::Apply(apply) => apply.expect(rows),
+            _ => {}
+        });
     }
 
     /// All rows that are left, charged to `held`.
@@ -167,6 +208,27 @@ impl State {
             Step::Window(_) => State::Window(Box::new(window::WindowOperator::new(own))),
             Step::Apply(..) => State::Apply(Box::new(apply::Apply::new(own))),
         }
+    }
+}
+
+/// The number of rows for which an operator reads at a time. It doubles from batch to batch, up to [`BATCH`].
+struct BatchSize(usize);
+
+impl Default for BatchSize {
+    fn default() -> BatchSize {
+        BatchSize(BATCH)
+    }
+}
+
+impl BatchSize {
+    fn beginning_at(rows: usize) -> BatchSize {
+        BatchSize(rows.clamp(1, BATCH))
+    }
+
+    fn take(&mut self) -> usize {
+        let size = self.0;
+        self.0 = (2 * size).min(BATCH);
+        size
     }
 }
 

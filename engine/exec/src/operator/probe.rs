@@ -63,8 +63,11 @@ impl Probe {
             Next::Pass => None,
             Next::Ask(kept) => Some(kept),
             Next::Make => {
-                let made = by_key(input(), keys, context).await?;
-                context.env.kept.keep_relation(part, made)
+                // A relation that serves all runs must not wait for the batch of one.
+                let batching = context.env.batching.take();
+                let made = by_key(input(), keys, context).await;
+                context.env.batching = batching;
+                context.env.kept.keep_relation(part, made?)
             }
         };
         Ok(match kept {

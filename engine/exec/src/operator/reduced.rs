@@ -92,6 +92,7 @@ impl Evaluation {
             Reduced::Piece { output, pairs } => {
                 context.env.facts.job.read(pairs as usize);
                 context.env.facts.state.activity.scanned(scan, 0, pairs as usize);
+                context.count_entries(pairs as usize);
                 return Ok(Some(match grouping.filter(|_| *aggregates) {
                     Some(grouping) => Batch::Groups(pushdown::groups(&output, grouping)?),
                     None => Batch::Rows(passed_rows(scan, layout, &output, context).await?),

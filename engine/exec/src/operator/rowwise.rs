@@ -27,6 +27,11 @@ impl Rowwise {
         Rowwise { tree, input, rest: Vec::new().into_iter(), failed: None, is_volatile: None }
     }
 
+    /// See `Operator::expect`.
+    pub fn expect(&mut self, rows: usize) {
+        self.input.expect(rows);
+    }
+
     /// Passes on which values matter; see `Operator::ask_for`.
     pub fn ask_for(&mut self, slot: usize, values: &[Value]) {
         match &self.tree.step {
@@ -106,6 +111,11 @@ impl Gate {
         Gate { tree, input, is_open: false }
     }
 
+    /// See `Operator::expect`.
+    pub fn expect(&mut self, rows: usize) {
+        self.input.expect(rows);
+    }
+
     /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let Step::Gate(condition) = &self.tree.step else { return Ok(None) };
@@ -141,6 +151,7 @@ impl Limit {
             none => {
                 let skip = count(offset.as_ref(), "OFFSET", context)?.unwrap_or(0);
                 let (skip, left) = none.insert((skip, count(limit.as_ref(), "LIMIT", context)?.unwrap_or(u64::MAX)));
+                self.input.expect(usize::try_from(skip.saturating_add(*left)).unwrap_or(usize::MAX));
                 (skip, left)
             }
         };

@@ -4,6 +4,7 @@
 //!   point, primary      get                       one request
 //!   points              get_many                  one request per range
 //!   spans, primary      scan                      page by page; long ones at the leaseholders (reduced.rs)
+//!   many spans          scan_many                 one request per range (spans.rs)
 //!   secondary           scan, then get_many       unless the entry holds all that is needed
 //! ```
 //! Locks: a primary scan without residual filter locks in the read itself. Otherwise rows are read first and those that
@@ -19,8 +20,9 @@ use super::super::keys::{ScanLayout, elementwise, point_key, scan_spans};
 use super::super::program::{Step, Tree};
 use super::super::{Context, Row};
 use super::reduced::{Batch, Evaluation};
-use super::some_rows;
 use super::sort::{SORTED, sorted};
+use super::spans::read_spans;
+use super::{BATCH, some_rows};
 use bytes::Bytes;
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::fragment::Grouping;
@@ -32,7 +34,7 @@ use quorate_types::error::{Error, Result, SqlState};
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-/// Entries of the first page of a scan without limit; doubled from page to page.
+/// Entries of the first page of a scan without limit; at least doubled from page to page.
 const FIRST_PAGE: u64 = 256;
 /// The least entries of a first page if there is a limit and a row has to be fetched for each.
 const FIRST_FETCHES: u64 = 16;
@@ -50,6 +52,8 @@ pub struct ScanOperator {
     started: bool,
     left: Option<u64>,
     page: u64,
+    /// Spans that are read at a time.
+    width: usize,
     /// Keys of rows that passed the filter and are to be locked.
     found: std::vec::IntoIter<Vec<u8>>,
     /// Rows that are wanted at first.
@@ -72,11 +76,18 @@ impl ScanOperator {
             started: false,
             left: None,
             page: FIRST_PAGE,
+            width: BATCH,
             found: Vec::new().into_iter(),
             first: None,
             returned: 0,
             evaluation: Evaluation::Gateway(0),
         }
+    }
+
+    /// See `Operator::expect`.
+    pub fn expect(&mut self, rows: usize) {
+        self.page = (rows as u64).clamp(FIRST_FETCHES, FIRST_PAGE);
+        self.width = rows.max(1);
     }
 
     /// The next rows.
@@ -139,6 +150,7 @@ impl ScanOperator {
             if self.left == Some(0) {
                 return Ok(None);
             }
+            self.width = self.width.min(self.left.map_or(BATCH, |left| left as usize));
         }
         if let Some(first) = &scan.first {
             self.first = context.env.look(first, &[])?.as_i64().map(|first| first.max(1) as u64);
@@ -169,7 +181,8 @@ impl ScanOperator {
         let spans = elementwise(&scan.spans, context.env)?;
         if let [span] = &*spans {
             let Some(key) = point_key(&layout.index, span, context.env)? else { return Ok(Vec::new()) };
-            let value = context.txn.get_columns(&key, lock, &layout.used).await?;
+            let value = context.get_row(&key, lock, &layout.used).await?;
+            context.count_entries(usize::from(value.is_some()));
             context.env.facts.state.activity.scanned(scan, 1, usize::from(value.is_some()));
             let Some(value) = value else { return Ok(Vec::new()) };
             return Ok(take_row(scan, layout, (&key, &value), context).await?.into_iter().collect());
@@ -183,7 +196,8 @@ impl ScanOperator {
         if scan.reverse {
             keys.reverse();
         }
-        let values = context.txn.get_many_columns(&keys, lock, &layout.used).await?;
+        let values = context.get_rows(&keys, lock, &layout.used).await?;
+        context.count_entries(values.iter().flatten().count());
         context.env.facts.state.activity.scanned(scan, keys.len(), values.iter().flatten().count());
         let mut rows = Vec::with_capacity(values.len());
         for (key, value) in keys.iter().zip(values) {
@@ -240,10 +254,21 @@ impl ScanOperator {
         let looks_only = lock.is_none() && skips_locked(scan);
         let request = quorate_txn::Scan { span, limit: Some(limit), reverse: scan.reverse, lock, looks_only };
         let used = if layout.is_primary { &layout.used } else { &None };
-        let page = context.txn.scan_columns(request, used).await?;
+        // A scan that locks only its first rows must not look ahead.
+        let locks_few = scan.lock.is_some() && (self.at_once().is_some() || skips_locked(scan));
+        let page = if self.spans.is_empty() || locks_few {
+            context.scan_page(request, used).await?
+        } else {
+            let is_limited = self.left.is_some() || self.page < FIRST_PAGE;
+            let entries = if is_limited { limit } else { MAX_PAGE };
+            let (request, size) =
+                (quorate_txn::Scan { limit: Some(entries), ..request }, (&mut self.width, entries as usize));
+            boxed(|| read_spans(request, &mut self.spans, size, used, context)).await?
+        };
+        context.count_entries(page.pairs.len());
         let bytes: usize = page.pairs.iter().map(|(_, value)| value.len()).sum();
         let fitting = (MAX_PAGE_BYTES * page.pairs.len() as u64).checked_div(bytes as u64).unwrap_or(MAX_PAGE);
-        self.page = (self.page * 2).min(fitting).clamp(1, MAX_PAGE);
+        self.page = (self.page * if self.page < FIRST_PAGE { 4 } else { 2 }).min(fitting).clamp(1, MAX_PAGE);
         context.env.facts.job.read(page.pairs.len());
         context.env.facts.state.activity.scanned(scan, 0, page.pairs.len());
         self.evaluation.count(page.pairs.len(), page.resume.is_some());
@@ -304,25 +329,46 @@ pub async fn read_entries(
     pairs: Vec<(Bytes, Bytes)>,
     context: &mut Context<'_>,
 ) -> Result<Vec<Row>> {
+    Ok(entry_rows(scan, layout, pairs, context).await?.into_iter().flatten().collect())
+}
+
+/// The same with one place for each entry.
+pub(super) async fn entry_rows(
+    scan: &Scan,
+    layout: &ScanLayout,
+    pairs: Vec<(Bytes, Bytes)>,
+    context: &mut Context<'_>,
+) -> Result<Vec<Option<Row>>> {
+    let mut rows = Vec::with_capacity(pairs.len());
     if let Some(parts) = &layout.covering {
-        let mut rows = Vec::with_capacity(pairs.len());
         for (key, suffix) in pairs {
             let row = layout.decode_entry(parts, &key, &suffix)?;
-            if passes(scan, &row, context).await? {
-                rows.push(row);
-            }
+            rows.push(passes(scan, &row, context).await?.then_some(row));
         }
         return Ok(rows);
     }
     let locks = locks_rows(scan, context);
-    let pairs = stored_rows(scan, layout, pairs, locks && scan.filter.is_none(), context).await?;
+    let mut stored = stored_pairs(scan, layout, pairs, locks && scan.filter.is_none(), context).await?;
     if locks && scan.filter.is_some() {
-        let keys = passing_keys(scan, layout, pairs, context).await?;
-        return lock_rows(scan, layout, &keys, context).await;
+        let (mut places, mut keys) = (Vec::new(), Vec::new());
+        for (place, pair) in stored.iter_mut().enumerate() {
+            if let Some((key, value)) = pair.take()
+                && passes(scan, &layout.decode_row(&value)?, context).await?
+            {
+                places.push(place);
+                keys.push(key.to_vec());
+            }
+        }
+        let values = context.txn.get_many_columns(&keys, lock_request(scan.lock), &layout.used).await?;
+        for ((place, key), value) in places.into_iter().zip(keys).zip(values) {
+            stored[place] = value.map(|value| (Bytes::from(key), value));
+        }
     }
-    let mut rows = Vec::with_capacity(pairs.len());
-    for (key, value) in pairs {
-        rows.extend(take_row(scan, layout, (&key, &value), context).await?);
+    for pair in stored {
+        rows.push(match pair {
+            Some((key, value)) => take_row(scan, layout, (&key, &value), context).await?,
+            None => None,
+        });
     }
     Ok(rows)
 }
@@ -335,25 +381,31 @@ async fn stored_rows(
     locks: bool,
     context: &mut Context<'_>,
 ) -> Result<Vec<(Bytes, Bytes)>> {
-    if layout.is_primary {
-        return Ok(pairs);
+    Ok(stored_pairs(scan, layout, pairs, locks, context).await?.into_iter().flatten().collect())
+}
+
+/// The same with one place for each entry; `None` for a row that is skipped.
+async fn stored_pairs(
+    scan: &Scan,
+    layout: &ScanLayout,
+    pairs: Vec<(Bytes, Bytes)>,
+    locks: bool,
+    context: &mut Context<'_>,
+) -> Result<Vec<Option<(Bytes, Bytes)>>> {
+    if layout.is_primary || pairs.is_empty() {
+        return Ok(pairs.into_iter().map(Some).collect());
     }
     let keys = pairs.iter().map(|(_, entry)| layout.row_key(entry)).collect::<Result<Vec<_>>>()?;
     let values = if !locks && skips_locked(scan) {
         context.txn.look_at_many(&keys, &layout.used).await?
     } else {
         let lock = if locks { lock_request(scan.lock) } else { None };
-        context.txn.get_many_columns(&keys, lock, &layout.used).await?
+        context.get_rows(&keys, lock, &layout.used).await?
     };
-    let mut found = Vec::with_capacity(values.len());
-    for (key, value) in keys.into_iter().zip(values) {
-        match value {
-            Some(value) => found.push((Bytes::from(key), value)),
-            None if skips_locked(scan) => {}
-            None => return Err(Error::new(SqlState::DATA_CORRUPTED, "an index entry has no row")),
-        }
+    if values.contains(&None) && !skips_locked(scan) {
+        return Err(Error::new(SqlState::DATA_CORRUPTED, "an index entry has no row"));
     }
-    Ok(found)
+    Ok(keys.into_iter().zip(values).map(|(key, value)| value.map(|value| (Bytes::from(key), value))).collect())
 }
 
 /// Keys of the rows that pass the filter.

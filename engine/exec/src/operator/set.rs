@@ -1,106 +1,180 @@
 //! DISTINCT, UNION ALL, UNION, EXCEPT and INTERSECT. Rows count as equal if none of their values is distinct.
+//!
+//! A table counts the rows of the right side, and those that have come out. When it passes its share of the memory, its counts
+//! and all further rows are sorted on disk, and the same rule decides with one count at a time.
 
 use super::super::memory::{HASHED, MemoryCharge};
 use super::super::program::{Step, Tree};
+use super::super::spill::{RowSorter, SortedRows};
 use super::super::{Context, Row};
 use super::hash_join::{Table, table};
 use super::{Operator, some_rows};
+use quorate_net::runtime::boxed;
 use quorate_planner::plan::{Expr, SetOperation};
 use quorate_types::Value;
 use quorate_types::error::Result;
 use quorate_types::interrupt;
 use std::sync::Arc;
 
+const PURPOSE: &str = "distinct rows";
+/// The lowest bit of the number of a spilled record: set for a count, clear for the place of a row.
+const COUNT: u64 = 1;
+
 /// State of a set operator.
 pub struct Set {
     tree: Arc<Tree>,
     inputs: Vec<Operator>,
     current: usize,
+    /// The side whose rows are only counted, until it has been read.
+    right: Option<Operator>,
     seen: Table<usize>,
     last: Option<Vec<Value>>,
-    prepared: bool,
     memory: Option<MemoryCharge>,
+    spilled: Option<SortedRows>,
+}
+
+/// Decides whether a row comes out. DISTINCT and UNION are an EXCEPT without a right side.
+#[derive(Clone, Copy)]
+struct Rule {
+    intersects: bool,
+    all: bool,
+}
+
+impl Rule {
+    fn of(step: &Step) -> Option<Rule> {
+        match step {
+            Step::Distinct(None) | Step::SetOp(SetOperation::Union, _) => Some(Rule { intersects: false, all: false }),
+            Step::SetOp(operation, all) => Some(Rule { intersects: *operation == SetOperation::Intersect, all: *all }),
+            _ => None,
+        }
+    }
+
+    /// The count of equal right rows is used up by the left ones. Without ALL, a row comes out once: EXCEPT by adding it to the
+    /// count, INTERSECT by taking all of it.
+    fn passes(self, count: &mut usize) -> bool {
+        let has_partner = *count > 0;
+        *count = if self.all { count.saturating_sub(1) } else { usize::from(!self.intersects) };
+        has_partner == self.intersects
+    }
 }
 
 impl Set {
     /// An operator at its beginning.
     pub fn new(tree: Arc<Tree>) -> Set {
-        let inputs = tree.inputs.iter().map(Operator::new).collect();
-        Set { tree, inputs, current: 0, seen: table(), last: None, prepared: false, memory: None }
+        let mut inputs: Vec<Operator> = tree.inputs.iter().map(Operator::new).collect();
+        let has_right = matches!(tree.step, Step::SetOp(SetOperation::Except | SetOperation::Intersect, _));
+        let right = if has_right { inputs.pop() } else { None };
+        Set { tree, inputs, current: 0, right, seen: table(), last: None, memory: None, spilled: None }
     }
 
     /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let tree = self.tree.clone();
-        if let Step::SetOp(SetOperation::Except | SetOperation::Intersect, _) = &tree.step
-            && !std::mem::replace(&mut self.prepared, true)
-        {
-            while let Some(batch) = self.inputs[1].next(context).await? {
-                for row in batch {
-                    interrupt::turn(1).await?;
-                    if let Some(count) = self.seen.get_mut(&row) {
-                        *count += 1;
-                    } else {
-                        self.charge(&row, context)?;
-                        self.seen.insert(row, 1);
-                    }
+        let rule = Rule::of(&tree.step);
+        loop {
+            if let Some(rule) = rule.filter(|_| self.memory.as_ref().is_some_and(MemoryCharge::must_spill)) {
+                self.spilled = Some(boxed(|| self.spill(rule, context)).await?);
+            }
+            if let Some(spilled) = &mut self.spilled {
+                return spilled.next_batch().await;
+            }
+            if let Some(right) = &mut self.right {
+                match right.next(context).await? {
+                    Some(batch) => self.count(batch, context)?,
+                    None => self.right = None,
                 }
-            }
-            self.inputs.truncate(1);
-        }
-        while let Some(input) = self.inputs.get_mut(self.current) {
-            let Some(mut batch) = input.next(context).await? else {
-                self.current += 1;
                 continue;
-            };
-            let seen = self.seen.len();
-            match &tree.step {
-                Step::Distinct(Some(on)) => self.first_of_each(on, &mut batch, context)?,
-                Step::Distinct(None) | Step::SetOp(SetOperation::Union, _) => batch.retain(|row| self.is_new(row)),
-                Step::SetOp(operation, all) => batch.retain(|row| self.survives(*operation, *all, row)),
-                _ => {}
             }
-            // Where rows are remembered, they are those that come out.
-            if self.seen.len() > seen {
-                batch.iter().try_for_each(|row| self.charge(row, context))?;
+            let Some(mut batch) = self.next_input(context).await? else {
+                (self.seen, self.memory) = (table(), None);
+                return Ok(None);
+            };
+            match (&tree.step, rule) {
+                (Step::Distinct(Some(on)), _) => self.first_of_each(on, &mut batch, context)?,
+                (_, Some(rule)) => batch = self.passing(rule, batch, context)?,
+                _ => {}
             }
             if let Some(rows) = some_rows(batch) {
                 return Ok(Some(rows));
             }
         }
+    }
+
+    async fn next_input(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
+        while let Some(input) = self.inputs.get_mut(self.current) {
+            if let Some(batch) = input.next(context).await? {
+                return Ok(Some(batch));
+            }
+            self.current += 1;
+        }
         Ok(None)
     }
 
-    fn charge(&mut self, row: &Row, context: &Context<'_>) -> Result<()> {
-        self.memory.get_or_insert_with(|| context.reserve("distinct rows")).charge(row, HASHED)
+    fn count(&mut self, batch: Vec<Row>, context: &Context<'_>) -> Result<()> {
+        for row in batch {
+            match self.seen.get_mut(&row) {
+                Some(count) => *count += 1,
+                None => self.remember(row, context)?,
+            }
+        }
+        Ok(())
     }
 
-    fn is_new(&mut self, row: &Row) -> bool {
-        if self.seen.contains_key(row) {
-            return false;
+    fn passing(&mut self, rule: Rule, batch: Vec<Row>, context: &Context<'_>) -> Result<Vec<Row>> {
+        let mut passed = Vec::new();
+        for row in batch {
+            let mut new = 0;
+            if rule.passes(self.seen.get_mut(&row).unwrap_or(&mut new)) {
+                if new > 0 {
+                    self.remember(row.clone(), context)?;
+                }
+                passed.push(row);
+            }
         }
-        self.seen.insert(row.clone(), 1).is_none()
+        Ok(passed)
     }
 
-    /// Counts of the right side are used up by the left rows. Without ALL, a row comes out once: EXCEPT by adding what
-    /// came out to the right side, INTERSECT by taking it out.
-    fn survives(&mut self, operation: SetOperation, all: bool, row: &Row) -> bool {
-        let count = self.seen.get_mut(row);
-        match (operation, all, count) {
-            (SetOperation::Except, true, Some(count)) if *count > 0 => {
-                *count -= 1;
-                false
-            }
-            (SetOperation::Except, true, _) => true,
-            (SetOperation::Except, false, None) => self.seen.insert(row.clone(), 1).is_none(),
-            (SetOperation::Except, false, Some(_)) => false,
-            (_, true, Some(count)) if *count > 0 => {
-                *count -= 1;
-                true
-            }
-            (_, false, Some(count)) => std::mem::take(count) > 0,
-            _ => false,
+    fn remember(&mut self, row: Row, context: &Context<'_>) -> Result<()> {
+        self.memory.get_or_insert_with(|| context.reserve(PURPOSE)).charge(&row, HASHED)?;
+        self.seen.insert(row, 1);
+        Ok(())
+    }
+
+    /// All rows that have yet to come out. The sort is stable, so the counts of a key come before its rows.
+    async fn spill(&mut self, rule: Rule, context: &mut Context<'_>) -> Result<SortedRows> {
+        let mut sorter = RowSorter::new(context.env, PURPOSE);
+        // The sorter is charged only when the table has gone, so the table's order decides nothing.
+        for (row, count) in std::mem::replace(&mut self.seen, table()) {
+            interrupt::turn(1).await?;
+            sorter.push(&[&row[..]], (count as u64) << 1 | COUNT, &[])?;
         }
+        self.memory = None;
+        if let Some(mut right) = self.right.take() {
+            while let Some(batch) = right.next(context).await? {
+                batch.iter().try_for_each(|row| sorter.push(&[&row[..]], 1 << 1 | COUNT, &[]))?;
+                sorter.make_room().await?;
+            }
+        }
+        let mut place = 0u64;
+        while let Some(batch) = self.next_input(context).await? {
+            for row in batch {
+                sorter.push(&[&row[..]], place << 1, &[&row[..]])?;
+                sorter.make_room().await?;
+                place += 1;
+            }
+        }
+        let (mut sorted, mut passed) = (sorter.finish().await?, RowSorter::new(context.env, PURPOSE));
+        while let Some(key) = sorted.key().map(<[u8]>::to_vec) {
+            let mut count = 0;
+            while let Some((number, row)) = sorted.take(&key).await? {
+                if number & COUNT != 0 {
+                    count += (number >> 1) as usize;
+                } else if rule.passes(&mut count) {
+                    passed.push_at(number, &row).await?;
+                }
+            }
+        }
+        passed.finish().await
     }
 
     /// DISTINCT ON: the input is sorted by the expressions.

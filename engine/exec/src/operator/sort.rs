@@ -1,9 +1,12 @@
-//! ORDER BY. With a limit, only the rows that can come out are kept.
+//! ORDER BY. With a limit, only the rows that can come out are kept. Rows that pass the share of the memory are sorted
+//! on disk (`spill`).
 
 use super::super::memory::{LISTED, MemoryCharge};
 use super::super::program::{Step, Tree};
+use super::super::spill::{RowSorter, SortedRows};
 use super::super::{Context, Row};
-use super::{Operator, some_rows};
+use super::{BATCH, Operator, some_rows};
+use quorate_net::runtime::boxed;
 use quorate_planner::plan::SortKey;
 use quorate_types::Value;
 use quorate_types::error::Result;
@@ -19,9 +22,18 @@ pub const SORTED: usize = 3 * LISTED;
 /// State of a sort.
 pub struct Sort {
     tree: Arc<Tree>,
-    done: bool,
-    /// Kept until the next call, when the operator above is done with the rows.
-    memory: Option<MemoryCharge>,
+    output: Option<Output>,
+}
+
+/// The sorted rows that have yet to come out.
+enum Output {
+    Memory {
+        rows: std::vec::IntoIter<Keyed>,
+        _memory: MemoryCharge,
+    },
+    /// With the number of rows that are still wanted.
+    Disk(SortedRows, usize),
+    Done,
 }
 
 type Keyed = (Vec<Value>, Row);
@@ -29,43 +41,95 @@ type Keyed = (Vec<Value>, Row);
 impl Sort {
     /// An operator at its beginning.
     pub fn new(tree: Arc<Tree>) -> Sort {
-        Sort { tree, done: false, memory: None }
+        Sort { tree, output: None }
     }
 
-    /// All rows, in order.
+    /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let Step::Sort(keys, limit) = &self.tree.step else { return Ok(None) };
-        if std::mem::replace(&mut self.done, true) {
-            self.memory = None;
-            return Ok(None);
-        }
-        let limit = match limit {
-            Some(limit) => context.env.look(limit, &[])?.as_i64().and_then(|limit| usize::try_from(limit).ok()),
-            None => None,
-        };
-        let mut input = Operator::new(&self.tree.inputs[0]);
-        let memory = self.memory.insert(context.reserve("a sort"));
-        let mut rows: Vec<Keyed> = Vec::new();
-        while let Some(batch) = input.next(context).await? {
-            for row in batch {
-                interrupt::turn(1).await?;
-                let values: Row = keys.iter().map(|key| context.env.eval(&key.expr, &row)).collect::<Result<_>>()?;
-                memory.charge(values.iter().chain(&row), SORTED)?;
-                rows.push((values, row));
+        let output = match &mut self.output {
+            Some(output) => output,
+            none => {
+                let limit = match limit {
+                    Some(limit) => context.env.look(limit, &[])?.as_i64().and_then(|limit| usize::try_from(limit).ok()),
+                    None => None,
+                };
+                let input = Operator::new(&self.tree.inputs[0]);
+                none.insert(sort(input, keys, limit.unwrap_or(usize::MAX), context).await?)
             }
-            if let Some(limit) = limit
-                && rows.len() > limit.saturating_mul(2).max(1_024)
-            {
+        };
+        let batch: Vec<Row> = match output {
+            Output::Memory { rows, .. } => rows.by_ref().take(BATCH).map(|(_, row)| row).collect(),
+            Output::Disk(rows, wanted) => {
+                let mut batch = rows.next_batch().await?.unwrap_or_default();
+                batch.truncate(*wanted);
+                *wanted -= batch.len();
+                batch
+            }
+            Output::Done => Vec::new(),
+        };
+        if batch.is_empty() {
+            *output = Output::Done;
+        }
+        Ok(some_rows(batch))
+    }
+}
+
+/// The first `limit` rows of `input` in the order of `keys`.
+async fn sort(mut input: Operator, keys: &[SortKey], limit: usize, context: &mut Context<'_>) -> Result<Output> {
+    let (mut memory, mut rows) = (context.reserve("a sort"), Vec::<Keyed>::new());
+    while let Some(batch) = input.next(context).await? {
+        let mut batch = batch.into_iter();
+        while let Some(row) = batch.next() {
+            interrupt::turn(1).await?;
+            let values = key_values(keys, &row, context)?;
+            memory.charge(values.iter().chain(&row), SORTED)?;
+            rows.push((values, row));
+            if rows.len() > limit.saturating_mul(2) && (rows.len() > BATCH || memory.must_spill()) {
                 rows = sorted(rows, keys).await?;
                 rows.truncate(limit);
                 memory.clear();
                 rows.iter().try_for_each(|(values, row)| memory.charge(values.iter().chain(row), SORTED))?;
             }
+            if memory.must_spill() {
+                let rest = (batch.collect(), input);
+                return Ok(Output::Disk(boxed(|| on_disk((rows, memory), rest, keys, context)).await?, limit));
+            }
         }
-        rows = sorted(rows, keys).await?;
-        rows.truncate(limit.unwrap_or(usize::MAX));
-        Ok(some_rows(rows.into_iter().map(|(_, row)| row).collect()))
     }
+    rows = sorted(rows, keys).await?;
+    rows.truncate(limit);
+    Ok(Output::Memory { rows: rows.into_iter(), _memory: memory })
+}
+
+/// Sorts the rows that were kept, and behind them a batch and the rest of the input.
+async fn on_disk(
+    (kept, memory): (Vec<Keyed>, MemoryCharge),
+    (batch, mut input): (Vec<Row>, Operator),
+    keys: &[SortKey],
+    context: &mut Context<'_>,
+) -> Result<SortedRows> {
+    let mut sorter = RowSorter::new(context.env, "a sort");
+    drop(memory);
+    for (values, row) in kept {
+        interrupt::turn(1).await?;
+        sorter.push_ordered(keys, &values, &row)?;
+        sorter.make_room().await?;
+    }
+    let mut next = Some(batch);
+    while let Some(batch) = next {
+        for row in batch {
+            interrupt::turn(1).await?;
+            sorter.push_ordered(keys, &key_values(keys, &row, context)?, &row)?;
+            sorter.make_room().await?;
+        }
+        next = input.next(context).await?;
+    }
+    sorter.finish().await
+}
+
+fn key_values(keys: &[SortKey], row: &[Value], context: &Context<'_>) -> Result<Vec<Value>> {
+    keys.iter().map(|key| context.env.eval(&key.expr, row)).collect()
 }
 
 /// The list in the order of `keys`; what is equal stays as it was. Gives way in between, however long the list is.

@@ -1,5 +1,6 @@
 //! The rows of a WITH query that several scans read. It runs once, and only as far as one of them has read.
 
+use super::super::spill::RowBuffer;
 use super::super::{Context, Row};
 use super::{BATCH, Operator, some_rows};
 use quorate_planner::plan::CteId;
@@ -8,7 +9,10 @@ use quorate_types::error::{Error, Result};
 /// A WITH query under way.
 #[derive(Default)]
 pub struct Spool {
-    rows: Vec<Row>,
+    /// The rows of one that has changed a table, which its statement has charged.
+    given: Vec<Row>,
+    /// The rows of any other so far.
+    read: Option<Box<RowBuffer>>,
     /// `None` before the first row and after the last.
     source: Option<Operator>,
     is_complete: bool,
@@ -17,13 +21,13 @@ pub struct Spool {
 impl Spool {
     /// Rows that are all there.
     pub fn of(rows: Vec<Row>) -> Spool {
-        Spool { rows, source: None, is_complete: true }
+        Spool { given: rows, read: None, source: None, is_complete: true }
     }
 
     /// Drops the rows of a query that has failed.
     pub fn forget_if_broken(&mut self) {
         if self.source.is_none() && !self.is_complete {
-            self.rows.clear();
+            self.read = None;
         }
     }
 }
@@ -32,17 +36,27 @@ impl Spool {
 pub async fn read(cte: CteId, skip: usize, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
     let missing = || Error::internal("a plan names a WITH query that it has not");
     let spool = context.ctes.get_mut(cte.0).ok_or_else(missing)?;
-    if skip >= spool.rows.len() && !spool.is_complete {
+    if skip >= spool.read.as_ref().map_or(0, |rows| rows.count()) && !spool.is_complete {
         let tree = context.program.ctes.get(cte.0).ok_or_else(missing)?;
         let mut source = spool.source.take().unwrap_or_else(|| Operator::new(tree));
-        match source.next(context).await? {
-            Some(batch) => {
-                context.env.memory.charge_rows(&batch)?;
-                context.ctes[cte.0].rows.extend(batch);
-                context.ctes[cte.0].source = Some(source);
-            }
-            None => context.ctes[cte.0].is_complete = true,
+        // The query outlives the run of a subquery that reads it, so it must not wait for that run's batch.
+        let batching = context.env.batching.take();
+        let batch = source.next(context).await;
+        context.env.batching = batching;
+        let spool = &mut context.ctes[cte.0];
+        let Some(batch) = batch? else {
+            spool.is_complete = true;
+            return Ok(None);
+        };
+        let rows = spool.read.get_or_insert_with(|| Box::new(RowBuffer::new(context.env, "the rows of a statement")));
+        for row in &batch {
+            rows.push(row.clone()).await?;
         }
+        spool.source = Some(source);
+        return Ok(Some(batch));
     }
-    Ok(some_rows(context.ctes[cte.0].rows.iter().skip(skip).take(BATCH).cloned().collect()))
+    Ok(some_rows(match &spool.read {
+        Some(rows) => rows.read(skip).await?.into_owned(),
+        None => spool.given.iter().skip(skip).take(BATCH).cloned().collect(),
+    }))
 }

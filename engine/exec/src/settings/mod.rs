@@ -57,6 +57,10 @@ pub struct Derived {
     pub is_replica: bool,
     /// `row_security` is off.
     pub refuses_policies: bool,
+    /// Bytes that an operator holds before it spills; 0 leaves that to the node.
+    pub operator_memory: usize,
+    /// Bytes that the session may spill.
+    pub temp_file_limit: Option<usize>,
     /// `txn_token`
     pub txn_token: bool,
     /// `search_path`, as written: `$user` is not replaced yet.
@@ -121,6 +125,8 @@ impl Settings {
                 commit_protocol: CommitProtocol::Auto,
                 is_replica: false,
                 refuses_policies: false,
+                operator_memory: 0,
+                temp_file_limit: None,
                 txn_token: false,
                 search_path: vec!["$user".into(), "public".into()],
                 read_only: false,
@@ -310,6 +316,8 @@ impl Settings {
             "commit_protocol" => self.derived.commit_protocol = commit_protocol(&value),
             "row_security" => self.derived.refuses_policies = value == "off",
             "session_replication_role" => self.derived.is_replica = value == "replica",
+            "operator_memory" => self.derived.operator_memory = bytes(&value).unwrap_or(0),
+            "temp_file_limit" => self.derived.temp_file_limit = bytes(&value),
             "txn_token" => self.derived.txn_token = value == "on",
             "search_path" => self.derived.search_path = split_names(&value),
             "default_transaction_read_only" => self.derived.read_only = value == "on",
@@ -319,6 +327,11 @@ impl Settings {
         }
         Ok(())
     }
+}
+
+/// A size whose unit is the kilobyte; `None` for -1.
+fn bytes(value: &str) -> Option<usize> {
+    Unit::Kilobytes.read(value).ok().filter(|size| *size >= 0.0).map(|size| (size * 1_024.0) as usize)
 }
 
 fn milliseconds(value: &str) -> u64 {

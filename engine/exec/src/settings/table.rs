@@ -367,6 +367,13 @@ pub const DEFINITIONS: &[Definition] = &[
         Unit::Blocks,
         "Sets the least table of a parallel scan.",
     ),
+    size(
+        "operator_memory",
+        "0",
+        (0, MAX),
+        Unit::Kilobytes,
+        "Sets the memory of a sort, join or grouping before it spills to disk; 0 is a quarter of the node's.",
+    ),
     define(
         "optimizer",
         "on",

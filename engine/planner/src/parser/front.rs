@@ -430,12 +430,13 @@ fn explain_option(cursor: &mut Cursor<'_>, options: &mut ExplainOptions) -> Resu
         "verbose" => options.verbose = on,
         "costs" => options.no_costs = !on,
         "txn" => options.txn = on,
-        "summary" | "timing" | "buffers" | "settings" | "wal" if !on => {}
-        "summary" | "timing" => {}
+        "summary" => options.no_summary = !on,
+        "timing" => options.no_timing = !on,
+        "buffers" | "settings" | "wal" if !on => {}
         "buffers" | "settings" | "wal" => {
             return Err(Error::unsupported(
                 format!("EXPLAIN option {} is not supported", name.to_uppercase()),
-                "Supported are ANALYZE, VERBOSE, COSTS and TXN.",
+                "Supported are ANALYZE, VERBOSE, COSTS, TIMING, SUMMARY and TXN.",
             ));
         }
         _ => {

@@ -299,6 +299,10 @@ pub struct ExplainOptions {
     pub verbose: bool,
     /// Leave out row estimates (`COSTS OFF`).
     pub no_costs: bool,
+    /// Leave out the times of operators (`TIMING OFF`).
+    pub no_timing: bool,
+    /// Leave out the totals below the plan (`SUMMARY OFF`).
+    pub no_summary: bool,
     /// Show how the transaction would commit.
     pub txn: bool,
     /// JSON rather than lines.

@@ -10,6 +10,7 @@
 //!
 //! The operators are collected first, then written as lines or as JSON (`explain_json`).
 
+use super::actual::{self, Actual, Actuals};
 use super::explain_json;
 use super::fragment::{Fragment, Grouping};
 use super::show::{Names, show, show_index_condition};
@@ -29,16 +30,32 @@ pub(super) struct Entry {
     pub rows: Option<f64>,
     /// `Filter`, `Output`, ... with their texts.
     pub facts: Vec<(&'static str, Vec<String>)>,
+    /// Names its node, if it has one.
+    pub origin: Option<usize>,
+    /// The figures of EXPLAIN ANALYZE.
+    pub actual: Option<Actual>,
 }
 
 /// The lines of EXPLAIN for a plan.
 pub fn explain(plan: &Plan, options: ExplainOptions) -> Vec<String> {
-    explain_run(plan, options, &[])
+    explain_run(plan, options, None, &[])
 }
 
 /// The same, with what was measured while it ran.
-pub fn explain_run(plan: &Plan, options: ExplainOptions, measured: &[(&'static str, String)]) -> Vec<String> {
+pub fn explain_run(
+    plan: &Plan,
+    options: ExplainOptions,
+    actuals: Option<&Actuals>,
+    measured: &[(&'static str, String)],
+) -> Vec<String> {
     let mut entries = plan.room.provide(|| entries(plan, options));
+    for (place, entry) in entries.iter_mut().enumerate() {
+        let origin = entry.origin.or((place == 0).then_some(actual::STATEMENT));
+        entry.actual = actuals.zip(origin).map(|(actuals, origin)| {
+            let actual = actuals.get(&origin).cloned().unwrap_or_default();
+            Actual { times: actual.times.filter(|_| !options.no_timing), ..actual }
+        });
+    }
     if options.json {
         // Subqueries that run before the plan are shown inside of it.
         let own = entries.iter().skip(1).take_while(|entry| entry.depth > 0).count();
@@ -52,11 +69,13 @@ pub fn explain_run(plan: &Plan, options: ExplainOptions, measured: &[(&'static s
             depth => format!("{}->  ", " ".repeat(6 * (depth - 1) + 2)),
         };
         let rows = entry.rows.map(|rows| format!("  (rows={rows:.0})")).unwrap_or_default();
-        lines.push(format!("{indent}{}{rows}", entry.name));
+        let actual = entry.actual.as_ref().map(|actual| format!(" {}", actual.headline())).unwrap_or_default();
+        lines.push(format!("{indent}{}{rows}{actual}", entry.name));
         let indent = if entry.depth == 0 { 2 } else { 6 * entry.depth + 2 };
         lines.extend(
             entry.facts.iter().map(|(name, texts)| format!("{}{name}: {}", " ".repeat(indent), texts.join(", "))),
         );
+        lines.extend(entry.actual.iter().flat_map(Actual::lines).map(|line| format!("{}{line}", " ".repeat(indent))));
     }
     lines.extend(measured.iter().map(|(name, value)| format!("{name}: {value}")));
     lines
@@ -118,7 +137,7 @@ impl Text {
     fn line(&mut self, depth: usize, name: impl Into<String>) {
         let name = name.into();
         let parts = vec![("Node Type", name.clone())];
-        self.entries.push(Entry { depth, name, parts, rows: None, facts: Vec::new() });
+        self.entries.push(Entry { depth, name, parts, rows: None, facts: Vec::new(), origin: None, actual: None });
     }
 
     /// A fact about the last operator.
@@ -136,6 +155,7 @@ impl Text {
         self.line(depth, name);
         if let Some(entry) = self.entries.last_mut() {
             entry.rows = (!self.options.no_costs).then_some(node.rows);
+            entry.origin = Some(actual::origin(node));
         }
     }
 

@@ -42,6 +42,16 @@ fn write_node(entry: &Entry, below: &[Entry], level: usize, out: &mut String) {
         begin_field("Plan Rows", level + 1, out);
         out.push_str(&format!("{rows:.0}"));
     }
+    if let Some(actual) = &entry.actual {
+        for (name, number) in actual.fields() {
+            begin_field(name, level + 1, out);
+            out.push_str(&number);
+        }
+        for (name, text) in &actual.remarks {
+            begin_field(name, level + 1, out);
+            write_json_string(text, out);
+        }
+    }
     for (name, texts) in &entry.facts {
         begin_field(name, level + 1, out);
         let is_list = LISTS.contains(name);

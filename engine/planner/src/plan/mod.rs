@@ -16,6 +16,7 @@
 //! Invariant: a plan depends on the catalog version it was made for, the types of its parameters, and nothing else,
 //! so that it may be cached and shared by sessions.
 
+pub mod actual;
 pub mod bound;
 pub mod ddl;
 pub mod dml;

@@ -1,20 +1,24 @@
 //! The rows of a partition that a call sees from each row.
 
+use super::partition::first_not;
 use super::{Env, Partition};
-use quorate_planner::plan::Window;
 use quorate_planner::plan::window::{Frame, FrameBound, FrameUnits};
+use quorate_planner::plan::{Expr, Window};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Value, arith};
+use std::cell::Cell;
 use std::cmp::Ordering;
 use std::ops::Range;
 
 /// A frame with the values of its offsets.
-pub struct Frames {
+pub struct Frames<'p> {
     units: FrameUnits,
     start: Edge,
     end: Edge,
-    /// Of RANGE with an offset: the key of each row.
-    keys: Vec<Value>,
+    /// Of RANGE with an offset: the key of a row.
+    key: Option<&'p Expr>,
+    /// The last start and the last end that were found by that key.
+    found: [Cell<usize>; 2],
     /// The rows whose key is not NULL.
     known: Range<usize>,
     descending: bool,
@@ -26,36 +30,42 @@ enum Edge {
     Offset { distance: Value, is_preceding: bool },
 }
 
-impl Frames {
-    pub fn new(frame: &Frame, window: &Window, partition: &Partition, env: &Env) -> Result<Frames> {
-        let keys = frame.key.iter().flat_map(|key| partition.rows.iter().map(move |row| env.eval(key, row)));
-        let keys: Vec<Value> = keys.collect::<Result<_>>()?;
-        let first = keys.iter().take_while(|key| key.is_null()).count();
+impl<'p> Frames<'p> {
+    pub fn new(frame: &'p Frame, window: &Window, partition: &Partition<'_>, env: &Env) -> Result<Frames<'p>> {
+        let mut known = 0..0;
+        if let Some(key) = &frame.key {
+            // NULLs lie at one of the ends.
+            let is_null = |place: usize| partition.eval(key, place, env).map(|value| value.is_null());
+            let (begins_null, count) = (is_null(0)?, partition.count());
+            let border = first_not(0..count, count, |place| Ok(is_null(place)? == begins_null))?;
+            known = if begins_null { border..count } else { 0..border };
+        }
         Ok(Frames {
             units: frame.units,
-            start: Edge::new(&frame.start, "starting", &partition.rows[0], env)?,
-            end: Edge::new(&frame.end, "ending", &partition.rows[0], env)?,
-            known: first..first + keys[first..].partition_point(|key| !key.is_null()),
-            keys,
+            start: partition.rows.look(0, |row| Edge::new(&frame.start, "starting", row, env))?,
+            end: partition.rows.look(0, |row| Edge::new(&frame.end, "ending", row, env))?,
+            key: frame.key.as_ref(),
+            found: Default::default(),
+            known,
             descending: window.order.first().is_some_and(|key| key.descending),
         })
     }
 
     /// The frame of a row; it may be empty.
-    pub fn of(&self, place: usize, partition: &Partition, env: &Env) -> Result<Range<usize>> {
+    pub fn of(&self, place: usize, partition: &Partition<'_>, env: &Env) -> Result<Range<usize>> {
         let start = self.edge(&self.start, false, place, partition, env)?;
         Ok(start..self.edge(&self.end, true, place, partition, env)?.max(start))
     }
 
     /// The first row of the frame, or with `is_end` the first one behind it.
-    fn edge(&self, edge: &Edge, is_end: bool, place: usize, partition: &Partition, env: &Env) -> Result<usize> {
+    fn edge(&self, edge: &Edge, is_end: bool, place: usize, partition: &Partition<'_>, env: &Env) -> Result<usize> {
         let steps = match edge {
-            Edge::Unbounded => return Ok(if is_end { partition.rows.len() } else { 0 }),
+            Edge::Unbounded => return Ok(if is_end { partition.count() } else { 0 }),
             Edge::Offset { distance, is_preceding } if self.units != FrameUnits::Range => {
                 i128::from(distance.as_i64().unwrap_or(0)) * if *is_preceding { -1 } else { 1 }
             }
             Edge::Offset { distance, is_preceding } if self.known.contains(&place) => {
-                return self.by_value(&self.keys[place], distance, *is_preceding, is_end, env);
+                return self.by_value(place, (distance, *is_preceding), is_end, partition, env);
             }
             // No other key is within any distance of NULL.
             Edge::Current | Edge::Offset { .. } => 0,
@@ -63,12 +73,23 @@ impl Frames {
         let moved =
             |from: usize, most: usize| (from as i128 + steps + i128::from(is_end)).clamp(0, most as i128) as usize;
         Ok(match self.units {
-            FrameUnits::Rows => moved(place, partition.rows.len()),
-            _ => partition.starts[moved(partition.groups[place], partition.starts.len() - 1)],
+            FrameUnits::Rows => moved(place, partition.count()),
+            _ if steps == 0 && is_end => partition.peers(place).end,
+            _ if steps == 0 => partition.peers(place).start,
+            _ => partition.start(moved(partition.group(place), partition.groups)),
         })
     }
 
-    fn by_value(&self, own: &Value, distance: &Value, is_preceding: bool, is_end: bool, env: &Env) -> Result<usize> {
+    fn by_value(
+        &self,
+        place: usize,
+        (distance, is_preceding): (&Value, bool),
+        is_end: bool,
+        partition: &Partition<'_>,
+        env: &Env,
+    ) -> Result<usize> {
+        let key_at = |place: usize| self.key.map_or(Ok(Value::Null), |key| partition.eval(key, place, env));
+        let own = &key_at(place)?;
         let is_less = is_preceding != self.descending;
         let limit =
             match if is_less { arith::sub(own, distance, &env.types) } else { arith::add(own, distance, &env.types) } {
@@ -94,7 +115,9 @@ impl Frames {
             let order = if self.descending { by_size.reverse() } else { by_size };
             if is_end { order.is_le() } else { order.is_lt() }
         };
-        Ok(self.known.start + self.keys[self.known.clone()].partition_point(comes_before))
+        let found = &self.found[usize::from(is_end)];
+        found.set(first_not(self.known.clone(), found.get(), |place| Ok(comes_before(&key_at(place)?)))?);
+        Ok(found.get())
     }
 }
 

@@ -11,32 +11,32 @@ use quorate_types::error::{Error, Result, SqlState};
 /// A call under way in one partition.
 pub struct Function<'p> {
     call: &'p WindowCall,
-    frames: Frames,
+    frames: Frames<'p>,
     sliding: Option<Sliding<'p>>,
 }
 
 impl<'p> Function<'p> {
-    pub fn new(call: &'p WindowCall, window: &Window, partition: &Partition, env: &Env) -> Result<Function<'p>> {
+    pub fn new(call: &'p WindowCall, window: &Window, partition: &Partition<'_>, env: &Env) -> Result<Function<'p>> {
         Ok(Function { call, frames: Frames::new(&call.frame, window, partition, env)?, sliding: None })
     }
 
     /// The value for a row. Rows are asked for in their order.
-    pub fn value(&mut self, place: usize, partition: &Partition, env: &Env) -> Result<Value> {
+    pub fn value(&mut self, place: usize, partition: &Partition<'_>, env: &Env) -> Result<Value> {
         use WindowFunction as W;
-        let (call, rows) = (self.call, &partition.rows);
+        let (call, rows) = (self.call, partition.count());
         let arg = |number: usize, place: usize| {
-            call.args.get(number).map_or(Ok(Value::Null), |arg| env.eval(arg, &rows[place]))
+            call.args.get(number).map_or(Ok(Value::Null), |arg| partition.eval(arg, place, env))
         };
         let first_arg = |place: Option<usize>| place.map_or(Ok(Value::Null), |place| arg(0, place));
         let from_one = |count: usize| Value::Int8(count as i64 + 1);
         Ok(match &call.function {
             W::RowNumber => from_one(place),
             W::Rank => from_one(partition.peers(place).start),
-            W::DenseRank => from_one(partition.groups[place]),
-            W::PercentRank => Value::Float8(partition.peers(place).start as f64 / (rows.len() - 1).max(1) as f64),
-            W::CumeDist => Value::Float8(partition.peers(place).end as f64 / rows.len() as f64),
+            W::DenseRank => from_one(partition.group(place)),
+            W::PercentRank => Value::Float8(partition.peers(place).start as f64 / (rows - 1).max(1) as f64),
+            W::CumeDist => Value::Float8(partition.peers(place).end as f64 / rows as f64),
             W::Ntile => match positive(&arg(0, 0)?, "ntile", SqlState::INVALID_ARGUMENT_FOR_NTILE_FUNCTION)? {
-                Some(buckets) => Value::Int4(bucket(place, rows.len(), buckets) as i32 + 1),
+                Some(buckets) => Value::Int4(bucket(place, rows, buckets) as i32 + 1),
                 None => Value::Null,
             },
             W::Lag | W::Lead => {
@@ -44,7 +44,7 @@ impl<'p> Function<'p> {
                 let Some(steps) = steps else { return Ok(Value::Null) };
                 let other = place as i64 + if call.function == W::Lag { -steps } else { steps };
                 match usize::try_from(other) {
-                    Ok(other) if other < rows.len() => arg(0, other)?,
+                    Ok(other) if other < rows => arg(0, other)?,
                     _ => arg(2, place)?,
                 }
             }
@@ -58,7 +58,7 @@ impl<'p> Function<'p> {
             }
             W::Aggregate(aggregate) => {
                 let frame = self.frames.of(place, partition, env)?;
-                self.sliding.get_or_insert_with(|| Sliding::new(aggregate, env)).value(frame, rows, env)?
+                self.sliding.get_or_insert_with(|| Sliding::new(aggregate, env)).value(frame, partition.rows, env)?
             }
         })
     }

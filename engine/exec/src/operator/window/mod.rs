@@ -1,6 +1,8 @@
-//! Window functions. The input is sorted; one partition at a time is kept, and each call makes a column for it.
+//! Window functions. The input is sorted; one partition at a time is kept, on disk if it is large, and each call makes a column
+//! for it.
 //!
 //! ```text
+//!   partition.rs   rows by their places, and groups of peers
 //!   functions.rs   ranks, and values of other rows
 //!   frame.rs       the rows that a call sees from each row
 //!   sliding.rs     aggregates over frames
@@ -8,20 +10,25 @@
 
 mod frame;
 mod functions;
+mod partition;
 mod sliding;
 
 use super::super::env::Env;
 use super::super::eval::same;
-use super::super::memory::{LISTED, MemoryCharge};
+use super::super::memory::MemoryCharge;
 use super::super::program::{Step, Tree};
+use super::super::spill::RowBuffer;
 use super::super::{Context, Row};
 use super::{Operator, some_rows};
-use quorate_planner::plan::{Expr, Window};
+use functions::Function;
+use partition::{Partition, replace_keys};
+use quorate_planner::plan::Window;
 use quorate_types::Value;
 use quorate_types::error::Result;
 use quorate_types::interrupt;
-use std::ops::Range;
 use std::sync::Arc;
+
+const PURPOSE: &str = "a window";
 
 /// State of a window.
 pub struct WindowOperator {
@@ -29,8 +36,10 @@ pub struct WindowOperator {
     input: Operator,
     /// Rows that are read but lie beyond the partitions so far.
     ahead: std::vec::IntoIter<Row>,
-    /// The partition whose end has not been seen.
-    open: Vec<Row>,
+    /// The partition whose end has not been seen, and its key.
+    open: Option<(RowBuffer, Vec<Value>)>,
+    /// A finished partition that has spilled, and the number of its rows that have come out.
+    spilled: Option<(RowBuffer, usize)>,
     /// Kept until the next call, when the operator above is done with the rows.
     memory: Option<MemoryCharge>,
 }
@@ -39,92 +48,92 @@ impl WindowOperator {
     /// An operator at its beginning.
     pub fn new(tree: Arc<Tree>) -> WindowOperator {
         let input = Operator::new(&tree.inputs[0]);
-        WindowOperator { tree, input, ahead: Vec::new().into_iter(), open: Vec::new(), memory: None }
+        WindowOperator { tree, input, ahead: Vec::new().into_iter(), open: None, spilled: None, memory: None }
     }
 
     /// The rows of the next partitions.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let Step::Window(window) = &self.tree.step else { return Ok(None) };
-        let memory = self.memory.insert(context.reserve("a window"));
-        memory.charge_rows(&self.open)?;
+        if let Some(rows) = replay(&mut self.spilled).await? {
+            return Ok(Some(rows));
+        }
+        let memory = self.memory.insert(context.reserve(PURPOSE));
+        let width = window.partition.len();
+        let (open, key) =
+            self.open.get_or_insert_with(|| (RowBuffer::new(context.env, PURPOSE), vec![Value::Null; width]));
         let mut out = Vec::new();
-        while out.len() < super::BATCH {
+        while out.len() < super::BATCH && self.spilled.is_none() {
             interrupt::turn(1).await?;
             let Some(row) = self.ahead.next() else {
                 if !out.is_empty() {
                     break;
                 }
                 let Some(batch) = self.input.next(context).await? else {
-                    out = computed(window, std::mem::take(&mut self.open), memory, context.env).await?;
+                    self.spilled = compute(window, open, &mut out, memory, context.env).await?;
                     break;
                 };
                 self.ahead = batch.into_iter();
                 continue;
             };
-            if let Some(last) = self.open.last()
-                && !are_equal(&window.partition, last, &row, context.env)?
-            {
-                out.extend(computed(window, std::mem::take(&mut self.open), memory, context.env).await?);
+            if replace_keys(window.partition.iter(), &row, key, context.env)? {
+                self.spilled = compute(window, open, &mut out, memory, context.env).await?;
             }
-            memory.charge(&row, LISTED + 2 * size_of::<usize>())?;
-            self.open.push(row);
+            open.push(row).await?;
         }
-        Ok(some_rows(out))
+        if out.is_empty() { replay(&mut self.spilled).await } else { Ok(Some(out)) }
     }
 }
 
-/// The rows of a partition with the values of all calls.
-async fn computed(window: &Window, rows: Vec<Row>, memory: &mut MemoryCharge, env: &mut Env) -> Result<Vec<Row>> {
-    if rows.is_empty() {
-        return Ok(rows);
+/// The next rows of a finished partition; after the last ones it is dropped.
+async fn replay(spilled: &mut Option<(RowBuffer, usize)>) -> Result<Option<Vec<Row>>> {
+    let Some((rows, given)) = spilled else { return Ok(None) };
+    let batch = rows.read(*given).await?.into_owned();
+    *given += batch.len();
+    if batch.is_empty() {
+        *spilled = None;
     }
-    let mut partition = Partition::new(window, rows, env).await?;
+    Ok(some_rows(batch))
+}
+
+/// Empties a partition. Its rows, with the values of all calls, are appended to `out`, or returned if it has spilled.
+async fn compute(
+    window: &Window,
+    rows: &mut RowBuffer,
+    out: &mut Vec<Row>,
+    memory: &mut MemoryCharge,
+    env: &mut Env,
+) -> Result<Option<(RowBuffer, usize)>> {
+    if rows.count() == 0 {
+        return Ok(None);
+    }
+    let partition = Partition::new(window, rows, env).await?;
+    let mut functions = Vec::with_capacity(window.calls.len());
     for call in &window.calls {
-        let mut function = functions::Function::new(call, window, &partition, env)?;
-        for place in 0..partition.rows.len() {
-            interrupt::turn(1).await?;
-            let value = function.value(place, &partition, env)?;
-            memory.charge([&value], 0)?;
-            partition.rows[place].push(value);
-        }
+        functions.push(Function::new(call, window, &partition, env)?);
     }
-    Ok(partition.rows)
-}
-
-/// The rows of a partition in their order, and its groups of peers.
-struct Partition {
-    rows: Vec<Row>,
-    /// For each row, the number of its group.
-    groups: Vec<usize>,
-    /// The first row of each group, and then the number of rows.
-    starts: Vec<usize>,
-}
-
-impl Partition {
-    async fn new(window: &Window, rows: Vec<Row>, env: &mut Env) -> Result<Partition> {
-        let (mut groups, mut starts) = (Vec::with_capacity(rows.len()), vec![0]);
-        for place in 0..rows.len() {
-            interrupt::turn(1).await?;
-            if place > 0 && !are_equal(window.order.iter().map(|key| &key.expr), &rows[place - 1], &rows[place], env)? {
-                starts.push(place);
+    let mut spilled = rows.has_spilled().then(|| RowBuffer::new(env, PURPOSE));
+    let mut values = Vec::new();
+    for place in 0..partition.count() {
+        interrupt::turn(functions.len()).await?;
+        let first = values.len();
+        for function in &mut functions {
+            values.push(function.value(place, &partition, env)?);
+        }
+        match &mut spilled {
+            Some(spilled) => {
+                let row = rows.look(place, |row| Ok(row.iter().cloned().chain(values.drain(..)).collect()))?;
+                spilled.push(row).await?;
             }
-            groups.push(starts.len() - 1);
-        }
-        starts.push(rows.len());
-        Ok(Partition { rows, groups, starts })
-    }
-
-    /// The peers of a row, itself among them.
-    fn peers(&self, place: usize) -> Range<usize> {
-        self.starts[self.groups[place]]..self.starts[self.groups[place] + 1]
-    }
-}
-
-fn are_equal<'e>(keys: impl IntoIterator<Item = &'e Expr>, one: &[Value], other: &[Value], env: &Env) -> Result<bool> {
-    for key in keys {
-        if !same(&*env.look(key, one)?, &*env.look(key, other)?) {
-            return Ok(false);
+            None => memory.charge(&values[first..], 0)?,
         }
     }
-    Ok(true)
+    let (kept, mut values) = (rows.take(), values.into_iter());
+    if spilled.is_none() {
+        memory.charge_rows(&kept)?;
+        for mut row in kept {
+            row.extend(values.by_ref().take(window.calls.len()));
+            out.push(row);
+        }
+    }
+    Ok(spilled.map(|rows| (rows, 0)))
 }

@@ -9,7 +9,7 @@
 //! the end of the frame. Nothing is ever subtracted, so sums of floats do not drift.
 
 use super::super::super::aggregate::start;
-use super::{Env, MemoryCharge, Row};
+use super::{Env, MemoryCharge, RowBuffer};
 use quorate_function::aggregate::State;
 use quorate_planner::plan::AggregateCall;
 use quorate_types::error::Result;
@@ -32,12 +32,12 @@ pub struct Sliding<'p> {
 
 impl<'p> Sliding<'p> {
     pub fn new(call: &'p AggregateCall, env: &Env) -> Sliding<'p> {
-        let memory = env.facts.memory.reserve("a window");
+        let memory = env.reserve(super::PURPOSE);
         Sliding { call, frame: 0..0, front: Vec::new(), back: start(call), value: None, memory }
     }
 
     /// The aggregate of these rows.
-    pub fn value(&mut self, frame: Range<usize>, rows: &[Row], env: &Env) -> Result<Value> {
+    pub fn value(&mut self, frame: Range<usize>, rows: &RowBuffer, env: &Env) -> Result<Value> {
         if let Some(value) = self.value.as_ref().filter(|_| frame == self.frame) {
             return Ok(value.clone());
         }
@@ -46,8 +46,9 @@ impl<'p> Sliding<'p> {
             Some(kept) if frame.end >= self.frame.end => self.front.truncate(kept),
             _ => self.restart(&frame, rows, env)?,
         }
-        for row in &rows[self.frame.end..frame.end] {
-            self.memory.grow(step(&mut self.back, self.call, row, env)?)?;
+        for place in self.frame.end..frame.end {
+            let grown = rows.look(place, |row| step(&mut self.back, self.call, row, env))?;
+            self.memory.grow(grown)?;
         }
         self.frame = frame;
         let value = match self.front.last() {
@@ -62,14 +63,14 @@ impl<'p> Sliding<'p> {
     }
 
     /// Forgets all states. A long frame goes to the front; a short one is left for the back.
-    fn restart(&mut self, frame: &Range<usize>, rows: &[Row], env: &Env) -> Result<()> {
+    fn restart(&mut self, frame: &Range<usize>, rows: &RowBuffer, env: &Env) -> Result<()> {
         self.front.clear();
         self.memory.clear();
         self.back = start(self.call);
         self.frame = frame.start..if frame.len() > SHORT { frame.end } else { frame.start };
-        for row in rows[self.frame.clone()].iter().rev() {
+        for place in self.frame.clone().rev() {
             let mut state = start(self.call);
-            step(&mut state, self.call, row, env)?;
+            rows.look(place, |row| step(&mut state, self.call, row, env))?;
             if let Some(later) = self.front.last() {
                 state.merge(later)?;
             }

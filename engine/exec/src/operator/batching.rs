@@ -1,0 +1,196 @@
+//! The reads of scans and look-ups, which a correlated subquery shares among many of its runs (`subquery.rs`).
+//!
+//! Outside of such a subquery they go straight to the transaction. Inside, a read that has not been answered yet is noted and
+//! ends its run. When all runs have had their turn, the noted reads are sent together.
+
+use super::super::memory::{HASHED, LISTED};
+use super::super::{Context, MemoryCharge};
+use bytes::Bytes;
+use quorate_net::runtime::boxed;
+use quorate_storage::Span;
+use quorate_txn::{Columns, LockMode, LockWait, Page, Scan, Transaction};
+use quorate_types::error::{Error, Result};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Entries after which a run reads for itself: it is long enough to be worth its requests, and costly to repeat.
+const LONG_RUN: usize = 2_048;
+/// Bytes of answers after which no more are asked for in a round.
+const ANSWER_BYTES: usize = 8 << 20;
+
+type Lock = Option<(LockMode, LockWait)>;
+
+/// The shared reads of the runs of one subquery.
+pub struct Batching {
+    by_columns: Vec<Reads>,
+    /// Entries that the current run has read.
+    work: usize,
+    /// The current run has ended for want of an answer.
+    is_waiting: bool,
+    memory: MemoryCharge,
+}
+
+/// Reads that use the same columns, which is how they enter the read set.
+#[derive(Default)]
+struct Reads {
+    columns: Columns,
+    rows: BTreeMap<Vec<u8>, Option<Bytes>>,
+    pages: BTreeMap<ScanKey, Page>,
+    wanted_rows: BTreeSet<Vec<u8>>,
+    /// In the order of the runs, so that the first ones are answered if not all are.
+    wanted_pages: Vec<Scan>,
+}
+
+type ScanKey = (Span, Option<u64>, bool);
+
+fn key_of(scan: &Scan) -> ScanKey {
+    (scan.span.clone(), scan.limit, scan.reverse)
+}
+
+impl Batching {
+    pub(super) fn new(memory: MemoryCharge) -> Batching {
+        Batching { by_columns: Vec::new(), work: 0, is_waiting: false, memory }
+    }
+
+    /// Begins a run, which waits for missing answers or reads them itself.
+    pub(super) fn begin_run(&mut self, may_wait: bool) {
+        self.work = if may_wait { 0 } else { LONG_RUN };
+    }
+
+    pub(super) fn may_wait(&self) -> bool {
+        self.work < LONG_RUN
+    }
+
+    /// The error that ends a run until its reads are answered.
+    pub(super) fn wait(&mut self) -> Error {
+        self.is_waiting = true;
+        Error::internal("a subquery waits for a batch of reads")
+    }
+
+    /// Whether the error of the last run was that of [`Batching::wait`].
+    pub(super) fn take_waiting(&mut self) -> bool {
+        std::mem::take(&mut self.is_waiting)
+    }
+
+    /// The number of reads that wait for an answer.
+    pub(super) fn wanted(&self) -> usize {
+        self.by_columns.iter().map(|reads| reads.wanted_rows.len() + reads.wanted_pages.len()).sum()
+    }
+
+    /// Sends the noted reads; whether all of them found room.
+    pub(super) async fn send(&mut self, txn: &mut Transaction) -> Result<bool> {
+        let mut has_room = true;
+        for reads in &mut self.by_columns {
+            let keys = Vec::from_iter(std::mem::take(&mut reads.wanted_rows));
+            if !keys.is_empty() {
+                let values = txn.get_many_columns(&keys, None, &reads.columns).await?;
+                self.memory.grow(keys.len() * HASHED + values.iter().flatten().map(Bytes::len).sum::<usize>())?;
+                reads.rows.extend(keys.into_iter().zip(values));
+            }
+            let (mut scans, mut seen) = (std::mem::take(&mut reads.wanted_pages), BTreeSet::new());
+            scans.retain(|scan| seen.insert(key_of(scan)));
+            while !scans.is_empty() {
+                let pages = txn.scan_many(&scans, &reads.columns).await?;
+                for (scan, page) in std::mem::take(&mut scans).into_iter().zip(pages) {
+                    if is_unanswered(&page) {
+                        scans.push(scan);
+                        continue;
+                    }
+                    let bytes: usize = page.pairs.iter().map(|(key, value)| key.len() + value.len() + LISTED).sum();
+                    self.memory.grow(HASHED + bytes)?;
+                    reads.pages.insert(key_of(&scan), page);
+                }
+                if self.memory.bytes() > ANSWER_BYTES || self.memory.must_spill() {
+                    has_room &= scans.is_empty();
+                    break;
+                }
+            }
+        }
+        Ok(has_room)
+    }
+
+    fn reads(&mut self, columns: &Columns) -> &mut Reads {
+        let at = self.by_columns.iter().take_while(|reads| reads.columns != *columns).count();
+        if at == self.by_columns.len() {
+            self.by_columns.push(Reads { columns: columns.clone(), ..Reads::default() });
+        }
+        &mut self.by_columns[at]
+    }
+
+    /// The values of `keys`; `None` if the run has to read them itself.
+    fn rows(&mut self, keys: &[Vec<u8>], columns: &Columns) -> Result<Option<Vec<Option<Bytes>>>> {
+        self.work += keys.len();
+        let may_wait = self.may_wait();
+        let reads = self.reads(columns);
+        let known: Option<Vec<_>> = keys.iter().map(|key| reads.rows.get(key).cloned()).collect();
+        if known.is_some() || !may_wait {
+            return Ok(known);
+        }
+        reads.wanted_rows.extend(keys.iter().filter(|key| !reads.rows.contains_key(*key)).cloned());
+        Err(self.wait())
+    }
+
+    /// The pages of `scans`; `None` if the run has to read them itself.
+    fn pages(&mut self, scans: &[Scan], columns: &Columns) -> Result<Option<Vec<Page>>> {
+        self.work += scans.len();
+        let may_wait = self.may_wait();
+        let reads = self.reads(columns);
+        let known: Option<Vec<Page>> = scans.iter().map(|scan| reads.pages.get(&key_of(scan)).cloned()).collect();
+        if known.is_some() || !may_wait {
+            self.work += known.iter().flatten().map(|page| page.pairs.len()).sum::<usize>();
+            return Ok(known);
+        }
+        reads.wanted_pages.extend(scans.iter().filter(|scan| !reads.pages.contains_key(&key_of(scan))).cloned());
+        Err(self.wait())
+    }
+}
+
+/// Whether a reply had no room left for a page.
+pub(super) fn is_unanswered(page: &Page) -> bool {
+    page.pairs.is_empty() && page.resume.is_some()
+}
+
+impl Context<'_> {
+    /// As [`Transaction::get_columns`].
+    pub(super) async fn get_row(&mut self, key: &[u8], lock: Lock, columns: &Columns) -> Result<Option<Bytes>> {
+        if let Some(batching) = &mut self.env.batching
+            && let Some(mut values) = batching.rows(&[key.to_vec()], columns)?
+        {
+            return Ok(values.pop().flatten());
+        }
+        Ok(self.txn.get_columns(key, lock, columns).await?)
+    }
+
+    /// As [`Transaction::get_many_columns`].
+    pub(super) async fn get_rows(
+        &mut self,
+        keys: &[Vec<u8>],
+        lock: Lock,
+        columns: &Columns,
+    ) -> Result<Vec<Option<Bytes>>> {
+        if let Some(batching) = &mut self.env.batching
+            && let Some(values) = batching.rows(keys, columns)?
+        {
+            return Ok(values);
+        }
+        Ok(self.txn.get_many_columns(keys, lock, columns).await?)
+    }
+
+    /// As [`Transaction::scan_columns`].
+    pub(super) async fn scan_page(&mut self, scan: Scan, columns: &Columns) -> Result<Page> {
+        if self.env.batching.is_some() {
+            let scans = [scan];
+            return Ok(boxed(|| self.scan_pages(&scans, columns)).await?.pop().unwrap_or_default());
+        }
+        Ok(self.txn.scan_columns(scan, columns).await?)
+    }
+
+    /// As [`Transaction::scan_many`].
+    pub(super) async fn scan_pages(&mut self, scans: &[Scan], columns: &Columns) -> Result<Vec<Page>> {
+        if let Some(batching) = &mut self.env.batching
+            && let Some(pages) = batching.pages(scans, columns)?
+        {
+            return Ok(pages);
+        }
+        Ok(self.txn.scan_many(scans, columns).await?)
+    }
+}

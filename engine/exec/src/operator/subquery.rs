@@ -1,0 +1,234 @@
+//! The runs of a correlated subquery or a LATERAL side for many outer rows, without a request for each.
+//!
+//! ```text
+//!   SELECT (SELECT sum(total) FROM orders WHERE customer = c.id) FROM customers c
+//!
+//!   round 1   each run stops at its span of the index       one request for each range asks for all spans
+//!   round 2   each run starts again, and stops at its rows  one request for each range fetches them all
+//!   round 3   each run ends
+//! ```
+//! This needs no knowledge of the plan: the rounds are as many as reads depend on each other, and nothing is read that a run
+//! would not have read alone, so guards, limits and the read set stay as they are. Repeating a run costs CPU, which a read on
+//! the same node does not earn back. So runs go one by one until one of them has asked another node.
+//!
+//! Invariant: a subquery that locks or is volatile runs once for each row.
+
+use super::super::program::{Step, Tree};
+use super::super::{Context, MemoryCharge, Row};
+use super::batching::Batching;
+use super::{BATCH, Operator};
+use quorate_net::runtime::boxed;
+use quorate_planner::plan::{AggregateCall, ApplyKind, Expr, IndexSpan, Scan, SortKey};
+use quorate_types::error::Result;
+use quorate_types::stack;
+use std::sync::Arc;
+
+/// Rounds after which the runs that are left read for themselves.
+const ROUNDS: usize = 8;
+/// Result rows, and reads of a round, after which the other outer rows are left to the next call.
+const HELD_ROWS: usize = 8 * BATCH;
+const ROUND_READS: usize = 16 * BATCH;
+
+/// A subquery and its way of running.
+pub struct Subquery {
+    tree: Arc<Tree>,
+    /// Rows of a run that are enough for its caller.
+    enough: usize,
+    is_repeatable: Option<bool>,
+    /// A run has asked another node.
+    is_remote: bool,
+    /// Outer rows whose reads are expected to fit in memory together.
+    width: usize,
+}
+
+impl Subquery {
+    /// A subquery of whose runs the first `enough` rows are wanted.
+    pub fn new(tree: &Arc<Tree>, enough: usize) -> Subquery {
+        Subquery { tree: tree.clone(), enough, is_repeatable: None, is_remote: false, width: BATCH }
+    }
+
+    /// How many of the next `rows` outer rows are worth offering to [`Subquery::run`].
+    pub fn at_once(&self, rows: usize) -> usize {
+        if self.is_repeatable == Some(false) { 1 } else { rows.min(self.width) }
+    }
+
+    /// The rows of the subquery for each of the first `outer` rows; for at least one, if there is any.
+    pub async fn run(&mut self, outer: &[&Row], context: &mut Context<'_>) -> Result<Vec<Vec<Row>>> {
+        let mut memory = context.reserve("a subquery");
+        let is_inner = context.env.batching.as_ref().is_some_and(|batching| batching.may_wait());
+        if outer.len() < 2 || !*self.is_repeatable.get_or_insert_with(|| is_repeatable(&self.tree)) {
+            let Some(row) = outer.first() else { return Ok(Vec::new()) };
+            return Ok(vec![self.run_once(row, &mut memory, context).await?]);
+        }
+        if is_inner {
+            return boxed(|| self.run_within(outer, &mut memory, context)).await;
+        }
+        let around = context.env.batching.take();
+        let results = if self.is_remote {
+            boxed(|| self.run_in_rounds(outer, &mut memory, context)).await
+        } else {
+            self.run_while_local(outer, &mut memory, context).await
+        };
+        context.env.batching = around;
+        results
+    }
+
+    async fn run_once(&self, outer: &Row, memory: &mut MemoryCharge, context: &mut Context<'_>) -> Result<Vec<Row>> {
+        let (mut operator, mut rows) = (Operator::new(&self.tree), Vec::new());
+        if self.enough == 1 {
+            operator.expect(1);
+        }
+        context.env.outer.push(outer.clone());
+        let read = async {
+            while rows.len() < self.enough
+                && let Some(mut batch) = operator.next(context).await?
+            {
+                batch.truncate(self.enough - rows.len());
+                memory.charge_rows(&batch)?;
+                rows.append(&mut batch);
+            }
+            Ok(())
+        };
+        let read: Result<()> = read.await;
+        context.env.outer.pop();
+        read?;
+        Ok(rows)
+    }
+
+    async fn run_while_local(
+        &mut self,
+        outer: &[&Row],
+        memory: &mut MemoryCharge,
+        context: &mut Context<'_>,
+    ) -> Result<Vec<Vec<Row>>> {
+        let (mut results, mut held, before) = (Vec::new(), 0, context.txn.requests().remote);
+        for row in outer {
+            let rows = self.run_once(row, memory, context).await?;
+            held += rows.len();
+            results.push(rows);
+            self.is_remote = context.txn.requests().remote > before;
+            if self.is_remote || held >= BATCH || memory.must_spill() {
+                break;
+            }
+        }
+        Ok(results)
+    }
+
+    async fn run_in_rounds(
+        &mut self,
+        outer: &[&Row],
+        memory: &mut MemoryCharge,
+        context: &mut Context<'_>,
+    ) -> Result<Vec<Vec<Row>>> {
+        let mut results: Vec<Option<Vec<Row>>> = vec![None; outer.len().min(self.width)];
+        context.env.batching = Some(Box::new(Batching::new(context.reserve("a subquery"))));
+        for round in 0..=ROUNDS {
+            let (mut held, mut at) = (0, 0);
+            while at < results.len() {
+                let Some(batching) = &mut context.env.batching else { break };
+                if at > 0 && (held > HELD_ROWS || batching.wanted() > ROUND_READS) {
+                    results.truncate(at);
+                    self.width = at;
+                    break;
+                }
+                if results[at].is_none() {
+                    batching.begin_run(round < ROUNDS);
+                    results[at] = self.try_once(outer[at], memory, context).await?;
+                }
+                held += results[at].as_ref().map_or(0, Vec::len);
+                at += 1;
+            }
+            let Some(batching) = context.env.batching.as_mut().filter(|_| results.contains(&None)) else { break };
+            if !batching.send(context.txn).await? {
+                results.truncate(results.len().div_ceil(4));
+                self.width = results.len();
+            }
+        }
+        self.width = (self.width + self.width.div_ceil(4)).min(BATCH);
+        Ok(results.into_iter().map_while(|rows| rows).collect())
+    }
+
+    /// Inside of a run of another subquery: notes the reads of all rows, and then lets that run wait.
+    async fn run_within(
+        &mut self,
+        outer: &[&Row],
+        memory: &mut MemoryCharge,
+        context: &mut Context<'_>,
+    ) -> Result<Vec<Vec<Row>>> {
+        let (mut results, mut waits) = (Vec::new(), false);
+        for row in outer {
+            match self.try_once(row, memory, context).await? {
+                Some(rows) => results.push(rows),
+                None => waits = true,
+            }
+            if !context.env.batching.as_ref().is_some_and(|batching| batching.may_wait()) {
+                break;
+            }
+        }
+        match &mut context.env.batching {
+            Some(batching) if waits => Err(batching.wait()),
+            _ => Ok(results),
+        }
+    }
+
+    /// The rows of one run; `None` if it waits for reads.
+    async fn try_once(
+        &self,
+        outer: &Row,
+        memory: &mut MemoryCharge,
+        context: &mut Context<'_>,
+    ) -> Result<Option<Vec<Row>>> {
+        let counts = context.env.profile.as_ref().map(|profile| profile.counts());
+        let rows = self.run_once(outer, memory, context).await;
+        if !context.env.batching.as_mut().is_some_and(|batching| batching.take_waiting()) {
+            return rows.map(Some);
+        }
+        if let (Some(profile), Some(counts)) = (&mut context.env.profile, counts) {
+            profile.return_to(&counts);
+        }
+        Ok(None)
+    }
+}
+
+/// Whether a run that is given up leaves no trace.
+fn is_repeatable(tree: &Tree) -> bool {
+    let mut exprs: Vec<&Expr> = Vec::new();
+    match &tree.step {
+        Step::Scan(scan, _) if scan.lock.is_none() => exprs.extend(of_scan(scan)),
+        Step::LookupJoin { scan, filter, .. } if scan.lock.is_none() => exprs.extend(of_scan(scan).chain(filter)),
+        Step::Filter(expr) | Step::Gate(expr) | Step::WorkTableScan(expr) => exprs.push(expr),
+        Step::Project(list) | Step::Distinct(Some(list)) => exprs.extend(list),
+        Step::Values(rows) => exprs.extend(rows.iter().flatten()),
+        Step::HashJoin { left_keys, right_keys, filter, .. } => {
+            exprs.extend(left_keys.iter().chain(right_keys).chain(filter));
+        }
+        Step::NestedLoop { filter, .. } => exprs.extend(filter),
+        Step::Probe(keys, values) => exprs.extend(keys.iter().chain(values)),
+        Step::Aggregate { groups, aggregates, .. } => {
+            exprs.extend(groups.iter().chain(aggregates.iter().flat_map(of_aggregate)));
+        }
+        Step::Sort(keys, limit) => exprs.extend(of_keys(keys).chain(limit)),
+        Step::Limit(limit, offset, ties) => exprs.extend(of_keys(ties).chain(limit).chain(offset)),
+        Step::Apply(ApplyKind::Quantified { left, .. }, _, guard) => exprs.extend(left.iter().chain(guard)),
+        Step::Apply(_, _, guard) => exprs.extend(guard),
+        Step::CteScan(_) | Step::Distinct(None) | Step::Append | Step::SetOp(..) | Step::Recursive(_) => {}
+        _ => return false,
+    }
+    !exprs.into_iter().any(Expr::is_volatile) && tree.inputs.iter().all(|input| stack::deeper(|| is_repeatable(input)))
+}
+
+fn of_scan(scan: &Scan) -> impl Iterator<Item = &Expr> {
+    scan.spans.iter().flat_map(of_span).chain(&scan.filter).chain(&scan.limit)
+}
+
+fn of_span(span: &IndexSpan) -> impl Iterator<Item = &Expr> {
+    span.equal.iter().chain(span.lower.value()).chain(span.upper.value())
+}
+
+fn of_aggregate(call: &AggregateCall) -> impl Iterator<Item = &Expr> {
+    call.args.iter().chain(of_keys(&call.order_by)).chain(&call.filter)
+}
+
+fn of_keys(keys: &[SortKey]) -> impl Iterator<Item = &Expr> {
+    keys.iter().map(|key| &key.expr)
+}

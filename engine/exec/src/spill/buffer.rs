@@ -1,0 +1,142 @@
+//! A list of rows that is read any number of times: the first ones stay in memory, the others go to disk.
+
+use super::codec::{put_row, take_row};
+use super::{File, Spill, unreadable};
+use crate::memory::LISTED;
+use crate::{Env, MemoryCharge, Row};
+use parking_lot::Mutex;
+use quorate_storage::spill::Extent;
+use quorate_types::Value;
+use quorate_types::error::Result;
+use std::borrow::Cow;
+use std::sync::Arc;
+
+/// Rows of one read from memory, at most.
+const READ_ROWS: usize = 1_024;
+/// Decoded blocks that are kept for access by place: a window looks at its row and at both ends of its frames.
+const CACHED_BLOCKS: usize = 6;
+
+/// Rows in the order in which they were added.
+#[derive(Debug)]
+pub struct RowBuffer {
+    spill: Spill,
+    memory: MemoryCharge,
+    head: Vec<Row>,
+    tail: Option<Box<Tail>>,
+    count: usize,
+}
+
+/// The rows behind those in memory.
+#[derive(Debug)]
+struct Tail {
+    file: Arc<File>,
+    /// Each with the place of its first row.
+    blocks: Vec<(usize, Extent)>,
+    /// The block that is being filled, and the place of its first row.
+    open: (usize, Vec<u8>),
+    /// By the places of their first rows; the one used last comes first. The lock is held for one look-up.
+    cache: Mutex<Vec<(usize, Arc<[Row]>)>>,
+}
+
+impl RowBuffer {
+    /// An empty list for an operator; `purpose` completes "out of memory for ...".
+    pub fn new(env: &Env, purpose: &'static str) -> RowBuffer {
+        let spill = Spill::of(env, purpose);
+        RowBuffer { memory: spill.account.another(), spill, head: Vec::new(), tail: None, count: 0 }
+    }
+
+    /// The number of rows.
+    pub fn count(&self) -> usize {
+        self.count
+    }
+
+    /// Whether some rows are not in memory.
+    pub fn has_spilled(&self) -> bool {
+        self.tail.is_some()
+    }
+
+    /// Appends a row.
+    pub async fn push(&mut self, row: Row) -> Result<()> {
+        if self.tail.is_none() && !self.memory.must_spill() {
+            self.memory.charge(&row, LISTED)?;
+            self.head.push(row);
+            self.count += 1;
+            return Ok(());
+        }
+        let tail = self.tail.get_or_insert_with(|| {
+            let (file, open) = (self.spill.file(), (self.count, Vec::new()));
+            Box::new(Tail { file, blocks: Vec::new(), open, cache: Mutex::default() })
+        });
+        put_row(&[&row[..]], &mut tail.open.1);
+        self.count += 1;
+        if tail.open.1.len() >= self.spill.block_bytes() {
+            let (first, block) = std::mem::replace(&mut tail.open, (self.count, Vec::new()));
+            let extent = Box::pin(tail.file.append(block)).await?;
+            tail.blocks.push((first, extent));
+        }
+        Ok(())
+    }
+
+    /// Empties the list, and returns those of its rows that were in memory.
+    pub fn take(&mut self) -> Vec<Row> {
+        (self.tail, self.count) = (None, 0);
+        self.memory.clear();
+        std::mem::take(&mut self.head)
+    }
+
+    /// Some rows from `place` on; none at the end.
+    pub async fn read(&self, place: usize) -> Result<Cow<'_, [Row]>> {
+        let Some(tail) = self.tail.as_ref().filter(|_| place >= self.head.len() && place < self.count) else {
+            let rest = self.head.get(place..).unwrap_or_default();
+            return Ok(Cow::Borrowed(&rest[..rest.len().min(READ_ROWS)]));
+        };
+        let (first, mut rows) = match tail.block_of(place) {
+            Some((first, extent)) => (first, decode(&Box::pin(tail.file.read(extent)).await?)?),
+            None => (tail.open.0, decode(&tail.open.1)?),
+        };
+        rows.drain(..(place - first).min(rows.len()));
+        Ok(Cow::Owned(rows))
+    }
+
+    /// Looks at the row at `place`, for code that cannot wait: the thread is blocked for the read of one block, if that is not
+    /// among those used last.
+    pub fn look<T>(&self, place: usize, look: impl FnOnce(&[Value]) -> Result<T>) -> Result<T> {
+        if let Some(row) = self.head.get(place) {
+            return look(row);
+        }
+        let (first, rows) = self.tail.as_ref().ok_or_else(unreadable)?.cached(place)?;
+        look(rows.get(place - first).ok_or_else(unreadable)?)
+    }
+}
+
+impl Tail {
+    /// The written block that has the row at `place`; `None` for the open one.
+    fn block_of(&self, place: usize) -> Option<(usize, Extent)> {
+        let behind = self.blocks.partition_point(|(first, _)| *first <= place);
+        self.blocks[..behind].last().copied().filter(|_| place < self.open.0)
+    }
+
+    fn cached(&self, place: usize) -> Result<(usize, Arc<[Row]>)> {
+        let mut cache = self.cache.lock();
+        match cache.iter().position(|(first, rows)| (*first..first + rows.len()).contains(&place)) {
+            Some(at) => cache[..=at].rotate_right(1),
+            None => {
+                let (first, rows) = match self.block_of(place) {
+                    Some((first, extent)) => (first, decode(&self.file.read_now(extent)?)?),
+                    None => (self.open.0, decode(&self.open.1)?),
+                };
+                cache.truncate(CACHED_BLOCKS - 1);
+                cache.insert(0, (first, rows.into()));
+            }
+        }
+        Ok(cache[0].clone())
+    }
+}
+
+fn decode(mut block: &[u8]) -> Result<Vec<Row>> {
+    let mut rows = Vec::new();
+    while !block.is_empty() {
+        rows.push(take_row(&mut block)?);
+    }
+    Ok(rows)
+}

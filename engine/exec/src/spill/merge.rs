@@ -1,0 +1,131 @@
+//! The merge of sorted runs, with one block of each in memory.
+
+use super::{File, unreadable};
+use crate::MemoryCharge;
+use quorate_storage::spill::Extent;
+use quorate_types::error::Result;
+use quorate_types::interrupt;
+use std::ops::Range;
+use std::sync::Arc;
+
+/// Blocks of records in the order of their keys.
+#[derive(Debug)]
+pub(super) struct Run {
+    pub file: Arc<File>,
+    pub extents: Vec<Extent>,
+}
+
+pub(super) fn put_record(key: &[u8], value: &[u8], block: &mut Vec<u8>) {
+    block.extend_from_slice(&(key.len() as u32).to_le_bytes());
+    block.extend_from_slice(&(value.len() as u32).to_le_bytes());
+    block.extend_from_slice(key);
+    block.extend_from_slice(value);
+}
+
+/// The places of the key and the value of the record at `offset`.
+pub(super) fn record_at(block: &[u8], offset: usize) -> Option<(Range<usize>, Range<usize>)> {
+    let length = |at: usize| Some(u32::from_le_bytes(*block.get(at..)?.first_chunk()?) as usize);
+    let key = offset + 8..offset + 8 + length(offset)?;
+    let value = key.end..key.end + length(offset + 4)?;
+    (value.end <= block.len()).then_some((key, value))
+}
+
+/// A place in a run.
+#[derive(Debug)]
+struct Reader {
+    /// The place of the run; of equal keys, that of the earlier run comes first.
+    run: usize,
+    /// The blocks that are left, the next one last.
+    rest: Option<Run>,
+    block: Vec<u8>,
+    key: Range<usize>,
+    value: Range<usize>,
+}
+
+impl Reader {
+    fn order(&self) -> (&[u8], usize) {
+        (&self.block[self.key.clone()], self.run)
+    }
+
+    /// Moves to the next record; whether there is one.
+    async fn advance(&mut self) -> Result<bool> {
+        let mut offset = self.value.end;
+        if offset == self.block.len() {
+            let Some(run) = &mut self.rest else { return Ok(false) };
+            let Some(extent) = run.extents.pop() else { return Ok(false) };
+            (self.block, offset) = (run.file.read(extent).await?, 0);
+        }
+        (self.key, self.value) = record_at(&self.block, offset).ok_or_else(unreadable)?;
+        Ok(true)
+    }
+}
+
+/// A cursor over the pairs of a [`Sorter`](super::Sorter), in the order of their keys.
+#[derive(Debug)]
+pub struct Sorted {
+    /// A binary heap; the first stands at the least key.
+    readers: Vec<Reader>,
+    memory: MemoryCharge,
+}
+
+impl Sorted {
+    pub(super) async fn of_block(block: Vec<u8>, memory: MemoryCharge) -> Result<Sorted> {
+        Sorted::begin(vec![Reader { run: 0, rest: None, block, key: 0..0, value: 0..0 }], memory).await
+    }
+
+    pub(super) async fn of_runs(runs: Vec<Run>, memory: MemoryCharge) -> Result<Sorted> {
+        let mut readers = Vec::with_capacity(runs.len());
+        for (run, mut rest) in runs.into_iter().enumerate() {
+            rest.extents.reverse();
+            readers.push(Reader { run, rest: Some(rest), block: Vec::new(), key: 0..0, value: 0..0 });
+        }
+        Sorted::begin(readers, memory).await
+    }
+
+    async fn begin(all: Vec<Reader>, memory: MemoryCharge) -> Result<Sorted> {
+        let mut readers = Vec::with_capacity(all.len());
+        for mut reader in all {
+            if reader.advance().await? {
+                readers.push(reader);
+            }
+        }
+        readers.sort_by(|one, other| one.order().cmp(&other.order()));
+        Ok(Sorted { readers, memory })
+    }
+
+    /// The key and the value at the cursor; `None` at the end.
+    pub fn current(&self) -> Option<(&[u8], &[u8])> {
+        self.readers.first().map(|reader| (&reader.block[reader.key.clone()], &reader.block[reader.value.clone()]))
+    }
+
+    /// Moves to the next pair. Behind the last one, memory and disk are returned.
+    ///
+    /// # Errors
+    /// 58030 if the disk fails; 57014 if the statement is cancelled.
+    pub async fn advance(&mut self) -> Result<()> {
+        interrupt::turn(4).await?;
+        let Some(first) = self.readers.first_mut() else { return Ok(()) };
+        if !first.advance().await? {
+            self.readers.swap_remove(0);
+            if self.readers.is_empty() {
+                self.memory.clear();
+            }
+        }
+        self.sift_down();
+        Ok(())
+    }
+
+    fn sift_down(&mut self) {
+        let (readers, mut at) = (&mut self.readers, 0);
+        loop {
+            let children = (2 * at + 1..readers.len()).take(2);
+            match children.min_by(|one, other| readers[*one].order().cmp(&readers[*other].order())) {
+                Some(child) if readers[child].order() < readers[at].order() => {
+                    readers.swap(at, child);
+                    at = child;
+                }
+                _ => return,
+            }
+        }
+    }
+}

@@ -1,0 +1,196 @@
+//! A stable external merge sort of pairs of bytes, by key.
+//!
+//! Pairs gather in one buffer. When that passes the share, it is sorted and written as a run of blocks. At the end the runs
+//! are merged: all at once if a block of each fits in memory, otherwise in passes.
+//!
+//! ```text
+//!   block    record*
+//!   record   length of the key (4, LE), length of the value (4, LE), key, value
+//! ```
+
+use super::merge::{Run, Sorted, put_record, record_at};
+use super::{BLOCK_BYTES, File, Spill, blocking};
+use crate::MemoryCharge;
+use quorate_types::error::{Error, Result, SqlState};
+use std::sync::Arc;
+
+/// Bytes of a run at most: a cancelled statement does not stop the thread that sorts one.
+const RUN_BYTES: usize = 32 << 20;
+/// Runs that are merged at a time, at most.
+const FAN_IN: usize = 256;
+
+/// Pairs on their way into the order of their keys; those of equal keys keep their order.
+#[derive(Debug)]
+pub struct Sorter {
+    spill: Spill,
+    buffer: Buffer,
+    memory: MemoryCharge,
+    file: Option<Arc<File>>,
+    runs: Vec<Run>,
+}
+
+#[derive(Debug, Default)]
+struct Buffer {
+    records: Vec<u8>,
+    /// The first eight bytes of each key, which decide most comparisons, and the offset of its record.
+    entries: Vec<(u64, usize)>,
+}
+
+impl Sorter {
+    /// A sorter without pairs.
+    pub fn new(spill: Spill) -> Sorter {
+        Sorter { memory: spill.account.another(), spill, buffer: Buffer::default(), file: None, runs: Vec::new() }
+    }
+
+    /// Adds a pair. Call [`Sorter::make_room`] after each, or after a few.
+    ///
+    /// # Errors
+    /// 54000 for a key or a value of 4 GiB.
+    pub fn push(&mut self, key: &[u8], value: &[u8]) -> Result<()> {
+        if u32::try_from(key.len().max(value.len())).is_err() {
+            return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, "a row is too large to be sorted"));
+        }
+        let prefix = u64::from_be_bytes(std::array::from_fn(|at| key.get(at).copied().unwrap_or(0)));
+        self.buffer.entries.push((prefix, self.buffer.records.len()));
+        put_record(key, value, &mut self.buffer.records);
+        Ok(())
+    }
+
+    /// Charges the pairs that were added, and writes them to disk if they are too many.
+    ///
+    /// # Errors
+    /// 53400 if a quota is used up, 53100 if the disk is full, 58030 if it fails.
+    pub async fn make_room(&mut self) -> Result<()> {
+        let bytes = self.buffer.records.len() + size_of_val(self.buffer.entries.as_slice());
+        let is_refused = self.memory.grow(bytes - self.memory.bytes()).is_err();
+        if is_refused || bytes >= RUN_BYTES || self.memory.must_spill() {
+            Box::pin(self.write_run()).await?;
+        }
+        Ok(())
+    }
+
+    /// All pairs in order, standing at the first.
+    ///
+    /// # Errors
+    /// As [`Sorter::make_room`]; 53200 if the node has no memory left for two blocks.
+    pub async fn finish(mut self) -> Result<Sorted> {
+        if self.runs.is_empty() {
+            let buffer = self.buffer;
+            let block = if buffer.records.len() <= BLOCK_BYTES {
+                buffer.into_block()
+            } else {
+                blocking(&self.spill.runtime, move || Ok(buffer.into_block())).await?
+            };
+            return Sorted::of_block(block, self.memory).await;
+        }
+        if !self.buffer.entries.is_empty() {
+            self.write_run().await?;
+        }
+        let Sorter { spill, mut memory, mut runs, file, .. } = self;
+        drop(file);
+        let block_bytes = spill.block_bytes();
+        let mut fan_in = (memory.share() / 2 / block_bytes).clamp(2, FAN_IN).min(runs.len().max(2));
+        while let Err(error) = memory.grow(fan_in * block_bytes) {
+            if fan_in == 2 {
+                return Err(error);
+            }
+            fan_in = (fan_in / 2).max(2);
+        }
+        while runs.len() > fan_in {
+            runs = merge_pass(&spill, runs, fan_in).await?;
+        }
+        Sorted::of_runs(runs, memory).await
+    }
+
+    async fn write_run(&mut self) -> Result<()> {
+        let file = self.file.get_or_insert_with(|| self.spill.file()).clone();
+        let (buffer, block_bytes) = (std::mem::take(&mut self.buffer), self.spill.block_bytes());
+        self.runs.push(blocking(&self.spill.runtime, move || buffer.into_run(file, block_bytes)).await?);
+        self.memory.clear();
+        Ok(())
+    }
+}
+
+impl Buffer {
+    fn sorted(&mut self) -> impl Iterator<Item = (&[u8], &[u8])> {
+        let records = &self.records;
+        let pair = move |offset: usize| {
+            record_at(records, offset).map(|(key, value)| (&records[key], &records[value])).unwrap_or_default()
+        };
+        self.entries.sort_unstable_by(|one, other| {
+            one.0.cmp(&other.0).then_with(|| pair(one.1).0.cmp(pair(other.1).0)).then(one.1.cmp(&other.1))
+        });
+        self.entries.iter().map(move |(_, offset)| pair(*offset))
+    }
+
+    fn into_block(mut self) -> Vec<u8> {
+        let mut block = Vec::with_capacity(self.records.len());
+        self.sorted().for_each(|(key, value)| put_record(key, value, &mut block));
+        block
+    }
+
+    fn into_run(mut self, file: Arc<File>, block_bytes: usize) -> Result<Run> {
+        let (mut block, mut extents) = (Vec::new(), Vec::new());
+        for (key, value) in self.sorted() {
+            put_record(key, value, &mut block);
+            if block.len() >= block_bytes {
+                extents.push(file.append_now(&block)?);
+                block.clear();
+            }
+        }
+        if !block.is_empty() {
+            extents.push(file.append_now(&block)?);
+        }
+        Ok(Run { file, extents })
+    }
+}
+
+/// Merges neighbouring runs into a new file, `fan_in` at a time.
+async fn merge_pass(spill: &Spill, runs: Vec<Run>, fan_in: usize) -> Result<Vec<Run>> {
+    let (file, mut merged, mut runs) = (spill.file(), Vec::new(), runs.into_iter());
+    while runs.len() > 0 {
+        let some: Vec<Run> = runs.by_ref().take(fan_in).collect();
+        let mut sorted = Sorted::of_runs(some, spill.account.another()).await?;
+        let (mut block, mut extents) = (Vec::new(), Vec::new());
+        while let Some((key, value)) = sorted.current() {
+            put_record(key, value, &mut block);
+            sorted.advance().await?;
+            if block.len() >= spill.block_bytes() || sorted.current().is_none() {
+                extents.push(file.append(std::mem::take(&mut block)).await?);
+            }
+        }
+        merged.push(Run { file: file.clone(), extents });
+    }
+    Ok(merged)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::QueryMemory;
+    use quorate_net::runtime::Runtime;
+
+    #[tokio::test]
+    async fn every_share_gives_the_stable_order_and_returns_the_disk() {
+        let pair = |number: u32| (format!("common prefix {}", number * 7_919 % 500).into_bytes(), number.to_be_bytes());
+        let mut expected: Vec<_> = (0..3_000).map(pair).collect();
+        expected.sort();
+        for share in [600, 20_000, 1 << 30] {
+            let session = Arc::new(QueryMemory::default()).session();
+            let mut spill = Spill::new(&session, Runtime::seeded(1), "a sort");
+            spill.account.configure(share, None);
+            let mut sorter = Sorter::new(spill);
+            for (key, value) in (0..3_000).map(pair) {
+                sorter.push(&key, &value).unwrap();
+                sorter.make_room().await.unwrap();
+            }
+            let mut sorted = sorter.finish().await.unwrap();
+            assert_eq!(session.spill_area().used() > 0, share < 1 << 30);
+            for (key, value) in &expected {
+                assert_eq!(sorted.current(), Some((&key[..], &value[..])));
+                sorted.advance().await.unwrap();
+            }
+            assert_eq!((sorted.current(), session.spill_area().used()), (None, 0));
+        }
+    }
+}
