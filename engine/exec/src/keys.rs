@@ -224,6 +224,9 @@ impl ScanLayout {
     /// The layout of a scan; XX000 if the plan names an index that the table has not.
     pub fn new(scan: &Scan) -> Result<ScanLayout> {
         let table = &scan.table;
+        if table.partitioning.is_some() {
+            return Err(Error::internal("a plan reads a partitioned table instead of its partitions"));
+        }
         let index = table.index(scan.index).ok_or_else(|| Error::internal("a plan names an index that is gone"))?;
         let is_primary = index.id == table.primary.id;
         let layout = IndexLayout::new(table, index);

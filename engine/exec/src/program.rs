@@ -237,7 +237,9 @@ impl Tree {
     /// Whether it reads the table that `insert` writes. Cascades reach others only when all rows are read.
     fn reads_writes_of(&self, insert: &Insert) -> bool {
         let read = match &self.step {
-            Step::Scan(scan, _) | Step::LookupJoin { scan, .. } => scan.table.id == insert.table.id,
+            Step::Scan(scan, _) | Step::LookupJoin { scan, .. } => {
+                scan.table.id == insert.table.id || insert.rules.routing.is_some() && scan.table.partition_of.is_some()
+            }
             _ => false,
         };
         read || self.inputs.iter().any(|input| input.reads_writes_of(insert))

@@ -35,6 +35,7 @@ mod json_path;
 mod json_rows;
 pub mod json_write;
 pub mod math;
+pub mod partition;
 mod postgres;
 mod quote;
 pub mod regexes;

@@ -58,6 +58,7 @@ fn raise(levels: &mut BTreeMap<u32, u8>, table: u32, level: u8) {
 /// Foreign keys lock the rows that they check, and their actions write.
 fn follow_keys(levels: &mut BTreeMap<u32, u8>, rules: &WriteRules) {
     raise(levels, rules.table.id.0, GATE_OF_WRITES);
+    rules.routing.iter().flat_map(|routing| &routing.leaves).for_each(|leaf| follow_keys(levels, &leaf.rules));
     for link in &rules.foreign_keys {
         raise(levels, link.parent.id.0, GATE_OF_ROW_LOCKS);
     }

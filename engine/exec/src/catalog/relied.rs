@@ -41,7 +41,8 @@ pub fn closed_table(body: &PlanBody) -> Option<TableId> {
 }
 
 fn written(rules: &WriteRules) -> impl Iterator<Item = &Table> {
-    std::iter::once(&*rules.table).chain(rules.referenced_by.iter().map(|action| &*action.link.child))
+    let leaves = rules.routing.iter().flat_map(|routing| &routing.leaves).map(|leaf| &*leaf.rules.table);
+    std::iter::once(&*rules.table).chain(leaves).chain(rules.referenced_by.iter().map(|action| &*action.link.child))
 }
 
 /// The object that a need is about, if the catalog has a descriptor of it.
@@ -84,6 +85,8 @@ fn add_body(ids: &mut BTreeSet<u32>, body: &PlanBody) {
 fn add_rules(ids: &mut BTreeSet<u32>, rules: &WriteRules) {
     ids.extend(written(rules).map(|table| table.id.0));
     ids.extend(rules.foreign_keys.iter().map(|link| link.parent.id.0));
+    ids.extend(rules.above.iter().map(|split| split.table.id.0));
+    rules.routing.iter().flat_map(|routing| &routing.leaves).for_each(|leaf| add_rules(ids, &leaf.rules));
     for following in rules.referenced_by.iter().filter_map(|action| action.rules.as_ref()) {
         add_rules(ids, following);
     }

@@ -114,6 +114,10 @@ pub async fn write_rows(writer: &mut Writer<'_, '_>, layout: &TableLayout, mut r
 
 /// Gives every index of the table a new id, so that its data can be written beside the old.
 pub async fn renew_index_ids(writer: &mut Writer<'_, '_>, table: &mut Table) -> Result<()> {
+    if table.partitioning.is_some() {
+        // It has no entries, and its partitions name its indexes by their ids.
+        return Ok(());
+    }
     table.primary.id = IndexId(writer.id().await?);
     for place in 0..table.indexes.len() {
         table.indexes[place].id = IndexId(writer.id().await?);

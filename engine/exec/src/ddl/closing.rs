@@ -29,6 +29,9 @@ const FEW: u64 = 2_000;
 
 /// The table whose rows a statement looks at, all of them, and behind it the parents in which it looks them up.
 pub fn looks_through(ddl: &Ddl, catalog: &CatalogView) -> Vec<Arc<Table>> {
+    if let Ddl::Partition(change) = ddl {
+        return super::partition::scanned(change, catalog);
+    }
     let Ddl::AlterTable { table, actions } = ddl else { return Vec::new() };
     if !actions.iter().any(|action| needs_rows(action, table)) {
         return Vec::new();
@@ -48,7 +51,8 @@ fn checked_parent(action: &AlterAction, table: &Table) -> Option<TableId> {
     }
 }
 
-fn needs_rows(action: &AlterAction, table: &Table) -> bool {
+/// Whether an action looks at all rows of its table.
+pub fn needs_rows(action: &AlterAction, table: &Table) -> bool {
     match action {
         // Without its primary key a table is written anew.
         AlterAction::DropColumn { column, .. } => table.primary.used_columns().contains(column),

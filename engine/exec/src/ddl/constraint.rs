@@ -36,7 +36,8 @@ pub async fn add_foreign_key(
     writer.put_table(parent).await
 }
 
-async fn validate_foreign_key(writer: &mut Writer<'_, '_>, child: TableId, key: &ForeignKey) -> Result<()> {
+/// Fails if a row of the table has no parent.
+pub async fn validate_foreign_key(writer: &mut Writer<'_, '_>, child: TableId, key: &ForeignKey) -> Result<()> {
     let child = writer.table(child)?;
     let link = ForeignKeyLink::of_child(&writer.view, &child, key)?;
     let layout = TableLayout::new(child.clone());

@@ -21,6 +21,15 @@ use std::sync::Arc;
 
 /// CREATE TABLE; the number of rows of CREATE TABLE AS.
 pub async fn create_table(writer: &mut Writer<'_, '_>, create: &CreateTable) -> Result<Option<u64>> {
+    let id = make_table(writer, create).await?;
+    match &create.source {
+        Some(_) => fill(writer, id).await.map(Some),
+        None => Ok(None),
+    }
+}
+
+/// Makes an empty table.
+pub async fn make_table(writer: &mut Writer<'_, '_>, create: &CreateTable) -> Result<TableId> {
     let schema = writer.schema(create.schema).await?;
     let id = TableId(writer.id().await?);
     let mut columns = Vec::with_capacity(create.columns.len());
@@ -33,6 +42,7 @@ pub async fn create_table(writer: &mut Writer<'_, '_>, create: &CreateTable) -> 
         persistence: writer.persistence(create.persistence),
         name: create.name.clone(),
         next_column: create.columns.len() as u32 + 1,
+        partitioning: create.partitioning.clone(),
         columns,
         primary: empty_index(),
         indexes: Vec::new(),
@@ -66,10 +76,7 @@ pub async fn create_table(writer: &mut Writer<'_, '_>, create: &CreateTable) -> 
     for key in &create.foreign_keys {
         constraint::add_foreign_key(writer, id, key, true).await?;
     }
-    match &create.source {
-        Some(_) => fill(writer, id).await.map(Some),
-        None => Ok(None),
-    }
+    Ok(id)
 }
 
 /// Gives a new table the indexes and comments that LIKE has copied.

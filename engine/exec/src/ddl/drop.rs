@@ -88,6 +88,7 @@ pub async fn drop_as(
 ) -> Result<()> {
     let removal = Removal::of(&writer.view, objects);
     objects.iter().try_for_each(|object| refuse_internal(writer, &removal, *object))?;
+    objects.iter().try_for_each(|it| super::partition::refuse_inherited(writer, *it, |id| removal.takes(id)))?;
     let cascaded = removal.cascaded();
     if cascade {
         announce(writer, &cascaded);
@@ -170,6 +171,11 @@ async fn remove(writer: &mut Writer<'_, '_>, removal: &Removal) -> Result<()> {
         remove_parts(writer, holder, &parts).await?;
     }
     for whole in &wholes {
+        if let Shared::Table(table) = whole
+            && table.partition_of.is_some_and(|parent| !removal.takes(parent.0))
+        {
+            Box::pin(super::partition::leave_parent(writer, table)).await?;
+        }
         remove_whole(writer, whole).await?;
     }
     let has_places = wholes.iter().any(|whole| matches!(whole, Shared::Database(_) | Shared::Schema(_)));

@@ -28,6 +28,7 @@ mod name;
 mod object;
 mod online;
 mod owner;
+mod partition;
 pub mod password;
 mod policy;
 mod refresh;
@@ -155,6 +156,7 @@ async fn change_in(
         Ddl::Policy { table, policy, roles } => {
             Box::pin(policy::put(&mut writer, *table, policy, roles.as_deref())).await?
         }
+        Ddl::Partition(change) => Box::pin(partition::run(&mut writer, change)).await?,
         Ddl::AlterSequence(change) => object::alter_sequence(&mut writer, change).await?,
         Ddl::Comment { object, column, text } => writer.set_comment(*object, *column, text.as_deref()),
         Ddl::CreateSequence { schema, name, options, owned_by } => {

@@ -21,7 +21,9 @@ pub async fn truncate(
     while let Some(id) = ids.get(place).copied() {
         place += 1;
         let table = writer.table(id)?;
-        for reference in &table.referenced_by {
+        for reference in
+            table.referenced_by.iter().cloned().chain(writer.view.references_above(&table)).collect::<Vec<_>>()
+        {
             if ids.contains(&reference.child) {
                 continue;
             }

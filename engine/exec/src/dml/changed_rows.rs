@@ -33,7 +33,11 @@ impl ChangedRows {
         self.source = None;
         if rows.len() > 1 {
             let (layout, mut seen) = (layout(context)?, BTreeSet::new());
-            rows.retain(|row| seen.insert(layout.primary.row_key(row)));
+            for row in std::mem::take(&mut rows) {
+                if seen.insert(super::partition::row_key(context.env, context.program, &layout, &row)?) {
+                    rows.push(row);
+                }
+            }
         }
         Ok(Some(rows))
     }

@@ -50,6 +50,10 @@ pub async fn apply(
                 if !rules.policies.is_empty() {
                     Box::pin(super::check_option::must_pass_existing(context, rules, &old)).await?;
                 }
+                if let Some((named, leaf)) = writer.named.filter(|(named, _)| !named.policies.is_empty()) {
+                    let row = super::partition::from_leaf(leaf, &named.table, old.clone());
+                    Box::pin(super::check_option::must_pass_existing(context, named, &row)).await?;
+                }
                 let Some(new) = updated(context, &layout, update, (&old, row), touched).await? else { continue };
                 let mut change = [Change::Update { old, new }];
                 writer.prepare(context, &mut change)?;

@@ -154,6 +154,32 @@ async fn without_parent(
     if keys.is_empty() {
         return Ok(Vec::new());
     }
+    if link.parent.partitioning.is_none() {
+        return without_parent_here(txn, env, link, keys).await;
+    }
+    let (mut missing, mut partitions) = (Vec::new(), std::collections::BTreeMap::new());
+    for (at, key) in keys.iter().enumerate() {
+        match super::partition::parent_of_key(env, link, &as_parent(env, link, key)?) {
+            Some(table) => partitions.entry(table.id).or_insert_with(|| (table, Vec::new())).1.push(at),
+            None => missing.push(at),
+        }
+    }
+    for (table, places) in partitions.into_values() {
+        let (link, own): (_, Vec<Row>) =
+            (link.to_partition(&table)?, places.iter().map(|at| keys[*at].clone()).collect());
+        missing.extend(Box::pin(without_parent_here(txn, env, &link, &own)).await?.into_iter().map(|at| places[at]));
+    }
+    missing.sort_unstable();
+    Ok(missing)
+}
+
+/// The same for a parent that stores rows itself.
+async fn without_parent_here(
+    txn: &mut Transaction,
+    env: &mut Env,
+    link: &ForeignKeyLink,
+    keys: &[Row],
+) -> Result<Vec<usize>> {
     let index = IndexLayout::new(&link.parent, &link.parent_index);
     let mut wanted = Vec::with_capacity(keys.len());
     for (at, key) in keys.iter().enumerate() {

@@ -4,7 +4,7 @@ use super::super::operator::Operator;
 use super::super::run::Context;
 use super::layout::TableLayout;
 use super::writer::{Change, TableWriter};
-use super::{Row, conflict, layout, returning};
+use super::{Row, conflict, layout, partition, returning};
 use quorate_planner::plan::Insert;
 use quorate_types::error::{Error, Result};
 use std::collections::BTreeSet;
@@ -56,9 +56,15 @@ impl Inserter {
     pub async fn insert(&mut self, context: &mut Context<'_>, insert: &Insert, rows: Vec<Row>) -> Result<()> {
         let mut writer = TableWriter::new(self.layout.clone(), &insert.rules);
         let mut changes: Vec<Change> = rows.into_iter().map(Change::Insert).collect();
-        let written = match &insert.on_conflict {
-            None => writer.apply(context, &mut changes).await,
-            Some(clause) => conflict::apply(context, &mut writer, clause, &mut changes, &mut self.touched).await,
+        let written = match (&insert.on_conflict, insert.rules.routing.as_deref()) {
+            (None, _) => writer.apply(context, &mut changes).await,
+            (Some(clause), Some(routing)) => {
+                Box::pin(partition::upsert(context, &mut writer, (routing, clause), &mut changes, &mut self.touched))
+                    .await
+            }
+            (Some(clause), None) => {
+                conflict::apply(context, &mut writer, clause, &mut changes, &mut self.touched).await
+            }
         };
         self.place = writer.place;
         written?;

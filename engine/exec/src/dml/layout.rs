@@ -33,6 +33,7 @@ pub struct TableLayout {
     pub rowid: Option<usize>,
     /// The number of values that its indexes compute from a row.
     computed: usize,
+    pub(super) leaves: super::partition::LeafLayouts,
 }
 
 impl TableLayout {
@@ -47,6 +48,7 @@ impl TableLayout {
             all_columns,
             computed: table.indexes.iter().map(|index| index.texts().count()).sum(),
             rowid: table.columns.iter().position(|column| column.hidden),
+            leaves: Default::default(),
             table,
         }
     }

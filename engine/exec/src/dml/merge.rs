@@ -27,7 +27,8 @@ pub async fn run(context: &mut Context<'_>, merge: &Merge) -> Result<(u64, Optio
                 Change::Update { old: old(), new }
             }
         };
-        if change.before().is_some_and(|old| !changed.insert(layout.primary.row_key(old))) {
+        let key = change.before().map(|old| super::partition::row_key(context.env, context.program, &layout, old));
+        if key.transpose()?.is_some_and(|key| !changed.insert(key)) {
             let error = Error::new(SqlState::CARDINALITY_VIOLATION, "MERGE command cannot affect row a second time");
             return Err(error.with_hint("Ensure that not more than one source row matches any one target row."));
         }

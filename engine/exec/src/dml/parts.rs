@@ -74,7 +74,9 @@ async fn unchanged(context: &mut Context<'_>, program: &Program, rows: Vec<Row>,
     let mut kept = Vec::with_capacity(rows.len());
     for row in rows {
         interrupt::turn(1).await?;
-        let is_changed = || context.txn.has_changed(&layout.primary.row_key(&row), frozen);
+        let is_changed = || -> Result<bool> {
+            Ok(context.txn.has_changed(&super::partition::row_key(context.env, program, layout, &row)?, frozen)?)
+        };
         if let PlanBody::Merge(merge) = &program.plan.body {
             let action = row[merge.table.columns.len()].as_i64().and_then(|place| merge.actions.get(place as usize));
             if matches!(action, Some(MergeAction::Update(_) | MergeAction::Delete)) && is_changed()? {

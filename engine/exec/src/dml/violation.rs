@@ -3,6 +3,7 @@
 //! Invariant: a DETAIL shows only values of columns that the current role may read, and none under row security.
 
 use crate::Env;
+use crate::function::partition::key_text;
 use crate::function::{key_texts, key_types};
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{Column, Index, Table};
@@ -26,6 +27,27 @@ pub fn check(env: &Env, table: &Table, name: &str, row: &[Value]) -> Error {
     let message = format!("new row for relation \"{}\" violates check constraint \"{name}\"", table.name);
     let error = named(env, table, Error::new(SqlState::CHECK_VIOLATION, message)).with_constraint(name);
     with_failing_row(env, table, row, error)
+}
+
+/// `new row ... violates partition constraint`
+pub fn partition(env: &Env, table: &Table, row: &[Value]) -> Error {
+    let message = format!("new row for relation \"{}\" violates partition constraint", table.name);
+    with_failing_row(env, table, row, named(env, table, Error::new(SqlState::CHECK_VIOLATION, message)))
+}
+
+/// `no partition of relation ... found for row`, which has this key.
+pub fn no_partition(env: &Env, table: &Table, key: &[Value]) -> Error {
+    let message = format!("no partition of relation \"{}\" found for row", table.name);
+    let error = named(env, table, Error::new(SqlState::CHECK_VIOLATION, message));
+    let Some(partitioning) = table.partitioning.as_ref().filter(|_| reads_table(env, table)) else { return error };
+    let names: Vec<String> = partitioning.keys.iter().map(|key| key_text(env, table, key)).collect();
+    let values: Vec<String> =
+        key.iter().zip(&partitioning.keys).map(|(value, key)| shown(env, value, &key.ty)).collect();
+    error.with_detail(format!(
+        "Partition key of the failing row contains ({}) = ({}).",
+        names.join(", "),
+        values.join(", ")
+    ))
 }
 
 /// `new row violates check option for view ...`
@@ -125,8 +147,12 @@ fn with_failing_row(env: &Env, table: &Table, row: &[Value], error: Error) -> Er
 }
 
 fn reads_table(env: &Env, table: &Table) -> bool {
-    !env.facts.catalog.hides_rows(&env.facts.actor, table)
-        && env.facts.actor.rights_on(&env.facts.catalog, ObjectClass::Table, table.id.0).has(Rights::SELECT)
+    let (actor, catalog) = (&env.facts.actor, &env.facts.catalog);
+    let reads = |table: &Table| {
+        !catalog.hides_rows(actor, table)
+            && actor.rights_on(catalog, ObjectClass::Table, table.id.0).has(Rights::SELECT)
+    };
+    reads(table) || catalog.ancestors(table).any(|above| reads(above))
 }
 
 fn reads_column(env: &Env, table: &Table, column: &Column) -> bool {

@@ -89,12 +89,14 @@ pub struct TableWriter<'r> {
     actions: &'r Arc<[ForeignKeyAction]>,
     /// The change of the last batch that is to blame for an error.
     pub(super) place: usize,
+    /// For a partition under ON CONFLICT: the rules of the table that the statement names, and the partition's place in it.
+    pub(super) named: Option<(&'r WriteRules, &'r quorate_planner::plan::partition::Leaf)>,
 }
 
 impl<'r> TableWriter<'r> {
     /// A writer for the table that a statement names.
     pub fn new(layout: Arc<TableLayout>, rules: &'r WriteRules) -> TableWriter<'r> {
-        TableWriter { layout, rules, actions: &rules.referenced_by, place: 0 }
+        TableWriter { layout, rules, actions: &rules.referenced_by, place: 0, named: None }
     }
 
     /// A writer for rows that follow their parents.
@@ -103,12 +105,21 @@ impl<'r> TableWriter<'r> {
         rules: &'r WriteRules,
         actions: &'r Arc<[ForeignKeyAction]>,
     ) -> TableWriter<'r> {
-        TableWriter { layout, rules, actions, place: 0 }
+        TableWriter { layout, rules, actions, place: 0, named: None }
     }
 
     /// Checks and writes a batch in which no row occurs twice. Afterwards it holds the rows as they were written. The
     /// statement must end with [`finish_statement`](super::finish_statement).
     pub async fn apply(&mut self, context: &mut Context<'_>, changes: &mut [Change]) -> Result<()> {
+        let rules = self.rules;
+        match &rules.routing {
+            Some(routing) => Box::pin(super::partition::apply(context, self, routing, changes)).await,
+            None => self.apply_here(context, changes).await,
+        }
+    }
+
+    /// The same for a table that stores rows itself.
+    pub(super) async fn apply_here(&mut self, context: &mut Context<'_>, changes: &mut [Change]) -> Result<()> {
         self.prepare(context, changes)?;
         self.write(context, changes).await
     }
@@ -140,6 +151,9 @@ impl<'r> TableWriter<'r> {
             if !row::is_readable_as(value, &column.ty) {
                 return Err(violation::wrong_type(context.env, table, column, value));
             }
+        }
+        if !super::partition::belongs(context.env, table.id, &self.rules.above, row)? {
+            return Err(violation::partition(context.env, table, row));
         }
         for check in &self.rules.checks {
             if context.env.eval(&check.condition, row)?.as_bool() == Some(false) {

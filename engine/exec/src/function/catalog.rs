@@ -40,7 +40,13 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
         F::GetFunctionArguments => Ok(of_function(call, FunctionPart::Arguments)),
         F::GetFunctionIdentityArguments => Ok(of_function(call, FunctionPart::Identity)),
         F::GetFunctionResult => Ok(of_function(call, FunctionPart::Result)),
-        F::GetPartkeydef | F::GetStatisticsobjdefColumns => Ok(Value::Null),
+        F::GetStatisticsobjdefColumns => Ok(Value::Null),
+        F::GetPartkeydef
+        | F::PartitionConstraint
+        | F::PartitionAncestors
+        | F::PartitionRoot
+        | F::PartitionTree
+        | F::PartitionOf => super::partition::call(function, call),
         F::GetUserbyid => Ok(text_value(role_name(call, 0))),
         F::GetSerialSequence => serial_sequence(call),
         F::ObjDescription => Ok(object_description(call)),

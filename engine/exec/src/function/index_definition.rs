@@ -10,6 +10,7 @@ use quorate_types::{Type, Value};
 pub fn index_definition(env: &Env, table: &Table, index: &Index, pretty: bool) -> String {
     let schema = quote_ident(env.facts.catalog.schema_name(table.schema).unwrap_or_default());
     let on = if pretty { relation_name(env, table.id.0) } else { format!("{schema}.{}", quote_ident(&table.name)) };
+    let on = if table.partitioning.is_some() { format!("ONLY {on}") } else { on };
     let keys = key_texts(env, table, index, pretty).into_iter().zip(&index.columns);
     let keys: Vec<String> = keys.map(|(text, key)| text + &key_order(key)).collect();
     let mut text = format!(
@@ -65,7 +66,7 @@ pub fn shown_stored(env: &Env, table: &Table, stored: &Stored, pretty: bool) -> 
 }
 
 /// Whether a text is one call, which needs no parentheses to be a key.
-fn is_call(text: &str) -> bool {
+pub(super) fn is_call(text: &str) -> bool {
     let Some((name, arguments)) = text.split_once('(') else { return false };
     let is_name = !name.is_empty() && name.chars().all(|char| char.is_alphanumeric() || "_.\"".contains(char));
     let (mut depth, mut quote) = (1, None);

@@ -8,6 +8,7 @@ mod definition;
 mod history;
 mod index_definition;
 mod monitor;
+pub mod partition;
 mod privilege;
 mod session;
 pub mod sets;

@@ -1,6 +1,6 @@
 //! `pg_class`, `pg_attribute` and `pg_attrdef`: relations, their columns, and defaults.
 
-use super::super::function::{acl_value, kept_default};
+use super::super::function::{acl_value, kept_default, partition};
 use super::{HEAP_AM, Rows, int2, letter, named_indexes, oid, rights, text, user_views};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{
@@ -63,6 +63,13 @@ fn class(rows: &mut Rows<'_>, class: Class<'_>) {
     let object = if class.kind == 'S' { ObjectClass::Sequence } else { ObjectClass::Table };
     let view = &rows.env.facts.catalog;
     let table = view.table(quorate_planner::catalog::TableId(class.id));
+    let partitions = partition::children(view, class.id);
+    let (kind, method) = match (class.kind, &partitions) {
+        ('i', Some(_)) => ('I', method),
+        (_, Some(_)) => ('p', 0),
+        (kind, None) => (kind, method),
+    };
+    let bound = table.filter(|_| rows.wants("relpartbound")).and_then(|it| partition::bound_text(rows.env, it).ok()?);
     // What every database begins with is not told: dumps would repeat it.
     let acl = view.ownership(object, class.id).and_then(|known| known.acl.as_ref());
     let access = acl.map_or(Value::Null, |acl| acl_value(view, acl));
@@ -83,18 +90,19 @@ fn class(rows: &mut Rows<'_>, class: Class<'_>) {
         ("relhasindex", Value::Bool(class.has_index)),
         ("relisshared", Value::Bool(false)),
         ("relpersistence", letter(persistence(view, class))),
-        ("relkind", letter(class.kind)),
+        ("relkind", letter(kind)),
         ("relnatts", int2(class.columns)),
         ("relchecks", int2(class.checks)),
         ("relhasrules", Value::Bool(matches!(class.kind, 'v' | 'm'))),
         ("relhastriggers", Value::Bool(class.has_triggers)),
-        ("relhassubclass", Value::Bool(false)),
+        ("relhassubclass", Value::Bool(partitions.is_some_and(|all| !all.is_empty()))),
         ("relrowsecurity", Value::Bool(table.is_some_and(|table| table.security.enabled))),
         ("relforcerowsecurity", Value::Bool(table.is_some_and(|table| table.security.forced))),
         ("relispopulated", Value::Bool(class.view.is_none_or(|view| !view.unpopulated))),
         ("reloptions", user_views::options(class.view)),
         ("relreplident", letter(if matches!(class.kind, 'r' | 'm') { 'd' } else { 'n' })),
-        ("relispartition", Value::Bool(false)),
+        ("relispartition", Value::Bool(partition::parent(view, class.id).is_some())),
+        ("relpartbound", bound.map_or(Value::Null, text)),
         ("relrewrite", oid(0)),
         ("relfrozenxid", oid(0)),
         ("relminmxid", oid(0)),
@@ -186,6 +194,7 @@ fn attribute(rows: &mut Rows<'_>, it: Attribute<'_>) {
     let ownership = view.ownership(ObjectClass::Table, it.relation).filter(|known| !known.columns.is_empty());
     let acl = ownership.and_then(|known| known.column_acl(ColumnId(u32::try_from(it.number).unwrap_or_default())));
     let access = acl.map_or(Value::Null, |acl| acl_value(view, acl));
+    let is_inherited = it.column.is_some() && partition::parent(view, it.relation).is_some();
     rows.push([
         ("attacl", access),
         ("attrelid", oid(it.relation)),
@@ -207,8 +216,8 @@ fn attribute(rows: &mut Rows<'_>, it: Attribute<'_>) {
         ("attidentity", text(identity)),
         ("attgenerated", text(if it.column.is_some_and(|column| column.generated) { "s" } else { "" })),
         ("attisdropped", Value::Bool(false)),
-        ("attislocal", Value::Bool(true)),
-        ("attinhcount", Value::Int4(0)),
+        ("attislocal", Value::Bool(!is_inherited)),
+        ("attinhcount", Value::Int4(i32::from(is_inherited))),
         ("attcollation", oid(form.collation)),
     ]);
 }

@@ -17,7 +17,8 @@ pub fn fill(rows: &mut Rows<'_>) -> bool {
     true
 }
 
-fn vector(ty: Type, values: impl Iterator<Item = Value>) -> Value {
+/// An `int2vector` or `oidvector`.
+pub fn vector(ty: Type, values: impl Iterator<Item = Value>) -> Value {
     Value::Array(Arc::new(Array::with_lower(ty, values.collect(), 0)))
 }
 
@@ -79,6 +80,10 @@ fn constraint(rows: &mut Rows<'_>, table: &Table, it: Constraint<'_>) {
     let [update, delete, matching] = it
         .key
         .map_or([' '; 3], |key| [rule(key.on_update), rule(key.on_delete), if key.match_full { 'f' } else { 's' }]);
+    let parent = match table.index(quorate_planner::catalog::IndexId(it.id)) {
+        Some(index) => index.parent.map(|parent| parent.0),
+        None => rows.env.facts.catalog.inherited_constraint(table, it.name),
+    };
     // The operators that compare the columns, once for each pair of sides.
     let equal = it.key.map_or(Value::Null, |key| {
         let types = key.columns.iter().filter_map(|id| table.column(*id)).map(|column| &column.ty);
@@ -95,13 +100,13 @@ fn constraint(rows: &mut Rows<'_>, table: &Table, it: Constraint<'_>) {
         ("conrelid", oid(table.id.0)),
         ("contypid", oid(0)),
         ("conindid", oid(it.index)),
-        ("conparentid", oid(0)),
+        ("conparentid", oid(parent.filter(|_| it.kind != 'c').unwrap_or(0))),
         ("confrelid", oid(it.key.map_or(0, |key| key.parent.0))),
         ("confupdtype", letter(update)),
         ("confdeltype", letter(delete)),
         ("confmatchtype", letter(matching)),
-        ("conislocal", Value::Bool(true)),
-        ("coninhcount", Value::Int4(0)),
+        ("conislocal", Value::Bool(parent.is_none())),
+        ("coninhcount", Value::Int4(i32::from(parent.is_some()))),
         ("connoinherit", Value::Bool(it.kind != 'c')),
         ("conkey", it.columns),
         ("confkey", it.key.map_or(Value::Null, |key| columns(key.parent_columns.iter().copied()))),

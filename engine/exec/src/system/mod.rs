@@ -23,6 +23,7 @@ mod indexes;
 mod information;
 mod monitor;
 mod objects;
+mod partitions;
 mod policies;
 mod rights;
 pub mod session;
@@ -106,7 +107,7 @@ impl<'a> Rows<'a> {
         if self.asked.table.sequence().is_some() {
             return views::sequence_itself(self);
         }
-        if session::fill(self) || policies::fill(self) {
+        if session::fill(self) || policies::fill(self) || partitions::fill(self) {
             return;
         }
         self.fill_fixed();

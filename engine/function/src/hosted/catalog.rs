@@ -1,10 +1,9 @@
 //! Functions that describe objects of the catalog.
 
 use super::catalog;
+use crate::Builtin;
 use crate::Volatility::{Immutable, Stable, Volatile};
-use crate::{Builtin, builtin};
 use CatalogFn as F;
-use quorate_types::Value;
 
 /// The executor has one `match` arm for each of these.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -62,7 +61,15 @@ pub enum CatalogFn {
     ColumnIsUpdatable,
     CharMaxLength,
     RowSecurityActive,
+    PartitionConstraint,
+    PartitionAncestors,
+    PartitionRoot,
+    PartitionTree,
+    PartitionOf,
 }
+
+/// The partition of a table that has the rows with a key: `tableoid`.
+pub static PARTITION_OF: Builtin = catalog("partition_of(oid, any...) -> oid", Stable, F::PartitionOf).takes_nulls();
 
 pub(crate) static BUILTINS: &[Builtin] = &[
     catalog("format_type(oid, int4) -> text", Stable, F::FormatType).takes_nulls(),
@@ -133,6 +140,12 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     catalog("pg_column_is_updatable(regclass, int2, bool) -> bool", Stable, F::ColumnIsUpdatable),
     catalog("row_security_active(regclass) -> bool", Stable, F::RowSecurityActive),
     catalog("_pg_char_max_length(oid, int4) -> int4", Immutable, F::CharMaxLength),
-    // No table has partitions.
-    builtin("pg_partition_ancestors(regclass) -> setof (relid regclass)", Volatile, |_| Ok(Value::Null)),
+    catalog("pg_get_partition_constraintdef(oid) -> text", Stable, F::PartitionConstraint),
+    catalog("pg_partition_ancestors(regclass) -> setof (relid regclass)", Volatile, F::PartitionAncestors),
+    catalog("pg_partition_root(regclass) -> regclass", Stable, F::PartitionRoot),
+    catalog(
+        "pg_partition_tree(regclass) -> setof (relid regclass, parentrelid regclass, isleaf bool, level int4)",
+        Volatile,
+        F::PartitionTree,
+    ),
 ];

@@ -5,6 +5,7 @@ pub(crate) mod privilege;
 pub(crate) mod session;
 
 pub use catalog::CatalogFn;
+pub use catalog::PARTITION_OF;
 pub use privilege::PrivilegeFn;
 pub use session::SessionFn;
 

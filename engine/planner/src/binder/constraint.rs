@@ -95,7 +95,7 @@ impl Binder<'_> {
         check: &ast::CheckConstraint,
         taken: &mut Vec<String>,
     ) -> Result<NewCheck> {
-        // NO INHERIT: there are no tables that inherit.
+        // NO INHERIT: a partition has all checks of its parent.
         let ast::CheckConstraint { name, expr: tree, no_inherit: _, enforced } = check;
         self.refuse(*enforced == Some(false), "NOT ENFORCED", "Leave the constraint out.", tree.span())?;
         let (expression, condition) = self.store_condition(table, tree, "CHECK")?;

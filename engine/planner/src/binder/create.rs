@@ -154,12 +154,7 @@ impl Binder<'_> {
         let span = name_span(name);
         self.refuse(inherits.is_some(), "INHERITS", "Use one table per kind of row.", span)?;
         let partitioned = partition_by.is_some() || partition_of.is_some() || for_values.is_some();
-        self.refuse(
-            partitioned,
-            "PARTITION BY",
-            "Split the table into ranges: ALTER TABLE ... SPLIT AT VALUES (...).",
-            span,
-        )?;
+        self.refuse(partitioned, "PARTITION BY with AS", "Create the table, and fill it with INSERT.", span)?;
         self.refuse(like.is_some(), "LIKE", "Put it in parentheses.", span)?;
         self.refuse(hive_formats.is_some(), "this way of storing a table", "Leave USING out.", span)?;
         let ast::SqliteTableOptions { leading_comma: _, options } = sqlite_table_options;

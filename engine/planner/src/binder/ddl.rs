@@ -7,7 +7,7 @@
 //! ```
 //! **Accepted without effect**, because there is nothing here that they could change: storage hints (UNLOGGED, fillfactor and
 //! the like, SET STORAGE, STATISTICS and COMPRESSION, CLUSTER ON, TABLESPACE pg_default, REPLICA IDENTITY), CONCURRENTLY,
-//! ONLY and NO INHERIT, and the template of an empty database.
+//! NO INHERIT, and the template of an empty database.
 //!
 //! Invariant: patterns over sqlparser's tree name every field, so that a new one does not compile until it is decided about.
 
@@ -28,7 +28,7 @@ impl Binder<'_> {
     pub(super) fn ddl(&mut self, statement: &ast::Statement) -> Result<Bound> {
         let ddl = match statement {
             S::CreateTable(create) => return self.create_any_table(create, &[]),
-            S::CreateIndex(create) => self.create_index(create)?,
+            S::CreateIndex(create) => super::partition::index_of_all(self.create_index(create)?)?,
             S::CreateSchema { schema_name, or_replace, if_not_exists, with, options, default_collate_spec, clone } => {
                 let foreign = [
                     (*or_replace, "OR REPLACE"),
@@ -71,8 +71,10 @@ impl Binder<'_> {
             },
             Definition::CreateView(create) => return self.create_view(create),
             Definition::Refresh(refresh) => return self.refresh(refresh),
-            Definition::AlterTable { kind, name, if_exists, actions } => {
-                self.alter_table(kind, name, *if_exists, actions)?
+            Definition::Partition(statement) => self.partition_statement(statement)?,
+            Definition::AlterTable { kind, name, if_exists, only, actions } => {
+                let ddl = self.alter_table(kind, name, *if_exists, actions)?;
+                self.alter_partitions(ddl, actions, *only)?
             }
             Definition::AlterSequence { name, if_exists, clauses } => self.alter_sequence(name, *if_exists, clauses)?,
             Definition::AlterRelation { kind, name, if_exists, change } => {

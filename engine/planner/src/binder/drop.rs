@@ -147,13 +147,21 @@ impl Binder<'_> {
         self.tag = "TRUNCATE TABLE";
         let ast::Truncate { table_names, partitions, table: _, if_exists, identity, cascade, on_cluster } = truncate;
         let mut tables: Vec<Arc<Table>> = Vec::with_capacity(table_names.len());
-        // ONLY and `*`: there are no tables that inherit.
-        for ast::TruncateTableTarget { name, only: _, has_asterisk: _ } in table_names {
+        for ast::TruncateTableTarget { name, only, has_asterisk: _ } in table_names {
             let table = self.table_named(name)?;
             let (class, id) = (ObjectClass::Table, table.id.0);
             self.need(Need::Object { class, id, rights: Rights::TRUNCATE, any: false });
-            if tables.iter().all(|known| known.id != table.id) {
-                tables.push(table);
+            if *only && table.partitioning.is_some() {
+                return self.fail(
+                    SqlState::WRONG_OBJECT_TYPE,
+                    "cannot truncate only a partitioned table".into(),
+                    name_span(name),
+                );
+            }
+            for table in self.context.catalog.partition_tree(&table) {
+                if tables.iter().all(|known| known.id != table.id) {
+                    tables.push(table);
+                }
             }
         }
         let span = table_names.first().map_or(Span::empty(), |target| name_span(&target.name));
@@ -170,7 +178,12 @@ impl Binder<'_> {
 
     fn refuse_referenced(&self, tables: &[Arc<Table>]) -> Result<()> {
         for table in tables {
-            let outside = table.referenced_by.iter().find(|reference| tables.iter().all(|t| t.id != reference.child));
+            let above = self.context.catalog.references_above(table);
+            let outside = table
+                .referenced_by
+                .iter()
+                .chain(&above)
+                .find(|reference| tables.iter().all(|t| t.id != reference.child));
             let Some(child) = outside.and_then(|reference| self.context.catalog.table(reference.child)) else {
                 continue;
             };

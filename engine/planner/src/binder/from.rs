@@ -254,11 +254,14 @@ impl Binder<'_> {
                 json_path: _,
                 sample: _,
                 index_directives: _,
-                inheritance: _,
+                inheritance,
             } => {
                 let alias = named(alias)?;
                 match args {
-                    None => self.named_table(name, alias.as_ref()),
+                    None => {
+                        let (rel, scope) = self.named_table(name, alias.as_ref())?;
+                        Ok((super::partition::only(rel, inheritance.as_ref()), scope))
+                    }
                     Some(ast::TableFunctionArgs { args, settings: _ })
                         if args.is_empty() && name_parts(name)?.last().is_some_and(|name| name == ALL_SETTINGS) =>
                     {

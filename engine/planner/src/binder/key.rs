@@ -257,6 +257,18 @@ pub(super) fn index_column_names(table: &Table, index: &NewIndex) -> String {
     names.join("_")
 }
 
+/// A free name for an index that a partition gets from its parent.
+pub fn index_name(catalog: &crate::catalog::CatalogView, table: &Table, index: &NewIndex, is_primary: bool) -> String {
+    let is_taken = |name: &str| catalog.relation_in(table.schema, name).is_some() || has_constraint(table, name);
+    let columns = (!is_primary).then(|| index_column_names(table, index));
+    let label = match (is_primary, index.constraint) {
+        (true, _) => "pkey",
+        (false, true) => "key",
+        (false, false) => "idx",
+    };
+    numbered(&table.name, columns.as_deref(), label, &is_taken)
+}
+
 fn numbered(first: &str, second: Option<&str>, label: &str, is_taken: &dyn Fn(&str) -> bool) -> String {
     let labels = std::iter::once(label.to_owned()).chain((1..).map(|number| format!("{label}{number}")));
     let mut names = labels.map(|label| object_name(first, second, &label));

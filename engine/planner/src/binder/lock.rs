@@ -31,9 +31,12 @@ impl Binder<'_> {
         Ok(Bound::Body(PlanBody::LockTables { mode, tables, no_wait }))
     }
 
-    /// The tables that a view reads. Its owner must be allowed to lock them; with `security_invoker`, the current role.
+    /// The partitions of a table, or the tables that a view reads. Its owner must be allowed to lock them; with `security_invoker`, the current role.
     fn tables_below(&self, id: TableId, mode: TableLock) -> Result<Vec<TableId>> {
         let catalog = self.context.catalog;
+        if let Some(partitioning) = catalog.table(id).and_then(|table| table.partitioning.as_ref()) {
+            return Ok(partitioning.partitions().iter().map(|partition| partition.table).collect());
+        }
         let view = catalog.table(id).and_then(|table| table.view.as_ref());
         let Some(view) = view.filter(|view| !view.materialized) else { return Ok(Vec::new()) };
         let owner = Actor::new(catalog, self.context.path.database, catalog.owner(ObjectClass::Table, id.0));

@@ -10,6 +10,7 @@
 //!     with, recursion   WITH queries;  set_calls  set-returning functions in the select list
 //!     insert, update, merge, conflict, changes   rows to change;  ddl  changes of the catalog (see there)
 //!     view     views, bound as their queries;  stored  the SQL that the catalog keeps
+//!     partition  partitioned tables: their keys, the routing of rows, their DDL
 //!     security   policies of row security, put on the tables of the bound statement
 //!     access   what a role must be allowed: noted with each name that is found
 //! ```
@@ -59,6 +60,7 @@ mod lock;
 mod merge;
 mod operator;
 mod part;
+mod partition;
 mod query;
 mod recursion;
 mod refuse;
@@ -107,6 +109,8 @@ use std::sync::Arc;
 
 pub use history::{UndoRules, bind_undo_rules};
 pub use index_keys::bind_indexes;
+pub use key::index_name;
+pub use partition::{bind_condition, splits_above};
 pub use shown::ShownExpression;
 pub use view::{condition_text, updatable_columns, view_text};
 
@@ -256,9 +260,11 @@ impl<'a> Binder<'a> {
             let message = format!("a result can have at most {MAX_RESULT_COLUMNS} columns");
             return Err(Error::new(SqlState::TOO_MANY_COLUMNS, message));
         }
-        let indexes = self.indexes_in_sight();
+        let mut indexes = self.indexes_in_sight();
+        let splits = self.splits_in_sight(&bound, &mut indexes)?;
         Ok(BoundStatement {
             indexes,
+            splits,
             bound,
             ctes: self.cte_queries,
             columns: self.result,

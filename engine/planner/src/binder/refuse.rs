@@ -289,7 +289,7 @@ impl Binder<'_> {
             json_path,
             sample,
             index_directives,
-            inheritance: _, // ONLY or *: no table has children
+            inheritance: _, // see `partition::only`
         } = factor
         else {
             return Ok(());

@@ -20,6 +20,7 @@ impl Binder<'_> {
     pub(super) fn write_rules(&mut self, table: &Arc<Table>, writes: Writes<'_>) -> Result<Arc<WriteRules>> {
         let mut rules = self.own_rules(table, writes)?;
         rules.referenced_by = self.actions(table, (!writes.deletes).then_some(writes.updates))?.into();
+        rules.routing = self.routing(table, writes)?;
         Ok(Arc::new(rules))
     }
 
@@ -31,6 +32,7 @@ impl Binder<'_> {
             rules.generated = self.generated_values(table)?;
             rules.check_options = self.check_options(table)?;
             rules.checks = self.checks(table)?;
+            rules.above = super::partition::splits_above(self.context.catalog, table)?;
             rules.foreign_keys = self.links_from(table, (!writes.inserts).then_some(writes.updates))?;
             rules.foreign_keys.retain(|link| !link.key.suspended);
         }
@@ -60,15 +62,22 @@ impl Binder<'_> {
         Ok(links)
     }
 
-    /// The same without those that are suspended.
-    pub(super) fn enforced_to(&self, table: &Table, changed: Option<&[usize]>) -> Result<Vec<ForeignKeyLink>> {
+    /// The same with those that point to the tables above a partition, and without those that are suspended.
+    pub(super) fn enforced_to(&self, table: &Arc<Table>, changed: Option<&[usize]>) -> Result<Vec<ForeignKeyLink>> {
         let mut links = self.links_to(table, changed)?;
+        for above in self.context.catalog.ancestors(table) {
+            for link in self.links_to(above, None)? {
+                links.extend(Some(link.to_partition(table)?).filter(|link| is_touched(&link.parent_columns, changed)));
+            }
+        }
+        // The partitions of a child have the key themselves.
+        links.retain(|link| link.child.partitioning.is_none());
         links.retain(|link| !table.referenced_by.iter().any(|it| it.suspended && it.foreign_key == link.key.id));
         Ok(links)
     }
 
     /// The actions for the keys that rows of a table may lose, and for those of the rows that follow them.
-    fn actions(&mut self, table: &Table, changed: Option<&[usize]>) -> Result<Vec<ForeignKeyAction>> {
+    pub(super) fn actions(&mut self, table: &Arc<Table>, changed: Option<&[usize]>) -> Result<Vec<ForeignKeyAction>> {
         let mut links = self.enforced_to(table, changed)?;
         if links.iter().any(|link| moves_rows(&link.key)) {
             // Rows that follow may belong to the same table, and change in other columns than the statement's.

@@ -3,7 +3,7 @@
 
 use super::Binder;
 use super::scope::ScopeTable;
-use crate::catalog::system;
+use crate::catalog::{TableId, system};
 use crate::plan::Expr;
 use quorate_types::error::{Error, Result};
 use quorate_types::{Type, Value};
@@ -18,6 +18,10 @@ impl Binder<'_> {
         let origin = |column: &super::scope::ScopeColumn| self.facts.get(&column.col.id)?.origin;
         let relation = table.columns.iter().find_map(origin)?.0.0;
         if name == "tableoid" {
+            let partitioned = self.context.catalog.table(TableId(relation)).filter(|it| it.partitioning.is_some());
+            if let Some(partitioned) = partitioned {
+                return Some(self.partition_oid(partitioned, table));
+            }
             return Some(Ok(Expr::literal(Value::Oid(relation), Type::Oid)));
         }
         if name == "xmin" && system::by_oid(relation).is_some() {

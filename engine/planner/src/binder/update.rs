@@ -158,7 +158,7 @@ impl Binder<'_> {
             json_path: _,
             sample: _,
             index_directives: _,
-            inheritance: _, // ONLY: there are no tables that inherit
+            inheritance,
         } = relation
         else {
             let error = Error::unsupported("only tables can be changed", "Name a table.");
@@ -184,7 +184,7 @@ impl Binder<'_> {
         let row = self.row_scope(&table, &shown, schema);
         let lock = Some(Lock { mode: LockMode::Update, wait: LockWait::Wait, must_hold: false });
         let rel = Rel::Table { table: table.clone(), columns: row.cols.clone(), alias: shown.clone(), lock };
-        let mut rel = self.shown_rows(&table, &row.cols, rel);
+        let mut rel = super::partition::only(self.shown_rows(&table, &row.cols, rel), inheritance.as_ref());
         let mut scope = super::scope::Scope::of_table(row.table);
         if !from.is_empty() {
             let (other, names) = self.bind_from(from)?;
@@ -201,6 +201,10 @@ impl Binder<'_> {
         self.levels.push(Level::with_scope("WHERE", scope));
         if let Some(filter) = filter {
             let bound = match Binder::current_of(filter, &table, &row.cols) {
+                Some(_) if table.partitioning.is_some() && !table.has_primary_key() => Err(Error::unsupported(
+                    "WHERE CURRENT OF is not supported for a partitioned table without a primary key",
+                    "Declare the cursor for a partition.",
+                )),
                 Some(is_current) => Ok(is_current),
                 None => self.expr(filter).and_then(|bound| self.condition(bound, "WHERE", filter.span())),
             };

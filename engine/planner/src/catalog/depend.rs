@@ -99,6 +99,7 @@ pub(super) fn of_table(table: &Table, catalog: &CatalogView) -> Vec<Dependency> 
         edges.extend(index.texts().flat_map(|text| of_text(user, text)));
     }
     edges.extend(table.security.uses());
+    edges.extend(super::partition::uses(table, catalog));
     for key in &table.foreign_keys {
         let (user, parent) = (Object::whole(key.id), key.parent.0);
         edges.extend(key.parent_columns.iter().map(|id| user.uses(Object::column(parent, *id), Tie::Normal)));
@@ -138,6 +139,9 @@ impl CatalogView {
             Some(holder) if holder.id() == object.id => {
                 edges.extend(holder.members().into_iter().map(|id| edge(id, Tie::Auto)));
                 edges.extend(self.contents(object.id).map(|inner| edge(inner.id(), Tie::Normal)));
+                if let Shared::Table(table) = holder {
+                    edges.extend(self.references_above(table).iter().map(|it| edge(it.foreign_key, Tie::Normal)));
+                }
             }
             _ => {}
         }

@@ -109,6 +109,10 @@ pub struct Table {
     pub closed: bool,
     pub persistence: Persistence,
     pub security: super::RowSecurity,
+    /// Set for a partitioned table, which stores no rows itself.
+    pub partitioning: Option<Arc<super::Partitioning>>,
+    /// The partitioned table that this one is a partition of.
+    pub partition_of: Option<TableId>,
     /// Set for a view or materialized view.
     pub view: Option<Arc<View>>,
 }
@@ -117,7 +121,7 @@ tagged! {
     struct Table {
         1 id, 2 schema, 3 name, 4 columns, 5 next_column, 6 primary,
         7 indexes, 8 checks, 9 foreign_keys, 10 referenced_by, 11 closed, 12 persistence,
-        42 security,
+        40 partitioning, 41 partition_of, 42 security,
         20 view,
     }
 }
@@ -224,12 +228,15 @@ pub struct Index {
     /// The index of a PRIMARY KEY that does not hold the rows, because it is deferrable.
     pub primary_key: bool,
     pub method: IndexMethod,
+    /// In a partition, the index of the partitioned table that this one is a part of.
+    pub parent: Option<IndexId>,
 }
 
 tagged! {
     struct Index {
         1 id, 2 name, 3 columns, 4 unique, 5 constraint, 6 ready, 7 nulls_equal,
         8 expressions, 9 predicate, 10 include, 11 deferral, 12 primary_key, 13 method,
+        30 parent,
     }
 }
 

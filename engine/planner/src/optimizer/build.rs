@@ -59,6 +59,7 @@ pub(super) struct Planner {
     pub(super) spare_projections: usize,
     pub(super) init: Vec<InitPlan>,
     pub(super) indexes: super::computed::Indexes,
+    pub(super) splits: crate::plan::partition::Splits,
     pub(super) cte_queries: Vec<Option<Query>>,
     /// Those that stay where they are and have been rewritten.
     pub(super) cte_rewritten: BTreeSet<usize>,
@@ -77,6 +78,7 @@ impl Planner {
             init: Vec::new(),
             spare_projections: 32,
             indexes: Default::default(),
+            splits: Default::default(),
             cte_queries: ctes.into_iter().map(Some).collect(),
             cte_rewritten: BTreeSet::new(),
             cte_uses: Vec::new(),
@@ -102,7 +104,7 @@ impl Planner {
     }
 
     /// Rows of exactly these columns, in order.
-    fn project_to(&mut self, built: Built, columns: &[Col]) -> Result<Built> {
+    pub(super) fn project_to(&mut self, built: Built, columns: &[Col]) -> Result<Built> {
         let ids: Vec<ColId> = columns.iter().map(|col| col.id).collect();
         if built.layout == ids {
             return Ok(built);

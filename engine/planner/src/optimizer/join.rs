@@ -264,6 +264,14 @@ impl Planner {
     /// Rows of a table found by keys from the left row. The path was chosen for the table's conjuncts followed by the join's.
     fn lookup(&mut self, left: Built, access: TableAccess, joining: Joining<'_>) -> Result<Built> {
         let Joining { kind, on, needed, rows } = joining;
+        if access.source.table.partitioning.is_some() {
+            return self.look_up_partitions(
+                left,
+                (access.source, [access.conjuncts, on].concat()),
+                needed,
+                (kind, rows),
+            );
+        }
         let count = access.conjuncts.len();
         let mut filter = Vec::new();
         for (at, conjunct) in on.into_iter().enumerate() {

@@ -8,6 +8,7 @@
 //!             computed  partial indexes, and those on expressions
 //!             join      inner joins: which order, lookup or hash or loop
 //!             lift      subqueries: init plans and Apply
+//!             partition partitioned tables; prune: which partitions can hold a row
 //!             recursion WITH RECURSIVE
 //!             probe     what an Apply reads again and again
 //!             limit     how many rows are needed at all
@@ -32,8 +33,10 @@ mod fold;
 mod join;
 mod lift;
 mod limit;
+mod partition;
 mod parts;
 mod probe;
+mod prune;
 mod recursion;
 mod rewrite;
 mod scan;
@@ -70,10 +73,11 @@ pub(crate) fn optimize(
     values: &[quorate_types::Value],
     room: Room,
 ) -> Result<Plan> {
-    let BoundStatement { bound, ctes, columns, parameters, tag, notices, next_col, needs, indexes, room: _ } =
+    let BoundStatement { bound, ctes, columns, parameters, tag, notices, next_col, needs, indexes, splits, room: _ } =
         statement;
     let mut planner = Planner::new(next_col, ctes, options);
     planner.indexes = computed::Indexes::new(indexes, values);
+    planner.splits = splits;
     planner.count_uses(&bound);
     let body = planner.body(bound, room)?;
     let wants_values = planner.indexes.wants_values;

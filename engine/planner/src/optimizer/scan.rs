@@ -30,6 +30,9 @@ pub(super) struct TableAccess {
 
 impl Planner {
     pub(super) fn table(&mut self, source: TableSource, conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
+        if source.table.partitioning.is_some() {
+            return self.partitions(source, conjuncts, want);
+        }
         let conjuncts = self.lift_constants(conjuncts)?;
         let TableSource { table, columns, computed, .. } = &source;
         let holds = |conjunct: &Expr| !is_known_not_null(conjunct, table, columns);

@@ -21,6 +21,8 @@ pub enum Definition {
         name: ObjectName,
         /// IF EXISTS.
         if_exists: bool,
+        /// ONLY: its partitions stay as they are.
+        only: bool,
         actions: Vec<TableAction>,
     },
     /// ALTER SEQUENCE with options.
@@ -66,6 +68,7 @@ pub enum Definition {
     CreateView(super::CreateView),
     Refresh(super::Refresh),
     Policy(super::PolicyStatement),
+    Partition(super::PartitionStatement),
     /// DROP DATABASE; with `force`, its sessions are ended.
     DropDatabase {
         name: ObjectName,
@@ -219,13 +222,13 @@ pub(super) fn alter(cursor: &mut Cursor<'_>) -> Result<Option<StatementKind>> {
         return definition(Definition::AlterDatabase { name, change }).map(Some);
     }
     let if_exists = cursor.eat("if exists");
-    if kind == "TABLE" {
-        // There are no tables that inherit.
-        cursor.eat("only");
-    }
+    let only = kind == "TABLE" && cursor.eat("only");
     let name = cursor.object_name()?;
     if kind == "TABLE" {
         cursor.eat_token(&Token::Mul);
+    }
+    if let Some(statement) = super::partition::alter(cursor, kind, &name, if_exists)? {
+        return Ok(Some(statement));
     }
     if let Some(change) = change(cursor)? {
         return definition(Definition::AlterRelation { kind, name, if_exists, change }).map(Some);
@@ -236,7 +239,7 @@ pub(super) fn alter(cursor: &mut Cursor<'_>) -> Result<Option<StatementKind>> {
             while cursor.eat_token(&Token::Comma) {
                 actions.push(table_action(cursor)?);
             }
-            definition(Definition::AlterTable { kind, name, if_exists, actions }).map(Some)
+            definition(Definition::AlterTable { kind, name, if_exists, only, actions }).map(Some)
         }
         "SEQUENCE" => {
             let mut clauses = SequenceClauses::default();
@@ -253,7 +256,7 @@ pub(super) fn alter(cursor: &mut Cursor<'_>) -> Result<Option<StatementKind>> {
             }
             skip_parentheses(cursor)?;
             let actions = vec![TableAction::StorageHint(None)];
-            definition(Definition::AlterTable { kind: "TABLE", name, if_exists, actions }).map(Some)
+            definition(Definition::AlterTable { kind: "TABLE", name, if_exists, only, actions }).map(Some)
         }
         _ => Err(cursor.unexpected()),
     }

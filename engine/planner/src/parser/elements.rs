@@ -30,6 +30,11 @@ impl Like {
         "storage",
     ];
 
+    /// The columns of a new partition.
+    pub(super) fn of_parent(source: ast::ObjectName) -> Like {
+        Like { source, including: vec!["defaults", "generated"] }
+    }
+
     /// Whether a part of the source is copied, such as `defaults`.
     pub fn includes(&self, part: &str) -> bool {
         self.including.contains(&part)
@@ -57,7 +62,7 @@ impl Like {
 }
 
 /// The places of the significant tokens, each with the number of parentheses and brackets around it.
-fn with_depths(tokens: &[TokenWithSpan]) -> impl Iterator<Item = (usize, usize)> {
+pub(super) fn with_depths(tokens: &[TokenWithSpan]) -> impl Iterator<Item = (usize, usize)> {
     let mut depth = 0usize;
     (0..tokens.len()).filter(|at| is_significant(&tokens[*at])).map(move |at| {
         depth = depth.saturating_sub(usize::from(matches!(tokens[at].token, Token::RParen | Token::RBracket)));
@@ -68,7 +73,7 @@ fn with_depths(tokens: &[TokenWithSpan]) -> impl Iterator<Item = (usize, usize)>
 }
 
 /// The commas and parentheses around the elements of a CREATE TABLE.
-fn separators(tokens: &[TokenWithSpan]) -> Option<Vec<usize>> {
+pub(super) fn separators(tokens: &[TokenWithSpan]) -> Option<Vec<usize>> {
     let mut separators = Vec::new();
     for (at, depth) in with_depths(tokens) {
         match (&tokens[at].token, depth) {
@@ -92,13 +97,13 @@ pub(super) fn create(cursor: &mut Cursor<'_>) -> Result<Option<StatementKind>> {
     Ok(definition.map(|definition| StatementKind::Definition(Box::new(definition))))
 }
 
-fn statement(cursor: &Cursor<'_>, tokens: &[TokenWithSpan]) -> Result<ast::Statement> {
+pub(super) fn statement(cursor: &Cursor<'_>, tokens: &[TokenWithSpan]) -> Result<ast::Statement> {
     let mut cursor = cursor.over(tokens);
     let statement = cursor.parse(|parser| parser.parse_statement())?;
     cursor.expect_end().map(|()| statement)
 }
 
-fn table_with_like(cursor: &Cursor<'_>) -> Result<Option<Definition>> {
+pub(super) fn table_with_like(cursor: &Cursor<'_>) -> Result<Option<Definition>> {
     let tokens = cursor.rest();
     let Some(separators) = separators(tokens) else { return Ok(None) };
     let (mut likes, mut others) = (Vec::new(), Vec::new());

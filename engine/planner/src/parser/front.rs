@@ -193,6 +193,7 @@ fn read(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         "unlisten" => after(cursor, unlisten),
         "create" | "alter" | "drop" if super::user_type::is_about_types(cursor) => super::user_type::statement(cursor),
         "create" | "alter" | "drop" if cursor.is_word(1, "policy") => super::policy::statement(cursor),
+        "create" if super::partition::is_create(cursor) => super::partition::create(cursor),
         "alter" if is_split(cursor) => split(cursor),
         "create" if access::is_about_roles(cursor) => access::create_role(cursor),
         "alter" if access::is_about_roles(cursor) => access::alter_role(cursor),

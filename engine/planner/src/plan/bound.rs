@@ -49,6 +49,8 @@ pub struct BoundStatement {
     pub room: quorate_types::stack::Room,
     /// The expressions and predicates of the indexes of its tables.
     pub indexes: Vec<super::BoundIndex>,
+    /// Its partitioned tables.
+    pub splits: super::partition::Splits,
 }
 
 impl Bound {

@@ -87,6 +87,8 @@ pub enum Ddl {
     Rename { id: u32, name: String },
     /// SET SCHEMA of any object with a descriptor; indexes and the sequences of columns go along.
     SetSchema { id: u32, schema: SchemaId },
+    /// A change of a partitioned table that concerns its partitions too.
+    Partition(Box<super::partition::PartitionDdl>),
     /// CREATE POLICY, or with an id ALTER POLICY.
     Policy {
         table: TableId,
@@ -179,6 +181,8 @@ pub struct CreateTable {
     /// Set for a view or materialized view.
     pub view: Option<Arc<View>>,
     pub copied: Copied,
+    /// PARTITION BY.
+    pub partitioning: Option<Arc<crate::catalog::Partitioning>>,
 }
 
 /// The parts of a new table that LIKE takes as they are from another. Its indexes get their ids from the executor.

@@ -31,6 +31,7 @@ pub mod implication;
 pub mod logical;
 pub mod needs;
 pub mod node;
+pub mod partition;
 pub mod rules;
 pub mod security;
 mod set_function;

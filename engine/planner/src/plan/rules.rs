@@ -17,6 +17,10 @@ pub struct WriteRules {
     pub check_options: Vec<ViewCheck>,
     /// The policies that written rows must pass.
     pub policies: Vec<super::security::PolicyCheck>,
+    /// Set for a partitioned table, whose rows are written by the rules of its partitions.
+    pub routing: Option<Arc<super::partition::Routing>>,
+    /// The tables above a partition, its parent first: each must lead a new row here.
+    pub above: Vec<super::partition::Split>,
     /// CHECK constraints, over the new row.
     pub checks: Vec<TableCheck>,
     /// Those of its indexes that have expressions or a predicate, all of them and in order.
@@ -36,6 +40,8 @@ impl WriteRules {
             generated: Vec::new(),
             check_options: Vec::new(),
             policies: Vec::new(),
+            routing: None,
+            above: Vec::new(),
             checks: Vec::new(),
             indexes: Vec::new(),
             foreign_keys: Vec::new(),
@@ -121,6 +127,19 @@ impl ForeignKeyLink {
         let converts = link.types().any(|(own, other)| !have_equal_keys(own, other));
         link.converts = converts;
         Ok(link)
+    }
+
+    /// The link to one partition of its parent.
+    pub fn to_partition(&self, partition: &Arc<Table>) -> Result<ForeignKeyLink> {
+        let id = |place: &usize| partition.same_column(&self.parent, self.parent.columns[*place].id);
+        let columns: Vec<_> = self.parent_columns.iter().map(id).collect();
+        let index = partition.unique_over(&columns);
+        Ok(ForeignKeyLink {
+            parent_index: index.ok_or_else(|| Error::internal("a partition lacks the key of its parent"))?.clone(),
+            parent_columns: columns.iter().filter_map(|column| partition.place(*column)).collect(),
+            parent: partition.clone(),
+            ..self.clone()
+        })
     }
 
     /// The types of each referencing column and of the column that it refers to.

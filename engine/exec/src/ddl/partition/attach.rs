@@ -1,0 +1,213 @@
+//! A table becomes a partition, or ceases to be one.
+
+use super::super::build::Rows;
+use super::super::constraint;
+use super::super::writer::Writer;
+use super::{indexes_mut, inherit};
+use crate::Env;
+use crate::dml::{TableLayout, belongs};
+use quorate_planner::binder::splits_above;
+use quorate_planner::catalog::{Datum, IndexId, Object, Partition, PartitionBound, Partitioning, Table, TableId};
+use quorate_planner::plan::partition::{NewBound, NewDatum};
+use quorate_types::error::{Error, Result, SqlState};
+use std::sync::Arc;
+
+/// Partitions of one table: its descriptor lists them, and each plan over it looks at all.
+const MAX_PARTITIONS: usize = 4_096;
+/// Levels of partitions below a table.
+const MAX_DEPTH: usize = 16;
+
+fn fail(state: SqlState, message: String) -> Result<()> {
+    Err(Error::new(state, message))
+}
+
+/// ATTACH PARTITION, or the end of CREATE TABLE ... PARTITION OF (`is_new`).
+pub async fn attach(
+    writer: &mut Writer<'_, '_>,
+    parent: TableId,
+    child: TableId,
+    bound: &NewBound,
+    is_new: bool,
+) -> Result<()> {
+    let (parent, child) = (writer.table(parent)?, writer.table(child)?);
+    let partitioning = parent.partitioning.clone().ok_or_else(|| Error::internal("a table has lost its key"))?;
+    refuse_place(writer, &parent, &child)?;
+    refuse_columns(&parent, &child, is_new)?;
+    let bound = computed(writer.context.env, bound)?;
+    refuse_bound(writer, &partitioning, &child, &bound)?;
+    let partitions = partitioning.partitions().iter().cloned().chain([Partition { table: child.id, bound }]).collect();
+    set_partitions(writer, parent.id, partitions).await?;
+    writer.put_table(Table { partition_of: Some(parent.id), ..child.as_ref().clone() }).await?;
+    if let Some(leaf) = first_misplaced(writer, child.id).await? {
+        let message = format!("partition constraint of relation \"{leaf}\" is violated by some row");
+        return fail(SqlState::CHECK_VIOLATION, message);
+    }
+    if let Some(default) = partitioning.default_partition()
+        && let Some(leaf) = first_misplaced(writer, default).await?
+    {
+        let message =
+            format!("updated partition constraint for default partition \"{leaf}\" would be violated by some row");
+        return fail(SqlState::CHECK_VIOLATION, message);
+    }
+    Box::pin(inherit::into_tree(writer, child.id, true)).await
+}
+
+async fn set_partitions(writer: &mut Writer<'_, '_>, parent: TableId, partitions: Vec<Partition>) -> Result<()> {
+    let mut table = writer.table(parent)?.as_ref().clone();
+    table.partitioning =
+        table.partitioning.take().map(|old| Arc::new(Partitioning::new(old.strategy, old.keys.clone(), partitions)));
+    writer.put_table(table).await
+}
+
+fn refuse_place(writer: &Writer<'_, '_>, parent: &Arc<Table>, child: &Arc<Table>) -> Result<()> {
+    let view = &writer.view;
+    if child.partition_of.is_some() {
+        return fail(SqlState::WRONG_OBJECT_TYPE, format!("\"{}\" is already a partition", child.name));
+    }
+    if view.ancestors(parent).chain([parent]).any(|above| above.id == child.id) {
+        return fail(SqlState::DUPLICATE_TABLE, "circular inheritance not allowed".to_owned());
+    }
+    if view.is_temporary(parent.schema) != view.is_temporary(child.schema) {
+        let message = format!("cannot mix temporary and permanent tables in the partitions of \"{}\"", parent.name);
+        return fail(SqlState::WRONG_OBJECT_TYPE, message);
+    }
+    let below = view.partition_tree(child).last().map_or(0, |deepest| view.ancestors(deepest).count());
+    if view.ancestors(parent).count() + below >= MAX_DEPTH {
+        return fail(SqlState::PROGRAM_LIMIT_EXCEEDED, format!("partitions are limited to {MAX_DEPTH} levels"));
+    }
+    Ok(())
+}
+
+/// A partition has the columns of its parent, in any order, and its checks.
+fn refuse_columns(parent: &Table, child: &Table, is_new: bool) -> Result<()> {
+    let mismatch = |message| fail(SqlState::DATATYPE_MISMATCH, message);
+    if let Some((_, extra)) = child.visible_columns().find(|(_, column)| parent.place_of_name(&column.name).is_none()) {
+        let (own, above) = (&child.name, &parent.name);
+        return mismatch(format!("table \"{own}\" contains column \"{}\" not found in parent \"{above}\"", extra.name));
+    }
+    for (_, above) in parent.visible_columns() {
+        let name = &above.name;
+        let Some(own) = child.place_of_name(name).map(|place| &child.columns[place]) else {
+            return mismatch(format!("child table is missing column \"{name}\""));
+        };
+        if own.ty != above.ty {
+            return mismatch(format!("child table \"{}\" has different type for column \"{name}\"", child.name));
+        }
+        if own.nullable && !above.nullable {
+            return mismatch(format!("column \"{name}\" in child table must be marked NOT NULL"));
+        }
+        if above.generated && !own.generated {
+            return mismatch(format!("column \"{name}\" in child table must be a generated column"));
+        }
+    }
+    match parent.checks.iter().find(|check| !is_new && child.checks.iter().all(|own| own.name != check.name)) {
+        Some(check) => mismatch(format!("child table is missing constraint \"{}\"", check.name)),
+        None => Ok(()),
+    }
+}
+
+fn computed(env: &Env, bound: &NewBound) -> Result<PartitionBound> {
+    let end = |datums: &[NewDatum]| {
+        let datum = |datum: &NewDatum| match datum {
+            NewDatum::Extreme { greatest } => Ok(Datum::extreme(*greatest)),
+            NewDatum::Value(expr) => match env.eval(expr, &[])? {
+                value if value.is_null() => {
+                    Err(Error::new(SqlState::INVALID_OBJECT_DEFINITION, "cannot specify NULL in range bound"))
+                }
+                value => Ok(Datum::new(&value)),
+            },
+        };
+        datums.iter().map(datum).collect::<Result<Vec<Datum>>>()
+    };
+    Ok(match bound {
+        NewBound::Default => PartitionBound::Default,
+        NewBound::Hash { modulus, remainder } => PartitionBound::Hash { modulus: *modulus, remainder: *remainder },
+        NewBound::Range(from, to) => PartitionBound::Range(end(from)?, end(to)?),
+        NewBound::List(exprs) => {
+            let mut values: Vec<Datum> = Vec::with_capacity(exprs.len());
+            for value in env.eval_all(exprs, &[])?.iter().map(Datum::new) {
+                quorate_types::interrupt::spend(values.len() / 16)?;
+                if !values.contains(&value) {
+                    values.push(value);
+                }
+            }
+            PartitionBound::List(values)
+        }
+    })
+}
+
+fn refuse_bound(writer: &Writer<'_, '_>, parent: &Partitioning, child: &Table, bound: &PartitionBound) -> Result<()> {
+    let (name, invalid) = (&child.name, |message| fail(SqlState::INVALID_OBJECT_DEFINITION, message));
+    if parent.partitions().len() >= MAX_PARTITIONS {
+        return fail(SqlState::PROGRAM_LIMIT_EXCEEDED, format!("a table is limited to {MAX_PARTITIONS} partitions"));
+    }
+    if bound.is_empty() {
+        return invalid(format!("empty range bound specified for partition \"{name}\""));
+    }
+    for other in parent.partitions() {
+        if let (PartitionBound::Hash { modulus: own, .. }, PartitionBound::Hash { modulus, .. }) = (bound, &other.bound)
+            && !own.max(modulus).is_multiple_of(*own.min(modulus))
+        {
+            return invalid("every hash partition modulus must be a factor of the next larger modulus".to_owned());
+        }
+    }
+    let Some(other) = parent.partitions().iter().find(|other| other.bound.overlaps(bound)) else { return Ok(()) };
+    let other = &writer.table(other.table)?.name;
+    invalid(match bound {
+        PartitionBound::Default => {
+            format!("partition \"{name}\" conflicts with existing default partition \"{other}\"")
+        }
+        _ => format!("partition \"{name}\" would overlap partition \"{other}\""),
+    })
+}
+
+/// The name of the first table at or below this one that has a row which belongs elsewhere.
+async fn first_misplaced(writer: &mut Writer<'_, '_>, id: TableId) -> Result<Option<String>> {
+    for leaf in writer.view.leaves_of(&writer.table(id)?) {
+        let (above, layout) = (splits_above(&writer.view, &leaf)?, TableLayout::new(leaf.clone()));
+        let mut rows = Rows::new(writer, &layout);
+        while let Some(page) = rows.next(writer).await? {
+            for row in &page {
+                if !belongs(writer.context.env, leaf.id, &above, row)? {
+                    return Ok(Some(leaf.name.clone()));
+                }
+            }
+        }
+    }
+    Ok(None)
+}
+
+/// DETACH PARTITION. The table keeps its indexes and constraints, as its own.
+pub async fn detach(writer: &mut Writer<'_, '_>, child: &Table) -> Result<()> {
+    let references = writer.view.references_above(child);
+    leave_parent(writer, child).await?;
+    let mut table = Table { partition_of: None, ..child.clone() };
+    indexes_mut(&mut table).for_each(|index| index.parent = None);
+    writer.put_table(table).await?;
+    for reference in references {
+        let referring = writer.table(reference.child)?;
+        for key in &referring.foreign_keys {
+            if key.id == reference.foreign_key && key.validated {
+                Box::pin(constraint::validate_foreign_key(writer, referring.id, key)).await?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Takes a partition from the list of its parent.
+pub async fn leave_parent(writer: &mut Writer<'_, '_>, child: &Table) -> Result<()> {
+    let Some(parent) = writer.view.parent_of(child).cloned() else { return Ok(()) };
+    let all = parent.partitioning.iter().flat_map(|partitioning| partitioning.partitions());
+    let others = all.filter(|partition| partition.table != child.id).cloned().collect();
+    set_partitions(writer, parent.id, others).await
+}
+
+/// The index of a partition goes only with the partitioned index that it is a part of.
+pub fn refuse_inherited(writer: &Writer<'_, '_>, object: Object, goes: impl Fn(u32) -> bool) -> Result<()> {
+    let index = writer.view.table_of_constraint(object.id).and_then(|table| table.index(IndexId(object.id)));
+    let Some(parent) = index.and_then(|index| index.parent).filter(|parent| !goes(parent.0)) else { return Ok(()) };
+    let (own, above) = (writer.describe(object.id), writer.describe(parent.0));
+    Err(Error::new(SqlState::DEPENDENT_OBJECTS_STILL_EXIST, format!("cannot drop {own} because {above} requires it"))
+        .with_hint(format!("You can drop {above} instead.")))
+}

@@ -1,0 +1,191 @@
+//! A partition gets the indexes, checks and foreign keys of its parent: it adopts an equal one of its own, or builds one.
+
+use super::super::writer::Writer;
+use super::super::{constraint, create, key_change};
+use super::indexes_mut;
+use crate::function::{shown_check, shown_stored};
+use crate::system::named_indexes;
+use quorate_planner::binder::{bind_condition, index_name};
+use quorate_planner::catalog::{Check, ColumnId, ForeignKey, Index, IndexId, Table, TableId};
+use quorate_planner::plan::ddl::{NewCheck, NewForeignKey};
+use quorate_types::error::{Error, Result, SqlState};
+use std::sync::Arc;
+
+/// Passes on the indexes and constraints that a partitioned table has got since `before`. With `only`, its new indexes are
+/// invalid instead, until each partition has attached one.
+pub async fn after_change(writer: &mut Writer<'_, '_>, before: &Table, only: bool) -> Result<()> {
+    let table = writer.table(before.id)?;
+    refuse_keys(&table)?;
+    let partitions = writer.view.partitions_of(&table);
+    if only && !partitions.is_empty() {
+        let mut table = table.as_ref().clone();
+        indexes_mut(&mut table).filter(|index| before.index(index.id).is_none()).for_each(|index| index.ready = false);
+        return writer.put_table(table).await;
+    }
+    for partition in partitions {
+        Box::pin(into_tree(writer, partition.id, false)).await?;
+    }
+    Ok(())
+}
+
+/// A unique index of a partitioned table has all columns of the key, so that equal values meet in one partition.
+pub fn refuse_keys(table: &Table) -> Result<()> {
+    let Some(partitioning) = &table.partitioning else { return Ok(()) };
+    for index in named_indexes(table).filter(|index| index.unique) {
+        let lacks = |column: ColumnId| index.columns.iter().all(|key| key.column != column);
+        if partitioning.keys.iter().any(|key| key.expression.is_some() || lacks(key.column)) {
+            let message = "unique constraint on partitioned table must include all partitioning columns";
+            let detail = format!("\"{}\" lacks a part of the partition key of table \"{}\".", index.name, table.name);
+            return Err(Error::unsupported(message, "Add the columns of the key, which cannot be expressions.")
+                .with_detail(detail));
+        }
+    }
+    Ok(())
+}
+
+/// Gives a partition and all tables below it the parts of their parents. Only a new one gets those of invalid indexes.
+pub async fn into_tree(writer: &mut Writer<'_, '_>, id: TableId, is_new: bool) -> Result<()> {
+    for table in writer.view.partition_tree(&writer.table(id)?) {
+        let Some(parent) = writer.view.parent_of(&table).cloned() else { continue };
+        let indexes: Vec<&Index> = named_indexes(&parent).filter(|index| index.ready || is_new).collect();
+        for index in indexes {
+            Box::pin(inherit_index(writer, &parent, index, table.id)).await?;
+        }
+        refuse_keys(&*writer.table(table.id)?)?;
+        for check in &parent.checks {
+            Box::pin(inherit_check(writer, &parent, check, table.id)).await?;
+        }
+        for key in &parent.foreign_keys {
+            Box::pin(inherit_foreign_key(writer, &parent, key, table.id)).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Whether an index of a partition has the definition of one of its parent's.
+fn fits(writer: &Writer<'_, '_>, (parent, above): (&Table, &Index), (table, own): (&Table, &Index)) -> bool {
+    let wanted = table.same_index(parent, above);
+    let texts =
+        |index: &Index| Vec::from_iter(index.texts().map(|it| shown_stored(writer.context.env, table, it, false)));
+    (&own.columns, &own.include, own.unique, own.nulls_equal, own.method, own.deferral)
+        == (&wanted.columns, &wanted.include, wanted.unique, wanted.nulls_equal, wanted.method, wanted.deferral)
+        && (own.constraint || !above.constraint)
+        && (table.is_primary_key(own) || !parent.is_primary_key(above))
+        && texts(own) == texts(&wanted)
+}
+
+async fn set_parent(writer: &mut Writer<'_, '_>, table: &Table, own: IndexId, parent: IndexId) -> Result<()> {
+    let mut table = table.clone();
+    indexes_mut(&mut table).filter(|index| index.id == own).for_each(|index| index.parent = Some(parent));
+    writer.put_table(table).await
+}
+
+async fn inherit_index(writer: &mut Writer<'_, '_>, parent: &Table, above: &Index, id: TableId) -> Result<()> {
+    let table = writer.table(id)?;
+    if table.all_indexes().any(|index| index.parent == Some(above.id)) {
+        return Ok(());
+    }
+    let is_equal = |own: &&Index| own.parent.is_none() && own.ready && fits(writer, (parent, above), (&*table, *own));
+    let equal = named_indexes(&table).find(is_equal).map(|index| index.id);
+    if let Some(own) = equal {
+        return set_parent(writer, &table, own, above.id).await;
+    }
+    let is_primary = parent.is_primary_key(above);
+    let mut index = Index { id: IndexId(0), parent: Some(above.id), ..table.same_index(parent, above) };
+    index.name = index_name(&writer.view, &table, &index, is_primary);
+    match is_primary {
+        true => Box::pin(key_change::add_primary_key(writer, id, &index)).await,
+        false => Box::pin(create::create_index(writer, id, &index)).await,
+    }
+}
+
+fn differs(table: &Table, name: &str) -> Error {
+    let message = format!("child table \"{}\" has different definition for constraint \"{name}\"", table.name);
+    Error::new(SqlState::DATATYPE_MISMATCH, message)
+}
+
+fn has_name(table: &Table, name: &str) -> bool {
+    table.checks.iter().any(|it| it.name == name) || table.foreign_keys.iter().any(|it| it.name == name)
+}
+
+async fn inherit_check(writer: &mut Writer<'_, '_>, parent: &Table, above: &Check, id: TableId) -> Result<()> {
+    let table = writer.table(id)?;
+    let (name, expression) = (above.name.clone(), above.expression.with_columns(&|id| table.same_column(parent, id)));
+    if !has_name(&table, &name) {
+        let condition = bind_condition(&writer.view, &table, &expression)?;
+        return constraint::add_check(writer, id, &NewCheck { name, expression, condition }, !above.validated).await;
+    }
+    let shown = |table: &Table, check: &Check| shown_check(writer.context.env, table, check, false);
+    let is_same = |own: &Check| {
+        own.name == name && own.validated >= above.validated && shown(&table, own) == shown(parent, above)
+    };
+    if table.checks.iter().any(is_same) { Ok(()) } else { Err(differs(&table, &name)) }
+}
+
+async fn inherit_foreign_key(
+    writer: &mut Writer<'_, '_>,
+    parent: &Table,
+    above: &ForeignKey,
+    id: TableId,
+) -> Result<()> {
+    let table = writer.table(id)?;
+    let own = |columns: &[ColumnId]| Vec::from_iter(columns.iter().map(|column| table.same_column(parent, *column)));
+    let key = NewForeignKey {
+        name: above.name.clone(),
+        columns: own(&above.columns),
+        parent: Some(writer.table(above.parent)?),
+        parent_columns: above.parent_columns.clone(),
+        on_delete: above.on_delete,
+        on_update: above.on_update,
+        delete_sets: own(&above.delete_sets),
+        deferral: above.deferral,
+        match_full: above.match_full,
+    };
+    if !has_name(&table, &key.name) {
+        return constraint::add_foreign_key(writer, id, &key, above.validated).await;
+    }
+    let is_same = |own: &ForeignKey| {
+        own.validated >= above.validated
+            && ForeignKey { id: 0, suspended: false, ..own.clone() } == key.descriptor(id, own.validated)
+    };
+    if table.foreign_keys.iter().any(is_same) { Ok(()) } else { Err(differs(&table, &key.name)) }
+}
+
+/// ALTER INDEX ... ATTACH PARTITION. The partitioned index is valid once each partition has a valid part of it.
+pub async fn attach_index(
+    writer: &mut Writer<'_, '_>,
+    (parent, above): &(Arc<Table>, IndexId),
+    (table, own): &(Arc<Table>, IndexId),
+) -> Result<()> {
+    let (Some(above), Some(own)) = (parent.index(*above), table.index(*own)) else { return Ok(()) };
+    let refusal = match own.parent {
+        _ if table.partition_of != Some(parent.id) => {
+            Some((SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, "It is not an index on any partition of the table."))
+        }
+        Some(known) if known == above.id => None,
+        _ if own.parent.is_some() || table.all_indexes().any(|other| other.parent == Some(above.id)) => {
+            Some((SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, "Another index is already attached."))
+        }
+        _ if !fits(writer, (&**parent, above), (&**table, own)) => {
+            Some((SqlState::INVALID_OBJECT_DEFINITION, "The index definitions do not match."))
+        }
+        _ => None,
+    };
+    if let Some((state, detail)) = refusal {
+        let message = format!("cannot attach index \"{}\" as a partition of index \"{}\"", own.name, above.name);
+        return Err(Error::new(state, message).with_detail(detail));
+    }
+    set_parent(writer, table, own.id, above.id).await?;
+    let mut next = Some((parent.id, above.id));
+    while let Some((id, index)) = next {
+        let mut table = writer.table(id)?.as_ref().clone();
+        let has_part = |below: &Arc<Table>| below.all_indexes().any(|part| part.parent == Some(index) && part.ready);
+        if !writer.view.partitions_of(&table).iter().all(has_part) {
+            break;
+        }
+        indexes_mut(&mut table).filter(|it| it.id == index).for_each(|it| it.ready = true);
+        next = table.partition_of.zip(table.index(index).and_then(|it| it.parent));
+        writer.put_table(table).await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,81 @@
+//! Changes of a tree of partitions.
+//!
+//! ```text
+//!   this file   the statements          attach   a table becomes a partition, or ceases to be one
+//!   inherit     a partition gets the indexes, checks and foreign keys of its parent
+//! ```
+//! Invariant: every row lies in the partition that its key leads to. A new bound is checked against all rows that it concerns.
+
+mod attach;
+mod inherit;
+
+use super::writer::Writer;
+use super::{alter, create};
+use quorate_planner::catalog::{CatalogView, Index, Table};
+use quorate_planner::plan::ddl::AlterAction;
+use quorate_planner::plan::partition::PartitionDdl;
+use quorate_types::error::Result;
+use std::sync::Arc;
+
+pub use attach::{leave_parent, refuse_inherited};
+
+/// Carries out a statement.
+pub async fn run(writer: &mut Writer<'_, '_>, ddl: &PartitionDdl) -> Result<()> {
+    let scanned = scanned(ddl, &writer.view);
+    // Later steps read the rows that earlier ones wrote.
+    writer.in_block |= !matches!(ddl, PartitionDdl::Index { .. });
+    match ddl {
+        PartitionDdl::Create { table, of } => {
+            let id = Box::pin(create::make_table(writer, table)).await?;
+            inherit::refuse_keys(&*writer.table(id)?)?;
+            if let Some((parent, bound)) = of {
+                Box::pin(attach::attach(writer, parent.id, id, bound, true)).await?;
+            }
+        }
+        PartitionDdl::Attach { parent, child, bound } => {
+            Box::pin(attach::attach(writer, parent.id, child.id, bound, false)).await?;
+        }
+        PartitionDdl::Detach { child } => Box::pin(attach::detach(writer, child)).await?,
+        PartitionDdl::AttachIndex { parent, child } => inherit::attach_index(writer, parent, child).await?,
+        PartitionDdl::Index { table, index, only } => {
+            Box::pin(create::create_index(writer, table.id, index)).await?;
+            Box::pin(inherit::after_change(writer, table, *only)).await?;
+        }
+        PartitionDdl::Alter { steps, only } => {
+            for (table, actions) in steps {
+                Box::pin(alter::alter_table(writer, table, actions)).await?;
+            }
+            if let Some((table, _)) = steps.first() {
+                Box::pin(inherit::after_change(writer, table, *only)).await?;
+            }
+        }
+    }
+    for table in scanned.iter().filter(|table| table.closed) {
+        // Writing it opens it.
+        writer.change(table.id.0, |_| ()).await?;
+    }
+    Ok(())
+}
+
+/// The tables whose rows a statement looks at, all of them.
+pub fn scanned(ddl: &PartitionDdl, catalog: &CatalogView) -> Vec<Arc<Table>> {
+    let default = |parent: &Table| catalog.table(parent.partitioning.as_ref()?.default_partition()?);
+    let needs_rows =
+        |table: &Table, actions: &[AlterAction]| actions.iter().any(|it| super::closing::needs_rows(it, table));
+    let tables: Vec<&Arc<Table>> = match ddl {
+        PartitionDdl::Create { of, .. } => of.iter().filter_map(|(parent, _)| default(parent)).collect(),
+        PartitionDdl::Attach { parent, child, .. } => [child].into_iter().chain(default(parent)).collect(),
+        PartitionDdl::Index { table, only: false, .. } => vec![table],
+        PartitionDdl::Alter { steps, only: false } => {
+            steps.iter().take(1).filter(|(table, actions)| needs_rows(table, actions)).map(|(table, _)| table).collect()
+        }
+        _ => Vec::new(),
+    };
+    tables.into_iter().flat_map(|table| catalog.leaves_of(table)).collect()
+}
+
+/// The indexes of a table that have names, to be changed.
+fn indexes_mut(table: &mut Table) -> impl Iterator<Item = &mut Index> {
+    let skipped = usize::from(!table.has_primary_key());
+    std::iter::once(&mut table.primary).chain(&mut table.indexes).skip(skipped)
+}

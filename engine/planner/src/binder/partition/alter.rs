@@ -1,0 +1,188 @@
+//! ALTER TABLE and CREATE INDEX in a tree of partitions.
+//!
+//! An action on a column is bound again for each table below. New indexes and constraints reach those in the executor, and
+//! dropped ones through the graph of dependencies.
+
+use super::super::scope::ident;
+use super::super::{Binder, data_type};
+use crate::catalog::{ColumnId, Table};
+use crate::parser::TableAction;
+use crate::plan::Ddl;
+use crate::plan::ddl::AlterAction;
+use crate::plan::partition::PartitionDdl;
+use quorate_types::error::{Error, Result, SqlState};
+use sqlparser::ast::{self, AlterTableOperation as Op, ColumnOption};
+
+/// A CREATE INDEX, for the partitions too if its table has any.
+pub(in crate::binder) fn index_of_all(ddl: Ddl) -> Result<Ddl> {
+    match ddl {
+        Ddl::CreateIndex { table, concurrently: true, .. } if table.partitioning.is_some() => {
+            let message = format!("cannot create index on partitioned table \"{}\" concurrently", table.name);
+            Err(Error::unsupported(message, "Create it ON ONLY the table, then on each partition, and attach those."))
+        }
+        Ddl::CreateIndex { table, index, .. } if table.partitioning.is_some() => {
+            Ok(Ddl::Partition(Box::new(PartitionDdl::Index { table, index, only: false })))
+        }
+        other => Ok(other),
+    }
+}
+
+fn invalid(message: String) -> Result<()> {
+    Err(Error::new(SqlState::INVALID_TABLE_DEFINITION, message))
+}
+
+impl Binder<'_> {
+    /// An ALTER TABLE that is bound for its own table, with the steps for the tables below that.
+    pub(in crate::binder) fn alter_partitions(&mut self, ddl: Ddl, written: &[TableAction], only: bool) -> Result<Ddl> {
+        let Ddl::AlterTable { table, actions } = ddl else { return Ok(ddl) };
+        let catalog = self.context.catalog;
+        if let Some(parent) = catalog.parent_of(&table) {
+            actions.iter().try_for_each(|action| self.refuse_in_partition(&table, parent, action))?;
+        }
+        if table.partitioning.is_none() {
+            return Ok(Ddl::AlterTable { table, actions });
+        }
+        let tree = catalog.partition_tree(&table);
+        for action in &actions {
+            tree.iter().try_for_each(|below| refuse_in_key(&table, below, action))?;
+            if only && tree.len() > 1 {
+                refuse_only(action)?;
+            }
+        }
+        let (mut steps, notices) = (vec![(table.clone(), actions)], self.notices.len());
+        for below in tree.iter().skip(1).filter(|_| !only) {
+            let own = written.iter().filter_map(|action| for_partition(&table, action).transpose());
+            let own = own.collect::<Result<Vec<_>>>()?;
+            let parts = [catalog.schema_name(below.schema).unwrap_or_default(), below.name.as_str()];
+            let name = ast::ObjectName::from(parts.map(|part| ast::Ident::with_quote('"', part)).to_vec());
+            if let Ddl::AlterTable { table, actions } = self.alter_table("TABLE", &name, false, &own)? {
+                steps.push((table, actions));
+            }
+        }
+        self.notices.truncate(notices);
+        Ok(Ddl::Partition(Box::new(PartitionDdl::Alter { steps, only })))
+    }
+
+    /// A partition keeps the columns and constraints of its parent.
+    fn refuse_in_partition(&self, table: &Table, parent: &Table, action: &AlterAction) -> Result<()> {
+        let name = |id: &ColumnId| table.column(*id).map_or("", |column| column.name.as_str());
+        let is_inherited = |name: &str| self.context.catalog.inherited_constraint(table, name).is_some();
+        let is_part = |name: &str| table.all_indexes().any(|index| index.name == name && index.parent.is_some());
+        match action {
+            AlterAction::AddColumn { .. } => {
+                Err(Error::new(SqlState::WRONG_OBJECT_TYPE, "cannot add column to a partition"))
+            }
+            AlterAction::DropColumn { column, .. } => {
+                invalid(format!("cannot drop inherited column \"{}\"", name(column)))
+            }
+            AlterAction::RenameColumn { column, .. } => {
+                invalid(format!("cannot rename inherited column \"{}\"", name(column)))
+            }
+            AlterAction::SetTypes { types, .. } => {
+                invalid(format!("cannot alter inherited column \"{}\"", types.first().map_or("", |(id, _)| name(id))))
+            }
+            AlterAction::SetNullable { column, nullable: true }
+                if parent.column(parent.same_column(table, *column)).is_some_and(|above| !above.nullable) =>
+            {
+                invalid(format!("column \"{}\" is marked NOT NULL in parent table", name(column)))
+            }
+            AlterAction::DropConstraint { name, .. } if is_inherited(name) || is_part(name) => {
+                invalid(format!("cannot drop inherited constraint \"{name}\" of relation \"{}\"", table.name))
+            }
+            AlterAction::RenameConstraint { from, .. } if is_inherited(from) => {
+                invalid(format!("cannot rename inherited constraint \"{from}\""))
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+/// The columns of a partition key stay as they are. `below` is the table itself, or one of its partitions.
+fn refuse_in_key(table: &Table, below: &Table, action: &AlterAction) -> Result<()> {
+    let Some(partitioning) = &below.partitioning else { return Ok(()) };
+    let (verb, columns) = match action {
+        AlterAction::DropColumn { column, .. } => ("drop", vec![*column]),
+        AlterAction::SetTypes { types, .. } => ("alter", types.iter().map(|(column, _)| *column).collect()),
+        _ => return Ok(()),
+    };
+    let mut columns = columns.into_iter().filter_map(|id| table.column(id));
+    match columns.find(|column| partitioning.columns().contains(&below.same_column(table, column.id))) {
+        Some(column) => invalid(format!(
+            "cannot {verb} column \"{}\" because it is part of the partition key of relation \"{}\"",
+            column.name, below.name
+        )),
+        None => Ok(()),
+    }
+}
+
+/// ONLY is for the changes in which partitions may differ from their parent.
+fn refuse_only(action: &AlterAction) -> Result<()> {
+    let what = match action {
+        AlterAction::AddColumn { .. }
+        | AlterAction::DropColumn { .. }
+        | AlterAction::RenameColumn { .. }
+        | AlterAction::SetTypes { .. }
+        | AlterAction::SetNullable { nullable: false, .. } => "column",
+        AlterAction::AddCheck { .. }
+        | AlterAction::AddForeignKey { .. }
+        | AlterAction::DropConstraint { .. }
+        | AlterAction::RenameConstraint { .. }
+        | AlterAction::Validate { .. } => "constraint",
+        _ => return Ok(()),
+    };
+    invalid(format!("{what} must be changed in the partitions too")).map_err(|it| it.with_hint("Leave ONLY out."))
+}
+
+/// The form of an action for the partitions of `table`, if they need one.
+fn for_partition(table: &Table, action: &TableAction) -> Result<Option<TableAction>> {
+    let is_inherited = |name: &ast::Ident| {
+        let name = ident(name);
+        table.checks.iter().any(|check| check.name == name) || table.foreign_keys.iter().any(|key| key.name == name)
+    };
+    let recurses = match action {
+        TableAction::DropExpression { column: _, if_exists: _ } => true,
+        TableAction::AlterConstraint { name, characteristics: _ } => is_inherited(name),
+        TableAction::Sql(operation) => match &**operation {
+            Op::AddColumn { column_keyword, if_not_exists, column_def, column_position: _ } => {
+                let (column_keyword, if_not_exists) = (*column_keyword, *if_not_exists);
+                let column_def = without_constraints(column_def)?;
+                let operation = Op::AddColumn { column_keyword, if_not_exists, column_def, column_position: None };
+                return Ok(Some(TableAction::Sql(Box::new(operation))));
+            }
+            Op::AlterColumn { column_name: _, op: _ } | Op::RenameColumn { old_column_name: _, new_column_name: _ } => {
+                true
+            }
+            Op::RenameConstraint { old_name: name, new_name: _ } | Op::ValidateConstraint { name } => {
+                is_inherited(name)
+            }
+            _ => false,
+        },
+        _ => false,
+    };
+    Ok(recurses.then(|| action.clone()))
+}
+
+fn without_constraints(column: &ast::ColumnDef) -> Result<ast::ColumnDef> {
+    let is_identity = |it: &ast::ColumnOptionDef| {
+        matches!(
+            it.option,
+            ColumnOption::Generated {
+                generated_as: _,
+                sequence_options: _,
+                generation_expr: None,
+                generation_expr_mode: _,
+                generated_keyword: _
+            }
+        )
+    };
+    if data_type::serial(&column.data_type).is_some() || column.options.iter().any(is_identity) {
+        let message = "cannot add a serial or identity column to a table that has partitions";
+        return Err(Error::unsupported(message, "Create a sequence, and add the column with DEFAULT nextval(...)."));
+    }
+    let mut column = column.clone();
+    column.options.retain(|it| {
+        use ColumnOption as O;
+        !matches!(it.option, O::PrimaryKey(_) | O::Unique(_) | O::Check(_) | O::ForeignKey(_))
+    });
+    Ok(column)
+}

@@ -1,0 +1,253 @@
+//! PARTITION BY, PARTITION OF, ATTACH and DETACH PARTITION.
+
+use super::super::scope::{ident, name_span};
+use super::super::{Binder, Bound};
+use crate::catalog::{ColumnId, IndexId, PartitionKey, PartitionStrategy, Partitioning, Relation, Table};
+use crate::parser::{BoundSpec, CreatePartitioned, PartitionStatement};
+use crate::plan::ddl::CreateTable;
+use crate::plan::partition::{NewBound, NewDatum, PartitionDdl};
+use crate::plan::{Ddl, Expr};
+use quorate_types::Type;
+use quorate_types::error::{Error, Result, SqlState};
+use sqlparser::ast::{self, ObjectName, Spanned};
+use std::sync::Arc;
+
+/// Columns of a partition key, as in PostgreSQL.
+const MAX_KEYS: usize = 32;
+
+fn invalid<T>(message: impl Into<String>) -> Result<T> {
+    Err(Error::new(SqlState::INVALID_OBJECT_DEFINITION, message.into()))
+}
+
+fn invalid_bound<T>(message: impl Into<String>) -> Result<T> {
+    Err(Error::new(SqlState::INVALID_TABLE_DEFINITION, message.into()))
+}
+
+impl Binder<'_> {
+    pub(in crate::binder) fn partition_statement(&mut self, statement: &PartitionStatement) -> Result<Ddl> {
+        self.tag = "ALTER TABLE";
+        let ddl = match statement {
+            PartitionStatement::Create(create) => return self.create_partitioned(create),
+            PartitionStatement::IndexOnly(create) => {
+                let Bound::Ddl(mut ddl, _) = self.ddl(create)? else { return Ok(Ddl::Nothing) };
+                if let Ddl::Partition(change) = &mut *ddl
+                    && let PartitionDdl::Index { only, .. } = &mut **change
+                {
+                    *only = true;
+                }
+                return Ok(*ddl);
+            }
+            PartitionStatement::Attach { parent, if_exists, child, bound } => {
+                let Some(_) = self.relation_to_alter(parent, *if_exists)? else { return Ok(Ddl::Nothing) };
+                let parent = self.partitioned(parent)?;
+                PartitionDdl::Attach { bound: self.new_bound(&parent, bound)?, child: self.owned_table(child)?, parent }
+            }
+            PartitionStatement::Detach { parent, if_exists, child } => {
+                let Some(_) = self.relation_to_alter(parent, *if_exists)? else { return Ok(Ddl::Nothing) };
+                let (parent, child) = (self.partitioned(parent)?, self.table_named(child)?);
+                if child.partition_of != Some(parent.id) {
+                    let message =
+                        format!("relation \"{}\" is not a partition of relation \"{}\"", child.name, parent.name);
+                    return Err(Error::new(SqlState::UNDEFINED_TABLE, message));
+                }
+                PartitionDdl::Detach { child }
+            }
+            PartitionStatement::AttachIndex { parent, child } => {
+                self.tag = "ALTER INDEX";
+                PartitionDdl::AttachIndex { parent: self.owned_index(parent)?, child: self.owned_index(child)? }
+            }
+        };
+        Ok(Ddl::Partition(Box::new(ddl)))
+    }
+
+    fn owned_table(&mut self, name: &ObjectName) -> Result<Arc<Table>> {
+        let table = self.table_named(name)?;
+        self.need_relation(&Relation::Table(table.clone()), false);
+        Ok(table)
+    }
+
+    fn partitioned(&mut self, name: &ObjectName) -> Result<Arc<Table>> {
+        let table = self.owned_table(name)?;
+        if table.partitioning.is_some() {
+            Ok(table)
+        } else {
+            invalid(format!("table \"{}\" is not partitioned", table.name))
+        }
+    }
+
+    fn owned_index(&mut self, name: &ObjectName) -> Result<(Arc<Table>, IndexId)> {
+        let relation = self.relation(name)?;
+        self.need_relation(&relation, false);
+        match relation {
+            Relation::Index(table, index) => Ok((table, index)),
+            other => {
+                self.fail(SqlState::WRONG_OBJECT_TYPE, format!("\"{}\" is not an index", other.name()), name_span(name))
+            }
+        }
+    }
+
+    fn create_partitioned(&mut self, statement: &CreatePartitioned) -> Result<Ddl> {
+        let CreatePartitioned { create, likes, by, of, options } = statement;
+        let hint = "Create the table, and fill it with INSERT.";
+        self.refuse(create.query.is_some(), "PARTITION BY with AS", hint, name_span(&create.name))?;
+        let parent = of.as_ref().map(|(parent, _)| self.partitioned(parent)).transpose()?;
+        let Bound::Ddl(ddl, _) = self.create_any_table(create, likes)? else { return Ok(Ddl::Nothing) };
+        let Ddl::CreateTable(mut made) = *ddl else { return Ok(Ddl::Nothing) };
+        let table =
+            Table { schema: made.schema, name: made.name.clone(), columns: made.columns.clone(), ..Table::default() };
+        for (column, options) in options {
+            self.partition_column(&table, column, options, &mut made)?;
+        }
+        if let Some((strategy, keys)) = by {
+            made.partitioning = Some(Arc::new(self.partitioning(&table, *strategy, keys)?));
+        }
+        let of = match parent.zip(of.as_ref()) {
+            Some((parent, (_, bound))) => Some((parent.clone(), self.new_bound(&parent, bound)?)),
+            None => None,
+        };
+        Ok(Ddl::Partition(Box::new(PartitionDdl::Create { table: *made, of })))
+    }
+
+    /// The options of a column that a new partition has from its parent.
+    fn partition_column(
+        &mut self,
+        table: &Table,
+        name: &ast::Ident,
+        options: &[ast::ColumnOptionDef],
+        made: &mut CreateTable,
+    ) -> Result<()> {
+        let place = self.altered(table, name)?;
+        for ast::ColumnOptionDef { name: given, option } in options {
+            match option {
+                ast::ColumnOption::Null => {}
+                ast::ColumnOption::NotNull => made.columns[place].nullable = false,
+                ast::ColumnOption::Default(value) if !table.columns[place].generated => {
+                    made.columns[place].default = Some(self.default_text(&table.columns[place], value)?);
+                }
+                ast::ColumnOption::Check(check) => {
+                    let mut taken = made.checks.iter().map(|check| check.name.clone()).collect();
+                    made.checks.push(self.new_check(table, given.as_ref(), check, &mut taken)?);
+                }
+                other => {
+                    let hint = "Write it as a constraint of the table.";
+                    self.refuse(true, &format!("{other} on a column of a partition"), hint, name.span)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn partitioning(
+        &mut self,
+        table: &Table,
+        strategy: PartitionStrategy,
+        trees: &[ast::Expr],
+    ) -> Result<Partitioning> {
+        if strategy == PartitionStrategy::List && trees.len() > 1 {
+            return invalid("cannot use \"list\" partition strategy with more than one column");
+        }
+        if trees.len() > MAX_KEYS {
+            let message = format!("cannot partition using more than {MAX_KEYS} columns");
+            return Err(Error::new(SqlState::TOO_MANY_COLUMNS, message));
+        }
+        let keys = trees.iter().map(|tree| self.partition_key(table, tree)).collect::<Result<_>>()?;
+        let partitioning = Partitioning::new(strategy, keys, Vec::new());
+        if partitioning.columns().iter().any(|id| table.column(*id).is_some_and(|column| column.generated)) {
+            return invalid("cannot use generated column in partition key");
+        }
+        Ok(partitioning)
+    }
+
+    fn partition_key(&mut self, table: &Table, mut tree: &ast::Expr) -> Result<PartitionKey> {
+        while let ast::Expr::Nested(inner) = tree {
+            tree = inner;
+        }
+        let key = if let ast::Expr::Identifier(name) = tree {
+            let Some(place) = table.place_of_name(&ident(name)) else {
+                let message = format!("column \"{}\" named in partition key does not exist", ident(name));
+                return self.fail(SqlState::UNDEFINED_COLUMN, message, name.span);
+            };
+            PartitionKey { column: table.columns[place].id, expression: None, ty: table.columns[place].ty.clone() }
+        } else {
+            let (sql, bound) = self.store_expr(Some(table), tree, "partition key expressions")?;
+            let bound = self.decided(bound)?;
+            if !bound.is_immutable() {
+                return invalid("functions in partition key expression must be marked IMMUTABLE");
+            }
+            if sql.columns().is_empty() {
+                return invalid("cannot use constant expression as partition key");
+            }
+            PartitionKey { column: ColumnId(0), expression: Some(sql), ty: bound.ty().clone() }
+        };
+        if matches!(key.ty, Type::Json) {
+            let message = "data type json has no default operator class for access method \"btree\"".to_owned();
+            return self.fail(SqlState::UNDEFINED_OBJECT, message, tree.span());
+        }
+        Ok(key)
+    }
+
+    fn new_bound(&mut self, parent: &Table, spec: &BoundSpec) -> Result<NewBound> {
+        let partitioning = parent.partitioning.as_deref().ok_or_else(|| Error::internal("a table has lost its key"))?;
+        let keys = &partitioning.keys;
+        Ok(match (spec, partitioning.strategy) {
+            (BoundSpec::Default, PartitionStrategy::Hash) => {
+                return invalid_bound("a hash-partitioned table may not have a default partition");
+            }
+            (BoundSpec::Default, _) => NewBound::Default,
+            (BoundSpec::List(values), PartitionStrategy::List) => {
+                NewBound::List(values.iter().map(|value| self.bound_value(value, &keys[0])).collect::<Result<_>>()?)
+            }
+            (BoundSpec::Range(from, to), PartitionStrategy::Range) => {
+                NewBound::Range(self.range_end("FROM", from, keys)?, self.range_end("TO", to, keys)?)
+            }
+            (&BoundSpec::Hash { modulus, remainder }, PartitionStrategy::Hash) => {
+                if modulus == 0 || modulus > i32::MAX as u64 {
+                    return invalid_bound("modulus for hash partition must be an integer value greater than zero");
+                }
+                if remainder >= modulus {
+                    return invalid_bound("remainder for hash partition must be less than modulus");
+                }
+                NewBound::Hash { modulus, remainder }
+            }
+            (_, strategy) => {
+                return invalid_bound(format!(
+                    "invalid bound specification for a {} partition",
+                    strategy.name().to_lowercase()
+                ));
+            }
+        })
+    }
+
+    fn bound_value(&mut self, tree: &ast::Expr, key: &PartitionKey) -> Result<Expr> {
+        let value = self.expr_without_columns(tree, "partition bound")?;
+        if value.any(&mut |part| matches!(part, Expr::Subquery(_))) {
+            return self.fail(
+                SqlState::FEATURE_NOT_SUPPORTED,
+                "cannot use subquery in partition bound".into(),
+                tree.span(),
+            );
+        }
+        self.assign(value, &key.ty, tree)
+    }
+
+    fn range_end(&mut self, word: &str, trees: &[ast::Expr], keys: &[PartitionKey]) -> Result<Vec<NewDatum>> {
+        if trees.len() != keys.len() {
+            return invalid_bound(format!("{word} must specify exactly one value per partitioning column"));
+        }
+        let (mut datums, mut open) = (Vec::with_capacity(keys.len()), None);
+        for (tree, key) in trees.iter().zip(keys) {
+            let name = if let ast::Expr::Identifier(name) = tree { ident(name) } else { String::new() };
+            let extreme = ["MINVALUE", "MAXVALUE"].into_iter().find(|word| word.eq_ignore_ascii_case(&name));
+            if let Some(open) = open.filter(|open| Some(*open) != extreme) {
+                let message = format!("every bound following {open} must also be {open}");
+                return self.fail(SqlState::DATATYPE_MISMATCH, message, tree.span());
+            }
+            open = extreme;
+            datums.push(match extreme {
+                Some(word) => NewDatum::Extreme { greatest: word == "MAXVALUE" },
+                None => NewDatum::Value(self.bound_value(tree, key)?),
+            });
+        }
+        Ok(datums)
+    }
+}

@@ -1,0 +1,224 @@
+//! Partitioned tables.
+//!
+//! ```text
+//!   this file   their keys, for the optimizer, for `tableoid` and for the routing of written rows
+//!   create      PARTITION BY, PARTITION OF, ATTACH and DETACH
+//!   alter       ALTER TABLE of a table with partitions, or of a partition
+//! ```
+//! A query names a partitioned table like any other, and needs rights on it alone. The optimizer puts its partitions in its place.
+
+mod alter;
+mod create;
+
+use super::rules::Writes;
+use super::scope::ScopeTable;
+use super::{BindContext, Binder, Bound};
+use crate::catalog::acl::{ObjectClass, Rights};
+use crate::catalog::{CatalogView, DatabaseId, IndexId, SearchPath, Stored, Table};
+use crate::plan::logical::{Query, Rel};
+use crate::plan::partition::{Leaf, Route, Routing, Split, Splits};
+use crate::plan::rules::ViewCondition;
+use crate::plan::{BoundIndex, CompareOp, Expr, Need, WriteRules};
+use quorate_function::hosted::PARTITION_OF;
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Type, Value, interrupt};
+use sqlparser::ast::TableInheritance;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+pub(super) use alter::index_of_all;
+
+/// Runs `bind` outside of any statement, for SQL that the catalog keeps with a table.
+fn outside<T>(catalog: &CatalogView, table: &Table, bind: impl FnOnce(&mut Binder<'_>) -> Result<T>) -> Result<T> {
+    let database = catalog.schema(table.schema).map_or(DatabaseId::default(), |schema| schema.database);
+    let path = SearchPath::new(database, Vec::new());
+    let context = BindContext { catalog, path: &path, sql: "", parameters: &[], literals: false, actor: None };
+    bind(&mut Binder::new(context))
+}
+
+/// A condition that the catalog keeps, over a row of its table.
+pub fn bind_condition(catalog: &CatalogView, table: &Table, condition: &Stored) -> Result<Expr> {
+    outside(catalog, table, |binder| binder.stored_condition(table, condition))
+}
+
+/// The tables above a partition, its parent first, with their keys over its rows.
+pub fn splits_above(catalog: &CatalogView, table: &Table) -> Result<Vec<Split>> {
+    catalog.ancestors(table).map(|above| split(catalog, above, table)).collect()
+}
+
+/// A partitioned table with its key over a row of `over`, which is in the same tree.
+fn split(catalog: &CatalogView, table: &Arc<Table>, over: &Table) -> Result<Split> {
+    let broken = || Error::internal("a partition does not fit its parent");
+    let partitioning = table.partitioning.clone().ok_or_else(broken)?;
+    let mut keys = Vec::with_capacity(partitioning.keys.len());
+    for key in &partitioning.keys {
+        keys.push(match &key.expression {
+            None => Expr::column(over.place(over.same_column(table, key.column)).ok_or_else(broken)?, key.ty.clone()),
+            Some(text) => {
+                let text = text.with_columns(&|id| over.same_column(table, id));
+                outside(catalog, over, |binder| {
+                    binder.stored_expr(Some(over), &text).and_then(|it| binder.decided(it))
+                })?
+            }
+        });
+    }
+    Ok(Split { table: table.clone(), partitioning, keys })
+}
+
+/// `ONLY table`: a partitioned table has no rows of its own.
+pub(super) fn only(rel: Rel, inheritance: Option<&TableInheritance>) -> Rel {
+    let is_only = matches!(inheritance, Some(TableInheritance::Only { parenthesized: _ }));
+    match is_only && matches!(&rel, Rel::Table { table, .. } if table.partitioning.is_some()) {
+        true => Rel::Filter { input: Box::new(rel), predicate: Expr::bool(false) },
+        false => rel,
+    }
+}
+
+impl Binder<'_> {
+    /// The partitioned tables that the statement reads. Adds the indexes of their partitions to `indexes`.
+    pub(super) fn splits_in_sight(&mut self, bound: &Bound, indexes: &mut Vec<BoundIndex>) -> Result<Splits> {
+        let mut named = BTreeMap::new();
+        let mut find = |query: &Query| {
+            query.rel.walk(&mut |rel| {
+                if let Rel::Table { table, .. } = rel
+                    && table.partitioning.is_some()
+                {
+                    named.insert(table.id, table.clone());
+                }
+            });
+        };
+        bound.queries(&mut find);
+        self.cte_queries.iter().for_each(&mut find);
+        checked_queries(bound, &mut find);
+        let (catalog, mut splits) = (self.context.catalog, Splits::new());
+        for table in named.values().flat_map(|table| catalog.partition_tree(table)) {
+            interrupt::spend(table.columns.len())?;
+            // No right is needed on a partition, but the plan relies on its descriptor.
+            self.need(Need::Object { class: ObjectClass::Table, id: table.id.0, rights: Rights::NONE, any: false });
+            if table.partitioning.is_some() {
+                splits.insert(table.id, Arc::new((split(catalog, &table, &table)?, catalog.partitions_of(&table))));
+            } else {
+                indexes.extend(self.bound_indexes(&table).unwrap_or_default());
+            }
+        }
+        // A partition may also be named by itself.
+        let mut known = BTreeSet::new();
+        indexes.retain(|index| known.insert(index.id));
+        Ok(splits)
+    }
+
+    /// `tableoid` of a partitioned table: the partition that the key of a row leads to.
+    pub(super) fn partition_oid(&self, table: &Arc<Table>, scope: &ScopeTable) -> Result<Expr> {
+        let mut oid = self.leaf_oid(table, table)?;
+        let mut is_whole = true;
+        oid.transform(&mut |part| {
+            let Expr::Column { slot, .. } = part else { return };
+            let origin = Some((table.id, table.columns[*slot].id));
+            let mut cols = scope.columns.iter().map(|column| column.col.id);
+            match cols.find(|id| self.facts.get(id).is_some_and(|facts| facts.origin == origin)) {
+                Some(id) => *slot = id,
+                None => is_whole = false,
+            }
+        });
+        let message = "tableoid of a partitioned table is not in sight here";
+        if is_whole { Ok(oid) } else { Err(Error::unsupported(message, "Select it where the table is named.")) }
+    }
+
+    fn leaf_oid(&self, table: &Arc<Table>, over: &Table) -> Result<Expr> {
+        let oid = |table: &Table| Expr::literal(Value::Oid(table.id.0), Type::Oid);
+        let args = [oid(table)].into_iter().chain(split(self.context.catalog, table, over)?.keys).collect();
+        let own = Expr::Call { function: &PARTITION_OF, args, ty: Type::Oid };
+        let mut branches = Vec::new();
+        for below in self.context.catalog.partitions_of(table).iter().filter(|below| below.partitioning.is_some()) {
+            branches.push((Expr::compare(CompareOp::Eq, own.clone(), oid(below)), self.leaf_oid(below, over)?));
+        }
+        Ok(if branches.is_empty() {
+            own
+        } else {
+            Expr::Case { branches, otherwise: Some(Box::new(own)), ty: Type::Oid }
+        })
+    }
+
+    /// The way to the partitions of the table that a statement changes, if it has any.
+    pub(super) fn routing(&mut self, table: &Arc<Table>, writes: Writes<'_>) -> Result<Option<Arc<Routing>>> {
+        if table.partitioning.is_none() {
+            return Ok(None);
+        }
+        let mut leaves = Vec::new();
+        let indexes: Vec<_> = table.all_indexes().map(|index| (index.id, index.id)).collect();
+        let root = self.route(table, table, (writes, indexes), &mut leaves)?;
+        Ok(Some(Arc::new(Routing { root, leaves })))
+    }
+
+    fn route(
+        &mut self,
+        target: &Arc<Table>,
+        table: &Arc<Table>,
+        (writes, indexes): (Writes<'_>, Vec<(IndexId, IndexId)>),
+        leaves: &mut Vec<Leaf>,
+    ) -> Result<Route> {
+        interrupt::spend(table.columns.len())?;
+        let catalog = self.context.catalog;
+        if table.partitioning.is_none() {
+            let places = table.places_in(target);
+            leaves.push(Leaf { rules: self.leaf_rules(target, table, writes, &places)?, places, indexes });
+            return Ok(Route::Leaf(leaves.len() - 1));
+        }
+        let mut ways = Vec::new();
+        for below in catalog.partitions_of(table) {
+            let part = |own| below.all_indexes().find(|index| index.parent == Some(own)).map(|index| index.id);
+            let parts = indexes.iter().filter_map(|(top, own)| Some((*top, part(*own)?))).collect();
+            ways.push(self.route(target, &below, (writes, parts), leaves)?);
+        }
+        Ok(Route::Split(split(catalog, table, target)?, ways))
+    }
+
+    fn leaf_rules(
+        &mut self,
+        target: &Table,
+        leaf: &Arc<Table>,
+        writes: Writes<'_>,
+        places: &[Option<usize>],
+    ) -> Result<WriteRules> {
+        if places.contains(&None) && (writes.deletes || !writes.updates.is_empty()) {
+            let message = format!("partition \"{}\" lacks the primary key of \"{}\"", leaf.name, target.name);
+            let error = Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message);
+            return Err(error.with_hint("Add it, and attach it with ALTER INDEX ... ATTACH PARTITION."));
+        }
+        let is_set = |place: &usize| places[*place].is_some_and(|above| writes.updates.contains(&above));
+        let updates: Vec<usize> = (0..places.len()).filter(is_set).collect();
+        let catalog = self.context.catalog;
+        // An update may move the row.
+        let moves = !updates.is_empty();
+        let writes = Writes { inserts: writes.inserts || moves, updates: &updates, deletes: writes.deletes || moves };
+        let mut rules = self.own_rules(leaf, writes)?;
+        let between = catalog.ancestors(leaf).take_while(|above| above.id != target.id);
+        let own: Vec<u32> = between.chain([leaf]).flat_map(|it| &it.referenced_by).map(|it| it.foreign_key).collect();
+        if writes.deletes && !own.is_empty() {
+            let mut actions = self.actions(leaf, None)?;
+            actions.retain(|action| action.link.parent.id != leaf.id || own.contains(&action.link.key.id));
+            rules.referenced_by = actions.into();
+        }
+        Ok(rules)
+    }
+}
+
+/// Visits the queries of the check options and policies of a statement.
+fn checked_queries(bound: &Bound, visit: &mut dyn FnMut(&Query)) {
+    let rules = match bound {
+        Bound::Insert(insert, _) => &insert.rules,
+        Bound::Update(update, _) => &update.rules,
+        Bound::Merge(merge, _) => &merge.rules,
+        Bound::With(main, changes) => {
+            changes.iter().for_each(|(_, change)| checked_queries(change, visit));
+            return checked_queries(main, visit);
+        }
+        _ => return,
+    };
+    let options = rules.check_options.iter().map(|check| &check.condition);
+    for condition in options.chain(rules.policies.iter().map(|check| &check.condition)) {
+        if let ViewCondition::Bound(query) = condition {
+            visit(query);
+        }
+    }
+}

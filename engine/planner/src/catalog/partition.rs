@@ -1,0 +1,324 @@
+//! Partitioned tables. One stores no rows: each lies in the partition that its key leads to, which is a table of its own.
+//!
+//! ```text
+//!   events   RANGE (day)  ─┬─ events_2025   FROM ('2025-01-01') TO ('2026-01-01')
+//!                          └─ events_rest   DEFAULT, itself partitioned or not
+//! ```
+//! The parent's descriptor lists the partitions with their bounds, so a plan over it is outdated when one comes or goes. A
+//! partition has the parent's columns, checks and foreign keys under the same names, and an index for each of the parent's.
+//!
+//! Invariant: the bounds of one table do not overlap, and are sorted, with the default last.
+//! Invariant: the indexes of a partitioned table keep their ids, by which those of its partitions name them.
+
+use super::codec::tagged;
+use super::depend::uses_of_sql;
+use super::{CatalogView, ColumnId, Dependency, Index, Object, Reference, Stored, Table, TableId, Tie};
+use crate::parser::PartitionStrategy;
+use quorate_function::partition::hash_of_key;
+use quorate_types::error::Result;
+use quorate_types::{Type, Value, row};
+use std::sync::{Arc, OnceLock};
+
+tagged! { enum PartitionStrategy { 0 Range, 1 List, 2 Hash } }
+
+/// The key of a partitioned table, and its partitions.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Partitioning {
+    pub strategy: PartitionStrategy,
+    pub keys: Vec<PartitionKey>,
+    partitions: Vec<Partition>,
+    listed: Listed,
+}
+tagged! { struct Partitioning { 1 strategy, 2 keys, 3 partitions } without listed }
+
+/// The values of all lists in order, each with the place of its partition. They are sorted on first use.
+#[derive(Clone, Debug, Default)]
+struct Listed(OnceLock<Vec<(Vec<u8>, usize)>>);
+
+impl PartialEq for Listed {
+    fn eq(&self, _: &Listed) -> bool {
+        true
+    }
+}
+
+impl Eq for Listed {}
+
+/// One part of a partition key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PartitionKey {
+    /// Zero for an expression.
+    pub column: ColumnId,
+    pub expression: Option<Stored>,
+    pub ty: Type,
+}
+tagged! { struct PartitionKey { 1 column, 2 expression, 3 ty } }
+
+/// A partition, from its parent's side.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Partition {
+    pub table: TableId,
+    pub bound: PartitionBound,
+}
+tagged! { struct Partition { 1 table, 2 bound } }
+
+/// The keys that belong to a partition.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum PartitionBound {
+    /// Those that no other partition has.
+    Default,
+    List(Vec<Datum>),
+    /// From the first key, up to but without the second.
+    Range(Vec<Datum>, Vec<Datum>),
+    Hash {
+        modulus: u64,
+        remainder: u64,
+    },
+}
+tagged! { enum PartitionBound { 0 Default, 1 List(values), 2 Range(from, to), 3 Hash { modulus, remainder } } }
+
+/// A value in a bound, or MINVALUE or MAXVALUE.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Datum {
+    /// Its bytes in a key, by which it is compared.
+    key: Vec<u8>,
+    /// The value as a stored row of one column; empty for MINVALUE and MAXVALUE.
+    row: Vec<u8>,
+}
+tagged! { struct Datum { 1 key, 2 row } }
+
+impl Datum {
+    /// A value, which may be NULL.
+    pub fn new(value: &Value) -> Datum {
+        let mut datum = Datum { key: Vec::new(), row: Vec::new() };
+        row::encode_key(&mut datum.key, value, false);
+        row::encode_row([(1, value), (2, &Value::Bool(true))], &mut datum.row);
+        datum
+    }
+
+    /// MAXVALUE, or MINVALUE. No value's key begins with either byte.
+    pub fn extreme(greatest: bool) -> Datum {
+        Datum { key: vec![if greatest { u8::MAX } else { 0 }], row: Vec::new() }
+    }
+
+    /// Whether it is MAXVALUE.
+    pub fn is_greatest(&self) -> bool {
+        self.key == [u8::MAX]
+    }
+
+    /// Its value; `None` for MINVALUE and MAXVALUE.
+    pub fn value(&self, ty: &Type) -> Result<Option<Value>> {
+        if self.row.is_empty() {
+            return Ok(None);
+        }
+        let mut values = [Value::Null];
+        row::decode_row(&self.row, &[(1, 0, ty.clone())], &mut values)?;
+        Ok(values.into_iter().next())
+    }
+}
+
+fn bytes(datums: &[Datum]) -> impl Iterator<Item = u8> {
+    datums.iter().flat_map(|datum| datum.key.iter().copied())
+}
+
+impl PartitionBound {
+    /// Whether it is a range that ends where it begins, or before.
+    pub fn is_empty(&self) -> bool {
+        matches!(self, PartitionBound::Range(from, to) if bytes(from).ge(bytes(to)))
+    }
+
+    /// Whether a key could belong to both.
+    pub fn overlaps(&self, other: &PartitionBound) -> bool {
+        use PartitionBound as B;
+        match (self, other) {
+            (B::Default, B::Default) => true,
+            (B::List(own), B::List(other)) => own.iter().any(|own| other.iter().any(|other| own.key == other.key)),
+            (B::Range(from, to), B::Range(begin, end)) => bytes(from).lt(bytes(end)) && bytes(begin).lt(bytes(to)),
+            (B::Hash { modulus, remainder }, B::Hash { modulus: second, remainder: rest }) => {
+                let least = *modulus.min(second);
+                remainder.checked_rem(least) == rest.checked_rem(least)
+            }
+            _ => false,
+        }
+    }
+
+    /// The bytes by which the partitions of a table are sorted.
+    fn rank(&self) -> (bool, Vec<u8>) {
+        match self {
+            PartitionBound::Default => (true, Vec::new()),
+            PartitionBound::List(values) => (false, values.iter().map(|it| it.key.clone()).min().unwrap_or_default()),
+            PartitionBound::Range(from, _) => (false, bytes(from).collect()),
+            PartitionBound::Hash { modulus, remainder } => {
+                (false, [modulus.to_be_bytes(), remainder.to_be_bytes()].concat())
+            }
+        }
+    }
+}
+
+impl Partitioning {
+    /// A key, and these partitions in any order.
+    pub fn new(strategy: PartitionStrategy, keys: Vec<PartitionKey>, mut partitions: Vec<Partition>) -> Partitioning {
+        partitions.sort_by_cached_key(|partition| partition.bound.rank());
+        Partitioning { strategy, keys, partitions, listed: Listed::default() }
+    }
+
+    /// Its partitions, in the order of their bounds.
+    pub fn partitions(&self) -> &[Partition] {
+        &self.partitions
+    }
+
+    /// The partition for the keys that no other has.
+    pub fn default_partition(&self) -> Option<TableId> {
+        self.partitions.last().filter(|last| last.bound == PartitionBound::Default).map(|last| last.table)
+    }
+
+    /// The place of the partition that has the rows with this key.
+    pub fn route(&self, key: &[Value]) -> Option<usize> {
+        let bounded = &self.partitions[..self.partitions.len() - usize::from(self.default_partition().is_some())];
+        let mut wanted = Vec::new();
+        key.iter().for_each(|value| row::encode_key(&mut wanted, value, false));
+        let found = match self.strategy {
+            PartitionStrategy::List => {
+                let listed = self.listed.0.get_or_init(|| self.sorted_lists());
+                listed.binary_search_by(|(value, _)| value.cmp(&wanted)).ok().map(|at| listed[at].1)
+            }
+            PartitionStrategy::Range if key.iter().any(Value::is_null) => None,
+            PartitionStrategy::Range => {
+                let reaches = |bound: &[Datum]| bytes(bound).le(wanted.iter().copied());
+                let at = bounded.partition_point(|it| matches!(&it.bound, PartitionBound::Range(_, to) if reaches(to)));
+                bounded
+                    .get(at)
+                    .filter(|it| matches!(&it.bound, PartitionBound::Range(from, _) if reaches(from)))
+                    .map(|_| at)
+            }
+            PartitionStrategy::Hash => {
+                let hash = hash_of_key(key);
+                bounded.iter().position(|it| match it.bound {
+                    PartitionBound::Hash { modulus, remainder } => hash.checked_rem(modulus) == Some(remainder),
+                    _ => false,
+                })
+            }
+        };
+        found.or((bounded.len() < self.partitions.len()).then_some(bounded.len()))
+    }
+
+    /// The partition that has the rows with this key.
+    pub fn table_for(&self, key: &[Value]) -> Option<TableId> {
+        self.route(key).map(|place| self.partitions[place].table)
+    }
+
+    fn sorted_lists(&self) -> Vec<(Vec<u8>, usize)> {
+        let mut listed = Vec::new();
+        for (place, partition) in self.partitions.iter().enumerate() {
+            if let PartitionBound::List(values) = &partition.bound {
+                listed.extend(values.iter().map(|value| (value.key.clone(), place)));
+            }
+        }
+        listed.sort_unstable();
+        listed
+    }
+
+    /// The columns that its key reads.
+    pub fn columns(&self) -> Vec<ColumnId> {
+        self.keys
+            .iter()
+            .flat_map(|key| key.expression.as_ref().map_or_else(|| vec![key.column], Stored::columns))
+            .collect()
+    }
+}
+
+impl Table {
+    /// The id that a column of another table of the same tree has here.
+    pub fn same_column(&self, other: &Table, id: ColumnId) -> ColumnId {
+        let place = other.column(id).and_then(|column| self.place_of_name(&column.name));
+        place.map_or(id, |place| self.columns[place].id)
+    }
+
+    /// For each column, its place in another table of the same tree. Only a row id may have none.
+    pub fn places_in(&self, other: &Table) -> Vec<Option<usize>> {
+        let rowid = other.columns.iter().position(|column| column.hidden);
+        self.columns.iter().map(|it| if it.hidden { rowid } else { other.place_of_name(&it.name) }).collect()
+    }
+
+    /// An index of another table of the same tree, over the columns of this one.
+    pub fn same_index(&self, other: &Table, index: &Index) -> Index {
+        let mut index = index.clone();
+        index.columns.iter_mut().for_each(|key| key.column = self.same_column(other, key.column));
+        index.include.iter_mut().for_each(|column| *column = self.same_column(other, *column));
+        index.texts_mut().for_each(|text| *text = text.with_columns(&|id| self.same_column(other, id)));
+        index
+    }
+}
+
+impl CatalogView {
+    /// The table that this one is a partition of.
+    pub fn parent_of(&self, table: &Table) -> Option<&Arc<Table>> {
+        self.table(table.partition_of?)
+    }
+
+    /// The tables above a partition, its parent first.
+    pub fn ancestors(&self, table: &Table) -> impl Iterator<Item = &Arc<Table>> + use<'_> {
+        std::iter::successors(self.parent_of(table), |table| self.parent_of(table))
+    }
+
+    /// The partitions of a table, in the order of their bounds.
+    pub fn partitions_of(&self, table: &Table) -> Vec<Arc<Table>> {
+        let partitions = table.partitioning.iter().flat_map(|partitioning| partitioning.partitions());
+        partitions.filter_map(|partition| self.table(partition.table).cloned()).collect()
+    }
+
+    /// A table and all below it, level by level.
+    pub fn partition_tree(&self, table: &Arc<Table>) -> Vec<Arc<Table>> {
+        let (mut all, mut next) = (vec![table.clone()], 0);
+        while let Some(below) = all.get(next).map(|table| self.partitions_of(table)) {
+            all.extend(below);
+            next += 1;
+        }
+        all
+    }
+
+    /// The tables that store the rows of a table: itself, unless it is partitioned.
+    pub fn leaves_of(&self, table: &Arc<Table>) -> Vec<Arc<Table>> {
+        self.partition_tree(table).into_iter().filter(|table| table.partitioning.is_none()).collect()
+    }
+
+    /// The bound of a partition.
+    pub fn bound_of(&self, table: &Table) -> Option<(&Partitioning, &PartitionBound)> {
+        let partitioning = self.parent_of(table)?.partitioning.as_deref()?;
+        Some((partitioning, &partitioning.partitions.iter().find(|it| it.table == table.id)?.bound))
+    }
+
+    /// The foreign keys that point to the tables above a partition, and so to its rows.
+    pub fn references_above(&self, table: &Table) -> Vec<Reference> {
+        self.ancestors(table).flat_map(|above| above.referenced_by.iter().cloned()).collect()
+    }
+
+    /// The id of the parent's check or foreign key that a partition has under this name.
+    pub fn inherited_constraint(&self, table: &Table, name: &str) -> Option<u32> {
+        let parent = self.parent_of(table)?;
+        let check = parent.checks.iter().find(|check| check.name == name).map(|check| check.id);
+        check.or_else(|| parent.foreign_keys.iter().find(|key| key.name == name).map(|key| key.id))
+    }
+}
+
+/// The edges of a partitioned table to its key, and those of a partition to the parts of its parent that it repeats.
+pub(super) fn uses(table: &Table, catalog: &CatalogView) -> Vec<Dependency> {
+    let (whole, mut edges) = (Object::whole(table.id.0), Vec::new());
+    if let Some(partitioning) = &table.partitioning {
+        let column = |id| whole.uses(Object::column(table.id.0, id), Tie::Normal);
+        edges.extend(partitioning.columns().into_iter().map(column));
+        let texts = partitioning.keys.iter().filter_map(|key| key.expression.as_ref());
+        edges.extend(texts.flat_map(|text| uses_of_sql(whole, text)));
+    }
+    let Some(parent) = catalog.parent_of(table) else { return edges };
+    edges.push(whole.uses(Object::whole(parent.id.0), Tie::Auto));
+    for (_, column) in table.visible_columns() {
+        let above = Object::column(parent.id.0, parent.same_column(table, column.id));
+        edges.push(Object::column(table.id.0, column.id).uses(above, Tie::Auto));
+    }
+    let indexes = table.all_indexes().filter_map(|index| Some((index.id.0, index.parent?.0)));
+    let checks = table.checks.iter().map(|check| (check.id, &check.name));
+    let named = checks.chain(table.foreign_keys.iter().map(|key| (key.id, &key.name)));
+    let named = named.filter_map(|(id, name)| Some((id, catalog.inherited_constraint(table, name)?)));
+    edges.extend(indexes.chain(named).map(|(own, above)| Object::whole(own).uses(Object::whole(above), Tie::Auto)));
+    edges
+}
