@@ -23,6 +23,8 @@ pub struct Kept {
     relations: Uses<ByKey>,
     /// Hashed sides of joins that serve many runs of them.
     pub hashed: BTreeMap<usize, Arc<Hashed>>,
+    /// The nodes whose column operators have run out of memory.
+    pub too_large_for_columns: std::collections::BTreeSet<usize>,
 }
 
 type Uses<T> = RefCell<BTreeMap<usize, Use<T>>>;

@@ -12,7 +12,7 @@
 //! ```
 //! Operators are pulled: `next` gives a batch of rows or the end. A batch is what one page of a scan gives, so that the
 //! cost of an asynchronous call is paid once for many rows. Long scans leave filters and aggregates to the leaseholders
-//! (`pushdown`). Rows that an operator keeps are charged to the node (`memory`), and go to disk when they are too many
+//! (`pushdown`), and run in column batches with the operators above them (`column`). Rows that an operator keeps are charged to the node (`memory`), and go to disk when they are too many
 //! (`spill`). `profile` measures operators for EXPLAIN ANALYZE.
 //!
 //! Invariant: nothing in here knows a client or its protocol.
@@ -22,6 +22,7 @@
 mod aggregate;
 pub mod catalog;
 pub mod cluster;
+mod column;
 pub mod copy;
 mod ddl;
 mod dml;

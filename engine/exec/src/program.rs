@@ -3,6 +3,7 @@
 //! A [`Tree`] is a plan node whose inputs are shared (`Arc`), so that an operator can own its part of the plan, and
 //! with the layout of keys and rows worked out.
 
+use super::column::Suitability;
 use super::dml::{PartProgram, TableLayout};
 use super::keys::ScanLayout;
 use quorate_planner::catalog::VirtualTable;
@@ -45,6 +46,7 @@ pub struct Tree {
     pub types: Vec<Type>,
     /// Names its node in the plan, for EXPLAIN ANALYZE.
     pub origin: usize,
+    pub(crate) suitability: Suitability,
 }
 
 /// What a node does; see [`NodeKind`], whose cases these are.
@@ -209,7 +211,9 @@ impl Tree {
         for input in children(&node.kind) {
             inputs.push(Tree::new(input)?);
         }
-        Ok(Arc::new(Tree { step: step(&node.kind)?, inputs, types: node.types.clone(), origin: actual::origin(node) }))
+        let (step, origin) = (step(&node.kind)?, actual::origin(node));
+        let suitability = Suitability::of(&step, &inputs, node.rows);
+        Ok(Arc::new(Tree { step, inputs, types: node.types.clone(), origin, suitability }))
     }
 
     /// Leaves those columns of a plain scan NULL that a DELETE has no use for: they are most of a wide row.

@@ -28,7 +28,8 @@ impl PartProgram {
         let source = program.source.take().ok_or_else(|| Error::internal("a part of a statement has no source"))?;
         // The list has no node in the plan.
         let (step, origin) = (Step::CteScan(CteId(ctes.len())), usize::MAX);
-        let list = Tree { step, inputs: Vec::new(), types: source.types.clone(), origin };
+        let list =
+            Tree { step, inputs: Vec::new(), types: source.types.clone(), origin, suitability: Default::default() };
         (program.source, program.reads_own_writes) = (Some(Arc::new(list)), false);
         program.ctes = ctes.to_vec();
         Ok(PartProgram { source, program })

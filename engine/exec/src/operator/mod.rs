@@ -9,7 +9,7 @@
 //!   spilling   sorted_join.rs (hash joins), groups.rs (aggregations); the other operators spill in their own files
 //!   WITH       spool.rs (rows that several scans read), recursive.rs
 //! ```
-//! The call between them is in pull.rs.
+//! The call between them is in pull.rs. Long scans and the operators above them run in `column`.
 //!
 //! Invariant: a batch is never empty; the end is `None`, and stays so.
 
@@ -36,6 +36,7 @@ mod spool;
 mod subquery;
 mod window;
 
+use super::column::ColumnOperator;
 use super::program::{Step, Tree};
 use super::{Context, MemoryCharge, Row};
 use pull::Pull;
@@ -47,6 +48,8 @@ use std::sync::Arc;
 
 pub use batching::Batching;
 pub use hash_join::{Hashed, Table, table};
+pub use reduced::{Evaluation, next_piece};
+pub use scan::ScanOperator;
 pub use sort::{SORTED, compare_keys, sorted};
 pub use spool::Spool;
 
@@ -64,6 +67,7 @@ pub struct Operator {
 }
 
 enum State {
+    Columns(Box<ColumnOperator>),
     Scan(Box<scan::ScanOperator>),
     Leaf(Box<leaf::Leaf>),
     Rowwise(Box<rowwise::Rowwise>),
@@ -95,6 +99,14 @@ impl Drop for Operator {
 impl Operator {
     /// The operator of a tree, at its beginning.
     pub fn new(tree: &Arc<Tree>) -> Operator {
+        if !tree.suitability.runs_in_columns() {
+            return Operator::by_rows(tree);
+        }
+        Operator { state: State::Columns(Box::new(ColumnOperator::new(tree))), origin: tree.origin, is_begun: false }
+    }
+
+    /// The same with a row operator at the root.
+    pub fn by_rows(tree: &Arc<Tree>) -> Operator {
         stack::deeper(|| Operator { state: State::new(tree), origin: tree.origin, is_begun: false })
     }
 
@@ -111,8 +123,10 @@ impl Operator {
         }))
     }
 
-    fn pull<'s>(&'s mut self, context: &'s mut Context<'_>) -> Pull<'s> {
+    /// The same for a caller that does the measuring itself.
+    pub fn pull<'s>(&'s mut self, context: &'s mut Context<'_>) -> Pull<'s> {
         Pull::new(match &mut self.state {
+            State::Columns(operator) => boxed(|| operator.next_rows(context)),
             State::Scan(operator) => boxed(|| operator.next(context)),
             State::Leaf(operator) => boxed(|| async move {
                 give_way().await;
@@ -151,6 +165,7 @@ impl Operator {
     pub fn expect(&mut self, rows: usize) {
         stack::deeper(|| match &mut self.state {
             _ if rows >= BATCH => {}
+            State::Columns(operator) => operator.expect(rows),
             State::Scan(scan) => scan.expect(rows),
             State::Rowwise(operator) => operator.expect(rows),
             State::Gate(gate) => gate.expect(rows),

@@ -1,6 +1,6 @@
 //! When a scan leaves its filter, and the aggregates above it, to the leaseholders (`pushdown`).
 //!
-//! There are no statistics, so a span has to show that it is long, and a short one costs nothing more:
+//! Scans that are expected to be long run in columns (`column`). In the others a span has to show that it is long, and a short one costs nothing more:
 //!
 //! ```text
 //!   aggregate of a whole index   at once, unless it is in a subquery that runs for each row
@@ -10,7 +10,7 @@
 
 use super::super::keys::ScanLayout;
 use super::super::{Context, Row, pushdown};
-use super::scan::{lock_rows, locks_rows};
+use super::scan::{ScanOperator, lock_rows, locks_rows};
 use quorate_planner::plan::Scan;
 use quorate_planner::plan::fragment::Grouping;
 use quorate_storage::Span;
@@ -42,12 +42,16 @@ pub enum Evaluation {
     },
     /// The gateway, for all spans that are left.
     Declined,
+    /// The gateway, for a column scan, which takes a span over when so many of its entries have been read.
+    Offering { read: usize, after: usize },
+    /// The spans that are left, of which the column scan is to take the first.
+    Offered(VecDeque<Span>),
 }
 
 impl Evaluation {
     /// Counts a page that the gateway has read.
     pub fn count(&mut self, entries: usize, span_goes_on: bool) {
-        if let Evaluation::Gateway(read) = self {
+        if let Evaluation::Gateway(read) | Evaluation::Offering { read, .. } = self {
             *read = if span_goes_on { *read + entries } else { 0 };
         }
     }
@@ -58,7 +62,8 @@ impl Evaluation {
             Evaluation::Gateway(read) if is_grouped => *read > 0 || (scan.is_whole() && context.env.outer.is_empty()),
             Evaluation::Gateway(read) => *read >= LONG,
             Evaluation::Leaseholders { .. } => true,
-            Evaluation::Declined => false,
+            Evaluation::Offering { read, after } => read >= after,
+            Evaluation::Declined | Evaluation::Offered(_) => false,
         }
     }
 
@@ -71,6 +76,9 @@ impl Evaluation {
         spans: &mut VecDeque<Span>,
         context: &mut Context<'_>,
     ) -> Result<Option<Batch>> {
+        if let Evaluation::Offering { .. } = self {
+            *self = Evaluation::Offered(std::mem::take(spans));
+        }
         if let (Evaluation::Gateway(read), Some(span)) = (&*self, spans.front()) {
             let program = context.program.plan.room.provide(|| {
                 let of = |grouping| Some((pushdown::program(scan, layout, grouping, context.env)?, grouping.is_some()));
@@ -85,14 +93,8 @@ impl Evaluation {
             }
         }
         let Evaluation::Leaseholders { pieces, aggregates } = self else { return Ok(None) };
-        let used = if layout.is_primary { &layout.used } else { &None };
-        let next = context.txn.next_reduced(pieces, used).await?;
-        context.env.facts.job.scans(matches!(next, Reduced::Piece { .. }).then(|| pieces.ranges()));
-        match next {
-            Reduced::Piece { output, pairs } => {
-                context.env.facts.job.read(pairs as usize);
-                context.env.facts.state.activity.scanned(scan, 0, pairs as usize);
-                context.count_entries(pairs as usize);
+        match next_piece(pieces, scan, layout, context).await? {
+            Reduced::Piece { output, .. } => {
                 return Ok(Some(match grouping.filter(|_| *aggregates) {
                     Some(grouping) => Batch::Groups(pushdown::groups(&output, grouping)?),
                     None => Batch::Rows(passed_rows(scan, layout, &output, context).await?),
@@ -106,6 +108,40 @@ impl Evaluation {
         }
         Ok(None)
     }
+}
+
+impl ScanOperator {
+    /// Sets where the spans are evaluated from now on. `first` is read before those that are left.
+    pub fn evaluate_by(&mut self, evaluation: Evaluation, first: Option<Span>) {
+        if let Evaluation::Offered(spans) = std::mem::replace(&mut self.evaluation, evaluation) {
+            self.spans = spans;
+        }
+        first.into_iter().for_each(|span| self.spans.push_front(span));
+    }
+
+    /// The long span at which the scan has paused as if it had ended.
+    pub fn take_offered(&mut self) -> Option<Span> {
+        let Evaluation::Offered(spans) = &mut self.evaluation else { return None };
+        spans.pop_front()
+    }
+}
+
+/// Takes the next piece of a scan, and counts its entries.
+pub async fn next_piece(
+    pieces: &mut ReducedScan,
+    scan: &Scan,
+    layout: &ScanLayout,
+    context: &mut Context<'_>,
+) -> Result<Reduced> {
+    let used = if layout.is_primary { &layout.used } else { &None };
+    let next = context.txn.next_reduced(pieces, used).await?;
+    context.env.facts.job.scans(matches!(next, Reduced::Piece { .. }).then(|| pieces.ranges()));
+    if let Reduced::Piece { pairs, .. } = next {
+        context.env.facts.job.read(pairs as usize);
+        context.env.facts.state.activity.scanned(scan, 0, pairs as usize);
+        context.count_entries(pairs as usize);
+    }
+    Ok(next)
 }
 
 /// The rows that have passed the filter at a leaseholder. It is applied again only to those that are read anew under a lock.

@@ -48,7 +48,7 @@ const DROPPED_PER_SPARE: u64 = 8;
 /// State of a scan.
 pub struct ScanOperator {
     tree: Arc<Tree>,
-    spans: VecDeque<Span>,
+    pub(super) spans: VecDeque<Span>,
     started: bool,
     left: Option<u64>,
     page: u64,
@@ -59,7 +59,7 @@ pub struct ScanOperator {
     /// Rows that are wanted at first.
     first: Option<u64>,
     returned: u64,
-    evaluation: Evaluation,
+    pub(super) evaluation: Evaluation,
 }
 
 /// A lock in the words of the transactional map.

@@ -3,20 +3,23 @@
 //! ```text
 //!   SELECT n % 10, sum(n) FROM big GROUP BY 1
 //!
-//!   gateway       plan::fragment + constants + layout ─► program       wire.rs
-//!   leaseholder   program ─► expressions                               term.rs
-//!                 pairs ─► (key, count, sum) per group                 reduction.rs
-//!   gateway       merges the groups of the pieces in key order         operator/aggregate.rs
+//!   gateway       plan::fragment + constants + layout ─► program       columns.rs, wire.rs
+//!   leaseholder   pairs ─► batches ─► kernels ─► selected rows         reduction.rs
+//!                 ─► (key, count, sum) per group                       output.rs
+//!   gateway       merges the groups of the pieces in key order
 //! ```
-//! Without aggregates the output is the pairs that pass the filter. `operator/scan.rs` decides when a scan is reduced.
+//! A column scan (`column/operator/scan.rs`) gets batches: the needed columns, groups, or the first rows in an order. A row scan
+//! (`operator/reduced.rs`) gets the pairs that pass its filter, or groups as rows, which nodes of the release before know too.
 //!
 //! Invariant: a statement has the same rows, in the same order, whether its scan is reduced or not. On an error the
 //! leaseholder declines, and the gateway's own evaluation reports it.
 
+mod columns;
+mod output;
 mod reduction;
-mod term;
 mod wire;
 
+pub use columns::{ColumnProgram, Demand, Wanted, conjuncts};
 pub use reduction::RowReduce;
 pub use wire::{groups, pairs, program};
 

@@ -1,4 +1,4 @@
-//! Programs and outputs as bytes. Nodes of different releases exchange them, so the layout is fixed.
+//! Programs whose output is pairs or rows, as bytes. Nodes of different releases exchange them, so the layout is fixed.
 //!
 //! ```text
 //!   program   `Program`, by the codec of all messages
@@ -13,8 +13,8 @@ use super::super::{Env, Row};
 use bincode::{Decode, Encode};
 use bytes::{Buf, Bytes};
 use quorate_net::codec;
-use quorate_planner::plan::Scan;
 use quorate_planner::plan::fragment::{Fragment, Grouping, TypeCode, type_code};
+use quorate_planner::plan::{Expr, Scan};
 use quorate_types::error::{Error, Result};
 use quorate_types::row::{decode_row, encode_row};
 use quorate_types::{Type, Value};
@@ -42,16 +42,23 @@ pub(super) enum Source {
 /// The program for a scan; `None` if the gateway has to do the work.
 pub fn program(scan: &Scan, layout: &ScanLayout, grouping: Option<Grouping<'_>>, env: &Env) -> Option<Bytes> {
     let (fragment, constants) = Fragment::of(scan, grouping)?;
-    // The error of a constant counts only if a row needs its value.
-    let constants = constants.iter().map(|constant| env.eval(constant, &[]).ok()).collect::<Option<_>>()?;
-    let source = if layout.is_primary {
+    let (source, constants) = (source_of(layout)?, constant_values(&constants, env)?);
+    let bytes = codec::encode(&Program { source, constants, fragment });
+    (bytes.len() <= MOST_PROGRAM_BYTES).then(|| bytes.into())
+}
+
+pub(super) fn source_of(layout: &ScanLayout) -> Option<Source> {
+    Some(if layout.is_primary {
         Source::Row(layout.row_columns.iter().map(|(id, slot, ty)| (*id, *slot, type_code(ty))).collect())
     } else {
         let parts = layout.covering.as_ref()?.iter().map(|part| (type_code(&part.ty), part.descending, part.slot));
         Source::Entry(layout.index.columns.len(), parts.collect())
-    };
-    let bytes = codec::encode(&Program { source, constants: encode_values(constants), fragment });
-    (bytes.len() <= MOST_PROGRAM_BYTES).then(|| bytes.into())
+    })
+}
+
+/// `None` if one fails: the error of a constant counts only if a row needs its value.
+pub(super) fn constant_values(constants: &[&Expr], env: &Env) -> Option<Vec<u8>> {
+    Some(encode_values(constants.iter().map(|constant| env.eval(constant, &[]).ok()).collect::<Option<_>>()?))
 }
 
 /// The pairs in the output of a filter.
@@ -91,10 +98,10 @@ pub(super) fn put_item(item: &[u8], output: &mut Vec<u8>) {
     output.extend_from_slice(item);
 }
 
-fn take_item<'a>(output: &mut &'a [u8]) -> Result<&'a [u8]> {
+pub(super) fn take_item<'a>(output: &mut &'a [u8]) -> Result<&'a [u8]> {
     output.try_get_u32_le().ok().and_then(|length| output.split_off(..length as usize)).ok_or_else(unreadable)
 }
 
-fn unreadable() -> Error {
+pub(super) fn unreadable() -> Error {
     Error::internal("the answer of a leaseholder to a reduced scan cannot be read")
 }

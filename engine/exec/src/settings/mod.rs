@@ -59,6 +59,8 @@ pub struct Derived {
     pub refuses_policies: bool,
     /// Bytes that an operator holds before it spills; 0 leaves that to the node.
     pub operator_memory: usize,
+    /// `column_batch_rows`; 0 runs everything in rows.
+    pub column_batch_rows: usize,
     /// Bytes that the session may spill.
     pub temp_file_limit: Option<usize>,
     /// `txn_token`
@@ -126,6 +128,7 @@ impl Settings {
                 is_replica: false,
                 refuses_policies: false,
                 operator_memory: 0,
+                column_batch_rows: crate::column::BATCH_ROWS,
                 temp_file_limit: None,
                 txn_token: false,
                 search_path: vec!["$user".into(), "public".into()],
@@ -316,6 +319,7 @@ impl Settings {
             "commit_protocol" => self.derived.commit_protocol = commit_protocol(&value),
             "row_security" => self.derived.refuses_policies = value == "off",
             "session_replication_role" => self.derived.is_replica = value == "replica",
+            "column_batch_rows" => self.derived.column_batch_rows = value.parse().unwrap_or(0),
             "operator_memory" => self.derived.operator_memory = bytes(&value).unwrap_or(0),
             "temp_file_limit" => self.derived.temp_file_limit = bytes(&value),
             "txn_token" => self.derived.txn_token = value == "on",

@@ -205,6 +205,12 @@ pub const DEFINITIONS: &[Definition] = &[
         "Sets the message levels that are sent to the client.",
     ),
     define("cluster_version", "1", Kind::Fixed, "Shows the version that all nodes of the cluster understand."),
+    int(
+        "column_batch_rows",
+        "1024",
+        (0, crate::column::MOST_BATCH_ROWS as i64),
+        "Sets the rows of a column batch; 0 runs all queries row by row.",
+    ),
     int("commit_delay", "0", (0, 100_000), "Sets the delay in microseconds between commit and flushing WAL."),
     define(
         "commit_protocol",

@@ -3,6 +3,9 @@
 //! An expression becomes a list of [`Op`]s, each before its operands. A part that reads no column is a constant, whatever it is
 //! made of: the gateway evaluates it. So `n % $1 > 2` is `Greater Remainder Column(0) Constant(0) Constant(1)`.
 //!
+//! The same code is the source of the executor's kernels, also at the gateway. Operations from [`Op::Call`] on, and some uses
+//! of earlier ones, are known since `Feature::ColumnScans`: only [`Compiler::extended`] makes them.
+//!
 //! Nodes of different releases exchange these types: variants are only appended, and their meaning never changes. A node
 //! declines what it cannot decode.
 //!
@@ -10,7 +13,9 @@
 
 use super::{AggregateCall, AggregateFunction, CompareOp, Expr, Operator, Scan};
 use bincode::{Decode, Encode};
+use quorate_function::{Function, signatures};
 use quorate_types::{Type, is_binary_coercible};
+use std::sync::LazyLock;
 
 /// Operations of a fragment: bounds the work for one row.
 pub const MOST_OPS: usize = 512;
@@ -18,6 +23,47 @@ pub const MOST_OPS: usize = 512;
 pub const MOST_DEPTH: usize = 32;
 /// Longer `char(n)` take far more memory than their stored form, by which pieces are bounded.
 const MOST_PADDED: u32 = 1_024;
+
+/// Estimated rows from which a scan suits columns although its spans are bounded: more than the first page.
+const LONG_SCAN: f64 = 256.0;
+
+/// The functions of [`Op::Call`], each by one of its signatures; only appended. They are immutable, do not ask for the types of
+/// their arguments, and take time and memory in proportion to those, since a leaseholder can neither cancel nor charge them.
+const FUNCTIONS: [&str; 22] = [
+    "lower(text)",
+    "upper(text)",
+    "length(text)",
+    "octet_length(text)",
+    "substr(text, int4, int4?)",
+    "left(text, int4)",
+    "right(text, int4)",
+    "strpos(text, text)",
+    "starts_with(text, text)",
+    "split_part(text, text, int4)",
+    "abs(int4)",
+    "sign(float8)",
+    "mod(int4, int4)",
+    "ceil(numeric)",
+    "floor(numeric)",
+    "round(float8)",
+    "trunc(float8)",
+    "least(same, same?...)",
+    "greatest(same, same?...)",
+    "extract(text, date)",
+    "date_part(text, date)",
+    "date_trunc(text, timestamp)",
+];
+
+/// The function in this place of the list that nodes share.
+pub fn function_at(place: u16) -> Option<Function> {
+    static FOUND: LazyLock<[Option<Function>; FUNCTIONS.len()]> = LazyLock::new(|| {
+        FUNCTIONS.map(|text| {
+            let named = signatures(text.split('(').next()?)?;
+            named.iter().find(|signature| signature.text.starts_with(text)).map(|signature| signature.function)
+        })
+    });
+    *FOUND.get(usize::from(place))?
+}
 
 /// A type by its OID and modifier.
 pub type TypeCode = (u32, i32);
@@ -56,7 +102,7 @@ pub enum Op {
     Remainder,
     /// Unary minus.
     Negate,
-    /// From one type of number to another.
+    /// From one type of number to another, between `date` and `timestamp`, or from `char(n)` to `text`.
     Cast(TypeCode, TypeCode),
     /// IN: a value, then so many candidates.
     In(u16),
@@ -66,6 +112,16 @@ pub enum Op {
     Case(u16),
     /// COALESCE of so many operands; NULL of none.
     Coalesce(u16),
+    /// A function ([`function_at`]) of so many arguments.
+    Call {
+        function: u16,
+        args: u16,
+        result: TypeCode,
+    },
+    /// `= ANY`: a value, then a constant array.
+    InArray,
+    /// `->>`: a column, then a key or an index.
+    JsonText,
 }
 
 /// What is kept of the values of a group besides their number.
@@ -78,6 +134,22 @@ pub enum Fold {
     Min,
     /// The first of the greatest.
     Max,
+}
+
+impl Fold {
+    /// The fold that computes an aggregate, whatever its DISTINCT and ORDER BY.
+    pub fn of(call: &AggregateCall) -> Option<Fold> {
+        let is_exact = |arg: &Expr| arg.ty().is_integer() || matches!(arg.ty(), Type::Numeric(_));
+        match call.function {
+            AggregateFunction::CountRows | AggregateFunction::Count => Some(Fold::Count),
+            AggregateFunction::Sum | AggregateFunction::Avg if call.args.first().is_some_and(is_exact) => {
+                Some(Fold::Sum)
+            }
+            AggregateFunction::Min => Some(Fold::Min),
+            AggregateFunction::Max => Some(Fold::Max),
+            _ => None,
+        }
+    }
 }
 
 /// An aggregate, over expressions of type `E`.
@@ -105,25 +177,36 @@ pub type Grouping<'p> = (&'p [Expr], &'p [AggregateCall]);
 impl Fragment {
     /// The fragment for the filter of `scan` and all of `grouping`, with its constants; `None` if leaseholders cannot run it.
     pub fn of<'p>(scan: &'p Scan, grouping: Option<Grouping<'p>>) -> Option<(Fragment, Vec<&'p Expr>)> {
-        let is_primary = scan.index == scan.table.primary.id;
-        let of_keys = is_primary && scan.spans.iter().all(|span| span.equal.len() == scan.table.primary.columns.len());
         // UPDATE and DELETE lock the rows that pass the filter afterwards, wherever that ran.
+        let is_primary = scan.index == scan.table.primary.id;
         let locks_later = scan.lock.is_none_or(|lock| !lock.must_hold && is_primary && grouping.is_none());
-        let is_plain = locks_later && !scan.reverse && scan.sort.is_empty() && (is_primary || !scan.fetch);
         let has_work = if grouping.is_some() { scan.limit.is_none() } else { scan.filter.is_some() };
-        if scan.is_point || of_keys || !is_plain || !has_work {
+        if !scan.reads_spans_in_order() || !locks_later || !has_work {
             return None;
         }
         let mut compiler = Compiler::default();
         let filter = compiler.optional(scan.filter.as_ref())?;
         let grouping = match grouping {
-            Some((keys, calls)) => Some((
-                keys.iter().map(|key| compiler.code(key)).collect::<Option<_>>()?,
-                calls.iter().map(|call| compiler.call(call)).collect::<Option<_>>()?,
-            )),
+            Some(grouping) => Some(compiler.grouping(grouping)?),
             None => None,
         };
         Some((Fragment { filter, grouping }, compiler.constants))
+    }
+}
+
+impl Scan {
+    /// Whether its rows are the entries of its spans, ascending, so that leaseholders can make them.
+    fn reads_spans_in_order(&self) -> bool {
+        let is_primary = self.index == self.table.primary.id;
+        let of_keys = is_primary && self.spans.iter().all(|span| span.equal.len() == self.table.primary.columns.len());
+        !self.is_point && !of_keys && !self.reverse && self.sort.is_empty() && (is_primary || !self.fetch)
+    }
+
+    /// Whether a scan with so many estimated `rows` may be long, and can be read in columns.
+    pub fn suits_columns(&self, rows: f64) -> bool {
+        let is_filtered_range = self.filter.is_some() && self.spans.iter().any(|span| span.equal.is_empty());
+        let may_be_long = rows >= LONG_SCAN || self.is_whole() || is_filtered_range;
+        may_be_long && self.reads_spans_in_order() && self.lock.is_none() && self.limit.is_none()
     }
 }
 
@@ -135,7 +218,7 @@ pub fn type_code(ty: &Type) -> TypeCode {
 }
 
 /// Whether fragments compute with values of this type.
-fn is_simple(ty: &Type) -> bool {
+pub fn is_simple(ty: &Type) -> bool {
     match ty.stored() {
         Type::Bool | Type::Text | Type::Varchar(_) | Type::Bytea | Type::Uuid => true,
         Type::Date | Type::Time(_) | Type::Timestamp(_) | Type::Timestamptz(_) | Type::Interval(_) => true,
@@ -148,8 +231,10 @@ fn is_constant(expr: &Expr) -> bool {
     !expr.is_volatile() && !expr.any(&mut |part| matches!(part, Expr::Column { .. } | Expr::Shared { .. }))
 }
 
+/// Makes the code of the expressions of one program.
 #[derive(Default)]
-struct Compiler<'p> {
+pub struct Compiler<'p> {
+    is_extended: bool,
     code: Code,
     constants: Vec<&'p Expr>,
     /// Operations of all expressions so far.
@@ -159,26 +244,47 @@ struct Compiler<'p> {
 }
 
 impl<'p> Compiler<'p> {
+    /// A compiler for all operations.
+    pub fn extended() -> Compiler<'p> {
+        Compiler { is_extended: true, ..Compiler::default() }
+    }
+
+    /// The expressions whose values the code so far refers to.
+    pub fn constants(&self) -> &[&'p Expr] {
+        &self.constants
+    }
+
+    /// Runs `work`, which leaves nothing behind if it fails.
+    pub fn attempt<T>(&mut self, work: impl FnOnce(&mut Self) -> Option<T>) -> Option<T> {
+        let (ops, constants) = (self.ops, self.constants.len());
+        let made = work(self);
+        if made.is_none() {
+            (self.ops, self.shared) = (ops, None);
+            self.constants.truncate(constants);
+            self.code.clear();
+        }
+        made
+    }
+
+    /// The code of group keys and aggregates.
+    pub fn grouping(&mut self, (keys, calls): Grouping<'p>) -> Option<(Vec<Code>, Vec<PartialCall<Code>>)> {
+        let keys = keys.iter().map(|key| self.code(key)).collect::<Option<_>>()?;
+        Some((keys, calls.iter().map(|call| self.call(call)).collect::<Option<_>>()?))
+    }
+
     fn call(&mut self, call: &'p AggregateCall) -> Option<PartialCall<Code>> {
-        let argument = call.args.first();
-        let is_exact = argument.is_some_and(|arg| arg.ty().is_integer() || matches!(arg.ty(), Type::Numeric(_)));
-        let fold = match call.function {
-            _ if call.distinct || !call.order_by.is_empty() => return None,
-            AggregateFunction::CountRows | AggregateFunction::Count => Fold::Count,
-            AggregateFunction::Sum | AggregateFunction::Avg if is_exact => Fold::Sum,
-            AggregateFunction::Min => Fold::Min,
-            AggregateFunction::Max => Fold::Max,
-            _ => return None,
-        };
-        Some(PartialCall { fold, argument: self.optional(argument)?, filter: self.optional(call.filter.as_ref())? })
+        let fold = Fold::of(call).filter(|_| !call.distinct && call.order_by.is_empty())?;
+        let argument = self.optional(call.args.first())?;
+        Some(PartialCall { fold, argument, filter: self.optional(call.filter.as_ref())? })
     }
 
     fn optional(&mut self, expr: Option<&'p Expr>) -> Option<Option<Code>> {
         expr.map_or(Some(None), |expr| self.code(expr).map(Some))
     }
 
-    fn code(&mut self, expr: &'p Expr) -> Option<Code> {
-        self.expr(expr, 0)?;
+    /// `None` if the expression has a part without an operation, or is too large.
+    pub fn code(&mut self, expr: &'p Expr) -> Option<Code> {
+        self.attempt(|compiler| compiler.expr(expr, 0))?;
         Some(std::mem::take(&mut self.code))
     }
 
@@ -196,8 +302,7 @@ impl<'p> Compiler<'p> {
             return None;
         }
         if is_constant(expr) {
-            self.constants.push(expr);
-            return self.emit(Op::Constant(narrow(self.constants.len() - 1)?), [], depth);
+            return self.constant(expr, depth);
         }
         match expr {
             Expr::IsNull { negated: true, .. }
@@ -215,6 +320,11 @@ impl<'p> Compiler<'p> {
             Expr::Shared { .. } => self.expr(self.shared?, depth),
             _ => self.unnegated(expr, depth),
         }
+    }
+
+    fn constant(&mut self, expr: &'p Expr, depth: usize) -> Option<()> {
+        self.constants.push(expr);
+        self.emit(Op::Constant(narrow(self.constants.len() - 1)?), [], depth)
     }
 
     /// An operator without its negation: `>=` is the negation of `<`.
@@ -246,6 +356,41 @@ impl<'p> Compiler<'p> {
                 self.emit(Op::Coalesce(otherwise.is_some().into()), otherwise.as_deref(), depth + 1)
             }
             Expr::Coalesce { args, .. } => self.emit(Op::Coalesce(narrow(args.len())?), args, depth),
+            _ if self.is_extended => self.extension(expr, depth),
+            _ => None,
+        }
+    }
+
+    fn extension(&mut self, expr: &'p Expr, depth: usize) -> Option<()> {
+        // The time zone does not matter to these.
+        let is_local = |side: &Expr| {
+            side.ty().is_number() || matches!(side.ty(), Type::Date | Type::Timestamp(_) | Type::Interval(_))
+        };
+        match expr {
+            Expr::Binary { op: Operator::JsonGetText, left, right, .. } => {
+                let Expr::Column { slot, ty: Type::Json | Type::Jsonb } = &**left else { return None };
+                self.emit(Op::JsonText, [], depth)?;
+                self.emit(Op::Column(narrow(*slot)?), [], depth + 1)?;
+                self.expr(right, depth + 1)
+            }
+            Expr::Binary { op, left, right, .. } if is_local(left) && is_local(right) => {
+                self.emit(arithmetic(*op)?, [&**left, right], depth)
+            }
+            Expr::Cast { input, to, .. } => match (input.ty(), to) {
+                (Type::Date, Type::Timestamp(_)) | (Type::Timestamp(_), Type::Date) | (Type::Char(_), Type::Text) => {
+                    self.emit(Op::Cast(type_code(input.ty()), type_code(to)), [&**input], depth)
+                }
+                _ => None,
+            },
+            Expr::Quantified { op: CompareOp::Eq, left, array, all: false } if is_constant(array) => {
+                array.ty().element().filter(|element| is_simple(element))?;
+                self.emit(Op::InArray, [&**left], depth)?;
+                self.constant(array, depth + 1)
+            }
+            Expr::Call { function, args, ty } => {
+                let place = (0..FUNCTIONS.len() as u16).find(|place| function_at(*place) == Some(*function))?;
+                self.emit(Op::Call { function: place, args: narrow(args.len())?, result: type_code(ty) }, args, depth)
+            }
             _ => None,
         }
     }
@@ -272,4 +417,17 @@ fn arithmetic(op: Operator) -> Option<Op> {
         Operator::Rem => Op::Remainder,
         _ => return None,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_function::Volatility;
+
+    #[test]
+    fn the_listed_functions_exist_and_are_immutable() {
+        for (place, text) in (0..).zip(FUNCTIONS) {
+            assert_eq!(function_at(place).map(|function| function.volatility()), Some(Volatility::Immutable), "{text}");
+        }
+    }
 }

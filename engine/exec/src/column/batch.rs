@@ -1,0 +1,99 @@
+//! `Batch`: some rows as one vector for each column. A selection is a list of ascending row numbers.
+
+use super::super::Row;
+use super::vector::Vector;
+use std::borrow::Cow;
+
+/// Rows whose columns can be asked for.
+pub trait Columns {
+    /// The number of rows.
+    fn count(&self) -> usize;
+
+    /// The values of the selected `rows` in a slot; `None` if they cannot be read.
+    fn column(&self, slot: usize, rows: &[u32]) -> Option<Cow<'_, Vector>>;
+}
+
+/// The selection of all of so many rows.
+pub fn all_rows(count: usize) -> Vec<u32> {
+    (0..count as u32).collect()
+}
+
+/// Rows in columns. A column that no operator above needs is NULL.
+#[derive(Clone, Debug, Default)]
+pub struct Batch {
+    pub count: usize,
+    pub columns: Vec<Vector>,
+}
+
+impl Columns for Batch {
+    fn count(&self) -> usize {
+        self.count
+    }
+
+    fn column(&self, slot: usize, rows: &[u32]) -> Option<Cow<'_, Vector>> {
+        let column = self.columns.get(slot)?;
+        Some(if rows.len() == self.count { Cow::Borrowed(column) } else { Cow::Owned(column.gather(rows)) })
+    }
+}
+
+impl Batch {
+    /// No rows of so many columns.
+    pub fn empty(width: usize) -> Batch {
+        Batch { count: 0, columns: vec![Vector::default(); width] }
+    }
+
+    /// The selected `rows` of those columns of `source` that are `needed`.
+    pub fn read(source: &dyn Columns, needed: &[bool], rows: &[u32]) -> Option<Batch> {
+        let column = |(slot, is_needed): (usize, &bool)| match is_needed {
+            true => source.column(slot, rows).map(Cow::into_owned),
+            false => Some(Vector::nulls(rows.len())),
+        };
+        Some(Batch { count: rows.len(), columns: needed.iter().enumerate().map(column).collect::<Option<_>>()? })
+    }
+
+    pub fn from_rows(mut rows: Vec<Row>, needed: &[bool]) -> Batch {
+        let count = rows.len();
+        let column = |(slot, is_needed): (usize, &bool)| match is_needed {
+            true => rows.iter_mut().map(|row| row.get_mut(slot).map(std::mem::take).unwrap_or_default()).collect(),
+            false => Vector::nulls(count),
+        };
+        Batch { count, columns: needed.iter().enumerate().map(column).collect() }
+    }
+
+    pub fn to_rows(&self) -> Vec<Row> {
+        let row = |row: usize| self.columns.iter().map(|column| column.value(row).into_owned()).collect::<Row>();
+        (0..self.count).map(row).collect()
+    }
+
+    /// Copies of `rows`, in any order, of the columns that are `needed`; those beyond that list are left out.
+    pub fn gather(&self, needed: &[bool], rows: &[u32]) -> Batch {
+        let column = |(column, is_needed): (&Vector, &bool)| match is_needed {
+            true => column.gather(rows),
+            false => Vector::nulls(rows.len()),
+        };
+        Batch { count: rows.len(), columns: self.columns.iter().zip(needed).map(column).collect() }
+    }
+
+    /// The selected `rows`; `None` of none.
+    pub fn select(self, needed: &[bool], rows: &[u32]) -> Option<Batch> {
+        match rows.len() {
+            0 => None,
+            all if all == self.count => Some(self),
+            _ => Some(self.gather(needed, rows)),
+        }
+    }
+
+    /// Appends `rows` of a batch with the same columns.
+    pub fn extend_from(&mut self, other: &Batch, rows: &[u32]) {
+        if self.count == 0 {
+            *self = Batch::empty(other.columns.len());
+        }
+        self.columns.iter_mut().zip(&other.columns).for_each(|(own, other)| own.extend_from(other, rows));
+        self.count += rows.len();
+    }
+
+    /// Bytes in memory.
+    pub fn size(&self) -> usize {
+        self.columns.iter().map(Vector::size).sum()
+    }
+}

@@ -1,0 +1,131 @@
+//! `Formula`: an expression over batches at the gateway. Its kernel runs if it has one; if it has none, or the kernel gives up,
+//! the row evaluator takes the batch.
+
+use super::super::{Context, Env};
+use super::batch::Batch;
+use super::kernel::{Kernel, KernelReader};
+use super::vector::Vector;
+use quorate_planner::plan::Expr;
+use quorate_planner::plan::fragment::Compiler;
+use quorate_types::Value;
+use quorate_types::error::Result;
+use std::borrow::Cow;
+
+/// The compiled form of an expression. Each call takes the expression again: an execution knows the parts of its program by
+/// their addresses (`kept.rs`), so they are never copied.
+pub struct Formula {
+    kernel: Option<Kernel>,
+    slots: Vec<usize>,
+}
+
+/// Sets the slots that `expr` reads.
+pub fn mark_slots(expr: &Expr, slots: &mut [bool]) {
+    expr.walk(&mut |part| {
+        if let Expr::Column { slot, .. } = part
+            && let Some(is_read) = slots.get_mut(*slot)
+        {
+            *is_read = true;
+        }
+    });
+}
+
+impl Formula {
+    /// Evaluates the constant parts, so the result serves one run of an operator.
+    pub fn new(expr: &Expr, context: &Context<'_>) -> Formula {
+        context.program.plan.room.provide(|| {
+            let mut slots = Vec::new();
+            expr.walk(&mut |part| {
+                if let Expr::Column { slot, .. } = part {
+                    slots.push(*slot);
+                }
+            });
+            slots.sort_unstable();
+            slots.dedup();
+            Formula { kernel: compile(expr, context.env), slots }
+        })
+    }
+
+    /// The values of `expr` in the selected `rows`.
+    pub async fn values<'b>(
+        &self,
+        expr: &Expr,
+        batch: &'b Batch,
+        rows: &[u32],
+        context: &mut Context<'_>,
+    ) -> Result<Cow<'b, Vector>> {
+        if let Some(values) = self.kernel.as_ref().and_then(|kernel| kernel.values(batch, rows)) {
+            return Ok(values);
+        }
+        let (mut row, mut values) = (vec![Value::Null; batch.columns.len()], Vector::default());
+        // A batch has a bounded number of rows, but what is computed for each may be of any size.
+        let mut memory = context.reserve("computed values");
+        for number in rows {
+            self.load(batch, *number, &mut row);
+            let value = context.evaluate(std::slice::from_ref(expr), &row).await?.pop().unwrap_or_default();
+            if value.heap_size() > 0 {
+                memory.charge([&value], 0)?;
+            }
+            values.push(value);
+        }
+        Ok(Cow::Owned(values))
+    }
+
+    /// Those of `rows` for which the condition `expr` is true.
+    pub async fn select(
+        &self,
+        expr: &Expr,
+        batch: &Batch,
+        rows: &[u32],
+        context: &mut Context<'_>,
+    ) -> Result<Vec<u32>> {
+        if let Some(selected) = self.kernel.as_ref().and_then(|kernel| kernel.select(batch, rows)) {
+            return Ok(selected);
+        }
+        let (mut row, mut selected) = (vec![Value::Null; batch.columns.len()], Vec::new());
+        for number in rows {
+            self.load(batch, *number, &mut row);
+            if context.holds(expr, &row).await? {
+                selected.push(*number);
+            }
+        }
+        Ok(selected)
+    }
+
+    fn load(&self, batch: &Batch, number: u32, row: &mut [Value]) {
+        for slot in &self.slots {
+            if let Some(column) = batch.columns.get(*slot) {
+                row[*slot] = column.value(number as usize).into_owned();
+            }
+        }
+    }
+}
+
+/// The values of several expressions in the selected `rows`.
+pub async fn values_of<'b>(
+    formulas: &[Formula],
+    exprs: &[Expr],
+    batch: &'b Batch,
+    rows: &[u32],
+    context: &mut Context<'_>,
+) -> Result<Vec<Cow<'b, Vector>>> {
+    let mut values = Vec::with_capacity(exprs.len());
+    for (formula, expr) in formulas.iter().zip(exprs) {
+        values.push(formula.values(expr, batch, rows, context).await?);
+    }
+    Ok(values)
+}
+
+pub fn formulas_of(exprs: &[Expr], context: &Context<'_>) -> Vec<Formula> {
+    exprs.iter().map(|expr| Formula::new(expr, context)).collect()
+}
+
+fn compile(expr: &Expr, env: &Env) -> Option<Kernel> {
+    if let Expr::Column { slot, .. } = expr {
+        return Some(Kernel::Column(*slot));
+    }
+    let mut compiler = Compiler::extended();
+    let code = compiler.code(expr)?;
+    // The error of a constant counts only if a row needs its value.
+    let constants = compiler.constants().iter().map(|constant| env.eval(constant, &[]).ok());
+    KernelReader::new(constants.collect::<Option<_>>()?).read(&code)
+}

@@ -1,0 +1,137 @@
+//! The truth of a kernel in the selected rows of a batch: true, false, or `None` for NULL.
+
+use super::super::batch::{Columns, all_rows};
+use super::super::vector::{Kind, Vector};
+use super::{Kernel, words};
+use quorate_planner::plan::CompareOp;
+use quorate_types::interrupt;
+use quorate_types::like::LikePattern;
+use std::borrow::Cow;
+
+type Truths = Vec<Option<bool>>;
+
+/// Shorter lists are gone through faster than they are searched.
+const FEW: usize = 8;
+
+impl Kernel {
+    /// Those of `rows` for which it is true.
+    pub fn select(&self, columns: &dyn Columns, rows: &[u32]) -> Option<Vec<u32>> {
+        if let Kernel::Connect(false, parts) = self {
+            return parts.iter().try_fold(rows.to_vec(), |rows, part| part.select(columns, &rows));
+        }
+        let (truths, mut selected, mut kept) = (self.truths(columns, rows)?, vec![0; rows.len()], 0);
+        // Without a branch, which the processor could not predict.
+        for (row, truth) in rows.iter().zip(truths) {
+            selected[kept] = *row;
+            kept += usize::from(truth == Some(true));
+        }
+        selected.truncate(kept);
+        Some(selected)
+    }
+
+    pub(super) fn truths(&self, columns: &dyn Columns, rows: &[u32]) -> Option<Truths> {
+        let count = rows.len();
+        Some(match self {
+            _ if rows.is_empty() => Vec::new(),
+            Kernel::Not(input) => {
+                input.truths(columns, rows)?.into_iter().map(|truth| truth.map(|truth| !truth)).collect()
+            }
+            Kernel::Connect(decides, parts) => {
+                connect(parts, *decides, rows, |part, open, _| part.truths(columns, open))?
+            }
+            Kernel::IsNull(input) => {
+                let values = input.values(columns, rows)?;
+                (0..count).map(|row| Some(values.is_null(row))).collect()
+            }
+            Kernel::Compare(op, left, right) => {
+                compare(*op, &*left.values(columns, rows)?, &*right.values(columns, rows)?, count)
+            }
+            Kernel::In(input, list) => {
+                let input = input.values(columns, rows)?;
+                connect(list, true, rows, |candidate, open, places| {
+                    Some(compare(CompareOp::Eq, &input.gather(places), &*candidate.values(columns, open)?, open.len()))
+                })?
+            }
+            Kernel::Member(input, members, has_null) => member(&*input.values(columns, rows)?, members, *has_null),
+            Kernel::Like(input, pattern) => like(&*input.values(columns, rows)?, pattern)?,
+            _ => {
+                let values = self.values(columns, rows)?;
+                (0..count).map(|row| values.value(row).as_bool()).collect()
+            }
+        })
+    }
+}
+
+/// AND or OR of `parts`. Each is asked about the rows that no part before it `decides`, and given their places in `rows`.
+fn connect(
+    parts: &[Kernel],
+    decides: bool,
+    rows: &[u32],
+    truths_of: impl Fn(&Kernel, &[u32], &[u32]) -> Option<Truths>,
+) -> Option<Truths> {
+    let (mut result, mut open, mut places) = (vec![Some(!decides); rows.len()], rows.to_vec(), all_rows(rows.len()));
+    for part in parts {
+        let mut kept = 0;
+        for (at, truth) in truths_of(part, &open, &places)?.into_iter().enumerate() {
+            let known = &mut result[places[at] as usize];
+            *known = if truth == Some(!decides) { *known } else { truth };
+            (open[kept], places[kept]) = (open[at], places[at]);
+            kept += usize::from(truth != Some(decides));
+        }
+        open.truncate(kept);
+        places.truncate(kept);
+    }
+    Some(result)
+}
+
+fn compare(op: CompareOp, left: &Vector, right: &Vector, count: usize) -> Truths {
+    if let Some(truths) = words::compare(op, left, right) {
+        return truths;
+    }
+    // A constant takes the form of its value once, and all rows read its first place.
+    fn with_step(side: &Vector) -> (Cow<'_, Vector>, usize) {
+        match side {
+            Vector::Repeated(value, _) => (Cow::Owned(Vector::from_iter([value.clone()])), 0),
+            other => (Cow::Borrowed(other), 1),
+        }
+    }
+    let ((left, left_step), (right, right_step)) = (with_step(left), with_step(right));
+    let (left, right): (&Vector, &Vector) = (&left, &right);
+    let truth = |row: usize| {
+        let (one, other) = (row * left_step, row * right_step);
+        (!left.is_null(one) && !right.is_null(other)).then(|| match op {
+            CompareOp::Eq | CompareOp::Ne => left.same(one, right, other) == (op == CompareOp::Eq),
+            _ => op.holds(left.compare(one, right, other)),
+        })
+    };
+    (0..count).map(truth).collect()
+}
+
+fn member(input: &Vector, members: &Vector, has_null: bool) -> Truths {
+    let contains = |row: usize| match (input, members) {
+        (Vector::Words(input), Vector::Words(members)) if input.kind == members.kind && input.kind != Kind::Float8 => {
+            members.words.binary_search(&input.words[row]).is_ok()
+        }
+        (Vector::Texts(input), Vector::Texts(members)) if members.count() <= FEW => {
+            (0..members.count()).any(|member| members.equals(member, input.bytes(row)))
+        }
+        _ => {
+            let (mut low, mut high) = (0, members.count());
+            while low < high {
+                let middle = usize::midpoint(low, high);
+                if members.compare(middle, input, row).is_lt() { low = middle + 1 } else { high = middle }
+            }
+            low < members.count() && members.same(low, input, row)
+        }
+    };
+    let truth = |row| if input.is_null(row) { None } else { Some(contains(row)).filter(|found| *found || !has_null) };
+    (0..input.count()).map(truth).collect()
+}
+
+fn like(input: &Vector, pattern: &LikePattern) -> Option<Truths> {
+    let truth = |row: usize| match input {
+        Vector::Texts(texts) => (!texts.nulls.contains(row)).then(|| pattern.matches(&texts.string(row))),
+        _ => input.value(row).as_str().map(|text| pattern.matches(text)),
+    };
+    interrupt::guarded(|| (0..input.count()).map(truth).collect()).ok()
+}

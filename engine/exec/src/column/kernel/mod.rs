@@ -1,0 +1,48 @@
+//! Kernels: expressions over a batch, made from the code of a fragment (`plan::fragment`) at the gateway and at leaseholders.
+//!
+//! ```text
+//!   read.rs        code, which may be malformed ─► Kernel
+//!   value.rs       a kernel's values in the selected rows
+//!   condition.rs   its truth there; AND, OR and CASE narrow the selection, so that they are as lazy as in `eval.rs`
+//!   words.rs       arithmetic, casts and comparisons in 64 bits
+//! ```
+//! Where 64 bits do not do, a kernel calls the function that `eval.rs` calls, value by value. `None` stands for any error.
+
+mod condition;
+mod read;
+mod value;
+mod words;
+
+pub use read::{KernelReader, type_of};
+
+use super::vector::Vector;
+use quorate_function::Function;
+use quorate_planner::plan::CompareOp;
+use quorate_types::arith::ArithOp;
+use quorate_types::like::LikePattern;
+use quorate_types::{Type, Value};
+
+/// An expression; see [`quorate_planner::plan::fragment::Op`].
+pub enum Kernel {
+    Column(usize),
+    Constant(Value),
+    Not(Box<Kernel>),
+    /// OR if true decides the result, else AND.
+    Connect(bool, Vec<Kernel>),
+    IsNull(Box<Kernel>),
+    Compare(CompareOp, Box<Kernel>, Box<Kernel>),
+    Arithmetic(ArithOp, Box<Kernel>, Box<Kernel>),
+    Negate(Box<Kernel>),
+    Cast(Box<Kernel>, Type, Type),
+    In(Box<Kernel>, Vec<Kernel>),
+    /// IN with constants: those that are not NULL, sorted, and whether one is NULL.
+    Member(Box<Kernel>, Vector, bool),
+    Like(Box<Kernel>, LikePattern),
+    /// Conditions and results in turn, and ELSE.
+    Case(Vec<Kernel>, Box<Kernel>),
+    Coalesce(Vec<Kernel>),
+    /// A function, its arguments, and the type of its result.
+    Call(Function, Vec<Kernel>, Type),
+    /// `->>`
+    JsonText(Box<Kernel>, Box<Kernel>),
+}

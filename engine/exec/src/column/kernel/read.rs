@@ -1,0 +1,125 @@
+//! Kernels from the code of a fragment, which may come from another node and be malformed.
+
+use super::Kernel;
+use quorate_planner::plan::CompareOp;
+use quorate_planner::plan::fragment::{MOST_DEPTH, MOST_OPS, Op, TypeCode, function_at};
+use quorate_types::arith::ArithOp;
+use quorate_types::like::LikePattern;
+use quorate_types::{Type, Value};
+use std::collections::BTreeSet;
+use std::slice::Iter;
+
+/// Matching takes up to pattern times text, and a leaseholder gives way only between batches.
+const MOST_PATTERN_BYTES: usize = 128;
+
+/// Makes the kernels of one program.
+pub struct KernelReader {
+    constants: Vec<Value>,
+    ops: usize,
+    /// The slots that the kernels read.
+    pub slots: BTreeSet<usize>,
+}
+
+pub fn type_of((oid, modifier): TypeCode) -> Option<Type> {
+    Type::from_oid(oid, modifier)
+}
+
+impl KernelReader {
+    pub fn new(constants: Vec<Value>) -> KernelReader {
+        KernelReader { constants, ops: 0, slots: BTreeSet::new() }
+    }
+
+    pub fn read(&mut self, code: &[Op]) -> Option<Kernel> {
+        let mut ops = code.iter();
+        self.kernel(&mut ops, 0).filter(|_| ops.len() == 0)
+    }
+
+    pub fn optional(&mut self, code: Option<&[Op]>) -> Option<Option<Kernel>> {
+        code.map_or(Some(None), |code| self.read(code).map(Some))
+    }
+
+    fn kernel(&mut self, ops: &mut Iter<'_, Op>, depth: usize) -> Option<Kernel> {
+        self.ops += 1;
+        let op = *ops.next().filter(|_| self.ops <= MOST_OPS && depth <= MOST_DEPTH)?;
+        let mut next = || self.kernel(ops, depth + 1).map(Box::new);
+        Some(match op {
+            Op::Column(slot) => {
+                self.slots.insert(slot.into());
+                Kernel::Column(slot.into())
+            }
+            Op::Constant(place) => Kernel::Constant(self.constants.get(usize::from(place))?.clone()),
+            Op::Not => match *next()? {
+                Kernel::Compare(op, left, right) => Kernel::Compare(op.negate(), left, right),
+                other => Kernel::Not(Box::new(other)),
+            },
+            Op::And(count) => Kernel::Connect(false, list(count, next)?),
+            Op::Or(count) => Kernel::Connect(true, list(count, next)?),
+            Op::IsNull => Kernel::IsNull(next()?),
+            Op::Equal => Kernel::Compare(CompareOp::Eq, next()?, next()?),
+            Op::Less => Kernel::Compare(CompareOp::Lt, next()?, next()?),
+            Op::Greater => Kernel::Compare(CompareOp::Gt, next()?, next()?),
+            Op::Add => Kernel::Arithmetic(ArithOp::Add, next()?, next()?),
+            Op::Subtract => Kernel::Arithmetic(ArithOp::Sub, next()?, next()?),
+            Op::Multiply => Kernel::Arithmetic(ArithOp::Mul, next()?, next()?),
+            Op::Divide => Kernel::Arithmetic(ArithOp::Div, next()?, next()?),
+            Op::Remainder => Kernel::Arithmetic(ArithOp::Rem, next()?, next()?),
+            Op::Negate => Kernel::Negate(next()?),
+            Op::Cast(from, to) => Kernel::Cast(next()?, type_of(from)?, type_of(to).filter(is_cast_target)?),
+            Op::In(count) => in_list(next()?, list(count, next)?),
+            Op::Like(ignore_case) => Kernel::Like(next()?, pattern(&*next()?, ignore_case)?),
+            Op::Case(count) => Kernel::Case(list(count.checked_mul(2)?, &mut next)?, next()?),
+            Op::Coalesce(count) => Kernel::Coalesce(list(count, next)?),
+            Op::Call { function, args, result } => {
+                Kernel::Call(function_at(function)?, list(args, next)?, type_of(result)?)
+            }
+            Op::InArray => in_array(next()?, *next()?)?,
+            Op::JsonText => Kernel::JsonText(next()?, next()?),
+        })
+    }
+}
+
+fn is_cast_target(ty: &Type) -> bool {
+    ty.is_number() || matches!(ty, Type::Text | Type::Date | Type::Timestamp(_))
+}
+
+fn list(count: u16, mut next: impl FnMut() -> Option<Box<Kernel>>) -> Option<Vec<Kernel>> {
+    (0..count).map(|_| next().map(|kernel| *kernel)).collect()
+}
+
+fn constant(kernel: &Kernel) -> Option<&Value> {
+    match kernel {
+        Kernel::Constant(value) => Some(value),
+        _ => None,
+    }
+}
+
+fn pattern(kernel: &Kernel, ignore_case: bool) -> Option<LikePattern> {
+    let text = constant(kernel)?.as_str().filter(|text| text.len() <= MOST_PATTERN_BYTES)?;
+    LikePattern::new(text, Some('\\'), ignore_case).ok()
+}
+
+fn in_list(input: Box<Kernel>, list: Vec<Kernel>) -> Kernel {
+    match list.iter().map(|candidate| constant(candidate).cloned()).collect::<Option<Vec<Value>>>() {
+        Some(values) => member(input, values),
+        None => Kernel::In(input, list),
+    }
+}
+
+fn in_array(input: Box<Kernel>, array: Kernel) -> Option<Kernel> {
+    match constant(&array)? {
+        Value::Array(array) => Some(member(input, array.values().to_vec())),
+        _ => None,
+    }
+}
+
+fn member(input: Box<Kernel>, mut values: Vec<Value>) -> Kernel {
+    // Values of mixed kinds need not have a total order, and sorting may then panic.
+    let kind = values.iter().find(|value| !value.is_null()).map(std::mem::discriminant);
+    if values.is_empty() || values.iter().any(|value| !value.is_null() && Some(std::mem::discriminant(value)) != kind) {
+        return Kernel::In(input, values.into_iter().map(Kernel::Constant).collect());
+    }
+    let has_null = values.iter().any(Value::is_null);
+    values.retain(|value| !value.is_null());
+    values.sort_unstable();
+    Kernel::Member(input, values.into_iter().collect(), has_null)
+}

@@ -1,0 +1,140 @@
+//! The values of a kernel in the selected rows of a batch.
+
+use super::super::super::eval::truth;
+use super::super::batch::Columns;
+use super::super::vector::Vector;
+use super::{Kernel, words};
+use quorate_function::regexes::Regexes;
+use quorate_function::{Body, Call, Function, json};
+use quorate_types::error::Result;
+use quorate_types::{CastKind, Type, TypeContext, Value, arith, cast};
+use std::borrow::Cow;
+
+impl Kernel {
+    /// One value for each of `rows`.
+    pub fn values<'c>(&self, columns: &'c dyn Columns, rows: &[u32]) -> Option<Cow<'c, Vector>> {
+        Some(Cow::Owned(match self {
+            _ if rows.is_empty() => Vector::default(),
+            Kernel::Column(slot) => return columns.column(*slot, rows),
+            Kernel::Constant(value) => Vector::Repeated(value.clone(), rows.len()),
+            Kernel::Arithmetic(op, left, right) => {
+                let sides = [left.values(columns, rows)?, right.values(columns, rows)?];
+                match words::arithmetic(*op, &sides[0], &sides[1]) {
+                    Some(result) => result,
+                    None => by_value(&sides, rows, true, |sides, types| arith::eval(*op, &sides[0], &sides[1], types))?,
+                }
+            }
+            Kernel::Negate(input) => {
+                by_value(&[input.values(columns, rows)?], rows, true, |input, _| arith::neg(&input[0]))?
+            }
+            Kernel::Cast(input, from, to) => cast_values(input.values(columns, rows)?, from, to, rows)?,
+            Kernel::Case(branches, otherwise) => case(branches, otherwise, columns, rows)?,
+            Kernel::Coalesce(args) => coalesce(args, columns, rows)?,
+            Kernel::Call(function, args, ty) => call(*function, args, ty, columns, rows)?,
+            Kernel::JsonText(document, step) => {
+                let sides = [document.values(columns, rows)?, step.values(columns, rows)?];
+                by_value(&sides, rows, true, |sides, _| json::get_one(&sides[0], &sides[1], true))?
+            }
+            Kernel::Not(_)
+            | Kernel::Connect(..)
+            | Kernel::IsNull(_)
+            | Kernel::Compare(..)
+            | Kernel::In(..)
+            | Kernel::Member(..)
+            | Kernel::Like(..) => self.truths(columns, rows)?.into_iter().map(truth).collect(),
+        }))
+    }
+}
+
+/// Applies a function that does not depend on the session to the values of each row. Gives up on numerics beyond 128 bits,
+/// whose arithmetic may take long.
+fn by_value(
+    inputs: &[Cow<'_, Vector>],
+    rows: &[u32],
+    is_strict: bool,
+    function: impl Fn(&[Value], &TypeContext) -> Result<Value>,
+) -> Option<Vector> {
+    let (types, mut args, mut results) = (TypeContext::default(), Vec::with_capacity(inputs.len()), Vector::default());
+    for row in 0..rows.len() {
+        args.clear();
+        args.extend(inputs.iter().map(|input| input.value(row).into_owned()));
+        if args.iter().any(|arg| matches!(arg, Value::Numeric(number) if number.heap_size() > 0)) {
+            return None;
+        }
+        let is_null = is_strict && args.iter().any(Value::is_null);
+        results.push(if is_null { Value::Null } else { function(&args, &types).ok()? });
+    }
+    Some(results)
+}
+
+fn cast_values(input: Cow<'_, Vector>, from: &Type, to: &Type, rows: &[u32]) -> Option<Vector> {
+    if let (Vector::Texts(texts), Type::Text) = (&*input, to) {
+        return Some(Vector::Texts(texts.clone().unpadded()));
+    }
+    words::cast(&input, to)
+        .or_else(|| by_value(&[input], rows, true, |input, types| cast(&input[0], from, to, CastKind::Explicit, types)))
+}
+
+fn call(function: Function, args: &[Kernel], ty: &Type, columns: &dyn Columns, rows: &[u32]) -> Option<Vector> {
+    let Body::Pure(body) = function.body() else { return None };
+    let inputs: Vec<_> = args.iter().map(|arg| arg.values(columns, rows)).collect::<Option<_>>()?;
+    let regexes = Regexes::default();
+    by_value(&inputs, rows, function.is_strict(), |args, types| {
+        body(&Call { args, arg_types: &|_| None, ty, types, regexes: &regexes })
+    })
+}
+
+/// A result whose rows are computed in several sets.
+struct Assembly {
+    values: Vector,
+    /// For each row of the batch, its place in `values`.
+    places: Vec<u32>,
+}
+
+impl Assembly {
+    fn new(columns: &dyn Columns) -> Assembly {
+        Assembly { values: Vector::default(), places: vec![0; columns.count()] }
+    }
+
+    /// Sets `rows` to `values`, whatever they were set to before.
+    fn set(&mut self, rows: &[u32], values: &Vector) {
+        let start = self.values.count() as u32;
+        rows.iter().zip(start..).for_each(|(row, place)| self.places[*row as usize] = place);
+        self.values.extend_from(values, &super::super::all_rows(rows.len()));
+    }
+
+    fn finish(self, rows: &[u32]) -> Vector {
+        self.values.gather(&rows.iter().map(|row| self.places[*row as usize]).collect::<Vec<_>>())
+    }
+}
+
+fn case(branches: &[Kernel], otherwise: &Kernel, columns: &dyn Columns, rows: &[u32]) -> Option<Vector> {
+    let (mut result, mut open) = (Assembly::new(columns), rows.to_vec());
+    for [condition, value] in branches.as_chunks::<2>().0 {
+        let truths = condition.truths(columns, &open)?;
+        let those = |is_chosen: bool| -> Vec<u32> {
+            let rows = open.iter().zip(&truths).filter(|(_, truth)| (**truth == Some(true)) == is_chosen);
+            rows.map(|(row, _)| *row).collect()
+        };
+        let (chosen, rest) = (those(true), those(false));
+        result.set(&chosen, &*value.values(columns, &chosen)?);
+        open = rest;
+    }
+    result.set(&open, &*otherwise.values(columns, &open)?);
+    Some(result.finish(rows))
+}
+
+fn coalesce(args: &[Kernel], columns: &dyn Columns, rows: &[u32]) -> Option<Vector> {
+    match args {
+        [] => return Some(Vector::nulls(rows.len())),
+        [only] => return only.values(columns, rows).map(Cow::into_owned),
+        _ => {}
+    }
+    let (mut result, mut open) = (Assembly::new(columns), rows.to_vec());
+    for arg in args {
+        let values = arg.values(columns, &open)?;
+        result.set(&open, &values);
+        open = open.iter().enumerate().filter(|(at, _)| values.is_null(*at)).map(|(_, row)| *row).collect();
+    }
+    Some(result.finish(rows))
+}

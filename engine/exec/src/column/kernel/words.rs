@@ -1,0 +1,110 @@
+//! Arithmetic, casts and comparisons of words. Each answers `None` if 64 bits do not do for every row; that is no error.
+
+use super::super::vector::{Kind, Vector, Words};
+use quorate_planner::plan::CompareOp;
+use quorate_types::Type;
+use quorate_types::arith::ArithOp;
+use quorate_types::datetime::DAY;
+use std::borrow::Cow;
+use std::cmp::Ordering;
+
+/// Products of a greater scale are left to `Numeric`, which rounds them at its limit.
+const MOST_SCALE: u16 = 1_000;
+/// Days from 2000 up to which every date is a timestamp.
+const MOST_DAYS: u64 = 100_000_000;
+
+/// The words times `factor`.
+fn scaled(words: &[i64], factor: i64) -> Option<Cow<'_, [i64]>> {
+    if factor == 1 {
+        return Some(Cow::Borrowed(words));
+    }
+    combine(words, words, |word, _| word.overflowing_mul(factor)).map(Cow::Owned)
+}
+
+/// `operate` gives a result and whether it is wrong.
+#[inline]
+fn combine(left: &[i64], right: &[i64], operate: impl Fn(i64, i64) -> (i64, bool)) -> Option<Vec<i64>> {
+    let (mut results, mut has_failed) = (vec![0; left.len()], false);
+    for (result, (left, right)) in results.iter_mut().zip(left.iter().zip(right)) {
+        let (word, failed) = operate(*left, *right);
+        *result = word;
+        has_failed |= failed;
+    }
+    (!has_failed).then_some(results)
+}
+
+/// Both sides in one unit.
+fn aligned<'w>(left: &'w Words, right: &'w Words) -> Option<[Cow<'w, [i64]>; 2]> {
+    let factors = match (left.kind, right.kind) {
+        (Kind::Float8, _) => return None,
+        (one, other) if one == other => (1, 1),
+        (Kind::Date, Kind::Timestamp) => (DAY, 1),
+        (Kind::Timestamp, Kind::Date) => (1, DAY),
+        (one, other) => {
+            let (one, other) = (one.scale()?, other.scale()?);
+            let factor = |scale: u16| 10_i64.checked_pow(u32::from(one.max(other) - scale));
+            (factor(one)?, factor(other)?)
+        }
+    };
+    Some([scaled(&left.words, factors.0)?, scaled(&right.words, factors.1)?])
+}
+
+pub(super) fn compare(op: CompareOp, left: &Vector, right: &Vector) -> Option<Vec<Option<bool>>> {
+    let (left, right) = (left.words()?, right.words()?);
+    let [ones, others] = aligned(&left, &right)?;
+    let [less, equal, greater] = [Ordering::Less, Ordering::Equal, Ordering::Greater].map(|order| op.holds(order));
+    let truth = |(one, other): (&i64, &i64)| {
+        Some(((one < other) & less) | ((one == other) & equal) | ((one > other) & greater))
+    };
+    let mut truths: Vec<_> = ones.iter().zip(others.iter()).map(truth).collect();
+    left.nulls.rows().chain(right.nulls.rows()).for_each(|row| truths[row] = None);
+    Some(truths)
+}
+
+pub(super) fn arithmetic(op: ArithOp, left: &Vector, right: &Vector) -> Option<Vector> {
+    let (left, right) = (left.words()?, right.words()?);
+    let kind = result_kind(op, left.kind, right.kind)?;
+    let words = if op == ArithOp::Mul {
+        combine(&left.words, &right.words, i64::overflowing_mul)?
+    } else {
+        let [ones, others] = aligned(&left, &right)?;
+        let checked = |result: Option<i64>| (result.unwrap_or(0), result.is_none());
+        match op {
+            ArithOp::Add => combine(&ones, &others, i64::overflowing_add)?,
+            ArithOp::Sub => combine(&ones, &others, i64::overflowing_sub)?,
+            ArithOp::Div => combine(&ones, &others, |one, other| checked(one.checked_div(other)))?,
+            _ => combine(&ones, &others, |one, other| checked(one.checked_rem(other)))?,
+        }
+    };
+    let mut nulls = left.nulls.clone();
+    right.nulls.rows().for_each(|row| nulls.insert(row));
+    kind.admits(&words).then_some(Vector::Words(Words { kind, words, nulls }))
+}
+
+fn result_kind(op: ArithOp, left: Kind, right: Kind) -> Option<Kind> {
+    if left.is_integer() && right.is_integer() {
+        return [Kind::Int8, Kind::Int4, Kind::Int2].into_iter().find(|kind| *kind == left || *kind == right);
+    }
+    let (left, right) = (left.scale()?, right.scale()?);
+    match op {
+        ArithOp::Add | ArithOp::Sub => Some(Kind::Decimal(left.max(right))),
+        ArithOp::Mul => left.checked_add(right).filter(|scale| *scale <= MOST_SCALE).map(Kind::Decimal),
+        ArithOp::Div | ArithOp::Rem => None,
+    }
+}
+
+pub(super) fn cast(input: &Vector, to: &Type) -> Option<Vector> {
+    let input = input.words()?;
+    let (kind, factor) = match (input.kind, to) {
+        (from, Type::Int2) if from.is_integer() => (Kind::Int2, 1),
+        (from, Type::Int4) if from.is_integer() => (Kind::Int4, 1),
+        (from, Type::Int8) if from.is_integer() => (Kind::Int8, 1),
+        (from, Type::Numeric(None)) if from.is_integer() => (Kind::Decimal(0), 1),
+        (Kind::Date, Type::Timestamp(_)) if input.words.iter().all(|days| days.unsigned_abs() <= MOST_DAYS) => {
+            (Kind::Timestamp, DAY)
+        }
+        _ => return None,
+    };
+    let words = scaled(&input.words, factor)?.into_owned();
+    kind.admits(&words).then(|| Vector::Words(Words { kind, words, nulls: input.nulls.clone() }))
+}

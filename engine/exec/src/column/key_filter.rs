@@ -1,0 +1,80 @@
+//! `KeyFilter`: the integer keys of a join's hashed side as bits, with which a scan of the other side drops rows early.
+//!
+//! A key sets the bit at its distance from the least key. If the keys lie further apart than there are bits, distances wrap
+//! around, and some rows pass that have no partner; the join drops those.
+
+use super::batch::Columns;
+use super::vector::Vector;
+use bincode::{Decode, Encode};
+
+/// Bits of a filter at most, which is sent for each piece of a scan: 256 KiB.
+const MOST_BITS: u64 = 1 << 21;
+/// Bits for each key at most.
+const BITS_PER_KEY: u64 = 256;
+
+/// A superset of some integers.
+#[derive(Clone, Debug, Encode, Decode)]
+pub struct KeyFilter {
+    least: i64,
+    greatest: i64,
+    /// The number of bytes is a power of two.
+    bits: Vec<u8>,
+}
+
+impl KeyFilter {
+    /// The filter for these keys; `None` if they are no integers, or too many to drop much.
+    pub fn of(keys: &Vector) -> Option<KeyFilter> {
+        if let Vector::Repeated(quorate_types::Value::Null, _) = keys {
+            return Some(KeyFilter { least: 0, greatest: 0, bits: vec![0] });
+        }
+        let Vector::Words(keys) = keys else { return None };
+        let count = keys.words.len() as u64;
+        if !keys.kind.is_integer() || count > MOST_BITS / 2 {
+            return None;
+        }
+        let words =
+            || keys.words.iter().enumerate().filter(|(row, _)| !keys.nulls.contains(*row)).map(|(_, word)| *word);
+        let (least, greatest) = (words().min()?, words().max()?);
+        let bits = greatest.abs_diff(least).saturating_add(1).min(count * BITS_PER_KEY).clamp(8, MOST_BITS);
+        let mut filter = KeyFilter { least, greatest, bits: vec![0; bits.next_power_of_two() as usize / 8] };
+        for word in words() {
+            let (byte, bit) = filter.place(word);
+            filter.bits[byte] |= bit;
+        }
+        Some(filter)
+    }
+
+    /// Whether bytes from outside are a filter.
+    pub fn is_valid(&self) -> bool {
+        self.bits.len().is_power_of_two()
+    }
+
+    /// Bytes in a program.
+    pub fn size(&self) -> usize {
+        self.bits.len()
+    }
+
+    #[inline]
+    fn place(&self, word: i64) -> (usize, u8) {
+        let distance = word.wrapping_sub(self.least).cast_unsigned();
+        ((distance / 8) as usize & (self.bits.len() - 1), 1 << (distance % 8))
+    }
+
+    /// Those of `rows` whose value in `slot` may be a key.
+    pub fn select(&self, columns: &dyn Columns, slot: usize, mut rows: Vec<u32>) -> Option<Vec<u32>> {
+        let column = columns.column(slot, &rows)?;
+        let Vector::Words(values) = &*column else { return Some(rows) };
+        if !values.kind.is_integer() {
+            return Some(rows);
+        }
+        let mut kept = 0;
+        for (at, word) in values.words.iter().enumerate() {
+            let (byte, bit) = self.place(*word);
+            let is_within = (self.least..=self.greatest).contains(word) & !values.nulls.contains(at);
+            rows[kept] = rows[at];
+            kept += usize::from(is_within & (self.bits[byte] & bit != 0));
+        }
+        rows.truncate(kept);
+        Some(rows)
+    }
+}

@@ -1,0 +1,42 @@
+//! Column batches: long scans, and the filters, projections, hash joins, aggregations and sorts above them.
+//!
+//! ```text
+//!   data        vector.rs (one column), texts.rs, batch.rs (some rows of all columns), stored.rs (stored pairs as columns)
+//!   kernels     kernel/ (expressions over a batch), formula.rs (a kernel, or else the row evaluator)
+//!   state       groups.rs (keys to numbers), partial.rs (counts, sums, extremes), ranking.rs (order), key_filter.rs
+//!   operators   operator/
+//! ```
+//! Data, kernels and state are synchronous and know no session, so leaseholders run them too (`pushdown`).
+//!
+//! Invariant: a statement has the same rows, in the same order, in columns as in rows.
+//! Invariant: a kernel reports no error. It gives up, and the row evaluator finds the error, if there is one.
+//! Invariant: nothing here spills. An operator that runs out of memory leaves its node to the row operator.
+
+mod batch;
+mod formula;
+mod groups;
+mod kernel;
+mod key_filter;
+mod operator;
+mod partial;
+mod ranking;
+mod stored;
+mod texts;
+mod vector;
+
+pub use batch::{Batch, Columns, all_rows};
+pub use formula::mark_slots;
+pub use groups::GroupTable;
+pub use kernel::{Kernel, KernelReader, type_of};
+pub use key_filter::KeyFilter;
+pub use operator::{ColumnOperator, Suitability};
+pub use partial::Partials;
+pub use ranking::{Direction, MOST_RANKED, Ranking};
+pub use stored::{StoredColumn, StoredPairs};
+pub use texts::Texts;
+pub use vector::{Vector, Words};
+
+/// Rows of a batch, unless the setting `column_batch_rows` says otherwise.
+pub const BATCH_ROWS: usize = 1_024;
+/// The greatest value of that setting.
+pub const MOST_BATCH_ROWS: usize = 8_192;

@@ -1,0 +1,136 @@
+//! Aggregates that can be computed in pieces, for all groups at once: counts, exact sums, least and greatest values.
+//!
+//! A piece of a scan sends each as a count and a value, which the gateway adds to its own with the count as a weight.
+
+use super::super::aggregate::keep_best;
+use super::vector::{Kind, Vector, Words};
+use quorate_planner::plan::fragment::Fold;
+use quorate_types::error::{Error, Result};
+use quorate_types::{Numeric, Value};
+
+/// One aggregate call over all groups.
+pub struct Partials {
+    fold: Fold,
+    /// Values that are not NULL, or rows.
+    counts: Vec<i64>,
+    /// Sums of the words of one scale. They cannot overflow: there are fewer than 2^64 words.
+    totals: Vec<i128>,
+    scale: Option<u16>,
+    /// The best value; or the sum of all other numbers, with their count. Empty until there is one.
+    others: Vec<(Option<Value>, i64)>,
+    heap_bytes: usize,
+}
+
+impl Partials {
+    pub fn new(fold: Fold) -> Partials {
+        Partials { fold, counts: Vec::new(), totals: Vec::new(), scale: None, others: Vec::new(), heap_bytes: 0 }
+    }
+
+    /// Makes room for so many groups.
+    pub fn resize(&mut self, groups: usize) {
+        self.counts.resize(groups, 0);
+        if self.fold == Fold::Sum {
+            self.totals.resize(groups, 0);
+        }
+    }
+
+    /// Takes a value, or without `values` a row, for each of `groups`.
+    pub fn add(&mut self, groups: &[u32], values: Option<&Vector>) -> Result<()> {
+        match values {
+            Some(values) if self.fold != Fold::Count => return self.fold_values(groups, values, None),
+            Some(values) if values.may_have_nulls() => {
+                for (row, group) in groups.iter().enumerate() {
+                    self.counts[*group as usize] += i64::from(!values.is_null(row));
+                }
+            }
+            _ => groups.iter().for_each(|group| self.counts[*group as usize] += 1),
+        }
+        Ok(())
+    }
+
+    /// Takes the [`Partials::columns`] of later rows.
+    pub fn merge(&mut self, groups: &[u32], counts: &Vector, values: &Vector) -> Result<()> {
+        let counts = counts.words().ok_or_else(misfit)?;
+        if self.fold != Fold::Count {
+            return self.fold_values(groups, values, Some(&counts.words));
+        }
+        for (group, count) in groups.iter().zip(&counts.words) {
+            self.counts[*group as usize] = self.counts[*group as usize].saturating_add(*count);
+        }
+        Ok(())
+    }
+
+    fn fold_values(&mut self, groups: &[u32], values: &Vector, weights: Option<&[i64]>) -> Result<()> {
+        let weight = |row: usize| weights.map_or(1, |weights| weights[row]);
+        if self.fold == Fold::Sum
+            && let Some(words) = values.words()
+            && let Some(scale) = words.kind.scale()
+            && *self.scale.get_or_insert(scale) == scale
+        {
+            for (row, (group, word)) in groups.iter().zip(&words.words).enumerate() {
+                if !words.nulls.contains(row) {
+                    self.totals[*group as usize] += i128::from(*word);
+                    self.counts[*group as usize] = self.counts[*group as usize].wrapping_add(weight(row));
+                }
+            }
+            return Ok(());
+        }
+        self.others.resize(self.counts.len(), (None, 0));
+        for (row, group) in groups.iter().enumerate().filter(|(row, _)| !values.is_null(*row)) {
+            let (kept, count) = &mut self.others[*group as usize];
+            let (value, before) = (values.value(row), kept.as_ref().map_or(0, Value::heap_size));
+            match self.fold {
+                Fold::Sum => *kept = Some(sum(kept.as_ref(), &value)?),
+                fold => keep_best(kept, &value, fold == Fold::Min),
+            }
+            self.heap_bytes = self.heap_bytes + kept.as_ref().map_or(0, Value::heap_size) - before;
+            *count = count.wrapping_add(weight(row));
+            self.counts[*group as usize] = self.counts[*group as usize].wrapping_add(weight(row));
+        }
+        Ok(())
+    }
+
+    pub fn count(&self, group: usize) -> i64 {
+        self.counts[group]
+    }
+
+    /// The sum as a numeric, or the best value; NULL of no values, and for a count.
+    #[inline]
+    pub fn value(&self, group: usize) -> Result<Value> {
+        let (other, others) = self.others.get(group).map_or((None, 0), |(value, count)| (value.as_ref(), *count));
+        match self.scale {
+            // A group without words must not get their scale.
+            Some(scale) if self.counts[group] > others => {
+                let total = Value::Numeric(Numeric::new(self.totals[group], scale));
+                if other.is_some() { sum(other, &total) } else { Ok(total) }
+            }
+            _ => Ok(other.cloned().unwrap_or_default()),
+        }
+    }
+
+    /// The count and the value of every group.
+    pub fn columns(self) -> Result<[Vector; 2]> {
+        let values = (0..self.counts.len()).map(|group| self.value(group)).collect::<Result<Vector>>()?;
+        Ok([Vector::Words(Words::new(Kind::Int8, self.counts)), values])
+    }
+
+    /// Bytes in memory.
+    pub fn size(&self) -> usize {
+        size_of_val(&self.counts[..]) + size_of_val(&self.totals[..]) + size_of_val(&self.others[..]) + self.heap_bytes
+    }
+}
+
+fn sum(kept: Option<&Value>, value: &Value) -> Result<Value> {
+    let number = match value {
+        Value::Numeric(number) => number.clone(),
+        other => Numeric::from(other.as_i64().ok_or_else(misfit)?),
+    };
+    Ok(Value::Numeric(match kept {
+        Some(Value::Numeric(kept)) => kept.add(&number)?,
+        _ => number,
+    }))
+}
+
+fn misfit() -> Error {
+    Error::internal("a partial aggregate does not fit its function")
+}

@@ -1,0 +1,179 @@
+//! `Ranking`: rows in columns and their order. Only row numbers are sorted, each with two words that abbreviate its keys.
+//!
+//! With a small limit it keeps only rows that may come out. Rows with equal keys stay in the order in which they came.
+
+use super::batch::{Batch, all_rows};
+use super::vector::{Kind, Vector};
+use bincode::{Decode, Encode};
+use quorate_planner::plan::SortKey;
+use quorate_types::error::Result;
+use quorate_types::interrupt;
+use std::cmp::Ordering;
+
+/// The greatest limit up to which rows are dropped on the way.
+pub const MOST_RANKED: usize = 16_384;
+/// Rows that are sorted without a turn for other tasks.
+const RUN: usize = 65_536;
+/// Rows that are merged likewise.
+const MERGED: usize = 4_096;
+/// Rows that are kept at least before some are dropped.
+const LEAST_KEPT: usize = 64;
+
+/// The order of one key.
+#[derive(Clone, Copy, Debug, Encode, Decode)]
+pub struct Direction {
+    pub descending: bool,
+    pub nulls_first: bool,
+}
+
+impl Direction {
+    pub fn of(key: &SortKey) -> Direction {
+        Direction { descending: key.descending, nulls_first: key.nulls_first }
+    }
+}
+
+/// The abbreviations of a row's keys, and its number.
+type Entry = ([u64; 2], u32);
+
+/// Rows to be sorted.
+pub struct Ranking {
+    /// The column and the direction of each key.
+    keys: Vec<(usize, Direction)>,
+    limit: Option<usize>,
+    rows: Batch,
+    /// The row that a new one must precede to be kept.
+    last_kept: Option<usize>,
+    bytes: usize,
+}
+
+impl Ranking {
+    pub fn new(keys: Vec<(usize, Direction)>, limit: Option<usize>) -> Ranking {
+        Ranking { keys, limit, rows: Batch::default(), last_kept: None, bytes: 0 }
+    }
+
+    pub fn rows(&self) -> &Batch {
+        &self.rows
+    }
+
+    /// Bytes in memory, with those that sorting takes.
+    pub fn size(&self) -> usize {
+        self.bytes + 2 * self.rows.count * size_of::<Entry>()
+    }
+
+    pub fn add(&mut self, batch: &Batch) {
+        let mut rows = all_rows(batch.count);
+        if let Some(last) = self.last_kept {
+            rows.retain(|row| self.compare((batch, *row as usize), (&self.rows, last)).is_lt());
+        }
+        self.rows.extend_from(batch, &rows);
+        self.bytes += batch.size() * rows.len() / batch.count.max(1);
+        if self.limit.is_some_and(|limit| limit <= MOST_RANKED && self.rows.count > LEAST_KEPT.max(2 * limit)) {
+            self.trim();
+        }
+    }
+
+    /// Sorts the rows at once, and drops those beyond the limit.
+    pub fn trim(&mut self) {
+        let mut entries = self.entries();
+        entries.sort_unstable_by(|one, other| self.compare_entries(one, other));
+        self.rows = self.rows.gather(&vec![true; self.rows.columns.len()], &self.first_of(entries));
+        self.bytes = self.rows.size();
+        self.last_kept = self.rows.count.checked_sub(1).filter(|_| self.limit == Some(self.rows.count));
+    }
+
+    /// The numbers of the rows within the limit, in order. Gives way in between, however many there are.
+    pub async fn sorted(&self) -> Result<Vec<u32>> {
+        let mut entries = self.entries();
+        for run in entries.chunks_mut(RUN) {
+            run.sort_unstable_by(|one, other| self.compare_entries(one, other));
+            interrupt::turn(run.len()).await?;
+        }
+        let mut run = RUN;
+        while run < entries.len() {
+            let mut merged = Vec::with_capacity(entries.len());
+            for pair in entries.chunks(2 * run) {
+                let (mut left, mut right) = pair.split_at(run.min(pair.len()));
+                while !left.is_empty() && !right.is_empty() {
+                    self.merge_some(&mut left, &mut right, &mut merged);
+                    interrupt::turn(MERGED).await?;
+                }
+                merged.extend_from_slice(left);
+                merged.extend_from_slice(right);
+            }
+            (entries, run) = (merged, 2 * run);
+        }
+        Ok(self.first_of(entries))
+    }
+
+    fn merge_some<'e>(&self, left: &mut &'e [Entry], right: &mut &'e [Entry], merged: &mut Vec<Entry>) {
+        for _ in 0..MERGED {
+            let (Some(one), Some(other)) = (left.first(), right.first()) else { return };
+            let from = if self.compare_entries(one, other).is_lt() { &mut *left } else { &mut *right };
+            merged.extend(from.split_off_first().copied());
+        }
+    }
+
+    fn first_of(&self, entries: Vec<Entry>) -> Vec<u32> {
+        entries.into_iter().take(self.limit.unwrap_or(usize::MAX)).map(|(_, row)| row).collect()
+    }
+
+    fn entries(&self) -> Vec<Entry> {
+        let key = |place: usize| {
+            let (column, direction) = self.keys.get(place)?;
+            Some((self.rows.columns.get(*column)?, *direction))
+        };
+        // The second word is compared whenever the first ones are equal, so those must then stand for equal keys.
+        let is_exact =
+            |(column, _): (&Vector, Direction)| matches!(column, Vector::Words(_)) && !column.may_have_nulls();
+        let keys = [key(0), key(1).filter(|_| key(0).is_some_and(is_exact))];
+        let words = |row| keys.map(|key| key.map_or(0, |(column, direction)| abbreviate(column, row, direction)));
+        (0..self.rows.count).map(|row| (words(row), row as u32)).collect()
+    }
+
+    #[inline]
+    fn compare_entries(&self, one: &Entry, other: &Entry) -> Ordering {
+        let by_keys = || self.compare((&self.rows, one.1 as usize), (&self.rows, other.1 as usize));
+        (one.0[0], one.0[1]).cmp(&(other.0[0], other.0[1])).then_with(by_keys).then(one.1.cmp(&other.1))
+    }
+
+    fn compare(&self, (one, one_row): (&Batch, usize), (other, other_row): (&Batch, usize)) -> Ordering {
+        for (column, direction) in &self.keys {
+            let (one, other) = (&one.columns[*column], &other.columns[*column]);
+            let ordering = match (one.is_null(one_row), other.is_null(other_row)) {
+                (false, false) if direction.descending => other.compare(other_row, one, one_row),
+                (false, false) => one.compare(one_row, other, other_row),
+                (one, other) if direction.nulls_first => other.cmp(&one),
+                (one, other) => one.cmp(&other),
+            };
+            if ordering.is_ne() {
+                return ordering;
+            }
+        }
+        Ordering::Equal
+    }
+}
+
+/// A word that is less for a row that comes earlier, or equal.
+fn abbreviate(column: &Vector, row: usize, direction: Direction) -> u64 {
+    const SIGN: u64 = 1 << 63;
+    let word = match column {
+        _ if column.is_null(row) => return if direction.nulls_first { 0 } else { u64::MAX },
+        Vector::Words(words) if words.kind == Kind::Float8 => {
+            // Adding zero makes both zeros one.
+            let number = f64::from_bits(words.words[row].cast_unsigned()) + 0.0;
+            match number.to_bits() {
+                _ if number.is_nan() => u64::MAX,
+                bits if bits & SIGN == 0 => bits | SIGN,
+                bits => !bits,
+            }
+        }
+        Vector::Words(words) => words.words[row].cast_unsigned() ^ SIGN,
+        Vector::Texts(texts) => {
+            let mut first = [0; 8];
+            first.iter_mut().zip(texts.bytes(row)).for_each(|(into, byte)| *into = *byte);
+            u64::from_be_bytes(first)
+        }
+        Vector::Repeated(..) | Vector::Values(_) => SIGN,
+    };
+    if direction.descending { !word } else { word }
+}

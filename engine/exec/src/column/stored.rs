@@ -1,0 +1,172 @@
+//! Stored pairs as columns. A row's fields are only located when it is added; a column is decoded when a kernel asks for it,
+//! and only in the rows that have passed the conditions so far.
+
+use super::super::keys::{KeyPart, decode_parts};
+use super::batch::{Batch, Columns};
+use super::texts::Texts;
+use super::vector::{Kind, Vector, Words};
+use quorate_types::row::{Field, TableKey, locate_fields};
+use quorate_types::{Type, Value};
+use std::borrow::Cow;
+
+/// A column of stored rows.
+pub struct StoredColumn {
+    pub id: u32,
+    pub slot: usize,
+    pub ty: Type,
+    /// Its value in rows that were written before it was added.
+    pub default: Value,
+}
+
+/// The pairs of one batch.
+pub enum StoredPairs {
+    Rows(StoredRows),
+    /// Index entries, which are decoded at once.
+    Entries {
+        in_key: usize,
+        parts: Vec<KeyPart>,
+        row: Vec<Value>,
+        batch: Batch,
+    },
+}
+
+/// Rows of a table.
+pub struct StoredRows {
+    columns: Vec<StoredColumn>,
+    ids: Vec<u32>,
+    count: usize,
+    /// Of each row, the bytes up to its last wanted field.
+    bytes: Vec<u8>,
+    /// Row after row, one for each of `columns`.
+    fields: Vec<Field>,
+}
+
+impl StoredPairs {
+    /// For rows with these columns, whose ids ascend.
+    pub fn of_rows(columns: Vec<StoredColumn>) -> StoredPairs {
+        let ids = columns.iter().map(|column| column.id).collect();
+        StoredPairs::Rows(StoredRows { columns, ids, count: 0, bytes: Vec::new(), fields: Vec::new() })
+    }
+
+    /// For index entries, of whose parts the first `in_key` are in the key; their slots are below `width`.
+    pub fn of_entries(in_key: usize, parts: Vec<KeyPart>, width: usize) -> StoredPairs {
+        StoredPairs::Entries { in_key, parts, row: vec![Value::Null; width], batch: Batch::empty(width) }
+    }
+
+    /// `None` if the pair is damaged.
+    #[inline]
+    pub fn push(&mut self, key: &[u8], value: &[u8]) -> Option<()> {
+        match self {
+            StoredPairs::Rows(rows) => {
+                let start = rows.fields.len();
+                rows.fields.resize(start + rows.ids.len(), Field::ABSENT);
+                let used = locate_fields(value, rows.bytes.len(), &rows.ids, &mut rows.fields[start..])?;
+                rows.bytes.extend_from_slice(&value[..used]);
+                rows.count += 1;
+            }
+            StoredPairs::Entries { in_key, parts, row, batch } => {
+                decode_parts(parts, *in_key, (TableKey::parse(key)?.2, value), row).ok()?;
+                batch.columns.iter_mut().zip(row).for_each(|(column, value)| column.push(std::mem::take(value)));
+                batch.count += 1;
+            }
+        }
+        Some(())
+    }
+
+    pub fn clear(&mut self) {
+        match self {
+            StoredPairs::Rows(rows) => {
+                rows.count = 0;
+                rows.bytes.clear();
+                rows.fields.clear();
+            }
+            StoredPairs::Entries { row, batch, .. } => *batch = Batch::empty(row.len()),
+        }
+    }
+}
+
+impl Columns for StoredPairs {
+    #[inline]
+    fn count(&self) -> usize {
+        match self {
+            StoredPairs::Rows(rows) => rows.count,
+            StoredPairs::Entries { batch, .. } => batch.count,
+        }
+    }
+
+    fn column(&self, slot: usize, rows: &[u32]) -> Option<Cow<'_, Vector>> {
+        match self {
+            StoredPairs::Rows(stored) => stored.decode(slot, rows).map(Cow::Owned),
+            StoredPairs::Entries { batch, .. } => batch.column(slot, rows),
+        }
+    }
+}
+
+impl StoredRows {
+    fn decode(&self, slot: usize, rows: &[u32]) -> Option<Vector> {
+        let place = self.columns.iter().position(|column| column.slot == slot)?;
+        let column = &self.columns[place];
+        let fields: Vec<Field> = rows.iter().map(|row| self.fields[*row as usize * self.ids.len() + place]).collect();
+        column.typed(&fields, &self.bytes).or_else(|| {
+            let value = |field: &Field| match *field {
+                Field::ABSENT => Some(column.default.clone()),
+                field => field.value(&self.bytes, &column.ty).ok(),
+            };
+            fields.iter().map(value).collect()
+        })
+    }
+}
+
+impl StoredColumn {
+    /// The fields as words or texts, without making values of them; `None` if one has another form.
+    fn typed(&self, fields: &[Field], bytes: &[u8]) -> Option<Vector> {
+        let integers = |kind| self.words(kind, fields, |field| field.integer(bytes));
+        let words = |kind| self.words(kind, fields, |field| field.word(bytes));
+        match self.ty {
+            Type::Bool => integers(Kind::Bool),
+            Type::Int2 => integers(Kind::Int2),
+            Type::Int4 => integers(Kind::Int4),
+            Type::Int8 => integers(Kind::Int8),
+            Type::Date => integers(Kind::Date),
+            Type::Time(_) => integers(Kind::Time),
+            Type::Timestamp(_) => words(Kind::Timestamp),
+            Type::Timestamptz(_) => words(Kind::Timestamptz),
+            Type::Float8 => words(Kind::Float8),
+            Type::Numeric(_) => {
+                let (_, scale) = fields.iter().find_map(|field| field.decimal(bytes))?;
+                let read = |field: Field| field.decimal(bytes).filter(|(_, own)| *own == scale).map(|(word, _)| word);
+                self.words(Kind::Decimal(scale), fields, read)
+            }
+            Type::Text | Type::Varchar(_) => self.texts(false, fields, |field| Some((field.bytes(bytes)?, 0))),
+            Type::Char(_) => self.texts(true, fields, |field| field.padded(bytes)),
+            _ => None,
+        }
+    }
+
+    fn is_null(&self, field: Field) -> bool {
+        field.is_null() || (field == Field::ABSENT && self.default.is_null())
+    }
+
+    fn words(&self, kind: Kind, fields: &[Field], read: impl Fn(Field) -> Option<i64>) -> Option<Vector> {
+        let default = Kind::of(&self.default).filter(|(own, _)| *own == kind).map(|(_, word)| word);
+        let mut words = Words::new(kind, vec![0; fields.len()]);
+        for (row, (field, word)) in fields.iter().zip(&mut words.words).enumerate() {
+            match read(*field) {
+                Some(read) => *word = read,
+                None if self.is_null(*field) => words.nulls.insert(row),
+                None => *word = default.filter(|_| *field == Field::ABSENT)?,
+            }
+        }
+        kind.admits(&words.words).then_some(Vector::Words(words))
+    }
+
+    fn texts<'b>(
+        &self,
+        is_padded: bool,
+        fields: &[Field],
+        read: impl Fn(Field) -> Option<(&'b [u8], u64)>,
+    ) -> Option<Vector> {
+        let string = |field: &Field| read(*field).map(Some).or_else(|| self.is_null(*field).then_some(None));
+        Texts::from_stored(is_padded, fields.iter().map(string)).map(Vector::Texts)
+    }
+}

@@ -1,0 +1,172 @@
+//! `Texts`: the short strings of a column in one buffer.
+//!
+//! ```text
+//!   text     "MAILSHIP"      bounds  0 4 4 8      blanks  6 0 6      nulls  row 1
+//! ```
+//! A `char(n)` lies here without its trailing blanks, as it is compared. A NULL is an empty string.
+
+use super::vector::{NO_ROW, Nulls};
+use bincode::{Decode, Encode};
+use quorate_types::{Text, Value};
+use std::borrow::Cow;
+
+/// Longer strings stay values, which a join repeats without copying them.
+const LONGEST: usize = 1_024;
+
+/// Strings that are all `text`, or all `char(n)`.
+#[derive(Clone, Debug, Encode, Decode)]
+pub struct Texts {
+    text: String,
+    /// Where each string begins, and where the last one ends.
+    bounds: Vec<usize>,
+    /// The trailing blanks of each `char(n)`; `None` for `text`.
+    blanks: Option<Vec<u16>>,
+    pub nulls: Nulls,
+}
+
+impl Texts {
+    pub fn new(is_padded: bool) -> Texts {
+        Texts { text: String::new(), bounds: vec![0], blanks: is_padded.then(Vec::new), nulls: Nulls::default() }
+    }
+
+    /// Stored strings with the number of their blanks; the inner `None` is NULL. `None` if one is missing, too long or no UTF-8.
+    pub fn from_stored<'s>(
+        is_padded: bool,
+        strings: impl ExactSizeIterator<Item = Option<Option<(&'s [u8], u64)>>>,
+    ) -> Option<Texts> {
+        let (mut texts, mut bytes) = (Texts::new(is_padded), Vec::with_capacity(16 * strings.len()));
+        texts.bounds.reserve(strings.len());
+        texts.blanks.iter_mut().for_each(|blanks| blanks.reserve(strings.len()));
+        for (row, string) in strings.enumerate() {
+            let (string, blanks) = string?.unwrap_or_else(|| {
+                texts.nulls.insert(row);
+                (&[][..], 0)
+            });
+            if !fits(string, usize::try_from(blanks).ok()?) {
+                return None;
+            }
+            match string {
+                [only] => bytes.push(*only),
+                _ => bytes.extend_from_slice(string),
+            }
+            texts.end_string(bytes.len(), blanks as u16);
+        }
+        texts.text = String::from_utf8(bytes).ok()?;
+        (texts.text.is_ascii() || texts.is_valid()).then_some(texts)
+    }
+
+    /// Whether the parts fit together, which bytes from outside need not.
+    pub fn is_valid(&self) -> bool {
+        let Some(count) = self.bounds.len().checked_sub(1) else { return false };
+        self.bounds.is_sorted()
+            && self.bounds.iter().all(|bound| self.text.is_char_boundary(*bound))
+            && self.bounds[count] == self.text.len()
+            && self.blanks.as_ref().is_none_or(|blanks| blanks.len() == count)
+            && self.nulls.is_within(count)
+    }
+
+    pub fn is_padded(&self) -> bool {
+        self.blanks.is_some()
+    }
+
+    /// The number of rows.
+    pub fn count(&self) -> usize {
+        self.bounds.len() - 1
+    }
+
+    /// The bytes that are compared.
+    #[inline]
+    pub fn bytes(&self, row: usize) -> &[u8] {
+        &self.text.as_bytes()[self.bounds[row]..self.bounds[row + 1]]
+    }
+
+    /// Most strings that differ do so in their length or their first byte, which needs no call.
+    #[inline]
+    pub fn equals(&self, row: usize, other: &[u8]) -> bool {
+        let own = self.bytes(row);
+        own.len() == other.len() && own.first() == other.first() && (own.len() <= 1 || own == other)
+    }
+
+    #[inline]
+    fn trimmed(&self, row: usize) -> &str {
+        &self.text[self.bounds[row]..self.bounds[row + 1]]
+    }
+
+    /// The string with its padding.
+    #[inline]
+    pub fn string(&self, row: usize) -> Cow<'_, str> {
+        let trimmed = self.trimmed(row);
+        match self.blanks.as_ref().map_or(0, |blanks| usize::from(blanks[row])) {
+            0 => Cow::Borrowed(trimmed),
+            blanks => {
+                let mut padded = String::with_capacity(trimmed.len() + blanks);
+                padded.push_str(trimmed);
+                padded.extend(std::iter::repeat_n(' ', blanks));
+                Cow::Owned(padded)
+            }
+        }
+    }
+
+    /// The value of a row that is not NULL.
+    pub fn value(&self, row: usize) -> Value {
+        let text = Text::new(&self.string(row));
+        if self.is_padded() { Value::Bpchar(text) } else { Value::Text(text) }
+    }
+
+    /// The same strings as `text`, which drops the padding.
+    pub fn unpadded(self) -> Texts {
+        Texts { blanks: None, ..self }
+    }
+
+    /// Appends a value; `false` if it is of another form.
+    pub fn try_push(&mut self, value: &Value) -> bool {
+        let (string, blanks) = match (value, self.is_padded()) {
+            (Value::Null, _) => {
+                self.nulls.insert(self.count());
+                ("", 0)
+            }
+            (Value::Text(text), false) => (text.as_str(), 0),
+            (Value::Bpchar(text), true) => {
+                let trimmed = text.trim_end_matches(' ');
+                (trimmed, text.len() - trimmed.len())
+            }
+            _ => return false,
+        };
+        let fits = fits(string.as_bytes(), blanks);
+        if fits {
+            self.text.push_str(string);
+            self.end_string(self.text.len(), blanks as u16);
+        }
+        fits
+    }
+
+    /// Appends `rows` of `other`, which is padded if this is.
+    pub fn extend_from(&mut self, other: &Texts, rows: &[u32]) {
+        self.nulls.extend_from(self.count(), &other.nulls, rows);
+        self.bounds.reserve(rows.len());
+        self.text.reserve(rows.len() * (other.text.len() / other.bounds.len()));
+        for row in rows {
+            if *row != NO_ROW {
+                self.text.push_str(other.trimmed(*row as usize));
+            }
+            self.bounds.push(self.text.len());
+        }
+        if let (Some(own), Some(other)) = (&mut self.blanks, &other.blanks) {
+            own.extend(rows.iter().map(|row| other.get(*row as usize).copied().unwrap_or(0)));
+        }
+    }
+
+    #[inline]
+    fn end_string(&mut self, end: usize, blanks: u16) {
+        self.bounds.push(end);
+        if let Some(all) = &mut self.blanks {
+            all.push(blanks);
+        }
+    }
+}
+
+/// A string that ends with a zero byte is a `citext`, which is not compared by all its bytes.
+#[inline]
+fn fits(string: &[u8], blanks: usize) -> bool {
+    string.len().saturating_add(blanks) <= LONGEST && string.last() != Some(&0)
+}

@@ -1,0 +1,216 @@
+//! Programs whose output is column batches, since `Feature::ColumnScans`.
+//!
+//! ```text
+//!   program   `Wire`, by the codec of all messages; it begins with a number that no `Source` has
+//!   output    one item (`wire.rs`) for each batch: the number of rows, and a `WireVector` for each column
+//!   groups    the keys, then the counts and the values of each aggregate
+//! ```
+
+use super::super::Env;
+use super::super::column::{Batch, Direction, KeyFilter, Texts, Vector, Words, mark_slots};
+use super::super::keys::ScanLayout;
+use super::wire::{Source, constant_values, decode_values, encode_values, put_item, source_of, take_item, unreadable};
+use bincode::{Decode, Encode};
+use bytes::Bytes;
+use quorate_net::codec;
+use quorate_planner::plan::fragment::{Code, Compiler, Grouping, PartialCall, is_simple};
+use quorate_planner::plan::{Expr, Scan, SortKey};
+use quorate_types::error::Result;
+use quorate_types::{Type, Value};
+
+/// The first four bytes of a program.
+pub(super) const MARK: u32 = 2;
+/// Bytes of a program, which is sent for each piece.
+pub(super) const MOST_BYTES: usize = 1 << 20;
+/// Of these, those of key filters.
+const MOST_FILTER_BYTES: usize = 512 << 10;
+
+/// The use that the operator above a scan makes of its rows, as far as leaseholders can help with it.
+#[derive(Clone, Copy)]
+pub enum Demand<'p> {
+    Rows,
+    Groups(Grouping<'p>),
+    /// The first so many in this order.
+    First(&'p [SortKey], usize),
+}
+
+/// All that is known of the use of a scan's rows.
+pub struct Wanted<'p> {
+    /// Of each slot, its type and whether it is needed.
+    pub types: &'p [Type],
+    pub needed: &'p [bool],
+    pub demand: Demand<'p>,
+    pub key_filters: Vec<(usize, KeyFilter)>,
+    pub batch_rows: usize,
+}
+
+/// All that a leaseholder needs.
+#[derive(Debug, Encode, Decode)]
+pub(super) struct Wire {
+    pub mark: u32,
+    pub source: Source,
+    /// For each slot, its value in rows that were written before the column was added.
+    pub defaults: Vec<u8>,
+    pub constants: Vec<u8>,
+    pub batch_rows: usize,
+    pub key_filters: Vec<(u16, KeyFilter)>,
+    /// All must hold.
+    pub conditions: Vec<Code>,
+    pub output: Output,
+}
+
+/// The form of a program's output. Variants are only appended.
+#[derive(Debug, Encode, Decode)]
+pub(super) enum Output {
+    /// For each slot, whether it is sent.
+    Rows(Vec<bool>),
+    Groups(Vec<Code>, Vec<PartialCall<Code>>),
+    /// The same as `Rows`, but only the first so many in an order.
+    First(Vec<bool>, Vec<(Code, Direction)>, usize),
+}
+
+#[derive(Encode, Decode)]
+enum WireVector {
+    Nulls,
+    Words(Words),
+    Texts(Texts),
+    Values(Vec<u8>),
+}
+
+/// A program at the gateway.
+pub struct ColumnProgram {
+    pub bytes: Bytes,
+    pub is_grouped: bool,
+    /// The places in [`conjuncts`] of the conditions that the gateway must check.
+    pub residual: Vec<usize>,
+    /// The work of the leaseholders, for EXPLAIN ANALYZE.
+    pub summary: String,
+    /// Columns of an output batch.
+    width: usize,
+}
+
+/// The conditions of a scan's filter.
+pub fn conjuncts(scan: &Scan) -> &[Expr] {
+    match &scan.filter {
+        Some(Expr::And(parts)) => parts,
+        other => other.as_slice(),
+    }
+}
+
+impl ColumnProgram {
+    /// `None` if a needed column is of a type that is cheaper to send as it is stored, or a constant fails.
+    pub fn new(scan: &Scan, layout: &ScanLayout, wanted: Wanted<'_>, env: &Env) -> Option<ColumnProgram> {
+        let (mut compiler, mut sent) = (Compiler::extended(), wanted.needed.to_vec());
+        let (mut conditions, mut residual) = (Vec::new(), Vec::new());
+        for (place, condition) in conjuncts(scan).iter().enumerate() {
+            if let Some(code) = compiler.code(condition) {
+                conditions.push(code);
+            } else {
+                mark_slots(condition, &mut sent);
+                residual.push(place);
+            }
+        }
+        let demand = if residual.is_empty() { wanted.demand } else { Demand::Rows };
+        let output = reduced_output(demand, &sent, &mut compiler).unwrap_or_else(|| Output::Rows(sent.clone()));
+        let width = match &output {
+            Output::Groups(keys, calls) => keys.len() + 2 * calls.len(),
+            _ if wanted.types.iter().zip(&sent).any(|(ty, is_sent)| *is_sent && !is_simple(ty)) => return None,
+            _ => sent.len(),
+        };
+        let wire = Wire {
+            mark: MARK,
+            source: source_of(layout)?,
+            defaults: encode_values(Vec::new()),
+            constants: constant_values(compiler.constants(), env)?,
+            batch_rows: wanted.batch_rows,
+            key_filters: smallest(wanted.key_filters),
+            conditions,
+            output,
+        };
+        let (bytes, is_grouped) = (codec::encode(&wire), matches!(wire.output, Output::Groups(..)));
+        (bytes.len() <= MOST_BYTES).then(|| ColumnProgram {
+            bytes: bytes.into(),
+            is_grouped,
+            residual,
+            summary: wire.summary(),
+            width,
+        })
+    }
+
+    /// The batches in the output of a piece.
+    pub fn batches(&self, mut output: &[u8]) -> Result<Vec<Batch>> {
+        let mut batches = Vec::new();
+        while !output.is_empty() {
+            let batch = decode_batch(take_item(&mut output)?);
+            batches.push(batch.filter(|batch| batch.columns.len() == self.width).ok_or_else(unreadable)?);
+        }
+        Ok(batches)
+    }
+}
+
+impl Wire {
+    fn summary(&self) -> String {
+        let output = match &self.output {
+            Output::Rows(_) => "projection",
+            Output::Groups(_, calls) if calls.is_empty() => "distinct",
+            Output::Groups(..) => "aggregate",
+            Output::First(..) => "top N",
+        };
+        let filters = [(!self.key_filters.is_empty(), "join keys, "), (!self.conditions.is_empty(), "filter, ")];
+        filters.iter().filter(|(is_there, _)| *is_there).map(|(_, name)| *name).chain([output]).collect()
+    }
+}
+
+fn reduced_output<'p>(demand: Demand<'p>, sent: &[bool], compiler: &mut Compiler<'p>) -> Option<Output> {
+    compiler.attempt(|compiler| match demand {
+        Demand::Rows => None,
+        Demand::Groups(grouping) => compiler.grouping(grouping).map(|(keys, calls)| Output::Groups(keys, calls)),
+        Demand::First(keys, limit) => {
+            let keys = keys.iter().map(|key| Some((compiler.code(&key.expr)?, Direction::of(key))));
+            Some(Output::First(sent.to_vec(), keys.collect::<Option<_>>()?, limit))
+        }
+    })
+}
+
+/// As many filters as fit into a program. Small ones come first, since they tend to drop the most.
+fn smallest(mut filters: Vec<(usize, KeyFilter)>) -> Vec<(u16, KeyFilter)> {
+    filters.sort_by_key(|(_, filter)| filter.size());
+    let mut bytes = 0;
+    let fitting = filters.into_iter().take_while(|(_, filter)| {
+        bytes += filter.size();
+        bytes <= MOST_FILTER_BYTES
+    });
+    fitting.filter_map(|(slot, filter)| Some((u16::try_from(slot).ok()?, filter))).collect()
+}
+
+/// Appends a batch to an output, unless it has no rows.
+pub(super) fn put_batch(batch: Batch, output: &mut Vec<u8>) {
+    let column = |column: Vector| match column {
+        Vector::Repeated(Value::Null, _) => WireVector::Nulls,
+        Vector::Repeated(value, rows) => WireVector::Values(encode_values(vec![value; rows])),
+        Vector::Words(words) => WireVector::Words(words),
+        Vector::Texts(texts) => WireVector::Texts(texts),
+        Vector::Values(values) => WireVector::Values(encode_values(values)),
+    };
+    if batch.count > 0 {
+        let columns: Vec<WireVector> = batch.columns.into_iter().map(column).collect();
+        put_item(&codec::encode(&(batch.count as u32, columns)), output);
+    }
+}
+
+fn decode_batch(bytes: &[u8]) -> Option<Batch> {
+    /// More rows than any piece has.
+    const MOST_ROWS: u32 = 1 << 20;
+    let (count, columns): (u32, Vec<WireVector>) = codec::decode(bytes, bytes.len()).ok()?;
+    let count = (1..=MOST_ROWS).contains(&count).then_some(count as usize)?;
+    let column = |column: WireVector| {
+        let column = match column {
+            WireVector::Nulls => Vector::nulls(count),
+            WireVector::Words(words) => words.nulls.is_within(count).then_some(Vector::Words(words))?,
+            WireVector::Texts(texts) => texts.is_valid().then_some(Vector::Texts(texts))?,
+            WireVector::Values(bytes) => decode_values(&bytes)?.into_iter().collect(),
+        };
+        (column.count() == count).then_some(column)
+    };
+    Some(Batch { count, columns: columns.into_iter().map(column).collect::<Option<_>>()? })
+}

@@ -1,0 +1,216 @@
+//! The output of a piece, made from the rows of each batch that pass the filter.
+
+use super::super::column::{
+    Batch, Columns, GroupTable, Kernel, KernelReader, MOST_RANKED, Partials, Ranking, Vector, all_rows,
+};
+use super::columns::{self, put_batch};
+use super::wire::{encode_values, put_item};
+use quorate_planner::plan::fragment::{Code, Fold, PartialCall};
+use quorate_types::{Numeric, Value};
+use std::borrow::Cow;
+
+/// Output at which a piece takes no further pairs.
+const FULL_BYTES: usize = 512 << 10;
+/// The same for groups in memory: the more rows a piece folds, the less the gateway has to merge.
+const FULL_GROUP_BYTES: usize = 3 << 20;
+/// Output at which a piece is declined; far below the limit of a message.
+const MOST_BYTES: usize = 4 << 20;
+/// Keys and aggregates of all groups that are sent as rows. With more, that costs about as much as sending the pairs.
+const MOST_CELLS: usize = 32_768;
+
+/// An output under way.
+pub(super) struct Output {
+    form: Form,
+    bytes: Vec<u8>,
+}
+
+enum Form {
+    /// The pairs of the current batch as items, and where each begins.
+    Pairs(Vec<u8>, Vec<usize>),
+    GroupsAsRows(Groups),
+    Groups(Groups),
+    /// The slots that are sent, and rows that wait until there are so many for a batch.
+    Rows(Vec<bool>, Batch, usize),
+    /// The slots that are sent, and the keys, which follow them in the ranking.
+    First(Vec<bool>, Vec<Kernel>, Ranking),
+}
+
+/// The groups of a piece, in the order in which they were met first.
+struct Groups {
+    keys: Vec<Kernel>,
+    calls: Vec<(PartialCall<Kernel>, Partials)>,
+    /// The slots that keys and calls read. They are decoded once.
+    reads: Vec<bool>,
+    table: GroupTable,
+}
+
+impl Output {
+    /// For a program whose output is pairs, or groups as rows.
+    pub(super) fn of_rows(
+        grouping: Option<(Vec<Code>, Vec<PartialCall<Code>>)>,
+        reader: &mut KernelReader,
+    ) -> Option<Output> {
+        let form = match grouping {
+            Some((keys, calls)) => Form::GroupsAsRows(Groups::new(&keys, &calls, reader)?),
+            None => Form::Pairs(Vec::new(), Vec::new()),
+        };
+        Some(Output { form, bytes: Vec::new() })
+    }
+
+    /// For a program whose output is batches.
+    pub(super) fn of_columns(output: columns::Output, batch_rows: usize, reader: &mut KernelReader) -> Option<Output> {
+        if let columns::Output::Rows(sent) | columns::Output::First(sent, ..) = &output {
+            u16::try_from(sent.len()).ok()?;
+            reader.slots.extend((0..sent.len()).filter(|slot| sent[*slot]));
+        }
+        let form = match output {
+            columns::Output::Rows(sent) => Form::Rows(sent, Batch::default(), batch_rows),
+            columns::Output::Groups(keys, calls) => Form::Groups(Groups::new(&keys, &calls, reader)?),
+            columns::Output::First(_, _, limit) if limit > MOST_RANKED => return None,
+            columns::Output::First(sent, keys, limit) => {
+                let kernels = keys.iter().map(|(code, _)| reader.read(code)).collect::<Option<_>>()?;
+                let order = (sent.len()..).zip(keys.iter().map(|(_, direction)| *direction)).collect();
+                Form::First(sent, kernels, Ranking::new(order, Some(limit)))
+            }
+        };
+        Some(Output { form, bytes: Vec::new() })
+    }
+
+    /// Notes the next pair of the batch, if pairs are sent as they are.
+    #[inline]
+    pub(super) fn keep_pair(&mut self, key: &[u8], value: &[u8]) {
+        if let Form::Pairs(items, starts) = &mut self.form {
+            starts.push(items.len());
+            put_item(key, items);
+            put_item(value, items);
+        }
+    }
+
+    /// Takes the selected `rows` of a batch.
+    pub(super) fn add(&mut self, pairs: &dyn Columns, rows: &[u32]) -> Option<()> {
+        match &mut self.form {
+            Form::Pairs(items, starts) => {
+                starts.push(items.len());
+                for row in rows.iter().map(|row| *row as usize) {
+                    self.bytes.extend_from_slice(&items[starts[row]..starts[row + 1]]);
+                }
+                items.clear();
+                starts.clear();
+            }
+            _ if rows.is_empty() => {}
+            Form::GroupsAsRows(groups) => {
+                groups.add(pairs, rows)?;
+                let cells = (groups.table.count() - 1) * (groups.keys.len() + groups.calls.len());
+                return (cells < MOST_CELLS).then_some(());
+            }
+            Form::Groups(groups) => groups.add(pairs, rows)?,
+            Form::Rows(sent, waiting, batch_rows) => {
+                let batch = Batch::read(pairs, sent, rows)?;
+                match waiting.count {
+                    0 => *waiting = batch,
+                    _ => waiting.extend_from(&batch, &all_rows(batch.count)),
+                }
+                if 4 * waiting.count >= 3 * *batch_rows || waiting.size() >= FULL_BYTES {
+                    put_batch(std::mem::take(waiting), &mut self.bytes);
+                }
+            }
+            Form::First(sent, keys, ranking) => {
+                let mut batch = Batch::read(pairs, sent, rows)?;
+                for key in keys.iter() {
+                    let values = key.values(&batch, &all_rows(batch.count))?.into_owned();
+                    batch.columns.push(values);
+                }
+                ranking.add(&batch);
+            }
+        }
+        Some(())
+    }
+
+    pub(super) fn is_full(&self) -> bool {
+        match &self.form {
+            Form::Pairs(..) | Form::Rows(..) => self.bytes.len() >= FULL_BYTES,
+            Form::GroupsAsRows(_) => false,
+            Form::Groups(groups) => groups.size() >= FULL_GROUP_BYTES,
+            Form::First(_, _, ranking) => ranking.size() >= FULL_GROUP_BYTES,
+        }
+    }
+
+    pub(super) fn finish(self) -> Option<Vec<u8>> {
+        let Output { form, mut bytes } = self;
+        match form {
+            Form::Pairs(..) => {}
+            Form::GroupsAsRows(groups) => groups.put_rows(&mut bytes)?,
+            Form::Groups(groups) => put_batch(groups.finish()?, &mut bytes),
+            Form::Rows(_, waiting, _) => put_batch(waiting, &mut bytes),
+            Form::First(sent, _, mut ranking) => {
+                ranking.trim();
+                put_batch(ranking.rows().gather(&sent, &all_rows(ranking.rows().count)), &mut bytes);
+            }
+        }
+        (bytes.len() <= MOST_BYTES).then_some(bytes)
+    }
+}
+
+impl Groups {
+    fn new(keys: &[Code], calls: &[PartialCall<Code>], reader: &mut KernelReader) -> Option<Groups> {
+        let read_before = std::mem::take(&mut reader.slots);
+        let keys: Vec<Kernel> = keys.iter().map(|key| reader.read(key)).collect::<Option<_>>()?;
+        let calls = calls.iter().map(|PartialCall { fold, argument, filter }| {
+            let (argument, filter) = (reader.optional(argument.as_deref())?, reader.optional(filter.as_deref())?);
+            Some((PartialCall { fold: *fold, argument, filter }, Partials::new(*fold)))
+        });
+        let calls = calls.collect::<Option<_>>()?;
+        let width = reader.slots.last().map_or(0, |last| last + 1);
+        let reads = (0..width).map(|slot| reader.slots.contains(&slot)).collect();
+        reader.slots.extend(read_before);
+        Some(Groups { table: GroupTable::new(keys.len()), keys, calls, reads })
+    }
+
+    fn add(&mut self, pairs: &dyn Columns, rows: &[u32]) -> Option<()> {
+        let (batch, all) = (Batch::read(pairs, &self.reads, rows)?, all_rows(rows.len()));
+        let keys: Vec<Cow<'_, Vector>> = self.keys.iter().map(|key| key.values(&batch, &all)).collect::<Option<_>>()?;
+        let groups = self.table.insert(&keys.iter().map(AsRef::as_ref).collect::<Vec<&Vector>>(), batch.count);
+        for (call, partials) in &mut self.calls {
+            let (mut rows, mut groups) = (Cow::Borrowed(&all[..]), Cow::Borrowed(&groups[..]));
+            if let Some(filter) = &call.filter {
+                rows = Cow::Owned(filter.select(&batch, &all)?);
+                groups = rows.iter().map(|row| groups[*row as usize]).collect();
+            }
+            let values = match &call.argument {
+                Some(argument) => Some(argument.values(&batch, &rows)?),
+                None => None,
+            };
+            partials.resize(self.table.count());
+            partials.add(&groups, values.as_deref()).ok()?;
+        }
+        Some(())
+    }
+
+    fn size(&self) -> usize {
+        self.table.size() + self.calls.iter().map(|(_, partials)| partials.size()).sum::<usize>()
+    }
+
+    fn finish(self) -> Option<Batch> {
+        let mut columns = self.table.keys().to_vec();
+        for (_, partials) in self.calls {
+            columns.extend(partials.columns().ok()?);
+        }
+        Some(Batch { count: self.table.count(), columns })
+    }
+
+    fn put_rows(self, output: &mut Vec<u8>) -> Option<()> {
+        for group in 0..self.table.count() {
+            let mut values: Vec<Value> = self.table.keys().iter().map(|key| key.value(group).into_owned()).collect();
+            for (call, partials) in &self.calls {
+                let is_empty_sum = call.fold == Fold::Sum && partials.count(group) == 0;
+                let value = if is_empty_sum { Value::Numeric(Numeric::ZERO) } else { partials.value(group).ok()? };
+                values.extend([Value::Int8(partials.count(group)), value]);
+            }
+            if output.len() + values.iter().map(Value::size).sum::<usize>() > MOST_BYTES {
+                return None;
+            }
+            put_item(&encode_values(values), output);
+        }
+        Some(())
+    }
+}
