@@ -1,6 +1,6 @@
 //! The command line: what was typed, as data; and what happens at the end.
 
-use crate::command::{self, bench, cluster, completions, console, demo, sql, start, version};
+use crate::command::{self, bench, changes, cluster, completions, console, demo, sql, start, version};
 use crate::exit::{Exit, Failure};
 use crate::logging::{self, LogFormat};
 use crate::terminal::{ColorChoice, Terminal};
@@ -53,6 +53,8 @@ enum Command {
     Cluster(cluster::ClusterArgs),
     /// Print an address that logs in to a node's console
     Console(console::ConsoleArgs),
+    /// Follow the changes of a database, as JSON lines
+    Changes(changes::ChangesArgs),
     /// Measure and check
     Bench(bench::BenchArgs),
     /// Print the completions for a shell
@@ -99,6 +101,7 @@ pub fn run() -> ExitCode {
         Command::Start(args) => start::run(&context, args),
         Command::Demo(args) => demo::run(&context, args),
         Command::Cluster(args) => cluster::run(&context, args),
+        Command::Changes(args) => changes::run(&context, args),
         Command::Bench(args) => bench::run(&context, args),
         Command::Console(args) => console::run(&context, &args),
         Command::Completions(args) => completions::run(&args),

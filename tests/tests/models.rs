@@ -207,3 +207,21 @@ fn rows_in_place_need_each_of_their_rules() {
         violates(&format!("{mutant:?}"), property, steps, InPlace(Some(mutant)));
     }
 }
+
+#[test]
+fn changes_and_holds_need_each_of_their_rules() {
+    use quorate_tests::models::changes::{Changes, Mutant};
+    holds("changes and holds", Changes(None));
+    let (whole, held) = ("a read has every change of its interval", "a hold keeps its history");
+    for (mutant, property, steps) in [
+        (Mutant::Unpromised, whole, 6),
+        (Mutant::IntentPassed, whole, 6),
+        (Mutant::FloorAtEnd, whole, 10),
+        (Mutant::FloorOnce, whole, 10),
+        (Mutant::HoldUnvalidated, held, 5),
+        (Mutant::HorizonUnvalidated, held, 5),
+        (Mutant::FloorUnbounded, held, 3),
+    ] {
+        violates(&format!("{mutant:?}"), property, steps, Changes(Some(mutant)));
+    }
+}

@@ -21,6 +21,7 @@
 //! | `retry`, `nested` | transaction closures: running them again; calls that would wait for their own closure |
 //! | `into_value`, `params`, `named` | Rust values on their way in |
 //! | `rows`, `row`, `from_row`, `from_value` | results on their way out |
+//! | `changes` | the feed of changes |
 //! | `convert` | types of other crates, both ways |
 //! | `blocking` | all of it without `async` |
 //!
@@ -39,6 +40,7 @@
 pub mod blocking;
 mod builder;
 mod call;
+mod changes;
 mod convert;
 mod from_row;
 mod from_value;
@@ -58,6 +60,7 @@ mod statement;
 mod transaction;
 
 pub use builder::Builder;
+pub use changes::{Change, ChangeOp, Changes, Commit, Cursor};
 pub use from_row::{ColumnMap, FromRow};
 pub use from_value::FromValue;
 pub use handle::Database;

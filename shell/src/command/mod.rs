@@ -1,6 +1,7 @@
 //! The commands, a module each: what was typed becomes what is done.
 
 pub mod bench;
+pub mod changes;
 pub mod cluster;
 pub mod completions;
 pub mod console;

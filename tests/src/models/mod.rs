@@ -5,6 +5,7 @@
 //!   three_phase   a coordinator and its terminators over two to four participants, with or without an arbiter
 //!   fast          one round, a gateway that tries a second attempt, a recoverer, registers that are collected
 //!   in_place      a large commit whose rows are written before the decision, a read, an undo
+//!   changes       a read of changes and a hold, beside a writer, the horizon and collection
 //!   leases        promises up to a granted ID: leaders, grants, floors, a split, a change of voters
 //! ```
 //! Simulation draws executions; a model visits all of them, within bounds that each chapter names. Nothing is a message
@@ -23,6 +24,7 @@
 //! answered only once the floor has been raised (`ForgottenTooSoon`), and a refusal looks at the floor last
 //! (`RefusedBelowFloor`).
 
+pub mod changes;
 pub mod fast;
 pub mod in_place;
 pub mod leases;

@@ -147,6 +147,13 @@ impl Client {
         self.connection = None;
     }
 
+    /// Goes on in a new session, after a pause.
+    pub async fn reconnect(&mut self) {
+        self.disconnect();
+        tokio::time::sleep(RECONNECT).await;
+        self.connect().await;
+    }
+
     /// Begins a transaction.
     ///
     /// # Errors

@@ -19,12 +19,14 @@
 //!   advisory     advisory and table locks             one holder at a time
 //!   prepared     prepared transfers                   the sum; ended only as a client asked
 //!   large        pages of a megabyte                  seen and left as one transaction wrote them
+//!   changes      rows and tables that change, a feed  the replayed feed equals AS OF each ID
 //! ```
 //! A workload talks SQL to a [`Target`], simulated or real. Everything that the check needs it keeps itself.
 
 mod advisory;
 mod append;
 mod bank;
+mod changes;
 mod clients;
 mod counter;
 mod deferred;
@@ -49,7 +51,7 @@ use quorate_bench::target::{Target, TargetError};
 use std::sync::Arc;
 
 /// The names of the workloads.
-pub const NAMES: [&str; 19] = [
+pub const NAMES: [&str; 20] = [
     "bank",
     "list-append",
     "register",
@@ -69,6 +71,7 @@ pub const NAMES: [&str; 19] = [
     "wide",
     "deferred",
     "advisory",
+    "changes",
 ];
 
 /// The operations of clients, and the invariants to check.
@@ -112,6 +115,7 @@ pub fn named(name: &str) -> Arc<dyn Workload> {
         "index" => Arc::new(index::Index::default()),
         "mutex" => Arc::new(mutex::Doors::default()),
         "advisory" => Arc::new(advisory::Advisory::default()),
+        "changes" => Arc::new(changes::Changes::default()),
         "schema" => Arc::new(schema::Schema::default()),
         "prepared" => Arc::new(prepared::Prepared::default()),
         "large" => Arc::new(large::Large::default()),

@@ -13,7 +13,10 @@
 //! [`crate::Database`]: in a single-threaded runtime these calls fail with [`crate::ErrorKind::Config`], and in a
 //! `LocalSet` tokio panics.
 
+mod changes;
 mod driver;
+
+pub use changes::Changes;
 
 use super::{Builder, FromRow, Params, Row, Statement, ToStatement, TxOptions};
 use crate::error::Result;

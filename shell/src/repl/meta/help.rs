@@ -14,6 +14,9 @@ pub(super) fn list() -> String {
         "\n  A statement ends with ; (or \\g; \\G shows one value per line). Enter runs it when it is complete.\n",
     );
     text.push_str("  ^C cancels a statement, ^D leaves. Tab completes, ^R searches what was typed before.\n");
+    text.push_str(
+        "  After a mistaken DELETE or UPDATE: UNDO LAST TRANSACTION;   after DROP TABLE: UNDROP TABLE name;\n",
+    );
     text.push_str("  .tables .indexes .databases .quit .help .read .timer .mode .output .shell work as in sqlite.");
     text
 }

@@ -62,6 +62,12 @@ const STATEMENTS: &[(&str, &str)] = &[
     ("SHOW", "SHOW { setting | ALL | NODES | RANGES [ FROM TABLE table ] }"),
     ("TRUNCATE", "TRUNCATE [ TABLE ] name [, ...]"),
     (
+        "UNDO",
+        "UNDO { LAST TRANSACTION | TRANSACTION id } [ SKIP CHANGED ]\n  \
+         SELECT * FROM quorate.changes() lists the commits with their IDs",
+    ),
+    ("UNDROP TABLE", "UNDROP TABLE name [ AS new_name ]"),
+    (
         "UPDATE",
         "UPDATE table [ [ AS ] alias ] SET column = { expression | DEFAULT } [, ...]\n  [ FROM item [, ...] ] \
          [ WHERE condition ] [ RETURNING expression [, ...] ]",

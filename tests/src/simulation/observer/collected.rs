@@ -4,6 +4,7 @@
 //!   a version     goes only when a newer one lies at or below the history floor of its range
 //!                 (or when an undo makes it the newest again; what an aborted attempt wrote in place is no version)
 //!   a tombstone   goes only when it is the newest version at or below that floor
+//!   an index      goes only when no descriptor from that floor on has it
 //!   a record      goes only decided, born below the attempt floor of its range, and of a commit over several ranges
 //!                 only after all its registers were decided
 //!   nothing       is made for an attempt whose record has gone
@@ -15,6 +16,9 @@ use super::registers::Registers;
 use super::replicas::Replicas;
 use crate::simulation::State;
 use bytes::Bytes;
+use quorate::sql::catalog::{Descriptor, IndexId};
+use quorate::sql::exec::catalog::store::descriptor_key;
+use quorate::sql::row::TableKey;
 use quorate_storage::keys::{CATALOG_PREFIX, END_PREFIX, unescape_terminated};
 use quorate_storage::{Keyspace, Op};
 use quorate_txn::api::RegisterState;
@@ -33,6 +37,8 @@ pub(super) struct Collected {
     aborted: BTreeSet<TxnId>,
     gone: BTreeSet<(Vec<u8>, TxnId)>,
     forgotten: BTreeSet<Vec<u8>>,
+    /// The indexes that were freed, each with its table and the lowest floor at which it was.
+    freed: BTreeMap<(u32, u32), TxnId>,
     findings: Vec<String>,
 }
 
@@ -46,6 +52,11 @@ impl Collected {
                 Op::Put { keyspace: Keyspace::Record, key, value } => self.record(key, value),
                 Op::Delete { keyspace: Keyspace::History, key }
                     if ops[..place].last().is_some_and(|put| restores(put, key)) =>
+                {
+                    None
+                }
+                Op::Delete { keyspace: keyspace @ (Keyspace::Data | Keyspace::History), key }
+                    if self.is_freed(node, *keyspace, key, replicas) =>
                 {
                     None
                 }
@@ -63,7 +74,10 @@ impl Collected {
     }
 
     pub(super) fn take(&mut self) -> Vec<String> {
-        std::mem::take(&mut self.findings)
+        let listed = self.freed.iter().filter(|(index, floor)| self.is_listed(**index, **floor));
+        let listed: Vec<String> =
+            listed.map(|(index, _)| format!("index {index:?} is in use after it was freed")).collect();
+        [std::mem::take(&mut self.findings), listed].concat()
     }
 
     /// Adds what has gone to what the disks hold in the end.
@@ -108,6 +122,33 @@ impl Collected {
             self.decisions.insert(engine_key.to_vec(), (attempt, outcome));
         }
         None
+    }
+
+    /// Whether a key belongs to an index that may be freed; if so, its versions count as gone.
+    fn is_freed(&mut self, node: u64, keyspace: Keyspace, engine_key: &[u8], replicas: &Replicas) -> bool {
+        let older = unescape_terminated(engine_key).filter(|_| keyspace == Keyspace::History);
+        let key = older.map_or_else(|| engine_key.to_vec(), |(key, _)| key);
+        let (Some((table, index, _)), Some((floor, _))) = (TableKey::parse(&key), replicas.floors(node, &key)) else {
+            return false;
+        };
+        // An index that is being built has only versions above the floor, and an undo of one is no freeing.
+        let versions = self.versions.get(&key).into_iter().flat_map(BTreeMap::keys).copied().collect::<Vec<TxnId>>();
+        if versions.last().is_none_or(|newest| *newest > floor) || self.is_listed((table, index), floor) {
+            return false;
+        }
+        self.freed.entry((table, index)).and_modify(|known| *known = floor.min(*known)).or_insert(floor);
+        self.gone.extend(versions.into_iter().map(|id| (key.clone(), id)));
+        true
+    }
+
+    /// Whether the catalog has an index of a table at `floor` or later.
+    fn is_listed(&self, (table, index): (u32, u32), floor: TxnId) -> bool {
+        let Some(versions) = self.versions.get(&descriptor_key(table)) else { return false };
+        let mut seen = versions.range(..=floor).next_back().into_iter().chain(versions.range(floor..));
+        seen.any(|(_, stored)| match stored.as_deref().map(Descriptor::from_bytes) {
+            Some(Ok(Descriptor::Table(table))) => table.index(IndexId(index)).is_some(),
+            _ => false,
+        })
     }
 
     fn version_goes(&mut self, node: u64, engine_key: &[u8], replicas: &Replicas) -> Option<String> {

@@ -1,0 +1,291 @@
+//! `quorate changes`: the feed of changes as JSON lines, and its named cursors.
+//!
+//! The lines of a transaction are kept until its end is known, so a lost connection is made again without a repeated line. A
+//! cursor moves only over what has been flushed.
+
+use super::sql::Opened;
+use super::{Context, runtime};
+use crate::client::{Address, Column, Connection, Connector, ErrorKind, Notice, Place, Receive, Row, SqlError, fetch};
+use crate::exit::{Exit, Failure};
+use clap::Args;
+use std::io::{self, Write as _};
+use std::time::Duration;
+use tokio::time::Instant;
+
+const EXAMPLES: &str = "\
+Examples:
+  quorate changes ./n1                           follow from now on
+  quorate changes ./n1 --after 1042 --once       what has happened since, then leave
+  quorate changes ./n1 --create-cursor search    remember a position in the cluster
+  quorate changes ./n1 --cursor search           go on from there, and move it";
+
+/// Bytes of a transaction's lines beyond which they are written before its end is known.
+const MOST_KEPT: usize = 16 << 20;
+/// How often a cursor is moved while changes flow, and while none do.
+const ADVANCE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(10));
+/// How long a feed tries to reach the cluster again, and the pause between two tries.
+const RECONNECT: (Duration, Duration) = (Duration::from_secs(60), Duration::from_millis(500));
+/// How long an interrupted feed tries to move its cursor.
+const LAST_ADVANCE: Duration = Duration::from_secs(3);
+
+/// Follow the changes of a database.
+#[derive(Debug, Args)]
+#[command(before_help = EXAMPLES)]
+pub struct ChangesArgs {
+    /// Directory, or URL or connection string of a server
+    #[arg(env = "QUORATE_URL", hide_env_values = true)]
+    target: String,
+    /// Begin after this commit ID; now if left out
+    #[arg(long, value_name = "ID")]
+    after: Option<u64>,
+    /// Begin at a named cursor, and move it along
+    #[arg(long, value_name = "NAME", group = "action", conflicts_with = "after")]
+    cursor: Option<String>,
+    /// Only the changes of this table
+    #[arg(long, value_name = "NAME")]
+    table: Option<String>,
+    /// Leave once the feed has caught up
+    #[arg(long)]
+    once: bool,
+    /// Make a cursor, at --after or now
+    #[arg(long, value_name = "NAME", group = "action")]
+    create_cursor: Option<String>,
+    /// Move a cursor forward to --after
+    #[arg(long, value_name = "NAME", group = "action", requires = "after")]
+    advance_cursor: Option<String>,
+    /// Drop a cursor
+    #[arg(long, value_name = "NAME", group = "action")]
+    drop_cursor: Option<String>,
+    /// List the cursors
+    #[arg(long, group = "action")]
+    list_cursors: bool,
+}
+
+/// Runs the command.
+pub fn run(context: &Context, args: ChangesArgs) -> Result<(), Failure> {
+    let (runtime, address) = (runtime()?, Address::parse(Some(&args.target)));
+    let is_alone = match &address {
+        Address::Directory(path) if !path.exists() => {
+            return Err(Failure::new(Exit::Directory, format!("{} does not exist", path.display())));
+        }
+        Address::Directory(path) => Place::find(path).is_none(),
+        Address::Memory => true,
+        Address::Url(_) => false,
+    };
+    let opened = Opened::open(&runtime, &address)?;
+    // Nothing else can write to a directory that this process has opened.
+    let args = ChangesArgs { once: args.once || is_alone, ..args };
+    let done = runtime.block_on(serve(context, &args, opened.connector.as_ref()));
+    done.map_err(Failure::from).and(opened.close(&runtime))
+}
+
+fn literal(text: &str) -> String {
+    format!("'{}'", text.replace('\'', "''"))
+}
+
+impl ChangesArgs {
+    /// The statement that manages cursors, if one is asked for; it gives a JSON object for each.
+    fn statement(&self) -> Option<String> {
+        let after = self.after.map(|id| format!(", {id}")).unwrap_or_default();
+        let call = |function: &str, name: &String| {
+            let name = literal(name);
+            format!("SELECT json_build_object('name', {name}, 'commit_id', quorate.{function}({name}{after}))::jsonb")
+        };
+        let list = "SELECT to_jsonb(holds) - 'kind' FROM quorate.holds WHERE kind = 'cursor'";
+        (self.create_cursor.as_ref().map(|name| call("create_cursor", name)))
+            .or_else(|| self.advance_cursor.as_ref().map(|name| call("advance_cursor", name)))
+            .or_else(|| self.drop_cursor.as_ref().map(|name| format!("SELECT quorate.drop_cursor({})", literal(name))))
+            .or_else(|| self.list_cursors.then(|| list.to_owned()))
+    }
+}
+
+async fn connect(connector: &dyn Connector) -> Result<Box<dyn Connection>, SqlError> {
+    let mut connection = connector.connect(None).await?;
+    fetch(connection.as_mut(), "SET timezone = 'UTC'").await?;
+    Ok(connection)
+}
+
+/// The ID that a query gives, if it has a row.
+async fn id(connection: &mut dyn Connection, sql: &str) -> Result<Option<u64>, SqlError> {
+    Ok(fetch(connection, sql).await?.into_iter().flatten().flatten().find_map(|text| text.parse().ok()))
+}
+
+async fn serve(context: &Context, args: &ChangesArgs, connector: &dyn Connector) -> Result<(), SqlError> {
+    let mut connection = connect(connector).await?;
+    if let Some(sql) = args.statement() {
+        for line in fetch(connection.as_mut(), &sql).await?.into_iter().flatten().flatten().filter(|it| !it.is_empty())
+        {
+            writeln!(io::stdout(), "{line}").map_err(|error| SqlError::output(&error))?;
+        }
+        connection.close().await;
+        return Ok(());
+    }
+    let position = beginning(connection.as_mut(), args).await?;
+    if !args.once {
+        context.note(&format!("following the changes after transaction {position}; Ctrl-C ends it"));
+    }
+    let lines = Lines { position, ..Lines::default() };
+    let mut feed = Feed { args, lines, stored: position, advanced: Instant::now() };
+    let done = tokio::select! {
+        done = feed.follow(context, connector, connection) => done,
+        Ok(()) = tokio::signal::ctrl_c() => Ok(()),
+    };
+    if done.is_ok() && args.cursor.is_some() && feed.lines.position > feed.stored {
+        let advance = async { feed.advance(connect(connector).await?.as_mut()).await };
+        let late = || Err(SqlError::connection("the cursor could not be moved; the last changes will come again"));
+        tokio::time::timeout(LAST_ADVANCE, advance).await.unwrap_or_else(|_| late())?;
+    }
+    done
+}
+
+async fn beginning(connection: &mut dyn Connection, args: &ChangesArgs) -> Result<u64, SqlError> {
+    match (&args.cursor, args.after) {
+        (Some(name), _) => {
+            let sql = format!("SELECT commit_id FROM quorate.holds WHERE kind = 'cursor' AND name = {}", literal(name));
+            id(connection, &sql).await?.ok_or_else(|| {
+                SqlError::usage(format!("cursor \"{name}\" does not exist")).with_hint("Make it with --create-cursor.")
+            })
+        }
+        (None, Some(after)) => Ok(after),
+        (None, None) => Ok(id(connection, "SELECT quorate.wait_for_changes(0, '0')").await?.unwrap_or(0)),
+    }
+}
+
+struct Feed<'a> {
+    args: &'a ChangesArgs,
+    lines: Lines,
+    /// Where the cursor stands, and since when.
+    stored: u64,
+    advanced: Instant,
+}
+
+impl Feed<'_> {
+    async fn follow(
+        &mut self,
+        context: &Context,
+        connector: &dyn Connector,
+        connection: Box<dyn Connection>,
+    ) -> Result<(), SqlError> {
+        let (mut connection, mut failing) = (Ok(connection), None);
+        loop {
+            let stepped = match &mut connection {
+                Ok(connection) => self.step(connection.as_mut()).await,
+                Err(error) => Err(SqlError::clone(error)),
+            };
+            match stepped {
+                Ok(()) if self.args.once => return Ok(()),
+                Ok(()) => failing = None,
+                Err(error) if !is_passing(&error) || self.lines.is_cut => return Err(error),
+                Err(error) => {
+                    let since = *failing.get_or_insert_with(|| {
+                        context.note(&format!("{}; trying again", error.message));
+                        Instant::now()
+                    });
+                    if since.elapsed() > RECONNECT.0 {
+                        return Err(error);
+                    }
+                    (self.lines.open, self.lines.kept) = (None, Vec::new());
+                    tokio::time::sleep(RECONNECT.1).await;
+                    connection = connect(connector).await;
+                }
+            }
+        }
+    }
+
+    /// Waits for one interval and writes it.
+    async fn step(&mut self, connection: &mut dyn Connection) -> Result<(), SqlError> {
+        let (after, table) = (self.lines.position, self.args.table.as_deref().map_or("NULL".to_owned(), literal));
+        let timeout = if self.args.once { "0" } else { "1s" };
+        let upto = id(connection, &format!("SELECT quorate.wait_for_changes({after}, '{timeout}', {table})")).await?;
+        if let Some(upto) = upto.filter(|upto| *upto > after) {
+            let sql = format!(
+                "SELECT commit_id, to_json(time), op, to_json(schema_name), to_json(table_name), key, old, new \
+                 FROM quorate.changes({after}, {upto}, {table})"
+            );
+            let _ = connection.run(&sql, &mut self.lines).await?;
+            self.lines.position = upto;
+        }
+        let pause = if self.lines.last_commit > self.stored { ADVANCE.0 } else { ADVANCE.1 };
+        if self.advanced.elapsed() >= pause { self.advance(connection).await } else { Ok(()) }
+    }
+
+    async fn advance(&mut self, connection: &mut dyn Connection) -> Result<(), SqlError> {
+        if let Some(name) = self.args.cursor.as_deref().filter(|_| self.lines.position > self.stored) {
+            fetch(connection, &format!("SELECT quorate.advance_cursor({}, {})", literal(name), self.lines.position))
+                .await?;
+        }
+        (self.stored, self.advanced) = (self.lines.position, Instant::now());
+        Ok(())
+    }
+}
+
+/// Whether another try, perhaps on another node, may succeed.
+fn is_passing(error: &SqlError) -> bool {
+    let state = error.sqlstate.as_deref().unwrap_or_default();
+    matches!(state, "57P01" | "57P03" | "58C00" | "40001" | "40003")
+        || error.kind == ErrorKind::Connection && !state.starts_with("28")
+}
+
+/// Writes the rows of `quorate.changes` as lines.
+#[derive(Default)]
+struct Lines {
+    /// Every commit up to it has been written.
+    position: u64,
+    last_commit: u64,
+    /// The ID of the transaction under way, and the beginning of each of its lines.
+    open: Option<(u64, String)>,
+    kept: Vec<u8>,
+    /// A part of it has been written.
+    is_cut: bool,
+}
+
+impl Lines {
+    fn write_kept(&mut self) -> io::Result<()> {
+        let mut out = io::stdout().lock();
+        out.write_all(&std::mem::take(&mut self.kept)).and_then(|()| out.flush())
+    }
+
+    fn end_transaction(&mut self) -> io::Result<()> {
+        let Some((id, head)) = self.open.take() else { return Ok(()) };
+        writeln!(self.kept, "{head}, \"op\": \"commit\"}}")?;
+        self.write_kept()?;
+        (self.position, self.last_commit, self.is_cut) = (id, id, false);
+        Ok(())
+    }
+}
+
+impl Receive for Lines {
+    fn columns(&mut self, _: Vec<Column>) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn row(&mut self, row: Row) -> io::Result<()> {
+        let [id, time, op, schema, table, key, old, new] =
+            std::array::from_fn(|place| row.get(place).and_then(Option::as_deref).unwrap_or("null"));
+        let id: u64 = id.parse().map_err(io::Error::other)?;
+        if self.open.as_ref().is_some_and(|(open, _)| *open != id) {
+            self.end_transaction()?;
+        }
+        let (_, head) = self.open.get_or_insert_with(|| (id, format!("{{\"commit_id\": {id}, \"time\": {time}")));
+        write!(self.kept, "{head}, \"op\": \"{op}\", \"schema\": {schema}, \"table\": {table}, ")?;
+        writeln!(self.kept, "\"key\": {key}, \"old\": {old}, \"new\": {new}}}")?;
+        if self.kept.len() > MOST_KEPT {
+            self.is_cut = true;
+            self.write_kept()?;
+        }
+        Ok(())
+    }
+
+    fn complete(&mut self, _: &str) -> io::Result<()> {
+        self.end_transaction()
+    }
+
+    fn copy_out(&mut self, _: &[u8]) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn notice(&mut self, notice: Notice) -> io::Result<()> {
+        tracing::debug!(message = notice.message, "notice");
+        Ok(())
+    }
+}
