@@ -13,6 +13,10 @@ pub(crate) fn out_of_range(what: &'static str) -> Error {
 pub(crate) const LEAST: Builtin =
     builtin("least(same, same?...) -> same", Immutable, |c| Ok(best(c.args, std::cmp::Ordering::is_lt))).takes_nulls();
 
+pub(crate) const GREATEST: Builtin =
+    builtin("greatest(same, same?...) -> same", Immutable, |c| Ok(best(c.args, std::cmp::Ordering::is_gt)))
+        .takes_nulls();
+
 pub(crate) static BUILTINS: &[Builtin] = &[
     builtin(
         "abs(int2) -> int2; abs(int4) -> int4; abs(int8) -> int8; abs(numeric) -> numeric; abs(float4) -> float4; \
@@ -86,8 +90,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("pg_size_pretty(int8) -> text; pg_size_pretty(numeric) -> text", Immutable, size_pretty),
     builtin("pg_size_bytes(text) -> int8", Immutable, size_bytes),
     builtin("factorial(int8) -> numeric", Immutable, |c| factorial(c.int(0))),
-    builtin("greatest(same, same?...) -> same", Immutable, |c| Ok(best(c.args, std::cmp::Ordering::is_gt)))
-        .takes_nulls(),
+    GREATEST,
     LEAST,
     builtin("num_nulls(any?...) -> int4", Immutable, |c| {
         Ok(Value::Int4(c.args.iter().filter(|value| value.is_null()).count() as i32))

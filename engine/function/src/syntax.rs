@@ -2,8 +2,10 @@
 
 use crate::Volatility::{Immutable, Stable};
 use crate::hosted::{SessionFn, session};
-use crate::{Builtin, array, array_parts, builtin, json, math, regexp, time};
-use quorate_types::{Type, Value};
+use crate::{Builtin, Call, array, array_parts, builtin, json, math, regexp, time};
+use quorate_types::error::Result;
+use quorate_types::{CastKind, Type, Value, cast};
+use std::cmp::Ordering;
 
 pub static CURRENT_TIMESTAMP: Builtin = time::NOW;
 pub static LOCALTIMESTAMP: Builtin =
@@ -22,6 +24,25 @@ pub static CURRENT_SCHEMA: Builtin = session("current_schema() -> name", Stable,
 pub static CURRENT_OF: Builtin = session("current_of(text, oid, int4) -> any", Stable, SessionFn::CurrentOf);
 
 pub static LEAST: Builtin = math::LEAST;
+pub static GREATEST: Builtin = math::GREATEST;
+
+/// The last date whose midnight is not after a timestamp, and the first whose midnight is not before it.
+pub static DATE_FLOOR: Builtin = builtin("date_floor(any) -> date", Stable, |c| rounded_date(c, Ordering::Greater, -1));
+pub static DATE_CEIL: Builtin = builtin("date_ceil(any) -> date", Stable, |c| rounded_date(c, Ordering::Less, 1));
+
+/// The date of a timestamp, moved by `step` if its midnight lies on the `wrong` side of the timestamp.
+fn rounded_date(call: &Call<'_>, wrong: Ordering, step: i32) -> Result<Value> {
+    let time = call.arg(0);
+    let ty = Type::of(time);
+    let date = cast(time, &ty, &Type::Date, CastKind::Explicit, call.types)?;
+    let midnight = cast(&date, &Type::Date, &ty, CastKind::Explicit, call.types);
+    Ok(match date {
+        Value::Date(days) if midnight.is_ok_and(|it| it.compare(time) == wrong) => {
+            Value::Date(days.saturating_add(step))
+        }
+        date => date,
+    })
+}
 
 /// Marks the array of `f(VARIADIC array)`. The executor passes its elements in its place.
 pub static VARIADIC: Builtin = builtin("variadic(array) -> array", Immutable, |c| Ok(c.arg(0).clone())).takes_nulls();

@@ -2,9 +2,10 @@
 
 use crate::binder::{self, BindContext};
 use crate::optimizer::{Options, optimize};
-use crate::parser::{Statement, StatementKind};
+use crate::parser::{ExplainOptions, Statement, StatementKind};
 use crate::plan::bound::Bound;
 use crate::plan::{DeclaredCursor, OutputColumn, Plan, PlanBody};
+use crate::statistics::Knowledge;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value};
 use std::sync::Arc;
@@ -16,38 +17,50 @@ pub fn plan(statement: &Statement, context: BindContext<'_>, options: Options) -
 
 /// The same; if `values` are given for the parameters, the plan is right for these alone.
 pub fn plan_for(statement: &Statement, context: BindContext<'_>, options: Options, values: &[Value]) -> Result<Plan> {
+    plan_with(statement, context, options, values, &Knowledge::default())
+}
+
+/// The plan that shows another one.
+pub fn explained(mut plan: Plan, options: ExplainOptions) -> Plan {
+    let ty = if options.json { Type::Json } else { Type::Text };
+    Plan {
+        room: plan.room,
+        wants_values: plan.wants_values,
+        choices: plan.choices.clone(),
+        init: Vec::new(),
+        ctes: Vec::new(),
+        columns: Some(vec![OutputColumn { name: "QUERY PLAN".into(), ty, origin: None }]),
+        parameters: plan.parameters.clone(),
+        tag: "EXPLAIN",
+        notices: plan.notices.clone(),
+        needs: std::mem::take(&mut plan.needs),
+        body: PlanBody::Explain { options, plan: Arc::new(plan) },
+    }
+}
+
+/// As [`plan_for`], with statistics.
+pub fn plan_with(
+    statement: &Statement,
+    context: BindContext<'_>,
+    options: Options,
+    values: &[Value],
+    knowledge: &Knowledge,
+) -> Result<Plan> {
     if let StatementKind::Explain { options: shown, statement } = &statement.kind {
-        let mut plan = plan_for(statement, context, options, values)?;
-        let needs = std::mem::take(&mut plan.needs);
-        let parameters = plan.parameters.clone();
-        let notices = plan.notices.clone();
-        let ty = if shown.json { Type::Json } else { Type::Text };
-        let column = OutputColumn { name: "QUERY PLAN".into(), ty, origin: None };
-        return Ok(Plan {
-            room: plan.room,
-            wants_values: plan.wants_values,
-            body: PlanBody::Explain { options: *shown, plan: Arc::new(plan) },
-            init: Vec::new(),
-            ctes: Vec::new(),
-            columns: Some(vec![column]),
-            parameters,
-            tag: "EXPLAIN",
-            notices,
-            needs,
-        });
+        return Ok(explained(plan_with(statement, context, options, values, knowledge)?, *shown));
     }
     if let StatementKind::Declare { name, hold, scroll, statement } = &statement.kind {
         let mut bound = binder::bind(statement, context)?;
         let room = statement.room.max(context.catalog.room()).plus(bound.room);
         let (mut plan, keys) = room.provide(|| {
             let keys = if let Bound::Query(query) = &mut bound.bound { binder::add_keys(query) } else { Vec::new() };
-            optimize(bound, options, values, room).map(|plan| (plan, keys))
+            optimize(bound, options, values, knowledge, room).map(|plan| (plan, keys))
         })?;
         let needs = std::mem::take(&mut plan.needs);
         if !matches!(plan.body, PlanBody::Query(_)) {
             return Err(Error::new(SqlState::INVALID_CURSOR_DEFINITION, "DECLARE CURSOR takes a query"));
         }
-        let wants_values = plan.wants_values;
+        let (wants_values, choices) = (plan.wants_values, plan.choices.clone());
         let (parameters, notices) = (plan.parameters.clone(), plan.notices.clone());
         let cursor = DeclaredCursor { name: name.clone(), hold: *hold, scroll: *scroll, keys, plan: Arc::new(plan) };
         let body = PlanBody::Declare(Box::new(cursor));
@@ -63,12 +76,13 @@ pub fn plan_for(statement: &Statement, context: BindContext<'_>, options: Option
             room,
             needs,
             wants_values,
+            choices,
         });
     }
     let room = statement.room.max(context.catalog.room());
     let bound = binder::bind(statement, context)?;
     let room = room.plus(bound.room);
-    let mut plan = room.provide(|| optimize(bound, options, values, room))?;
+    let mut plan = room.provide(|| optimize(bound, options, values, knowledge, room))?;
     if let (PlanBody::CopyFrom(copy), StatementKind::Copy(source)) = (&mut plan.body, &statement.kind) {
         copy.format = source.format.clone();
     }
@@ -86,5 +100,7 @@ pub fn plan_arguments(execute: &Statement, types: &[Type], context: BindContext<
         &[]
     };
     let room = execute.room;
-    room.provide(|| optimize(binder::bind_arguments(args, types, context)?, Options::default(), &[], room))
+    room.provide(|| {
+        optimize(binder::bind_arguments(args, types, context)?, Options::default(), &[], &Knowledge::default(), room)
+    })
 }

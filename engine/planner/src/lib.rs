@@ -2,8 +2,8 @@
 //!
 //! ```text
 //!   text ─► parser ─► binder ─► plan::logical ─► optimizer ─► plan::Plan
-//!                        │
-//!                     catalog (descriptors)
+//!                        │                             │
+//!                     catalog (descriptors)        statistics
 //! ```
 //! Each arrow is a function over plain data; [`compile`] joins the binder and the optimizer.
 //!
@@ -17,3 +17,4 @@ pub mod compile;
 pub mod optimizer;
 pub mod parser;
 pub mod plan;
+pub mod statistics;

@@ -4,11 +4,14 @@
 //! constants, parameters, outer columns, and for a lookup join the columns of the other side. Equalities fix the first
 //! key columns, lists of values (IN, OR of equalities, `= ANY (array)`) multiply the spans, and a range bounds the next
 //! column, as does the constant beginning of a LIKE pattern. Conditions that serve exactly are used up; all others stay as a
-//! filter.
+//! filter. An OR of such conditions, and a comparison of rows, give spans for each alternative (`keyset`).
 
 use super::computed::{Computed, Usable};
 use super::cost;
+use super::estimate::{Estimator, Profile};
+use super::keyset::Alternatives;
 use crate::catalog::{Index, IndexId, Table};
+use crate::plan::choices::{Rule, RuleSet};
 use crate::plan::implication::keeps_values;
 use crate::plan::logical::{Col, ColId, columns_of};
 use crate::plan::{Bound, CompareOp, Expr, IndexSpan};
@@ -18,6 +21,9 @@ use std::collections::BTreeSet;
 
 /// Most spans that IN lists may make.
 pub(super) const MAX_SPANS: usize = 1_000;
+
+/// Spans with fewer rows are not worth a look at the sample.
+const WORTH_SAMPLING: f64 = 2_000.0;
 
 /// A required or provided order: column and whether it is descending.
 pub(super) type Order = Vec<(ColId, bool)>;
@@ -36,15 +42,27 @@ pub(super) struct Path {
     pub(super) order: Order,
     /// Rows out of the spans.
     pub(super) rows: f64,
-    /// Rows read, fetches included.
+    /// Of those, the rows that satisfy all conditions.
+    pub(super) passing: f64,
+    /// The cost of reading all of them.
+    pub(super) whole: f64,
+    /// The cost of the rows that are wanted, in the order that is wanted.
     pub(super) cost: f64,
+    /// Its spans come from the alternatives of a condition.
+    pub(super) is_keyset: bool,
     /// The index lacks columns that are needed.
     pub(super) fetch: bool,
-    /// Key columns fixed by equality.
-    pub(super) equal: usize,
+}
+
+impl Path {
+    /// Whether it reads all of its index.
+    pub(super) fn is_whole(&self) -> bool {
+        self.spans.iter().any(|span| span.equal.is_empty() && span.lower.value().or(span.upper.value()).is_none())
+    }
 }
 
 /// What is wanted of a table.
+#[derive(Clone, Copy)]
 pub(super) struct Wish<'a> {
     pub(super) table: &'a Table,
     /// Ids by place.
@@ -61,6 +79,15 @@ pub(super) struct Wish<'a> {
     pub(super) first: Option<f64>,
     /// Only equalities count (lookup joins).
     pub(super) equal_only: bool,
+    /// Of the first rows, those that OFFSET drops.
+    pub(super) skipped: f64,
+    pub(super) profile: &'a Profile,
+    pub(super) estimator: &'a Estimator,
+    pub(super) rules_off: RuleSet,
+    /// The transaction may write, so each row that it reads is a possible conflict.
+    pub(super) keeps_keys: bool,
+    /// The rows that satisfy all conditions, if the sample has told.
+    pub(super) passing: Option<f64>,
 }
 
 /// A condition that an index may serve.
@@ -75,16 +102,48 @@ enum Serves {
 
 /// The cheapest way.
 pub(super) fn choose(wish: &Wish<'_>) -> Path {
+    let best = cheapest(wish);
+    let is_small = wish.profile.rows < WORTH_SAMPLING && wish.estimator.chooses.get() && best.is_whole();
+    if wish.equal_only || best.rows < WORTH_SAMPLING && !is_small {
+        return best;
+    }
+    match wish.estimator.sampled_share(wish.table, wish.columns, wish.conjuncts) {
+        Some(share) => cheapest(&Wish { passing: Some(share * wish.profile.rows), ..*wish }),
+        None => best,
+    }
+}
+
+fn cheapest(wish: &Wish<'_>) -> Path {
     let served: Vec<Option<(usize, Serves)>> = wish.conjuncts.iter().map(|conjunct| serves(wish, conjunct)).collect();
     let facts = wish.computed.facts(wish.conjuncts);
     let primary = Usable { places: wish.table.key_places(&wish.table.primary), implied: Vec::new(), share: 1.0 };
-    let mut best = path(wish, &wish.table.primary, &primary, &served);
-    for index in wish.table.indexes.iter().filter(|index| index.ready) {
-        let Some(usable) = wish.computed.usable(wish.table, index, &facts) else { continue };
-        let path = path(wish, index, &usable, &served);
-        if path.cost < best.cost {
+    let secondary = wish.table.indexes.iter().filter(|index| index.ready);
+    let secondary = secondary.filter_map(|index| Some((index, wish.computed.usable(wish.table, index, &facts)?)));
+    let first = path(wish, &wish.table.primary, &primary, &served);
+    if first.is_point {
+        return first;
+    }
+    let mut indexes = vec![(&wish.table.primary, primary)];
+    let mut best = first;
+    let mut keep = |path: Path| {
+        if (!path.is_point, path.cost) < (!best.is_point, best.cost) {
             best = path;
         }
+    };
+    for (index, usable) in secondary {
+        keep(path(wish, index, &usable, &served));
+        indexes.push((index, usable));
+    }
+    if !wish.equal_only && !wish.rules_off.has(Rule::Keyset) {
+        for at in (0..served.len()).filter(|at| served[*at].is_none()) {
+            let Some(alternatives) = Alternatives::of(wish.conjuncts, at) else { continue };
+            let paths = indexes.iter().filter_map(|(index, usable)| keyset_path(wish, index, usable, &alternatives));
+            paths.for_each(&mut keep);
+        }
+    }
+    if !best.is_point {
+        wish.estimator.scans.set(true);
+        wish.estimator.chooses.set(wish.estimator.chooses.get() || indexes.len() > 1);
     }
     best
 }
@@ -174,32 +233,56 @@ pub(super) fn plain_column(columns: &[Col], expr: &Expr) -> Option<usize> {
 
 /// Whether the value is known before the scan starts.
 fn is_known(wish: &Wish<'_>, expr: &Expr) -> bool {
-    let volatile = expr.any(&mut |part| match part {
-        Expr::Call { function, .. } => function.is_volatile(),
-        Expr::Subquery(_) => true,
-        _ => false,
-    });
-    !volatile && columns_of(expr).is_disjoint(wish.local)
+    !expr.is_volatile() && !super::build::has_subquery(expr) && columns_of(expr).is_disjoint(wish.local)
 }
 
 fn path(wish: &Wish<'_>, index: &Index, usable: &Usable, served: &[Option<(usize, Serves)>]) -> Path {
+    finish(wish, index, usable, parts(wish, index, usable, served))
+}
+
+/// The spans of all alternatives in one index; `None` unless it serves a term of each.
+fn keyset_path(wish: &Wish<'_>, index: &Index, usable: &Usable, alternatives: &Alternatives) -> Option<Path> {
+    let usable = Usable { places: usable.places.clone(), implied: Vec::new(), share: usable.share };
+    let mut all: Option<Parts> = None;
+    for terms in &alternatives.terms {
+        let conjuncts = [terms.as_slice(), wish.conjuncts].concat();
+        let served: Vec<Option<(usize, Serves)>> = conjuncts.iter().map(|conjunct| serves(wish, conjunct)).collect();
+        let mut own = parts(&Wish { conjuncts: &conjuncts, ..*wish }, index, &usable, &served);
+        let served_terms = own.used.iter().filter(|at| **at < terms.len()).count();
+        if served_terms == 0 {
+            return None;
+        }
+        own.used = own.used.iter().filter_map(|at| at.checked_sub(terms.len())).collect();
+        own.used.extend(alternatives.implied.iter().filter(|_| served_terms == terms.len()));
+        all = Some(match all {
+            Some(all) => all.or(own),
+            None => own,
+        });
+    }
+    let all = all.filter(|all| all.spans.len() <= MAX_SPANS)?;
+    let rows = all.rows.min(wish.profile.rows);
+    Some(Path { is_keyset: true, ..finish(wish, index, &usable, Parts { rows, ..all }) })
+}
+
+/// The spans that the conditions make of an index.
+fn parts(wish: &Wish<'_>, index: &Index, usable: &Usable, served: &[Option<(usize, Serves)>]) -> Parts {
     let places = &usable.places;
     let mut spans = vec![IndexSpan::default()];
     let mut used = Vec::new();
     let mut equal = 0;
-    let mut multiplied = false;
+    let mut fixed = 0;
     let mut elements = None;
     for place in places {
         if let Some((at, value)) = find_equal(served, *place) {
             spans.iter_mut().for_each(|span| span.equal.push(value.clone()));
             used.push(at);
+            fixed += usize::from(fixed == equal);
         } else if !wish.equal_only
             && let Some((at, list)) = find_in(served, *place)
             && spans.len() * list.len() <= MAX_SPANS
         {
             spans = spans.iter().flat_map(|span| list.iter().map(|value| with_equal(span, value))).collect();
             used.push(at);
-            multiplied = true;
         } else if !wish.equal_only
             && elements.is_none()
             && let Some((at, array, count)) = find_any(served, *place)
@@ -209,7 +292,7 @@ fn path(wish: &Wish<'_>, index: &Index, usable: &Usable, served: &[Option<(usize
                 span.equal.push(Expr::clone(&array));
             }
             used.push(at);
-            (multiplied, elements) = (true, Some(count));
+            elements = Some(count);
         } else {
             break;
         }
@@ -222,52 +305,109 @@ fn path(wish: &Wish<'_>, index: &Index, usable: &Usable, served: &[Option<(usize
         bounds = bound_spans(served, *place, &mut spans, &mut used);
     }
     let implied: Vec<usize> = usable.implied.iter().copied().filter(|at| !used.contains(at)).collect();
+    let seeks = spans.len() as f64 * elements.unwrap_or(1.0);
+    let all = wish.profile.rows;
+    let rows = match &wish.profile.statistics {
+        _ if index.unique && equal == places.len() && fixed == equal => 1.0,
+        None if wish.equal_only => cost::lookup_rows(all, index, equal) * usable.share,
+        None => cost::list_rows((cost::index_rows(all, index, equal, bounds) * usable.share).max(1.0), seeks),
+        Some(_) => {
+            let prefix = served.iter().position(|serves| {
+                matches!(serves, Some((place, Serves::Prefix(_))) if bounds > 0 && places.get(equal) == Some(place))
+            });
+            let conjuncts = used.iter().chain(&implied).chain(&prefix).map(|at| &wish.conjuncts[*at]);
+            let share = wish.estimator.share(conjuncts, wish.local) * dependence(wish, index, &places[..equal]);
+            all * share.min(1.0) * if implied.is_empty() { usable.share } else { 1.0 }
+        }
+    };
     used.extend(implied);
-    finish(wish, index, usable, Parts { spans, used, equal, bounds, multiplied, elements })
+    Parts { spans, used, equal, fixed, rows, seeks }
+}
+
+/// How many times more rows have one value of some key columns than if these were independent.
+fn dependence(wish: &Wish<'_>, index: &Index, places: &[usize]) -> f64 {
+    let distinct = |place: &usize| wish.estimator.distinct(&wish.columns.get(*place)?.expr());
+    let together = wish.profile.prefix_values(index, places.len()).filter(|_| places.len() > 1);
+    let apart = places.iter().map(distinct).product::<Option<f64>>();
+    apart.zip(together).map_or(1.0, |(apart, together)| (apart.min(wish.profile.rows) / together.max(1.0)).max(1.0))
 }
 
 struct Parts {
     spans: Vec<IndexSpan>,
     used: Vec<usize>,
+    /// Key columns that every span gives a value.
     equal: usize,
-    bounds: usize,
-    multiplied: bool,
-    /// Values of an array that each span stands for.
-    elements: Option<f64>,
+    /// Of those, the first ones that have the same value in all spans.
+    fixed: usize,
+    rows: f64,
+    /// The spans, once each array is replaced by its elements.
+    seeks: f64,
+}
+
+impl Parts {
+    fn or(mut self, other: Parts) -> Parts {
+        let shared = match (self.spans.first(), other.spans.first()) {
+            (Some(own), Some(other)) => own.equal.iter().zip(&other.equal).take_while(|(a, b)| a == b).count(),
+            _ => 0,
+        };
+        self.used.retain(|at| other.used.contains(at));
+        self.spans.extend(other.spans);
+        let (equal, fixed) = (self.equal.min(other.equal), self.fixed.min(other.fixed).min(shared));
+        Parts { equal, fixed, rows: self.rows + other.rows, seeks: self.seeks + other.seeks, ..self }
+    }
 }
 
 fn finish(wish: &Wish<'_>, index: &Index, usable: &Usable, parts: Parts) -> Path {
     let places = usable.places.as_slice();
-    let Parts { spans, used, equal, bounds, multiplied, elements } = parts;
+    let Parts { spans, used, equal, fixed, rows, seeks } = parts;
     let is_primary = index.id == wish.table.primary.id;
     let needed = needed_with(wish, &used);
     let held = [places, &wish.table.key_places(&wish.table.primary), &wish.table.included_places(index)].concat();
     let covers = |(place, col): (usize, &Col)| !needed.contains(&col.id) || held.contains(&place);
     let decodes = index.is_decodable() && decodes_exactly(wish, &needed, &held);
     let fetch = !(is_primary || decodes && wish.columns.iter().enumerate().all(covers));
-    let values = spans.len() as f64 * elements.unwrap_or(1.0);
-    let rows = cost::list_rows((cost::index_rows(index, equal, bounds) * usable.share).max(1.0), values);
-    let is_point = index.is_always_unique() && equal == places.len() && !multiplied;
-    let (order, reverse) = provided_order(wish, index, places, equal, multiplied);
-    let satisfies = wish.order.is_empty() || satisfied(&order, wish.order);
-    // In the wanted order, the scan ends with the last row that is wanted: the sooner, the fewer of them the filter drops.
-    let read = match wish.first {
-        Some(first) if satisfies => rows.min(first / left_by_filter(wish, &used)),
-        _ => rows,
+    let is_point = index.is_always_unique() && fixed == places.len() && spans.len() == 1;
+    let (order, reverse) = provided_order(wish, index, places, fixed);
+    let unused = wish.conjuncts.iter().enumerate().filter(|(at, _)| !used.contains(at)).map(|(_, conjunct)| conjunct);
+    let unused: Vec<&Expr> = unused.collect();
+    let filtered = || if is_point { 1.0 } else { rows * wish.estimator.share(unused.iter().copied(), wish.local) };
+    let passing = wish.passing.unwrap_or_else(filtered).max(1e-6);
+    let (rows, filters) = (rows.max(passing), unused.len() as f64);
+    let (prices, is_measured) = (wish.profile.prices(), wish.profile.statistics.is_some());
+    let each = if is_primary { prices.row } else { prices.entry } + if fetch { prices.key } else { 0.0 };
+    let seeks = seeks * if is_primary && equal == places.len() { prices.key } else { prices.seek };
+    let whole = seeks + rows * (each + filters * cost::CONDITION);
+    let is_keyset = false;
+    let mut path = Path {
+        index: index.id,
+        spans,
+        used,
+        is_point,
+        reverse,
+        order,
+        rows,
+        passing,
+        whole,
+        cost: 0.0,
+        is_keyset,
+        fetch,
     };
-    let mut cost = read * (1.0 + if fetch { cost::FETCH } else { 0.0 });
-    if !satisfies {
-        cost += cost::sort(rows);
+    if wish.keeps_keys && is_measured {
+        path.whole += prices.read_set(rows, path.is_whole());
     }
+    path.cost = match (satisfied(&path.order, wish.order), wish.first) {
+        // The scan ends with the last row that is wanted. Those that pass a filter may all lie at the far end.
+        (true, Some(first)) => {
+            let risk = if is_measured && filters > 0.0 { 2.0 } else { 1.0 };
+            let unfetched = if fetch && filters == 0.0 { wish.skipped.min(rows) * prices.key } else { 0.0 };
+            prices.seek + (path.whole - prices.seek) * (risk * first / passing).min(1.0) - unfetched
+        }
+        (true, None) => path.whole,
+        (false, first) => path.whole + cost::sort(if is_measured { passing } else { rows }, first),
+    };
     // Of equal costs, the primary index and the one with more fixed columns win.
-    cost += if is_primary { 0.0 } else { 0.01 } - 0.001 * equal as f64;
-    Path { index: index.id, spans, used, is_point, reverse, order, rows, cost, fetch, equal }
-}
-
-/// The share of the rows of the spans that pass the conditions which the spans do not imply.
-fn left_by_filter(wish: &Wish<'_>, used: &[usize]) -> f64 {
-    let unused = wish.conjuncts.iter().enumerate().filter(|(at, _)| !used.contains(at));
-    unused.map(|(_, conjunct)| cost::share(conjunct)).product()
+    path.cost += if is_primary { 0.0 } else { 1.0 } - 0.1 * equal as f64;
+    path
 }
 
 /// The columns that a scan must yield: those that others read, and those of the conditions that spans do not imply.
@@ -373,11 +513,9 @@ fn first_behind(prefix: &str) -> Option<String> {
 }
 
 /// The order in which rows come, and whether the scan must run backwards to give the wanted one.
-fn provided_order(wish: &Wish<'_>, index: &Index, places: &[usize], equal: usize, multiplied: bool) -> (Order, bool) {
+fn provided_order(wish: &Wish<'_>, index: &Index, places: &[usize], free_from: usize) -> (Order, bool) {
     let id = |place: usize, nulls_flipped| wish.computed.order_id(wish.table, wish.columns, place, nulls_flipped);
-    // Fixed columns have one value: they fit any order. Several spans are read in the order of the index as well, but
-    // then the fixed columns vary.
-    let free_from = if multiplied { 0 } else { equal };
+    // The columns before `free_from` have one value: they fit any order. Several spans are read in the order of the index.
     let mut keys: Vec<_> = index.columns.iter().zip(places.iter().copied()).skip(free_from).collect();
     // Entries of equal keys of an index that is not unique are in the order of the primary key.
     if !index.is_always_unique() {

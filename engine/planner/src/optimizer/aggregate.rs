@@ -5,6 +5,7 @@
 
 use super::access::{self, Order};
 use super::build::{Built, Planner, Want, has_subquery};
+use crate::plan::choices::Rule;
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
 use crate::plan::{AggregateCall, AggregateFunction, Expr, Node, NodeKind};
 use quorate_types::error::Result;
@@ -55,12 +56,22 @@ impl Planner {
         };
         let read: Vec<Expr> = aggregates.iter().flat_map(|(_, call)| parts(call)).collect();
         let mut below = Want::default().and_exprs(groups.iter().map(|(_, expr)| expr)).and_exprs(&read);
-        let extreme = if groups.is_empty() && self.options.optimizer { extreme_order(&aggregates) } else { None };
+        let extreme = if groups.is_empty() && self.allows(Rule::MinMax) { extreme_order(&aggregates) } else { None };
         let mut down = down;
         if let Some((order, not_null)) = extreme {
             below.order = order;
             below.limit = Some(Expr::literal(Value::Int8(1), Type::Int8));
             down.push(not_null);
+        }
+        // Groups without aggregates, and those that count distinct values, need one row for each value.
+        let is_set =
+            |(_, call): &(Col, AggregateCall)| call.distinct && call.filter.is_none() && call.order_by.is_empty();
+        let keys: Vec<Expr> = groups.iter().map(|(_, expr)| expr.clone()).chain(read).collect();
+        let needs_no_repeats = aggregates.iter().all(is_set) && below.order.is_empty();
+        if let Some(skipping) = needs_no_repeats.then(|| self.skipping(&input, &down, &keys, 1.0)).flatten() {
+            let mut built = self.build(input, down, &Want { columns: below.columns, ..skipping })?;
+            self.skip(&mut built, &keys, None);
+            return self.aggregate_node(built, groups, sets, aggregates).and_then(|built| self.filter(built, here));
         }
         let built = self.build(input, down, &below)?;
         let built = self.first_of_order(built, &below);
@@ -104,6 +115,7 @@ impl Planner {
         if want.order.is_empty() || !access::satisfied(&built.order, &want.order) {
             return built;
         }
+        self.fire(Rule::MinMax);
         let types = built.node.types.clone();
         let kind =
             NodeKind::Limit { input: Box::new(built.node), limit: want.limit.clone(), offset: None, ties: Vec::new() };
@@ -120,7 +132,9 @@ impl Planner {
         let mut layout = Vec::with_capacity(groups.len() + aggregates.len());
         let mut types = Vec::with_capacity(groups.len() + aggregates.len());
         let mut keys = Vec::with_capacity(groups.len());
+        let rows = self.estimator.groups(groups.iter().map(|(_, expr)| expr), built.node.rows);
         for (col, expr) in groups {
+            self.estimator.note_copy(col.id, &expr);
             keys.push(self.lift(expr, &mut built)?);
             layout.push(col.id);
             types.push(col.ty);
@@ -144,7 +158,6 @@ impl Planner {
             }
         }
         let keys = self.all_slots(keys, &built.layout)?;
-        let rows = if keys.is_empty() { 1.0 } else { (built.node.rows * 0.1).max(1.0) };
         let kind = NodeKind::Aggregate { input: Box::new(built.node), groups: keys, aggregates: calls, sets };
         Ok(Built { node: Node { kind, types, rows }, layout, order: Order::new() })
     }

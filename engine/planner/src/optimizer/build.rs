@@ -10,9 +10,11 @@
 use super::Options;
 use super::access::{self, Order};
 use super::cost;
+use super::estimate::Estimator;
 use super::limit::first_rows;
 use super::rewrite::conjuncts_of;
 use super::scan::{locking_scan, relaid};
+use crate::plan::choices::{Rule, RuleSet};
 use crate::plan::logical::{Col, ColId, Query, Rel, collect_columns, columns_of};
 use crate::plan::node::SetOperation;
 use crate::plan::{Expr, InitPlan, JoinKind, Node, NodeKind, SortKey, TableFunction};
@@ -36,6 +38,10 @@ pub(super) struct Want {
     pub(super) order: Order,
     /// At most so many rows will be read.
     pub(super) limit: Option<Expr>,
+    /// About so many rows will be read, if they come in that order. Unlike `limit`, it promises nothing.
+    pub(super) expected: Option<f64>,
+    /// Of those, the rows that OFFSET drops.
+    pub(super) skipped: f64,
 }
 
 impl Want {
@@ -66,6 +72,10 @@ pub(super) struct Planner {
     /// How often each is named.
     pub(super) cte_uses: Vec<usize>,
     pub(super) cte_nodes: Vec<Option<Node>>,
+    pub(super) estimator: Estimator,
+    pub(super) fired: RuleSet,
+    /// While a filter is planned of whose rows only the first are read: the rows that it will see.
+    pub(super) rows_filtered: Option<f64>,
 }
 
 impl Planner {
@@ -83,11 +93,35 @@ impl Planner {
             cte_rewritten: BTreeSet::new(),
             cte_uses: Vec::new(),
             cte_nodes,
+            estimator: Estimator::default(),
+            fired: RuleSet::default(),
+            rows_filtered: None,
         }
     }
 
     pub(super) fn finish(self) -> (Vec<InitPlan>, Vec<Node>) {
         (self.init, self.cte_nodes.into_iter().map(|node| node.unwrap_or_else(nothing)).collect())
+    }
+
+    pub(super) fn allows(&self, rule: Rule) -> bool {
+        self.options.optimizer && !self.options.rules_off.has(rule)
+    }
+
+    /// Notes for EXPLAIN that a rule has shaped the plan.
+    pub(super) fn fire(&mut self, rule: Rule) {
+        self.fired = self.fired.with(rule);
+    }
+
+    /// Plans something that may not be used: the rules that it fires are returned instead of noted.
+    pub(super) fn on_trial<T>(&mut self, plan: impl FnOnce(&mut Planner) -> Result<T>) -> Result<(T, RuleSet)> {
+        let before = std::mem::take(&mut self.fired);
+        let planned = plan(self)?;
+        Ok((planned, std::mem::replace(&mut self.fired, before)))
+    }
+
+    /// The rows that those above will read, if these are only the first.
+    pub(super) fn rows_read(&self, want: &Want) -> Option<f64> {
+        want.expected.or_else(|| want.limit.as_ref().map(|limit| self.estimator.limit_rows(limit)))
     }
 
     pub(super) fn new_col(&mut self) -> ColId {
@@ -98,7 +132,7 @@ impl Planner {
     /// A query: its columns in order.
     pub(super) fn query(&mut self, query: Query, limit: Option<Expr>) -> Result<Built> {
         let columns = query.columns.iter().map(|col| col.id).collect();
-        let want = Want { columns, order: Order::new(), limit };
+        let want = Want { limit, ..Want::columns(columns) };
         let built = self.build(query.rel, Vec::new(), &want)?;
         self.project_to(built, &query.columns)
     }
@@ -190,8 +224,14 @@ impl Planner {
             Rel::Sort { input, keys } => self.sort(*input, keys, conjuncts, want),
             Rel::Limit { input, limit, offset, ties } => self.limit(*input, limit, offset, ties, conjuncts, want),
             Rel::Distinct { input, columns, on } => self.distinct(*input, columns, on, conjuncts, want),
-            Rel::SetOp { operation, all, left, right, columns } => {
-                let built = self.set_op(operation, all, *left, *right, columns)?;
+            Rel::SetOp { operation, all, mut left, mut right, columns } => {
+                let is_append = operation == SetOperation::Union && all && self.allows(Rule::UnionPushdown);
+                let mut conjuncts = conjuncts;
+                if is_append {
+                    self.push_into_branches(&mut conjuncts, &columns, [&mut *left, &mut *right]);
+                }
+                let limit = want.limit.clone().filter(|_| is_append && conjuncts.is_empty() && want.order.is_empty());
+                let built = self.set_op(operation, all, *left, *right, columns, limit)?;
                 self.filter(built, conjuncts)
             }
             Rel::Recursive { start, step, all, work, columns } => {
@@ -226,6 +266,15 @@ impl Planner {
         }
     }
 
+    /// As [`Planner::filter`], for rows of which those above may read only the first.
+    pub(super) fn filter_for(&mut self, built: Built, conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
+        let first = self.rows_read(want).filter(|_| access::satisfied(&built.order, &want.order));
+        let before = std::mem::replace(&mut self.rows_filtered, first.map(|first| first / cost::FILTERED));
+        let filtered = self.filter(built, conjuncts);
+        self.rows_filtered = before;
+        filtered
+    }
+
     /// Keeps rows that satisfy all conjuncts; subqueries in them become Apply operators first.
     pub(super) fn filter(&mut self, mut built: Built, conjuncts: Vec<Expr>) -> Result<Built> {
         // What needs no subquery goes first.
@@ -237,6 +286,8 @@ impl Planner {
             if group.is_empty() {
                 continue;
             }
+            let local: BTreeSet<ColId> = built.layout.iter().copied().collect();
+            let share = self.estimator.share(group.iter().filter(|it| !columns_of(it).is_disjoint(&local)), &local);
             let mut parts = Vec::with_capacity(group.len());
             for conjunct in group {
                 let lifted = self.lift(conjunct, &mut built)?;
@@ -246,7 +297,7 @@ impl Planner {
             if let Expr::Literal { value: Value::Bool(true), .. } = predicate {
                 continue;
             }
-            let rows = (built.node.rows * cost::FILTERED).max(1.0);
+            let rows = (built.node.rows * share).max(1.0);
             let types = built.node.types.clone();
             built.node = Node { kind: NodeKind::Filter { input: Box::new(built.node), predicate }, types, rows };
         }
@@ -293,8 +344,9 @@ impl Planner {
                     "Write it as a subquery at each place.",
                 ));
             }
-            let built = self.apart_from_outer(|planner| planner.query(query, None));
-            self.cte_nodes[index] = Some(built?.node);
+            let mut node = self.apart_from_outer(|planner| planner.query(query, None))?.node;
+            self.compute_once(&mut node);
+            self.cte_nodes[index] = Some(node);
         }
         let rows = self.cte_nodes.get(index).and_then(Option::as_ref).map_or(1.0, |node| node.rows);
         Ok(leaf(NodeKind::CteScan { cte: crate::plan::CteId(index), name }, &columns, rows))
@@ -316,18 +368,20 @@ impl Planner {
             columns: used.iter().filter(|id| !own.contains(id)).copied().collect(),
             order: want.order.iter().map(|(id, descending)| (renamed(*id, &columns), *descending)).collect(),
             limit: want.limit.clone().filter(|_| here.is_empty()),
+            expected: want.expected.filter(|_| here.is_empty()),
+            skipped: want.skipped,
         };
         below = below.and_exprs(columns.iter().map(|(_, expr)| expr));
         if below.order.iter().any(|(id, _)| own.contains(id)) {
             below.order.clear();
-            below.limit = None;
+            (below.limit, below.expected) = (None, None);
         }
         let mut built = self.build(input, down, &below)?;
         if columns.is_empty() {
             return self.filter(built, here);
         }
         if columns.iter().any(|(_, expr)| expr.is_volatile() || has_subquery(expr)) {
-            built = first_rows(built, &below);
+            built = first_rows(built, &below, self.rows_read(&below));
         }
         // Rows in the order of a column are in the order of its copy.
         for key in &mut built.order {
@@ -335,6 +389,7 @@ impl Planner {
         }
         let mut computed = Vec::with_capacity(columns.len());
         for (col, expr) in columns {
+            self.estimator.note_copy(col.id, &expr);
             let lifted = self.lift(expr, &mut built)?;
             computed.push((col, lifted));
         }
@@ -405,6 +460,8 @@ impl Planner {
             columns: want.columns.clone(),
             order: order.clone().unwrap_or_default(),
             limit: limit.clone().filter(|_| order.is_some()),
+            expected: want.expected.filter(|_| fits && order.is_some()),
+            skipped: want.skipped,
         };
         let below = below.and_exprs(keys.iter().map(|key| &key.expr));
         let mut built = self.build(input, conjuncts, &below)?;
@@ -429,75 +486,6 @@ impl Planner {
         let rows = built.node.rows;
         let kind = NodeKind::Sort { input: Box::new(built.node), keys: slotted, limit };
         Ok(Built { node: Node { kind, types, rows }, layout: built.layout, order: order.unwrap_or_default() })
-    }
-
-    fn distinct(
-        &mut self,
-        input: Rel,
-        columns: Vec<Col>,
-        on: Option<Vec<Expr>>,
-        conjuncts: Vec<Expr>,
-        want: &Want,
-    ) -> Result<Built> {
-        let ids: BTreeSet<ColId> = columns.iter().map(|col| col.id).collect();
-        match on {
-            None => {
-                // A condition over compared columns holds for all repetitions of a row.
-                let (down, here): (Vec<Expr>, Vec<Expr>) =
-                    conjuncts.into_iter().partition(|conjunct| !has_subquery(conjunct) && !conjunct.is_volatile());
-                let mut unique: Vec<Col> = Vec::new();
-                for col in columns {
-                    if unique.iter().all(|known| known.id != col.id) {
-                        unique.push(col);
-                    }
-                }
-                let built = self.build(input, down, &Want::columns(ids))?;
-                let built = self.project_to(built, &unique)?;
-                let types = built.node.types.clone();
-                let rows = (built.node.rows * 0.3).max(1.0);
-                let kind = NodeKind::Distinct { input: Box::new(built.node), on: None };
-                let built = Built { node: Node { kind, types, rows }, layout: built.layout, order: Order::new() };
-                self.filter(built, here)
-            }
-            Some(on) => {
-                let below =
-                    Want::columns(want.columns.union(&ids).copied().collect()).and_exprs(&on).and_exprs(&conjuncts);
-                let built = self.build(input, Vec::new(), &below)?;
-                let on = self.all_slots(on, &built.layout)?;
-                let types = built.node.types.clone();
-                let rows = (built.node.rows * 0.3).max(1.0);
-                let kind = NodeKind::Distinct { input: Box::new(built.node), on: Some(on) };
-                let built = Built { node: Node { kind, types, rows }, layout: built.layout, order: built.order };
-                self.filter(built, conjuncts)
-            }
-        }
-    }
-
-    fn set_op(
-        &mut self,
-        operation: SetOperation,
-        all: bool,
-        left: Query,
-        right: Query,
-        columns: Vec<Col>,
-    ) -> Result<Built> {
-        let left = self.query(left, None)?.node;
-        let right = self.query(right, None)?.node;
-        let rows = left.rows + right.rows;
-        if operation == SetOperation::Union && all {
-            let mut inputs = Vec::new();
-            for side in [left, right] {
-                match side.kind {
-                    // A long chain is nested to the left: its list is taken over, not copied.
-                    NodeKind::Append { inputs: more } if inputs.is_empty() => inputs = more,
-                    NodeKind::Append { inputs: more } => inputs.extend(more),
-                    _ => inputs.push(side),
-                }
-            }
-            return Ok(leaf(NodeKind::Append { inputs }, &columns, rows));
-        }
-        let kind = NodeKind::SetOp { operation, all, left: Box::new(left), right: Box::new(right) };
-        Ok(leaf(kind, &columns, rows))
     }
 }
 

@@ -45,6 +45,7 @@ struct OrderKey {
 }
 
 /// The same for one table of a query. Expressions are over the ids of its columns, and in comparable form.
+#[derive(Clone)]
 pub(super) struct Computed {
     width: usize,
     /// The distinct key expressions of all indexes.
@@ -54,6 +55,7 @@ pub(super) struct Computed {
     orders: Vec<OrderKey>,
 }
 
+#[derive(Clone)]
 struct ComputedIndex {
     id: IndexId,
     /// The places of its expressions.
@@ -87,7 +89,9 @@ impl Planner {
         for index in bound.iter().filter(|index| table.index(index.id).is_some()) {
             computed.add(index, &table, &columns);
         }
-        TableSource { table, columns, alias, lock, computed }
+        let profile = self.estimator.profile(&table);
+        self.estimator.note_table(&table, &columns, &profile);
+        TableSource { table, columns, alias, lock, computed, profile }
     }
 
     /// The order of these keys over the rows of `input`, as a scan would provide it.

@@ -1,16 +1,18 @@
-//! Guesses of row counts and costs. There are no statistics yet: the shape of keys stands for them.
+//! Costs, in nanoseconds to the first and to the last row, and the guesses that stand in for missing statistics.
+//!
+//! The prices are constants. They ignore where leases lie, since leases move within seconds, and look-ups are sent in batches.
 
 use crate::catalog::Index;
-use crate::plan::{CatalogFn, CompareOp, Expr, Function};
+use crate::plan::{CatalogFn, CompareOp, Expr, Function, Node, NodeKind};
 use quorate_function::hosted::Tag;
 use quorate_types::is_binary_coercible;
 
-/// Rows that LIMIT asks for, where it is no constant.
+/// Rows that LIMIT asks for, where its value is unknown.
 pub const WANTED: f64 = 10.0;
-/// Rows that a table is taken to have.
+/// Rows that a table without statistics is taken to have.
 pub const TABLE_ROWS: f64 = 1_000_000.0;
 /// The share of rows that have one value of a key column.
-const ONE_VALUE: f64 = 0.1;
+pub const ONE_VALUE: f64 = 0.1;
 /// Rows of a system table.
 pub const VIRTUAL_ROWS: f64 = 200.0;
 /// Rows of a system table of which a column must have a certain value.
@@ -23,12 +25,128 @@ pub const FILTERED: f64 = 0.3;
 const ONE_BOUND: f64 = 0.3;
 /// The share of rows within bounds on both sides.
 const TWO_BOUNDS: f64 = 0.05;
-/// Cost of a row by primary key from a secondary index, in rows of a scan.
-pub const FETCH: f64 = 2.0;
-/// Cost of beginning a lookup, in rows of a scan.
-pub const LOOKUP: f64 = 1.5;
-/// Cost of hashing and probing a row, in rows of a scan.
-pub const HASH: f64 = 0.3;
+/// Values that an array is taken to have whose length is not known.
+pub const ARRAY_VALUES: f64 = 10.0;
+
+/// Testing one condition.
+pub const CONDITION: f64 = 8.0;
+/// Passing a row through an operator.
+pub const ROW: f64 = 20.0;
+/// Adding a row to a hash table.
+pub const BUILD: f64 = 40.0;
+/// Looking for a row in a hash table.
+pub const PROBE: f64 = 15.0;
+/// Trying a pair of rows in a nested loop.
+pub const PAIR: f64 = 60.0;
+/// Beginning a subquery anew for a row.
+pub const RERUN: f64 = 1_500.0;
+/// Making a row of a system table.
+const VIRTUAL_ROW: f64 = 2_000.0;
+/// Keys that the read set of a transaction keeps apart.
+const KEYS_KEPT_APART: f64 = 16_384.0;
+
+/// The prices of reading one table.
+#[derive(Clone, Copy)]
+pub struct Prices {
+    /// The next row of the primary index.
+    pub row: f64,
+    /// The next entry of a secondary index.
+    pub entry: f64,
+    /// A row by its primary key.
+    pub key: f64,
+    /// The beginning of a span.
+    pub seek: f64,
+}
+
+impl Prices {
+    /// Without statistics a key counts as cheap, so that any condition that an index serves wins over a scan.
+    pub const GUESSED: Prices = Prices { row: 100.0, entry: 100.0, key: 180.0, seek: 150.0 };
+
+    /// For rows of `width` bytes.
+    pub fn measured(width: f64) -> Prices {
+        Prices { row: 55.0 + width / 8.0, entry: 55.0, key: 900.0, seek: 1_500.0 }
+    }
+
+    /// The surcharge on reading `rows` in a transaction that may write: any change of them can abort it. So keys give way to
+    /// a scan of a whole index only when they are more than the read set keeps apart.
+    pub fn read_set(self, rows: f64, is_whole: bool) -> f64 {
+        self.key * (rows.min(KEYS_KEPT_APART) + if is_whole { 2.0 * KEYS_KEPT_APART } else { 0.0 })
+    }
+}
+
+/// The time until an operator has given its first row, and all of them.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Cost {
+    pub first: f64,
+    pub all: f64,
+}
+
+impl Cost {
+    /// The time for a fraction of the rows.
+    pub fn of_fraction(self, fraction: f64) -> f64 {
+        self.first + fraction * (self.all - self.first)
+    }
+
+    /// With work that is done before the first row.
+    pub fn before(self, work: f64) -> Cost {
+        Cost { first: self.first + work, all: self.all + work }
+    }
+
+    /// With work that is spread over the rows.
+    pub fn along(self, work: f64) -> Cost {
+        Cost { first: self.first, all: self.all + work }
+    }
+
+    /// With work after which the first row comes only when the input has ended.
+    pub fn blocking(self, work: f64) -> Cost {
+        Cost { first: self.all + work, all: self.all + work }
+    }
+}
+
+/// The cost of one run of a node that runs `runs` times: the parts that are kept between runs are paid once.
+pub fn of(node: &Node, runs: f64) -> Cost {
+    let passed = node.rows * ROW;
+    match &node.kind {
+        NodeKind::Scan(scan) => Cost::default().along(scan.cost),
+        NodeKind::VirtualScan { .. } => Cost::default().before(node.rows * VIRTUAL_ROW),
+        NodeKind::Sort { input, limit, .. } => {
+            of(input, runs).blocking(sort(input.rows, limit.as_ref().map(|_| WANTED)))
+        }
+        NodeKind::Aggregate { input, aggregates, .. } => {
+            let each = PROBE + CONDITION * aggregates.len() as f64;
+            of(input, runs).blocking(input.rows * each + node.rows * BUILD)
+        }
+        NodeKind::Limit { input, .. } => {
+            let cost = of(input, runs);
+            Cost { first: cost.first, all: cost.of_fraction((node.rows / input.rows.max(1.0)).min(1.0)) }
+        }
+        NodeKind::HashJoin { left, right, reuse, .. } => {
+            let build = (of(right, runs).all + right.rows * BUILD) / if *reuse { runs } else { 1.0 };
+            of(left, runs).before(build).along(left.rows * PROBE + passed)
+        }
+        NodeKind::LookupJoin { left, scan, .. } => of(left, runs).along(left.rows * scan.cost + passed),
+        NodeKind::NestedLoop { left, right, lateral: true, .. }
+        | NodeKind::Apply { input: left, subquery: right, correlated: true, .. } => {
+            of(left, runs).along(left.rows * (RERUN + of(right, runs * left.rows.max(1.0)).all))
+        }
+        NodeKind::NestedLoop { left, right, .. } => {
+            of(left, runs).before(of(right, runs).all).along(left.rows * right.rows * PAIR)
+        }
+        NodeKind::Probe { input, .. } => {
+            Cost::default().before((2.0 * of(input, 1.0).all + input.rows * 4.0 * BUILD) / runs).along(passed)
+        }
+        _ => {
+            let mut inputs = node.inputs().into_iter().map(|input| of(input, runs).along(input.rows * ROW));
+            let first = inputs.next().unwrap_or(Cost::default().along(passed));
+            inputs.fold(first, |cost, input| cost.along(input.all))
+        }
+    }
+}
+
+/// The cost of sorting rows, of which perhaps only the first are wanted.
+pub fn sort(rows: f64, first: Option<f64>) -> f64 {
+    rows * first.map_or(rows, |first| first.min(rows)).max(2.0).log2() * 10.0
+}
 
 /// The share of rows that satisfy a condition: the same guess as for an index that serves it.
 pub fn share(condition: &Expr) -> f64 {
@@ -42,7 +160,7 @@ pub fn share(condition: &Expr) -> f64 {
 
 /// Rows of an index with its first `equal` columns fixed and perhaps bounds on the next. The same conditions give the
 /// same guess whatever the index, so that the one that serves more of them wins.
-pub fn index_rows(index: &Index, equal: usize, bounds: usize) -> f64 {
+pub fn index_rows(rows: f64, index: &Index, equal: usize, bounds: usize) -> f64 {
     if index.unique && equal >= index.columns.len() {
         return 1.0;
     }
@@ -51,29 +169,21 @@ pub fn index_rows(index: &Index, equal: usize, bounds: usize) -> f64 {
         1 => ONE_BOUND,
         _ => TWO_BOUNDS,
     };
-    (TABLE_ROWS * ONE_VALUE.powi(equal as i32) * share).max(1.0)
+    (rows * ONE_VALUE.powi(equal as i32) * share).max(1.0)
 }
 
 /// Rows that one lookup finds in an index that has been chosen already: each key column is taken to tell apart as much
 /// as the others, so that most of a long key finds few rows.
-pub fn lookup_rows(index: &Index, equal: usize) -> f64 {
+pub fn lookup_rows(rows: f64, index: &Index, equal: usize) -> f64 {
     let columns = index.columns.len() + usize::from(!index.unique);
     let left = columns.saturating_sub(equal) as f64 / columns.max(1) as f64;
-    index_rows(index, equal, 0).min(TABLE_ROWS.powf(left))
+    index_rows(rows, index, equal, 0).min(rows.powf(left))
 }
-
-/// Values that an array is taken to have whose length is not known.
-pub const ARRAY_VALUES: f64 = 10.0;
 
 /// Rows of a list of values, if one has `one` of them. Where several rows may have a value, lists are taken to be short
 /// against all values that there are, however long they look beside a guess.
 pub fn list_rows(one: f64, values: f64) -> f64 {
     if one <= 1.0 || values < 1.0 { one * values } else { one * (2.0 - 1.0 / values) }
-}
-
-/// Cost of sorting so many rows.
-pub fn sort(rows: f64) -> f64 {
-    rows * (rows.max(2.0)).log2() * 0.1
 }
 
 /// Conditions in the order in which PostgreSQL looks at them: `a / b > 1 AND b <> 0` divides by no zero in either order.

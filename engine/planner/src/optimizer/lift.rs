@@ -3,7 +3,7 @@
 //! ```text
 //!  depends on nothing outside      run once before everything: InitPlan, read by Expr::Init
 //!  x = ANY (subquery)              Apply; run once if it depends on nothing outside
-//!  depends on the row              Apply: run for each row, which it sees as Expr::Outer
+//!  depends on the row              Apply: run for each row, which it sees as Expr::Outer; or a join (`decorrelate`)
 //! ```
 //! The conditions under which CASE, COALESCE, AND and OR reach a subquery are its guard. An Apply runs only for rows that pass
 //! it. An init plan obeys the part of the guard that reads no row; an error of its data is raised where its value is read.
@@ -167,19 +167,28 @@ impl Planner {
             if per_row {
                 return Err(Error::unsupported("a correlated subquery is not supported here", "Join instead."));
             }
-            let node = self.apart_from_outer(|planner| planner.query(query, limit))?.node;
+            let mut node = self.apart_from_outer(|planner| planner.query(query, limit))?.node;
+            self.compute_once(&mut node);
             self.init.push(InitPlan { kind, node: gated(node, guard), ty: ty.clone() });
             return Ok(Expr::Init { index: self.init.len() - 1, ty });
         };
-        let subquery = if correlated {
-            self.outer.push(built.layout.clone());
-            let subquery = self.query(query, limit);
-            self.outer.pop();
+        let pass = if correlated { self.one_pass(&kind, &query, built) } else { None };
+        let (subquery, rules) = self.on_trial(|planner| {
+            if !correlated {
+                return planner.apart_from_outer(|planner| planner.query(query, limit));
+            }
+            planner.outer.push(built.layout.clone());
+            let subquery = planner.query(query, limit);
+            planner.outer.pop();
             subquery
-        } else {
-            self.apart_from_outer(|planner| planner.query(query, limit))
-        };
-        let subquery = Box::new(subquery?.node);
+        })?;
+        if let Some(pass) = pass
+            && let Some(value) = self.join_pass(pass, &subquery.node, built)?
+        {
+            return Ok(value);
+        }
+        self.fired = self.fired.union(rules);
+        let subquery = Box::new(subquery.node);
         let guard = (!guard.is_empty()).then(|| self.slots(Expr::and(guard.to_vec()), &built.layout)).transpose()?;
         let id = self.new_col();
         append(built, id, ty.clone(), |input| NodeKind::Apply { input, subquery, kind, correlated, guard });

@@ -1,15 +1,21 @@
 //! LIMIT, OFFSET and FETCH: how many rows those below need to give.
 //!
+//! OFFSET over a secondary index skips its entries, and fetches only the rows that come out.
+//!
 //! A limit without numbers is a fence: the rows below are made as if they were asked for alone.
 
-use super::access::{self, Order};
-use super::build::{Built, Planner, Want};
+use super::access;
+use super::build::{Built, Planner, Want, nothing};
 use super::scan::locking_scan;
+use crate::plan::choices::Rule;
 use crate::plan::logical::Rel;
-use crate::plan::{Expr, Node, NodeKind, Operator, SortKey};
+use crate::plan::{Expr, IndexSpan, JoinKind, Node, NodeKind, Operator, Scan, SortKey};
 use quorate_function::syntax;
 use quorate_types::error::Result;
-use quorate_types::{Type, Value};
+use quorate_types::{Type, Value, row};
+
+/// A smaller OFFSET fetches the rows that it drops, and saves an operator.
+const LONG_OFFSET: f64 = 32.0;
 
 impl Planner {
     pub(super) fn limit(
@@ -29,10 +35,20 @@ impl Planner {
             false => most(&limit, &offset).filter(|_| ties.is_empty()),
         };
         // Which rows are the first is up to the input, whatever order is wanted of them above.
-        let below = Want { columns: want.columns.clone(), order: Order::new(), limit: most };
+        let wanted = limit.as_ref().map(|limit| self.estimator.limit_rows(limit));
+        let dropped = offset.as_ref().map_or(0.0, |offset| self.estimator.count(offset).unwrap_or(LONG_OFFSET));
+        let fetches_late = dropped >= LONG_OFFSET && ties.is_empty() && self.allows(Rule::LateFetch);
+        let (expected, skipped) = (wanted.map(|rows| rows + dropped), if fetches_late { dropped } else { 0.0 });
+        let below = Want { limit: most, expected, skipped, ..Want::columns(want.columns.clone()) };
         let below = below.and_exprs(conjuncts.iter().chain(ties.iter().map(|key| &key.expr)));
         let mut built = self.build(input, Vec::new(), &below)?;
         if is_fence {
+            self.estimator.hide_values(&built.layout);
+            return self.filter(built, conjuncts);
+        }
+        let rows = wanted.map_or(built.node.rows, |wanted| wanted.min(built.node.rows));
+        if fetches_late && fetch_late(&mut built.node, &limit, &offset, rows).is_some() {
+            self.fire(Rule::LateFetch);
             return self.filter(built, conjuncts);
         }
         let mut slotted = Vec::with_capacity(ties.len());
@@ -53,30 +69,68 @@ impl Planner {
             return self.filter(built, conjuncts);
         }
         let types = built.node.types.clone();
-        let most = limit
-            .as_ref()
-            .and_then(Expr::as_literal)
-            .and_then(Value::as_i64)
-            .map_or(built.node.rows, |most| most as f64);
-        let rows = built.node.rows.min(most.max(1.0));
         let kind = NodeKind::Limit { input: Box::new(built.node), limit, offset, ties: slotted };
         let built = Built { node: Node { kind, types, rows }, layout: built.layout, order: built.order };
         self.filter(built, conjuncts)
     }
 }
 
+/// Puts LIMIT and OFFSET between the index that `node` reads and the fetch of its rows, if there is nothing but projections.
+fn fetch_late(node: &mut Node, limit: &Option<Expr>, offset: &Option<Expr>, rows: f64) -> Option<()> {
+    let scan = match &mut node.kind {
+        NodeKind::Project { input, exprs } if !exprs.iter().any(Expr::is_volatile) => {
+            fetch_late(input, limit, offset, rows)?;
+            node.rows = rows;
+            return Some(());
+        }
+        NodeKind::Scan(scan) if scan.fetch && scan.filter.is_none() && scan.lock.is_none() => Scan::clone(scan),
+        _ => return None,
+    };
+    let table = &scan.table;
+    let places = table.key_places(&table.primary);
+    let key_types: Vec<Type> = places.iter().map(|place| table.columns[*place].ty.clone()).collect();
+    let index = table.index(scan.index).filter(|index| index.id != table.primary.id)?;
+    if !index.is_decodable() || !key_types.iter().all(row::is_exact_in_key) {
+        return None;
+    }
+    let slots = |types: &[Type], first: usize| -> Vec<Expr> {
+        types.iter().enumerate().map(|(at, ty)| Expr::column(first + at, ty.clone())).collect()
+    };
+    let Node { types, rows: entries, .. } = std::mem::replace(node, nothing());
+    let keys = NodeKind::Scan(Box::new(Scan { columns: places, fetch: false, ..scan.clone() }));
+    let input = Box::new(Node { kind: keys, types: key_types.clone(), rows: entries });
+    let kind = NodeKind::Limit { input, limit: limit.clone(), offset: offset.clone(), ties: Vec::new() };
+    let left = Box::new(Node { kind, types: key_types.clone(), rows });
+    let by_key = Scan {
+        index: table.primary.id,
+        spans: vec![IndexSpan { equal: slots(&key_types, 0), ..IndexSpan::default() }],
+        reverse: false,
+        ordered: false,
+        limit: None,
+        fetch: false,
+        cost: scan.cost / entries,
+        ..scan.clone()
+    };
+    let kind = NodeKind::LookupJoin { left, scan: Box::new(by_key), kind: JoinKind::Inner, filter: None };
+    let input = Box::new(Node { kind, types: [key_types.as_slice(), types.as_slice()].concat(), rows });
+    *node = Node { kind: NodeKind::Project { input, exprs: slots(&types, key_types.len()) }, types, rows };
+    Some(())
+}
+
 /// Only the rows that are wanted, if these are the first: what comes next must not be done for others.
-pub(super) fn first_rows(mut built: Built, want: &Want) -> Built {
+pub(super) fn first_rows(mut built: Built, want: &Want, rows: Option<f64>) -> Built {
     let is_first = want.order.is_empty() || access::satisfied(&built.order, &want.order);
+    let rows = rows.filter(|_| is_first).map_or(built.node.rows, |rows| rows.min(built.node.rows));
     let is_cut = matches!(&built.node.kind, NodeKind::Sort { limit: Some(_), .. } | NodeKind::Limit { .. })
         || matches!(&built.node.kind, NodeKind::Scan(scan) if scan.is_point);
     // Which rows a scan that locks gives is known only above it.
     let (Some(limit), true) = (&want.limit, is_first && !is_cut && locking_scan(&mut built.node, Vec::new()).is_none())
     else {
+        built.node.rows = rows;
         return built;
     };
     let Built { node, layout, order } = built;
-    let (types, rows) = (node.types.clone(), node.rows);
+    let types = node.types.clone();
     let kind = NodeKind::Limit { input: Box::new(node), limit: Some(limit.clone()), offset: None, ties: Vec::new() };
     Built { node: Node { kind, types, rows }, layout, order }
 }

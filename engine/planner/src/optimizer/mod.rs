@@ -1,23 +1,26 @@
 //! From bound statements to plans.
 //!
 //! ```text
-//!  Query ─► rewrite   (fold) what NULL, TRUE and FALSE settle; WITH queries used once go inline; EXISTS and IN become semi joins; outer joins become inner
-//!                     (derive) conditions that follow from OR
+//!  Query ─► rewrite   WITH queries used once go inline; EXISTS and IN become semi joins; outer joins become inner
+//!             fold         what NULL, TRUE and FALSE settle
+//!             derive       conditions that follow from OR             dates      dates against timestamps
 //!        ─► build     conditions go down to where their columns are; each relation becomes operators
-//!             access    tables: which index, which spans of it, in which order
-//!             computed  partial indexes, and those on expressions
-//!             join      inner joins: which order, lookup or hash or loop
-//!             lift      subqueries: init plans and Apply
-//!             partition partitioned tables; prune: which partitions can hold a row
-//!             recursion WITH RECURSIVE
-//!             probe     what an Apply reads again and again
-//!             limit     how many rows are needed at all
+//!             scan         tables                                     access     which index, which spans, in which order
+//!             keyset       ranges of one index for OR and rows        union      an index for each alternative of an OR
+//!             computed     partial indexes, and those on expressions  skip       jumps from group to group
+//!             join/        which order; lookup, hash or loop          limit      how many rows are needed at all
+//!             lift         subqueries: init plans and Apply           probe      what an Apply reads again and again
+//!             decorrelate  subqueries in one pass                     recursion  WITH RECURSIVE
+//!             aggregate    groups (extremes: MIN and MAX)             set        DISTINCT, UNION and their like
+//!             partition    partitioned tables                         prune      which partitions can hold a row
+//!        ─► constants expressions that read no row are computed once
 //!        ─► Node      columns become slots, unused ones are gone
 //! ```
-//! [`Options`] turn this off: plans then follow the text, which tells a wrong or slow plan from a wrong query.
+//! `estimate` tells rows from statistics, and `cost` time from rows. A table without statistics counts as `cost::TABLE_ROWS`
+//! rows, of which each key column that is fixed leaves a tenth: point access and long prefixes of keys win then.
 //!
-//! Costs are rows read, guessed from the shape of keys: a table counts as `cost::TABLE_ROWS` rows, and each key column
-//! that is fixed leaves a tenth of them. Point access and long prefixes of keys win; that is what OLTP needs.
+//! Each step that is not needed for a right answer is a [`Rule`](crate::plan::choices::Rule): it asks `Planner::allows`, and
+//! tells `Planner::fire`. [`Options`] turn one or all of them off, which tells a wrong or slow plan from a wrong query.
 //!
 //! Invariant: a plan gives the same rows as the tree it came from; only the order of rows that is not asked for and
 //! the time when an error is met may differ.
@@ -26,11 +29,16 @@ mod access;
 mod aggregate;
 mod build;
 mod computed;
+mod constants;
 mod cost;
+mod dates;
+mod decorrelate;
 mod derive;
+mod estimate;
 mod extremes;
 mod fold;
 mod join;
+mod keyset;
 mod lift;
 mod limit;
 mod partition;
@@ -40,13 +48,18 @@ mod prune;
 mod recursion;
 mod rewrite;
 mod scan;
+mod set;
+mod skip;
+mod union;
 mod virtual_scan;
 mod window;
 
 use crate::plan::bound::{Bound, BoundStatement};
-use crate::plan::logical::Query;
+use crate::plan::choices::RuleSet;
+use crate::plan::logical::{Query, Rel};
 use crate::plan::rules::{ViewCondition, WriteRules};
 use crate::plan::{CopyFrom, CopyTo, Ddl, Node, Plan, PlanBody};
+use crate::statistics::Knowledge;
 use build::Planner;
 use quorate_types::error::Result;
 use quorate_types::stack::Room;
@@ -59,11 +72,17 @@ pub struct Options {
     pub optimizer: bool,
     /// `enable_hashjoin`: off, rows are joined by looking them up or by trying all pairs.
     pub hash_joins: bool,
+    /// `optimizer_rules_off`
+    pub rules_off: RuleSet,
+    /// `optimizer_seed`: unless it is 0, statistics are drawn from it.
+    pub seed: u32,
+    /// The statement is part of a serializable transaction that may write, so a scan can abort where keys would not.
+    pub may_write: bool,
 }
 
 impl Default for Options {
     fn default() -> Options {
-        Options { optimizer: true, hash_joins: true }
+        Options { optimizer: true, hash_joins: true, rules_off: RuleSet::default(), seed: 0, may_write: false }
     }
 }
 
@@ -71,18 +90,32 @@ pub(crate) fn optimize(
     statement: BoundStatement,
     options: Options,
     values: &[quorate_types::Value],
+    knowledge: &Knowledge,
     room: Room,
 ) -> Result<Plan> {
     let BoundStatement { bound, ctes, columns, parameters, tag, notices, next_col, needs, indexes, splits, room: _ } =
         statement;
-    let mut planner = Planner::new(next_col, ctes, options);
+    let mut tables = Vec::new();
+    let mut add_tables = |query: &Query| {
+        query.rel.walk(&mut |rel| {
+            if let Rel::Table { table, .. } = rel {
+                tables.push(table.clone());
+            }
+        });
+    };
+    bound.queries(&mut add_tables);
+    ctes.iter().for_each(add_tables);
+    let writes = !matches!(bound, Bound::Query(_) | Bound::CopyTo(..) | Bound::Ddl(..));
+    let mut planner = Planner::new(next_col, ctes, Options { may_write: options.may_write || writes, ..options });
+    planner.estimator = estimate::Estimator::new(knowledge.clone(), options, &tables);
     planner.indexes = computed::Indexes::new(indexes, values);
     planner.splits = splits;
     planner.count_uses(&bound);
     let body = planner.body(bound, room)?;
     let wants_values = planner.indexes.wants_values;
+    let choices = std::sync::Arc::new(std::mem::take(&mut planner.estimator).into_choices(planner.fired));
     let (init, ctes) = planner.finish();
-    Ok(Plan { body, init, ctes, columns, parameters, tag, notices, room, needs, wants_values })
+    Ok(Plan { body, init, ctes, columns, parameters, tag, notices, room, needs, wants_values, choices })
 }
 
 impl Planner {
@@ -143,13 +176,13 @@ impl Planner {
     fn plan_check_options(&mut self, rules: &mut std::sync::Arc<WriteRules>) -> Result<()> {
         for place in 0..rules.check_options.len() {
             if let ViewCondition::Bound(query) = &rules.check_options[place].condition {
-                let planned = ViewCondition::Planned(self.plan(query.clone())?);
+                let planned = ViewCondition::Planned(self.plan_check(query.clone())?);
                 std::sync::Arc::make_mut(rules).check_options[place].condition = planned;
             }
         }
         for place in 0..rules.policies.len() {
             if let ViewCondition::Bound(query) = &rules.policies[place].condition {
-                let planned = ViewCondition::Planned(self.plan(query.clone())?);
+                let planned = ViewCondition::Planned(self.plan_check(query.clone())?);
                 std::sync::Arc::make_mut(rules).policies[place].condition = planned;
             }
         }
@@ -158,6 +191,13 @@ impl Planner {
 
     /// Plans a whole query: its columns in order, none more.
     fn plan(&mut self, query: Query) -> Result<Node> {
+        let mut node = self.plan_check(query)?;
+        self.compute_once(&mut node);
+        Ok(node)
+    }
+
+    /// The same without init plans for its constants: COPY runs none before it checks its rows.
+    fn plan_check(&mut self, query: Query) -> Result<Node> {
         let query = self.rewrite(query);
         self.query(query, None).map(|built| built.node)
     }

@@ -19,6 +19,7 @@ impl Planner {
         for (cte, bound) in read.into_iter().chain([(None, main)]).chain(unread.into_iter().rev()) {
             let plan = Plan {
                 wants_values: false,
+                choices: Arc::default(),
                 body: self.body(bound, room)?,
                 init: Vec::new(),
                 ctes: Vec::new(),

@@ -21,7 +21,7 @@ use crate::plan::{Expr, Node, NodeKind, Scan};
 use quorate_types::error::Result;
 use std::collections::BTreeSet;
 
-/// The share of rows that have the keys wanted.
+/// The share of rows that have the keys wanted, unless statistics tell.
 const FOUND: f64 = 0.001;
 
 impl Planner {
@@ -54,6 +54,8 @@ impl Planner {
             kept.push(conjunct);
         }
         path.used = used;
+        let inside = taken.iter().flat_map(columns_of).filter(|id| !outside.contains(id)).collect();
+        path.passing = (path.passing / self.estimator.share(&taken, &inside)).min(path.rows);
         (kept, taken)
     }
 
@@ -65,9 +67,13 @@ impl Planner {
         }
         let (inside, outside) = (built.layout.iter().copied().collect(), self.outside());
         let (mut keys, mut values, mut rest) = (Vec::new(), Vec::new(), Vec::new());
+        let mut found: Option<f64> = None;
         for conjunct in conjuncts {
             match equal_sides(&conjunct, &inside, &outside).filter(|_| !conjunct.is_volatile()) {
                 Some((key, value)) => {
+                    if self.estimator.is_measured(&key) {
+                        found = Some(found.unwrap_or(1.0) * self.estimator.share([&conjunct], &inside));
+                    }
                     keys.push(self.slots(key, &built.layout)?);
                     values.push(self.slots(value, &[])?);
                 }
@@ -76,7 +82,7 @@ impl Planner {
         }
         if !keys.is_empty() {
             let input = std::mem::replace(&mut built.node, nothing());
-            let (types, rows) = (input.types.clone(), (input.rows * FOUND).max(1.0));
+            let (types, rows) = (input.types.clone(), (input.rows * found.unwrap_or(FOUND)).max(1.0));
             built.node = Node { kind: NodeKind::Probe { input: Box::new(input), keys, values }, types, rows };
         }
         Ok(rest)

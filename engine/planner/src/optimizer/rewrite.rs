@@ -2,14 +2,17 @@
 //!
 //! * A WITH query that is used once becomes part of the query (unless rows are changed by calls in it).
 //! * A condition `EXISTS (...)` or `x IN (SELECT ...)` becomes a semi join, `NOT EXISTS` an anti join, when the
-//!   subquery's references to the outside are conditions of its own WHERE. `NOT IN` stays: NULLs make it different.
+//!   subquery's references to the outside are conditions of its own WHERE. So does `NOT IN`, if neither side has NULLs.
 //! * LEFT JOIN becomes INNER where a condition above fails for rows without partner.
 
 use super::build::Planner;
 use super::fold::{fold, fold_condition};
 use crate::plan::bound::Bound;
+use crate::plan::choices::Rule;
+use crate::plan::implication::keeps_values;
 use crate::plan::logical::{Col, ColId, Query, Rel, Subquery, SubqueryKind, columns_of};
 use crate::plan::{CompareOp, Expr, JoinKind, Operator};
+use quorate_types::Type;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Columns of a statement beyond which WITH queries are not copied: copies of copies grow exponentially.
@@ -49,7 +52,10 @@ impl Planner {
                 let mut predicate = self.rewritten_expr(predicate, uses);
                 fold_condition(&mut predicate);
                 return match self.options.optimizer {
-                    true => semi_joins(input, super::derive::with_derived(predicate)),
+                    true => {
+                        let predicate = self.with_derived(predicate);
+                        self.semi_joins(input, predicate)
+                    }
                     false => Rel::Filter { input: Box::new(input), predicate },
                 };
             }
@@ -91,6 +97,7 @@ impl Planner {
                 self.replace(right, uses);
                 self.replace_expr(on, uses);
                 fold_condition(on);
+                *on = self.with_derived(std::mem::replace(on, Expr::bool(true)));
             }
             Rel::SetOp { left, right, .. } | Rel::Recursive { start: left, step: right, .. } => {
                 self.replace(&mut left.rel, uses);
@@ -102,6 +109,47 @@ impl Planner {
             Rel::Filter { .. } | Rel::Table { .. } | Rel::Virtual { .. } | Rel::Cte { .. } | Rel::WorkTable { .. } => {}
         }
         rel
+    }
+
+    /// The condition in the forms that indexes and joins can serve.
+    fn with_derived(&mut self, mut condition: Expr) -> Expr {
+        if self.allows(Rule::DateBounds) && super::dates::compare_as_dates(&mut condition) {
+            self.fire(Rule::DateBounds);
+        }
+        if !self.allows(Rule::CommonTerms) {
+            return condition;
+        }
+        let (condition, derived) = super::derive::with_derived(condition);
+        if derived {
+            self.fire(Rule::CommonTerms);
+        }
+        condition
+    }
+
+    /// Makes joins of the conditions that are EXISTS or IN.
+    fn semi_joins(&mut self, input: Rel, predicate: Expr) -> Rel {
+        let mut rel = input;
+        let mut rest = Vec::new();
+        for conjunct in conjuncts_of(predicate) {
+            let (rule, joined) = match conjunct {
+                Expr::Subquery(subquery) if self.allows(Rule::NotIn) && is_plain_not_in(&subquery, &rel) => {
+                    (Rule::NotIn, as_anti_join(*subquery))
+                }
+                other if self.allows(Rule::SemiJoin) => (Rule::SemiJoin, as_semi_join(other)),
+                other => (Rule::SemiJoin, Err(other)),
+            };
+            match joined {
+                Ok((query, on, kind)) => {
+                    self.fire(rule);
+                    rel = Rel::Join { left: Box::new(rel), right: Box::new(query), kind, on, lateral: false };
+                }
+                Err(conjunct) => rest.push(conjunct),
+            }
+        }
+        match rest.is_empty() {
+            true => rel,
+            false => Rel::Filter { input: Box::new(rel), predicate: Expr::and(rest) },
+        }
     }
 
     fn replace(&mut self, rel: &mut Rel, uses: &[usize]) {
@@ -188,22 +236,47 @@ fn count_ctes(rel: &Rel, uses: &mut [usize]) {
     });
 }
 
-/// Makes joins of the conditions that are EXISTS or IN.
-fn semi_joins(input: Rel, predicate: Expr) -> Rel {
-    let mut rel = input;
-    let mut rest = Vec::new();
-    for conjunct in conjuncts_of(predicate) {
-        match as_semi_join(conjunct) {
-            Ok((query, on, kind)) => {
-                rel = Rel::Join { left: Box::new(rel), right: Box::new(query), kind, on, lateral: false };
-            }
-            Err(conjunct) => rest.push(conjunct),
+/// Whether it is NOT IN over the rows of `input`, with no NULL on either side.
+fn is_plain_not_in(subquery: &Subquery, input: &Rel) -> bool {
+    let SubqueryKind::Quantified { left, op: CompareOp::Ne, all: true } = &subquery.kind else { return false };
+    let Query { rel, columns } = &subquery.query;
+    left.iter().all(|value| is_never_null(value, input)) && columns.iter().all(|col| is_never_null(&col.expr(), rel))
+}
+
+/// Whether an expression is a column that has a value in every row of a relation, and no NULL inside that.
+fn is_never_null(expr: &Expr, rel: &Rel) -> bool {
+    let id = match expr {
+        Expr::Column { slot, .. } if !matches!(expr.ty(), Type::Record | Type::Row(_)) => *slot,
+        Expr::Cast { input, to, .. } => return keeps_values(input.ty(), to) && is_never_null(input, rel),
+        _ => return false,
+    };
+    match rel {
+        Rel::Table { table, columns, .. } => {
+            columns.iter().zip(&table.columns).any(|(col, column)| col.id == id && !column.nullable)
         }
+        Rel::Filter { input, predicate } => {
+            let conjuncts =
+                if let Expr::And(parts) = predicate { parts.as_slice() } else { std::slice::from_ref(predicate) };
+            conjuncts.iter().any(|conjunct| rejects_null(conjunct, &BTreeSet::from([id]))) || is_never_null(expr, input)
+        }
+        Rel::Extend { input, columns } => is_never_null(
+            columns.iter().find(|(col, _)| col.id == id).map_or(expr, |(_, definition)| definition),
+            input,
+        ),
+        Rel::Sort { input, .. } | Rel::Limit { input, .. } | Rel::Distinct { input, .. } => is_never_null(expr, input),
+        Rel::Join { left, right, kind, .. } => {
+            !matches!(kind, JoinKind::Right | JoinKind::Full) && is_never_null(expr, left)
+                || matches!(kind, JoinKind::Inner | JoinKind::Right) && is_never_null(expr, right)
+        }
+        _ => false,
     }
-    match rest.is_empty() {
-        true => rel,
-        false => Rel::Filter { input: Box::new(rel), predicate: Expr::and(rest) },
-    }
+}
+
+fn as_anti_join(Subquery { kind, query, ty }: Subquery) -> Result<SemiJoin, Expr> {
+    let left: &[Expr] = if let SubqueryKind::Quantified { left, .. } = &kind { left } else { &[] };
+    let pairs = left.iter().zip(&query.columns);
+    let equal = pairs.map(|(left, right)| Expr::compare(CompareOp::Eq, left.clone(), right.expr())).collect();
+    join_of(query, equal, JoinKind::Anti).map_err(|query| restore(kind, query, ty))
 }
 
 type SemiJoin = (Rel, Expr, JoinKind);
@@ -238,7 +311,7 @@ fn as_semi_join(conjunct: Expr) -> Result<SemiJoin, Expr> {
     }
 }
 
-fn restore(kind: SubqueryKind, query: Query, ty: quorate_types::Type) -> Expr {
+fn restore(kind: SubqueryKind, query: Query, ty: Type) -> Expr {
     Expr::Subquery(Box::new(Subquery { kind, query, ty }))
 }
 

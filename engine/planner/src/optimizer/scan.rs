@@ -1,24 +1,33 @@
 //! Scans of tables: the chosen path with its spans and filter as a node.
 
-use super::access::{self, Path, Wish};
+use super::access::{self, Order, Path, Wish};
 use super::build::{Built, Planner, Want, has_subquery, put_in};
 use super::cost;
 use crate::catalog::Table;
+use crate::plan::choices::Rule;
 use crate::plan::logical::{Col, ColId, columns_of};
 use crate::plan::{Bound, Expr, IndexSpan, JoinKind, Lock, Node, NodeKind, Scan, SortKey};
 use quorate_txn::LockWait;
-use quorate_types::Value;
 use quorate_types::error::Result;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// A table with what the query says of it.
+#[derive(Clone)]
 pub(super) struct TableSource {
     pub(super) table: Arc<Table>,
     pub(super) columns: Vec<Col>,
     pub(super) alias: String,
     pub(super) lock: Option<Lock>,
     pub(super) computed: super::computed::Computed,
+    pub(super) profile: super::estimate::Profile,
+}
+
+impl TableSource {
+    /// The ids of its columns.
+    pub(super) fn ids(&self) -> BTreeSet<ColId> {
+        self.columns.iter().map(|col| col.id).collect()
+    }
 }
 
 /// A table, the conditions on it, and the path that was chosen for them.
@@ -34,28 +43,25 @@ impl Planner {
             return self.partitions(source, conjuncts, want);
         }
         let conjuncts = self.lift_constants(conjuncts)?;
-        let TableSource { table, columns, computed, .. } = &source;
+        let TableSource { table, columns, .. } = &source;
         let holds = |conjunct: &Expr| !is_known_not_null(conjunct, table, columns);
         // A scan filters whole pages, but a call with effects must not reach the rows behind a limit.
         let is_later = |conjunct: &Expr| has_subquery(conjunct) || want.limit.is_some() && conjunct.is_volatile();
         let (later, own): (Vec<Expr>, Vec<Expr>) = conjuncts.into_iter().filter(holds).partition(is_later);
         let needed = Want::columns(want.columns.clone()).and_exprs(&later).columns;
-        let local = columns.iter().map(|col| col.id).collect();
+        let local = source.ids();
         // What reads no row is looked at once, before the first: `WHERE 1 = 0` reads nothing.
         let (mut own, once): (Vec<Expr>, Vec<Expr>) =
             own.into_iter().partition(|conjunct| !columns_of(conjunct).is_disjoint(&local) || conjunct.is_volatile());
-        // A lock is taken on the row itself.
-        let mut path = access::choose(&Wish {
-            table,
-            columns,
-            computed,
-            conjuncts: &own,
-            local: &local,
-            needed: &needed,
-            order: &want.order,
-            first: want.limit.as_ref().map(|limit| wanted_rows(limit) / cost::FILTERED.powi(later.len() as i32)),
-            equal_only: false,
-        });
+        let first = self.rows_read(want).map(|first| first / cost::FILTERED.powi(later.len() as i32));
+        let skipped = if later.is_empty() && source.lock.is_none() { want.skipped } else { 0.0 };
+        let mut path =
+            access::choose(&Wish { first, skipped, ..self.wish(&source, &own, &local, &needed, &want.order) });
+        let below = Want { order: want.order.clone(), expected: first, ..Want::columns(needed) };
+        if let Some(built) = self.index_union(&source, &own, &path, &below)? {
+            let built = self.filter_for(built, later, want)?;
+            return self.filter(built, once);
+        }
         // For one row, the scan does it by the way.
         let once = if path.is_point {
             own.extend(once);
@@ -68,8 +74,36 @@ impl Planner {
         let needed = Want::columns(want.columns.clone()).and_exprs(&apart).columns;
         let limit = if apart.is_empty() { want.limit.clone() } else { None };
         let built = self.scan(TableAccess { source, path, conjuncts: own }, &needed, limit, want, &[])?;
-        let built = self.filter(built, apart)?;
+        let built = self.filter_for(built, apart, want)?;
         self.filter(built, once)
+    }
+
+    /// The wish for all rows of a table that satisfy the conjuncts.
+    pub(super) fn wish<'a>(
+        &'a self,
+        source: &'a TableSource,
+        conjuncts: &'a [Expr],
+        local: &'a BTreeSet<ColId>,
+        needed: &'a BTreeSet<ColId>,
+        order: &'a Order,
+    ) -> Wish<'a> {
+        Wish {
+            table: &source.table,
+            columns: &source.columns,
+            computed: &source.computed,
+            conjuncts,
+            local,
+            needed,
+            order,
+            first: None,
+            equal_only: false,
+            skipped: 0.0,
+            profile: &source.profile,
+            estimator: &self.estimator,
+            rules_off: self.options.rules_off,
+            keeps_keys: self.options.may_write || source.lock.is_some(),
+            passing: None,
+        }
     }
 
     /// A scan that yields the `needed` columns and those of its own filter; expressions of spans read the row `known` (of a lookup join), or nothing.
@@ -81,7 +115,11 @@ impl Planner {
         want: &Want,
         known: &[ColId],
     ) -> Result<Built> {
-        let TableAccess { source: TableSource { table, columns, alias, lock, computed }, path, conjuncts } = access;
+        let TableAccess { source, path, conjuncts } = access;
+        let TableSource { table, columns, alias, lock, computed, profile } = source;
+        if path.is_keyset {
+            self.fire(Rule::Keyset);
+        }
         self.indexes.wants_values |= !path.is_point && computed.wants_values(&table, &columns, &conjuncts);
         let is_secondary = path.index != table.primary.id;
         // SKIP LOCKED depends on no index entry: the row that it locks may be newer than the entry that led there.
@@ -106,8 +144,7 @@ impl Planner {
         }
         let ordered = !want.order.is_empty() && access::satisfied(&path.order, &want.order);
         let limit = limit.filter(|_| want.order.is_empty() || ordered);
-        let share = if filter.is_empty() { 1.0 } else { cost::FILTERED };
-        let rows = (path.rows * share).max(1.0);
+        let rows = path.passing.max(1.0);
         let types = places.iter().map(|place| columns[*place].ty.clone()).collect();
         let shown = (alias != table.name).then_some(alias);
         let scan = Scan {
@@ -124,6 +161,9 @@ impl Planner {
             lock,
             is_point: path.is_point,
             alias: shown,
+            skip: None,
+            cost: path.whole,
+            table_rows: profile.statistics.map(|_| profile.rows),
             table,
         };
         Ok(Built { node: Node { kind: NodeKind::Scan(Box::new(scan)), types, rows }, layout, order: path.order })
@@ -136,11 +176,6 @@ impl Planner {
             Bound::Exclusive(expr) => Bound::Exclusive(self.slots(expr, known)?),
         })
     }
-}
-
-/// The rows that a LIMIT asks for.
-fn wanted_rows(limit: &Expr) -> f64 {
-    limit.as_literal().and_then(Value::as_i64).map_or(cost::WANTED, |rows| rows.max(1) as f64)
 }
 
 /// `x IS NOT NULL` of a column that is declared so.

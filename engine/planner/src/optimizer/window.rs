@@ -1,10 +1,17 @@
 //! Window functions. A condition on the partition's columns holds for whole partitions and goes below; all others stay above.
+//!
+//! `row_number() <= n` stays above as well, but the rows below need only be the first n of each partition.
 
 use super::build::{Built, Planner, Want, has_subquery};
+use super::limit::first_rows;
+use crate::plan::choices::Rule;
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
-use crate::plan::{Expr, Node, NodeKind, Window};
-use quorate_types::Type;
+use crate::plan::window::WindowFunction;
+use crate::plan::{CompareOp, Expr, Node, NodeKind, Window};
+use crate::statistics::is_harmless;
+use quorate_function::syntax;
 use quorate_types::error::Result;
+use quorate_types::{Type, Value};
 use std::collections::BTreeSet;
 
 impl Planner {
@@ -24,7 +31,14 @@ impl Planner {
         let calls = columns.into_iter().zip(std::mem::take(&mut window.calls));
         let (columns, calls): (Vec<Col>, Vec<_>) = calls.filter(|(col, _)| used.columns.contains(&col.id)).unzip();
         window.calls = calls;
-        let Built { node, mut layout, order } = self.build(input, down, &used.and_exprs(window.exprs()))?;
+        let only_counts = window.calls.iter().all(|call| call.function == WindowFunction::RowNumber);
+        let most = here.iter().find_map(|conjunct| most_rows(conjunct, &columns));
+        let below = used.and_exprs(window.exprs());
+        let Built { node, mut layout, order } = match most.filter(|_| only_counts && self.allows(Rule::RowNumberLimit))
+        {
+            Some(most) => self.first_of_partitions(input, down, &window.partition, most, below)?,
+            None => self.build(input, down, &below)?,
+        };
         if columns.is_empty() {
             return self.filter(Built { node, layout, order }, here);
         }
@@ -37,6 +51,43 @@ impl Planner {
         let node = Node { kind: NodeKind::Window { input: Box::new(node), window }, types, rows };
         self.filter(Built { node, layout, order }, here)
     }
+
+    /// The rows of `input`, of which those behind the first `most` of a partition may be missing.
+    fn first_of_partitions(
+        &mut self,
+        input: Rel,
+        conjuncts: Vec<Expr>,
+        partition: &[Expr],
+        most: Expr,
+        want: Want,
+    ) -> Result<Built> {
+        let rows = self.estimator.limit_rows(&most);
+        if partition.is_empty() {
+            self.fire(Rule::RowNumberLimit);
+            let want = Want { limit: Some(most), ..want };
+            return Ok(first_rows(self.build(input, conjuncts, &want)?, &want, Some(rows)));
+        }
+        let expected = self.skipping(&input, &conjuncts, partition, rows).and_then(|skipping| skipping.expected);
+        let mut built = self.build(input, conjuncts, &Want { expected, ..want })?;
+        if expected.is_some() && self.skip(&mut built, partition, Some(most)) {
+            self.fire(Rule::RowNumberLimit);
+        }
+        Ok(built)
+    }
+}
+
+/// The greatest row number that a condition lets one of the `numbers` have, as a limit.
+fn most_rows(conjunct: &Expr, numbers: &[Col]) -> Option<Expr> {
+    let Expr::Compare { op, left, right } = conjunct else { return None };
+    let (_, _, most) = [(*op, left, right), (op.flip(), right, left)].into_iter().find(|(op, number, most)| {
+        matches!(op, CompareOp::Eq | CompareOp::Lt | CompareOp::Le)
+            && numbers.iter().any(|col| col.expr() == ***number)
+            && most.ty().is_integer()
+            && columns_of(most).is_empty()
+            && is_harmless(most)
+    })?;
+    let args = vec![Expr::clone(most), Expr::literal(Value::Int8(0), Type::Int8)];
+    Some(Expr::Call { function: &syntax::GREATEST, args, ty: Type::Int8 })
 }
 
 /// Whether equal values are the same value. A condition can tell `1.0` from `1.00`, which share a partition.

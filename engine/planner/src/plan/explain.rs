@@ -56,6 +56,10 @@ pub fn explain_run(
             Actual { times: actual.times.filter(|_| !options.no_timing), ..actual }
         });
     }
+    let rules = plan.choices.rules.names();
+    let rules = (!rules.is_empty() && !options.no_costs).then(|| ("Rules", rules.join(", ")));
+    let measured: Vec<(&'static str, String)> = rules.into_iter().chain(measured.iter().cloned()).collect();
+    let measured = measured.as_slice();
     if options.json {
         // Subqueries that run before the plan are shown inside of it.
         let own = entries.iter().skip(1).take_while(|entry| entry.depth > 0).count();
@@ -110,13 +114,22 @@ fn entries(plan: &Plan, options: ExplainOptions) -> Vec<Entry> {
         PlanBody::ShowNodes => text.line(0, "Show Nodes"),
         PlanBody::Nothing => text.line(0, "Nothing"),
     }
+    let mut constants = Vec::new();
     for (number, init) in plan.init.iter().enumerate() {
+        if let Some(constant) = init.constant() {
+            constants.push((format!("(InitPlan {})", number + 1), show(constant, &Names::default(), &[])));
+            continue;
+        }
         text.line(0, format!("InitPlan {}", number + 1));
         text.node(&init.node, 1, &[]);
     }
     for (number, cte) in plan.ctes.iter().enumerate().filter(|(_, node)| !node.types.is_empty()) {
         text.line(0, format!("CTE {}", number + 1));
         text.node(cte, 1, &[]);
+    }
+    // A constant that is computed once is shown where it is read.
+    for shown in text.entries.iter_mut().flat_map(|entry| &mut entry.facts).flat_map(|(_, texts)| texts) {
+        constants.iter().for_each(|(name, constant)| *shown = shown.replace(name, constant));
     }
     text.entries
 }
@@ -288,7 +301,7 @@ impl Text {
             }
             _ => {}
         }
-        for input in inputs(&node.kind) {
+        for input in node.inputs() {
             match (&node.kind, &input.kind) {
                 (NodeKind::Aggregate { groups, aggregates, sets, .. }, NodeKind::Scan(scan)) if sets.is_empty() => {
                     self.scan(scan, Some((groups, aggregates)), input, depth + 1, outer);
@@ -336,6 +349,10 @@ impl Text {
         if !scan.sort.is_empty() {
             self.facts("Sort Key", sort_keys(&scan.sort, &Names::of_scan(scan), outer));
         }
+        if let Some(skip) = &scan.skip {
+            let (rows, columns) = (show(&skip.rows, &Names::default(), outer), skip.columns);
+            self.fact("Skip", format!("after {rows} with the same first {columns} of the key"));
+        }
         if let Some(limit) = &scan.limit {
             self.fact("Limit", show(limit, &Names::default(), outer));
         }
@@ -355,23 +372,6 @@ impl Text {
             let first = first.map_or_else(String::new, |first| format!(", {first} at first"));
             self.fact("Lock", format!("{mode}{wait}{first}"));
         }
-    }
-}
-
-fn inputs(kind: &NodeKind) -> Vec<&Node> {
-    match kind {
-        NodeKind::Filter { input, .. }
-        | NodeKind::Project { input, .. }
-        | NodeKind::ProjectSet { input, .. }
-        | NodeKind::Aggregate { input, .. }
-        | NodeKind::Window { input, .. }
-        | NodeKind::Sort { input, .. }
-        | NodeKind::Limit { input, .. }
-        | NodeKind::Distinct { input, .. }
-        | NodeKind::Probe { input, .. } => vec![input],
-        NodeKind::Append { inputs } => inputs.iter().collect(),
-        NodeKind::SetOp { left, right, .. } => vec![left, right],
-        _ => Vec::new(),
     }
 }
 

@@ -199,7 +199,12 @@ impl Scan {
     fn reads_spans_in_order(&self) -> bool {
         let is_primary = self.index == self.table.primary.id;
         let of_keys = is_primary && self.spans.iter().all(|span| span.equal.len() == self.table.primary.columns.len());
-        !self.is_point && !of_keys && !self.reverse && self.sort.is_empty() && (is_primary || !self.fetch)
+        self.skip.is_none()
+            && !self.is_point
+            && !of_keys
+            && !self.reverse
+            && self.sort.is_empty()
+            && (is_primary || !self.fetch)
     }
 
     /// Whether a scan with so many estimated `rows` may be long, and can be read in columns.

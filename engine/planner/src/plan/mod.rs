@@ -14,10 +14,11 @@
 //!
 //! Invariant: expressions in a plan contain no subqueries and no names; every cast is explicit.
 //! Invariant: a plan depends on the catalog version it was made for, the types of its parameters, and nothing else,
-//! so that it may be cached and shared by sessions.
+//! so that it may be cached and shared by sessions. Statistics and the values of parameters decide only how fast it is.
 
 pub mod actual;
 pub mod bound;
+pub mod choices;
 pub mod ddl;
 pub mod dml;
 mod domain;
@@ -36,6 +37,7 @@ pub mod rules;
 pub mod security;
 mod set_function;
 mod show;
+mod visit;
 mod volatility;
 pub mod walk;
 pub mod window;
@@ -61,7 +63,7 @@ use quorate_types::stack::Room;
 use std::sync::Arc;
 
 /// A statement, bound and planned.
-#[derive(Debug, quorate_derive::SendSync)]
+#[derive(Clone, Debug, quorate_derive::SendSync)]
 pub struct Plan {
     /// What to do.
     pub body: PlanBody,
@@ -83,6 +85,8 @@ pub struct Plan {
     pub needs: Needs,
     /// An index might serve it if the values of its parameters were known: each execution is worth a plan of its own.
     pub wants_values: bool,
+    /// The rules and statistics that it was made with.
+    pub choices: Arc<choices::Choices>,
 }
 
 impl Drop for Plan {
@@ -171,6 +175,14 @@ pub struct InitPlan {
     pub node: Node,
     /// The type of the value.
     pub ty: Type,
+}
+
+impl InitPlan {
+    /// Its expression, if it only computes a constant.
+    pub fn constant(&self) -> Option<&Expr> {
+        let NodeKind::Values { rows } = &self.node.kind else { return None };
+        rows.first()?.first().filter(|_| rows.len() == 1 && matches!(self.kind, ApplyKind::Scalar))
+    }
 }
 
 /// COPY ... FROM STDIN.

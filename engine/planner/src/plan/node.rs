@@ -318,6 +318,21 @@ pub struct Scan {
     pub is_point: bool,
     /// The alias, for EXPLAIN.
     pub alias: Option<String>,
+    /// Rows may be left out behind the first of each group. The operators above do not rely on that.
+    pub skip: Option<Skip>,
+    /// The estimated nanoseconds for all its rows; in a lookup join, for one key.
+    pub cost: f64,
+    /// The rows of the whole table, if it has statistics.
+    pub table_rows: Option<f64>,
+}
+
+/// The rows that a skip scan needs of each group.
+#[derive(Clone, Debug)]
+pub struct Skip {
+    /// A group has the same values in so many first columns of the index.
+    pub columns: usize,
+    /// How many of its first rows count; a bigint.
+    pub rows: Expr,
 }
 
 impl Scan {

@@ -51,7 +51,7 @@ fn without_the_optimizer_a_plan_follows_the_text() {
     let shown = ExplainOptions { no_costs: true, ..ExplainOptions::default() };
     let explained = |optimizer, hash_joins| {
         let sql = "SELECT i_name FROM item JOIN stock ON s_i_id = i_id WHERE s_w_id = 1 AND i_id = 7";
-        explain(&world.plan_with(sql, &[], Options { optimizer, hash_joins }).unwrap(), shown)
+        explain(&world.plan_with(sql, &[], Options { optimizer, hash_joins, ..Options::default() }).unwrap(), shown)
     };
     assert_eq!(explained(true, true)[1], "  ->  Lookup Join using stock_pkey on stock");
     let filtered = ["Project", "  ->  Filter", "        Filter: ((s_w_id = 1) AND (i_id = 7))"];

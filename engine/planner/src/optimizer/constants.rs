@@ -1,0 +1,54 @@
+//! Expressions that read no row, such as `$1 - interval '90 day'`, become init plans: an execution computes each once.
+//!
+//! An init plan raises an error of its data only where its value is read, as the expression would.
+
+use super::build::Planner;
+use crate::plan::choices::Rule;
+use crate::plan::{ApplyKind, Expr, InitPlan, Node, NodeKind};
+use crate::statistics::is_harmless;
+use quorate_function::{Body, syntax};
+
+/// Fewer rows compute their constants themselves.
+const MANY_ROWS: f64 = 64.0;
+/// Each init plan costs an execution a little, so a long list keeps its expressions.
+const MOST_INIT_PLANS: usize = 64;
+
+impl Planner {
+    /// Takes the constants out of a tree that is complete. Their init plans come before any that has the tree.
+    pub(super) fn compute_once(&mut self, node: &mut Node) {
+        if !self.allows(Rule::ConstantsOnce) {
+            return;
+        }
+        let sees_many = match &node.kind {
+            NodeKind::Scan(scan) => !scan.is_point && scan.cost > MANY_ROWS * 100.0,
+            _ => node.inputs().iter().any(|input| input.rows > MANY_ROWS),
+        };
+        if sees_many {
+            node.row_exprs_mut().into_iter().for_each(|expr| self.take_constants(expr));
+        }
+        node.inputs_mut().into_iter().for_each(|input| self.compute_once(input));
+    }
+
+    fn take_constants(&mut self, expr: &mut Expr) {
+        let is_work = match &*expr {
+            Expr::Cast { input, to, .. } => !(input.ty().is_integer() && to.is_integer()),
+            Expr::Call { function, .. } if !matches!(function.body(), Body::Pure(_)) => return,
+            Expr::Call { function, .. } => **function != syntax::VARIADIC,
+            Expr::Binary { .. } | Expr::Array { .. } => true,
+            // A branch that is not taken may hold any error.
+            Expr::Case { .. } | Expr::Coalesce { .. } => return,
+            _ => false,
+        };
+        // Names of objects are looked up in the catalog, whose errors do not wait until the value is read.
+        let is_bound = |part: &Expr| matches!(part, Expr::Column { .. } | Expr::Shared { .. }) || part.ty().is_oid();
+        if !is_work || self.init.len() >= MOST_INIT_PLANS || expr.any(&mut |part| is_bound(part)) || !is_harmless(expr)
+        {
+            return expr.children_mut(&mut |child| self.take_constants(child));
+        }
+        self.fire(Rule::ConstantsOnce);
+        let ty = expr.declared_ty().clone();
+        let value = std::mem::replace(expr, Expr::Init { index: self.init.len(), ty: ty.clone() });
+        let node = Node { kind: NodeKind::Values { rows: vec![vec![value]] }, types: vec![ty.clone()], rows: 1.0 };
+        self.init.push(InitPlan { kind: ApplyKind::Scalar, node, ty });
+    }
+}

@@ -1,0 +1,391 @@
+//! The join graph: relations as leaves, each with its cheapest access, and conditions as edges between sets of them.
+//!
+//! Invariant: an edge is applied by the one join that first has all its leaves. An edge that reads the right side of a LEFT join
+//! also names the leaves which that side needs, so that it sees the rows without partner.
+
+use super::{derived, shares};
+use crate::optimizer::access::{self, Order};
+use crate::optimizer::build::{Built, Planner, Want, has_subquery};
+use crate::optimizer::cost::{self, Cost};
+use crate::optimizer::rewrite::{conjuncts_of, rejects_null};
+use crate::optimizer::scan::TableSource;
+use crate::plan::choices::{Rule, RuleSet};
+use crate::plan::logical::{Col, ColId, Rel, columns_of};
+use crate::plan::{CompareOp, Expr, JoinKind, Node, NodeKind, SortKey};
+use quorate_types::error::Result;
+use quorate_types::interrupt;
+use std::collections::BTreeSet;
+
+/// Leaves of a graph, one bit for each.
+pub(super) type Set = u64;
+
+/// Runs that a subquery is taken to have while its own joins are chosen.
+const SUBQUERY_RUNS: f64 = 100.0;
+
+/// A relation as the text joins it.
+pub(super) struct Part {
+    pub input: Input,
+    /// Inner, or the kind of the join whose right side it is.
+    pub kind: JoinKind,
+    /// The condition of that join.
+    pub on: Vec<Expr>,
+}
+
+pub(super) enum Input {
+    Rel(Rel),
+    Built(Box<Built>),
+}
+
+/// A way to read a leaf by itself.
+pub(super) struct Access {
+    pub built: Built,
+    pub cost: Cost,
+    /// The rules that count as fired if it is used.
+    pub rules: RuleSet,
+}
+
+pub(super) struct Leaf {
+    pub kind: JoinKind,
+    /// The leaves that must be joined before it; none for an inner one.
+    pub needs: Set,
+    pub columns: BTreeSet<ColId>,
+    /// The conditions on it alone.
+    pub own: Vec<Expr>,
+    /// Set if it is a table whose rows can be looked up.
+    pub table: Option<TableSource>,
+    /// The cheapest way to all its rows.
+    pub plain: Option<Access>,
+    /// The cheapest way to its first rows in the wanted order, if that is another one.
+    pub ordered: Option<Access>,
+    pub rows: f64,
+    /// Unless it is inner: the rows that come out of its join for each row that goes in.
+    pub factor: f64,
+    /// Of a semi join on equalities: its keys and the number of their values, with which it can be joined like an inner leaf.
+    pub keys: Option<(Vec<Col>, f64)>,
+}
+
+pub(super) struct Edge {
+    pub condition: Expr,
+    pub leaves: Set,
+    /// The leaves of the two sides of an equality.
+    pub sides: Option<(Set, Set)>,
+    /// Equalities of one class say the same of two sets: a join applies one of them.
+    pub class: Option<u32>,
+    /// The leaf to whose LEFT, semi or anti join it belongs.
+    pub owner: Option<usize>,
+    /// The share of pairs that it leaves.
+    pub share: f64,
+}
+
+#[derive(Default)]
+pub(super) struct Graph {
+    pub leaves: Vec<Leaf>,
+    pub edges: Vec<Edge>,
+    /// The columns that the joins or those above them read.
+    pub needed: BTreeSet<ColId>,
+}
+
+/// The places of the leaves in a set.
+pub(super) fn members(set: Set) -> impl Iterator<Item = usize> {
+    let rest = std::iter::successors(Some(set), |rest| Some(rest & rest.wrapping_sub(1)));
+    rest.take_while(|rest| *rest != 0).map(|rest| rest.trailing_zeros() as usize)
+}
+
+/// The place of the only leaf in a set.
+pub(super) fn single(set: Set) -> Option<usize> {
+    set.is_power_of_two().then(|| set.trailing_zeros() as usize)
+}
+
+/// Whether a join can become part of a graph.
+pub(super) fn is_flat(rel: &Rel) -> bool {
+    match rel {
+        Rel::Join { kind, on, lateral: false, .. } => {
+            *kind == JoinKind::Inner || *kind != JoinKind::Full && !has_subquery(on)
+        }
+        Rel::Filter { input, .. } => is_flat(input),
+        _ => false,
+    }
+}
+
+/// The relations of the joins that stand together. Their filters and inner conditions are added to `conjuncts`.
+pub(super) fn flatten(rel: Rel, conjuncts: &mut Vec<Expr>) -> Vec<Part> {
+    let (mut parts, mut joins) = (Vec::new(), Set::BITS - 1);
+    add_parts(rel, &mut parts, conjuncts, &mut joins);
+    parts
+}
+
+/// Once `joins` are used up, the rest is one leaf, with a graph of its own.
+fn add_parts(rel: Rel, parts: &mut Vec<Part>, conjuncts: &mut Vec<Expr>, joins: &mut u32) {
+    let goes_on = *joins > 0 && is_flat(&rel);
+    match rel {
+        Rel::Filter { input, predicate } if goes_on => {
+            conjuncts.extend(conjuncts_of(predicate));
+            add_parts(*input, parts, conjuncts, joins);
+        }
+        Rel::Join { left, right, kind, on, .. } if goes_on => {
+            *joins -= 1;
+            let (left, right, kind) = match kind {
+                JoinKind::Right => (right, left, JoinKind::Left),
+                kind => (left, right, kind),
+            };
+            let drops_lonely_rows = || {
+                let nullable = right.visible();
+                conjuncts.iter().any(|conjunct| rejects_null(conjunct, &nullable))
+            };
+            if kind == JoinKind::Inner || kind == JoinKind::Left && drops_lonely_rows() {
+                conjuncts.extend(conjuncts_of(on));
+                add_parts(*left, parts, conjuncts, joins);
+                add_parts(*right, parts, conjuncts, joins);
+            } else {
+                add_parts(*left, parts, conjuncts, joins);
+                parts.push(Part { input: Input::Rel(*right), kind, on: conjuncts_of(on) });
+            }
+        }
+        other => parts.push(Part { input: Input::Rel(other), kind: JoinKind::Inner, on: Vec::new() }),
+    }
+}
+
+impl Graph {
+    /// The leaves that an expression reads.
+    pub(super) fn leaves_of(&self, expr: &Expr) -> Set {
+        let read = columns_of(expr);
+        let leaves = self.leaves.iter().enumerate().filter(|(_, leaf)| !leaf.columns.is_disjoint(&read));
+        leaves.fold(0, |set, (at, _)| set | (1 << at))
+    }
+
+    pub(super) fn edge(&self, condition: Expr, owner: Option<usize>) -> Edge {
+        let read = self.leaves_of(&condition) | owner.map_or(0, |owner| 1 << owner);
+        let leaves = members(read).fold(read, |set, at| set | self.leaves[at].needs);
+        let sides = match &condition {
+            Expr::Compare { op: CompareOp::Eq, left, right } if !condition.is_volatile() => {
+                Some((self.leaves_of(left), self.leaves_of(right)))
+            }
+            _ => None,
+        };
+        let sides = sides.filter(|(left, right)| *left != 0 && *right != 0 && left & right == 0);
+        Edge { condition, leaves, sides, class: None, owner, share: 1.0 }
+    }
+
+    /// The edges that the join of two sets applies, with their places.
+    pub(super) fn between(&self, left: Set, right: Set) -> impl Iterator<Item = (usize, &Edge)> {
+        let mut classes: u64 = 0;
+        self.edges.iter().enumerate().filter(move |(_, edge)| {
+            let is_due = edge.leaves & !(left | right) == 0 && edge.leaves & left != 0 && edge.leaves & right != 0;
+            let class: u64 = edge.class.filter(|_| is_due).map_or(0, |class| 1 << class);
+            let is_new = classes & class == 0;
+            classes |= class;
+            is_due && is_new
+        })
+    }
+
+    /// The leaf of a set if it is the right side of a LEFT, semi or anti join that is not joined yet.
+    pub(super) fn dependent(&self, set: Set) -> Option<&Leaf> {
+        single(set).map(|at| &self.leaves[at]).filter(|leaf| leaf.kind != JoinKind::Inner)
+    }
+
+    /// The rows of the join of two sets, which are given with their own rows.
+    pub(super) fn joined_rows(&self, left: (Set, f64), right: (Set, f64)) -> f64 {
+        let pairs = match (self.dependent(left.0), self.dependent(right.0)) {
+            (_, Some(leaf)) => left.1 * leaf.factor,
+            (Some(leaf), None) => right.1 * leaf.factor,
+            (None, None) => left.1 * right.1,
+        };
+        let filters = self.between(left.0, right.0).filter(|(_, edge)| edge.owner.is_none());
+        (pairs * filters.map(|(_, edge)| edge.share).product::<f64>()).clamp(1e-6, 1e30)
+    }
+
+    /// The rows of the whole join.
+    fn rows(&self) -> f64 {
+        let first: (Set, f64) = (1, self.leaves.first().map_or(1.0, |leaf| leaf.rows));
+        let add = |joined: (Set, f64), (at, leaf): (usize, &Leaf)| {
+            (joined.0 | (1 << at), self.joined_rows(joined, (1 << at, leaf.rows)))
+        };
+        self.leaves.iter().enumerate().skip(1).fold(first, add).1.max(1.0)
+    }
+
+    /// Adds the condition of a dependent leaf: its parts that read the leaf alone restrict it.
+    fn add_own_join(&mut self, at: usize, on: Vec<Expr>) {
+        let bit: Set = 1 << at;
+        let (own, on): (Vec<Expr>, Vec<Expr>) = on.into_iter().partition(|conjunct| self.leaves_of(conjunct) == bit);
+        let needs = on.iter().fold(0, |set, conjunct| set | self.leaves_of(conjunct)) & !bit;
+        // The first leaf is an inner one.
+        self.leaves[at].needs = if needs == 0 { 1 } else { needs };
+        self.leaves[at].own.extend(own);
+        for conjunct in on {
+            let edge = self.edge(conjunct, Some(at));
+            self.edges.push(edge);
+        }
+    }
+}
+
+impl Planner {
+    /// Joins relations under conditions that hold above all of them.
+    pub(super) fn join_parts(&mut self, parts: Vec<Part>, conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
+        let conjuncts = self.lift_constants(conjuncts)?;
+        let parts = self.without_unused(parts, &conjuncts, want);
+        let (mut graph, mut inputs, mut last) = (Graph::default(), Vec::with_capacity(parts.len()), Vec::new());
+        for (at, Part { input, kind, on }) in parts.into_iter().enumerate() {
+            let (leaf, input) = self.leaf(input, kind)?;
+            graph.leaves.push(leaf);
+            inputs.push(input);
+            if kind != JoinKind::Inner {
+                graph.add_own_join(at, on);
+            }
+        }
+        for conjunct in conjuncts {
+            interrupt::spend(graph.leaves.len())?;
+            let read = graph.leaves_of(&conjunct);
+            let is_last = read == 0 || has_subquery(&conjunct);
+            match single(read).filter(|at| graph.leaves[*at].kind == JoinKind::Inner) {
+                Some(at) if !is_last => graph.leaves[at].own.push(conjunct),
+                _ if is_last || conjunct.is_volatile() => last.push(conjunct),
+                _ => {
+                    let edge = graph.edge(conjunct, None);
+                    graph.edges.push(edge);
+                }
+            }
+        }
+        self.derive_conditions(&mut graph);
+        let read = graph.edges.iter().map(|edge| &edge.condition).chain(&last);
+        graph.needed = Want::columns(want.columns.clone()).and_exprs(read).columns;
+        // If each row of the first leaf gives a row of the result, its first rows are enough.
+        let keeps_rows = last.is_empty()
+            && graph.edges.iter().all(|edge| edge.owner.is_some())
+            && graph.leaves.iter().skip(1).all(|leaf| leaf.kind == JoinKind::Left);
+        let limit = want.limit.clone().filter(|_| keeps_rows && self.allows(Rule::OrderedJoin));
+        for (at, input) in inputs.into_iter().enumerate() {
+            self.read_leaf(&mut graph, at, input, want, &limit)?;
+        }
+        shares::estimate(&mut graph, &self.estimator);
+        let rows = graph.rows() * cost::FILTERED.powi(last.len().min(4) as i32);
+        let fraction = self.rows_read(want).map_or(1.0, |first| (first / rows).min(1.0));
+        self.read_in_order(&mut graph, want, fraction, limit)?;
+        let built = self.cheapest_join(&mut graph, want, fraction)?;
+        self.filter_for(built, last, want)
+    }
+
+    /// Leaves out the LEFT joins that neither add rows nor give a column that is read.
+    fn without_unused(&mut self, mut parts: Vec<Part>, conjuncts: &[Expr], want: &Want) -> Vec<Part> {
+        if !self.allows(Rule::UnusedJoin) || parts.iter().all(|part| part.kind != JoinKind::Left) {
+            return parts;
+        }
+        let mut read = Want::columns(want.columns.clone()).and_exprs(conjuncts);
+        for at in (0..parts.len()).rev() {
+            let Part { input, kind, on } = &parts[at];
+            match input {
+                Input::Rel(rel) if *kind == JoinKind::Left && derived::is_unused(rel, on, &read.columns) => {
+                    self.fire(Rule::UnusedJoin);
+                    parts.remove(at);
+                }
+                _ => read = read.and_exprs(on),
+            }
+        }
+        parts
+    }
+
+    /// A leaf without estimates, and its input unless that is a table.
+    fn leaf(&mut self, input: Input, kind: JoinKind) -> Result<(Leaf, Option<Input>)> {
+        let mut leaf = Leaf {
+            kind,
+            needs: 0,
+            columns: BTreeSet::new(),
+            own: Vec::new(),
+            table: None,
+            plain: None,
+            ordered: None,
+            rows: 1.0,
+            factor: 1.0,
+            keys: None,
+        };
+        let mut rel = match input {
+            Input::Rel(rel) => rel,
+            Input::Built(built) => {
+                leaf.columns = built.layout.iter().copied().collect();
+                return Ok((leaf, Some(Input::Built(built))));
+            }
+        };
+        leaf.columns = rel.visible();
+        while let Rel::Filter { input, predicate } = rel {
+            leaf.own.extend(conjuncts_of(predicate));
+            rel = *input;
+        }
+        leaf.own = self.lift_constants(std::mem::take(&mut leaf.own))?;
+        match rel {
+            Rel::Table { table, columns, alias, lock } if !leaf.own.iter().any(has_subquery) => {
+                leaf.table = Some(self.source(table, columns, alias, lock));
+                Ok((leaf, None))
+            }
+            other => Ok((leaf, Some(Input::Rel(other)))),
+        }
+    }
+
+    /// Plans the plain access of a leaf. Only a table can be planned twice, so any other leaf is asked for the order at once.
+    fn read_leaf(
+        &mut self,
+        graph: &mut Graph,
+        at: usize,
+        input: Option<Input>,
+        want: &Want,
+        limit: &Option<Expr>,
+    ) -> Result<()> {
+        let mut below = Want::columns(graph.needed.clone());
+        let leaf = &mut graph.leaves[at];
+        if input.is_some() && self.may_lead(leaf, &want.order) {
+            (below.order, below.limit) = (want.order.clone(), limit.clone());
+        }
+        let access = match (input, &leaf.table) {
+            (Some(Input::Built(built)), _) => self.access(|it| it.filter(*built, leaf.own.clone()))?,
+            (Some(Input::Rel(rel)), _) => self.access(|it| it.build(rel, leaf.own.clone(), &below))?,
+            (None, Some(source)) => self.access(|it| it.table(source.clone(), leaf.own.clone(), &below))?,
+            (None, None) => return Ok(()),
+        };
+        leaf.rows = access.built.node.rows.max(1.0);
+        leaf.plain = Some(access);
+        Ok(())
+    }
+
+    /// Whether the order of a leaf can become that of the join.
+    fn may_lead(&self, leaf: &Leaf, order: &Order) -> bool {
+        self.allows(Rule::OrderedJoin)
+            && leaf.kind == JoinKind::Inner
+            && order.iter().all(|(id, _)| leaf.columns.contains(id))
+    }
+
+    /// Plans the access of the leaf that can give the wanted order, of which a `fraction` is read.
+    fn read_in_order(&mut self, graph: &mut Graph, want: &Want, fraction: f64, limit: Option<Expr>) -> Result<()> {
+        if want.order.is_empty() && limit.is_none() {
+            return Ok(());
+        }
+        let Some(leaf) = graph.leaves.iter_mut().find(|leaf| self.may_lead(leaf, &want.order)) else { return Ok(()) };
+        let Some(source) = &leaf.table else { return Ok(()) };
+        let expected = (fraction < 1.0).then(|| (fraction * leaf.rows).max(1.0));
+        let below = Want { order: want.order.clone(), limit, expected, ..Want::columns(graph.needed.clone()) };
+        let access = self.access(|planner| {
+            let built = planner.table(source.clone(), leaf.own.clone(), &below)?;
+            // A scan that locks sorts by itself, so that it locks the first rows only.
+            let is_done = access::satisfied(&built.order, &below.order) || source.lock.is_some();
+            Ok(if is_done || fraction >= 1.0 { built } else { sorted(built, &below) })
+        })?;
+        leaf.ordered = Some(access).filter(|access| access::satisfied(&access.built.order, &want.order));
+        Ok(())
+    }
+
+    fn access(&mut self, plan: impl FnOnce(&mut Planner) -> Result<Built>) -> Result<Access> {
+        let (built, rules) = self.on_trial(plan)?;
+        let runs = if self.outer.is_empty() { 1.0 } else { SUBQUERY_RUNS };
+        Ok(Access { cost: cost::of(&built.node, runs), built, rules })
+    }
+}
+
+/// The rows in the wanted order, if they have its columns.
+fn sorted(built: Built, want: &Want) -> Built {
+    let key = |(id, descending): &(ColId, bool)| {
+        let slot = built.layout.iter().position(|known| known == id)?;
+        let expr = Expr::column(slot, built.node.types[slot].clone());
+        Some(SortKey { expr, descending: *descending, nulls_first: *descending })
+    };
+    let Some(keys) = want.order.iter().map(key).collect::<Option<Vec<SortKey>>>() else { return built };
+    let (types, rows) = (built.node.types.clone(), built.node.rows);
+    let kind = NodeKind::Sort { input: Box::new(built.node), keys, limit: want.limit.clone() };
+    Built { node: Node { kind, types, rows }, layout: built.layout, order: want.order.clone() }
+}

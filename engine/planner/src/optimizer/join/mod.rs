@@ -1,0 +1,202 @@
+//! Joins: order and method.
+//!
+//! ```text
+//!   pull_up.rs      computed columns of views move above the join, so that their tables take part
+//!   graph.rs        the relations that are joined together, and the conditions between them
+//!   derived.rs      conditions that follow from these: equalities, constants, the parts of an OR
+//!   shares.rs       the share of pairs that each condition leaves
+//!   pairs.rs        all pairs of connected sets of relations
+//!   search.rs       the cheapest tree over these pairs
+//!   operators.rs    that tree as lookups, hash joins and loops
+//! ```
+//! The right side of a LEFT, semi or anti join is one relation of the graph. It may be joined as soon as the relations that
+//! its condition reads are there. FULL and lateral joins keep their place.
+
+mod derived;
+mod graph;
+mod operators;
+mod pairs;
+mod pull_up;
+mod search;
+mod shares;
+
+use super::access::Order;
+use super::build::{Built, Planner, Want, has_subquery};
+use super::cost;
+use super::rewrite::{conjuncts_of, rejects_null};
+use crate::plan::choices::Rule;
+use crate::plan::logical::{ColId, Rel, columns_of};
+use crate::plan::{CompareOp, Expr, JoinKind};
+use graph::{Input, Part};
+use quorate_types::error::{Error, Result};
+use std::collections::BTreeSet;
+
+impl Planner {
+    pub(super) fn join(&mut self, rel: Rel, conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
+        let optimizes = self.options.optimizer;
+        match rel {
+            Rel::Join { left, right, kind: JoinKind::Right, on, lateral } => {
+                let swapped = Rel::Join { left: right, right: left, kind: JoinKind::Left, on, lateral };
+                self.join(swapped, conjuncts, want)
+            }
+            Rel::Join { left, right, kind: JoinKind::Left, on, lateral }
+                if optimizes && conjuncts.iter().any(|conjunct| rejects_null(conjunct, &right.visible())) =>
+            {
+                let inner = Rel::Join { left, right, kind: JoinKind::Inner, on, lateral };
+                self.join(inner, conjuncts, want)
+            }
+            Rel::Join { left, right, kind, on, lateral: true } => {
+                self.lateral(*left, *right, kind, on, conjuncts, want)
+            }
+            rel if optimizes && graph::is_flat(&rel) => self.together(rel, conjuncts, want),
+            Rel::Join { left, right, kind: JoinKind::Inner, on, .. } => {
+                self.as_written(*left, *right, on, conjuncts, want)
+            }
+            Rel::Join { left, right, kind, on, .. } => self.outer(*left, *right, kind, on, conjuncts, want),
+            other => self.build(other, conjuncts, want),
+        }
+    }
+
+    /// All joins that stand together, in the cheapest order.
+    fn together(&mut self, mut rel: Rel, mut conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
+        if self.allows(Rule::PullUp) {
+            let layers = pull_up::computed_columns(&mut rel, &mut conjuncts);
+            if !layers.is_empty() {
+                self.fire(Rule::PullUp);
+                let joined = Rel::Filter { input: Box::new(rel), predicate: Expr::and(conjuncts) };
+                let rel = layers.into_iter().fold(joined, |rel, columns| Rel::Extend { input: Box::new(rel), columns });
+                return self.build(rel, Vec::new(), want);
+            }
+        }
+        let parts = graph::flatten(rel, &mut conjuncts);
+        self.join_parts(parts, conjuncts, want)
+    }
+
+    /// An inner join of the relations in their order. Conditions with subqueries in them see the joined rows.
+    fn as_written(&mut self, left: Rel, right: Rel, on: Expr, conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
+        let (mut above, on): (Vec<Expr>, Vec<Expr>) = conjuncts_of(on).into_iter().partition(has_subquery);
+        above.extend(conjuncts);
+        let below = Want::columns(want.columns.clone()).and_exprs(&above);
+        let built = self.outer(left, right, JoinKind::Inner, Expr::and(on), Vec::new(), &below)?;
+        self.filter(built, above)
+    }
+
+    /// A join that keeps its place: FULL, one with subqueries in its condition, or any without the optimizer.
+    fn outer(
+        &mut self,
+        left: Rel,
+        right: Rel,
+        kind: JoinKind,
+        on: Expr,
+        conjuncts: Vec<Expr>,
+        want: &Want,
+    ) -> Result<Built> {
+        let (left_set, right_set) = (left.visible(), right.visible());
+        let moves = self.options.optimizer && kind != JoinKind::Full;
+        // Above: what reads the left side only may go there, unless left rows are made up (FULL).
+        let (down, above): (Vec<Expr>, Vec<Expr>) = conjuncts
+            .into_iter()
+            .partition(|conjunct| kind != JoinKind::Full && columns_of(conjunct).is_disjoint(&right_set));
+        // In the condition: what reads the right side only restricts it, unless right rows must show (FULL).
+        let (mut right_own, on): (Vec<Expr>, Vec<Expr>) = conjuncts_of(on).into_iter().partition(|conjunct| {
+            let used = columns_of(conjunct);
+            moves && used.is_disjoint(&left_set) && !used.is_disjoint(&right_set)
+        });
+        let reads_right = |on: &Expr| has_subquery(on) && !columns_of(on).is_disjoint(&right_set);
+        if kind != JoinKind::Full && on.iter().any(reads_right) {
+            // A subquery that reads both sides belongs to the rows of the right side that each left row sees.
+            right_own.extend(on);
+            let right = Rel::Filter { input: Box::new(right), predicate: Expr::and(right_own) };
+            let conjuncts = down.into_iter().chain(above).collect();
+            return self.lateral(left, right, kind, Expr::bool(true), conjuncts, want);
+        }
+        let needed = Want::columns(want.columns.clone()).and_exprs(on.iter().chain(&above)).columns;
+        let order = if kind == JoinKind::Full { Order::new() } else { want.order.clone() };
+        let mut left = self.build(left, down, &Want { order, ..Want::columns(needed.clone()) })?;
+        let (of_right, on): (Vec<Expr>, Vec<Expr>) = on.into_iter().partition(reads_right);
+        let mut plain = Vec::with_capacity(on.len() + of_right.len());
+        for conjunct in on {
+            plain.push(self.lift(conjunct, &mut left)?);
+        }
+        if moves {
+            let right = Rel::Filter { input: Box::new(right), predicate: Expr::and(right_own) };
+            let left = Part { input: Input::Built(Box::new(left)), kind: JoinKind::Inner, on: Vec::new() };
+            return self.join_parts(vec![left, Part { input: Input::Rel(right), kind, on: plain }], above, want);
+        }
+        let mut right = self.build(right, right_own, &Want::columns(needed))?;
+        // FULL keeps the right rows that fail the condition, so that its subqueries are values beside them.
+        for conjunct in of_right {
+            if !columns_of(&conjunct).is_disjoint(&left_set) {
+                let hint = "Compare columns of both sides, and put the subquery on one side.";
+                let what = "FULL JOIN with a subquery that reads both sides is not supported";
+                return Err(Error::unsupported(what, hint));
+            }
+            plain.push(self.lift(conjunct, &mut right)?);
+        }
+        let rows = match kind {
+            JoinKind::Semi | JoinKind::Anti => (left.node.rows * 0.5).max(1.0),
+            _ => left.node.rows.max(right.node.rows),
+        };
+        let built = match self.options.hash_joins {
+            true => self.hash(left, right, kind, plain, rows)?,
+            false => self.nested(left, right, kind, plain, rows, false)?,
+        };
+        self.filter(built, above)
+    }
+
+    /// The right side is run for each left row.
+    fn lateral(
+        &mut self,
+        left: Rel,
+        right: Rel,
+        kind: JoinKind,
+        on: Expr,
+        conjuncts: Vec<Expr>,
+        want: &Want,
+    ) -> Result<Built> {
+        let right_set = right.visible();
+        let (down, above): (Vec<Expr>, Vec<Expr>) =
+            conjuncts.into_iter().partition(|conjunct| columns_of(conjunct).is_disjoint(&right_set));
+        // A subquery in ON sees the row of the right side where that is made, as it sees the left row.
+        let (inside, on): (Vec<Expr>, Vec<Expr>) = conjuncts_of(on).into_iter().partition(has_subquery);
+        let right = match inside.is_empty() {
+            true => right,
+            false => Rel::Filter { input: Box::new(right), predicate: Expr::and(inside) },
+        };
+        let mut needed = Want::columns(want.columns.clone()).and_exprs(on.iter().chain(&above)).columns;
+        needed.extend(right.free());
+        let (order, expected) = (want.order.clone(), self.rows_read(want));
+        let left = self.build(left, down, &Want { order, expected, ..Want::columns(needed.clone()) })?;
+        let depends = !right.free().is_disjoint(&left.layout.iter().copied().collect());
+        if depends {
+            self.outer.push(left.layout.clone());
+        }
+        let right = self.build(right, Vec::new(), &Want::columns(needed));
+        if depends {
+            self.outer.pop();
+        }
+        let right = right?;
+        let rows = match kind {
+            JoinKind::Semi | JoinKind::Anti => left.node.rows * 0.5,
+            _ => left.node.rows * right.node.rows * if on.is_empty() { 1.0 } else { cost::FILTERED },
+        };
+        let built = self.nested(left, right, kind, on, rows.max(1.0), depends)?;
+        self.filter(built, above)
+    }
+}
+
+/// The sides of an equality between the rows so far and a relation.
+pub(super) fn equal_sides(conjunct: &Expr, lefts: &BTreeSet<ColId>, rights: &BTreeSet<ColId>) -> Option<(Expr, Expr)> {
+    let Expr::Compare { op: CompareOp::Eq, left, right } = conjunct else { return None };
+    let of = |expr: &Expr, own: &BTreeSet<ColId>, other: &BTreeSet<ColId>| {
+        let used = columns_of(expr);
+        !used.is_disjoint(own) && used.is_disjoint(other) && !expr.is_volatile()
+    };
+    if of(left, lefts, rights) && of(right, rights, lefts) {
+        return Some((Expr::clone(left), Expr::clone(right)));
+    }
+    if of(right, lefts, rights) && of(left, rights, lefts) {
+        return Some((Expr::clone(right), Expr::clone(left)));
+    }
+    None
+}

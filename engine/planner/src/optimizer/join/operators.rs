@@ -1,0 +1,232 @@
+//! The operators of a tree of joins.
+
+use super::equal_sides;
+use super::graph::{Graph, Set, single};
+use super::search::{self, Method, Shape};
+use crate::optimizer::access::{self, Order, Path, Wish};
+use crate::optimizer::build::{Built, Planner, Want};
+use crate::optimizer::cost;
+use crate::optimizer::probe::{is_fixed, is_fixed_value};
+use crate::optimizer::scan::{TableAccess, TableSource};
+use crate::plan::choices::Rule;
+use crate::plan::logical::{Col, ColId};
+use crate::plan::{Expr, JoinKind, Node, NodeKind};
+use quorate_types::error::{Error, Result};
+use std::collections::BTreeSet;
+
+/// The result that a join has to give, by whichever method.
+struct Joining<'a> {
+    kind: JoinKind,
+    on: Vec<Expr>,
+    needed: &'a BTreeSet<ColId>,
+    rows: f64,
+}
+
+/// The conditions of the join of two sets, and those that filter its rows afterwards.
+fn conditions(graph: &Graph, left: Set, right: Set) -> (Vec<Expr>, Vec<Expr>) {
+    let is_dependent = graph.dependent(left).or(graph.dependent(right)).is_some();
+    let (mut on, mut after) = (Vec::new(), Vec::new());
+    for (_, edge) in graph.between(left, right) {
+        let list = if edge.owner.is_some() == is_dependent { &mut on } else { &mut after };
+        list.push(edge.condition.clone());
+    }
+    (on, after)
+}
+
+impl Planner {
+    pub(super) fn cheapest_join(&mut self, graph: &mut Graph, want: &Want, fraction: f64) -> Result<Built> {
+        let shape = search::cheapest(self, graph, want, fraction)?;
+        let built = self.shaped(graph, shape)?;
+        if !want.order.is_empty() && graph.leaves.len() > 1 && access::satisfied(&built.order, &want.order) {
+            self.fire(Rule::OrderedJoin);
+        }
+        Ok(built)
+    }
+
+    /// The cheapest use of an index of a leaf for the rows of `left`, with its cost for one of them.
+    pub(super) fn indexed_method(&self, graph: &Graph, left: Set, place: usize) -> Option<(Method, f64)> {
+        let leaf = &graph.leaves[place];
+        let source = leaf.table.as_ref()?;
+        let all = [leaf.own.clone(), conditions(graph, left, 1 << place).0].concat();
+        let cost = |equal_only| {
+            let path = self.keyed_path(source, &all, &graph.needed, equal_only);
+            path.used.iter().any(|used| *used >= leaf.own.len()).then_some(path.whole)
+        };
+        let lookup = cost(true).map(|cost| (Method::Lookup, cost));
+        let may_rerun = source.profile.statistics.is_some() && source.lock.is_none();
+        let ranges = may_rerun.then(|| cost(false)).flatten().map(|cost| (Method::Ranges, cost + cost::RERUN));
+        lookup.into_iter().chain(ranges).min_by(|one, other| one.1.total_cmp(&other.1))
+    }
+
+    /// The path to the rows of a table for one row of the other side.
+    fn keyed_path(&self, source: &TableSource, all: &[Expr], needed: &BTreeSet<ColId>, equal_only: bool) -> Path {
+        let (local, order) = (source.ids(), Order::new());
+        access::choose(&Wish { equal_only, ..self.wish(source, all, &local, needed, &order) })
+    }
+
+    fn shaped(&mut self, graph: &mut Graph, shape: Shape) -> Result<Built> {
+        let ((left_set, left), (right_set, right), method, rows) = match shape {
+            Shape::Join { left, right, method, rows } => (left, right, method, rows),
+            Shape::Leaf { place, is_ordered } => {
+                let leaf = &mut graph.leaves[place];
+                let access = leaf.ordered.take().filter(|_| is_ordered).or_else(|| leaf.plain.take());
+                let access = access.ok_or_else(|| Error::internal("a relation is joined twice"))?;
+                self.fired = self.fired.union(access.rules);
+                return Ok(access.built);
+            }
+        };
+        if left_set > right_set {
+            self.fire(Rule::JoinOrder);
+        }
+        let mut left = self.shaped(graph, *left)?;
+        let (on, after) = conditions(graph, left_set, right_set);
+        let kind = match (graph.dependent(left_set), graph.dependent(right_set)) {
+            (Some(leaf), _) => match &leaf.keys {
+                Some((keys, distinct)) => {
+                    left = self.distinct_keys(left, keys, *distinct)?;
+                    JoinKind::Inner
+                }
+                None => JoinKind::Right,
+            },
+            (None, leaf) => leaf.map_or(JoinKind::Inner, |leaf| leaf.kind),
+        };
+        let built = match method {
+            Method::Hash | Method::Loop => {
+                let right = self.shaped(graph, *right)?;
+                match method {
+                    Method::Hash => self.hash(left, right, kind, on, rows)?,
+                    _ => self.nested(left, right, kind, on, rows, false)?,
+                }
+            }
+            Method::Lookup | Method::Ranges => {
+                let leaf = single(right_set).map(|place| &graph.leaves[place]);
+                let table = leaf.and_then(|leaf| Some((leaf.table.clone()?, leaf.own.clone())));
+                let (source, own) = table.ok_or_else(|| Error::internal("rows are looked up in no table"))?;
+                let joining = Joining { kind, on, needed: &graph.needed, rows };
+                match method {
+                    Method::Lookup => self.lookup(left, source, own, joining)?,
+                    _ => self.ranges(left, source, own, joining)?,
+                }
+            }
+        };
+        let mut built = self.filter(built, after)?;
+        built.node.rows = rows;
+        Ok(built)
+    }
+
+    /// The distinct keys of the right side of a semi join: each has the partners that an inner join finds.
+    fn distinct_keys(&mut self, built: Built, keys: &[Col], rows: f64) -> Result<Built> {
+        self.fire(Rule::UniqueKeys);
+        let Built { node, layout, .. } = self.project_to(built, keys)?;
+        let types = node.types.clone();
+        let node = Node { kind: NodeKind::Distinct { input: Box::new(node), on: None }, types, rows };
+        Ok(Built { node, layout, order: Order::new() })
+    }
+
+    /// Rows of a table found by keys from the left row.
+    fn lookup(&mut self, left: Built, source: TableSource, own: Vec<Expr>, joining: Joining<'_>) -> Result<Built> {
+        let Joining { kind, on, needed, rows } = joining;
+        if source.table.partitioning.is_some() {
+            return self.look_up_partitions(left, (source, [own, on].concat()), needed, (kind, rows));
+        }
+        let path = self.keyed_path(&source, &[own.as_slice(), on.as_slice()].concat(), needed, true);
+        let unused = on.into_iter().enumerate().filter(|(at, _)| !path.used.contains(&(own.len() + at)));
+        let mut filter: Vec<Expr> = unused.map(|(_, conjunct)| conjunct).collect();
+        let columns = Want::columns(needed.clone()).and_exprs(&filter).columns;
+        let access = TableAccess { source, path, conjuncts: own };
+        let right = self.scan(access, &columns, None, &Want::default(), &left.layout)?;
+        let (types, layout) = joined_row(&left, &right, kind);
+        let NodeKind::Scan(scan) = right.node.kind else { return Err(Error::internal("a scan is expected")) };
+        cost::cheapest_first(&mut filter);
+        let filter = self.all_slots(filter, &[left.layout, right.layout].concat())?;
+        let filter = (!filter.is_empty()).then(|| Expr::and(filter));
+        let kind = NodeKind::LookupJoin { left: Box::new(left.node), scan, kind, filter };
+        Ok(Built { node: Node { kind, types, rows }, layout, order: left.order })
+    }
+
+    /// Rows of a table between bounds from the left row: a lateral join with its scan.
+    fn ranges(&mut self, left: Built, source: TableSource, own: Vec<Expr>, joining: Joining<'_>) -> Result<Built> {
+        let Joining { kind, on, needed, rows } = joining;
+        self.outer.push(left.layout.clone());
+        let right = self.table(source, [own, on].concat(), &Want::columns(needed.clone()));
+        self.outer.pop();
+        self.nested(left, right?, kind, Vec::new(), rows, true)
+    }
+
+    pub(in crate::optimizer) fn hash(
+        &mut self,
+        left: Built,
+        right: Built,
+        kind: JoinKind,
+        on: Vec<Expr>,
+        rows: f64,
+    ) -> Result<Built> {
+        let lefts: BTreeSet<ColId> = left.layout.iter().copied().collect();
+        let rights: BTreeSet<ColId> = right.layout.iter().copied().collect();
+        let (mut left_keys, mut right_keys, mut filter) = (Vec::new(), Vec::new(), Vec::new());
+        for conjunct in on {
+            match equal_sides(&conjunct, &lefts, &rights) {
+                Some((left_key, right_key)) => {
+                    left_keys.push(left_key);
+                    right_keys.push(right_key);
+                }
+                None => filter.push(conjunct),
+            }
+        }
+        if left_keys.is_empty() {
+            return self.nested(left, right, kind, filter, rows, false);
+        }
+        let left_keys = self.all_slots(left_keys, &left.layout)?;
+        let right_keys = self.all_slots(right_keys, &right.layout)?;
+        let both: Vec<ColId> = left.layout.iter().chain(&right.layout).copied().collect();
+        cost::cheapest_first(&mut filter);
+        let filter = self.all_slots(filter, &both)?;
+        let filter = (!filter.is_empty()).then(|| Expr::and(filter));
+        let (types, layout) = joined_row(&left, &right, kind);
+        let order = if matches!(kind, JoinKind::Full | JoinKind::Right) { Order::new() } else { left.order };
+        let reuse = !self.outer.is_empty()
+            && !matches!(kind, JoinKind::Full | JoinKind::Right)
+            && is_fixed(&right.node)
+            && right_keys.iter().all(is_fixed_value);
+        let kind = NodeKind::HashJoin {
+            reuse,
+            left: Box::new(left.node),
+            right: Box::new(right.node),
+            kind,
+            left_keys,
+            right_keys,
+            filter,
+        };
+        Ok(Built { node: Node { kind, types, rows }, layout, order })
+    }
+
+    pub(in crate::optimizer) fn nested(
+        &mut self,
+        left: Built,
+        right: Built,
+        kind: JoinKind,
+        mut on: Vec<Expr>,
+        rows: f64,
+        lateral: bool,
+    ) -> Result<Built> {
+        let both: Vec<ColId> = left.layout.iter().chain(&right.layout).copied().collect();
+        cost::cheapest_first(&mut on);
+        let filter = self.all_slots(on, &both)?;
+        let filter = (!filter.is_empty()).then(|| Expr::and(filter));
+        let (types, layout) = joined_row(&left, &right, kind);
+        let order = if matches!(kind, JoinKind::Full | JoinKind::Right) { Order::new() } else { left.order };
+        let kind =
+            NodeKind::NestedLoop { left: Box::new(left.node), right: Box::new(right.node), kind, filter, lateral };
+        Ok(Built { node: Node { kind, types, rows }, layout, order })
+    }
+}
+
+fn joined_row(left: &Built, right: &Built, kind: JoinKind) -> (Vec<quorate_types::Type>, Vec<ColId>) {
+    let mut types = left.node.types.clone();
+    let mut layout = left.layout.clone();
+    if !matches!(kind, JoinKind::Semi | JoinKind::Anti) {
+        types.extend(right.node.types.iter().cloned());
+        layout.extend(&right.layout);
+    }
+    (types, layout)
+}

@@ -1,0 +1,67 @@
+//! The pairs of connected sets of leaves that an edge connects, each once (Moerkotte and Neumann, DPccp).
+
+use super::graph::{Set, members};
+
+/// Beyond this many pairs, the search is greedy.
+const MOST_PAIRS: usize = 10_000;
+
+/// All pairs, those with fewer leaves first; `None` if there are too many. `adjacent` has the neighbours of each leaf.
+pub(super) fn connected_pairs(adjacent: &[Set]) -> Option<Vec<(Set, Set)>> {
+    let (mut pairs, mut sets) = (Vec::new(), 0);
+    for first in 0..adjacent.len() {
+        let lower = up_to(first);
+        grow(adjacent, 1 << first, lower, &mut |left| {
+            let near = neighbours(adjacent, left) & !(left | lower);
+            sets += 1;
+            (sets <= MOST_PAIRS).then_some(())?;
+            members(near).try_for_each(|start| {
+                grow(adjacent, 1 << start, left | lower | (near & up_to(start)), &mut |right| {
+                    pairs.push((left, right));
+                    (pairs.len() <= MOST_PAIRS).then_some(())
+                })
+            })
+        })?;
+    }
+    pairs.sort_by_key(|(left, right)| (left | right).count_ones());
+    Some(pairs)
+}
+
+pub(super) fn neighbours(adjacent: &[Set], set: Set) -> Set {
+    members(set).fold(0, |near, leaf| near | adjacent[leaf])
+}
+
+/// The leaves up to and with this one.
+fn up_to(leaf: usize) -> Set {
+    Set::MAX >> (Set::BITS as usize - 1 - leaf)
+}
+
+/// Visits `set` and each connected set that extends it by leaves that are not `excluded`.
+fn grow(adjacent: &[Set], set: Set, excluded: Set, visit: &mut dyn FnMut(Set) -> Option<()>) -> Option<()> {
+    visit(set)?;
+    let near = neighbours(adjacent, set) & !excluded;
+    let mut added = near;
+    while added != 0 {
+        grow(adjacent, set | added, excluded | near, visit)?;
+        added = (added - 1) & near;
+    }
+    Some(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn count(leaves: usize, is_edge: impl Fn(usize, usize) -> bool) -> Option<usize> {
+        let near = |one| (0..leaves).filter(|other| is_edge(one, *other)).fold(0, |set, other| set | (1 << other));
+        connected_pairs(&(0..leaves).map(near).collect::<Vec<Set>>()).map(|pairs| pairs.len())
+    }
+
+    #[test]
+    fn the_numbers_of_pairs_are_those_of_the_paper() {
+        assert_eq!(count(10, |one, other| one.abs_diff(other) == 1), Some(165));
+        assert_eq!(count(10, |one, other| matches!(one.abs_diff(other), 1 | 9)), Some(405));
+        assert_eq!(count(10, |one, other| (one == 3) != (other == 3)), Some(2_304));
+        assert_eq!(count(5, |one, other| one != other), Some(90));
+        assert_eq!(count(64, |one, other| one != other), None);
+    }
+}

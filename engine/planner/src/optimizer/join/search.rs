@@ -1,0 +1,263 @@
+//! The cheapest tree of joins: by dynamic programming over the connected pairs, or greedily if these are too many.
+//!
+//! Each set of leaves keeps two trees: the one that is cheapest to its last row, and the one that gives the wanted order and
+//! is cheapest for the fraction of rows that is read. Every method keeps the order of its left input.
+
+use super::graph::{Access, Graph, Leaf, Set, members, single};
+use super::pairs::{connected_pairs, neighbours};
+use crate::optimizer::access;
+use crate::optimizer::build::{Planner, Want};
+use crate::optimizer::cost::{self, Cost};
+use crate::plan::choices::Rule;
+use crate::plan::{JoinKind, Node, NodeKind};
+use quorate_types::error::{Error, Result};
+use quorate_types::interrupt;
+use std::collections::HashMap;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Method {
+    /// The right side is hashed.
+    Hash,
+    /// All pairs are tried.
+    Loop,
+    /// The right side is a table whose rows are found by keys.
+    Lookup,
+    /// The right side is a table that is scanned between bounds for each left row.
+    Ranges,
+}
+
+/// A tree of joins.
+pub(super) enum Shape {
+    Leaf { place: usize, is_ordered: bool },
+    Join { left: (Set, Box<Shape>), right: (Set, Box<Shape>), method: Method, rows: f64 },
+}
+
+#[derive(Clone, Copy)]
+struct Step {
+    cost: Cost,
+    /// The two sides and the method; `None` for a leaf.
+    join: Option<(Set, Set, Method)>,
+}
+
+#[derive(Clone, Copy)]
+struct Entry {
+    rows: f64,
+    cheapest: Option<Step>,
+    streaming: Option<Step>,
+}
+
+struct Search<'a> {
+    planner: &'a Planner,
+    graph: &'a Graph,
+    fraction: f64,
+    /// These maps are never iterated.
+    entries: HashMap<Set, Entry>,
+    /// The best use of an index of a leaf, by a hash of the edges at hand, with its cost for one left row.
+    indexed: HashMap<(usize, u64), Option<(Method, f64)>>,
+}
+
+/// The cheapest tree, if a `fraction` of the rows is read in the wanted order.
+pub(super) fn cheapest(planner: &Planner, graph: &Graph, want: &Want, fraction: f64) -> Result<Shape> {
+    let mut search = Search { planner, graph, fraction, entries: HashMap::new(), indexed: HashMap::new() };
+    for (at, leaf) in graph.leaves.iter().enumerate() {
+        let step = |access: &Access| Step { cost: access.cost, join: None };
+        let is_ordered = |access: &&Access| access::satisfied(&access.built.order, &want.order);
+        let streaming = leaf.ordered.as_ref().or(leaf.plain.as_ref().filter(is_ordered));
+        let is_wanted = if want.order.is_empty() { fraction < 1.0 } else { planner.allows(Rule::OrderedJoin) };
+        let streaming = streaming.filter(|_| is_wanted && (leaf.kind == JoinKind::Inner || want.order.is_empty()));
+        let entry = Entry { rows: leaf.rows, cheapest: leaf.plain.as_ref().map(step), streaming: streaming.map(step) };
+        search.entries.insert(1 << at, entry);
+    }
+    let all = (0..graph.leaves.len()).fold(0, |set: Set, at| set | (1 << at));
+    if planner.allows(Rule::JoinOrder) {
+        let adjacent = adjacency(graph);
+        for (left, right) in connected_pairs(&adjacent).unwrap_or_default() {
+            interrupt::spend(1)?;
+            search.try_both(left, right);
+        }
+        if !search.entries.contains_key(&all) {
+            search.greedily(&adjacent)?;
+        }
+    } else {
+        (1..graph.leaves.len()).for_each(|at| search.try_join((1 << at) - 1, 1 << at));
+    }
+    let missing = || Error::internal("no order of joins is valid");
+    let Some(Entry { rows, cheapest: Some(cheapest), streaming }) = search.entries.get(&all).copied() else {
+        return Err(missing());
+    };
+    let whole = match want.order.is_empty() {
+        true => cheapest.cost.of_fraction(fraction),
+        false => cheapest.cost.all + cost::sort(rows, planner.rows_read(want)),
+    };
+    let streams = streaming.is_some_and(|step| step.cost.of_fraction(fraction) <= whole);
+    search.shape(all, streams).ok_or_else(missing)
+}
+
+/// The neighbours of each leaf. Parts of the graph that no condition connects are connected by their smallest leaves.
+fn adjacency(graph: &Graph) -> Vec<Set> {
+    let mut adjacent = vec![0; graph.leaves.len()];
+    let connect = |adjacent: &mut [Set], set: Set| members(set).for_each(|leaf| adjacent[leaf] |= set & !(1 << leaf));
+    graph.edges.iter().for_each(|edge| connect(&mut adjacent, edge.leaves));
+    graph.leaves.iter().enumerate().for_each(|(at, leaf)| connect(&mut adjacent, leaf.needs | (1 << at)));
+    let (mut seen, mut smallest): (Set, Set) = (0, 0);
+    for first in 0..graph.leaves.len() {
+        if seen & (1 << first) != 0 {
+            continue;
+        }
+        let mut part: Set = 1 << first;
+        while neighbours(&adjacent, part) & !part != 0 {
+            part |= neighbours(&adjacent, part);
+        }
+        let inner = members(part).filter(|leaf| graph.leaves[*leaf].kind == JoinKind::Inner);
+        let least = inner.min_by(|one, other| graph.leaves[*one].rows.total_cmp(&graph.leaves[*other].rows));
+        (seen, smallest) = (seen | part, smallest | (1 << least.unwrap_or(first)));
+    }
+    connect(&mut adjacent, smallest);
+    adjacent
+}
+
+impl Search<'_> {
+    /// Joins the two sets that give the least work and rows, until one is left.
+    fn greedily(&mut self, adjacent: &[Set]) -> Result<()> {
+        let mut sets: Vec<Set> = (0..adjacent.len()).map(|at| 1 << at).collect();
+        while let Some((left, right)) = match self.best_pair(&sets, Some(adjacent))? {
+            None => self.best_pair(&sets, None)?,
+            connected => connected,
+        } {
+            sets.retain(|set| *set != right);
+            sets.iter_mut().filter(|set| **set == left).for_each(|set| *set |= right);
+        }
+        Ok(())
+    }
+
+    fn best_pair(&mut self, sets: &[Set], adjacent: Option<&[Set]>) -> Result<Option<(Set, Set)>> {
+        let mut best: Option<(f64, (Set, Set))> = None;
+        for (at, left) in sets.iter().enumerate() {
+            let near = adjacent.map_or(Set::MAX, |adjacent| neighbours(adjacent, *left));
+            for right in sets[at + 1..].iter().filter(|right| near & **right != 0) {
+                interrupt::spend(1)?;
+                if !self.entries.contains_key(&(left | right)) {
+                    self.try_both(*left, *right);
+                }
+                let Some(Entry { rows, cheapest: Some(step), streaming }) = self.entries.get(&(left | right)) else {
+                    continue;
+                };
+                let weight = |cost: Cost, fraction: f64| cost.along(rows * cost::RERUN).of_fraction(fraction);
+                let streamed = streaming.map_or(f64::MAX, |step| weight(step.cost, self.fraction));
+                let weight = weight(step.cost, 1.0).min(streamed);
+                if best.is_none_or(|(least, _)| weight < least) {
+                    best = Some((weight, (*left, *right)));
+                }
+            }
+        }
+        Ok(best.map(|(_, pair)| pair))
+    }
+
+    fn try_both(&mut self, one: Set, other: Set) {
+        self.try_join(one, other);
+        self.try_join(other, one);
+    }
+
+    /// Keeps the join of two sets in this direction, if it is valid and cheaper than those known.
+    fn try_join(&mut self, left: Set, right: Set) {
+        let graph = self.graph;
+        let (Some(&outer), Some(&inner)) = (self.entries.get(&left), self.entries.get(&right)) else { return };
+        let is_met = |leaf: &Leaf, other: Set| leaf.needs & !other == 0 && graph.dependent(other).is_none();
+        if graph.dependent(right).is_some_and(|leaf| !is_met(leaf, left)) {
+            return;
+        }
+        // The distinct keys of a semi join may lead. So may the right side of a LEFT join, with the other side hashed.
+        let (mut left_rows, mut extra, mut only_hashes) = (outer.rows.max(1.0), 0.0, false);
+        match graph.dependent(left) {
+            None => {}
+            Some(leaf) if !is_met(leaf, right) => return,
+            Some(Leaf { keys: Some((_, distinct)), .. }) if self.planner.allows(Rule::UniqueKeys) => {
+                (left_rows, extra) = (*distinct, left_rows * cost::BUILD);
+            }
+            Some(leaf) if leaf.kind == JoinKind::Left && self.may_lead_outer(leaf) => only_hashes = true,
+            Some(_) => return,
+        }
+        let known = self.entries.get(&(left | right)).copied();
+        let mut entry = known.unwrap_or_else(|| {
+            let rows = graph.joined_rows((left, outer.rows), (right, inner.rows));
+            Entry { rows, cheapest: None, streaming: None }
+        });
+        let (whole, indexed) = self.methods(left, right, left_rows, &inner);
+        if only_hashes && whole.0 != Method::Hash {
+            return;
+        }
+        for (method, work) in [Some(whole), indexed.filter(|_| !only_hashes)].into_iter().flatten() {
+            let after = |input: Step| {
+                let cost = input.cost.before(work.first).along(work.all - work.first + extra + entry.rows * cost::ROW);
+                Step { cost, join: Some((left, right, method)) }
+            };
+            let (cheapest, streaming) =
+                (outer.cheapest.map(after), outer.streaming.filter(|_| !only_hashes).map(after));
+            keep_cheaper(&mut entry.cheapest, cheapest, 1.0);
+            keep_cheaper(&mut entry.streaming, streaming, self.fraction);
+        }
+        self.entries.insert(left | right, entry);
+    }
+
+    /// The rows come in another order than those of the text's left side, so statistics must speak for it.
+    fn may_lead_outer(&self, leaf: &Leaf) -> bool {
+        let locks = |leaf: &Leaf| leaf.table.as_ref().is_some_and(|source| source.lock.is_some());
+        leaf.table.as_ref().is_some_and(|source| source.profile.statistics.is_some())
+            && !self.graph.leaves.iter().any(locks)
+    }
+
+    /// The method that reads the whole right side, and the one that uses an index of it, each with its cost.
+    fn methods(&mut self, left: Set, right: Set, rows: f64, inner: &Entry) -> ((Method, Cost), Option<(Method, Cost)>) {
+        let graph = self.graph;
+        let is_dependent = graph.dependent(left).or(graph.dependent(right)).is_some();
+        let (mut has_keys, mut edges) = (false, 0_u64);
+        for (at, edge) in graph.between(left, right).filter(|(_, edge)| edge.owner.is_some() == is_dependent) {
+            let is_within = |one: Set, other: Set| one & !left == 0 && other & !right == 0;
+            has_keys |= edge.sides.is_some_and(|(one, other)| is_within(one, other) || is_within(other, one));
+            edges = (edges ^ (at as u64 + 1)).wrapping_mul(0x100_0000_01b3);
+        }
+        let node = single(right).and_then(|at| graph.leaves[at].plain.as_ref()).map(|access| &access.built.node);
+        let is_point = node.is_some_and(|node| matches!(&node.kind, NodeKind::Scan(scan) if scan.is_point));
+        let (mut read, right_rows) = (inner.cheapest.map_or(0.0, |step| step.cost.all), inner.rows.max(1.0));
+        let whole = if has_keys && self.planner.options.hash_joins && !is_point {
+            // A system table makes only the rows that have partners on the left.
+            if node.is_some_and(is_system_table) {
+                read *= (rows / right_rows).min(1.0) / 2.0;
+            }
+            (Method::Hash, Cost::default().before(read + right_rows * cost::BUILD).along(rows * cost::PROBE))
+        } else {
+            (Method::Loop, Cost::default().before(read).along(rows * right_rows * cost::PAIR))
+        };
+        let indexed = single(right).filter(|_| edges != 0).and_then(|at| {
+            let planner = self.planner;
+            *self.indexed.entry((at, edges)).or_insert_with(|| planner.indexed_method(graph, left, at))
+        });
+        (whole, indexed.map(|(method, each)| (method, Cost::default().along(rows * each))))
+    }
+
+    fn shape(&self, set: Set, streams: bool) -> Option<Shape> {
+        let entry = self.entries.get(&set)?;
+        let step = if streams { entry.streaming } else { entry.cheapest }?;
+        let Some((left, right, method)) = step.join else {
+            return Some(Shape::Leaf { place: single(set)?, is_ordered: streams });
+        };
+        let (left, right) =
+            ((left, Box::new(self.shape(left, streams)?)), (right, Box::new(self.shape(right, false)?)));
+        Some(Shape::Join { left, right, method, rows: entry.rows.max(1.0) })
+    }
+}
+
+/// Of equal costs the first stays, which has the order of the text.
+fn keep_cheaper(best: &mut Option<Step>, new: Option<Step>, fraction: f64) {
+    let cost = |step: Step| step.cost.of_fraction(fraction);
+    if new.is_some_and(|new| best.is_none_or(|best| cost(new) < cost(best) * (1.0 - 1e-9))) {
+        *best = new;
+    }
+}
+
+fn is_system_table(node: &Node) -> bool {
+    match &node.kind {
+        NodeKind::Filter { input, .. } | NodeKind::Project { input, .. } => is_system_table(input),
+        other => matches!(other, NodeKind::VirtualScan { .. }),
+    }
+}

@@ -1,0 +1,103 @@
+//! DISTINCT and the set operations.
+
+use super::access::Order;
+use super::build::{Built, Planner, Want, has_subquery, leaf};
+use crate::plan::choices::Rule;
+use crate::plan::logical::{Col, ColId, Query, Rel, columns_of, renumber};
+use crate::plan::{Expr, Node, NodeKind, SetOperation};
+use quorate_types::error::Result;
+use std::collections::BTreeSet;
+
+impl Planner {
+    pub(super) fn distinct(
+        &mut self,
+        input: Rel,
+        columns: Vec<Col>,
+        on: Option<Vec<Expr>>,
+        conjuncts: Vec<Expr>,
+        want: &Want,
+    ) -> Result<Built> {
+        let ids: BTreeSet<ColId> = columns.iter().map(|col| col.id).collect();
+        let Some(on) = on else { return self.distinct_rows(input, columns, conjuncts) };
+        let expected = self.skipping(&input, &[], &on, 1.0).and_then(|skipping| skipping.expected);
+        let below = Want::columns(want.columns.union(&ids).copied().collect()).and_exprs(&on).and_exprs(&conjuncts);
+        let mut built = self.build(input, Vec::new(), &Want { expected, ..below })?;
+        if expected.is_some() {
+            self.skip(&mut built, &on, None);
+        }
+        let (types, rows) = (built.node.types.clone(), self.estimator.groups(&on, built.node.rows));
+        let on = self.all_slots(on, &built.layout)?;
+        let kind = NodeKind::Distinct { input: Box::new(built.node), on: Some(on) };
+        self.filter(Built { node: Node { kind, types, rows }, layout: built.layout, order: built.order }, conjuncts)
+    }
+
+    fn distinct_rows(&mut self, input: Rel, columns: Vec<Col>, conjuncts: Vec<Expr>) -> Result<Built> {
+        // A condition over compared columns holds for all repetitions of a row.
+        let (down, here): (Vec<Expr>, Vec<Expr>) =
+            conjuncts.into_iter().partition(|conjunct| !has_subquery(conjunct) && !conjunct.is_volatile());
+        let mut ids = BTreeSet::new();
+        let unique: Vec<Col> = columns.into_iter().filter(|col| ids.insert(col.id)).collect();
+        let keys: Vec<Expr> = unique.iter().map(Col::expr).collect();
+        let skipping = self.skipping(&input, &down, &keys, 1.0);
+        let skips = skipping.is_some();
+        let mut built = self.build(input, down, &Want { columns: ids, ..skipping.unwrap_or_default() })?;
+        if skips {
+            self.skip(&mut built, &keys, None);
+        }
+        let built = self.project_to(built, &unique)?;
+        let (types, rows) = (built.node.types.clone(), self.estimator.groups(&keys, built.node.rows));
+        let kind = NodeKind::Distinct { input: Box::new(built.node), on: None };
+        self.filter(Built { node: Node { kind, types, rows }, layout: built.layout, order: Order::new() }, here)
+    }
+
+    /// Moves the conjuncts over the `columns` of a UNION ALL into both its branches, as far as they can be repeated there.
+    pub(super) fn push_into_branches(&mut self, conjuncts: &mut Vec<Expr>, columns: &[Col], branches: [&mut Query; 2]) {
+        let fits = |id: &ColId| {
+            let place = columns.iter().position(|col| col.id == *id);
+            place.is_none_or(|place| branches.iter().all(|branch| branch.columns[place].ty == columns[place].ty))
+        };
+        let moves = |it: &Expr| !has_subquery(it) && !it.is_volatile() && columns_of(it).iter().all(fits);
+        let (down, here): (Vec<Expr>, Vec<Expr>) = std::mem::take(conjuncts).into_iter().partition(moves);
+        *conjuncts = here;
+        if down.is_empty() {
+            return;
+        }
+        self.fire(Rule::UnionPushdown);
+        for branch in branches {
+            let mut predicate = Expr::and(down.clone());
+            let own = |id| columns.iter().position(|col| col.id == id).map_or(id, |place| branch.columns[place].id);
+            renumber(&mut predicate, &own);
+            let input = std::mem::replace(&mut branch.rel, Rel::Values { rows: Vec::new(), columns: Vec::new() });
+            branch.rel = Rel::Filter { input: Box::new(input), predicate };
+        }
+    }
+
+    /// `limit`: at most so many rows of each side are read.
+    pub(super) fn set_op(
+        &mut self,
+        operation: SetOperation,
+        all: bool,
+        left: Query,
+        right: Query,
+        columns: Vec<Col>,
+        limit: Option<Expr>,
+    ) -> Result<Built> {
+        let left = self.query(left, limit.clone())?.node;
+        let right = self.query(right, limit)?.node;
+        let rows = left.rows + right.rows;
+        if operation == SetOperation::Union && all {
+            let mut inputs = Vec::new();
+            for side in [left, right] {
+                match side.kind {
+                    // A long chain is nested to the left: its list is taken over, not copied.
+                    NodeKind::Append { inputs: more } if inputs.is_empty() => inputs = more,
+                    NodeKind::Append { inputs: more } => inputs.extend(more),
+                    _ => inputs.push(side),
+                }
+            }
+            return Ok(leaf(NodeKind::Append { inputs }, &columns, rows));
+        }
+        let kind = NodeKind::SetOp { operation, all, left: Box::new(left), right: Box::new(right) };
+        Ok(leaf(kind, &columns, rows))
+    }
+}

@@ -1,0 +1,165 @@
+//! The grounds of a plan: the rules that shaped it, the statistics that it was made with, and the parameters that could change it.
+//!
+//! Literals are lifted, so one plan serves many executions. It names the conditions whose estimates depend on parameters: skewed
+//! columns, ranges, patterns, lengths of arrays, LIMIT and OFFSET. An execution maps each to its rows in powers of eight, and
+//! the statement keeps a plan for each such class. Access by a unique key names none.
+
+use super::Expr;
+use crate::catalog::Table;
+use crate::statistics::{ColumnTests, Evaluate, Source, constant};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+macro_rules! rules {
+    ($($(#[$doc:meta])* $rule:ident = $name:literal,)+) => {
+        /// A step of the optimizer that can be switched off by its name.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub enum Rule {
+            $($(#[$doc])* $rule,)+
+        }
+
+        impl Rule {
+            /// All rules with their names.
+            pub const NAMED: &[(&str, Rule)] = &[$(($name, Rule::$rule),)+];
+        }
+    };
+}
+
+rules! {
+    /// Terms that all alternatives of an OR share become conditions of their own.
+    CommonTerms = "common_terms",
+    /// Expressions that read no row are computed once for each execution.
+    ConstantsOnce = "constants_once",
+    /// A date is compared with a timestamp without a cast of the column.
+    DateBounds = "date_bounds",
+    /// `a = b AND b = c` gives `a = c`, and a constant for one is a constant for all.
+    DerivedEqualities = "derived_equalities",
+    /// A correlated aggregate is computed for all groups in one pass, and joined.
+    GroupJoin = "group_join",
+    /// Each alternative of an OR reads its own index.
+    IndexUnion = "index_union",
+    /// Tables are joined in another order than that of the text.
+    JoinOrder = "join_order",
+    /// A comparison of rows, or an OR of ranges, becomes spans of one index.
+    Keyset = "keyset",
+    /// OFFSET skips index entries before rows are fetched.
+    LateFetch = "late_fetch",
+    /// A correlated EXISTS whose value is needed is computed for all keys in one pass, and joined.
+    MarkJoin = "mark_join",
+    /// MIN and MAX read one entry of an index.
+    MinMax = "min_max",
+    /// NOT IN over columns without NULLs becomes an anti join.
+    NotIn = "not_in",
+    /// An OR over several tables gives a condition on each.
+    OrRestrictions = "or_restrictions",
+    /// The first table of a join gives the wanted order.
+    OrderedJoin = "ordered_join",
+    /// The tables of a view or subquery in FROM take part in the join around it.
+    PullUp = "pull_up",
+    /// `row_number() <= n` limits the rows below the window.
+    RowNumberLimit = "row_number_limit",
+    /// EXISTS and IN become semi joins, NOT EXISTS an anti join.
+    SemiJoin = "semi_join",
+    /// A scan jumps from one value of the first key columns to the next.
+    SkipScan = "skip_scan",
+    /// Conditions and limits go into the branches of UNION ALL.
+    UnionPushdown = "union_pushdown",
+    /// The distinct keys of a semi join's subquery are looked up in the other side.
+    UniqueKeys = "unique_keys",
+    /// A LEFT JOIN on a unique key is left out if none of its columns is read.
+    UnusedJoin = "unused_join",
+}
+
+/// A set of rules.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct RuleSet(u32);
+
+impl RuleSet {
+    /// The rules of a list of names with commas between them.
+    ///
+    /// # Errors
+    /// The first name that no rule has.
+    pub fn parse(list: &str) -> Result<RuleSet, &str> {
+        list.split(',').map(str::trim).filter(|name| !name.is_empty()).try_fold(RuleSet::default(), |set, name| {
+            let found = Rule::NAMED.iter().find(|(known, _)| known.eq_ignore_ascii_case(name));
+            found.map(|(_, rule)| set.with(*rule)).ok_or(name)
+        })
+    }
+
+    pub fn has(self, rule: Rule) -> bool {
+        self.0 & (1 << rule as u32) != 0
+    }
+
+    pub fn with(self, rule: Rule) -> RuleSet {
+        RuleSet(self.0 | (1 << rule as u32))
+    }
+
+    pub fn union(self, other: RuleSet) -> RuleSet {
+        RuleSet(self.0 | other.0)
+    }
+
+    /// The names of its rules, in alphabetical order.
+    pub fn names(self) -> Vec<&'static str> {
+        Rule::NAMED.iter().filter(|(_, rule)| self.has(*rule)).map(|(name, _)| *name).collect()
+    }
+}
+
+/// An estimate that depends on parameters.
+#[derive(Clone, Debug)]
+pub(crate) enum Varying {
+    /// The rows that pass the tests of a column.
+    Rows(ColumnTests),
+    /// The value of LIMIT or OFFSET.
+    Count(Expr),
+}
+
+/// The grounds of one plan.
+#[derive(Debug, Default)]
+pub struct Choices {
+    /// The rules that fired.
+    pub rules: RuleSet,
+    /// The tables whose statistics were asked for, with their epochs; none if only unique keys are read.
+    pub tables: Vec<(Arc<Table>, u64)>,
+    /// The version of the source at which these epochs were last seen.
+    pub(crate) confirmed: AtomicU64,
+    pub(crate) varying: Vec<Varying>,
+}
+
+impl Choices {
+    /// Estimates that a class tells apart: four bits for each.
+    pub(crate) const MOST_VARYING: usize = 16;
+
+    /// Whether the statistics are still those that the plan was made with.
+    pub fn are_current(&self, source: &dyn Source) -> bool {
+        if self.tables.is_empty() {
+            return true;
+        }
+        let version = source.version();
+        if self.confirmed.load(Ordering::Relaxed) == version {
+            return true;
+        }
+        let are_current = self.tables.iter().all(|(table, epoch)| source.known(table).epoch == *epoch);
+        if are_current {
+            self.confirmed.store(version, Ordering::Relaxed);
+        }
+        are_current
+    }
+
+    /// Whether other parameters could lead to another plan.
+    pub fn has_classes(&self) -> bool {
+        !self.varying.is_empty()
+    }
+
+    /// The class of the parameters that the evaluator has.
+    pub fn class(&self, evaluator: &dyn Evaluate) -> u64 {
+        self.varying.iter().fold(0, |class, varying| {
+            let rows = match varying {
+                Varying::Rows(tests) => tests.rows * tests.share(Some(evaluator)),
+                Varying::Count(count) => {
+                    constant(count, Some(evaluator)).and_then(|it| it.as_f64()).unwrap_or(f64::MAX)
+                }
+            };
+            (class << 4) | ((rows.max(1.0).log2() / 3.0) as u64).min(15)
+        })
+    }
+}

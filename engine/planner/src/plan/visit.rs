@@ -1,0 +1,116 @@
+//! Walks over the operators of a plan and their expressions.
+
+use super::{Bound, Expr, Node, NodeKind, Plan, PlanBody, Scan};
+use quorate_types::Value;
+use std::sync::Arc;
+
+macro_rules! inputs_of {
+    ($kind:expr, $iter:ident $(, $mut:tt)?) => {
+        match $kind {
+            NodeKind::Filter { input, .. }
+            | NodeKind::Project { input, .. }
+            | NodeKind::ProjectSet { input, .. }
+            | NodeKind::Aggregate { input, .. }
+            | NodeKind::Window { input, .. }
+            | NodeKind::Sort { input, .. }
+            | NodeKind::Limit { input, .. }
+            | NodeKind::Distinct { input, .. }
+            | NodeKind::Probe { input, .. }
+            | NodeKind::LookupJoin { left: input, .. } => vec![&$($mut)? **input],
+            NodeKind::HashJoin { left, right, .. }
+            | NodeKind::NestedLoop { left, right, .. }
+            | NodeKind::SetOp { left, right, .. }
+            | NodeKind::Recursive { start: left, step: right, .. }
+            | NodeKind::Apply { input: left, subquery: right, .. } => vec![&$($mut)? **left, &$($mut)? **right],
+            NodeKind::Append { inputs } => inputs.$iter().collect(),
+            _ => Vec::new(),
+        }
+    };
+}
+
+impl Node {
+    /// The operators right below it.
+    pub fn inputs(&self) -> Vec<&Node> {
+        inputs_of!(&self.kind, iter)
+    }
+
+    pub fn inputs_mut(&mut self) -> Vec<&mut Node> {
+        inputs_of!(&mut self.kind, iter_mut, mut)
+    }
+
+    /// The conditions, keys and values that it computes for each row.
+    pub(crate) fn row_exprs_mut(&mut self) -> Vec<&mut Expr> {
+        match &mut self.kind {
+            NodeKind::Scan(scan) => scan.filter.iter_mut().collect(),
+            NodeKind::LookupJoin { scan, filter, .. } => scan.filter.iter_mut().chain(filter).collect(),
+            NodeKind::Filter { predicate, .. } => vec![predicate],
+            NodeKind::Project { exprs, .. } => exprs.iter_mut().collect(),
+            NodeKind::HashJoin { left_keys, right_keys, filter, .. } => {
+                left_keys.iter_mut().chain(right_keys).chain(filter).collect()
+            }
+            NodeKind::NestedLoop { filter, .. } | NodeKind::Apply { guard: filter, .. } => filter.iter_mut().collect(),
+            NodeKind::Probe { keys, values, .. } => keys.iter_mut().chain(values).collect(),
+            NodeKind::Aggregate { groups, aggregates, .. } => {
+                let read = aggregates.iter_mut().flat_map(|call| call.args.iter_mut().chain(&mut call.filter));
+                groups.iter_mut().chain(read).collect()
+            }
+            NodeKind::Sort { keys, .. } => keys.iter_mut().map(|key| &mut key.expr).collect(),
+            _ => Vec::new(),
+        }
+    }
+
+    fn put_values(&mut self, values: &[Value]) {
+        let put = |expr: &mut Expr| {
+            expr.transform(&mut |part| {
+                if let Expr::Parameter { index, ty } = part
+                    && let Some(value) = values.get(*index)
+                {
+                    *part = Expr::literal(value.clone(), ty.clone());
+                }
+            });
+        };
+        self.row_exprs_mut().into_iter().for_each(put);
+        match &mut self.kind {
+            NodeKind::Scan(scan) | NodeKind::LookupJoin { scan, .. } => scan.start_exprs_mut().for_each(put),
+            NodeKind::Values { rows } => rows.iter_mut().flatten().for_each(put),
+            _ => {}
+        }
+        self.inputs_mut().into_iter().for_each(|input| input.put_values(values));
+    }
+}
+
+impl Scan {
+    /// The expressions that it computes before its first row.
+    fn start_exprs_mut(&mut self) -> impl Iterator<Item = &mut Expr> {
+        let spans = self.spans.iter_mut().flat_map(|span| {
+            let bounds = [&mut span.lower, &mut span.upper].into_iter().filter_map(|bound| match bound {
+                Bound::Unbounded => None,
+                Bound::Inclusive(value) | Bound::Exclusive(value) => Some(value),
+            });
+            span.equal.iter_mut().chain(bounds)
+        });
+        spans.chain(&mut self.limit).chain(&mut self.first).chain(self.skip.iter_mut().map(|skip| &mut skip.rows))
+    }
+}
+
+impl Plan {
+    /// The same operators with values where EXPLAIN would show parameters. It still needs the values to run.
+    pub fn with_values(&self, values: &[Value]) -> Plan {
+        self.room.provide(|| {
+            let mut plan = self.clone();
+            match &mut plan.body {
+                PlanBody::Query(node) => node.put_values(values),
+                PlanBody::Insert(insert) => insert.source.put_values(values),
+                PlanBody::Update(update) => update.source.put_values(values),
+                PlanBody::Delete(delete) => delete.source.put_values(values),
+                PlanBody::With(parts) => {
+                    parts.iter_mut().for_each(|part| part.plan = Arc::new(part.plan.with_values(values)));
+                }
+                _ => {}
+            }
+            let beside = plan.init.iter_mut().map(|init| &mut init.node).chain(&mut plan.ctes);
+            beside.for_each(|node| node.put_values(values));
+            plan
+        })
+    }
+}

@@ -1,0 +1,160 @@
+//! Conditions on one column, in a form whose share can be computed again for other parameters.
+
+use super::{ColumnStatistics, Evaluate};
+use crate::plan::{CompareOp, Expr};
+use quorate_function::Body;
+use quorate_types::Value;
+use std::sync::Arc;
+
+/// Values of a list that are looked up; the others are taken to be like them.
+const LOOKED_UP: usize = 16;
+/// Values of an array whose length is unknown.
+const ARRAY_VALUES: f64 = 10.0;
+/// The share within one bound, and within two, whose values are unknown.
+const ONE_BOUND: f64 = 0.3;
+const TWO_BOUNDS: f64 = 0.01;
+/// The share that a pattern leaves of the rows with its prefix.
+const PATTERN: f64 = 0.05;
+
+/// A comparison of the column with values. A value is `None` if only the execution can tell it.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Test {
+    /// Equal to one of so many values, of which these are the first.
+    Equal(Vec<Option<Expr>>, usize),
+    /// Equal to an element of an array.
+    Any(Option<Expr>),
+    Bound(CompareOp, Option<Expr>),
+    Like(Option<Expr>),
+    Null,
+}
+
+/// All tests of one column of a table.
+#[derive(Clone, Debug)]
+pub(crate) struct ColumnTests {
+    pub column: Arc<ColumnStatistics>,
+    /// The rows of the table.
+    pub rows: f64,
+    pub tests: Vec<Test>,
+}
+
+impl Test {
+    /// The form in which a test keeps a value.
+    pub(crate) fn value(expr: &Expr) -> Option<Expr> {
+        is_constant(expr).then(|| expr.clone())
+    }
+
+    pub(crate) fn one_of(values: &[Expr]) -> Test {
+        Test::Equal(values.iter().take(LOOKED_UP).map(Test::value).collect(), values.len())
+    }
+}
+
+impl ColumnTests {
+    /// The share of rows that pass all tests; at least that of one row.
+    pub(crate) fn share(&self, evaluator: Option<&dyn Evaluate>) -> f64 {
+        let column = &*self.column;
+        let value = |expr: &Option<Expr>| constant(expr.as_ref()?, evaluator);
+        let mut share: f64 = 1.0;
+        let (mut from, mut to, mut unknown) = (None::<f64>, None::<f64>, 0_usize);
+        for test in &self.tests {
+            match test {
+                Test::Equal(values, count) => {
+                    let sum: f64 = values.iter().map(|expr| column.equal(value(expr).as_ref())).sum();
+                    share *= (sum * *count as f64 / values.len().max(1) as f64).min(1.0);
+                }
+                Test::Any(array) => share *= self.any(value(array)).min(1.0),
+                Test::Bound(op, bound) => match value(bound).filter(|_| column.has_values()) {
+                    None => unknown += 1,
+                    Some(bound) => {
+                        let below = column.below(Some(&bound), matches!(op, CompareOp::Le | CompareOp::Gt));
+                        match op {
+                            CompareOp::Lt | CompareOp::Le => to = Some(to.map_or(below, |to| to.min(below))),
+                            _ => from = Some(from.map_or(below, |from| from.max(below))),
+                        }
+                    }
+                },
+                Test::Like(pattern) => share *= self.like(value(pattern)),
+                Test::Null => share *= column.nulls,
+            }
+        }
+        if from.or(to).is_some() {
+            let within = to.unwrap_or_else(|| column.below(None, true)) - from.unwrap_or(0.0);
+            share *= within.max(column.rare()).min(1.0 - column.nulls);
+        }
+        share *= [1.0, ONE_BOUND, TWO_BOUNDS][unknown.min(2)];
+        share.max(1.0 / self.rows.max(1.0))
+    }
+
+    fn any(&self, array: Option<Value>) -> f64 {
+        let Some(Value::Array(array)) = array else { return ARRAY_VALUES * self.column.equal(None) };
+        let first = &array.values()[..array.values().len().min(LOOKED_UP)];
+        let sum: f64 = first.iter().map(|value| self.column.equal(Some(value))).sum();
+        sum * array.values().len() as f64 / first.len().max(1) as f64
+    }
+
+    fn like(&self, pattern: Option<Value>) -> f64 {
+        let Some(pattern) = pattern.as_ref().and_then(Value::as_str) else { return PATTERN };
+        let (prefix, rest) = pattern.split_at(pattern.find(['%', '_', '\\']).unwrap_or(pattern.len()));
+        if prefix.is_empty() || !self.column.has_values() {
+            return PATTERN;
+        }
+        let below = |text: String| self.column.below(Some(&Value::text(text)), false);
+        let with_prefix = (below(format!("{prefix}{}", char::MAX)) - below(prefix.to_owned())).max(self.column.rare());
+        with_prefix * if rest.len() > 1 { PATTERN.sqrt() } else { 1.0 }
+    }
+
+    /// Whether the share may differ much from one execution to the next.
+    pub(crate) fn varies(&self) -> bool {
+        let varies = |value: &Option<Expr>| value.as_ref().is_some_and(|value| !value.is_immutable());
+        self.tests.iter().any(|test| match test {
+            Test::Equal(values, _) => self.column.is_skewed() && values.iter().any(varies),
+            Test::Any(value) => varies(value),
+            Test::Bound(_, value) | Test::Like(value) => varies(value) && self.column.has_values(),
+            Test::Null => false,
+        })
+    }
+}
+
+/// The value of an expression that reads no row, if it can be told before the execution.
+pub(crate) fn constant(expr: &Expr, evaluator: Option<&dyn Evaluate>) -> Option<Value> {
+    match expr {
+        Expr::Literal { value, .. } => Some(value.clone()),
+        other if is_constant(other) => evaluator?.value(other),
+        _ => None,
+    }
+}
+
+fn is_constant(expr: &Expr) -> bool {
+    is_harmless(expr) && !expr.any(&mut |part| matches!(part, Expr::Column { .. }))
+}
+
+/// Whether an expression may be evaluated for an estimate: it is built in, has no effect, and reads nothing but its row.
+pub(crate) fn is_harmless(expr: &Expr) -> bool {
+    !expr.any(&mut |part| match part {
+        Expr::Call { function, .. } => function.is_volatile() || !matches!(function.body(), Body::Pure(_)),
+        Expr::Literal { .. }
+        | Expr::Column { .. }
+        | Expr::Parameter { .. }
+        | Expr::Cast { .. }
+        | Expr::Not(_)
+        | Expr::And(_)
+        | Expr::Or(_)
+        | Expr::IsNull { .. }
+        | Expr::IsTruth { .. }
+        | Expr::Compare { .. }
+        | Expr::Distinct { .. }
+        | Expr::Binary { .. }
+        | Expr::Negate { .. }
+        | Expr::Like { .. }
+        | Expr::Regex { .. }
+        | Expr::InList { .. }
+        | Expr::Quantified { .. }
+        | Expr::Case { .. }
+        | Expr::Share { .. }
+        | Expr::Shared { .. }
+        | Expr::Coalesce { .. }
+        | Expr::Array { .. }
+        | Expr::Subscript { .. }
+        | Expr::Row { .. } => false,
+        _ => true,
+    })
+}
