@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Lints and type checks of the clients' scripts, without installing the clients. Needs Debian's shellcheck and rubocop,
+# Lints and type checks of the clients' and the console's scripts, without installing the clients. Needs Debian's shellcheck and rubocop,
 # a JDK, Python and Node.js. LINT_CACHE=DIR keeps the linters between runs.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -8,7 +8,7 @@ trap 'rm -rf "$scratch"' EXIT
 tools=${LINT_CACHE:-$scratch}
 mkdir -p "$tools"
 
-shellcheck --external-sources tests/clients/*.sh tests/clients/*/*.sh tests/released/flags.sh
+shellcheck --external-sources tests/clients/*.sh tests/clients/*/*.sh tests/released/flags.sh tests/console/run.sh tests/prometheus.sh ops/member.sh
 rubocop --cache false --format simple --config tests/clients/.rubocop.yml tests/clients/rails
 javac -Xlint:all -Werror -d "$scratch" tests/clients/jdbc/*.java
 
@@ -22,9 +22,16 @@ done
 
 # Prisma generates the types of its client from the schema, so here its modules have none.
 cp tests/clients/prisma/app.mjs "$tools"
+mkdir -p "$tools/console"
+cp tests/console/*.mjs engine/src/http/console/console.js "$tools/console"
 cd "$tools"
-npm install --prefix . --silent --ignore-scripts --no-audit --no-fund eslint@9 @eslint/js@9 typescript@5 @types/node@20
+npm install --prefix . --silent --ignore-scripts --no-audit --no-fund eslint@9 @eslint/js@9 typescript@5 @types/node@20 globals@16 playwright-core@1
 echo 'import js from "@eslint/js"; export default [js.configs.recommended];' >eslint.config.mjs
 echo 'declare module "@prisma/*";' >prisma.d.ts
 node_modules/.bin/eslint app.mjs
 node_modules/.bin/tsc --noEmit --allowJs --checkJs --strictNullChecks --skipLibCheck --module nodenext --target es2022 app.mjs prisma.d.ts
+echo 'import js from "@eslint/js"; import globals from "globals";
+  export default [js.configs.recommended, { files: ["**/*.js"], languageOptions: { globals: globals.browser } }];' >console/eslint.config.mjs
+(cd console && ../node_modules/.bin/eslint .)
+node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --module nodenext --target es2022 \
+  console/{console.js,console.test.mjs,screenshots.mjs}

@@ -66,7 +66,7 @@ impl Context<'_> {
         let (sequence, call) = {
             let mut effects = self.env.effects.borrow_mut();
             // The row is evaluated again, and is given the same again.
-            (effects.answers.1, effects.taken.1) = (0, 0);
+            (effects.answers.1, effects.taken.1, effects.sleep) = (0, 0, 0);
             (effects.wanted_sequence.take(), effects.wanted_call.take())
         };
         match (sequence, call) {

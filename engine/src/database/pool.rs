@@ -26,7 +26,7 @@ struct State {
     gateway: Option<Arc<Gateway>>,
     /// The node, if it belongs to this database.
     node: Option<Node>,
-    /// The node, whoever it belongs to.
+    /// The node, also if it does not belong to this database.
     host: Option<Node>,
     idle: Vec<Arc<Line>>,
     /// The same database for other roles: it ends with this one.

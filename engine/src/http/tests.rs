@@ -1,1 +1,90 @@
-//! The listener as programs see it. Browsers are tested by `tests/console/run.sh`.
+//! The listener as programs see it. `tests/console/run.sh` tests the pages in a browser.
+
+use super::HttpListener;
+use crate::Node;
+use crate::server::ServerOptions;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+
+async fn listen(address: &str) -> (Node, HttpListener) {
+    let node = Node::in_memory().start().await.unwrap();
+    let listener = HttpListener::bind(address.parse().unwrap(), &node, &ServerOptions::default()).await.unwrap();
+    (node, listener)
+}
+
+/// The whole answer to a request whose head lacks only its end.
+async fn ask(listener: &HttpListener, head: &str, body: &str) -> String {
+    let mut socket = tokio::net::TcpStream::connect(("127.0.0.1", listener.local_addr().port())).await.unwrap();
+    let request = format!("{head}\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}", body.len());
+    socket.write_all(request.as_bytes()).await.unwrap();
+    let mut answer = String::new();
+    socket.read_to_string(&mut answer).await.unwrap();
+    answer
+}
+
+async fn status(listener: &HttpListener, head: &str, body: &str) -> u16 {
+    ask(listener, head, body).await[9..12].parse().unwrap()
+}
+
+#[tokio::test]
+async fn the_manual_lists_every_metric() {
+    let (node, listener) = listen("127.0.0.1:0").await;
+    let answer = ask(&listener, "GET /metrics HTTP/1.1\r\nHost: localhost", "").await;
+    let name = |line: &str| match line.strip_prefix("# TYPE ")?.split_once(' ')? {
+        (name, "counter") => Some(format!("{name}_total")),
+        (name, _) => Some(name.to_owned()),
+    };
+    let listed = |line: &str| {
+        let name = line.strip_prefix("| `")?.split(['`', '{']).next()?;
+        (name.starts_with("quorate_") || name.starts_with("process_")).then(|| name.to_owned())
+    };
+    let manual = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/monitoring.md")).unwrap();
+    assert_eq!(Vec::from_iter(answer.lines().filter_map(name)), Vec::from_iter(manual.lines().filter_map(listed)));
+    assert!(answer.ends_with("# EOF\n"));
+    node.shutdown().await.unwrap();
+}
+
+#[tokio::test]
+async fn a_draining_node_lives_and_is_not_ready() {
+    let (node, listener) = listen("127.0.0.1:0").await;
+    assert_eq!(status(&listener, "GET /readyz HTTP/1.0", "").await, 200);
+    node.drain();
+    assert!(ask(&listener, "GET /readyz HTTP/1.0", "").await.ends_with("\"reasons\":[\"the node is draining\"]}\n"));
+    assert_eq!(status(&listener, "GET /livez HTTP/1.0", "").await, 200);
+    node.shutdown().await.unwrap();
+}
+
+#[tokio::test]
+async fn requests_need_our_name_our_origin_and_the_token() {
+    let (node, listener) = listen("127.0.0.1:0").await;
+    assert_eq!(status(&listener, "GET /metrics HTTP/1.1\r\nHost: rebound.example", "").await, 421);
+    assert_eq!(status(&listener, "GET /sessions HTTP/1.1\r\nHost: localhost", "").await, 303);
+    let ticket = format!("ticket={}", listener.key().login_url().split_once('#').unwrap().1);
+    let post = |path: &str, origin: &str| format!("POST {path} HTTP/1.1\r\nHost: localhost:1\r\nOrigin: {origin}");
+    let login = post("/login", "http://localhost:1");
+    assert_eq!(status(&listener, &post("/login", "http://localhost:2"), &ticket).await, 403);
+    for wrong in [&ticket.replacen('=', "=f", 1), &ticket[..30], "ticket=%ff%00", "role=root&password=", ""] {
+        assert_eq!(status(&listener, &login, wrong).await, 403, "{wrong}");
+    }
+    let answer = ask(&listener, &login, &ticket).await;
+    assert!(answer.contains("HttpOnly; SameSite=Strict") && answer.contains("default-src 'self'"), "{answer}");
+    let cookie = answer.split_once("set-cookie: ").unwrap().1.split_once(';').unwrap().0;
+    let action = format!("{}\r\nCookie: {cookie}", post("/action", "http://localhost:1"));
+    assert_eq!(status(&listener, &action, "action=drain&target=1").await, 403);
+    for (_, path, _) in super::console::PAGES {
+        let page = ask(&listener, &format!("GET {path} HTTP/1.1\r\nHost: [::1]:1\r\nCookie: {cookie}"), "").await;
+        assert!(page.contains("</main>") && !page.contains("<p class=\"note"), "{page}");
+    }
+    node.shutdown().await.unwrap();
+}
+
+#[tokio::test]
+async fn beyond_loopback_metrics_are_for_monitors() {
+    let (node, listener) = listen("0.0.0.0:0").await;
+    node.db().batch("CREATE USER a PASSWORD 'b' IN ROLE pg_monitor; CREATE USER c PASSWORD 'd'").await.unwrap();
+    for (login, expected) in [("a:b", 200), ("c:d", 403), ("a:d", 401), ("root:", 401)] {
+        let login = quorate_function::encode::base64_encode(login.as_bytes());
+        let head = format!("GET /metrics HTTP/1.1\r\nHost: localhost\r\nAuthorization: Basic {login}");
+        assert_eq!(status(&listener, &head, "").await, expected);
+    }
+    node.shutdown().await.unwrap();
+}

@@ -3,7 +3,7 @@
 //! ```text
 //!   http://127.0.0.1:7480/login#END NONCE TAG        END: Unix time, 4 bytes   NONCE: 4 bytes   TAG: 16 bytes of HMAC-SHA-256
 //! ```
-//! Whoever can read a node's directory can read its key and make one, so neither a connection nor a quorum is needed. The ticket
+//! A user who can read a node's directory can read its key and make one, so neither a connection nor a quorum is needed. The ticket
 //! is in the fragment, which browsers keep out of requests and logs: the page posts it.
 
 use crate::error::{Error, ErrorKind};

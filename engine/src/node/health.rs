@@ -5,11 +5,17 @@ use super::placement::voters_among;
 /// The sum of the nodes and ranges of a cluster.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Health {
+    /// All members.
     pub nodes: usize,
+    /// Those that answer.
     pub live: usize,
+    /// All ranges.
     pub ranges: usize,
+    /// Those without a leader.
     pub leaderless: usize,
+    /// Those with too few voters.
     pub under_replicated: usize,
+    /// Those of whose voters no majority is live.
     pub without_majority: usize,
     /// The ids of the nodes that are down.
     pub down: Vec<u64>,

@@ -60,7 +60,7 @@ impl MemoryStorage {
     /// An empty one that can lose what was not synced.
     #[must_use]
     pub fn with_crashes() -> MemoryStorage {
-        let parts = (Arc::new(MemoryEngine::with_crashes()), Arc::new(MemoryLog::new()));
+        let parts = (Arc::new(MemoryEngine::with_crashes().coarse()), Arc::new(MemoryLog::new()));
         MemoryStorage { parts: Mutex::new(parts), facts: Mutex::default() }
     }
 
@@ -68,7 +68,7 @@ impl MemoryStorage {
     /// written after its last checkpoint. The node that used it must have stopped.
     pub fn crash(&self) {
         let mut parts = self.parts.lock();
-        *parts = (Arc::new(parts.0.crash(0)), Arc::new(parts.1.crash()));
+        *parts = (Arc::new(parts.0.crash(0).coarse()), Arc::new(parts.1.crash()));
     }
 
     pub(super) fn parts(&self) -> (Arc<MemoryEngine>, Arc<MemoryLog>) {

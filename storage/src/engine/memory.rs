@@ -72,6 +72,8 @@ struct CrashTrack {
 struct State {
     now: Maps,
     track: Option<CrashTrack>,
+    /// Of the batches since the durable state was last asked for, only the newest is remembered.
+    is_coarse: bool,
 }
 
 /// An [`Engine`] in memory.
@@ -95,9 +97,16 @@ impl MemoryEngine {
         MemoryEngine::holding(Maps::default())
     }
 
+    /// The same engine for crashes that keep no batch after the last persist: its memory does not grow with the batches.
+    #[must_use]
+    pub fn coarse(mut self) -> MemoryEngine {
+        self.state.get_mut().is_coarse = true;
+        self
+    }
+
     fn holding(maps: Maps) -> MemoryEngine {
         let track = CrashTrack { persisted: maps.clone(), ..CrashTrack::default() };
-        MemoryEngine { state: RwLock::new(State { now: maps, track: Some(track) }) }
+        MemoryEngine { state: RwLock::new(State { now: maps, track: Some(track), is_coarse: false }) }
     }
 
     /// What a restart finds after the process died now: the state of the last persist and the first `keep` batches
@@ -142,8 +151,11 @@ impl Engine for MemoryEngine {
         for op in ops {
             state.now.apply(op);
         }
-        let State { now, track } = &mut *state;
+        let State { now, track, is_coarse } = &mut *state;
         if let Some(track) = track {
+            if *is_coarse {
+                track.later.truncate(track.asked);
+            }
             track.later.push(now.clone());
         }
         Ok(())
@@ -151,7 +163,7 @@ impl Engine for MemoryEngine {
 
     fn persist(&self) -> Result<(), Error> {
         let mut state = self.state.write();
-        let State { now, track } = &mut *state;
+        let State { now, track, .. } = &mut *state;
         if let Some(track) = track {
             *track = CrashTrack { persisted: now.clone(), ..CrashTrack::default() };
         }
@@ -161,7 +173,7 @@ impl Engine for MemoryEngine {
     /// With crash tracking, what was written before the last call: a disk lags behind, too.
     fn settled(&self) -> Result<Box<dyn EngineView>, Error> {
         let mut state = self.state.write();
-        let State { now, track } = &mut *state;
+        let State { now, track, .. } = &mut *state;
         let Some(track) = track else { return Ok(Box::new(MemoryView { maps: now.clone() })) };
         if let Some(persisted) = track.later.drain(..track.asked).next_back() {
             track.persisted = persisted;

@@ -36,7 +36,7 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     let live = html! {
         (bars(&recent, &id))
         .legend { @for (at, (path, meaning)) in COLOURS.iter().enumerate() {
-            span { i class={ "swatch c" (at) } {} (path) " " b { (grouped(count(path) as f64)) } span.dim { " " (meaning) } }
+            span title=(meaning) { i class={ "swatch c" (at) } {} (path) " " b { (grouped(count(path) as f64)) } }
         } }
     };
     html! {

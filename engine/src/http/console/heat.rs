@@ -2,7 +2,7 @@
 
 use super::Kind;
 use super::chart::Unit;
-use super::parts::{card, link, tabs};
+use super::parts::{card, lapse, link, tabs};
 use super::query::{Page, Row};
 use crate::sql::types::Value;
 use maud::{Markup, html};
@@ -56,9 +56,9 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     let body = html! {
         (tabs(Kind::Heat, ("of", of), &[("", "All requests"), ("reads", "Reads"), ("writes", "Writes")]))
         .heat {
-            @for map in maps.iter().take(TABLES) { (map.draw(columns, most)) }
+            @for map in maps.iter().take(TABLES) { (map.draw(columns, most, if maps.len() <= 2 { 14 } else { 5 })) }
             span {}
-            .ends { span { (Unit::Milliseconds.show((width * columns.count as i64) as f64 / 1e3)) " ago" } span { "now" } }
+            .ends { span { (lapse((width * columns.count as i64) as f64 / 1e6)) " ago" } span { "now" } }
         }
         .legend {
             span { "few" @for shade in 1..=SHADES as usize { i class={ "swatch h" (shade) } {} } "many" }
@@ -115,7 +115,7 @@ impl Map {
         }
     }
 
-    fn draw(&self, columns: Columns, most: f64) -> Markup {
+    fn draw(&self, columns: Columns, most: f64, row_pixels: usize) -> Markup {
         let statements = link(Kind::Statements, &[("table", &self.relid), ("name", &self.name)]);
         let hot = self.hottest.as_ref().filter(|(_, requests)| *requests > self.total / 10.0 && *requests > 1_000.0);
         html! {
@@ -125,12 +125,12 @@ impl Map {
                 @if let Some((key, requests)) = hot { small { (format!("{:.0}", 100.0 * requests / self.total)) " % at " code.text { (key) } } }
             }
             a.map href=(statements) aria-label={ "Statements on " (self.name) } {
-                svg viewBox={ "0 0 " (columns.count) " " (self.keys.len()) } preserveAspectRatio="none" height=((self.keys.len() * 6).max(48)) {
+                svg viewBox={ "0 0 " (columns.count) " " (self.keys.len()) } preserveAspectRatio="none" height=((self.keys.len() * row_pixels).max(48)) {
                     @for (row, key) in self.keys.iter().enumerate() {
                         g {
                             title { "from " (key) }
                             @for ((_, column), requests) in self.cells.range((row, 0)..(row + 1, 0)) {
-                                rect class={ "h" (((requests / most).sqrt() * SHADES).ceil()) } x=(column) y=(row) width="1" height="1" {}
+                                rect class={ "h" (((requests / most).powf(0.75) * SHADES).ceil()) } x=(column) y=(row) width="1" height="1" {}
                             }
                         }
                     }

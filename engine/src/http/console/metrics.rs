@@ -2,7 +2,7 @@
 
 use super::Kind;
 use super::chart::{Line, Unit, chart};
-use super::parts::{card, tabs};
+use super::parts::{card, lapse, tabs};
 use super::query::{Page, Query, Row};
 use maud::{Markup, html};
 use std::collections::BTreeMap;
@@ -92,7 +92,7 @@ impl Samples {
 pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     let seconds = page.fields.get("last").parse().unwrap_or(900_u32).min(86_400);
     let samples = Samples::read(page, seconds).await;
-    let begin = format!("{} ago", Unit::Milliseconds.show(((samples.to - samples.from) / 60_000_000 * 60_000) as f64));
+    let begin = format!("{} ago", lapse((samples.to - samples.from) as f64 / 1e6));
     html! {
         (tabs(Kind::Metrics, ("last", &seconds.to_string()), &[("900", "15 minutes"), ("3600", "1 hour"), ("86400", "24 hours")]))
         @if samples.query.first().is_none() {

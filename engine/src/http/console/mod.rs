@@ -62,7 +62,7 @@ pub(super) enum Kind {
 }
 
 /// Each page with its path and its title, in the order of the menu.
-const PAGES: [(Kind, &str, &str); 11] = [
+pub(super) const PAGES: [(Kind, &str, &str); 11] = [
     (Kind::Overview, "/", "Overview"),
     (Kind::Nodes, "/nodes", "Nodes"),
     (Kind::Sessions, "/sessions", "Sessions"),

@@ -2,7 +2,7 @@
 
 use super::chart::{Unit, spark};
 use super::metrics::{Combine, Samples};
-use super::parts::{badge, card, table};
+use super::parts::{badge, card, lapse, table};
 use super::query::{Page, Query, Row};
 use super::{nodes, ranges};
 use crate::http::logins::Login;
@@ -18,7 +18,7 @@ const BACKUP: &str = "SELECT max(restorable_until) AS newest FROM quorate.backup
 const TILES: [(&str, &str, Unit, Combine); 4] = [
     ("Statements a second", "statements", Unit::Count, Combine::Sum),
     ("Commits a second", "commits", Unit::Count, Combine::Sum),
-    ("Latency, 99th percentile", "p99_ms", Unit::Milliseconds, Combine::Most),
+    ("Latency, p99", "p99_ms", Unit::Milliseconds, Combine::Most),
     ("Retries a second", "retries", Unit::Count, Combine::Sum),
 ];
 
@@ -30,7 +30,7 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     let samples = Samples::read(page, 900).await;
     let events = page.query(EVENTS, &[]).await;
     let backup = backup.first().map(|row| match page.age(row, "newest") {
-        Some(age) => format!(" The newest backup is {} old.", Unit::Milliseconds.show(age.round() * 1e3)),
+        Some(age) => format!(" The newest backup is {} old.", lapse(age)),
         None => " There is no backup.".to_owned(),
     });
     let (state, sentences) = verdict(&nodes, &ranges, factor);
@@ -84,10 +84,10 @@ fn hero(state: &str, sentences: &str) -> Markup {
 
 fn event(age: Option<f64>, node: i64, kind: &str, message: &str) -> Markup {
     html! {
-        td.dim { (Unit::Milliseconds.show(age.unwrap_or(0.0).ceil() * 1e3)) " ago" }
+        td.dim { (lapse(age.unwrap_or(0.0))) " ago" }
         td { (node) }
         td { (badge("idle", kind)) }
-        td.wide { (message) }
+        td.rest { (message) }
     }
 }
 
@@ -115,7 +115,7 @@ pub(super) fn without_quorum(node: Option<&Node>, login: &Login, controls: &Mark
             .scroll { table {
                 thead { tr { th { "Node" } th { "Status" } th { "Address" } } }
                 tbody { @for (id, address, is_up) in &outage.members {
-                    tr { td { (id) } td { (if *is_up { badge("ok", "live") } else { badge("bad", "down") }) } td.wide { code { (address) } } }
+                    tr { td { (id) } td { (if *is_up { badge("ok", "live") } else { badge("bad", "down") }) } td.rest { code { (address) } } }
                 } }
             } }
         }

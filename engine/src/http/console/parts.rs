@@ -61,6 +61,13 @@ pub(super) fn amount(value: Option<f64>, unit: Unit) -> Markup {
     html! { td.n.dim[value.is_none_or(|value| value == 0.0)] { (value.map_or_else(|| "–".to_owned(), |value| unit.show(value))) } }
 }
 
+/// An age in the largest unit that it has at least two of.
+pub(super) fn lapse(seconds: f64) -> String {
+    let units = [(86_400.0, "days"), (3_600.0, "h"), (60.0, "min")];
+    let (size, unit) = units.into_iter().find(|(size, _)| seconds >= 2.0 * size).unwrap_or((1.0, "s"));
+    format!("{:.0} {unit}", seconds / size)
+}
+
 /// A word with the colour of a state: `ok`, `warn`, `bad` or `idle`.
 pub(super) fn badge(state: &str, text: &str) -> Markup {
     html! { span class={ "badge " (state) } { (text) } }

@@ -34,7 +34,6 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
 
 /// The parser of JSON has bounded the depth.
 fn operator(plan: &Json) -> Markup {
-    let text = |value: &Json| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     let is_fact = |(name, value): &(&String, &Json)| !HEADING.contains(&name.as_str()) && **value != Json::Bool(false);
     html! {
         li {
@@ -49,5 +48,13 @@ fn operator(plan: &Json) -> Markup {
             }
             @if let Some(inputs) = plan["Plans"].as_array() { ul { @for input in inputs { (operator(input)) } } }
         }
+    }
+}
+
+fn text(value: &Json) -> String {
+    match value {
+        Json::String(text) => text.clone(),
+        Json::Array(all) => all.iter().map(text).collect::<Vec<_>>().join(", "),
+        other => other.to_string(),
     }
 }

@@ -85,7 +85,7 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
         html! {
             td { b { "r" (row.text("range_id")) } }
             td.wide { @if tables.is_empty() { span.dim { (purpose(row.int("range_id"), &start)) } } @else { span.text { (tables) } } }
-            td.wide { code.text { (start) } }
+            td.wide { code.text { @if start.starts_with('/') { (start) } @else { "0x" (start) } } }
             @for member in &members { @let part = Part::of(row, *member).name(); td { i class={ "cell " (part) } title=(part) {} } }
             @if row.number("size_mb") == Some(0.0) { td.n.dim { "< 1 MiB" } } @else { (amount(row.number("size_mb").map(|mib| mib * 1_048_576.0), Unit::Bytes)) }
         }

@@ -12,7 +12,8 @@ FROM pg_stat_activity
 WHERE application_name <> 'quorate console'
 ORDER BY state = 'idle', state_change LIMIT 200";
 const WAITS: &str = "SELECT waiter.pid, waiter.wait_event, waiter.query_start, waiter.query,
-       waiter.blocker, holder.state AS holder_state, holder.query AS holder_query
+       waiter.blocker, holder.state AS holder_state, holder.wait_event_type AS holder_waits,
+       holder.query AS holder_query
 FROM (SELECT *, unnest(pg_blocking_pids(pid)) AS blocker
       FROM (SELECT * FROM pg_stat_activity WHERE wait_event_type = 'Lock' ORDER BY query_start LIMIT 20) waiting) waiter
 LEFT JOIN pg_stat_activity holder ON holder.pid = waiter.blocker
@@ -26,8 +27,8 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
         html! {
             td.wide { .who { b { (row.text("pid")) } (badge("warn", &row.text("wait_event"))) } code.text { (row.text("query")) } }
             (since(row, "query_start"))
-            td.wide { .who { b { (row.text("blocker")) } (state(&row.text("holder_state"), false)) } code.text { (row.text("holder_query")) } }
-            td.actions { @if row.int("blocker") != 0 { (offer(page, "End the holder", "terminate", row.int("blocker"))) } }
+            td.wide { .who { b { (row.text("blocker")) } (state(&row.text("holder_state"), row.text("holder_waits") == "Lock")) } code.text { (row.text("holder_query")) } }
+            td.actions { @if row.int("blocker") != 0 { (offer(page, "End the blocker", "terminate", row.int("blocker"))) } }
         }
     };
     let session = |row: Row<'_>| {
@@ -45,7 +46,7 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
         }
     };
     html! {
-        (card("Waiting for locks", &waits, "No session waits for a lock.", table(&["Session", ">For", "Held by", ""], waits.rows(), &wait)))
+        (card("Waiting for locks", &waits, "No session waits for a lock.", table(&["Session", ">Since", "Waits for", ""], waits.rows(), &wait)))
         (card("Sessions of all nodes", &sessions, "No client is connected. The page of nodes has the addresses.", table(&["Session", "Role", "State", ">Since", "Statement", ""], sessions.rows(), &session)))
     }
 }

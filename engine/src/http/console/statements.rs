@@ -2,7 +2,7 @@
 
 use super::Kind;
 use super::chart::Unit;
-use super::parts::{amount, bar, card, link, table};
+use super::parts::{amount, bar, card, lapse, link, table};
 use super::query::{Page, Row};
 use maud::{Markup, html};
 
@@ -37,7 +37,7 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     let tables = page.query(TABLES, &[]).await;
     let late = |row: Row<'_>| {
         html! {
-            td.dim { (Unit::Milliseconds.show(page.age(row, "time").unwrap_or(0.0).ceil() * 1e3)) " ago" }
+            td.dim { (lapse(page.age(row, "time").unwrap_or(0.0))) " ago" }
             td.wide { (to_plan(row, "database")) }
             (amount(row.number("duration_ms"), Unit::Milliseconds)) (amount(row.number("lock_wait_ms"), Unit::Milliseconds))
             td { (row.text("user_name")) }

@@ -23,6 +23,7 @@ mod jobs;
 mod large;
 mod locks;
 mod memory;
+mod monitor;
 mod pushdown;
 mod rights;
 mod sequences;

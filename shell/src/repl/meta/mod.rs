@@ -85,6 +85,7 @@ pub(super) const COMMANDS: &[Meta] = &[
     meta("\\err", "CODE", "what an SQLSTATE means and what to do"),
     meta("\\demo", "ls|kill N|stop N|start N", "break the nodes of `quorate demo`"),
     meta("\\demo", "pause pre-commit|resume", "hold a commit between two ranges; then try \\demo kill coordinator"),
+    meta("\\demo", "console", "an address that logs in to the console, once"),
     meta("\\?", "", "this list (or help)"),
     meta("\\q", "", "leave (or exit, quit)"),
 ];

@@ -1,0 +1,108 @@
+//! Sessions, locks and counters as another node shows them.
+
+use super::{Lines, answer, run_all};
+use crate::error::SqlState;
+use crate::node::Node;
+use crate::session::{ExecuteMode, Session, StartupParams};
+use std::time::Duration;
+
+async fn connect_as(node: &Node, user: &str) -> Session {
+    let mut session = Session::new(node.gateway(), StartupParams { user: user.into(), ..StartupParams::default() });
+    session.start().await.unwrap();
+    session
+}
+
+/// The rows of a query, or its error.
+async fn rows(session: &mut Session, sql: &str) -> String {
+    let text = answer(session, sql).await;
+    let lines: Vec<&str> = text.lines().collect();
+    if text.starts_with("ERROR") { text } else { lines[1..lines.len() - 1].join("\n") }
+}
+
+async fn until(session: &mut Session, sql: &str, expected: &str) {
+    for _ in 0..500 {
+        if rows(session, sql).await == expected {
+            return;
+        }
+        session.pause(Duration::from_millis(20)).await;
+    }
+    assert_eq!(rows(session, sql).await, expected);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_blocked_session_is_found_and_ended_through_another_node() {
+    let first = Node::in_memory().start().await.unwrap();
+    let second = Node::in_memory().join(first.create_join_token().await.unwrap().to_string()).start().await.unwrap();
+    let (mut holder, mut waiter) = (connect_as(&first, "root").await, connect_as(&first, "root").await);
+    run_all(&mut holder, &["create user ann", "create table t (n int primary key)", "insert into t values (1)"]).await;
+    run_all(&mut holder, &["begin", "select n from t for update"]).await;
+    let (held_by, waiting) = (holder.process_id(), waiter.process_id());
+    let blocked =
+        tokio::spawn(async move { waiter.simple("delete from t where n = 1", &mut Lines::default()).await.err() });
+
+    let mut root = connect_as(&second, "root").await;
+    let waits =
+        "select node_id, wait_event, pg_blocking_pids(pid), query from pg_stat_activity where wait_event_type = 'Lock'";
+    until(&mut root, waits, &format!("1 | tuple | {{{held_by}}} | delete from t where n = 1")).await;
+    let locks = "select pid, granted from pg_locks where locktype = 'tuple' and relation = 't'::regclass order by 1";
+    assert_eq!(rows(&mut root, locks).await, format!("{held_by} | t\n{waiting} | f"));
+    let state = format!("select state, query from pg_stat_activity where pid = {held_by}");
+    assert_eq!(rows(&mut root, &state).await, "idle in transaction | select n from t for update");
+
+    let mut ann = connect_as(&second, "ann").await;
+    assert_eq!(rows(&mut ann, &state).await, "NULL | <insufficient privilege>");
+    let end = format!("select pg_terminate_backend({waiting}, 10000)");
+    assert!(rows(&mut ann, &end).await.contains("must be a superuser to terminate superuser process"));
+    assert_eq!(rows(&mut root, &end).await, "t");
+    assert!(blocked.await.unwrap().unwrap().is(SqlState::ADMIN_SHUTDOWN));
+
+    second.kill().await;
+    let told = answer(&mut holder, "select count(*) from pg_stat_activity").await;
+    assert!(told.contains("node 2 did not answer"), "{told}");
+    first.shutdown().await.unwrap();
+}
+
+#[tokio::test]
+async fn statements_and_scans_are_counted_however_they_end() {
+    let node = super::node().await;
+    let mut root = connect_as(&node, "root").await;
+    run_all(&mut root, &["create user ann", "create table t (n int primary key, v int)", "create index on t (v)"])
+        .await;
+    let mut copy = root.simple("copy t from stdin", &mut Lines::default()).await.unwrap().unwrap();
+    root.copy_data(&mut copy, (0..1000).map(|n| format!("{n}\t{n}\n")).collect::<String>().as_bytes()).await.unwrap();
+    root.copy_done(copy, &mut Lines::default()).await.unwrap();
+    run_all(&mut root, &["select * from t", "SELECT n FROM t WHERE n = 1", "select n from t where n = 2000"]).await;
+    let prepared = root.prepare("update t set v = 0 where v = $1", &[]).await.unwrap();
+    root.execute(&prepared, vec![7.into()], ExecuteMode::Autocommit).await.unwrap();
+    run_all(&mut root, &["set log_min_duration_statement = 0"]).await;
+    assert!(answer(&mut root, "insert into t values (1, 42)").await.contains("23505"));
+
+    let counted = "select query, calls, rows, errors, commits_one_range from pg_stat_statements \
+                   where 't'::regclass::oid = any (relids) and query not like 'create%' order by 1";
+    let expected = "copy t from stdin | 1 | 1000 | 0 | 1\n\
+                    insert into t values ($1, $2) | 0 | 0 | 1 | 0\n\
+                    select * from t | 1 | 1000 | 0 | 0\n\
+                    select n from t where n = $1 | 2 | 1 | 0 | 0\n\
+                    update t set v = $2 where v = $1 | 1 | 1 | 0 | 1";
+    assert_eq!(rows(&mut root, counted).await, expected);
+    let tables =
+        "select seq_scan, seq_tup_read, idx_scan, idx_tup_fetch, n_tup_ins, n_tup_upd from pg_stat_user_tables";
+    assert_eq!(rows(&mut root, tables).await, "1 | 1000 | 3 | 2 | 1000 | 1");
+    let slow = "select query from quorate.slow_statements where sqlstate = '23505'";
+    assert_eq!(rows(&mut root, slow).await, "insert into t values ($1, $2)");
+    let sizes = "select pg_table_size('t') between 20000 and 40000, pg_table_size('t') + pg_relation_size('t_v_idx') = \
+                 pg_database_size('postgres')";
+    assert_eq!(rows(&mut root, sizes).await, "t | t");
+
+    let mut ann = connect_as(&node, "ann").await;
+    assert_eq!(rows(&mut ann, "select distinct query from pg_stat_statements").await, "<insufficient privilege>");
+    for secret in ["select * from quorate.slow_statements", "select * from quorate.heat", "select pg_stat_reset()"] {
+        assert!(rows(&mut ann, secret).await.contains("42501"), "{secret}");
+    }
+    run_all(&mut root, &["select pg_stat_reset(), pg_stat_statements_reset()"]).await;
+    assert_eq!(
+        (rows(&mut root, counted).await, rows(&mut root, tables).await),
+        (String::new(), "0 | 0 | 0 | 0 | 0 | 0".into())
+    );
+    node.shutdown().await.unwrap();
+}

@@ -1,0 +1,15 @@
+# From the root of the repository: docker build -f ops/Dockerfile -t quorate .
+FROM rust:1.95-bookworm AS build
+WORKDIR /source
+COPY . .
+RUN cargo build --release --locked
+
+FROM debian:bookworm-slim
+RUN useradd --system --uid 7432 quorate && install -d -o quorate -m 700 /data /tokens
+COPY --from=build /source/target/release/quorate /usr/local/bin/
+COPY ops/member.sh /usr/local/bin/quorate-member
+USER quorate
+VOLUME /data
+EXPOSE 7432 7433/udp 7480
+ENTRYPOINT ["quorate"]
+CMD ["start", "/data", "--sql-addr", "0.0.0.0:7432", "--http-addr", "0.0.0.0:7480"]

@@ -1,0 +1,59 @@
+# Alert rules for Prometheus. They expect one job for each cluster; the rule for scrapes expects the name "quorate".
+groups:
+  - name: quorate
+    rules:
+      - alert: QuorateNodeDown
+        expr: max by (job, peer) (quorate_net_connected) == 0
+        for: 30s
+        labels: { severity: critical }
+        annotations: { summary: "No node reaches node {{ $labels.peer }}" }
+      - alert: QuorateScrapeFails
+        expr: up{job="quorate"} == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} does not answer" }
+      - alert: QuorateRangesUnavailable
+        expr: quorate_ranges{state="unavailable"} > 0
+        for: 30s
+        labels: { severity: critical }
+        annotations: { summary: "{{ $value }} ranges on {{ $labels.instance }} have no majority" }
+      - alert: QuorateRangesUnderReplicated
+        expr: sum by (job) (quorate_ranges{state="underreplicated"}) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $value }} ranges lack a replica" }
+      - alert: QuorateReplicaLags
+        expr: sum by (job, peer) (quorate_replica_lag_entries) > 10000
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "Node {{ $labels.peer }} lacks {{ $value }} Raft entries" }
+      - alert: QuorateDiskFillsUp
+        expr: quorate_store_available_bytes / quorate_store_capacity_bytes < 0.15
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "Less than 15 % of the disk of {{ $labels.instance }} is free" }
+      - alert: QuorateDiskIsSlow
+        expr: histogram_quantile(0.99, rate(quorate_store_fsync_duration_seconds_bucket[5m])) > 0.25
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: "fsync takes {{ $value | humanizeDuration }} on {{ $labels.instance }}" }
+      - alert: QuorateCommitsInDoubt
+        expr: quorate_txn_in_doubt > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: "Undecided transactions hold rows on {{ $labels.instance }}; see quorate.in_doubt" }
+      - alert: QuorateBackupIsOld
+        expr: time() - max by (job) (quorate_backup_restorable_timestamp_seconds) > 26 * 3600
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "The newest backup is {{ $value | humanizeDuration }} old" }
+      - alert: QuorateHasNoBackup
+        expr: count by (job) (quorate_node_id) unless count by (job) (quorate_backup_restorable_timestamp_seconds)
+        for: 1d
+        labels: { severity: warning }
+        annotations: { summary: "The cluster has no backup" }
+      - alert: QuorateCertificateEnds
+        expr: quorate_certificate_expiry_timestamp_seconds - time() < 365 * 86400
+        for: 1h
+        labels: { severity: warning }
+        annotations: { summary: "The certificate of {{ $labels.instance }} has not been renewed" }
