@@ -201,6 +201,8 @@ pub struct ScanLayout {
     pub primary_prefix: Vec<u8>,
     /// Columns to decode from a row's value, by id: column id, place in the output, type.
     pub row_columns: Vec<(u32, usize, Type)>,
+    /// The values of those columns in a stored row that lacks them, by their places in the output, unless they are NULL.
+    pub defaults: Vec<(usize, Value)>,
     /// The ids of those columns: all that this scan uses of a row.
     pub used: Columns,
     /// If the index holds all that is needed: how to decode its key.
@@ -243,6 +245,7 @@ impl ScanLayout {
             primary_prefix: TableKey::prefix(table.id.0, table.primary.id.0),
             used: Some(row_columns.iter().map(|(id, ..)| *id).collect()),
             row_columns,
+            defaults: table.missing_values(scan.columns.iter().copied())?,
             covering,
             width: scan.columns.len(),
             index: layout,
@@ -252,6 +255,7 @@ impl ScanLayout {
     /// Decodes the wanted columns of a row.
     pub fn decode_row(&self, value: &[u8]) -> Result<Vec<Value>> {
         let mut out = vec![Value::Null; self.width];
+        self.defaults.iter().for_each(|(slot, value)| out[*slot] = value.clone());
         row::decode_row(value, &self.row_columns, &mut out)?;
         Ok(out)
     }

@@ -5,14 +5,16 @@ use super::super::dml::{TableLayout, check_children, check_parents};
 use super::super::sequence::SequenceState;
 use super::build::{self, Rows};
 use super::writer::Writer;
+use super::closing::is_constant;
 use super::{constraint, create, definition, drop, object, owner};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{
-    Column, ColumnId, Described, Object, Part, Relation, Sequence, SequenceOptions, Table, TableId,
+    Column, ColumnId, Described, MissingValue, Object, Part, Relation, Sequence, SequenceOptions, Table, TableId,
 };
 use quorate_planner::plan::Expr;
 use quorate_planner::plan::ddl::{AlterAction, Conversion, NewIndex};
 use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::row::is_readable_as;
 use quorate_types::{CastKind, Type, Value, cast};
 use std::sync::Arc;
 
@@ -183,6 +185,18 @@ async fn add_column(
         table.columns[place].default = Some(default);
         numbers = Some((SequenceState::start(options), sequence));
     }
+    if let Some(fill) = fill.filter(|fill| serial.is_none() && is_constant(column, fill, writer.context.client)) {
+        // An error in the data, like a NULL that is not allowed, counts only if the table has a row.
+        let value = match writer.context.evaluate(std::slice::from_ref(fill), &[]).await {
+            Ok(mut values) => values.pop(),
+            Err(error) if error.sqlstate().is_some_and(|state| matches!(&state.as_str()[..2], "22" | "23")) => None,
+            Err(error) => return Err(error),
+        };
+        if let Some(value) = value.filter(|value| (column.nullable || !value.is_null()) && is_readable_as(value, &column.ty)) {
+            table.columns[place].missing = MissingValue::new(&value);
+            return writer.put_table(table).await;
+        }
+    }
     writer.put_table(table.clone()).await?;
     let after = TableLayout::new(Arc::new(table.clone()));
     let mut rows = Rows::new(writer, &before);
@@ -343,6 +357,8 @@ async fn convert_rows(
     for (column, ty) in types {
         column_mut(&mut table, *column)?.ty = ty.clone();
     }
+    // Every row is written anew, with all its values.
+    table.columns.iter_mut().for_each(|column| column.missing = MissingValue::default());
     let place = |(column, value)| before.place(column).map(|place| (place, value));
     let values: Vec<(usize, &Expr)> = convert.values.iter().filter_map(|(id, value)| place((*id, value))).collect();
     build::renew_index_ids(writer, &mut table).await?;

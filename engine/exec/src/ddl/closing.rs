@@ -15,10 +15,10 @@
 use super::super::run::Context;
 use super::apart::change_table;
 use crate::catalog::store::descriptor_key;
-use quorate_planner::catalog::{CatalogView, Descriptor, Table, TableId};
-use quorate_planner::plan::Ddl;
+use quorate_planner::catalog::{CatalogView, Column, Descriptor, Table, TableId};
+use quorate_planner::plan::{Ddl, Expr};
 use quorate_planner::plan::ddl::AlterAction;
-use quorate_storage::Span;
+use quorate_storage::{Feature, Span};
 use quorate_txn::{Client, Error as TxnError, LockMode, LockWait, RetryReason, Scan};
 use quorate_types::error::{Result, SqlState};
 use std::collections::BTreeSet;
@@ -28,12 +28,12 @@ use std::sync::Arc;
 const FEW: u64 = 2_000;
 
 /// The table whose rows a statement looks at, all of them, and behind it the parents in which it looks them up.
-pub fn looks_through(ddl: &Ddl, catalog: &CatalogView) -> Vec<Arc<Table>> {
+pub fn looks_through(ddl: &Ddl, catalog: &CatalogView, client: &Client) -> Vec<Arc<Table>> {
     if let Ddl::Partition(change) = ddl {
-        return super::partition::scanned(change, catalog);
+        return super::partition::scanned(change, catalog, client);
     }
     let Ddl::AlterTable { table, actions } = ddl else { return Vec::new() };
-    if !actions.iter().any(|action| needs_rows(action, table)) {
+    if !actions.iter().any(|action| needs_rows(action, table, client)) {
         return Vec::new();
     }
     let parents: BTreeSet<TableId> = actions.iter().filter_map(|action| checked_parent(action, table)).collect();
@@ -51,13 +51,19 @@ fn checked_parent(action: &AlterAction, table: &Table) -> Option<TableId> {
     }
 }
 
+/// Whether the value of a new column is the same in all rows, and the descriptor may keep it in their place.
+pub fn is_constant(column: &Column, fill: &Expr, client: &Client) -> bool {
+    !column.generated && !fill.is_volatile() && client.version().has(Feature::TaggedDescriptors)
+}
+
 /// Whether an action looks at all rows of its table.
-pub fn needs_rows(action: &AlterAction, table: &Table) -> bool {
+pub fn needs_rows(action: &AlterAction, table: &Table, client: &Client) -> bool {
     match action {
         // Without its primary key a table is written anew.
         AlterAction::DropColumn { column, .. } => table.primary.used_columns().contains(column),
         AlterAction::DropConstraint { name, .. } => table.has_primary_key() && table.primary.name == *name,
-        AlterAction::AddColumn { column, serial, fill } => serial.is_some() || fill.is_some() || !column.nullable,
+        AlterAction::AddColumn { column, serial: None, fill: Some(fill) } => !is_constant(column, fill, client),
+        AlterAction::AddColumn { column, serial, .. } => serial.is_some() || !column.nullable,
         AlterAction::AddCheck { not_valid, .. } | AlterAction::AddForeignKey { not_valid, .. } => !not_valid,
         AlterAction::Keys(change) => change.builds(),
         AlterAction::SetTypes { convert, .. } => convert.is_some(),

@@ -90,7 +90,7 @@ async fn change_alone(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<Cat
         online::create_index(&mut ddl_context.context, table, index, *concurrently).await?;
         return Ok(CatalogChange::default());
     }
-    let tables = closing::looks_through(ddl, &ddl_context.context.env.facts.catalog);
+    let tables = closing::looks_through(ddl, &ddl_context.context.env.facts.catalog, ddl_context.context.client);
     closing::keep_out(&mut ddl_context.context, &tables).await?;
     let changed = change(ddl_context, ddl).await;
     if changed.as_ref().is_err_and(|error| !error.is_retryable()) {

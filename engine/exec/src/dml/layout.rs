@@ -6,7 +6,7 @@ use crate::Env;
 use quorate_planner::catalog::{Index, Table};
 use quorate_planner::plan::BoundIndex;
 use quorate_types::Value;
-use quorate_types::error::{Error, Result};
+use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::row;
 use std::sync::Arc;
 
@@ -29,6 +29,8 @@ pub struct TableLayout {
     pub secondary: Vec<IndexLayout>,
     /// Columns of a whole row, by id: column id, place, type.
     pub all_columns: Vec<(u32, usize, quorate_types::Type)>,
+    /// The values of columns in a stored row that lacks them, by place, unless they are NULL; `None` if one is damaged.
+    defaults: Option<Vec<(usize, Value)>>,
     /// Place of the hidden row id, if there is one.
     pub rowid: Option<usize>,
     /// The number of values that its indexes compute from a row.
@@ -46,6 +48,7 @@ impl TableLayout {
             primary: IndexLayout::new(&table, &table.primary),
             secondary: table.indexes.iter().map(|index| IndexLayout::new(&table, index)).collect(),
             all_columns,
+            defaults: table.missing_values(0..table.columns.len()).ok(),
             computed: table.indexes.iter().map(|index| index.texts().count()).sum(),
             rowid: table.columns.iter().position(|column| column.hidden),
             leaves: Default::default(),
@@ -79,7 +82,13 @@ impl TableLayout {
     pub fn set_pair(&self, pair: &mut Pair, index: Option<usize>, row: &[Value]) -> bool {
         let has_entry = self.set_keys(pair, index, row);
         if index.is_none() {
-            row::encode_row(self.all_columns.iter().map(|(id, place, _)| (*id, &row[*place])), &mut pair.1);
+            let mut writer = row::RowWriter::new(&mut pair.1);
+            for (id, place, _) in &self.all_columns {
+                match &row[*place] {
+                    Value::Null if !self.table.columns[*place].missing.is_null() => writer.push_null(*id),
+                    value => writer.push(*id, value),
+                }
+            }
         }
         has_entry
     }
@@ -111,6 +120,8 @@ impl TableLayout {
     /// A whole row from its value.
     pub fn decode(&self, value: &[u8]) -> Result<Row> {
         let mut out = vec![Value::Null; self.table.columns.len()];
+        let damaged = || Error::new(SqlState::DATA_CORRUPTED, "the default of a column is damaged");
+        self.defaults.as_ref().ok_or_else(damaged)?.iter().for_each(|(place, value)| out[*place] = value.clone());
         row::decode_row(value, &self.all_columns, &mut out)?;
         Ok(out)
     }

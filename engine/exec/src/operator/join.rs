@@ -4,7 +4,7 @@ use super::super::program::{Step, Tree};
 use super::super::spill::RowBuffer;
 use super::super::{Context, Row};
 use super::subquery::Subquery;
-use super::{BATCH, BatchSize, Operator};
+use super::{BatchSize, Operator};
 use quorate_planner::plan::{Expr, JoinKind};
 use quorate_types::Value;
 use quorate_types::error::Result;

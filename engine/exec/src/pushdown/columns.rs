@@ -117,10 +117,12 @@ impl ColumnProgram {
             _ if wanted.types.iter().zip(&sent).any(|(ty, is_sent)| *is_sent && !is_simple(ty)) => return None,
             _ => sent.len(),
         };
+        let mut defaults = vec![quorate_types::Value::Null; layout.defaults.last().map_or(0, |(slot, _)| slot + 1)];
+        layout.defaults.iter().for_each(|(slot, value)| defaults[*slot] = value.clone());
         let wire = Wire {
             mark: MARK,
             source: source_of(layout)?,
-            defaults: encode_values(Vec::new()),
+            defaults: encode_values(defaults),
             constants: constant_values(compiler.constants(), env)?,
             batch_rows: wanted.batch_rows,
             key_filters: smallest(wanted.key_filters),

@@ -41,7 +41,8 @@ pub(super) enum Source {
 
 /// The program for a scan; `None` if the gateway has to do the work.
 pub fn program(scan: &Scan, layout: &ScanLayout, grouping: Option<Grouping<'_>>, env: &Env) -> Option<Bytes> {
-    let (fragment, constants) = Fragment::of(scan, grouping)?;
+    // This format has no place for the values of columns that a stored row lacks.
+    let (fragment, constants) = Fragment::of(scan, grouping).filter(|_| layout.defaults.is_empty())?;
     let (source, constants) = (source_of(layout)?, constant_values(&constants, env)?);
     let bytes = codec::encode(&Program { source, constants, fragment });
     (bytes.len() <= MOST_PROGRAM_BYTES).then(|| bytes.into())

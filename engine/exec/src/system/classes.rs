@@ -212,7 +212,7 @@ fn attribute(rows: &mut Rows<'_>, it: Attribute<'_>) {
         ("attcompression", text("")),
         ("attnotnull", Value::Bool(it.not_null)),
         ("atthasdef", Value::Bool(it.column.is_some_and(|column| column.shown_default().is_some()))),
-        ("atthasmissing", Value::Bool(false)),
+        ("atthasmissing", Value::Bool(it.column.is_some_and(|column| !column.missing.is_null()))),
         ("attidentity", text(identity)),
         ("attgenerated", text(if it.column.is_some_and(|column| column.generated) { "s" } else { "" })),
         ("attisdropped", Value::Bool(false)),

@@ -158,9 +158,11 @@ pub struct Column {
     pub hidden: bool,
     /// GENERATED ALWAYS AS (...) STORED: each write of a row computes `default` over it.
     pub generated: bool,
+    /// Its value in rows that were written before it was added.
+    pub missing: super::MissingValue,
 }
 
-tagged! { struct Column { 1 id, 2 name, 3 ty, 4 nullable, 5 default, 6 identity, 7 hidden, 20 generated } }
+tagged! { struct Column { 1 id, 2 name, 3 ty, 4 nullable, 5 default, 6 identity, 7 hidden, 20 generated, 45 missing } }
 
 impl Column {
     /// A plain column that may be NULL. [`Table::add_column`] gives it its id.
@@ -175,6 +177,7 @@ impl Column {
             identity: None,
             hidden: false,
             generated: false,
+            missing: Default::default(),
         }
     }
 

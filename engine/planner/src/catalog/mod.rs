@@ -18,6 +18,7 @@ pub mod depend;
 mod descriptor;
 mod index;
 mod kind;
+mod missing;
 pub mod names;
 mod object;
 mod partition;
@@ -42,6 +43,7 @@ pub use descriptor::{
 };
 pub use index::{Deferral, IndexMethod, KeyExpression};
 pub use kind::{Described, Descriptor, Kind, Name, NameKind, Shared};
+pub use missing::MissingValue;
 pub use names::{CatalogNames, parse_qualified};
 pub use object::{Dependency, Object, Part, Tie};
 pub use partition::{Datum, Partition, PartitionBound, PartitionKey, Partitioning};

@@ -21,7 +21,7 @@ pub use attach::{leave_parent, refuse_inherited};
 
 /// Carries out a statement.
 pub async fn run(writer: &mut Writer<'_, '_>, ddl: &PartitionDdl) -> Result<()> {
-    let scanned = scanned(ddl, &writer.view);
+    let scanned = scanned(ddl, &writer.view, writer.context.client);
     // Later steps read the rows that earlier ones wrote.
     writer.in_block |= !matches!(ddl, PartitionDdl::Index { .. });
     match ddl {
@@ -58,10 +58,10 @@ pub async fn run(writer: &mut Writer<'_, '_>, ddl: &PartitionDdl) -> Result<()> 
 }
 
 /// The tables whose rows a statement looks at, all of them.
-pub fn scanned(ddl: &PartitionDdl, catalog: &CatalogView) -> Vec<Arc<Table>> {
+pub fn scanned(ddl: &PartitionDdl, catalog: &CatalogView, client: &quorate_txn::Client) -> Vec<Arc<Table>> {
     let default = |parent: &Table| catalog.table(parent.partitioning.as_ref()?.default_partition()?);
     let needs_rows =
-        |table: &Table, actions: &[AlterAction]| actions.iter().any(|it| super::closing::needs_rows(it, table));
+        |table: &Table, actions: &[AlterAction]| actions.iter().any(|it| super::closing::needs_rows(it, table, client));
     let tables: Vec<&Arc<Table>> = match ddl {
         PartitionDdl::Create { of, .. } => of.iter().filter_map(|(parent, _)| default(parent)).collect(),
         PartitionDdl::Attach { parent, child, .. } => [child].into_iter().chain(default(parent)).collect(),
