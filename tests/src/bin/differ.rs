@@ -27,6 +27,9 @@ struct Arguments {
     /// this database, whose collation should be C, and whose character type C.UTF-8.
     #[arg(long, env = "DIFFER_POSTGRES")]
     postgres: Option<String>,
+    /// Memory of a sort, join or grouping before it spills, such as 1kB.
+    #[arg(long, value_name = "SIZE")]
+    operator_memory: Option<String>,
 }
 
 #[tokio::main]
@@ -57,6 +60,9 @@ async fn compare(arguments: &Arguments) -> Result<bool, String> {
             stage = Some(Stage::open(arguments.postgres.as_deref()).await.map_err(|error| error.to_string())?);
         }
         let Some(stage) = &mut stage else { continue };
+        if let Some(size) = &arguments.operator_memory {
+            stage.limit_memory(size).await.map_err(|error| error.to_string())?;
+        }
         let known: Vec<String> = report.differences.keys().cloned().collect();
         report.run(stage, seed, limits).await.map_err(|error| format!("seed {seed}: {error}"))?;
         for (_, (_, script)) in report.differences.iter().filter(|(outline, _)| !known.contains(outline)) {

@@ -86,6 +86,23 @@ impl Stage {
         Stage { sides, focus: None, clock: Runtime::real(), slowest: Default::default(), refused: 0 }
     }
 
+    /// Lets operators spill beyond `size` on the optimized sides of Quorate; the plain one stays in memory, to be compared with.
+    ///
+    /// # Errors
+    /// It is no size.
+    pub async fn limit_memory(&mut self, size: &str) -> Result<()> {
+        let setting = Text::of(&format!("SET operator_memory = '{}'", size.replace('\'', "''")));
+        let is_optimized = |name: &str| name == Wire::OWN || WAYS[1..].iter().any(|way| way.name == name);
+        for side in &mut self.sides {
+            if is_optimized(side.name())
+                && let Answer::Failed { message, .. } = side.run(&setting).await
+            {
+                return Err(quorate::Error::new(quorate::SqlState::INVALID_PARAMETER_VALUE, message));
+            }
+        }
+        Ok(())
+    }
+
     /// Makes the tables of a scene on all sides.
     ///
     /// # Errors

@@ -62,6 +62,20 @@ pub const MUTATIONS: &[Mutation] = &[
         within: Some(200),
     },
     Mutation {
+        name: "batch-unnoted",
+        what: "of the spans that one request reads, only the first enters the read set",
+        workload: "batch",
+        seed: Some(1),
+        within: Some(200),
+    },
+    Mutation {
+        name: "batch-ends-at-border",
+        what: "a span that is read with others ends where its first range does",
+        workload: "batch",
+        seed: Some(1),
+        within: Some(200),
+    },
+    Mutation {
         name: "locks-lost-at-split",
         what: "a split drops the locks of a range, and their transactions commit",
         workload: "mutex",

@@ -20,6 +20,7 @@
 //!   prepared     prepared transfers                   the sum; ended only as a client asked
 //!   large        pages of a megabyte                  seen and left as one transaction wrote them
 //!   changes      rows and tables that change, a feed  the replayed feed equals AS OF each ID
+//!   batch        many spans in one request            they show what one scan shows, and enter the read set
 //! ```
 //! A workload talks SQL to a [`Target`], simulated or real. Everything that the check needs it keeps itself.
 
@@ -27,6 +28,7 @@ mod advisory;
 mod append;
 mod bank;
 mod changes;
+mod batch;
 mod clients;
 mod counter;
 mod deferred;
@@ -51,7 +53,7 @@ use quorate_bench::target::{Target, TargetError};
 use std::sync::Arc;
 
 /// The names of the workloads.
-pub const NAMES: [&str; 20] = [
+pub const NAMES: [&str; 21] = [
     "bank",
     "list-append",
     "register",
@@ -72,6 +74,7 @@ pub const NAMES: [&str; 20] = [
     "deferred",
     "advisory",
     "changes",
+    "batch",
 ];
 
 /// The operations of clients, and the invariants to check.
@@ -120,6 +123,7 @@ pub fn named(name: &str) -> Arc<dyn Workload> {
         "prepared" => Arc::new(prepared::Prepared::default()),
         "large" => Arc::new(large::Large::default()),
         "wide" => Arc::new(wide::Wide::default()),
+        "batch" => Arc::new(batch::Batch::default()),
         "tpcc" => Arc::new(tpcc::Tpcc),
         _ => Arc::new(bank::Bank::default()),
     }
