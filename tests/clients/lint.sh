@@ -8,14 +8,14 @@ trap 'rm -rf "$scratch"' EXIT
 tools=${LINT_CACHE:-$scratch}
 mkdir -p "$tools"
 
-shellcheck --external-sources tests/clients/*.sh tests/clients/*/*.sh tests/released/flags.sh tests/console/run.sh tests/prometheus.sh ops/member.sh
+shellcheck --external-sources tests/clients/*.sh tests/clients/*/*.sh tests/released/flags.sh tests/console/run.sh tests/prometheus.sh ops/member.sh benches/queries.sh
 rubocop --cache false --format simple --config tests/clients/.rubocop.yml tests/clients/rails
 javac -Xlint:all -Werror -d "$scratch" tests/clients/jdbc/*.java
 
 [ -d "$tools/venv" ] || python3 -m venv "$tools/venv"
 "$tools/venv/bin/pip" install --quiet --disable-pip-version-check 'ruff==0.14.*' 'mypy==1.18.*'
-"$tools/venv/bin/ruff" check --no-cache tests/clients
-for client in tests/clients/*/; do
+"$tools/venv/bin/ruff" check --no-cache tests/clients benches/queries
+for client in tests/clients/*/ benches/queries/; do
   compgen -G "$client*.py" >/dev/null || continue
   "$tools/venv/bin/mypy" --cache-dir "$tools/mypy" --disallow-untyped-defs --ignore-missing-imports --no-error-summary "$client"
 done

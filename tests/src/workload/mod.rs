@@ -27,8 +27,8 @@
 mod advisory;
 mod append;
 mod bank;
-mod changes;
 mod batch;
+mod changes;
 mod clients;
 mod counter;
 mod deferred;

@@ -4,8 +4,8 @@ use super::super::Row;
 use super::super::dml::{TableLayout, check_children, check_parents};
 use super::super::sequence::SequenceState;
 use super::build::{self, Rows};
-use super::writer::Writer;
 use super::closing::is_constant;
+use super::writer::Writer;
 use super::{constraint, create, definition, drop, object, owner};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{
@@ -192,7 +192,9 @@ async fn add_column(
             Err(error) if error.sqlstate().is_some_and(|state| matches!(&state.as_str()[..2], "22" | "23")) => None,
             Err(error) => return Err(error),
         };
-        if let Some(value) = value.filter(|value| (column.nullable || !value.is_null()) && is_readable_as(value, &column.ty)) {
+        if let Some(value) =
+            value.filter(|value| (column.nullable || !value.is_null()) && is_readable_as(value, &column.ty))
+        {
             table.columns[place].missing = MissingValue::new(&value);
             return writer.put_table(table).await;
         }

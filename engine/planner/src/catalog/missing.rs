@@ -53,6 +53,9 @@ impl Table {
     /// The values that are not NULL in a stored row that lacks the columns at `places`, each with its position in `places`.
     pub fn missing_values(&self, places: impl IntoIterator<Item = usize>) -> Result<Vec<(usize, Value)>> {
         let columns = places.into_iter().map(|place| &self.columns[place]).enumerate();
-        columns.filter(|(_, column)| !column.missing.is_null()).map(|(at, column)| Ok((at, column.missing_value()?))).collect()
+        columns
+            .filter(|(_, column)| !column.missing.is_null())
+            .map(|(at, column)| Ok((at, column.missing_value()?)))
+            .collect()
     }
 }

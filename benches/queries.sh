@@ -1,0 +1,18 @@
+#!/usr/bin/env bash
+# Compares queries beyond point look-ups with PostgreSQL: their answers, and the CPU time of the servers.
+#
+#   benches/queries.sh web tpch [--scale 1] [--nodes 3] [--query-memory 64MiB] [--only NAME,NAME]
+#   benches/queries.sh sort --query-memory 256MiB
+#
+# Needs Debian's postgresql, root (PostgreSQL runs as the user postgres), Python 3.11, and for tpch `pip install tpchgen-cli`.
+# Everything it starts, it stops; everything is below one temporary directory. To keep the loaded data between runs, call
+# benches/queries/compare.py with a PostgreSQL of your own; its head has the method.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+seqscan=on
+source benches/servers.sh
+
+port=${PORT:-7700}
+pg_primary pg-a "$port"
+python3 -B benches/queries/compare.py --postgres "$port" --port "$port" --quorate "$quorate" --dir "$dir" "$@"
