@@ -113,6 +113,8 @@ pub struct Env {
     pub settings: Arc<Settings>,
     /// Volatile expressions are evaluated for one row at a time, so that rows which are never asked for have no effects.
     pub row_by_row: bool,
+    /// The statement is a transaction of its own.
+    pub is_alone: bool,
     /// The reads that the runs of a subquery share, while one of them is under way.
     pub(crate) batching: Option<Box<super::operator::Batching>>,
     /// The measurements of EXPLAIN ANALYZE.
@@ -197,6 +199,7 @@ impl Env {
             events: Events::default(),
             settings,
             row_by_row: false,
+            is_alone: false,
             batching: None,
             profile: None,
         }

@@ -376,7 +376,9 @@ impl Session {
         let derived = self.settings.derived();
         let types = TypeContext { zone: derived.zone.clone(), now, style: derived.style, names: Some(names) };
         let now = wall_to_pg(self.gateway.runtime.wall());
-        Ok(Env::new(params, types, now, Arc::new(facts), self.settings.clone()))
+        let mut env = Env::new(params, types, now, Arc::new(facts), self.settings.clone());
+        env.is_alone = self.block.as_ref().is_some_and(|block| block.alone);
+        Ok(env)
     }
 }
 

@@ -5,7 +5,8 @@
 //!   a part of a key      scan_many   the same; a key with more partners than a page holds goes on alone
 //!   a secondary index    then one get_many for the rows of all keys
 //! ```
-//! Batches begin at the number of rows that a LIMIT above expects, and double.
+//! Batches begin at the number of rows that a LIMIT above expects, and double. After many of them the join may hash its table
+//! (`adaptive.rs`).
 //!
 //! Invariant: rows come out in the order of the left ones.
 
@@ -13,12 +14,14 @@ use super::super::keys::{IndexLayout, ScanLayout};
 use super::super::memory::{HASHED, MemoryCharge};
 use super::super::program::{Step, Tree};
 use super::super::{Context, Row};
+use super::adaptive::{Spent, hash_table};
 use super::batching::is_unanswered;
 use super::join::{Matched, Pairing};
 use super::scan::{entry_rows, lock_request, take_row};
 use super::{BATCH, BatchSize, Operator};
 use ahash::RandomState;
 use bytes::Bytes;
+use quorate_net::runtime::boxed;
 use quorate_planner::plan::{JoinKind, Scan};
 use quorate_storage::Span;
 use quorate_txn::Page;
@@ -54,13 +57,17 @@ pub struct Lookup {
     memory: Option<MemoryCharge>,
     /// The entries that the first pending row has yet to meet, if it has met some.
     begun: Option<(Span, Matched)>,
+    spent: Spent,
+    /// `found` holds the whole table.
+    is_hashed: bool,
 }
 
 impl Lookup {
     /// A join at its beginning.
     pub fn new(tree: Arc<Tree>) -> Lookup {
         let (left, found) = (Operator::new(&tree.inputs[0]), Found::with_hasher(RandomState::with_seeds(1, 2, 3, 4)));
-        Lookup { tree, left, pending: VecDeque::new(), size: BatchSize::default(), found, memory: None, begun: None }
+        let (pending, size, spent) = Default::default();
+        Lookup { tree, left, pending, size, found, memory: None, begun: None, spent, is_hashed: false }
     }
 
     /// See `Operator::expect`.
@@ -85,7 +92,8 @@ impl Lookup {
             let none = Partners::default();
             while self.begun.is_none() && out.len() < BATCH {
                 let Some((_, key)) = self.pending.front() else { break };
-                let Some(partners) = key.as_ref().map_or(Some(&none), |key| self.found.get(key)) else { break };
+                let absent = (self.is_hashed || key.is_none()).then_some(&none);
+                let Some(partners) = key.as_ref().and_then(|key| self.found.get(key)).or(absent) else { break };
                 let matched = Matched::default();
                 self.begun = join_first(&mut self.pending, &pairing, partners, matched, &mut out, context).await?;
             }
@@ -98,6 +106,7 @@ impl Lookup {
                     self.memory = None;
                     return Ok(None);
                 };
+                self.spent.left_rows += batch.len();
                 for row in batch {
                     let key = lookup_key(scan, &layout.index, &row, context)?;
                     self.pending.push_back((row, key));
@@ -111,6 +120,18 @@ impl Lookup {
     /// Finds the partners of the next pending rows, at least of the first.
     async fn look_up(&mut self, table: &TableSide<'_>, context: &mut Context<'_>) -> Result<()> {
         self.found.clear();
+        self.memory = None;
+        if self.spent.is_enough(table.scan, context) {
+            self.spent.has_tried = true;
+            self.memory = boxed(|| hash_table(table.scan, table.layout, &mut self.found, context)).await?;
+            if self.memory.is_some() {
+                self.is_hashed = true;
+                context.remark(&self.tree, "Table Hashed", format!("after {} look-ups", self.spent.keys));
+                return Ok(());
+            }
+            self.found.clear();
+            self.found.shrink_to_fit();
+        }
         let mut keys = Vec::new();
         for key in self.pending.iter().take(self.size.take()).filter_map(|(_, key)| key.as_ref()) {
             if !self.found.contains_key(key) {
@@ -123,8 +144,9 @@ impl Lookup {
         } else {
             table.read_spans(keys.iter().map(|key| Span::prefix(key)).collect(), context).await?
         };
-        let rows = partners.iter().map(|partners| partners.rows.len()).sum();
+        let rows: usize = partners.iter().map(|partners| partners.rows.len()).sum();
         context.env.facts.state.activity.scanned(table.scan, partners.len(), rows);
+        self.spent.keys += partners.len() + if table.scan.fetch { rows } else { 0 };
         if partners.len() < keys.len() {
             self.size = BatchSize::beginning_at(partners.len());
         }

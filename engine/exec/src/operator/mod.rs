@@ -3,7 +3,7 @@
 //! ```text
 //!   leaf       scan.rs (tables), reduced.rs (the same at the leaseholders), leaf.rs (values, functions, WITH, system tables)
 //!   row-wise   rowwise.rs (filter, project, limit), project_set.rs (set-returning functions)
-//!   joins      join.rs (nested loop), hash_join.rs, lookup.rs, probe.rs (for subqueries)
+//!   joins      join.rs (nested loop), hash_join.rs, lookup.rs and adaptive.rs, probe.rs (for subqueries)
 //!   whole      sort.rs, aggregate.rs, set.rs (distinct, append, set operations), apply.rs, window/
 //!   batches    spans.rs (IN on an index), subquery.rs and batching.rs (correlated subqueries, LATERAL)
 //!   spilling   sorted_join.rs (hash joins), groups.rs (aggregations); the other operators spill in their own files
@@ -13,6 +13,7 @@
 //!
 //! Invariant: a batch is never empty; the end is `None`, and stays so.
 
+mod adaptive;
 mod aggregate;
 mod apply;
 mod batching;
