@@ -34,6 +34,7 @@
 
 #![warn(missing_docs)]
 
+pub mod backup;
 pub mod database;
 #[cfg(feature = "http")]
 pub mod http;

@@ -9,7 +9,7 @@
 //!   1         0.1.0 and later       -
 //!   2         0.2.0 and later       LockGrants, Definitions
 //!   3         0.2.0 and later       Planner, Reductions, Jobs, LargeWrites
-//!   4         0.3.0 and later       TaggedDescriptors, NamedLocks, Passwords, Changes, BatchedReads
+//!   4         0.3.0 and later       TaggedDescriptors, NamedLocks, Passwords, Changes, Backups, BatchedReads
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it (`engine/src/node/version.rs`). Here is
 //! the switch that all layers ask: one atomic number, shared by every [`crate::StoreHandle`].
@@ -53,6 +53,8 @@ pub enum Feature {
     NamedLocks,
     /// The read of changes, holds, the times of commits, and entries that discard a span.
     Changes,
+    /// Backup stores, durable jobs, and the entry and calls by which replicas are compared.
+    Backups,
     /// The call that asks a node for its sessions, counters and events.
     Monitoring,
     /// Reads of many spans in one request, whose scans share the size of one reply.
@@ -67,6 +69,7 @@ impl Feature {
             Feature::ColumnScans => 4,
             Feature::LockGrants | Feature::Definitions => 2,
             Feature::Planner | Feature::Reductions | Feature::Jobs | Feature::LargeWrites => 3,
+            Feature::Backups => 4,
             Feature::Changes | Feature::NamedLocks | Feature::TaggedDescriptors | Feature::Passwords => 4,
             Feature::BatchedReads | Feature::Monitoring => 4,
         }

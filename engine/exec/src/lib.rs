@@ -21,6 +21,7 @@
 
 mod aggregate;
 pub mod catalog;
+pub mod check;
 pub mod cluster;
 mod column;
 pub mod copy;
@@ -50,6 +51,7 @@ pub mod spill;
 mod system;
 mod word;
 
+pub use ddl::restore::{IndexKey, Restoration, RowSource};
 pub use ddl::{CatalogChange, DdlContext, open_abandoned, password, run_ddl};
 pub use dml::{Deferred, DeferredMark, Inserter, finish_statement};
 pub use env::{Effects, Env, Facts, SessionSequences, pg_to_wall, wall_to_pg};

@@ -18,6 +18,8 @@ pub enum Word {
     ResetCounters(DatabaseId),
     /// The counters of statements begin anew.
     ResetStatements,
+    /// There are durable jobs, which the runner of each node shall watch.
+    Jobs,
 }
 
 impl Word {
@@ -30,6 +32,7 @@ impl Word {
             Word::Terminate(pid) => (b't', pid.cast_unsigned()),
             Word::ResetCounters(id) => (b'r', id.0),
             Word::ResetStatements => (b'q', 0),
+            Word::Jobs => (b'j', 0),
         };
         client.tell_all([&[letter][..], &id.to_be_bytes()].concat()).await;
     }
@@ -45,6 +48,7 @@ impl Word {
             b't' => Some(Word::Terminate(id.cast_signed())),
             b'r' => Some(Word::ResetCounters(DatabaseId(id))),
             b'q' => Some(Word::ResetStatements),
+            b'j' => Some(Word::Jobs),
             _ => None,
         }
     }

@@ -36,6 +36,7 @@
 //! Invariant: a line in the pool stands outside of a transaction, with its settings as they were at its start.
 //! Invariant: nothing of an earlier attempt of a transaction closure is left when the next begins.
 
+mod backup;
 #[cfg(feature = "blocking")]
 pub mod blocking;
 mod builder;

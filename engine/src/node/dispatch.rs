@@ -33,6 +33,9 @@ pub(crate) const CANCEL: u16 = 0x0110;
 /// Kind of a call with a [`quorate_exec::monitor::Question`]. Known since `Feature::Monitoring`.
 pub(crate) const MONITOR: u16 = 0x0130;
 
+/// Kind of a call by which replicas are compared. Known since `Feature::Backups`.
+pub(crate) const CHECKSUM: u16 = 0x0150;
+
 /// The receiving half of a node. The transport is bound before the node is whole: until then only the store and the
 /// transaction layer are served. An empty answer says that a call was not taken.
 pub(crate) struct Dispatch {
@@ -70,6 +73,7 @@ impl Dispatch {
                 Vec::new()
             }
             MONITOR => node.answer(&codec::decode(&message.payload).ok()?).await?,
+            CHECKSUM => codec::encode(&node.serve_checksum(codec::decode(&message.payload).ok()?).await),
             DRAIN => {
                 node.draining.cancel();
                 codec::encode(&true)
@@ -137,7 +141,7 @@ impl Handler for Dispatch {
         if self.refusal(from).is_some() {
             return Bytes::new();
         }
-        if matches!(message.kind, LEADS | SURVEY | ORDERS | DRAIN | MONITOR) {
+        if matches!(message.kind, LEADS | SURVEY | ORDERS | DRAIN | CHECKSUM | MONITOR) {
             return Box::pin(self.serve_placement(message)).await.unwrap_or_default().into();
         }
         if message.kind == CANCEL {

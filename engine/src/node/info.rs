@@ -231,6 +231,10 @@ impl ClusterInfo for Inner {
         Ok(())
     }
 
+    async fn check_replicas(&self, span: &Span) -> Result<Vec<quorate_exec::check::Finding>> {
+        self.compare_replicas(span).await
+    }
+
     fn outage(&self) -> Option<String> {
         self.find_outage().map(|outage| outage.to_string())
     }

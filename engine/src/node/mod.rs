@@ -23,6 +23,7 @@
 
 mod aging;
 mod census;
+mod checksum;
 mod dispatch;
 mod health;
 mod identity;

@@ -156,6 +156,9 @@ pub(super) async fn start_release(mut options: NodeOptions, release: u16, runtim
     if known.is_none() && !founds {
         node.inner.learn_version().await;
     }
+    if !founds {
+        node.gateway.jobs.wake.notify_one();
+    }
     node.gateway.client.limit_writes(options.txn_memory);
     let (query_memory, scratch) =
         (options.query_memory.unwrap_or_else(|| super::machine::memory() / 4), node.gateway.client.scratch().cloned());
@@ -370,6 +373,7 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
     start_upkeep(&inner, cluster);
     let gateway = Arc::new(Gateway::new(client.clone(), runtime.clone(), inner.clone()));
     tasks.spawn(super::temporary::drop_abandoned(Arc::downgrade(&inner), Arc::downgrade(&gateway)));
+    tasks.spawn(crate::session::run_jobs(Arc::downgrade(&gateway)));
     dispatch.complete(Arc::downgrade(&inner), gateway.backends.clone());
     Ok(Node { inner, gateway })
 }

@@ -52,6 +52,9 @@ impl Session {
             K::Set { name, value, local } => self.set(name, value.as_deref(), *local, mode).await?,
             K::Reset(name) => self.reset(name.as_deref(), mode)?,
             K::Show(name) => return self.show(name.as_deref()),
+            K::Maintenance(what) => {
+                return self.maintain(what, sql.get(statement.start..statement.end).unwrap_or_default()).await;
+            }
             K::ShowCommitTrace => {
                 let rows = self.show_commit_trace();
                 return Ok(Execution::with_rows(CommandTag::new("SHOW"), Some(commit_trace::columns()), rows));
@@ -79,6 +82,7 @@ impl Session {
     pub(super) fn session_columns(&self, kind: &StatementKind) -> Option<Arc<[ColumnDesc]>> {
         match kind {
             StatementKind::Show(name) => Some(show_columns(name.as_deref())),
+            StatementKind::Maintenance(what) => super::maintenance::columns(what),
             StatementKind::ShowCommitTrace => Some(commit_trace::columns()),
             StatementKind::Fetch { name, skip: false, .. } => self.cursor_columns(name),
             StatementKind::ExplainExecute { options, .. } => Some(plan_columns(*options)),

@@ -30,6 +30,8 @@ pub struct Gateway {
     pub(crate) memory: Arc<QueryMemory>,
     /// The temporary schemas that the sessions hold.
     pub(crate) temporaries: Arc<super::temporary::Temporaries>,
+    /// The runner of durable jobs, and the relays to clients that keep a backup store.
+    pub(crate) jobs: Arc<super::jobs::Jobs>,
     /// Plans of statements sent as text.
     pub(super) plans: PlanCache,
     /// Blocks of sequence values.
@@ -40,6 +42,7 @@ pub struct Gateway {
 
 /// Acts on the words of the sessions of all nodes.
 struct Words {
+    jobs: Arc<super::jobs::Jobs>,
     sequences: Arc<Sequences>,
     backends: Arc<Backends>,
     monitor: std::sync::Weak<Monitor>,
@@ -49,6 +52,7 @@ impl Listener for Words {
     fn hear(&self, word: &[u8]) {
         match Word::from_bytes(word) {
             Some(Word::SequenceSet(id)) => self.sequences.was_set(id),
+            Some(Word::Jobs) => self.jobs.wake.notify_one(),
             Some(Word::EndSessions(database)) => self.backends.expel(database),
             Some(Word::Cancel(pid)) => self.backends.handle(pid).into_iter().for_each(|session| session.cancel()),
             Some(Word::Terminate(pid)) => self.backends.handle(pid).into_iter().for_each(|session| session.expel()),
@@ -64,13 +68,19 @@ impl Listener for Words {
 impl Gateway {
     /// The gateway of a node.
     pub fn new(client: quorate_txn::Client, runtime: Runtime, cluster: Arc<dyn ClusterInfo>) -> Gateway {
+        let jobs = Arc::<super::jobs::Jobs>::default();
         let sequences = Arc::<Sequences>::default();
         let backends = Arc::new(Backends::new(cluster.node_id(), &runtime));
         let monitor = cluster.monitor().unwrap_or_else(|| Arc::new(Monitor::new(runtime.clone())));
-        let words =
-            Words { sequences: sequences.clone(), backends: backends.clone(), monitor: Arc::downgrade(&monitor) };
+        let words = Words {
+            jobs: jobs.clone(),
+            sequences: sequences.clone(),
+            backends: backends.clone(),
+            monitor: Arc::downgrade(&monitor),
+        };
         client.listen(Arc::new(words));
         Gateway {
+            jobs,
             monitor,
             started: wall_to_pg(runtime.wall()),
             backends,

@@ -25,6 +25,7 @@
 //!                  rights.rs (those of the newest catalog)   snapshot.rs (another state than that of its begin)   token.rs
 //!   without a plan command.rs (dispatch)   settings.rs   cursor.rs, scroll.rs   table_lock.rs   standalone.rs (VACUUM and its like)
 //!                  cluster.rs (SHOW NODES, SHOW RANGES)   commit_trace.rs
+//!   backups        maintenance.rs (statements)   restore.rs   jobs.rs (the runner of durable jobs)   check.rs
 //!   COPY           copy.rs (in)   copy_out.rs
 //! ```
 //!
@@ -51,6 +52,7 @@ mod activity;
 mod backends;
 mod block;
 mod cancel;
+mod check;
 mod closed;
 mod cluster;
 mod command;
@@ -63,9 +65,12 @@ mod declared;
 mod execution;
 mod gateway;
 mod identity;
+mod jobs;
 mod login;
+mod maintenance;
 mod named;
 mod prepared;
+mod restore;
 mod result;
 mod rights;
 mod savepoint;
@@ -94,6 +99,7 @@ pub(crate) use declared::Declared;
 pub(crate) use execution::failed_transaction;
 pub use execution::{ExecuteMode, Execution};
 pub use gateway::{ClusterInfo, Gateway, NodeStatus, RangeStatus};
+pub(crate) use jobs::run_jobs;
 pub(crate) use login::Standing;
 pub use prepared::Prepared;
 pub use result::{ColumnDesc, CommandTag, CopyFormat, Fetch, Notice, ResultSink, Row, Severity};

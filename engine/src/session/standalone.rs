@@ -31,6 +31,7 @@ impl Session {
 fn standalone(kind: &StatementKind) -> Option<&'static str> {
     match kind {
         StatementKind::Vacuum { analyze: false, .. } => Some("VACUUM"),
+        StatementKind::Maintenance(what) => Some(what.tag()),
         StatementKind::Discard(Discard::All) => Some("DISCARD ALL"),
         StatementKind::CommitPrepared(_) => Some("COMMIT PREPARED"),
         StatementKind::RollbackPrepared(_) => Some("ROLLBACK PREPARED"),

@@ -134,14 +134,19 @@ impl Session {
         done
     }
 
-    /// Runs DDL that no statement has asked for in the open transaction. It evaluates nothing, so any program will do.
-    async fn run_own(&mut self, ddl: &Ddl) -> Result<(), Error> {
+    /// A run that gives a context to work without a plan, in the open transaction. Any program will do.
+    pub(super) fn bare_run(&mut self) -> Result<Run, Error> {
         let env = self.env(Vec::new())?;
         let (catalog, path, sql) = (&*env.facts.catalog, &*self.path, "SELECT");
         let context = BindContext { catalog, path, sql, parameters: &[], literals: false, actor: None };
         let statement = parser::parse(sql)?.pop().unwrap_or_else(parser::Statement::nothing);
         let plan = compile::plan(&statement, context, optimizer::Options::default())?;
-        let mut run = Run::new(Arc::new(Program::new(Arc::new(plan))?), env);
+        Ok(Run::new(Arc::new(Program::new(Arc::new(plan))?), env))
+    }
+
+    /// Runs DDL that no statement has asked for in the open transaction.
+    async fn run_own(&mut self, ddl: &Ddl) -> Result<(), Error> {
+        let mut run = self.bare_run()?;
         let txn = self.block.as_mut().and_then(|block| block.txn.as_mut());
         let context = run.context(txn.ok_or_else(|| Error::internal("no transaction is open"))?, &self.gateway.client);
         let mut change = run_ddl(&mut DdlContext { context, in_block: true }, ddl).await?;

@@ -170,6 +170,9 @@ pub enum Admin {
     Versions(NewVersions),
     /// Deletes all versions in the span, which lies inside the range. Known since [`Feature::Changes`](crate::Feature::Changes).
     Discard(Span),
+    /// Changes nothing; a store that expects this token keeps a view of the replica. Known since
+    /// [`Feature::Backups`](crate::Feature::Backups).
+    Checksum(u64),
 }
 
 /// What applying a proposal did.

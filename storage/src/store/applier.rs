@@ -174,6 +174,10 @@ impl Applier {
             self.flush()?;
             range::discard_versions(self.engine.as_ref(), span)?;
         }
+        if let Some(Admin::Checksum(token)) = &command.admin {
+            self.flush()?;
+            self.views.captures.reach(*token, &descriptor.span, self.engine.as_ref());
+        }
         let applied = Outcome::Applied { index: position.index };
         let Some(Admin::Split { key, right }) = command.admin else {
             self.batch.extend(ops);

@@ -13,7 +13,7 @@
 //!   a replica   peer.rs   replica_log.rs   lease.rs   membership.rs   images.rs   splits.rs
 //!   messages    message.rs   validate.rs
 //!   applying    applier.rs   batch.rs   lifecycle.rs (create, install, destroy)   checkpoint.rs (log truncation)
-//!               background.rs (the slow parts of lifecycle)
+//!               background.rs (the slow parts of lifecycle)   checksum.rs (views for comparing replicas)
 //!   offline     salvage.rs (after a lost quorum)
 //! ```
 //!
@@ -52,6 +52,7 @@ mod applier;
 mod background;
 mod batch;
 mod checkpoint;
+mod checksum;
 mod core;
 pub mod driver;
 mod event;
@@ -77,6 +78,7 @@ mod tests;
 
 pub use applier::Applier;
 pub use background::{Background, Job};
+pub use checksum::Captured;
 pub use core::Store;
 pub use driver::Inbox;
 pub use event::{

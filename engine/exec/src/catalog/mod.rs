@@ -4,6 +4,7 @@ mod cache;
 mod compare;
 pub mod detached;
 mod gates;
+pub mod image;
 mod relied;
 pub mod store;
 

@@ -1,6 +1,7 @@
 //! The keys of the catalog in the map, and its first rows.
 //!
 //! ```text
+//!   03 'B' ...                                  backup stores and durable jobs (see `cluster::backups`)
 //!   03 'b' gid                                  a prepared transaction (see `detached`)
 //!   03 'c' 'a'                                  the next id (4, BE)
 //!   03 'c' 'b' sequence id (4, BE)              state of a sequence
@@ -87,6 +88,18 @@ pub async fn allocate_ids(client: &Client, count: u32) -> Result<u32> {
                 None => FIRST_USER_OID,
             };
             txn.put(next_id_key(), (first + count).to_be_bytes().to_vec());
+            Ok(first)
+        })
+    })
+    .await
+}
+
+/// Takes all ids below `end` that are still free; returns the first of them.
+pub async fn skip_ids(client: &Client, end: u32) -> Result<u32> {
+    retry(client, |txn| {
+        Box::pin(async move {
+            let first = txn.get(&next_id_key(), None).await?.map_or(Ok(FIRST_USER_OID), |bytes| read_id(&bytes))?;
+            txn.put(next_id_key(), first.max(end).to_be_bytes().to_vec());
             Ok(first)
         })
     })

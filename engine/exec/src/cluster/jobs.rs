@@ -1,23 +1,29 @@
-//! The rows of `quorate.jobs` (SHOW JOBS): the statements that other sessions are running, on all nodes that answer.
+//! The rows of `quorate.jobs` (SHOW JOBS): the statements that other sessions are running, on all nodes that answer,
+//! and the durable jobs.
 //!
 //! Invariant: a role without `pg_read_all_stats` sees only the sessions of users whose rights it has.
 
-use super::{Layout, number};
+use super::{Layout, backups, number};
 use crate::{Facts, Row};
 use quorate_storage::NodeId;
 use quorate_txn::Client;
 use quorate_txn::jobs::{JobStatus, Unit};
+use quorate_types::error::Result;
 use quorate_types::{Interval, Value};
 use std::cmp::Reverse;
 
-/// The rows, the oldest job first.
-pub async fn rows(client: &Client, facts: &Facts) -> Vec<Row> {
+/// The rows: the durable jobs, then the statements, each with the oldest first.
+pub async fn rows(client: &Client, facts: &Facts) -> Result<Vec<Row>> {
     let is_own = |user: &str| facts.catalog.role_named(user).is_some_and(|role| facts.actor.holds(role.id));
     let mut jobs = client.jobs().await;
     jobs.retain(|(_, job)| job.session != facts.process_id && (facts.actor.sees_others() || is_own(&job.user)));
     jobs.sort_by_key(|(_, job)| Reverse(job.elapsed));
     let layout = Layout::of("jobs");
-    jobs.into_iter().map(|(node, job)| row(&layout, node, job)).collect()
+    let mut durable = backups::jobs(client).await?;
+    durable.retain(|(job, _)| facts.actor.sees_others() || is_own(&job.user));
+    let now = facts.runtime.wall();
+    let durable = durable.into_iter().map(|(job, pulse)| backups::job_row(&layout, now, job, pulse));
+    Ok(durable.chain(jobs.into_iter().map(|(node, job)| row(&layout, node, job))).collect())
 }
 
 fn row(layout: &Layout, node: NodeId, job: JobStatus) -> Row {
@@ -38,5 +44,7 @@ fn row(layout: &Layout, node: NodeId, job: JobStatus) -> Row {
         ("total", job.stage.map(|stage| number(stage.total)).into()),
         ("unit", unit.into()),
         ("statement", job.statement.into()),
+        ("job_id", Value::Null),
+        ("error", Value::Null),
     ])
 }

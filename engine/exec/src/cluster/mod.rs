@@ -13,6 +13,7 @@
 //!
 //! Invariant: rows have the columns that the catalog defines for the table, in its order.
 
+pub mod backups;
 pub(crate) mod jobs;
 
 use crate::catalog::detached::PreparedTransaction;
@@ -138,6 +139,11 @@ pub trait ClusterInfo: Send + Sync {
     async fn set_cluster_setting(&self, name: &str, value: &str) -> Result<()>;
     /// The members that this node cannot reach and the ranges that this stops, in words, if there are any.
     fn outage(&self) -> Option<String>;
+    /// Compares the replicas of the ranges that share a key with `span`.
+    #[doc(hidden)]
+    async fn check_replicas(&self, _span: &Span) -> Result<Vec<crate::check::Finding>> {
+        Err(no_authority())
+    }
     /// Makes a token useless; `false` if there is none with this id.
     async fn revoke_join_token(&self, id: &str) -> Result<bool>;
     /// Passes a cancel request on to the node that has given out the process id.

@@ -112,6 +112,17 @@ pub async fn write_rows(writer: &mut Writer<'_, '_>, layout: &TableLayout, mut r
     Ok(())
 }
 
+/// Writes the entries of rows that are in the primary index already into the other indexes.
+pub async fn write_secondary(writer: &mut Writer<'_, '_>, layout: &TableLayout, mut rows: Vec<Row>) -> Result<()> {
+    let bound = bind_indexes(&writer.view, &layout.table)?;
+    compute(writer.context.env, layout, &bound, &mut rows).await?;
+    let rows = Arc::new(rows);
+    for place in 0..layout.secondary.len() {
+        write_entries(writer, layout, Some(place), &rows).await?;
+    }
+    Ok(())
+}
+
 /// Gives every index of the table a new id, so that its data can be written beside the old.
 pub async fn renew_index_ids(writer: &mut Writer<'_, '_>, table: &mut Table) -> Result<()> {
     if table.partitioning.is_some() {

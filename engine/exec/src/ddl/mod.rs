@@ -32,6 +32,7 @@ mod partition;
 pub mod password;
 mod policy;
 mod refresh;
+pub(crate) mod restore;
 mod role;
 mod schema_elements;
 mod temporary;
@@ -42,6 +43,7 @@ mod writer;
 
 use super::Row;
 use super::run::{Context, run_init};
+pub(crate) use build::compute;
 pub use closing::open_abandoned;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{CatalogView, SchemaId};

@@ -122,7 +122,7 @@ pub async fn restart_sequence(writer: &mut Writer<'_, '_>, sequence: &Sequence) 
 
 /// Lets a sequence go on from a state with a new counter: nodes that hold values of the old one use them no more, and a
 /// transaction that is rolled back has changed nothing.
-async fn renew_sequence(writer: &mut Writer<'_, '_>, sequence: &Sequence, state: SequenceState) -> Result<()> {
+pub async fn renew_sequence(writer: &mut Writer<'_, '_>, sequence: &Sequence, state: SequenceState) -> Result<()> {
     let id = SequenceId(writer.id().await?);
     writer.start_sequence(id, state).await?;
     if !writer.context.client.version().has(Feature::TaggedDescriptors) {

@@ -66,7 +66,11 @@ pub async fn rows(asked: &Asked<'_>, context: &mut Context<'_>) -> Result<Vec<Ro
     let table = asked.table;
     let facts = context.env.facts.clone();
     let whole = if table.schema == system::QUORATE_ID && table.name == "jobs" {
-        cluster::jobs::rows(context.client, &facts).await
+        Box::pin(cluster::jobs::rows(context.client, &facts)).await?
+    } else if table.schema == system::QUORATE_ID && table.name == "backups" {
+        Box::pin(cluster::backups::backup_rows(context.client, &facts)).await?
+    } else if table.schema == system::QUORATE_ID && table.name == "backup_stores" {
+        Box::pin(cluster::backups::store_rows(context.client)).await?
     } else if table.schema == system::QUORATE_ID && table.name == "holds" {
         Box::pin(crate::history::hold_rows(context)).await?
     } else if table.schema == system::QUORATE_ID {

@@ -66,6 +66,7 @@ mod recursion;
 mod refuse;
 mod row_assignment;
 mod row_ops;
+mod row_rules;
 mod rows_from;
 mod rules;
 mod scope;
@@ -111,6 +112,7 @@ pub use history::{UndoRules, bind_undo_rules};
 pub use index_keys::bind_indexes;
 pub use key::index_name;
 pub use partition::{bind_condition, splits_above};
+pub use row_rules::bind_row_rules;
 pub use shown::ShownExpression;
 pub use view::{condition_text, updatable_columns, view_text};
 

@@ -30,12 +30,12 @@ pub const ROOT_ROLE: RoleId = RoleId(11);
 pub const OF_CONSTRAINT: u32 = u32::MAX;
 
 macro_rules! ids {
-    ($($(#[$doc:meta])* $name:ident),+) => {$(
+    ($form:ident: $($(#[$doc:meta])* $name:ident),+) => {$(
         $(#[$doc])*
         #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
         pub struct $name(pub u32);
 
-        tagged! { wrapper $name }
+        tagged! { $form $name }
 
         impl std::fmt::Display for $name {
             fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -46,14 +46,19 @@ macro_rules! ids {
 }
 
 ids!(
+    wrapper:
+    /// Names a column within its table.
+    ColumnId
+);
+
+ids!(
+    oid:
     /// Names a database.
     DatabaseId,
     /// Names a schema.
     SchemaId,
     /// Names a table.
     TableId,
-    /// Names a column within its table.
-    ColumnId,
     /// Names an index; unique over all tables. The key prefix of its entries.
     IndexId,
     /// Names a sequence.

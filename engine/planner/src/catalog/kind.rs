@@ -29,7 +29,8 @@ macro_rules! kinds {
         }
 
         impl Shared {
-            pub(super) const TAGS: &[u8] = &[$($tag),+];
+            /// The tags of all kinds.
+            pub const TAGS: &[u8] = &[$($tag),+];
 
             pub(super) fn new(descriptor: Descriptor) -> Shared {
                 match descriptor {
@@ -37,7 +38,8 @@ macro_rules! kinds {
                 }
             }
 
-            pub(super) fn tag(&self) -> u8 {
+            /// The tag of its kind.
+            pub fn tag(&self) -> u8 {
                 match self {
                     $(Shared::$variant(_) => $tag),+
                 }

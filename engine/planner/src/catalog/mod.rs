@@ -24,6 +24,7 @@ mod object;
 mod partition;
 mod path;
 mod policy;
+mod renumber;
 pub mod rights;
 mod role;
 pub mod stored;
@@ -50,6 +51,7 @@ pub use partition::{Datum, Partition, PartitionBound, PartitionKey, Partitioning
 pub use path::{SearchPath, TEMPORARY_SCHEMA};
 pub use policy::{Policy, RowSecurity};
 pub use quorate_types::identifier::{closest, quote_ident};
+pub use renumber::{id_within, renumbered_oid};
 pub use rights::Actor;
 pub use role::{DefaultAcl, Membership, Ownership, Role, RoleRecord, Settings};
 pub use stored::Stored;

@@ -47,6 +47,10 @@ impl Field for Stored {
         let are_within = places.iter().all(|place| sql.get(place.bytes.clone()).is_some());
         if are_within { Ok(Stored::new(sql, places)) } else { Err(Unreadable) }
     }
+
+    fn renumber(&mut self, new_oid: &mut dyn FnMut(u32) -> u32) {
+        self.places.renumber(new_oid);
+    }
 }
 
 /// A name in the text.

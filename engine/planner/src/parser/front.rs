@@ -165,6 +165,7 @@ fn read(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         None => return Err(cursor.unexpected()),
     };
     match word.as_str() {
+        _ if super::maintenance::begins(cursor) => super::maintenance::statement(cursor),
         "begin" | "start" | "commit" | "end" | "rollback" | "abort" | "savepoint" | "release" => {
             cursor.take();
             transaction(cursor, &word)

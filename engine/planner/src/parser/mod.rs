@@ -28,6 +28,7 @@ mod front;
 mod grammar;
 mod history;
 mod lexer;
+pub mod maintenance;
 mod merge;
 mod outline;
 mod partition;

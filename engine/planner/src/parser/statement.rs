@@ -129,6 +129,8 @@ pub enum StatementKind {
         /// The table.
         table: Option<ast::ObjectName>,
     },
+    /// BACKUP, RESTORE, CHECK and their kin.
+    Maintenance(Box<super::maintenance::Maintenance>),
     /// SHOW NODES.
     ShowNodes,
     /// SHOW COMMIT TRACE [FOR LAST TRANSACTION].

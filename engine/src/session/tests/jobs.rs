@@ -30,7 +30,7 @@ async fn a_statement_is_listed_while_it_runs() {
     for user in ["root", "ann"] {
         assert_eq!(jobs(&mut connect_as(&node, user).await, columns).await, ["ann | running | t | copy t from stdin"]);
     }
-    assert!(answer(&mut connect_as(&node, "bob").await, "show jobs").await.ends_with("statement\nSELECT 0\n"));
+    assert!(answer(&mut connect_as(&node, "bob").await, "show jobs").await.ends_with("error\nSELECT 0\n"));
     ann.copy_done(copy, &mut Lines::default()).await.unwrap();
 
     // The first 256 rows end with the second range, which is too short to come in two pieces.

@@ -24,6 +24,10 @@ pub trait Field: Sized {
 
     /// The value that takes all of `bytes`.
     fn read(bytes: &[u8]) -> Result<Self, Unreadable>;
+
+    /// Replaces each OID in it, for RESTORE. Every `u32` from `FIRST_USER_OID` on counts as one: keep other large numbers in
+    /// another width. Parts that are shared with another value are left as they are.
+    fn renumber(&mut self, _new_oid: &mut dyn FnMut(u32) -> u32) {}
 }
 
 /// Implements [`Field`]. A tag is never changed or used again.
@@ -31,7 +35,8 @@ pub trait Field: Sized {
 /// ```text
 ///   tagged! { struct Index { 1 id, 2 name } }
 ///   tagged! { enum Meaning { 0 Nothing, 1 Relation(id), 2 Column { table, column } } }
-///   tagged! { wrapper TableId, Label }
+///   tagged! { wrapper Label }
+///   tagged! { oid TableId }
 /// ```
 macro_rules! tagged {
     (struct $name:ident { $($tag:literal $field:ident),* $(,)? } $(without $skipped:ident)?) => {
@@ -47,6 +52,10 @@ macro_rules! tagged {
                     $($field: $crate::catalog::codec::Field::read($field)?,)*
                     $($skipped: Default::default(),)?
                 })
+            }
+
+            fn renumber(&mut self, _new_oid: &mut dyn FnMut(u32) -> u32) {
+                $($crate::catalog::codec::Field::renumber(&mut self.$field, _new_oid);)*
             }
         }
     };
@@ -76,6 +85,30 @@ macro_rules! tagged {
                     _ => Err($crate::catalog::codec::Unreadable),
                 }
             }
+
+            fn renumber(&mut self, _new_oid: &mut dyn FnMut(u32) -> u32) {
+                match self {
+                    $($name::$variant $(($($value),+))? $({ $($field),+ })? => {
+                        $($($crate::catalog::codec::Field::renumber($value, _new_oid);)+)?
+                        $($($crate::catalog::codec::Field::renumber($field, _new_oid);)+)?
+                    })+
+                }
+            }
+        }
+    };
+    (oid $name:ident) => {
+        impl $crate::catalog::codec::Field for $name {
+            fn write(&self, out: &mut Vec<u8>) {
+                $crate::catalog::codec::Field::write(&self.0, out);
+            }
+
+            fn read(bytes: &[u8]) -> std::result::Result<Self, $crate::catalog::codec::Unreadable> {
+                $crate::catalog::codec::Field::read(bytes).map($name)
+            }
+
+            fn renumber(&mut self, new_oid: &mut dyn FnMut(u32) -> u32) {
+                self.0 = new_oid(self.0);
+            }
         }
     };
     (wrapper $($name:ident),+ $(,)?) => {$(
@@ -86,6 +119,10 @@ macro_rules! tagged {
 
             fn read(bytes: &[u8]) -> std::result::Result<Self, $crate::catalog::codec::Unreadable> {
                 $crate::catalog::codec::Field::read(bytes).map($name)
+            }
+
+            fn renumber(&mut self, new_oid: &mut dyn FnMut(u32) -> u32) {
+                $crate::catalog::codec::Field::renumber(&mut self.0, new_oid);
             }
         }
     )+};
@@ -238,7 +275,23 @@ macro_rules! narrow_numbers {
     )+};
 }
 
-narrow_numbers!(u8 as u64, u16 as u64, u32 as u64, usize as u64, char as u32, i16 as i64, i32 as i64);
+narrow_numbers!(u8 as u64, u16 as u64, usize as u64, char as u32, i16 as i64, i32 as i64);
+
+impl Field for u32 {
+    fn write(&self, out: &mut Vec<u8>) {
+        u64::from(*self).write(out);
+    }
+
+    fn read(bytes: &[u8]) -> Result<u32, Unreadable> {
+        u32::try_from(u64::read(bytes)?).map_err(|_| Unreadable)
+    }
+
+    fn renumber(&mut self, new_oid: &mut dyn FnMut(u32) -> u32) {
+        if *self >= crate::catalog::FIRST_USER_OID {
+            *self = new_oid(*self);
+        }
+    }
+}
 
 impl Field for bool {
     fn write(&self, out: &mut Vec<u8>) {
@@ -279,6 +332,10 @@ impl<T: Field> Field for Option<T> {
             _ => Err(Unreadable),
         }
     }
+
+    fn renumber(&mut self, new_oid: &mut dyn FnMut(u32) -> u32) {
+        self.iter_mut().for_each(|value| value.renumber(new_oid));
+    }
 }
 
 impl<T: Field> Field for Vec<T> {
@@ -293,10 +350,14 @@ impl<T: Field> Field for Vec<T> {
         }
         Ok(elements)
     }
+
+    fn renumber(&mut self, new_oid: &mut dyn FnMut(u32) -> u32) {
+        self.iter_mut().for_each(|element| element.renumber(new_oid));
+    }
 }
 
 macro_rules! pointers {
-    ($($pointer:ident),+) => {$(
+    ($($pointer:ident by $unique:expr),+) => {$(
         impl<T: Field> Field for $pointer<T> {
             fn write(&self, out: &mut Vec<u8>) {
                 T::write(self, out);
@@ -305,11 +366,16 @@ macro_rules! pointers {
             fn read(bytes: &[u8]) -> Result<$pointer<T>, Unreadable> {
                 T::read(bytes).map($pointer::new)
             }
+
+            fn renumber(&mut self, new_oid: &mut dyn FnMut(u32) -> u32) {
+                let unique: fn(&mut Self) -> Option<&mut T> = $unique;
+                unique(self).into_iter().for_each(|value| value.renumber(new_oid));
+            }
         }
     )+};
 }
 
-pointers!(Box, Arc);
+pointers!(Box by |boxed| Some(&mut **boxed), Arc by Arc::get_mut);
 
 impl<A: Field, B: Field> Field for (A, B) {
     fn write(&self, out: &mut Vec<u8>) {
@@ -320,6 +386,11 @@ impl<A: Field, B: Field> Field for (A, B) {
     fn read(bytes: &[u8]) -> Result<(A, B), Unreadable> {
         let [first, second] = split_tuple(bytes)?;
         Ok((A::read(first)?, B::read(second)?))
+    }
+
+    fn renumber(&mut self, new_oid: &mut dyn FnMut(u32) -> u32) {
+        self.0.renumber(new_oid);
+        self.1.renumber(new_oid);
     }
 }
 

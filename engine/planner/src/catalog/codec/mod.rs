@@ -60,6 +60,10 @@ impl Field for Type {
             [_, _, definition] => Definition::read(definition).map(|Definition(ty)| ty),
         }
     }
+
+    fn renumber(&mut self, new_oid: &mut dyn FnMut(u32) -> u32) {
+        super::renumber::renumber_type(self, new_oid);
+    }
 }
 
 /// The tag of the definition that follows the OID and modifier of a named or composite type.

@@ -24,7 +24,9 @@ pub(super) const TABLES: &[&str] = &[
     "in_doubt 12804 v range_id:int8 transaction:text coordinator:int8 state:text commit_id:int8 keys:int8 key:text \
      silent:interval recovering:bool gid:text",
     "jobs 12840 v node_id:int8 session:int4 user_name:text state:text elapsed:interval rows_read:int8 \
-     rows_written:int8 done:int8 total:int8 unit:text statement:text",
+     rows_written:int8 done:int8 total:int8 unit:text statement:text job_id:int8 error:text",
+    "backups 12850 v store:text database_name:text restorable_id:int8 restorable_time:timestamptz age:interval",
+    "backup_stores 12851 v name:text url:text endpoint:text encrypted:bool node_id:int8",
     "holds 12870 v kind:text name:text commit_id:int8 time:timestamptz state:text blocked_by:text",
     "commits 12805 v node_id:int8 path:text reason:text transactions:int8",
 ];

@@ -1,0 +1,107 @@
+//! A secondary index against the rows. Sums of hashes tell in one scan whether they agree; only if not are entries looked up.
+
+use super::Checker;
+use crate::Context;
+use crate::dml::TableLayout;
+use quorate_storage::Span;
+use quorate_txn::Scan;
+use quorate_types::error::Result;
+use quorate_types::{Value, interrupt};
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+/// Keys that one request looks up.
+const LOOKUPS: usize = 2048;
+
+/// The number of entries and the sum of their hashes, which does not depend on their order.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Sum(u64, u64);
+
+impl Sum {
+    pub(super) fn add(&mut self, key: &[u8], value: &[u8]) {
+        let mut hasher = DefaultHasher::new();
+        (key, value).hash(&mut hasher);
+        *self = Sum(self.0 + 1, self.1.wrapping_add(hasher.finish()));
+    }
+}
+
+/// Passes the entries that a row should have in the secondary index at `place` to `visit`.
+pub(super) fn entries(layout: &TableLayout, place: usize, row: &[Value], visit: &mut dyn FnMut(&[u8], &[u8])) {
+    let mut pair = Default::default();
+    if layout.set_pair(&mut pair, Some(place), row) {
+        visit(&pair.0, &pair.1);
+    }
+}
+
+impl Checker {
+    pub(super) async fn check_index(&mut self, context: &mut Context<'_>, place: usize, derived: Sum) -> Result<()> {
+        let (mut stored, mut rest) = (Sum::default(), Some(Span::prefix(&self.layout.secondary[place].prefix)));
+        while let Some(span) = rest {
+            let page = context.txn.scan(Scan::all(span)).await?;
+            interrupt::turn(page.pairs.len()).await?;
+            page.pairs.iter().for_each(|(key, value)| stored.add(key, value));
+            rest = page.resume;
+        }
+        if stored == derived {
+            return Ok(());
+        }
+        let subject = format!("index {}", self.layout.table.indexes[place].name);
+        self.find_missing(context, place, &subject).await?;
+        self.find_stray(context, place, &subject).await
+    }
+
+    /// Names the rows whose entries are not stored.
+    async fn find_missing(&mut self, context: &mut Context<'_>, place: usize, subject: &str) -> Result<()> {
+        let mut rest = Some(Span::prefix(&self.layout.primary.prefix));
+        while let Some(span) = rest {
+            let page = context.txn.scan(Scan::all(span)).await?;
+            rest = page.resume;
+            let mut wanted = Vec::new();
+            for (row_key, value) in &page.pairs {
+                // A row that cannot be read has its finding already.
+                let Ok(row) = self.decoded(context, value).await else { continue };
+                entries(&self.layout, place, &row, &mut |key, value| {
+                    wanted.push((row_key, key.to_vec(), value.to_vec()))
+                });
+            }
+            for wanted in wanted.chunks(LOOKUPS) {
+                interrupt::turn(wanted.len()).await?;
+                let keys = wanted.iter().map(|(_, key, _)| key.clone()).collect();
+                for ((row_key, _, value), stored) in wanted.iter().zip(context.txn.get_many(keys, None).await?) {
+                    match stored {
+                        None => self.fail(subject, row_key, "has no entry"),
+                        Some(stored) if stored != *value => self.fail(subject, row_key, "has the entry of another row"),
+                        Some(_) => {}
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Names the entries that no row has.
+    async fn find_stray(&mut self, context: &mut Context<'_>, place: usize, subject: &str) -> Result<()> {
+        let index = self.layout.secondary[place].clone();
+        let primary = self.layout.primary.prefix.clone();
+        let mut rest = Some(Span::prefix(&index.prefix));
+        while let Some(span) = rest {
+            let page = context.txn.scan(Scan { limit: Some(LOOKUPS as u64), ..Scan::all(span) }).await?;
+            interrupt::turn(page.pairs.len()).await?;
+            rest = page.resume;
+            let row_key = |entry: &[u8]| index.row_key_of(&primary, entry).unwrap_or_else(|_| primary.clone());
+            let keys = page.pairs.iter().map(|(_, entry)| row_key(entry)).collect();
+            for ((key, entry), stored) in page.pairs.iter().zip(context.txn.get_many(keys, None).await?) {
+                let Some(stored) = stored else {
+                    self.fail(subject, key, "leads to no row");
+                    continue;
+                };
+                let Ok(row) = self.decoded(context, &stored).await else { continue };
+                let mut is_derived = false;
+                entries(&self.layout, place, &row, &mut |own, value| is_derived |= *key == *own && *entry == *value);
+                if !is_derived {
+                    self.fail(subject, key, "leads to a row with other values");
+                }
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,231 @@
+//! CHECK TABLE: the rows of a table against its indexes and constraints, all at the ID of one transaction.
+//!
+//! ```text
+//!   rows ──► decodable, under the right key, NOT NULL, CHECK, generated columns, foreign keys, deferrable keys
+//!        └─► a sum of the hashes of each index's entries  ═?═  the same sum over the stored entries        (index.rs)
+//! ```
+//! Invariant: damage is a finding, never an error; nothing is written.
+
+mod index;
+
+use crate::dml::{TableLayout, check_children};
+use crate::{Context, Row, ddl};
+use index::Sum;
+use quorate_planner::binder::{bind_indexes, bind_row_rules};
+use quorate_planner::catalog::{CatalogView, Table};
+use quorate_planner::plan::{BoundIndex, Expr, ForeignKeyLink, TableCheck};
+use quorate_storage::Span;
+use quorate_txn::Scan;
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Value, interrupt};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Findings of one kind that are listed for an object; the rest is counted.
+const MOST_LISTED: u64 = 10;
+
+/// The verdict of a [`Finding`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    Passed,
+    Failed,
+    /// A node did not answer.
+    NotChecked,
+}
+
+/// A row of the result of CHECK.
+#[derive(Clone, Debug)]
+pub struct Finding {
+    pub object: String,
+    /// The rule that was checked, such as an index or a constraint.
+    pub subject: String,
+    pub verdict: Verdict,
+    pub detail: String,
+}
+
+/// The check of one table.
+struct Checker {
+    catalog: Arc<CatalogView>,
+    object: String,
+    layout: TableLayout,
+    bound: Vec<BoundIndex>,
+    checks: Vec<TableCheck>,
+    generated: Vec<(usize, Expr)>,
+    links: Vec<ForeignKeyLink>,
+    findings: Vec<Finding>,
+    /// The number of failures by subject.
+    counts: BTreeMap<String, u64>,
+}
+
+/// Checks a table that stores rows. The result has at least one finding.
+pub async fn check_table(context: &mut Context<'_>, table: &Table) -> Result<Vec<Finding>> {
+    let facts = context.env.facts.clone();
+    context.env.facts = ddl::restore::facts_for(&facts, &facts.catalog, table);
+    let findings = Checker::new(&facts.catalog, table)?.run(context).await;
+    context.env.facts = facts;
+    findings
+}
+
+impl Checker {
+    fn new(catalog: &Arc<CatalogView>, table: &Table) -> Result<Checker> {
+        let mut table = table.clone();
+        table.indexes.retain(|index| index.ready);
+        let table = Arc::new(table);
+        let database = catalog.schema(table.schema).and_then(|schema| catalog.database(schema.database));
+        let schema = catalog.schema_name(table.schema).unwrap_or_default();
+        let (checks, generated) = bind_row_rules(catalog, &table)?;
+        let keys = table.foreign_keys.iter().filter(|key| key.validated);
+        Ok(Checker {
+            catalog: catalog.clone(),
+            object: format!("{}.{schema}.{}", database.map_or("", |it| it.name.as_str()), table.name),
+            bound: bind_indexes(catalog, &table)?,
+            checks,
+            generated,
+            links: keys.map(|key| ForeignKeyLink::of_child(catalog, &table, key)).collect::<Result<_>>()?,
+            layout: TableLayout::new(table),
+            findings: Vec::new(),
+            counts: BTreeMap::new(),
+        })
+    }
+
+    async fn run(mut self, context: &mut Context<'_>) -> Result<Vec<Finding>> {
+        let (mut sums, mut count) = (vec![Sum::default(); self.layout.secondary.len()], 0);
+        let mut rest = Some(Span::prefix(&self.layout.primary.prefix));
+        while let Some(span) = rest {
+            let page = context.txn.scan(Scan::all(span)).await?;
+            rest = page.resume;
+            count += page.pairs.len();
+            context.env.facts.job.read(page.pairs.len());
+            let mut rows = Vec::with_capacity(page.pairs.len());
+            for (key, value) in &page.pairs {
+                let Some(row) = self.row(context, key, value).await? else { continue };
+                self.check_row(context, key, &row).await?;
+                for (place, sum) in sums.iter_mut().enumerate() {
+                    index::entries(&self.layout, place, &row, &mut |key, value| sum.add(key, value));
+                }
+                rows.push(row);
+            }
+            self.check_parents(context, &rows).await?;
+        }
+        for (place, sum) in sums.into_iter().enumerate() {
+            self.check_index(context, place, sum).await?;
+        }
+        Ok(self.report(count))
+    }
+
+    /// A row with the values that its indexes compute; `None`, and a finding, if it cannot be read.
+    async fn row(&mut self, context: &mut Context<'_>, key: &[u8], value: &[u8]) -> Result<Option<Row>> {
+        match self.decoded(context, value).await {
+            Ok(row) => Ok(Some(row)),
+            Err(error) => {
+                let reason = finding_of(error)?;
+                self.fail("rows", key, &format!("cannot be read: {reason}"));
+                Ok(None)
+            }
+        }
+    }
+
+    async fn decoded(&mut self, context: &mut Context<'_>, value: &[u8]) -> Result<Row> {
+        interrupt::turn(8).await?;
+        let mut rows = [self.layout.decode(value)?];
+        ddl::compute(context.env, &self.layout, &self.bound, &mut rows).await?;
+        let [row] = rows;
+        Ok(row)
+    }
+
+    async fn check_row(&mut self, context: &mut Context<'_>, key: &[u8], row: &Row) -> Result<()> {
+        let (table, mut failures) = (self.layout.table.clone(), Vec::new());
+        if self.layout.primary.row_key(row) != key {
+            failures.push(("rows".to_owned(), "is stored under the key of other values".to_owned()));
+        }
+        for (column, _) in table.columns.iter().zip(row).filter(|(column, value)| !column.nullable && value.is_null()) {
+            failures.push((format!("column {}", column.name), "is NULL there".to_owned()));
+        }
+        for check in &self.checks {
+            let failure = match value_of(context, &check.condition, row).await? {
+                Ok(value) if value.as_bool() != Some(false) => continue,
+                Ok(_) => "violates it".to_owned(),
+                Err(reason) => reason,
+            };
+            failures.push((format!("constraint {}", check.name), failure));
+        }
+        for (place, expr) in &self.generated {
+            let failure = match value_of(context, expr, row).await? {
+                Ok(value) if value == row[*place] || value.is_null() && row[*place].is_null() => continue,
+                Ok(_) => "differs from the generated value".to_owned(),
+                Err(reason) => reason,
+            };
+            failures.push((format!("column {}", table.columns[*place].name), failure));
+        }
+        // The entries of these unique keys differ even if their values are equal.
+        for (index, layout) in table.indexes.iter().zip(&self.layout.secondary) {
+            let Some(unique) = layout.unique_key(row).filter(|unique| unique.is_prefix) else { continue };
+            if context.txn.scan(Scan { limit: Some(2), ..Scan::all(Span::prefix(&unique.key)) }).await?.pairs.len() > 1
+            {
+                failures.push((format!("index {}", index.name), "shares its unique key with another row".to_owned()));
+            }
+        }
+        failures.into_iter().for_each(|(subject, failure)| self.fail(&subject, key, &failure));
+        Ok(())
+    }
+
+    /// Looks for the parents of many rows at once, and halves them until the rows without one are known.
+    async fn check_parents(&mut self, context: &mut Context<'_>, rows: &[Row]) -> Result<()> {
+        for link in self.links.clone() {
+            let (subject, mut waiting) = (format!("constraint {}", link.key.name), vec![rows]);
+            while let Some(rows) = waiting.pop() {
+                match (check_children(context, &link, rows).await, rows) {
+                    (Ok(()), _) => {}
+                    (Err(error), _) if !error.is(SqlState::FOREIGN_KEY_VIOLATION) => return Err(error),
+                    (Err(_), [row]) => {
+                        let (key, parent) = (self.layout.primary.row_key(row), &link.parent.name);
+                        self.fail(&subject, &key, &format!("has no parent in table {parent}"));
+                    }
+                    (Err(_), _) => waiting.extend([&rows[rows.len() / 2..], &rows[..rows.len() / 2]]),
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Notes a failure of the row or entry with this key.
+    fn fail(&mut self, subject: &str, key: &[u8], failure: &str) {
+        let count = self.counts.entry(subject.to_owned()).or_default();
+        *count += 1;
+        if *count <= MOST_LISTED {
+            let detail = format!("{} {failure}", crate::cluster::key_text(&self.catalog, key));
+            let (object, subject) = (self.object.clone(), subject.to_owned());
+            self.findings.push(Finding { object, subject, verdict: Verdict::Failed, detail });
+        }
+    }
+
+    fn report(mut self, rows: usize) -> Vec<Finding> {
+        let object = self.object;
+        for (subject, count) in self.counts.into_iter().filter(|(_, count)| *count > MOST_LISTED) {
+            let detail = format!("and {} more", count - MOST_LISTED);
+            self.findings.push(Finding { object: object.clone(), subject, verdict: Verdict::Failed, detail });
+        }
+        if self.findings.is_empty() {
+            let (indexes, constraints) = (self.layout.secondary.len() + 1, self.checks.len() + self.links.len());
+            let detail = format!("rows: {rows}, indexes: {indexes}, constraints: {constraints}");
+            self.findings.push(Finding { object, subject: "rows".to_owned(), verdict: Verdict::Passed, detail });
+        }
+        self.findings.sort_by(|one, other| one.subject.cmp(&other.subject));
+        self.findings
+    }
+}
+
+/// The value of an expression over a row, or the reason why it has none.
+async fn value_of(context: &mut Context<'_>, expr: &Expr, row: &Row) -> Result<Result<Value, String>> {
+    match context.evaluate(std::slice::from_ref(expr), row).await {
+        Ok(mut values) => Ok(Ok(values.pop().unwrap_or_default())),
+        Err(error) => Ok(Err(format!("cannot be checked: {}", finding_of(error)?))),
+    }
+}
+
+/// The message of an error that comes of a row's values; any other error ends the check.
+fn finding_of(error: Error) -> Result<String> {
+    let is_of_data =
+        |state: SqlState| ["22", "23", "XX001", "P0"].iter().any(|class| state.as_str().starts_with(class));
+    if error.sqlstate().is_some_and(is_of_data) { Ok(error.message().to_owned()) } else { Err(error) }
+}

@@ -1,0 +1,117 @@
+//! Loads the rows of a restore: the writes of the source are replayed into new primary indexes, and the other indexes are built
+//! from the result. So memory does not depend on the number of layers in a backup.
+
+use super::super::build;
+use super::super::writer::Writer;
+use super::{Restoration, RowSource};
+use crate::dml::TableLayout;
+use crate::sequence::retry;
+use crate::{Context, Facts};
+use quorate_planner::catalog::{CatalogView, SearchPath, Table};
+use quorate_storage::Span;
+use quorate_txn::{Client, Isolation, Scan, TxnOptions, WriteBatch};
+use quorate_types::error::{Error, Result};
+use quorate_types::interrupt;
+use quorate_types::row::TableKey;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tokio_util::task::AbortOnDropHandle;
+
+/// Bytes of the writes of one transaction.
+const CHUNK_BYTES: usize = 16 << 20;
+/// Rows whose index entries are written at a time, and the bytes after which they are fewer.
+const INDEXED_ROWS: usize = 64 << 10;
+const INDEXED_BYTES: usize = 8 << 20;
+/// Attempts at a chunk whose outcome is unknown.
+const ATTEMPTS: u32 = 8;
+
+pub async fn load(context: &mut Context<'_>, restoration: &Restoration, source: &mut dyn RowSource) -> Result<()> {
+    replay(context.client, restoration, source).await?;
+    let indexed: Vec<&Table> = restoration.tables.values().filter(|table| !table.indexes.is_empty()).collect();
+    let facts = context.env.facts.clone();
+    let planned = restoration.descriptors.iter().fold(facts.catalog.as_ref().clone(), |view, it| view.with(it.clone()));
+    let planned = Arc::new(planned);
+    for (done, table) in indexed.iter().enumerate() {
+        source.indexed(done, indexed.len());
+        context.env.facts = facts_for(&facts, &planned, table);
+        build_indexes(&mut Writer::new(context, planned.clone(), false), table).await?;
+    }
+    context.env.facts = facts;
+    Ok(())
+}
+
+/// The facts under which the expressions of a table's indexes are evaluated; they may call routines that are restored too.
+pub(crate) fn facts_for(facts: &Facts, catalog: &Arc<CatalogView>, table: &Table) -> Arc<Facts> {
+    let database_id = catalog.schema(table.schema).map_or(facts.database_id, |schema| schema.database);
+    let schemas = catalog.schema_name(table.schema).into_iter().chain(["public"]).map(str::to_owned).collect();
+    let search_path = Arc::new(SearchPath::new(database_id, schemas));
+    Arc::new(Facts { catalog: catalog.clone(), rights: catalog.clone(), database_id, search_path, ..facts.clone() })
+}
+
+async fn replay(client: &Client, restoration: &Restoration, source: &mut dyn RowSource) -> Result<()> {
+    let prefixes: BTreeMap<_, _> =
+        restoration.tables.iter().map(|(old, new)| (*old, TableKey::prefix(new.id.0, new.primary.id.0))).collect();
+    source.want(&Vec::from_iter(prefixes.keys().copied()));
+    let (mut batch, mut key, mut committing) = (WriteBatch::default(), Vec::new(), None);
+    while let Some(writes) = source.next().await? {
+        for (old, value) in &writes {
+            let Some((table, index, columns)) = TableKey::parse(old) else { continue };
+            let Some(prefix) = prefixes.get(&(table, index)) else { continue };
+            key.clone_from(prefix);
+            key.extend_from_slice(columns);
+            batch.push(&key, value.as_deref());
+        }
+        interrupt::turn(writes.len()).await?;
+        if batch.size() >= CHUNK_BYTES {
+            // The next chunk is read meanwhile, but commits after this one: it may write the same keys.
+            finish(committing.take()).await?;
+            let chunk = commit(client.clone(), std::mem::take(&mut batch));
+            committing = Some(AbortOnDropHandle::new(client.router().runtime().spawn(chunk)));
+            tokio::task::yield_now().await;
+        }
+    }
+    finish(committing).await?;
+    commit(client.clone(), batch).await
+}
+
+async fn finish(commit: Option<AbortOnDropHandle<Result<()>>>) -> Result<()> {
+    let Some(commit) = commit else { return Ok(()) };
+    commit.await.map_err(|error| Error::internal(format!("a commit of restored rows ended: {error}")))?
+}
+
+/// A chunk may be written twice, so an unknown outcome is one more reason to try again.
+async fn commit(client: Client, batch: WriteBatch) -> Result<()> {
+    let mut attempt = 0;
+    loop {
+        attempt += 1;
+        let written = retry(&client, |txn| {
+            let mut batch = batch.clone();
+            Box::pin(async move { Ok(txn.write_all(&mut batch).await?) })
+        });
+        match written.await {
+            Err(error) if error.is_ambiguous() && attempt < ATTEMPTS => {}
+            other => return other,
+        }
+    }
+}
+
+async fn build_indexes(writer: &mut Writer<'_, '_>, table: &Table) -> Result<()> {
+    let layout = TableLayout::new(Arc::new(table.clone()));
+    let options = TxnOptions { isolation: Isolation::Snapshot, read_only: true, ..TxnOptions::default() };
+    let mut txn = writer.context.client.begin(options).await?;
+    let mut rest = Some(Span::prefix(&layout.primary.prefix));
+    while rest.is_some() {
+        let (mut rows, mut bytes) = (Vec::new(), 0);
+        while let Some(span) = rest.take_if(|_| rows.len() < INDEXED_ROWS && bytes < INDEXED_BYTES) {
+            let page = txn.scan(Scan::all(span)).await?;
+            rest = page.resume;
+            for (_, value) in &page.pairs {
+                interrupt::turn(8).await?;
+                bytes += value.len();
+                rows.push(layout.decode(value)?);
+            }
+        }
+        build::write_secondary(writer, &layout, rows).await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,65 @@
+//! Copies of descriptors under other ids, for RESTORE. [`Field::renumber`] reaches every id, so no kind needs code of its own.
+
+use super::Descriptor;
+use super::codec::Field;
+use quorate_types::Type;
+use quorate_types::error::Result;
+use quorate_types::named::Form;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// The bits that make the OIDs of row types, arrays and composite classes out of an id.
+const DERIVED: u32 = 0xe000_0000;
+
+/// The id that an OID is, or is made of.
+pub fn id_within(oid: u32) -> u32 {
+    oid & !DERIVED
+}
+
+/// The OID that is made of the new id as `oid` is made of the old one.
+pub fn renumbered_oid(oid: u32, new_id: &mut dyn FnMut(u32) -> u32) -> u32 {
+    oid & DERIVED | new_id(id_within(oid))
+}
+
+impl Descriptor {
+    /// A copy in which each id, its own among them, is replaced.
+    pub fn renumbered(&self, new_id: &mut dyn FnMut(u32) -> u32) -> Result<Descriptor> {
+        // Decoded anew, it shares nothing with the original.
+        let mut copy = Descriptor::from_bytes(&self.to_bytes()?)?;
+        copy.renumber(&mut |oid| renumbered_oid(oid, new_id));
+        Ok(copy)
+    }
+
+    /// All ids in it: its own, those of its parts, and those of the objects that it names.
+    pub fn mentioned_ids(&self) -> Result<BTreeSet<u32>> {
+        let mut ids = BTreeSet::new();
+        self.renumbered(&mut |id| {
+            ids.insert(id);
+            id
+        })?;
+        Ok(ids)
+    }
+}
+
+/// [`Field::renumber`] of a type, which holds the whole definitions of the types inside it.
+pub(super) fn renumber_type(ty: &mut Type, new_oid: &mut dyn FnMut(u32) -> u32) {
+    match ty {
+        Type::Array(element) => renumber_type(element, new_oid),
+        Type::Row(row) => {
+            let row = Arc::make_mut(row);
+            row.oids.renumber(new_oid);
+            row.fields.iter_mut().for_each(|(_, field)| renumber_type(field, new_oid));
+        }
+        Type::Named(named) => {
+            let named = Arc::make_mut(named);
+            named.oid.renumber(new_oid);
+            named.array_oid.renumber(new_oid);
+            match &mut named.form {
+                Form::Enum(labels) => labels.oids_mut().for_each(|oid| oid.renumber(new_oid)),
+                Form::Domain(base) | Form::Collated(base, _) => renumber_type(base, new_oid),
+                Form::Base(..) => {}
+            }
+        }
+        _ => {}
+    }
+}

@@ -1,0 +1,76 @@
+//! A store in a directory. An object is written under another name, synced and renamed, so a crash leaves it whole or absent.
+
+use super::objects::{MOST_BYTES, Objects, Verb};
+use async_trait::async_trait;
+use bytes::Bytes;
+use quorate_net::Runtime;
+use std::fs::{self, DirBuilder, File, OpenOptions};
+use std::io::{self, Write};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::{Component, Path, PathBuf};
+
+pub(super) struct Directory {
+    pub root: PathBuf,
+    pub runtime: Runtime,
+}
+
+#[async_trait]
+impl Objects for Directory {
+    async fn call(&self, verb: Verb, name: &str, data: Bytes) -> io::Result<Option<Bytes>> {
+        if !Path::new(name).components().all(|part| matches!(part, Component::Normal(_))) {
+            return Err(io::Error::new(io::ErrorKind::InvalidInput, "the name leads out of the store"));
+        }
+        let (path, writer) = (self.root.join(name), self.runtime.random_u64());
+        let done = self.runtime.blocking(move || match verb {
+            Verb::Get => read(&path).map(Some),
+            Verb::Put => write(&path, &data, writer).map(|()| None),
+            Verb::List => list(&path).map(Some),
+            Verb::Delete => fs::remove_file(&path).map(|()| None),
+        });
+        match done.await {
+            Some(Err(error)) if error.kind() == io::ErrorKind::NotFound && verb != Verb::Put => Ok(None),
+            Some(done) => done,
+            None => Err(io::Error::other("the thread that used the disk has ended")),
+        }
+    }
+}
+
+fn read(path: &Path) -> io::Result<Bytes> {
+    if fs::metadata(path)?.len() > MOST_BYTES as u64 {
+        return Err(io::ErrorKind::FileTooLarge.into());
+    }
+    fs::read(path).map(Bytes::from)
+}
+
+fn list(folder: &Path) -> io::Result<Bytes> {
+    let names = fs::read_dir(folder)?.map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned()));
+    Ok(names.collect::<io::Result<Vec<String>>>()?.join("\n").into())
+}
+
+fn write(path: &Path, data: &[u8], writer: u64) -> io::Result<()> {
+    let folder = parent(path);
+    create_folder(folder)?;
+    let temporary = path.with_added_extension(format!("{writer:x}.new"));
+    let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&temporary)?;
+    if let Err(error) = file.write_all(data).and_then(|()| file.sync_all()).and_then(|()| fs::rename(&temporary, path))
+    {
+        if let Err(error) = fs::remove_file(&temporary) {
+            tracing::debug!(%error, "a part of an object is left in the backup store");
+        }
+        return Err(error);
+    }
+    File::open(folder)?.sync_all()
+}
+
+fn create_folder(folder: &Path) -> io::Result<()> {
+    if folder.is_dir() {
+        return Ok(());
+    }
+    create_folder(parent(folder))?;
+    DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
+    File::open(parent(folder))?.sync_all()
+}
+
+fn parent(path: &Path) -> &Path {
+    path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
+}

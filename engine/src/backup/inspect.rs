@@ -1,0 +1,124 @@
+//! Work on a store that needs no cluster: list, verify, expire.
+
+use super::archive::{Archive, PIECES};
+use super::chain::{Chain, Link};
+use super::manifest::Piece;
+use super::read::{missing_manifest, read_piece};
+use super::{Expiry, Verification, Window};
+use crate::error::{Error, Result, SqlState};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::{Duration, UNIX_EPOCH};
+
+/// The age in microseconds from which a piece without a manifest belongs to no backup that is still being written.
+const ORPHANED: u64 = 2 * 86_400_000_000;
+
+/// The intervals that can be restored, the oldest first.
+pub(crate) async fn list(archive: &Archive) -> Result<Vec<Window>> {
+    let (mut windows, time) = (Vec::new(), |link: Link| UNIX_EPOCH + Duration::from_micros(link.time));
+    for (source, chain) in archive.chains().await? {
+        windows.extend(chain.runs().into_iter().map(|run| Window {
+            source: source.clone(),
+            first_id: run.base.upto,
+            first_time: time(run.base),
+            last_id: run.last.upto,
+            last_time: time(run.last),
+            layers: run.layers,
+            bytes: run.bytes,
+        }));
+    }
+    windows.sort_by_key(|window| window.first_time);
+    Ok(windows)
+}
+
+/// Reads every manifest and piece. `progress` is told the bytes that are done, and of how many.
+#[crate::boxed]
+pub(crate) async fn verify(archive: &Arc<Archive>, progress: &(dyn Fn(u64, u64) + Sync)) -> Result<Verification> {
+    let (chains, mut found, mut done) = (archive.chains().await?, Verification::default(), 0u64);
+    let total =
+        chains.iter().flat_map(|(_, chain)| &chain.links).fold(0u64, |sum, link| sum.saturating_add(link.bytes));
+    for (source, chain) in &chains {
+        for gap in chain.gaps() {
+            found.note(missing_manifest(archive, source, gap))?;
+        }
+        for link in &chain.links {
+            let pieces = match archive.manifest(source, *link).await {
+                Ok(manifest) => manifest.pieces,
+                Err(error) => found.note(error).map(|()| Vec::new())?,
+            };
+            found.manifests += 1;
+            let mut within = 0u64;
+            for piece in pieces {
+                (found.pieces, within) = (found.pieces + 1, within.saturating_add(piece.bytes));
+                match read_piece(archive.clone(), source.clone(), piece).await {
+                    Ok(versions) => found.rows += versions.len() as u64,
+                    Err(error) => found.note(error)?,
+                }
+                progress(done.saturating_add(within), total);
+            }
+            done = done.saturating_add(link.bytes);
+        }
+    }
+    if found.manifests == 0 {
+        found.problems.push(format!("there is no backup in {}", archive.url));
+    }
+    Ok(Verification { bytes: total, ..found })
+}
+
+impl Verification {
+    /// Damage is a finding; any other error ends the verification.
+    fn note(&mut self, error: Error) -> Result<()> {
+        if !error.is(SqlState::DATA_CORRUPTED) {
+            return Err(error);
+        }
+        self.problems.push(error.message().to_owned());
+        Ok(())
+    }
+}
+
+/// Deletes what is not needed to restore the last `keep`, nor the newest backup of each source.
+#[crate::boxed]
+pub(crate) async fn expire(archive: &Archive, keep: Duration) -> Result<Expiry> {
+    let mut all = Expiry::default();
+    for (source, chain) in archive.chains().await? {
+        let Expiry { manifests, pieces, bytes } = expire_source(archive, &source, &chain, Some(keep), true).await?;
+        all = Expiry {
+            manifests: all.manifests + manifests,
+            pieces: all.pieces + pieces,
+            bytes: all.bytes.saturating_add(bytes),
+        };
+    }
+    Ok(all)
+}
+
+/// The same for one source. Pieces are listed only if a manifest goes, or `seek_orphans` asks for it.
+pub(super) async fn expire_source(
+    archive: &Archive,
+    source: &str,
+    chain: &Chain,
+    keep: Option<Duration>,
+    seek_orphans: bool,
+) -> Result<Expiry> {
+    let now = archive.runtime.wall();
+    let since = keep.map_or(0, |keep| now.saturating_sub(u64::try_from(keep.as_micros()).unwrap_or(u64::MAX)));
+    let (expired, mut expiry) = (chain.expired(now, since), Expiry::default());
+    // From the newest, and manifests before pieces, so that an interrupted expiry leaves no gap.
+    for link in expired.iter().rev() {
+        archive.delete(&link.path(source)).await?;
+        (expiry.manifests, expiry.bytes) = (expiry.manifests + 1, expiry.bytes.saturating_add(link.bytes));
+    }
+    if expired.is_empty() && !seek_orphans {
+        return Ok(expiry);
+    }
+    let ends = |link: &Link| (link.upto, link.after);
+    let gone: BTreeSet<_> = expired.iter().map(ends).collect();
+    let kept: BTreeSet<_> = archive.chain(source).await?.links.iter().map(ends).collect();
+    for name in archive.list(&format!("{source}/{PIECES}")).await? {
+        let Some((of, begun)) = Piece::origin(&name).filter(|(of, _)| !kept.contains(of)) else { continue };
+        if gone.contains(&of) || now.saturating_sub(begun) > ORPHANED {
+            archive.delete(&format!("{source}/{PIECES}/{name}")).await?;
+            expiry.pieces += 1;
+        }
+    }
+    Ok(expiry)
+}

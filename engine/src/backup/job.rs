@@ -1,0 +1,263 @@
+//! Durable jobs: a row with an owner and an epoch, and a heartbeat beside it.
+//!
+//! ```text
+//!   create ─► the statement's session owns it ─┬─► end: the row goes, since the client has the answer
+//!                                              ├─► hand over: a continuous backup waits for a node's runner
+//!                                              └─► the node is silent: another one claims it under a new epoch
+//! ```
+//! Invariant: every commit that decides something for a job reads its row, so a cancelled job or a former owner decides nothing.
+
+use crate::error::{Error, Result, SqlState};
+use parking_lot::Mutex;
+use quorate_exec::cluster::backups::{self, LastJob, Pulse, Stored, StoredJob, Work};
+use quorate_exec::{Notice, Word, retry};
+use quorate_net::Runtime;
+use quorate_txn::history::holds;
+use quorate_txn::{Client, Transaction};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+/// The silence after which another node takes a job over.
+pub(crate) const SILENCE: Duration = Duration::from_secs(10);
+/// The pause between two heartbeats while the progress changes, and the number of such pauses if it does not.
+const BEAT: Duration = Duration::from_millis(500);
+const IDLE_BEATS: u32 = 5;
+/// The number of pauses after which all nodes are reminded that there are jobs.
+const REMINDER: u32 = 40;
+/// Jobs that have ended without a client, and are still shown.
+const MOST_ENDED: usize = 20;
+
+/// One node's ownership of a job.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Tenure {
+    pub id: u64,
+    epoch: u64,
+}
+
+impl Tenure {
+    /// The name of the job's hold on history.
+    pub(crate) fn hold(self) -> String {
+        hold_of(self.id)
+    }
+
+    /// Reads the job's row, and fails unless it is still ours.
+    pub(crate) async fn fence(self, txn: &mut Transaction) -> Result<StoredJob> {
+        match backups::get::<StoredJob>(txn, &self.id.to_be_bytes()).await? {
+            Some(job) if job.epoch == self.epoch => Ok(job),
+            Some(job) => {
+                let message = format!("job {} was taken over by node {}", self.id, job.node);
+                Err(Error::new(SqlState::OBJECT_IN_USE, message).with_hint("SHOW JOBS tells how it goes on."))
+            }
+            None => Err(Error::new(SqlState::QUERY_CANCELED, format!("job {} was cancelled", self.id))),
+        }
+    }
+
+    /// Ends the job with the commit of `txn`. `outcome` is kept for SHOW JOBS.
+    async fn end(self, txn: &mut Transaction, outcome: Option<Work>) -> Result<()> {
+        let job = self.fence(txn).await?;
+        let Some(work) = outcome else {
+            remove(txn, self.id);
+            return Ok(());
+        };
+        holds::release(txn, &self.hold());
+        put(txn, &StoredJob { work, epoch: job.epoch + 1, ..job });
+        Ok(())
+    }
+}
+
+/// A job that this node owns.
+pub(crate) struct Job {
+    pub client: Client,
+    pub runtime: Runtime,
+    pub tenure: Tenure,
+    /// A client waits for it. If its statement is dropped, the job is cancelled.
+    is_attended: AtomicBool,
+    /// The locks are held for one change.
+    pulse: Mutex<Pulse>,
+    notices: Mutex<Vec<Notice>>,
+}
+
+impl Job {
+    /// Stores a new job, which the statement of `session` runs.
+    pub(crate) async fn create(client: &Client, job: StoredJob, session: i32) -> Result<Job> {
+        let created = retry(client, |txn| Box::pin(insert(txn, job.clone(), session))).await;
+        Word::Jobs.tell(client).await;
+        Ok(Job::new(client, &created?, Some(session)))
+    }
+
+    /// Takes a job over, unless its row has changed since it was `seen`.
+    pub(crate) async fn claim(client: &Client, seen: &StoredJob) -> Result<Option<Job>> {
+        let (node, incarnation) = (client.router().node().0, Some(client.incarnation()));
+        let claimed = StoredJob { epoch: seen.epoch + 1, node, incarnation, ..seen.clone() };
+        let is_ours = retry(client, |txn| {
+            let (seen, claimed) = (seen.clone(), claimed.clone());
+            Box::pin(async move {
+                let is_unchanged = backups::get::<StoredJob>(txn, &seen.id.to_be_bytes()).await? == Some(seen);
+                if is_unchanged {
+                    put(txn, &claimed);
+                }
+                Ok(is_unchanged)
+            })
+        });
+        Ok(is_ours.await?.then(|| Job::new(client, &claimed, None)))
+    }
+
+    fn new(client: &Client, job: &StoredJob, session: Option<i32>) -> Job {
+        Job {
+            client: client.clone(),
+            runtime: client.router().runtime().clone(),
+            tenure: Tenure { id: job.id, epoch: job.epoch },
+            is_attended: AtomicBool::new(session.is_some()),
+            pulse: Mutex::new(Pulse { job: job.id, session, ..Pulse::default() }),
+            notices: Mutex::default(),
+        }
+    }
+
+    /// Changes the progress that SHOW JOBS shows.
+    pub(crate) fn report(&self, change: impl FnOnce(&mut Pulse)) {
+        change(&mut self.pulse.lock());
+    }
+
+    pub(crate) fn stage(&self, done: usize, total: usize, unit: &str) {
+        self.report(|pulse| pulse.stage = Some((done as u64, total as u64, unit.to_owned())));
+    }
+
+    /// Keeps a notice for the client, or for [`Job::attempted`].
+    pub(crate) fn tell(&self, notice: Notice) {
+        self.notices.lock().push(notice);
+    }
+
+    pub(crate) fn warn(&self, message: String) {
+        self.tell(Notice::warning(SqlState::WARNING, message));
+    }
+
+    pub(crate) fn take_notices(&self) -> Vec<Notice> {
+        std::mem::take(&mut self.notices.lock())
+    }
+
+    /// Shows and logs the trouble of an attempt that no client waits for; each only once while it lasts.
+    pub(crate) fn attempted(&self, error: Option<Error>) {
+        let warning = self.take_notices().pop().map(|notice| notice.message);
+        let trouble = error.map(|error| error.message().to_owned()).or(warning);
+        let before = std::mem::replace(&mut self.pulse.lock().error, trouble.clone());
+        if let Some(trouble) = trouble.filter(|trouble| before.as_ref() != Some(trouble)) {
+            tracing::warn!(job = self.tenure.id, "{trouble}");
+        }
+    }
+
+    /// Runs `work` and the heartbeat, until the work is done or the job is no longer ours.
+    pub(crate) async fn supervise<T>(&self, work: impl Future<Output = Result<T>>) -> Result<T> {
+        tokio::select! {
+            biased;
+            lost = self.beat() => Err(lost),
+            result = work => result,
+        }
+    }
+
+    #[crate::boxed]
+    async fn beat(&self) -> Error {
+        let (tenure, mut written, mut pauses) = (self.tenure, Pulse::default(), 0u32);
+        loop {
+            self.runtime.sleep(BEAT).await;
+            pauses = pauses.wrapping_add(1);
+            let pulse = self.pulse.lock().clone();
+            if pulse == written && pauses % IDLE_BEATS != 0 {
+                continue;
+            }
+            let bytes = Pulse { beat: self.runtime.wall(), ..pulse.clone() }.to_bytes();
+            let beaten = retry(&self.client, |txn| {
+                let bytes = bytes.clone();
+                Box::pin(async move {
+                    tenure.fence(txn).await?;
+                    txn.put(Pulse::key(&tenure.id.to_be_bytes()), bytes);
+                    Ok(())
+                })
+            });
+            match beaten.await {
+                Ok(()) => written = pulse,
+                Err(error) if error.is(SqlState::QUERY_CANCELED) || error.is(SqlState::OBJECT_IN_USE) => return error,
+                Err(error) => tracing::debug!(job = tenure.id, %error, "a heartbeat was not written"),
+            }
+            if pauses % REMINDER == 0 {
+                Word::Jobs.tell(&self.client).await;
+            }
+        }
+    }
+
+    fn outcome(&self, error: Option<&Error>) -> Option<Work> {
+        let ended = || Work::Ended(self.runtime.wall(), error.map(|error| error.message().to_owned()));
+        self.pulse.lock().session.is_none().then(ended)
+    }
+
+    /// Ends the job with the commit of `txn`, as a success.
+    pub(crate) async fn end_with(&self, txn: &mut Transaction) -> Result<()> {
+        self.tenure.end(txn, self.outcome(None)).await
+    }
+
+    /// Ends the job, if it is still ours. One whose node is stopping is left for the others.
+    pub(crate) async fn end(&self, error: Option<&Error>, is_stopping: bool) {
+        self.is_attended.store(false, Ordering::Relaxed);
+        if !is_stopping {
+            end(self.client.clone(), self.tenure, self.outcome(error)).await;
+        }
+    }
+
+    /// Leaves a continuous backup to the runners, in the place of the jobs that `replaces` names.
+    pub(crate) async fn hand_over(&self, replaces: fn(&StoredJob, &StoredJob) -> bool) -> Result<()> {
+        let tenure = self.tenure;
+        retry(&self.client, |txn| {
+            Box::pin(async move {
+                let job = tenure.fence(txn).await?;
+                let others = backups::all::<StoredJob>(txn).await?;
+                others.iter().filter(|it| it.id != job.id && replaces(&job, it)).for_each(|it| remove(txn, it.id));
+                put(txn, &StoredJob { epoch: job.epoch + 1, incarnation: None, needs_client: false, ..job });
+                Ok(())
+            })
+        })
+        .await?;
+        self.is_attended.store(false, Ordering::Relaxed);
+        Word::Jobs.tell(&self.client).await;
+        Ok(())
+    }
+}
+
+impl Drop for Job {
+    fn drop(&mut self) {
+        if *self.is_attended.get_mut() {
+            self.runtime.try_spawn(end(self.client.clone(), self.tenure, None));
+        }
+    }
+}
+
+async fn end(client: Client, tenure: Tenure, outcome: Option<Work>) {
+    if let Err(error) = retry(&client, |txn| Box::pin(tenure.end(txn, outcome.clone()))).await {
+        tracing::debug!(job = tenure.id, %error, "the job has ended already, or is left to another node");
+    }
+}
+
+async fn insert(txn: &mut Transaction, job: StoredJob, session: i32) -> Result<StoredJob> {
+    let id = backups::get::<LastJob>(txn, &[]).await?.unwrap_or_default().0 + 1;
+    txn.put(LastJob::key(&[]), LastJob(id).to_bytes());
+    let known = backups::all::<StoredJob>(txn).await?;
+    let ended = known.iter().rev().filter(|known| matches!(known.work, Work::Ended(..)));
+    ended.skip(MOST_ENDED).for_each(|old| remove(txn, old.id));
+    let job = StoredJob { id, ..job };
+    put(txn, &job);
+    txn.put(Pulse::key(&id.to_be_bytes()), Pulse { job: id, session: Some(session), ..Pulse::default() }.to_bytes());
+    Ok(job)
+}
+
+fn hold_of(job: u64) -> String {
+    format!("job:{job}")
+}
+
+fn put(txn: &mut Transaction, job: &StoredJob) {
+    txn.put(StoredJob::key(&job.id.to_be_bytes()), job.to_bytes());
+}
+
+/// Removes a job with its hold. Its owner notices at the next heartbeat.
+pub(crate) fn remove(txn: &mut Transaction, id: u64) {
+    txn.delete(StoredJob::key(&id.to_be_bytes()));
+    txn.delete_any(Pulse::key(&id.to_be_bytes()));
+    holds::release(txn, &hold_of(id));
+}

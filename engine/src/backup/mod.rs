@@ -1,0 +1,60 @@
+//! Backups: the places that keep them, and the options of [`Database::backup`](crate::Database::backup) and
+//! [`Database::restore`](crate::Database::restore).
+//!
+//! ```
+//! # #[tokio::main]
+//! # async fn main() -> quorate::Result<()> {
+//! # let folder = tempfile::tempdir()?;
+//! # let place = folder.path();
+//! use quorate::Database;
+//!
+//! let db = Database::in_memory().await?;
+//! db.batch("CREATE TABLE note (id INT PRIMARY KEY); INSERT INTO note VALUES (1)").await?;
+//! db.backup(place).await?;
+//!
+//! let copy = Database::in_memory().await?;
+//! copy.restore(place).await?;
+//! assert_eq!(copy.query_one::<i64>("SELECT count(*) FROM note", ()).await?, 1);
+//! # db.close().await?;
+//! # copy.close().await
+//! # }
+//! ```
+//! A base holds the rows at one ID, a layer all versions between two IDs. Both are a manifest and pieces, as `FORMAT.md` beside
+//! this file describes them.
+//!
+//! | files | job |
+//! |---|---|
+//! | `objects`, `directory`, `s3`, `relay` | the kinds of stores |
+//! | `seal`, `archive`, `manifest`, `chain` | the format: envelope, header, contents, names |
+//! | `take`, `series` | one base or layer; the next one that is due |
+//! | `read` | the state that a restore loads |
+//! | `inspect` | list, verify, expire |
+//! | `job` | durable jobs |
+//! | `options` | the public types, and the SQL that they stand for |
+//!
+//! Invariant: an object never changes, and a manifest is written after all its pieces.
+//! Invariant: nothing in here knows a session.
+
+mod archive;
+mod chain;
+mod directory;
+pub(crate) mod inspect;
+pub(crate) mod job;
+mod manifest;
+mod objects;
+mod options;
+pub(crate) mod read;
+mod relay;
+#[cfg(feature = "s3")]
+mod s3;
+mod seal;
+mod series;
+mod take;
+
+pub(crate) use archive::{Access, Archive};
+pub(crate) use objects::{Place, shown_url};
+pub use options::{BackupOptions, BackupReport, Expiry, RestoreOptions, RestoreReport, Store, Verification, Window};
+#[doc(hidden)]
+pub use relay::RelayClient;
+pub(crate) use relay::Relays;
+pub(crate) use series::{Series, Taken};

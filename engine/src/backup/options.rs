@@ -1,0 +1,353 @@
+//! The public types of backups, and the statements that they stand for.
+
+use super::archive::{Access, Archive};
+use super::inspect;
+use super::objects::invalid;
+use crate::error::Result;
+use quorate_exec::cluster::backups::NamedStore;
+use quorate_net::Runtime;
+use quorate_planner::catalog::parse_qualified;
+use quorate_planner::catalog::stored::quoted;
+use quorate_planner::parser::maintenance::{Credentials, Secret, StoreSpec};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+/// A place for backups: a directory, or `s3://bucket/prefix` with the feature `s3`.
+#[derive(Clone, Debug)]
+pub struct Store(StoreSpec);
+
+impl Store {
+    /// The store at a path or URL.
+    pub fn new(url: impl Into<String>) -> Store {
+        Store(StoreSpec { url: url.into(), ..StoreSpec::default() })
+    }
+
+    /// Encrypts a new store with this password, or opens an encrypted one. Without it, nothing can be restored.
+    #[must_use]
+    pub fn key(self, password: impl Into<String>) -> Store {
+        Store(StoreSpec { key: Some(Secret(password.into())), ..self.0 })
+    }
+
+    /// The address of an S3-compatible service, such as `https://minio.example.com:9000`.
+    #[must_use]
+    pub fn endpoint(self, url: impl Into<String>) -> Store {
+        Store(StoreSpec { endpoint: Some(url.into()), ..self.0 })
+    }
+
+    /// The region of the bucket; `us-east-1` by default.
+    #[must_use]
+    pub fn region(self, region: impl Into<String>) -> Store {
+        Store(StoreSpec { region: Some(region.into()), ..self.0 })
+    }
+
+    /// The authorities that may certify the service, as PEM, in the place of the system's.
+    #[must_use]
+    pub fn certificate(self, pem: impl Into<String>) -> Store {
+        Store(StoreSpec { certificate: Some(pem.into()), ..self.0 })
+    }
+
+    /// The access key that signs requests, with the session token of a temporary one.
+    #[must_use]
+    pub fn credentials(self, key_id: impl Into<String>, secret: impl Into<String>, token: Option<String>) -> Store {
+        let keys = Credentials::Keys { user: key_id.into(), password: Secret(secret.into()), token: token.map(Secret) };
+        Store(StoreSpec { credentials: Some(keys), ..self.0 })
+    }
+
+    /// Takes credentials from the machine's metadata service: at this address, or else at EC2's.
+    #[must_use]
+    pub fn instance_credentials(self, service: Option<String>) -> Store {
+        Store(StoreSpec { credentials: Some(Credentials::Instance(service)), ..self.0 })
+    }
+
+    /// Declares that all nodes see the same directory, so that any of them may go on with a job.
+    #[must_use]
+    pub fn shared(self) -> Store {
+        Store(StoreSpec { shared: true, ..self.0 })
+    }
+
+    /// The intervals that can be restored, the oldest first. It needs no key.
+    ///
+    /// # Errors
+    /// The place is no store, or cannot be read.
+    #[crate::boxed]
+    pub async fn list(&self) -> Result<Vec<Window>> {
+        inspect::list(&*self.open(Access::Names).await?).await
+    }
+
+    /// Reads all objects and checks their checksums and their chain. `progress` is told the bytes done, and of how many.
+    ///
+    /// # Errors
+    /// The place is no store or cannot be read, or the key is wrong. Damage is no error: see [`Verification::problems`].
+    pub async fn verify(&self, progress: impl Fn(u64, u64) + Sync) -> Result<Verification> {
+        inspect::verify(&self.open(Access::Read).await?, &progress).await
+    }
+
+    /// Deletes all that is not needed to restore the last `keep`, nor the newest backup. It needs no key.
+    ///
+    /// # Errors
+    /// The place is no store, or refuses.
+    pub async fn expire(&self, keep: Duration) -> Result<Expiry> {
+        inspect::expire(&*self.open(Access::Names).await?, keep).await
+    }
+
+    async fn open(&self, access: Access) -> Result<Arc<Archive>> {
+        let store = NamedStore { name: String::new(), spec: self.0.clone(), id: None, node: None };
+        Archive::open(&store, access, &Runtime::real(), None).await
+    }
+
+    fn sql(&self) -> String {
+        let StoreSpec { url, endpoint, region, certificate, credentials, key, shared } = &self.0;
+        let mut sql = quoted(url);
+        sql += &(clause("ENDPOINT", endpoint) + &clause("REGION", region) + &clause("CERTIFICATE", certificate));
+        sql += if *shared { " SHARED" } else { "" };
+        let secret = |word, secret: &Option<Secret>| clause(word, &secret.clone().map(|secret| secret.0));
+        match credentials {
+            Some(Credentials::Keys { user, password, token }) => {
+                sql += &format!(
+                    " USER {} PASSWORD {}{}",
+                    quoted(user),
+                    quoted(&password.0),
+                    secret("TOKEN PASSWORD", token)
+                );
+            }
+            Some(Credentials::Instance(service)) => {
+                sql += &format!(" INSTANCE CREDENTIALS {}", service.as_deref().map(quoted).unwrap_or_default());
+            }
+            None => {}
+        }
+        sql + &secret("KEY PASSWORD", key)
+    }
+}
+
+impl From<&str> for Store {
+    fn from(url: &str) -> Store {
+        Store::new(url)
+    }
+}
+
+impl From<&Path> for Store {
+    fn from(path: &Path) -> Store {
+        Store::new(path.to_string_lossy())
+    }
+}
+
+impl From<&PathBuf> for Store {
+    fn from(path: &PathBuf) -> Store {
+        path.as_path().into()
+    }
+}
+
+impl From<&Store> for Store {
+    fn from(store: &Store) -> Store {
+        store.clone()
+    }
+}
+
+fn clause(words: &str, text: &Option<String>) -> String {
+    text.as_ref().map(|text| format!(" {words} {}", quoted(text))).unwrap_or_default()
+}
+
+fn identifier(name: &str) -> String {
+    format!("\"{}\"", name.replace('"', "\"\""))
+}
+
+/// The choices of a backup. By default it is of the whole cluster, and incremental if it can be.
+#[derive(Clone, Debug, Default)]
+pub struct BackupOptions {
+    database: Option<String>,
+    full: bool,
+    as_of: Option<String>,
+    every: Option<Duration>,
+    keep: Option<Duration>,
+    stop: bool,
+}
+
+impl BackupOptions {
+    /// Only this database, and the roles.
+    #[must_use]
+    pub fn database(self, name: impl Into<String>) -> BackupOptions {
+        BackupOptions { database: Some(name.into()), ..self }
+    }
+
+    /// A full backup, even if an incremental one is possible.
+    #[must_use]
+    pub fn full(self) -> BackupOptions {
+        BackupOptions { full: true, ..self }
+    }
+
+    /// The state of the past, as AS OF SYSTEM TIME takes it: `-10s`, a time or an ID.
+    #[must_use]
+    pub fn as_of(self, moment: impl ToString) -> BackupOptions {
+        BackupOptions { as_of: Some(moment.to_string()), ..self }
+    }
+
+    /// Goes on in the background after the first backup, also after a restart, and keeps the last `keep`, or else everything.
+    #[must_use]
+    pub fn every(self, pause: Duration, keep: Option<Duration>) -> BackupOptions {
+        BackupOptions { every: Some(pause), keep, ..self }
+    }
+
+    /// Ends the continuous backup into the store.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn stop(self) -> BackupOptions {
+        BackupOptions { stop: true, ..self }
+    }
+
+    /// The BACKUP statement, secrets included.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn sql(&self, store: &Store) -> String {
+        let database = self.database.as_ref().map(|name| format!(" DATABASE {}", identifier(name))).unwrap_or_default();
+        let time =
+            |words, time: Option<Duration>| clause(words, &time.map(|time| format!("{} seconds", time.as_secs_f64())));
+        let mode = if self.stop {
+            " STOP"
+        } else if self.full {
+            " FULL"
+        } else {
+            ""
+        };
+        let times = clause("AS OF SYSTEM TIME", &self.as_of) + &time("EVERY", self.every) + &time("KEEP", self.keep);
+        format!("BACKUP{database} INTO {}{mode}{times}", store.sql())
+    }
+}
+
+/// The choices of a restore. By default it brings the newest state of the whole cluster into an empty one.
+#[derive(Clone, Debug, Default)]
+pub struct RestoreOptions {
+    database: Option<String>,
+    table: Option<String>,
+    rename: Option<String>,
+    as_of: Option<String>,
+    source: Option<String>,
+}
+
+impl RestoreOptions {
+    /// Only this database.
+    #[must_use]
+    pub fn database(self, name: impl Into<String>) -> RestoreOptions {
+        RestoreOptions { database: Some(name.into()), table: None, ..self }
+    }
+
+    /// Only this table, named as in SQL: `[[database.]schema.]table`. It comes into the database of the handle.
+    #[must_use]
+    pub fn table(self, name: impl Into<String>) -> RestoreOptions {
+        RestoreOptions { table: Some(name.into()), database: None, ..self }
+    }
+
+    /// Another name for the database or table.
+    #[must_use]
+    pub fn rename(self, name: impl Into<String>) -> RestoreOptions {
+        RestoreOptions { rename: Some(name.into()), ..self }
+    }
+
+    /// An earlier state, as AS OF SYSTEM TIME takes it: `-10s`, a time or an ID.
+    #[must_use]
+    pub fn as_of(self, moment: impl ToString) -> RestoreOptions {
+        RestoreOptions { as_of: Some(moment.to_string()), ..self }
+    }
+
+    /// The [`Window::source`] to read, if several clusters have written into the store at the same time.
+    #[must_use]
+    pub fn source(self, source: impl Into<String>) -> RestoreOptions {
+        RestoreOptions { source: Some(source.into()), ..self }
+    }
+
+    /// The RESTORE statement, secrets included.
+    #[doc(hidden)]
+    pub fn sql(&self, store: &Store) -> Result<String> {
+        let what = match (&self.database, &self.table) {
+            (Some(name), _) => format!("DATABASE {}", identifier(name)),
+            (_, Some(name)) => {
+                let parts =
+                    parse_qualified(name).ok_or_else(|| invalid(format!("\"{name}\" is no name of a table")))?;
+                format!("TABLE {}", parts.iter().map(|part| identifier(part)).collect::<Vec<_>>().join("."))
+            }
+            _ if self.rename.is_some() => return Err(invalid("only a database or a table can get another name")),
+            _ => "CLUSTER".to_owned(),
+        };
+        let rename = self.rename.as_ref().map(|name| format!(" AS {}", identifier(name))).unwrap_or_default();
+        let state = clause("SOURCE", &self.source) + &clause("AS OF SYSTEM TIME", &self.as_of);
+        Ok(format!("RESTORE {what} FROM {}{state}{rename}", store.sql()))
+    }
+}
+
+/// A backup that is complete.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct BackupReport {
+    /// Whether it stands by itself; an incremental one needs those before it.
+    pub is_full: bool,
+    /// The transaction ID of the state that it has.
+    pub id: u64,
+    /// The time of that state.
+    pub time: SystemTime,
+    /// The rows, or versions of rows, that were written.
+    pub rows: u64,
+    /// Their size in the store.
+    pub bytes: u64,
+    /// The job that goes on, for `CANCEL JOB`.
+    pub job: Option<u64>,
+}
+
+/// A restore that is complete.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct RestoreReport {
+    /// The transaction ID of the state that was restored.
+    pub id: u64,
+    /// The tables and materialized views that were filled.
+    pub tables: u64,
+    /// The rows, and changes of rows, that were loaded.
+    pub rows: u64,
+}
+
+/// A full backup with the layers that go on from it. Every ID and time between its ends can be restored.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Window {
+    /// The cluster that wrote it; for one database, followed by the OID and name of that.
+    pub source: String,
+    /// The ID of the full backup.
+    pub first_id: u64,
+    /// The time of the full backup.
+    pub first_time: SystemTime,
+    /// The ID of the last layer.
+    pub last_id: u64,
+    /// The time of the last layer.
+    pub last_time: SystemTime,
+    /// The number of incremental backups.
+    pub layers: u64,
+    /// The size of all of them in the store.
+    pub bytes: u64,
+}
+
+/// The result of [`Store::verify`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Verification {
+    /// The full and incremental backups that were read.
+    pub manifests: u64,
+    /// Their objects with rows.
+    pub pieces: u64,
+    /// The versions of rows in these.
+    pub rows: u64,
+    /// Their size in the store.
+    pub bytes: u64,
+    /// A sentence for each object that is missing or damaged.
+    pub problems: Vec<String>,
+}
+
+/// The result of [`Store::expire`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Expiry {
+    /// The full and incremental backups that were deleted.
+    pub manifests: u64,
+    /// Their objects with rows.
+    pub pieces: u64,
+    /// Their size in the store.
+    pub bytes: u64,
+}

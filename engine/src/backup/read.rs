@@ -1,0 +1,287 @@
+//! The state that a restore brings back: from a store, or from the history of this cluster.
+
+use super::archive::{Archive, interrupted};
+use super::chain::{Chain, Link, database_of, escaped, writer_of};
+use super::job::Job;
+use super::manifest::{Piece, versions};
+use crate::error::{Error, Result, SqlState};
+use async_trait::async_trait;
+use bytes::Bytes;
+use futures::StreamExt;
+use quorate_exec::catalog::image::{Image, counters_span, read_spans, saved_spans};
+use quorate_exec::cluster::backups::{Moment, reading};
+use quorate_exec::{IndexKey, RowSource, wall_to_pg};
+use quorate_storage::Span;
+use quorate_storage::mutation::planted;
+use quorate_txn::{Client, Scan, Transaction, TxnId};
+use quorate_types::row::TableKey;
+use quorate_types::{TypeContext, Value};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+use tokio_util::task::AbortOnDropHandle;
+
+/// Manifests that are read at once, and pieces that are read ahead.
+const MANIFESTS_AHEAD: usize = 8;
+const PIECES_AHEAD: usize = 2;
+/// Intervals that an error lists.
+const MOST_LISTED: usize = 5;
+
+/// One moment of a cluster.
+pub(crate) struct State<'a> {
+    pub id: u64,
+    /// In microseconds since 1970, if it is known.
+    pub time: Option<u64>,
+    /// The greatest ID of the backups that it is from.
+    pub newest_id: u64,
+    pub image: Image,
+    pub settings: Vec<(String, String)>,
+    pub rows: Box<dyn RowSource + 'a>,
+}
+
+/// The ID of a moment in the history of this cluster.
+pub(crate) async fn id_of(client: &Client, moment: Moment) -> Result<TxnId> {
+    match moment {
+        Moment::Id(id) => Ok(TxnId(id)),
+        Moment::Time(time) => client.oracle().read_id_at(time).await?.ok_or_else(|| {
+            Error::new(SqlState::SNAPSHOT_TOO_OLD, "no state of that time is kept")
+                .with_hint("The history reaches as far back as the retention. RESTORE ... FROM reads a backup.")
+        }),
+    }
+}
+
+/// The state of this cluster at an ID, which the job holds.
+pub(crate) async fn from_history(job: &Job, id: TxnId, time: Option<u64>) -> Result<State<'_>> {
+    let mut txn = job.client.begin_as_of(id).await?;
+    let mut rows = read_spans(&mut txn, saved_spans()).await?;
+    rows.extend(read_spans(&mut reading(&job.client).await?, vec![counters_span()]).await?);
+    let (image, rows) = (Image::new(&rows, true)?, Box::new(History { job, txn, spans: Vec::new() }));
+    Ok(State { id: id.0, time, newest_id: id.0, image, settings: Vec::new(), rows })
+}
+
+struct History<'a> {
+    job: &'a Job,
+    txn: Transaction,
+    /// The next one last.
+    spans: Vec<Span>,
+}
+
+#[async_trait]
+impl RowSource for History<'_> {
+    fn want(&mut self, indexes: &[IndexKey]) {
+        self.spans = indexes.iter().rev().map(|(table, index)| TableKey::span(*table, *index)).collect();
+    }
+
+    async fn next(&mut self) -> Result<Option<Vec<(Bytes, Option<Bytes>)>>> {
+        let Some(span) = self.spans.pop() else { return Ok(None) };
+        let page = self.txn.scan(Scan::all(span)).await?;
+        self.spans.extend(page.resume);
+        self.job.report(|pulse| pulse.rows_written += page.pairs.len() as u64);
+        Ok(Some(page.pairs.into_iter().map(|(key, value)| (key, Some(value))).collect()))
+    }
+
+    fn indexed(&mut self, done: usize, total: usize) {
+        self.job.stage(done, total, "tables indexed");
+    }
+}
+
+/// The part of a store that a restore asks for.
+pub(crate) struct Wanted<'a> {
+    pub source: Option<&'a str>,
+    /// `None` for a whole cluster.
+    pub database: Option<&'a str>,
+    /// `None` for the newest.
+    pub moment: Option<Moment>,
+}
+
+/// The state in a store.
+#[crate::boxed]
+pub(crate) async fn from_store<'a>(job: &'a Job, archive: Arc<Archive>, wanted: Wanted<'a>) -> Result<State<'a>> {
+    let chains = archive.chains().await?;
+    let (source, chain, last) = choose(&archive, &chains, &wanted)?;
+    let path = chain.path(last);
+    let (count, mut reads) = (path.len(), Vec::new());
+    for link in path {
+        reads.push(archive.manifest(source, link));
+    }
+    let mut manifests = futures::stream::iter(reads).buffered(MANIFESTS_AHEAD);
+    let (mut catalog, mut pieces, mut later, mut settings) = (BTreeMap::new(), VecDeque::new(), Vec::new(), Vec::new());
+    let (mut id, mut time, mut done) = (last.upto, Some(last.time), 0);
+    while let Some(manifest) = manifests.next().await {
+        let manifest = manifest?;
+        if manifest.link == last {
+            (id, time) = resolve(last, &manifest.marks, wanted.moment);
+            (later, settings) = (manifest.counters, manifest.settings);
+        }
+        for (key, _, value) in manifest.catalog.into_iter().filter(|(_, at, _)| *at <= id) {
+            match value {
+                Some(value) => catalog.insert(key, value),
+                None => catalog.remove(&key),
+            };
+        }
+        pieces.extend(manifest.pieces);
+        done += 1;
+        job.stage(done, count, "manifests");
+    }
+    drop(manifests);
+    later.retain(|_| !planted("restore-counters-stale"));
+    let rows: Vec<(Bytes, Bytes)> = catalog.into_iter().chain(later).map(|(key, it)| (key.into(), it.into())).collect();
+    let (image, newest_id) = (Image::new(&rows, false)?, chain.tip().map_or(id, |tip| tip.upto));
+    let (reading, indexes, last) = Default::default();
+    let rows =
+        Box::new(Pieces { job, archive, source: source.to_owned(), id, pieces, reading, indexes, last, total: 0 });
+    Ok(State { id, time, newest_id, image, settings, rows })
+}
+
+/// The ID and time of a moment inside a link. A time is rounded down.
+fn resolve(link: Link, marks: &[(u64, u64)], moment: Option<Moment>) -> (u64, Option<u64>) {
+    match moment {
+        Some(Moment::Id(id)) if id < link.upto => (id, marks.iter().find(|mark| mark.1 >= id).map(|mark| mark.0)),
+        Some(Moment::Time(time)) if time < link.time => {
+            let id = marks.iter().rfind(|mark| mark.0 <= time).map_or(link.after, |mark| mark.1);
+            (id.clamp(link.after, link.upto), Some(time))
+        }
+        _ => (link.upto, Some(link.time)),
+    }
+}
+
+/// The link of a series that has a moment; a complete one if there is any, and a base before a layer.
+fn find(chain: &Chain, moment: Option<Moment>) -> Option<Link> {
+    let Some(moment) = moment else { return chain.tip() };
+    let has = |link: &&Link| match moment {
+        Moment::Id(id) => id == link.upto || !link.is_base() && link.after < id && id < link.upto,
+        Moment::Time(time) => {
+            time == link.time || time < link.time && chain.before(link).is_some_and(|before| before.time < time)
+        }
+    };
+    chain.links.iter().filter(has).min_by_key(|link| (!chain.is_complete(link), link.after)).copied()
+}
+
+fn choose<'c>(
+    archive: &Archive,
+    chains: &'c [(String, Chain)],
+    wanted: &Wanted<'_>,
+) -> Result<(&'c str, &'c Chain, Link)> {
+    let has_cluster = chains.iter().any(|(source, chain)| database_of(source).is_none() && !chain.links.is_empty());
+    let fits = |source: &str| match (wanted.source, database_of(source), wanted.database) {
+        (Some(named), ..) => named == source,
+        (None, None, _) => true,
+        (None, Some(own), Some(database)) => own == escaped(database),
+        (None, Some(_), None) => !has_cluster,
+    };
+    let fitting: Vec<_> = chains.iter().filter(|(source, _)| fits(source)).collect();
+    let found = fitting.iter().copied();
+    let found: Vec<_> =
+        found.filter_map(|(name, chain)| Some((name.as_str(), chain, find(chain, wanted.moment)?))).collect();
+    let Some(&(source, chain, link)) = found.iter().max_by_key(|(.., link)| link.time) else {
+        return Err(not_covered(archive, &fitting, wanted));
+    };
+    let begun = chain.links.first().map_or(0, |first| first.time);
+    let is_rival = |other: &str, last: &Link| {
+        let overlaps = wanted.moment.is_some() || last.time >= begun;
+        writer_of(other) != writer_of(source) && overlaps
+            || wanted.database.is_none() && database_of(other) != database_of(source)
+    };
+    if let Some((rival, ..)) = found.iter().find(|(other, _, last)| is_rival(other, last)) {
+        let message =
+            format!("{} has backups of that time from several sources, such as {source} and {rival}", archive.url);
+        return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+            .with_hint("Choose one with --source, or in SQL with SOURCE 'name'."));
+    }
+    if !chain.is_complete(&link) {
+        let gap = chain.gaps().into_iter().rfind(|gap| *gap < link.upto).unwrap_or(link.after);
+        return Err(missing_manifest(archive, source, gap).with_detail(intervals(&fitting)));
+    }
+    Ok((source, chain, link))
+}
+
+pub(super) fn missing_manifest(archive: &Archive, source: &str, id: u64) -> Error {
+    archive.damaged(&format!("the manifest {source}/manifests/{id:020}-*"), "is missing")
+}
+
+fn not_covered(archive: &Archive, chains: &[&(String, Chain)], wanted: &Wanted<'_>) -> Error {
+    let what = match (wanted.moment.filter(|_| !chains.is_empty()), wanted.source, wanted.database) {
+        (Some(Moment::Id(id)), ..) => format!(" as of ID {id}"),
+        (Some(Moment::Time(time)), ..) => format!(" as of {}", shown_time(time)),
+        (None, Some(source), _) => format!(" from source {source}"),
+        (None, None, Some(database)) => format!(" of database \"{database}\""),
+        (None, None, None) => String::new(),
+    };
+    let error = Error::new(SqlState::UNDEFINED_OBJECT, format!("there is no backup{what} in {}", archive.url));
+    if chains.is_empty() { error } else { error.with_detail(intervals(chains)) }
+}
+
+/// The newest intervals that can be restored, in words.
+fn intervals(chains: &[&(String, Chain)]) -> String {
+    let mut runs: Vec<_> = chains.iter().flat_map(|(_, chain)| chain.runs()).collect();
+    runs.sort_by_key(|run| std::cmp::Reverse(run.last.time));
+    let point = |link: Link| format!("{} (ID {})", shown_time(link.time), link.upto);
+    let shown = runs.iter().take(MOST_LISTED).map(|run| match run.layers {
+        0 => point(run.base),
+        _ => format!("{} to {}", point(run.base), point(run.last)),
+    });
+    match shown.collect::<Vec<_>>() {
+        none if none.is_empty() => "No backup there is complete.".to_owned(),
+        some => format!("The newest that can be restored: {}.", some.join("; ")),
+    }
+}
+
+fn shown_time(time: u64) -> String {
+    Value::Timestamptz(wall_to_pg(time)).to_text(&TypeContext::default()).to_string()
+}
+
+type Versions = Vec<(Bytes, u64, Option<Bytes>)>;
+
+/// The versions of a piece.
+pub(super) async fn read_piece(archive: Arc<Archive>, source: String, piece: Piece) -> Result<Versions> {
+    let read = versions(archive.piece(&source, &piece).await?).filter(|read| read.len() as u64 == piece.versions);
+    read.ok_or_else(|| archive.damaged(&piece.path(&source), "is damaged: its rows cannot be read"))
+}
+
+/// The rows of a base and its layers up to one ID.
+struct Pieces<'a> {
+    job: &'a Job,
+    archive: Arc<Archive>,
+    source: String,
+    id: u64,
+    pieces: VecDeque<Piece>,
+    reading: VecDeque<AbortOnDropHandle<Result<Versions>>>,
+    indexes: BTreeSet<IndexKey>,
+    /// The key and ID of the last version that was given out. Older versions of the key follow it, and are passed over.
+    last: (Bytes, u64),
+    total: usize,
+}
+
+#[async_trait]
+impl RowSource for Pieces<'_> {
+    fn want(&mut self, indexes: &[IndexKey]) {
+        self.indexes = indexes.iter().copied().collect();
+        self.pieces.retain(|piece| piece.indexes.iter().any(|index| self.indexes.contains(index)));
+        self.total = self.pieces.len();
+    }
+
+    async fn next(&mut self) -> Result<Option<Vec<(Bytes, Option<Bytes>)>>> {
+        while self.reading.len() < PIECES_AHEAD
+            && let Some(piece) = self.pieces.pop_front()
+        {
+            let read = read_piece(self.archive.clone(), self.source.clone(), piece);
+            self.reading.push_back(AbortOnDropHandle::new(self.archive.runtime.spawn(read)));
+        }
+        self.job.stage(self.total - self.pieces.len() - self.reading.len(), self.total, "pieces");
+        let Some(read) = self.reading.pop_front() else { return Ok(None) };
+        let mut writes = Vec::new();
+        for (key, id, value) in read.await.map_err(|_| interrupted())?? {
+            let is_wanted =
+                TableKey::parse(&key).is_some_and(|(table, index, _)| self.indexes.contains(&(table, index)));
+            if is_wanted && id <= self.id && !(id < self.last.1 && key == self.last.0) {
+                self.last = (key.clone(), id);
+                writes.push((key, value));
+            }
+        }
+        self.job.report(|pulse| pulse.rows_written += writes.len() as u64);
+        Ok(Some(writes))
+    }
+
+    fn indexed(&mut self, done: usize, total: usize) {
+        self.job.stage(done, total, "tables indexed");
+    }
+}

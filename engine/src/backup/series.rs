@@ -1,0 +1,318 @@
+//! Adds to the series of backups that a cluster keeps in a store: once, or continuously.
+//!
+//! ```text
+//!   choose the end ─► hold the beginning, note the mark ─► pieces ─► manifest ─► note the newest restorable ID
+//! ```
+//! Beside its layers, a continuous backup replaces many small layers by one, takes a new base when the layers outweigh the old
+//! one, and expires. Its hold trails at the beginning of the small layers.
+//!
+//! Invariant: a layer is read only under a hold at or below its beginning.
+//! Invariant: a layer goes on only from a manifest whose mark this cluster has noted, never from that of a copy of the cluster.
+
+use super::archive::Archive;
+use super::chain::{Chain, Link, source_name};
+use super::inspect;
+use super::job::{Job, Tenure};
+use super::read::id_of;
+use super::take::{MARK_SPACING, Taking};
+use crate::error::{Error, Result, SqlState};
+use quorate_exec::catalog::image::saved_spans;
+use quorate_exec::catalog::store::descriptor_key;
+use quorate_exec::cluster::ClusterInfo;
+use quorate_exec::cluster::backups::{self, BackupWork, Moment, Newest, Stored};
+use quorate_exec::{Notice, retry};
+use quorate_planner::catalog::Descriptor;
+use quorate_storage::Span;
+use quorate_storage::keys::USER_PREFIX;
+use quorate_storage::mutation::planted;
+use quorate_txn::history::holds;
+use quorate_txn::{Error as TxnError, Transaction, TxnId};
+use std::convert::Infallible;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+use tokio::sync::Notify;
+
+/// The age of the ID at which a backup ends, so that few writers have to draw a new one.
+const SETTLING: Duration = Duration::from_millis(20);
+/// Looks at the frontier before the read itself waits for undecided writers.
+const LOOKS: usize = 10;
+/// An idle cluster writes an empty layer this often, in microseconds, so that the store shows how far it reaches.
+const IDLE_LAYERS: u64 = 60_000_000;
+/// Small layers are replaced by one when they are so many, or span so many microseconds.
+const MOST_SMALL: usize = 120;
+const SMALL_TIME: u64 = 3_600_000_000;
+/// Layers of fewer bytes never call for a new base.
+const LEAST_WEIGHT: u64 = 64 << 20;
+/// Marks of unfinished attempts that are remembered, and stores whose series are.
+const MOST_MARKS: usize = 32;
+const MOST_SERIES: usize = 64;
+
+/// The result of one backup.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Taken {
+    pub is_full: bool,
+    pub id: u64,
+    /// In microseconds since 1970.
+    pub time: u64,
+    pub rows: u64,
+    pub bytes: u64,
+}
+
+/// The writer of one job.
+pub(crate) struct Series<'a> {
+    pub job: &'a Job,
+    pub archive: &'a Arc<Archive>,
+    pub work: &'a BackupWork,
+    pub cluster: &'a Weak<dyn ClusterInfo>,
+}
+
+impl Series<'_> {
+    /// Adds a layer if its history is still there, and else a base.
+    #[crate::boxed]
+    pub(crate) async fn back_up(&self, full: bool, even_empty: bool) -> Result<Taken> {
+        self.archive.confirm().await?;
+        let (series, chain) = self.own_series().await?;
+        let (upto, time) = self.end().await?;
+        let tip = chain.tip().filter(|tip| series.marks.contains(&tip.mark) && chain.is_complete(tip));
+        if tip.is_none() && series.time > 0 {
+            self.job.warn(format!("manifests are missing in {}; a full backup is taken", self.archive.url));
+        }
+        if let Some(tip) = tip.filter(|tip| !full && (upto == tip.upto || upto < tip.upto && self.work.as_of.is_none()))
+        {
+            return Ok(Taken { is_full: tip.is_base(), id: tip.upto, time: tip.time, rows: 0, bytes: 0 });
+        }
+        let same_point = tip.filter(|tip| tip.upto == upto).map(|tip| tip.mark);
+        let base = Link { upto, time, mark: same_point.unwrap_or(self.job.runtime.random_u64()), ..Link::default() };
+        if let Some(tip) = tip.filter(|tip| !full && tip.upto < upto) {
+            let layer = Link { after: tip.upto, parent: tip.mark, time: time.max(tip.time), ..base };
+            match self.add(&series, layer, even_empty || time.saturating_sub(tip.time) >= IDLE_LAYERS).await {
+                Err(error) if error.is(SqlState::SNAPSHOT_TOO_OLD) && self.work.every.is_some() => {
+                    let gap =
+                        format!("the history after ID {} is gone, so the backup has a gap up to ID {upto}", tip.upto);
+                    self.job.warn(gap);
+                }
+                Err(error) if error.is(SqlState::SNAPSHOT_TOO_OLD) => {
+                    self.job.tell(Notice::new("the last backup is older than the retention; a full backup is taken"));
+                }
+                other => return other,
+            }
+        }
+        self.add(&series, base, true).await
+    }
+
+    /// The series of this cluster in the store; a new one if a copy of the cluster has written into the old one.
+    async fn own_series(&self) -> Result<(Newest, Chain)> {
+        let mut series = self.series(None).await?;
+        let mut chain = self.archive.chain(&source(&series)).await?;
+        let is_foreign = |series: &Newest, tip: Link| !series.marks.contains(&tip.mark) && tip.upto >= series.id;
+        if let Some(tip) = chain.tip().filter(|tip| is_foreign(&series, *tip)) {
+            // Another job of this cluster may have written it since the row was read.
+            series = self.series(None).await?;
+            if is_foreign(&series, tip) {
+                let old = source(&series);
+                series = self.series(Some(series.writer)).await?;
+                let (url, new) = (&self.archive.url, source(&series));
+                self.job
+                    .warn(format!("a copy of this cluster writes source {old} in {url}; this one begins source {new}"));
+                chain = Chain::new(Vec::new());
+            }
+        }
+        Ok((series, chain))
+    }
+
+    /// Reads or makes the row of the series. One with the writer `given_up` is replaced.
+    async fn series(&self, given_up: Option<u64>) -> Result<Newest> {
+        let (store_id, store, database) = (self.archive.id, self.work.store.name.clone(), self.work.database);
+        let fresh = self.job.runtime.random_u64();
+        retry(&self.job.client, |txn| {
+            let store = store.clone();
+            Box::pin(async move {
+                let database = match database {
+                    Some(id) => Some((id, database_name(txn, id).await?)),
+                    None => None,
+                };
+                let mut all: Vec<Newest> = backups::all(txn).await?;
+                let of_store = || all.iter().filter(|it| it.store_id == store_id && Some(it.writer) != given_up);
+                if let Some(known) = of_store().find(|known| known.database == database) {
+                    return Ok(Newest { store, ..known.clone() });
+                }
+                let writer = of_store().next().filter(|_| given_up.is_none()).map_or(fresh, |sibling| sibling.writer);
+                let series = Newest { store_id, store, database, writer, ..Newest::default() };
+                all.sort_by_key(|known| std::cmp::Reverse(known.time));
+                let is_replaced = |known: &Newest| known.store == series.store && known.store_id != store_id;
+                for (_, old) in
+                    all.iter().enumerate().filter(|(at, known)| *at + 1 >= MOST_SERIES || is_replaced(known))
+                {
+                    txn.delete(Newest::key(&old.suffix()));
+                }
+                txn.put(Newest::key(&series.suffix()), series.to_bytes());
+                Ok(series)
+            })
+        })
+        .await
+    }
+
+    /// The ID and time at which the backup ends: now, or before the oldest prepared transaction.
+    async fn end(&self) -> Result<(u64, u64)> {
+        let (client, runtime) = (&self.job.client, &self.job.runtime);
+        let (upto, time) = match self.work.as_of {
+            Some(moment @ Moment::Time(time)) => (id_of(client, moment).await?, time),
+            Some(Moment::Id(id)) => (TxnId(id), self.time_of(TxnId(id)).await?),
+            None => {
+                let time = runtime.wall();
+                (client.oracle().read_id().await?.read_id, time)
+            }
+        };
+        let spans = [saved_spans(), vec![Span::prefix(&[USER_PREFIX])]].concat();
+        for _ in 0..LOOKS {
+            runtime.sleep(SETTLING).await;
+            let frontier = client.frontier(&spans, upto).await?;
+            if frontier.reached >= upto {
+                break;
+            }
+            if frontier.prepared.is_some() {
+                self.job.warn(format!(
+                    "the backup ends at ID {}, before a transaction in pg_prepared_xacts; finish that one to let it go on",
+                    frontier.reached.0
+                ));
+                return Ok((frontier.reached.0, self.time_of(frontier.reached).await?));
+            }
+        }
+        Ok((upto.0, time))
+    }
+
+    /// A time up to which all commits are at or below `id`.
+    async fn time_of(&self, id: TxnId) -> Result<u64> {
+        let marks = self.job.client.time_marks(id, TxnId(id.0.saturating_add(1)), MARK_SPACING).await?;
+        let before = marks.0.iter().rfind(|(_, newest)| *newest <= id).or(marks.0.first());
+        Ok(before.map_or_else(|| self.job.runtime.wall(), |(time, _)| *time))
+    }
+
+    async fn add(&self, series: &Newest, link: Link, even_empty: bool) -> Result<Taken> {
+        let (tenure, suffix) = (self.job.tenure, series.suffix());
+        retry(&self.job.client, |txn| Box::pin(announce(txn, tenure, suffix.clone(), link))).await?;
+        let written = self.taking(&source(series)).take(link, even_empty).await?;
+        let link = written.as_ref().map_or(Link { upto: link.after, mark: link.parent, ..link }, |it| it.link);
+        retry(&self.job.client, |txn| Box::pin(record(txn, series.clone(), link))).await?;
+        let rows = written.iter().flat_map(|manifest| &manifest.pieces).map(|piece| piece.versions).sum();
+        Ok(Taken { is_full: link.is_base(), id: link.upto, time: link.time, rows, bytes: link.bytes })
+    }
+
+    fn taking<'t>(&'t self, source: &'t str) -> Taking<'t> {
+        Taking { job: self.job, archive: self.archive, source, database: self.work.database, cluster: self.cluster }
+    }
+
+    /// Adds a layer after each pause, and tends the series meanwhile. Failures are shown and tried again.
+    pub(crate) async fn continue_every(&self, every: Duration) -> Infallible {
+        let (runtime, added) = (&self.job.runtime, Notify::new());
+        let layers = async {
+            loop {
+                let next = runtime.now() + every;
+                let taken = self.back_up(false, false).await;
+                if taken.is_ok() {
+                    added.notify_one();
+                }
+                self.job.attempted(taken.err());
+                runtime.sleep_until(next).await;
+            }
+        };
+        let tending = async {
+            loop {
+                added.notified().await;
+                if let Err(error) = self.tend().await {
+                    tracing::warn!(job = self.job.tenure.id, %error, "old backups were not merged or expired");
+                    runtime.sleep(every.max(Duration::from_secs(10))).await;
+                }
+            }
+        };
+        tokio::select! {
+            biased;
+            never = layers => never,
+            never = tending => never,
+        }
+    }
+
+    #[crate::boxed]
+    async fn tend(&self) -> Result<()> {
+        let (source, tenure) = (source(&self.series(None).await?), self.job.tenure);
+        let chain = self.archive.chain(&source).await?;
+        let Some(tip) = chain.tip().filter(|tip| chain.is_complete(tip)) else { return Ok(()) };
+        let hold = holds::get(&mut backups::reading(&self.job.client).await?, &tenure.hold()).await?;
+        let Some(held) = hold.filter(|hold| !hold.lost && hold.id.0 <= tip.upto) else { return Ok(()) };
+        let path = chain.path(tip);
+        let Some((base, layers)) = path.split_first() else { return Ok(()) };
+        let small: Vec<&Link> = layers.iter().filter(|layer| layer.after >= held.id.0).collect();
+        let is_heavy = layers.iter().map(|layer| layer.bytes).sum::<u64>() > base.bytes.max(LEAST_WEIGHT);
+        // Expiry can only remove what a newer base has replaced.
+        let is_old =
+            self.work.keep.is_some_and(|keep| u128::from(tip.time.saturating_sub(base.time)) > keep.as_micros() / 2);
+        let due = match small.first() {
+            _ if is_heavy || is_old => Some(Link { after: 0, parent: 0, ..tip }),
+            Some(first) if small.len() >= MOST_SMALL || tip.time.saturating_sub(first.time) >= SMALL_TIME => {
+                Some(Link { after: first.after, parent: first.parent, ..tip })
+            }
+            _ => None,
+        };
+        if let Some(link) = due {
+            self.taking(&source).take(link, true).await?;
+        }
+        if due.is_some()
+            || small.len() < 2 && self.work.every.is_some_and(|it| it.as_micros() * 2 >= u128::from(SMALL_TIME))
+        {
+            retry(&self.job.client, |txn| Box::pin(move_hold(txn, tenure, TxnId(tip.upto)))).await?;
+        }
+        inspect::expire_source(self.archive, &source, &chain, self.work.keep, false).await.map(drop)
+    }
+}
+
+fn source(series: &Newest) -> String {
+    source_name(series.writer, series.database.as_ref())
+}
+
+async fn database_name(txn: &mut Transaction, id: u32) -> Result<String> {
+    match txn.get(&descriptor_key(id), None).await? {
+        Some(bytes) => Ok(Descriptor::from_bytes(&bytes)?.name().text),
+        None => Err(Error::new(SqlState::INVALID_CATALOG_NAME, "the database of the backup has been dropped")),
+    }
+}
+
+/// Holds the history that `link` needs, and notes its mark before the store can have it.
+async fn announce(txn: &mut Transaction, tenure: Tenure, suffix: Vec<u8>, link: Link) -> Result<()> {
+    tenure.fence(txn).await?;
+    let from = TxnId(if link.is_base() || planted("backup-holds-end") { link.upto } else { link.after });
+    let held = holds::get(txn, &tenure.hold()).await?.filter(|hold| !hold.lost && hold.id <= from);
+    if held.is_none() || link.is_base() {
+        holds::set(txn, &tenure.hold(), from).await?;
+    }
+    let Some(mut series) = backups::get::<Newest>(txn, &suffix).await? else {
+        return Err(TxnError::Retry(quorate_txn::RetryReason::ReadConflict).into());
+    };
+    // The first mark is that of the newest backup.
+    if series.marks.len() >= MOST_MARKS {
+        series.marks.remove(1);
+    }
+    series.marks.push(link.mark);
+    txn.put(Newest::key(&suffix), series.to_bytes());
+    Ok(())
+}
+
+/// Notes that the store reaches up to `link`.
+async fn record(txn: &mut Transaction, series: Newest, link: Link) -> Result<()> {
+    let stored = backups::get::<Newest>(txn, &series.suffix()).await?;
+    let Some(mut known) = stored.filter(|known| known.writer == series.writer && known.id <= link.upto) else {
+        return Ok(());
+    };
+    known.marks.retain(|mark| *mark != link.mark);
+    known.marks.insert(0, link.mark);
+    let newest = Newest { id: link.upto, time: link.time.max(known.time), store: series.store, ..known };
+    txn.put(Newest::key(&newest.suffix()), newest.to_bytes());
+    Ok(())
+}
+
+async fn move_hold(txn: &mut Transaction, tenure: Tenure, to: TxnId) -> Result<()> {
+    tenure.fence(txn).await?;
+    if holds::get(txn, &tenure.hold()).await?.is_some_and(|hold| hold.id < to) {
+        holds::set(txn, &tenure.hold(), to).await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,196 @@
+//! Reads a base or a layer from the cluster and writes it: first the pieces, then the manifest.
+//!
+//! Only the catalog and the primary indexes are read. An index is read whole at the ID that puts it into the catalog, because the
+//! rows of CREATE TABLE AS, of rewrites and of restores have lower IDs, perhaps those of an earlier layer.
+
+use super::archive::Archive;
+use super::chain::Link;
+use super::job::Job;
+use super::manifest::{Manifest, PieceWriter};
+use crate::error::Result;
+use quorate_exec::IndexKey;
+use quorate_exec::catalog::image::{SavedKey, counters_span, read_spans, saved_spans};
+use quorate_exec::cluster::ClusterInfo;
+use quorate_exec::cluster::backups::reading;
+use quorate_net::codec;
+use quorate_planner::catalog::{Descriptor, id_within};
+use quorate_storage::Span;
+use quorate_storage::mutation::planted;
+use quorate_txn::history::{ChangeScan, Interval};
+use quorate_txn::{ReadSpan, Scan, TxnId};
+use quorate_types::row::TableKey;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+/// The precision with which a time is turned into an ID.
+pub(super) const MARK_SPACING: Duration = Duration::from_millis(100);
+/// Bounds the way from an object up to its database.
+const MOST_ANCESTORS: usize = 8;
+
+/// Tells which rows of the catalog, and which tables, belong into a backup.
+#[derive(Default)]
+struct Contents {
+    database: Option<u32>,
+    /// The parent of each object, and the holder of each index and constraint.
+    parents: BTreeMap<u32, u32>,
+    temporary: BTreeSet<u32>,
+    roles: BTreeSet<u32>,
+    /// The primary indexes, each with the first ID at which it was seen.
+    indexes: BTreeMap<IndexKey, u64>,
+}
+
+impl Contents {
+    fn note(&mut self, key: &[u8], id: u64, value: Option<&[u8]>) -> Result<()> {
+        let (Some(SavedKey::Descriptor(own)), Some(value)) = (SavedKey::parse(key), value) else { return Ok(()) };
+        let descriptor = Descriptor::from_bytes(value)?;
+        self.parents.insert(own, descriptor.name().parent);
+        self.parents.extend(descriptor.members().into_iter().map(|member| (member, own)));
+        match &descriptor {
+            Descriptor::Schema(schema) => self.temporary.extend(schema.node.map(|_| own)),
+            Descriptor::Role(_) => self.roles.extend([own]),
+            Descriptor::Table(table) if table.plain_view().is_none() && table.partitioning.is_none() => {
+                self.indexes.entry((own, table.primary.id.0)).or_insert(id);
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn has_object(&self, id: u32) -> bool {
+        let ancestors = || std::iter::successors(Some(id), |id| self.parents.get(id).copied()).take(MOST_ANCESTORS);
+        let is_inside = |database| self.roles.contains(&id) || ancestors().any(|id| id == database);
+        self.database.is_none_or(is_inside) && !ancestors().any(|id| self.temporary.contains(&id))
+    }
+
+    /// A counter is written before its descriptor, so all counters are saved.
+    fn has_key(&self, key: &[u8]) -> bool {
+        match SavedKey::parse(key) {
+            Some(SavedKey::Descriptor(id) | SavedKey::Record(id)) => self.has_object(id),
+            Some(SavedKey::Comment(oid, _)) => self.has_object(id_within(oid)),
+            Some(SavedKey::NextId | SavedKey::Counter(_)) => true,
+            None => false,
+        }
+    }
+
+    /// The spans of the primary indexes, by the ID at which they were first seen.
+    fn spans(&self) -> BTreeMap<u64, Vec<Span>> {
+        let mut spans: BTreeMap<u64, Vec<Span>> = BTreeMap::new();
+        for ((table, index), since) in self.indexes.iter().filter(|((table, _), _)| self.has_object(*table)) {
+            spans.entry(*since).or_default().push(TableKey::span(*table, *index));
+        }
+        spans
+    }
+}
+
+/// The place and the scope of one base or layer.
+pub(super) struct Taking<'a> {
+    pub job: &'a Job,
+    pub archive: &'a Arc<Archive>,
+    pub source: &'a str,
+    pub database: Option<u32>,
+    pub cluster: &'a Weak<dyn ClusterInfo>,
+}
+
+impl Taking<'_> {
+    /// Writes the base or layer of `link`. Returns `None`, and writes nothing, if `even_empty` is false and nothing has changed.
+    #[crate::boxed]
+    pub async fn take(&self, link: Link, even_empty: bool) -> Result<Option<Manifest>> {
+        let mut pieces = PieceWriter::new(self.archive, self.source, &link);
+        let mut manifest = match self.read(link, &mut pieces).await {
+            Ok(manifest) => manifest,
+            Err(error) => {
+                pieces.discard().await;
+                return Err(error);
+            }
+        };
+        if !even_empty && manifest.pieces.is_empty() && manifest.catalog.is_empty() {
+            return Ok(None);
+        }
+        let catalog = manifest.catalog.iter().map(|(key, _, value)| key.len() + value.as_ref().map_or(0, Vec::len));
+        manifest.link.bytes =
+            manifest.pieces.iter().map(|piece| piece.bytes).sum::<u64>() + catalog.sum::<usize>() as u64;
+        self.archive.write(&manifest.link.path(self.source), codec::encode(&manifest)).await?;
+        Ok(Some(manifest))
+    }
+
+    async fn read(&self, link: Link, pieces: &mut PieceWriter) -> Result<Manifest> {
+        let (client, first) = (&self.job.client, if link.is_base() { link.upto } else { link.after });
+        let start = read_spans(&mut client.begin_as_of(TxnId(first)).await?, saved_spans()).await?;
+        let mut contents = Contents { database: self.database, ..Contents::default() };
+        start.iter().try_for_each(|(key, value)| contents.note(key, first, Some(value)))?;
+
+        let mut manifest = Manifest { version: client.version().reached(), link, ..Manifest::default() };
+        if link.is_base() {
+            manifest.catalog = start.iter().map(|(key, value)| (key.to_vec(), first, Some(value.to_vec()))).collect();
+        } else {
+            manifest.catalog = self.catalog_changes(link).await?;
+            manifest.catalog.iter().try_for_each(|(key, id, value)| contents.note(key, *id, value.as_deref()))?;
+            let marks = client.time_marks(TxnId(link.after), TxnId(link.upto), MARK_SPACING).await?;
+            manifest.marks = marks.0.into_iter().map(|(time, id)| (time, id.0)).collect();
+        }
+        manifest.catalog.retain(|(key, ..)| contents.has_key(key));
+
+        for (since, spans) in contents.spans() {
+            if link.is_base() || since > first && !planted("backup-skips-new-index") {
+                self.copy_rows(&spans, since, pieces).await?;
+            }
+            self.copy_changes(spans, since, link.upto, pieces).await?;
+        }
+        let fresh = read_spans(&mut reading(client).await?, vec![counters_span()]).await?;
+        let moved = fresh.into_iter().filter(|pair| start.binary_search(pair).is_err());
+        manifest.counters = moved.map(|(key, value)| (key.to_vec(), value.to_vec())).collect();
+        manifest.settings = self.settings().await?;
+        manifest.pieces = pieces.finish().await?;
+        Ok(manifest)
+    }
+
+    async fn catalog_changes(&self, link: Link) -> Result<Vec<(Vec<u8>, u64, Option<Vec<u8>>)>> {
+        let (after, upto) = (TxnId(link.after), TxnId(link.upto));
+        let mut scan = ChangeScan::new(Interval { spans: saved_spans(), after, upto, old_values: false });
+        let mut changes = Vec::new();
+        while let Some(page) = scan.next(&self.job.client).await? {
+            changes.extend(page.into_iter().map(|it| (it.key.to_vec(), it.id.0, it.value.map(|value| value.to_vec()))));
+        }
+        changes.sort_by_key(|(_, id, _)| *id);
+        Ok(changes)
+    }
+
+    /// Copies the rows of some spans as they were at one ID.
+    async fn copy_rows(&self, spans: &[Span], id: u64, pieces: &mut PieceWriter) -> Result<()> {
+        let mut txn = self.job.client.begin_as_of(TxnId(id)).await?;
+        let reads = spans.iter().map(|span| ReadSpan { span: span.clone(), columns: None, since: None }).collect();
+        let parts = self.job.client.router().cut(reads).await?;
+        let total = parts.len();
+        for (done, (_, part)) in parts.into_iter().enumerate() {
+            self.job.stage(done, total, "ranges");
+            let mut rest = Some(part.span);
+            while let Some(span) = rest {
+                let page = txn.scan(Scan::all(span)).await?;
+                page.pairs.iter().for_each(|(key, value)| pieces.push(key, id, Some(value)));
+                self.job.report(|pulse| pulse.rows_read += page.pairs.len() as u64);
+                pieces.make_room().await?;
+                rest = page.resume;
+            }
+        }
+        self.job.report(|pulse| pulse.stage = None);
+        Ok(())
+    }
+
+    async fn copy_changes(&self, spans: Vec<Span>, after: u64, upto: u64, pieces: &mut PieceWriter) -> Result<()> {
+        let mut scan = ChangeScan::new(Interval { spans, after: TxnId(after), upto: TxnId(upto), old_values: false });
+        while let Some(page) = scan.next(&self.job.client).await? {
+            let saved = page.iter().filter(|it| it.value.is_some() || !planted("backup-skips-deletions"));
+            saved.for_each(|change| pieces.push(&change.key, change.id.0, change.value.as_deref()));
+            self.job.report(|pulse| pulse.rows_read += page.len() as u64);
+            pieces.make_room().await?;
+        }
+        Ok(())
+    }
+
+    async fn settings(&self) -> Result<Vec<(String, String)>> {
+        let Some(cluster) = self.cluster.upgrade().filter(|_| self.database.is_none()) else { return Ok(Vec::new()) };
+        let set = cluster.cluster_settings().await?.into_iter().filter(|setting| setting.value != setting.default);
+        Ok(set.map(|setting| (setting.name.to_owned(), setting.value)).collect())
+    }
+}

@@ -1,0 +1,189 @@
+//! CHECK: compares the replicas of each range byte by byte, at one index of their log.
+//!
+//! ```text
+//!   Expect(token) to all replicas ─► Propose(token) to the leader ─► Digest(token) to all: each hashes the view that it kept
+//! ```
+//! Invariant: a difference is reported and stops no node. A replica that does not answer is "not checked".
+
+use super::Inner;
+use super::dispatch::CHECKSUM;
+use crate::error::Result;
+use bincode::{Decode, Encode};
+use futures::future::join_all;
+use quorate_exec::check::{Finding, Verdict};
+use quorate_storage::range::Admin;
+use quorate_storage::store::Captured;
+use quorate_storage::{Command, Feature, Keyspace, NodeId, Outcome, RangeDescriptor, RangeId, Role, Span, codec};
+use ring::digest::{Context, SHA256};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+/// The time for a short call, and for a replica to apply the entry.
+const PATIENCE: Duration = Duration::from_secs(5);
+/// The time to read a whole replica.
+const HASHING: Duration = Duration::from_secs(600);
+/// A view that is not asked for is dropped after this time.
+const KEPT: Duration = Duration::from_secs(30);
+const POLL: Duration = Duration::from_millis(5);
+/// Rounds for a range whose leader or members change meanwhile.
+const ROUNDS: usize = 3;
+
+/// Known since `Feature::Backups`.
+#[derive(Clone, Copy, Debug, Encode, Decode)]
+pub(super) enum Request {
+    Expect(u64),
+    Propose(RangeId, u64),
+    Digest(u64),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub(super) enum Reply {
+    Done,
+    NotNow,
+    /// The span, and for each keyspace the number of its pairs and their SHA-256.
+    Digest(Span, Vec<(u64, Vec<u8>)>),
+    Unreadable(String),
+}
+
+impl Inner {
+    pub(super) async fn serve_checksum(&self, request: Request) -> Reply {
+        let store = &self.running.store;
+        match request {
+            Request::Expect(token) => {
+                store.expect_checksum(token);
+                let (store, runtime) = (store.clone(), self.runtime.clone());
+                self.running.tasks.spawn(async move {
+                    runtime.sleep(KEPT).await;
+                    store.forget_checksum(token);
+                });
+                Reply::Done
+            }
+            Request::Propose(range, token) => {
+                let Some(view) = store.view(range).filter(|view| view.role == Role::Leader) else {
+                    return Reply::NotNow;
+                };
+                let (generation, admin) = (view.descriptor.generation, Some(Admin::Checksum(token)));
+                let command = Command { generation, term: view.term, guards: Vec::new(), ops: Vec::new(), admin };
+                match self.runtime.timeout(PATIENCE, store.propose(range, command)).await {
+                    Some(Outcome::Applied { .. }) => Reply::Done,
+                    _ => Reply::NotNow,
+                }
+            }
+            Request::Digest(token) => {
+                let applied = async {
+                    loop {
+                        match store.captured(token) {
+                            Some(captured) => return captured,
+                            None => self.runtime.sleep(POLL).await,
+                        }
+                    }
+                };
+                let Some(captured) = self.runtime.timeout(PATIENCE, applied).await else { return Reply::NotNow };
+                self.runtime.blocking(move || digest(&captured)).await.unwrap_or(Reply::NotNow)
+            }
+        }
+    }
+
+    async fn ask_replica(&self, node: NodeId, request: Request) -> Reply {
+        if node == self.id {
+            return self.serve_checksum(request).await;
+        }
+        let deadline = if matches!(request, Request::Digest(_)) { HASHING } else { PATIENCE };
+        let answer = self.call(node, CHECKSUM, codec::encode(&request), deadline).await;
+        answer.and_then(|answer| codec::decode(&answer).ok()).unwrap_or(Reply::NotNow)
+    }
+
+    /// The digests of those replicas that give one.
+    async fn digests(&self, range: &RangeDescriptor, answering: &BTreeSet<NodeId>) -> BTreeMap<NodeId, Reply> {
+        let token = self.runtime.random_u64();
+        let nodes: Vec<NodeId> = range.replicas.iter().map(|it| it.node).filter(|it| answering.contains(it)).collect();
+        let ask_all = |request| join_all(Vec::from_iter(nodes.iter().map(|node| self.ask_replica(*node, request))));
+        ask_all(Request::Expect(token)).await;
+        if !ask_all(Request::Propose(range.id, token)).await.contains(&Reply::Done) {
+            return BTreeMap::new();
+        }
+        let replies = ask_all(Request::Digest(token)).await;
+        nodes.iter().copied().zip(replies).filter(|(_, reply)| *reply != Reply::NotNow).collect()
+    }
+
+    /// Compares the replicas of the ranges that share a key with `span`.
+    #[crate::boxed]
+    pub(super) async fn compare_replicas(&self, span: &Span) -> Result<Vec<Finding>> {
+        if !self.running.store.version().has(Feature::Backups) {
+            let detail = format!("comparing replicas needs cluster version {}", Feature::Backups.since());
+            return Ok(vec![finding("ranges".to_owned(), Verdict::NotChecked, detail)]);
+        }
+        let (mut census, mut findings, mut from) = (self.census().await?, Vec::new(), span.start.clone());
+        let (mut ranges, mut replicas, mut round) = (0, 0, 1);
+        while from < span.end {
+            let found = census.ranges.iter().rfind(|range| range.descriptor.span.start <= from);
+            let Some(range) = found.map(|range| range.descriptor.clone()).filter(|it| it.span.contains(&from)) else {
+                findings.push(finding("ranges".to_owned(), Verdict::NotChecked, "a range is not listed".to_owned()));
+                break;
+            };
+            let digests = self.digests(&range, &census.answering).await;
+            let expected = range.replicas.iter().filter(|it| census.answering.contains(&it.node)).count();
+            let has_split = digests.values().any(|it| matches!(it, Reply::Digest(span, _) if *span != range.span));
+            if (digests.len() < expected || has_split) && round < ROUNDS {
+                (census, round) = (self.census().await?, round + 1);
+                continue;
+            }
+            findings.extend(judge(&range, &digests));
+            (ranges, replicas, round, from) = (ranges + 1, replicas + digests.len(), 1, range.span.end);
+        }
+        if findings.is_empty() {
+            findings.push(finding(
+                "ranges".to_owned(),
+                Verdict::Passed,
+                format!("ranges: {ranges}, replicas: {replicas}"),
+            ));
+        }
+        Ok(findings)
+    }
+}
+
+fn finding(object: String, verdict: Verdict, detail: String) -> Finding {
+    Finding { object, subject: "replicas".to_owned(), verdict, detail }
+}
+
+fn digest(captured: &Captured) -> Reply {
+    let mut digests = Vec::new();
+    for keyspace in Keyspace::BY_KEY {
+        let (mut count, mut hash) = (0, Context::new(&SHA256));
+        let read = captured.read(keyspace, &mut |key, value| {
+            count += 1;
+            hash.update(&((key.len() as u64) << 32 | value.len() as u64).to_le_bytes());
+            hash.update(key);
+            hash.update(value);
+        });
+        if let Err(error) = read {
+            return Reply::Unreadable(error.to_string());
+        }
+        digests.push((count, hash.finish().as_ref().to_vec()));
+    }
+    Reply::Digest(captured.span.clone(), digests)
+}
+
+/// Names the replicas that are silent, unreadable, or differ from most others.
+fn judge(range: &RangeDescriptor, digests: &BTreeMap<NodeId, Reply>) -> Vec<Finding> {
+    let readable =
+        digests.iter().filter_map(|(node, it)| if let Reply::Digest(_, sums) = it { Some((node, sums)) } else { None });
+    let readable: Vec<_> = readable.collect();
+    let common = readable.iter().max_by_key(|(_, sums)| readable.iter().filter(|(_, other)| other == sums).count());
+    let of_replica = |node: NodeId| match digests.get(&node) {
+        Some(Reply::Unreadable(error)) => {
+            Some((Verdict::Failed, format!("node {} cannot read its replica: {error}", node.0)))
+        }
+        Some(Reply::Digest(_, own)) => {
+            let (other, usual) = common?;
+            let mut pairs = Keyspace::BY_KEY.iter().zip(own.iter().zip(usual.iter()));
+            let (keyspace, (own, usual)) = pairs.find(|(_, (own, usual))| own != usual)?;
+            let (keyspace, other) = (keyspace.name(), other.0);
+            let counts = format!("{} keys there, {} on node {other}", own.0, usual.0);
+            Some((Verdict::Failed, format!("the replica on node {} differs in keyspace {keyspace}: {counts}", node.0)))
+        }
+        _ => Some((Verdict::NotChecked, format!("the replica on node {} did not answer", node.0))),
+    };
+    let verdicts = range.replicas.iter().filter_map(|replica| of_replica(replica.node));
+    verdicts.map(|(verdict, detail)| finding(format!("range {}", range.id.0), verdict, detail)).collect()
+}

@@ -1,0 +1,66 @@
+//! Checksums of replicas at one index of their log, by which replicas are compared.
+//!
+//! Each store is told to expect a token. The leader then proposes [`Admin::Checksum`](crate::range::Admin::Checksum) with it, and
+//! the applier of each store keeps a view of the engine at that entry. The view is hashed elsewhere, so applying goes on.
+//!
+//! Invariant: an entry whose token is not expected keeps nothing, so a replayed log pins no tables.
+
+use super::StoreHandle;
+use crate::engine::EngineView;
+use crate::{Engine, Error, Keyspace, Span};
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+
+/// A replica as it was at the entry of a token.
+pub struct Captured {
+    /// The keys of its range at that entry.
+    pub span: Span,
+    view: Box<dyn EngineView>,
+}
+
+impl Captured {
+    /// Passes all pairs of one keyspace to `visit`, in order.
+    ///
+    /// # Errors
+    /// What the engine fails with.
+    pub fn read(&self, keyspace: Keyspace, visit: &mut dyn FnMut(&[u8], &[u8])) -> Result<(), Error> {
+        let mut pairs = self.view.scan(keyspace, &self.span.in_keyspace(keyspace));
+        pairs.try_for_each(|pair| pair.map(|(key, value)| visit(&key, &value)))
+    }
+}
+
+/// The expected tokens, each with its view once the entry is applied. The lock is held for one look-up.
+#[derive(Default)]
+pub(super) struct Captures(Mutex<BTreeMap<u64, Option<Captured>>>);
+
+impl std::fmt::Debug for Captures {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Captures").finish_non_exhaustive()
+    }
+}
+
+impl Captures {
+    /// Keeps the first view of an expected token: a proposal may be repeated.
+    pub(super) fn reach(&self, token: u64, span: &Span, engine: &dyn Engine) {
+        if let Some(expected) = self.0.lock().get_mut(&token) {
+            expected.get_or_insert_with(|| Captured { span: span.clone(), view: engine.view() });
+        }
+    }
+}
+
+impl StoreHandle {
+    /// Makes the applier keep a view at the entry with this token, until [`StoreHandle::forget_checksum`].
+    pub fn expect_checksum(&self, token: u64) {
+        self.views.captures.0.lock().entry(token).or_default();
+    }
+
+    /// Takes the view of a token, if its entry has been applied.
+    pub fn captured(&self, token: u64) -> Option<Captured> {
+        self.views.captures.0.lock().get_mut(&token)?.take()
+    }
+
+    /// Drops a token and its view.
+    pub fn forget_checksum(&self, token: u64) {
+        self.views.captures.0.lock().remove(&token);
+    }
+}
