@@ -5,13 +5,15 @@
 //!   secondary   prefix(table, index) key columns... [primary key columns...]      ─► primary key columns, INCLUDE columns
 //!                                                   └ unless unique and without NULL
 //! ```
-//! The value of an index entry repeats the encoded primary key, so that the row's key is found without decoding.
+//! The value of an index entry repeats the encoded primary key, so that the row's key is found without decoding. The entries of
+//! inverted indexes are in `dml/inverted.rs`.
 //!
 //! The values of predicates and expressions stand behind the columns of a row, index by index (`TableLayout::compute`).
 //!
 //! Invariant: an index entry of a row is a function of the row, so that deleting it needs no search.
 
 use super::Env;
+use quorate_function::inverted::Class;
 use quorate_planner::catalog::{Index, IndexColumn, Table};
 use quorate_planner::plan::{Bound, Expr, IndexSpan, Scan};
 use quorate_storage::Span;
@@ -19,7 +21,7 @@ use quorate_storage::keys::prefix_end;
 use quorate_txn::Columns;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::row::{self, TableKey};
-use quorate_types::{Type, Value};
+use quorate_types::{Collation, Type, Value};
 use std::borrow::Cow;
 
 /// One column of a key.
@@ -32,13 +34,19 @@ pub struct KeyColumn {
     /// Largest first.
     pub descending: bool,
     pub nulls_first: bool,
+    /// Strings are stored as their sort keys in this collation.
+    pub language: Option<Collation>,
 }
 
 impl KeyColumn {
     /// Appends a value. A NULL sorts last, and first when it is inverted.
     #[inline]
     fn encode(&self, key: &mut Vec<u8>, value: &Value) {
-        row::encode_key(key, value, if value.is_null() { self.nulls_first } else { self.descending });
+        let inverted = if value.is_null() { self.nulls_first } else { self.descending };
+        match self.language {
+            Some(collation) => row::encode_key(key, &collation.key(value), inverted),
+            None => row::encode_key(key, value, inverted),
+        }
     }
 }
 
@@ -48,7 +56,13 @@ fn key_columns(table: &Table, index: &Index, computed: usize) -> Vec<KeyColumn> 
     let column = |key: &IndexColumn| {
         let place = table.place(key.column).or_else(|| computed.next())?;
         let ty = table.columns.get(place).map_or(Type::Unknown, |column| column.ty.clone());
-        Some(KeyColumn { place, ty, descending: key.descending, nulls_first: key.nulls_first() })
+        Some(KeyColumn {
+            place,
+            ty,
+            descending: key.descending,
+            nulls_first: key.nulls_first(),
+            language: key.language(),
+        })
     };
     index.columns.iter().filter_map(column).collect()
 }
@@ -69,6 +83,8 @@ pub struct IndexLayout {
     pub prefix: Vec<u8>,
     /// Its key columns.
     pub columns: Vec<KeyColumn>,
+    /// The class of each, if the index is inverted.
+    pub classes: Vec<Class>,
     /// Whether keys without NULL are unique.
     pub unique: bool,
     /// Whether keys with NULL are unique, too.
@@ -94,6 +110,7 @@ impl IndexLayout {
         IndexLayout {
             prefix: TableKey::prefix(table.id.0, index.id.0),
             columns: key_columns(table, index, computed + usize::from(predicate.is_some())),
+            classes: index.columns.iter().filter_map(|key| Some(key.operator_class()?.class)).collect(),
             unique: index.unique,
             nulls_equal: index.nulls_equal,
             deferrable: index.deferral.is_deferrable(),
@@ -101,6 +118,16 @@ impl IndexLayout {
             included,
             suffix,
         }
+    }
+
+    /// Whether a row has an entry for each term of its keys.
+    pub fn is_inverted(&self) -> bool {
+        !self.classes.is_empty()
+    }
+
+    /// The places of the values that decide about the entries of a row, besides its primary key.
+    pub fn places(&self) -> impl Iterator<Item = usize> {
+        self.columns.iter().map(|column| column.place).chain(self.predicate)
     }
 
     /// Whether the index has an entry for a row.
@@ -151,9 +178,9 @@ impl IndexLayout {
         }
     }
 
-    /// Makes `entry` key and value of a row in this secondary index; whether it has one.
+    /// Makes `entry` key and value of a row in this ordered secondary index; whether it has one.
     pub fn set_entry(&self, (key, value): &mut (Vec<u8>, Vec<u8>), primary: &IndexLayout, row: &[Value]) -> bool {
-        if !self.holds(row) {
+        if !self.holds(row) || self.is_inverted() {
             return false;
         }
         value.clear();
@@ -306,6 +333,7 @@ fn covering(scan: &Scan, layout: &IndexLayout) -> Option<Vec<KeyPart>> {
         ty: table.columns[*place].ty.clone(),
         descending: false,
         nulls_first: false,
+        language: None,
     });
     let columns = layout.columns.iter().cloned().chain(key_columns(table, &table.primary, 0)).chain(included);
     let mut wanted: Vec<Option<usize>> = scan.columns.iter().copied().map(Some).collect();
@@ -385,7 +413,7 @@ fn key_span(layout: &IndexLayout, span: &IndexSpan, env: &Env) -> Result<Option<
         if value.is_null() {
             return Ok(None);
         }
-        row::encode_key(&mut key, &value, column.descending);
+        column.encode(&mut key, &value);
     }
     let Some(column) = layout.columns.get(span.equal.len()) else {
         return Ok(Some(Span::prefix(&key)));
@@ -413,7 +441,7 @@ fn bound_key(prefix: &[u8], bound: &Bound, column: &KeyColumn, env: &Env) -> Res
         return Ok(BoundKey::Null);
     }
     let mut key = prefix.to_vec();
-    row::encode_key(&mut key, &value, column.descending);
+    column.encode(&mut key, &value);
     Ok(BoundKey::At { key, inclusive: matches!(bound, Bound::Inclusive(_)) })
 }
 
@@ -446,7 +474,7 @@ pub fn point_key(layout: &IndexLayout, span: &IndexSpan, env: &Env) -> Result<Op
         if value.is_null() {
             return Ok(None);
         }
-        row::encode_key(&mut key, &value, column.descending);
+        column.encode(&mut key, &value);
     }
     Ok(Some(key))
 }

@@ -219,14 +219,11 @@ pub fn wanted(class: Class, test: Test, operands: &[Value]) -> Result<Wanted> {
     })
 }
 
-/// Whether the rows with the wanted terms are exactly those that pass the test.
-pub fn is_exact(test: Test, operands: &[Value]) -> bool {
-    let is_plain = |query: &Query| {
-        query.size() <= MAX_DEPTH
-            && query.terms().all(|term| term.weights == 0 && term.text.len() <= MAX_TERM - 4)
-            && query.root().is_none_or(has_only_and_or)
-    };
-    matches!((test, operands), (Test::Matches, [query]) if Query::of(query).is_ok_and(|query| is_plain(&query)))
+/// Whether the rows with the wanted terms are exactly those that match a query.
+pub(crate) fn is_exact(query: &Query) -> bool {
+    query.size() <= MAX_DEPTH
+        && query.terms().all(|term| term.weights == 0 && !term.prefix && term.text.len() <= MAX_TERM - 4)
+        && query.root().is_none_or(has_only_and_or)
 }
 
 fn has_only_and_or(operand: Operand<'_>) -> bool {

@@ -100,3 +100,8 @@ pub static SORT_KEY: Builtin = builtin("sort_key(any, oid) -> bytea", Immutable,
 /// The string that a sort key was made of.
 pub static SORTED_TEXT: Builtin =
     builtin("sorted_text(bytea) -> text", Immutable, |c| Ok(quorate_types::collation::text_of_key(c.bytes(0)).into()));
+
+/// Whether an inverted index finds exactly the rows that match this query, so that they need not be tested.
+pub static INDEX_IS_EXACT: Builtin = builtin("index_is_exact(tsquery) -> bool", Immutable, |c| {
+    Ok(crate::inverted::is_exact(&quorate_types::search::Query::of(c.arg(0))?).into())
+});

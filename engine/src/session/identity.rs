@@ -149,6 +149,11 @@ impl Session {
     /// Takes the settings that the catalog has for the session: those of the role in this database go before those of the
     /// role, of the database, and of all.
     pub(super) fn apply_settings(&mut self, view: &CatalogView, role: &Role, database: DatabaseId) {
+        if let Some(database) = view.database(database).filter(|database| database.locale != Default::default()) {
+            let [collate, ctype] = database.locale.names();
+            Arc::make_mut(&mut self.settings).set_fixed("lc_collate", collate);
+            Arc::make_mut(&mut self.settings).set_fixed("lc_ctype", ctype);
+        }
         let of_role = |place: Option<DatabaseId>| {
             let found = role.record.settings.iter().find(|(known, _)| *known == place);
             found.map_or(&[][..], |(_, settings)| settings)

@@ -68,6 +68,7 @@ pub fn name_key(kind: NameKind, parent: u32, name: &str) -> Vec<u8> {
         NameKind::Relation => b'r',
         NameKind::Type => b't',
         NameKind::Role => b'u',
+        NameKind::Extension => b'x',
     };
     let mut key = vec![CATALOG_PREFIX, CATALOG, b'n', letter];
     key.extend_from_slice(&parent.to_be_bytes());
@@ -124,7 +125,11 @@ pub async fn bootstrap(client: &Client) -> Result<()> {
                 Descriptor::Role(Role { id, name: name.into(), login: true, superuser: true, verifier: None, record })
             };
             let first = [
-                Descriptor::Database(Database { id: POSTGRES_DATABASE, name: "postgres".into() }),
+                Descriptor::Database(Database {
+                    id: POSTGRES_DATABASE,
+                    name: "postgres".into(),
+                    locale: Default::default(),
+                }),
                 Descriptor::Schema(Schema {
                     id: PUBLIC_SCHEMA,
                     database: POSTGRES_DATABASE,

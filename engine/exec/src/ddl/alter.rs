@@ -36,7 +36,9 @@ pub async fn alter_table(writer: &mut Writer<'_, '_>, table: &Arc<Table>, action
             }
             AlterAction::AddPrimaryKey(index) => super::key_change::add_primary_key(writer, id, index).await?,
             AlterAction::Keys(change) => super::key_change::apply(writer, id, change).await?,
-            AlterAction::AddUnique(index) => create::create_index(writer, id, index).await?,
+            AlterAction::AddUnique(index) | AlterAction::Reindex(index) => {
+                create::create_index(writer, id, index).await?
+            }
             AlterAction::AddCheck { check, not_valid } => {
                 constraint::add_check(writer, id, check, *not_valid).await?;
             }
@@ -361,6 +363,7 @@ async fn convert_rows(
     }
     // Every row is written anew, with all its values.
     table.columns.iter_mut().for_each(|column| column.missing = MissingValue::default());
+    quorate_planner::binder::fit_indexes(&writer.view, &mut table)?;
     let place = |(column, value)| before.place(column).map(|place| (place, value));
     let values: Vec<(usize, &Expr)> = convert.values.iter().filter_map(|(id, value)| place((*id, value))).collect();
     build::renew_index_ids(writer, &mut table).await?;

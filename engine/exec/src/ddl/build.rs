@@ -146,7 +146,9 @@ async fn write_entries(
     let (layout, mut batch, mut pair) = (of_table.index(place), WriteBatch::default(), Default::default());
     for row in rows.iter() {
         interrupt::turn(8).await?;
-        if of_table.set_pair(&mut pair, place, row) {
+        if layout.is_inverted() {
+            of_table.each_entry(place, row, &mut |key, value| batch.push(key, Some(value)))?;
+        } else if of_table.set_pair(&mut pair, place, row) {
             batch.push(&pair.0, Some(&pair.1));
         }
     }

@@ -68,7 +68,10 @@ pub fn needs_rows(action: &AlterAction, table: &Table, client: &Client) -> bool 
         AlterAction::Keys(change) => change.builds(),
         AlterAction::SetTypes { convert, .. } => convert.is_some(),
         AlterAction::SetNullable { nullable, .. } => !nullable,
-        AlterAction::AddPrimaryKey(_) | AlterAction::AddUnique(_) | AlterAction::Validate { .. } => true,
+        AlterAction::AddPrimaryKey(_)
+        | AlterAction::AddUnique(_)
+        | AlterAction::Reindex(_)
+        | AlterAction::Validate { .. } => true,
         _ => false,
     }
 }

@@ -134,11 +134,13 @@ pub async fn new_index(writer: &mut Writer<'_, '_>, index: &NewIndex) -> Result<
     Ok(index)
 }
 
-/// The index without operator classes, if the cluster has nodes of 0.2.0: those accept them, and cannot keep them.
+/// The index without operator classes and bytewise collations, if the cluster has nodes of 0.2.0: those accept them, and cannot keep them.
 pub fn for_cluster(client: &Client, index: &NewIndex) -> NewIndex {
     let mut index = index.clone();
     if !client.version().has(Feature::TaggedDescriptors) {
-        index.columns.iter_mut().for_each(|key| key.class = 0);
+        for key in index.columns.iter_mut().filter(|key| key.language().is_none()) {
+            (key.class, key.collation, key.collate) = (0, 0, false);
+        }
     }
     index
 }

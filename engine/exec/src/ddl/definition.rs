@@ -38,7 +38,11 @@ pub async fn settled_column(writer: &mut Writer<'_, '_>, column: &Column) -> Res
         Some(default) => Some(settled(writer, default).await?),
         None => None,
     };
-    Ok(Column { default, ..column.clone() })
+    // Nodes of 0.2.0 accept the collations that order by bytes, and cannot keep them.
+    let is_kept = column.ty.collation().is_some_and(|collation| collation.is_linguistic())
+        || writer.context.client.version().has(Feature::TaggedDescriptors);
+    let ty = if is_kept { &column.ty } else { column.ty.uncollated() };
+    Ok(Column { default, ty: ty.clone(), ..column.clone() })
 }
 
 /// A view with its query as it is kept.

@@ -129,7 +129,10 @@ async fn change_in(
         Ddl::Nothing => {}
         Ddl::Type(change) => user_type::put(&mut writer, change).await?,
         Ddl::SchemaWith { .. } => return Err(Error::internal("a schema is made inside another")),
-        Ddl::CreateDatabase { name, owner } => object::create_database(&mut writer, name, owner.as_ref()).await?,
+        Ddl::CreateDatabase { name, owner, locale } => {
+            object::create_database(&mut writer, name, owner.as_ref(), locale).await?
+        }
+        Ddl::CreateExtension(extension) => object::create_extension(&mut writer, extension).await?,
         Ddl::DropDatabase { database, force } => object::drop_database(&mut writer, database, *force).await?,
         Ddl::OnCommit { schema } => temporary::before_commit(&mut writer, *schema).await?,
         Ddl::DiscardTemporary { schema, whole } => temporary::discard(&mut writer, *schema, *whole).await?,

@@ -1,4 +1,4 @@
-//! Databases, schemas and sequences.
+//! Databases, schemas, extensions and sequences.
 
 use super::super::sequence::{self, SequenceState};
 use super::drop;
@@ -10,8 +10,8 @@ use crate::catalog::store::NameKind;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::rights::DATABASE_OWNER;
 use quorate_planner::catalog::{
-    ColumnId, Database, DatabaseId, Descriptor, Object, RoleId, Schema, SchemaId, Sequence, SequenceId,
-    SequenceOptions, TableId,
+    ColumnId, Database, DatabaseId, Descriptor, Extension, Locale, Object, RoleId, Schema, SchemaId, Sequence,
+    SequenceId, SequenceOptions, TableId,
 };
 use quorate_planner::parser::RoleSpec;
 use quorate_planner::plan::ddl::SequenceChange;
@@ -20,13 +20,21 @@ use quorate_storage::Feature;
 use quorate_types::error::{Error, Result, SqlState};
 
 /// CREATE DATABASE, with its schema `public`.
-pub async fn create_database(writer: &mut Writer<'_, '_>, name: &str, owner: Option<&RoleSpec>) -> Result<()> {
+pub async fn create_database(
+    writer: &mut Writer<'_, '_>,
+    name: &str,
+    owner: Option<&RoleSpec>,
+    locale: &Locale,
+) -> Result<()> {
     if writer.view.database_named(name).is_some() {
         return Err(name_taken(NameKind::Database, name));
     }
     writer.owner = owner_of(writer, owner)?;
     let id = DatabaseId(writer.id().await?);
-    writer.put(Descriptor::Database(Database { id, name: name.to_owned() })).await?;
+    // Nodes of 0.2.0 accept the locales that order by bytes, and cannot keep their names.
+    let is_kept = locale.collation != 0 || writer.context.client.version().has(Feature::TaggedDescriptors);
+    let locale = if is_kept { locale.clone() } else { Locale::default() };
+    writer.put(Descriptor::Database(Database { id, name: name.to_owned(), locale })).await?;
     writer.owner = Some(DATABASE_OWNER);
     put_schema(writer, id, "public").await
 }
@@ -68,6 +76,12 @@ async fn put_schema(writer: &mut Writer<'_, '_>, database: DatabaseId, name: &st
     }
     let id = SchemaId(writer.id().await?);
     writer.put(Descriptor::Schema(Schema { id, database, name: name.to_owned(), node: None })).await
+}
+
+/// CREATE EXTENSION.
+pub async fn create_extension(writer: &mut Writer<'_, '_>, extension: &Extension) -> Result<()> {
+    let id = writer.id().await?;
+    writer.put(Descriptor::Extension(Extension { id, ..extension.clone() })).await
 }
 
 /// CREATE SEQUENCE.

@@ -285,8 +285,12 @@ impl Filler<'_> {
         rows.retain(|row| self.index.holds(row));
         let (mut entries, mut pair) = (WriteBatch::default(), Default::default());
         for row in &rows {
-            self.index.set_entry(&mut pair, &self.layout.primary, row);
-            entries.push(&pair.0, Some(&pair.1));
+            if self.index.set_entry(&mut pair, &self.layout.primary, row) {
+                entries.push(&pair.0, Some(&pair.1));
+            } else {
+                interrupt::turn(64).await?;
+                self.layout.each_entry(Some(0), row, &mut |key, value| entries.push(key, Some(value)))?;
+            }
         }
         let bytes = entries.size();
         if let Some(empty_at) = self.empty_at

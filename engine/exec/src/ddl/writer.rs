@@ -378,6 +378,7 @@ pub fn name_taken(kind: NameKind, name: &str) -> Error {
         NameKind::Relation => (SqlState::DUPLICATE_TABLE, "relation"),
         NameKind::Type => (SqlState::DUPLICATE_OBJECT, "type"),
         NameKind::Role => (SqlState::DUPLICATE_OBJECT, "role"),
+        NameKind::Extension => (SqlState::DUPLICATE_OBJECT, "extension"),
     };
     Error::new(code, format!("{what} \"{name}\" already exists"))
 }

@@ -21,7 +21,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Size at which a batch of writes is handed to the transaction.
-const BATCH_BYTES: usize = 1 << 20;
+pub(super) const BATCH_BYTES: usize = 1 << 20;
 
 /// A change of one row. Rows have one value for each column of the table; old ones are locked.
 #[derive(Debug)]
@@ -244,6 +244,10 @@ impl<'r> TableWriter<'r> {
         let layout = &self.layout;
         let (mut batch, mut before, mut after) = (WriteBatch::default(), Pair::default(), spare_pair());
         for index in layout.indexes() {
+            if let Some(place) = index.filter(|_| layout.index(index).is_inverted()) {
+                boxed(|| super::inverted::write(txn, layout, place, changes)).await?;
+                continue;
+            }
             for change in changes {
                 let Some(new) = change.after() else { continue };
                 interrupt::turn(8).await?;
@@ -263,7 +267,7 @@ impl<'r> TableWriter<'r> {
 }
 
 /// Hands the batch to the transaction if it has more than `kept` bytes.
-async fn flush(txn: &mut Transaction, batch: &mut WriteBatch, kept: usize) -> Result<()> {
+pub(super) async fn flush(txn: &mut Transaction, batch: &mut WriteBatch, kept: usize) -> Result<()> {
     if batch.size() > kept {
         txn.write_all(batch).await?;
     }

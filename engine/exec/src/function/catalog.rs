@@ -179,7 +179,7 @@ fn format_type(call: &Call<'_>) -> Value {
     // Without a modifier the name is that of the standard; with one, even -1, that of this very type.
     let typmod = call.given(1).and_then(Value::as_i64);
     match typmod.and_then(|typmod| Type::from_oid(oid, typmod as i32)) {
-        Some(ty) => text_value(ty.to_string()),
+        Some(ty) => text_value(catalog(call).spelled_type(Some(&*call.env.facts.search_path), &ty)),
         None => text_value(type_name(call.env, oid)),
     }
 }

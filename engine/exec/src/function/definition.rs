@@ -118,7 +118,7 @@ const CONSTRAINT_CLASS: u32 = 2_606;
 
 /// A type by its OID, as `format_type(oid, NULL)` has it.
 pub fn type_name(env: &Env, oid: u32) -> String {
-    if let Some(ty) = Type::from_oid(oid, -1) {
+    if let Some(ty) = Type::from_oid(oid, -1).filter(|ty| !quorate_planner::catalog::extension::is_citext(ty)) {
         return ty.sql_name();
     }
     let name = env.types.names.as_ref().and_then(|names| names.name_of(ObjectKind::Type, oid));

@@ -4,7 +4,7 @@ use super::super::Env;
 use super::definition::{column_list, column_name, relation_name, shown_expression};
 use quorate_planner::binder::{ShownExpression, bind_indexes};
 use quorate_planner::catalog::{CatalogView, Index, IndexColumn, Stored, Table, quote_ident, system};
-use quorate_types::{Type, Value};
+use quorate_types::{Collation, Type, Value};
 
 /// `CREATE UNIQUE INDEX name ON schema.table USING btree (a, b DESC)`; `pretty` names the table as the session would.
 pub fn index_definition(env: &Env, table: &Table, index: &Index, pretty: bool) -> String {
@@ -12,7 +12,7 @@ pub fn index_definition(env: &Env, table: &Table, index: &Index, pretty: bool) -
     let on = if pretty { relation_name(env, table.id.0) } else { format!("{schema}.{}", quote_ident(&table.name)) };
     let on = if table.partitioning.is_some() { format!("ONLY {on}") } else { on };
     let keys = key_texts(env, table, index, pretty).into_iter().zip(&index.columns);
-    let keys: Vec<String> = keys.map(|(text, key)| text + &key_order(key)).collect();
+    let keys: Vec<String> = keys.map(|(text, key)| text + &key_order(env, key)).collect();
     let mut text = format!(
         "CREATE {}INDEX {} ON {on} USING {} ({}){}{}",
         if index.unique { "UNIQUE " } else { "" },
@@ -83,15 +83,22 @@ pub(super) fn is_call(text: &str) -> bool {
     is_name && name != "ROW" && end.is_some_and(|(at, _)| at + 1 == arguments.len())
 }
 
-fn key_order(key: &IndexColumn) -> String {
-    let class = system::fixed_value("pg_opclass", key.class, "opcname").and_then(Value::as_str);
+/// The words behind a key: its collation, operator class and order, unless they go without saying.
+fn key_order(env: &Env, key: &IndexColumn) -> String {
+    let schema = |extension| env.facts.catalog.qualifier(&env.facts.search_path, extension);
+    let class = match key.operator_class() {
+        Some(class) => (!class.is_default).then(|| class.extension.map(schema).unwrap_or_default() + &class.name),
+        None => system::fixed_value("pg_opclass", key.class, "opcname").and_then(Value::as_str).map(str::to_owned),
+    };
+    let collation = Collation::from_oid(key.collation).filter(|_| key.collate);
+    let collation = collation.map(|it| format!(" COLLATE {}", quote_ident(it.name()))).unwrap_or_default();
     let order = match (key.descending, key.nulls_flipped) {
         (false, false) => "",
         (false, true) => " NULLS FIRST",
         (true, false) => " DESC",
         (true, true) => " DESC NULLS LAST",
     };
-    class.map_or_else(|| order.to_owned(), |class| format!(" {class}{order}"))
+    collation + &class.map_or_else(|| order.to_owned(), |class| format!(" {class}{order}"))
 }
 
 fn included(table: &Table, index: &Index) -> String {

@@ -340,7 +340,8 @@ impl Activity {
             span.equal.is_empty() && matches!((&span.lower, &span.upper), (Bound::Unbounded, Bound::Unbounded))
         };
         let is_sequential = scan.index == scan.table.primary.id && scan.spans.iter().any(is_whole);
-        let key = (scan.table.id.0, (!is_sequential).then_some(scan.index.0));
+        let searched = scan.search.as_ref().and_then(|search| Some(search.keys().first()?.index.0));
+        let key = (scan.table.id.0, searched.or((!is_sequential).then_some(scan.index.0)));
         self.count(key, TableCounts { scans: scans as u64, read: read as u64, ..TableCounts::default() });
     }
 

@@ -19,6 +19,7 @@ mod apply;
 mod batching;
 mod groups;
 mod hash_join;
+mod inverted;
 mod join;
 mod leaf;
 mod lookup;

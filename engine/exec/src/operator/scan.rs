@@ -6,6 +6,7 @@
 //!   spans, primary      scan                      page by page; long ones at the leaseholders (reduced.rs)
 //!   many spans          scan_many                 one request per range (spans.rs)
 //!   secondary           scan, then get_many       unless the entry holds all that is needed
+//!   search              scans, then get_many      the rows that inverted indexes list (inverted.rs)
 //! ```
 //! Locks: a primary scan without residual filter locks in the read itself. Otherwise rows are read first and those that
 //! pass the filter are locked and read again, since their newest versions may differ. With SKIP LOCKED, the transaction
@@ -19,6 +20,7 @@
 use super::super::keys::{ScanLayout, elementwise, point_key, scan_spans};
 use super::super::program::{Step, Tree};
 use super::super::{Context, Row};
+use super::inverted::Matches;
 use super::reduced::{Batch, Evaluation};
 use super::sort::{SORTED, sorted};
 use super::spans::read_spans;
@@ -60,6 +62,8 @@ pub struct ScanOperator {
     first: Option<u64>,
     returned: u64,
     pub(super) evaluation: Evaluation,
+    /// The search of inverted indexes, if it narrows the scan.
+    matches: Option<Box<Matches>>,
 }
 
 /// A lock in the words of the transactional map.
@@ -81,6 +85,7 @@ impl ScanOperator {
             first: None,
             returned: 0,
             evaluation: Evaluation::Gateway(0),
+            matches: None,
         }
     }
 
@@ -115,7 +120,8 @@ impl ScanOperator {
                 let most = self.at_once().map_or(usize::MAX, |most| most as usize);
                 let keys: Vec<_> = self.found.by_ref().take(most).collect();
                 lock_rows(scan, layout, &keys, context).await?
-            } else if self.evaluation.is_due(scan, grouping.is_some(), context)
+            } else if self.matches.is_none()
+                && self.evaluation.is_due(scan, grouping.is_some(), context)
                 && let Some(batch) =
                     boxed(|| self.evaluation.next(scan, layout, grouping, &mut self.spans, context)).await?
             {
@@ -170,6 +176,10 @@ impl ScanOperator {
         let spans = elementwise(&scan.spans, context.env)?;
         self.spans = scan_spans(&layout.index, &spans, scan.reverse, context.env)?.into();
         context.env.facts.state.activity.scanned(scan, self.spans.len(), 0);
+        if scan.search.is_some() {
+            self.matches = boxed(|| Matches::begin(scan, skips_locked(scan), context)).await?;
+            self.page = self.left.map_or(self.page, |left| left.clamp(FIRST_FETCHES, FIRST_PAGE));
+        }
         if !scan.sort.is_empty() {
             self.found = self.sorted(scan, layout, context).await?.into_iter();
         }
@@ -220,7 +230,13 @@ impl ScanOperator {
                 ..quorate_txn::Scan::all(span)
             };
             let used = if layout.is_primary { &layout.used } else { &None };
-            let page = context.txn.scan_columns(request, used).await?;
+            let page = match &mut self.matches {
+                Some(matches) => {
+                    boxed(|| matches.page(quorate_txn::Scan { reverse: scan.reverse, ..request }, used, context))
+                        .await?
+                }
+                None => context.txn.scan_columns(request, used).await?,
+            };
             if let Some(resume) = page.resume {
                 self.spans.push_front(resume);
             }
@@ -256,7 +272,9 @@ impl ScanOperator {
         let used = if layout.is_primary { &layout.used } else { &None };
         // A scan that locks only its first rows must not look ahead.
         let locks_few = scan.lock.is_some() && (self.at_once().is_some() || skips_locked(scan));
-        let page = if self.spans.is_empty() || locks_few {
+        let page = if let Some(matches) = &mut self.matches {
+            boxed(|| matches.page(request, used, context)).await?
+        } else if self.spans.is_empty() || locks_few {
             context.scan_page(request, used).await?
         } else {
             let is_limited = self.left.is_some() || self.page < FIRST_PAGE;

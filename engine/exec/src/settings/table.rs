@@ -116,9 +116,6 @@ impl Definition {
     }
 }
 
-/// A number from 0 to 1.
-const SHARE: Kind = Kind::Real(0.0, 1.0, Unit::None);
-
 const fn define(name: &'static str, default: &'static str, kind: Kind, about: &'static str) -> Definition {
     Definition { name, default, kind, supported: &[], reported: false, about }
 }
@@ -237,9 +234,6 @@ pub const DEFINITIONS: &[Definition] = &[
         Kind::SearchConfiguration,
         "Sets default text search configuration.",
     ),
-    define("pg_trgm.similarity_threshold", "0.3", SHARE, "Sets the threshold used by the % operator."),
-    define("pg_trgm.strict_word_similarity_threshold", "0.5", SHARE, "Sets the threshold used by the <<% operator."),
-    define("pg_trgm.word_similarity_threshold", "0.6", SHARE, "Sets the threshold used by the <% operator."),
     word("default_toast_compression", "pglz", &["pglz", "lz4"], "Sets the compression of large values."),
     define("default_transaction_deferrable", "off", Kind::Bool, "Sets the default deferrable status of transactions.")
         .only(&["off"]),
@@ -391,6 +385,9 @@ pub const DEFINITIONS: &[Definition] = &[
     real("parallel_tuple_cost", "0.1", (0.0, f64::MAX), "Sets the cost of passing a row between processes."),
     word("password_encryption", "scram-sha-256", &["md5", "scram-sha-256"], "Sets the encryption of passwords.")
         .only(&["scram-sha-256"]),
+    real("pg_trgm.similarity_threshold", "0.3", (0.0, 1.0), "Sets the threshold used by the % operator."),
+    real("pg_trgm.strict_word_similarity_threshold", "0.5", (0.0, 1.0), "Sets the threshold used by the <<% operator."),
+    real("pg_trgm.word_similarity_threshold", "0.6", (0.0, 1.0), "Sets the threshold used by the <% operator."),
     word(
         "plan_cache_mode",
         "auto",

@@ -41,6 +41,7 @@ fn place(env: &Env, id: u32, column: u32) -> Option<(u32, u32)> {
         return None;
     }
     match holder.class() {
+        _ if matches!(holder, quorate_planner::catalog::Shared::Extension(_)) => None,
         _ if column != OF_CONSTRAINT && catalog.relation(id).is_some() => Some((PG_CLASS, column)),
         _ if super::policies::is_policy(catalog, id) => Some((super::policies::PG_POLICY, 0)),
         _ if holder.id() != id => Some((PG_CONSTRAINT, 0)),

@@ -24,7 +24,12 @@ const EXTENSION: u32 = 3_079;
 /// A catalog, an OID in it, and of tables a column or 0.
 type Address = (u32, u32, i16);
 
-fn depends(rows: &mut Rows<'_>, (class, object, part): Address, (of_class, of, of_part): Address, kind: char) {
+pub(super) fn depends(
+    rows: &mut Rows<'_>,
+    (class, object, part): Address,
+    (of_class, of, of_part): Address,
+    kind: char,
+) {
     rows.push([
         ("classid", oid(class)),
         ("objid", oid(object)),

@@ -30,6 +30,9 @@ fn indexes(rows: &mut Rows<'_>, table: &Table) {
             index.columns.iter().map(|key| Value::Int2(i16::from(key.descending) | i16::from(key.nulls_first()) << 1));
         let class =
             |(key, ty): (&IndexColumn, &Type)| oid(if key.class == 0 { system::btree_class(ty) } else { key.class });
+        let collation = |(key, ty): (&IndexColumn, &Type)| {
+            oid(if key.collate { key.collation } else { system::form(ty).collation })
+        };
         let numbers = index.columns.iter().map(|key| key.column).chain(index.include.iter().copied());
         let shown = |stored| shown_stored(rows.env, table, stored, false);
         let expressions: Vec<String> = index.expressions.iter().map(|key| shown(&key.sql)).collect();
@@ -51,7 +54,7 @@ fn indexes(rows: &mut Rows<'_>, table: &Table) {
             ("indislive", Value::Bool(true)),
             ("indisreplident", Value::Bool(false)),
             ("indkey", vector(Type::Int2, numbers.map(|id| Value::Int2(number(id))))),
-            ("indcollation", vector(Type::Oid, types.iter().map(|ty| oid(system::form(ty).collation)))),
+            ("indcollation", vector(Type::Oid, index.columns.iter().zip(&types).map(collation))),
             ("indclass", vector(Type::Oid, index.columns.iter().zip(&types).map(class))),
             ("indoption", vector(Type::Int2, options)),
             ("indexprs", if expressions.is_empty() { Value::Null } else { text(expressions.join(", ")) }),

@@ -19,6 +19,7 @@ mod asked;
 mod classes;
 mod comments;
 mod depend;
+mod extensions;
 mod indexes;
 mod information;
 mod monitor;
@@ -115,6 +116,7 @@ impl<'a> Rows<'a> {
             return;
         }
         self.fill_fixed();
+        extensions::fill(self);
         user_types::fill(self);
         if user_views::fill(self) {
             return;

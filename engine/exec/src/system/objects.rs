@@ -21,14 +21,6 @@ pub fn fill(rows: &mut Rows<'_>) {
                 rows.push([("oid", oid(id)), ("spcname", text(name)), ("spcowner", oid(OWNER))]);
             }
         }
-        "pg_extension" => rows.push([
-            ("oid", oid(system::EXTENSION)),
-            ("extname", text("plpgsql")),
-            ("extowner", oid(OWNER)),
-            ("extnamespace", oid(system::PG_CATALOG_ID.0)),
-            ("extrelocatable", Value::Bool(false)),
-            ("extversion", text("1.0")),
-        ]),
         "pg_description" => {
             for schema in rows.env.facts.catalog.schemas(rows.env.facts.database_id) {
                 let id = schema.id.0;
@@ -70,21 +62,23 @@ fn namespaces(rows: &mut Rows<'_>) {
 
 fn databases(rows: &mut Rows<'_>) {
     for database in rows.env.facts.catalog.databases() {
+        let locale = &database.locale;
         let access = rights::written(rows, ObjectClass::Database, database.id.0);
         rows.push([
             ("oid", oid(database.id.0)),
             ("datname", text(&database.name)),
             ("datdba", oid(rights::owner(rows, ObjectClass::Database, database.id.0).0)),
             ("encoding", Value::Int4(6)),
-            ("datlocprovider", letter('c')),
+            ("datlocprovider", letter(if locale.icu.is_empty() { 'c' } else { 'i' })),
+            ("daticulocale", Some(locale.icu.as_str()).filter(|name| !name.is_empty()).into()),
             ("datistemplate", Value::Bool(false)),
             ("datallowconn", Value::Bool(true)),
             ("datconnlimit", Value::Int4(-1)),
             ("datfrozenxid", oid(0)),
             ("datminmxid", oid(0)),
             ("dattablespace", oid(1663)),
-            ("datcollate", text("C.UTF-8")),
-            ("datctype", text("C.UTF-8")),
+            ("datcollate", text(locale.names()[0])),
+            ("datctype", text(locale.names()[1])),
             ("datacl", access),
         ]);
     }

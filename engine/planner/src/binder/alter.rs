@@ -583,6 +583,7 @@ fn foresee(table: &mut Table, action: &AlterAction) {
         | AlterAction::EnableRowSecurity(_)
         | AlterAction::ForceRowSecurity(_)
         | AlterAction::SetOwner(_)
+        | AlterAction::Reindex(_)
         | AlterAction::Validate { name: _, condition: _ } => {}
     }
 }

@@ -26,7 +26,10 @@ impl Binder<'_> {
                 let message = format!("cannot alter type of column \"{}\" twice", ident(name));
                 return self.fail(SqlState::FEATURE_NOT_SUPPORTED, message, name.span);
             }
-            let ty = self.data_type(data_type)?;
+            let mut ty = self.data_type(data_type)?;
+            if let Some(ast::Expr::Collate { expr: _, collation }) = using {
+                ty = self.collated_type(ty, collation)?;
+            }
             if table.columns[place].identity.is_some() {
                 self.refuse_identity_type(&ty)?;
                 following.extend(self.identity_of_type(table, &table.columns[place], data_type)?);
@@ -124,8 +127,7 @@ impl Binder<'_> {
     ) -> Result<Option<Expr>> {
         let column = &table.columns[place];
         let using = match using {
-            Some(ast::Expr::Collate { expr, collation }) => {
-                self.bytewise(collation, name.span)?;
+            Some(ast::Expr::Collate { expr, collation: _ }) => {
                 Some(&**expr).filter(|expr| !matches!(expr, ast::Expr::Identifier(own) if ident(own) == column.name))
             }
             other => other,

@@ -94,6 +94,7 @@ impl Binder<'_> {
     pub(super) fn resolve_call(&mut self, name: &str, args: &mut Vec<Expr>, span: Span) -> Result<Option<Choice>> {
         // JDBC sends the result of `{? = call f(?)}` as one more argument, of this type.
         args.retain(|arg| !matches!(arg, Expr::Parameter { ty: Type::Void, .. }));
+        let name = self.ignoring_case(name, args, span)?;
         let spread = |arg: &Expr| arg.ty().element().filter(|_| arg.is_variadic()).cloned();
         let types: Vec<Type> = args.iter().map(|arg| spread(arg).unwrap_or_else(|| arg.ty().clone())).collect();
         let choice = functions::scalar(name).and_then(|found| functions::choose(found, &types));
@@ -109,6 +110,11 @@ impl Binder<'_> {
 
     /// The error for a function that PostgreSQL has and Quorate has not.
     pub(super) fn missing_builtin(&self, name: &str, span: Span) -> Option<Error> {
+        if let Some((extension, _)) = quorate_function::extension::declaring(name) {
+            let error = Error::new(SqlState::UNDEFINED_FUNCTION, format!("function {name} does not exist"));
+            let hint = format!("It comes with CREATE EXTENSION {}.", crate::catalog::quote_ident(extension.name));
+            return Some(self.at(error.with_hint(hint), span));
+        }
         let message = format!("function {name} is not supported");
         let hint = "The page \"Functions\" of the manual lists the functions that exist.";
         quorate_function::is_in_postgres(name).then(|| self.at(Error::unsupported(message, hint), span))

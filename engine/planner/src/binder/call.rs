@@ -1,11 +1,13 @@
 //! Function calls: scalar functions, aggregates, and set-returning functions in the select list.
 
+use super::collation::from_sort_key;
 use super::functions::{self, Choice};
 use super::group::columns_in;
 use super::refuse::SortBy;
 use super::{Binder, scope};
 use crate::catalog::closest;
 use crate::catalog::system::QUORATE;
+use crate::plan::collation::Derivation;
 use crate::plan::{AggregateCall, AggregateFunction, Expr, SortKey};
 use quorate_function::syntax;
 use quorate_types::error::{Error, Result, SqlState};
@@ -136,7 +138,9 @@ impl Binder<'_> {
             }
             return Err(self.no_function(name, &types, span));
         };
-        Ok(Expr::Call { function: choice.function, args, ty: choice.result })
+        let (mut ty, chooses) = (choice.result, matches!(name, "greatest" | "least"));
+        let of_strings = if chooses { self.collate_candidates(&mut args, &mut ty, span)? } else { None };
+        Ok(from_sort_key(Expr::Call { function: choice.function, args, ty }, of_strings))
     }
 
     pub(super) fn cast_args(&mut self, choice: &Choice, args: Vec<Expr>, span: Span) -> Result<Vec<Expr>> {
@@ -195,8 +199,9 @@ impl Binder<'_> {
     /// An aggregate becomes a column of the query that it belongs to: the innermost one whose columns its arguments read,
     /// or the one that it stands in if they read none.
     fn aggregate(&mut self, function: AggregateFunction, call: &Call<'_>) -> Result<Expr> {
-        let bound = self.aggregate_call(function, call)?;
-        self.gather_aggregate(bound, call.span)
+        let mut bound = self.aggregate_call(function, call)?;
+        let of_strings = self.collate_aggregate(&mut bound, call.span)?;
+        Ok(from_sort_key(self.gather_aggregate(bound, call.span)?, of_strings))
     }
 
     /// Fails unless `*` stands for the arguments of `count` alone.
@@ -224,7 +229,7 @@ impl Binder<'_> {
         if let Some((col, _)) = aggregates.iter().find(|(_, known)| *known == bound) {
             return Ok(col.expr());
         }
-        let col = self.new_col(bound.ty.clone());
+        let col = self.new_col(Derivation::of(&bound.args).carried_by(&bound.ty));
         if let Some(aggregates) = self.levels[home].aggregates.as_mut() {
             aggregates.push((col.clone(), bound));
         }
@@ -397,6 +402,7 @@ impl Binder<'_> {
         let mut parts = scope::name_parts(name)?;
         let name = parts.pop().unwrap_or_default();
         match parts.pop().as_deref() {
+            schema if let Some(declared) = self.extension_function(schema, &name) => Ok(declared.to_owned()),
             None | Some("pg_catalog" | "information_schema") => Ok(name),
             Some(QUORATE) => Ok(format!("{QUORATE}.{name}")),
             Some(schema) => {

@@ -78,6 +78,7 @@ impl Binder<'_> {
                     }
                 }
             }
+            Commented::Extension(name) => return self.comment_on_extension(name, text),
             Commented::Role(name) => {
                 let wanted = ident(name);
                 let Some(role) = catalog.role_named(&wanted) else {

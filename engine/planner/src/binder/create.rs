@@ -354,7 +354,7 @@ impl Binder<'_> {
             // These are looked at when all columns are known.
             O::PrimaryKey(_) => declared.nullable = Some(false),
             O::Unique(_) | O::Check(_) | O::ForeignKey(_) => {}
-            O::Collation(name) => self.bytewise(name, span)?,
+            O::Collation(name) => column.ty = self.collated_type(column.ty.clone(), name)?,
             _ => {
                 let hint = "Use DEFAULT, NOT NULL, keys, CHECK and REFERENCES.";
                 self.refuse(true, &format!("the column option {option}"), hint, span)?;

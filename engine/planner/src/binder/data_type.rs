@@ -91,6 +91,7 @@ impl Binder<'_> {
             self.need_on_schema(id, Rights::USAGE);
         }
         let found = catalog.resolve_type(path, schema.as_deref(), &bare);
+        let found = found.or_else(|| self.extension_type(&bare).filter(|_| schema.is_none()));
         Ok(found.inspect(|ty| self.note_type(scope::name_span(name), ty.oid())))
     }
 }

@@ -1,4 +1,4 @@
-//! DDL: what each statement of the catalog is about, and schemas, databases and extensions.
+//! DDL: what each statement of the catalog is about, and schemas and databases.
 //!
 //! ```text
 //!   create, alter    tables          index, sequence         what their names say
@@ -50,7 +50,6 @@ impl Binder<'_> {
                 self.drop(&Drop { kind: *object_type, if_exists: *if_exists, names, cascade: *cascade })?
             }
             S::Truncate(truncate) => self.truncate(truncate)?,
-            S::CreateExtension(create) => self.create_extension(create)?,
             other => return Err(unsupported(other)),
         };
         Ok(Bound::Ddl(Box::new(ddl), None))
@@ -89,6 +88,8 @@ impl Binder<'_> {
             Definition::DropDatabase { name, if_exists, force } => self.drop_database(name, *if_exists, *force)?,
             Definition::Undo { id, skip_changed } => self.undo(id.as_deref(), *skip_changed)?,
             Definition::Undrop { name, new_name } => self.undrop(name, new_name.as_ref())?,
+            Definition::Extension(statement) => self.extension_statement(statement)?,
+            Definition::Reindex { name, of_table } => self.reindex(name, *of_table)?,
             Definition::Access(statement) => self.access(statement)?,
             Definition::Comment { object, text } => self.comment(object, text.as_deref())?,
         };
@@ -218,23 +219,19 @@ impl Binder<'_> {
             }
             return self.fail(SqlState::DUPLICATE_DATABASE, message, name.span);
         }
-        Ok(Ddl::CreateDatabase { name: bare, owner })
+        Ok(Ddl::CreateDatabase { name: bare, owner, locale: super::collation::database_locale(options)? })
     }
 
-    /// An option of CREATE DATABASE must ask for what a database is anyway.
+    /// An option of CREATE DATABASE must ask for what a database is anyway, or for a locale.
     fn database_option(&self, name: &ast::Ident, option: &str, value: Option<&str>) -> Result<()> {
         let Some(value) = value else { return Ok(()) };
         let lower = value.to_lowercase();
         let (fits, hint) = match option {
             "template" => (["template0", "template1"].contains(&value), "Use template0: copy the data with pg_dump."),
             "encoding" => (["utf8", "utf-8", "unicode", "6"].contains(&lower.as_str()), "Use UTF8."),
-            "locale" | "lc_collate" | "lc_ctype" => {
-                let bytewise = ["c", "posix", "c.utf-8", "c.utf8"].contains(&lower.as_str());
-                (bytewise, "Strings are ordered by their bytes: use \"C\".")
-            }
             "tablespace" => (value == "pg_default", "There is one place for data."),
-            "strategy" => (true, ""),
-            "locale_provider" => (lower == "libc", "Strings are ordered by their bytes: leave it out."),
+            "strategy" | "locale" | "lc_collate" | "lc_ctype" | "icu_locale" => (true, ""),
+            "locale_provider" => (lower == "libc" || lower == "icu", "Use libc or icu."),
             "allow_connections" => (["true", "on", "1"].contains(&lower.as_str()), "Leave it out."),
             "is_template" => (["false", "off", "0"].contains(&lower.as_str()), "Leave it out."),
             "connection_limit" => (value == "-1", "Leave it out."),
@@ -327,22 +324,6 @@ impl Binder<'_> {
             }
             _ => Err(Error::unsupported("this form of ALTER SCHEMA is not supported", "Use RENAME TO.")),
         }
-    }
-
-    /// The one extension that every database of PostgreSQL's has is taken to be there.
-    fn create_extension(&mut self, create: &ast::CreateExtension) -> Result<Ddl> {
-        self.tag = "CREATE EXTENSION";
-        let ast::CreateExtension { name, if_not_exists, with_keyword: _, cascade: _, schema: _, version: _ } = create;
-        let wanted = ident(name);
-        if wanted != "plpgsql" {
-            let message = format!("extension \"{wanted}\" is not supported");
-            return Err(self.at(Error::unsupported(message, "What it adds is not available."), name.span));
-        }
-        let message = format!("extension \"{wanted}\" already exists");
-        if *if_not_exists {
-            return Ok(self.skip(SqlState::DUPLICATE_OBJECT, message));
-        }
-        self.fail(SqlState::DUPLICATE_OBJECT, message, name.span)
     }
 
     /// ALTER TABLE t SPLIT AT VALUES: keys of the primary index, or the first columns of them.

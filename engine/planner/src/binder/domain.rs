@@ -168,6 +168,7 @@ fn rules_within(ty: &Type, of_domain: &mut dyn FnMut(u32) -> Result<Vec<ValueRul
                 }
             }
         }
+        (_, Some(Form::Collated(base, _))) => rules = rules_within(base, of_domain)?,
         (Type::Array(element), _) if element.has_domain() => {
             rules.push(ValueRule::Elements(rules_within(element, of_domain)?));
         }

@@ -186,7 +186,10 @@ impl Binder<'_> {
         if let Some(op) = compare_op(op) {
             return self.compare(op, left, right, span);
         }
-        if left.ty().base_type().is_some() || right.ty().base_type().is_some() {
+        let is_of_texts = matches!(op, B::Modulo | B::AtAt | B::Custom(_) | B::PGCustomBinaryOperator(_))
+            && left.ty().is_string()
+            && right.ty().is_string();
+        if is_of_texts || left.ty().base_type().is_some() || right.ty().base_type().is_some() {
             let operands = [left.clone(), right.clone()];
             if let Some(call) = self.base_operator(&op.to_string(), &operands, span)? {
                 return Ok(call);
@@ -348,12 +351,14 @@ impl Binder<'_> {
         negated: bool,
         span: Span,
     ) -> Result<Expr> {
+        let case_insensitive = case_insensitive || input.ty().is_citext();
         let symbol = if case_insensitive { "~~*" } else { "~~" };
         let (input, pattern) = self.texts(symbol, input, pattern, span)?;
         Ok(Expr::Like { input: Box::new(input), pattern: Box::new(pattern), escape, case_insensitive, negated })
     }
 
     fn regex(&mut self, input: Expr, pattern: Expr, case_insensitive: bool, negated: bool, span: Span) -> Result<Expr> {
+        let case_insensitive = case_insensitive || input.ty().is_citext();
         let (input, pattern) = self.texts("~", input, pattern, span)?;
         Ok(Expr::Regex { input: Box::new(input), pattern: Box::new(pattern), case_insensitive, negated })
     }
@@ -368,7 +373,7 @@ impl Binder<'_> {
             _ => self.coerce(input, &Type::Text, CastKind::Implicit, span)?,
         };
         let pattern = self.coerce(pattern, &Type::Text, CastKind::Implicit, span)?;
-        Ok((input, pattern))
+        Ok((input.uncollated(), pattern.uncollated()))
     }
 
     fn case(
@@ -442,22 +447,6 @@ impl Binder<'_> {
         }
         let (elements, ty) = self.unify(elements, "ARRAY", span)?;
         Ok(Expr::Array { elements, ty: Type::array_of(ty) })
-    }
-
-    /// Strings are compared by their bytes: the collations that mean this are accepted.
-    fn collate(&mut self, input: &ast::Expr, collation: &ast::ObjectName) -> Result<Expr> {
-        self.collation(collation)?;
-        self.expr(input)
-    }
-
-    /// Fails unless the collation compares by bytes.
-    pub(super) fn collation(&self, collation: &ast::ObjectName) -> Result<()> {
-        let name = scope::name_parts(collation)?.pop().unwrap_or_default();
-        if !matches!(name.as_str(), "default" | "C" | "c" | "POSIX" | "posix" | "ucs_basic") {
-            let message = format!("collation \"{name}\" for encoding \"UTF8\" does not exist");
-            return self.fail(SqlState::UNDEFINED_OBJECT, message, scope::name_span(collation));
-        }
-        Ok(())
     }
 }
 

@@ -57,6 +57,11 @@ impl Binder<'_> {
         }
         let name = match name_parts(name)?.as_slice() {
             [schema, name] if schema == QUORATE => format!("{QUORATE}.{name}"),
+            [schema @ .., name]
+                if let Some(declared) = self.extension_function(schema.last().map(String::as_str), name) =>
+            {
+                declared.to_owned()
+            }
             parts => parts.last().cloned().unwrap_or_default(),
         };
         let bound = self.in_function(|binder| binder.arguments(&name, &given, &names, span))?;

@@ -23,14 +23,16 @@ impl Binder<'_> {
     ) -> Result<Rel> {
         let Grouping { keys, mut sets, items } = grouping;
         let mut groups: Vec<(Col, Expr)> = Vec::with_capacity(keys.len());
-        for key in keys {
+        for (place, key) in keys.into_iter().enumerate() {
+            // Equal strings are equal in every collation.
+            let key = if items.get(place).is_some_and(Option::is_some) { key } else { key.uncollated() };
             let col = match &key {
                 Expr::Column { slot, ty }
                     if !self.is_outside(*slot) && groups.iter().all(|(col, _)| col.id != *slot) =>
                 {
                     Col { id: *slot, ty: ty.clone() }
                 }
-                other => self.new_col(other.ty().clone()),
+                other => self.new_col(other.collated_ty()),
             };
             groups.push((col, key));
         }

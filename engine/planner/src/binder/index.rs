@@ -12,7 +12,7 @@ use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, Spanned};
 
 /// Storage hints that only indexes have.
-const OF_BRIN: [&str; 2] = ["pages_per_range", "autosummarize"];
+const OF_INDEXES: [&str; 4] = ["pages_per_range", "autosummarize", "fastupdate", "gin_pending_list_limit"];
 
 impl Binder<'_> {
     pub(super) fn create_index(&mut self, create: &ast::CreateIndex) -> Result<Ddl> {
@@ -86,6 +86,7 @@ impl Binder<'_> {
             self.add_index_key(&table, &mut index, key)?;
         }
         refuse_beyond_method(&index)?;
+        self.fit_keys(&table, &mut index, span)?;
         index.name = name.unwrap_or_else(|| {
             let names = index_column_names(&table, &index);
             self.choose_name(table.schema, &table.name, Some(&names), "idx", &[])
@@ -100,7 +101,7 @@ impl Binder<'_> {
             name => name,
         };
         match name {
-            ast::Expr::Identifier(name) if OF_BRIN.contains(&ident(name).as_str()) => Ok(()),
+            ast::Expr::Identifier(name) if OF_INDEXES.contains(&ident(name).as_str()) => Ok(()),
             ast::Expr::Identifier(name) => self.storage_hint(&name.value, name.span),
             other => Err(self.at(Error::new(SqlState::SYNTAX_ERROR, "an index option has a name"), other.span())),
         }
@@ -109,12 +110,11 @@ impl Binder<'_> {
 
 fn index_method(using: Option<&ast::IndexType>) -> Result<IndexMethod> {
     let name = using.map_or_else(|| "btree".to_owned(), |method| method.to_string().to_lowercase());
-    let known = [IndexMethod::Btree, IndexMethod::Hash, IndexMethod::Brin];
+    let known = [IndexMethod::Btree, IndexMethod::Hash, IndexMethod::Brin, IndexMethod::Gin, IndexMethod::Gist];
     known.into_iter().find(|method| method.name() == name.trim_matches('"')).ok_or_else(|| match name.as_str() {
-        "gin" | "gist" | "spgist" | "bloom" => Error::unsupported(
-            format!("USING {name} is not supported"),
-            "Indexes are ordered: use btree, hash or brin.",
-        ),
+        "spgist" | "bloom" => {
+            Error::unsupported(format!("USING {name} is not supported"), "Use btree, hash, brin, gin or gist.")
+        }
         _ => Error::new(SqlState::UNDEFINED_OBJECT, format!("access method \"{name}\" does not exist")),
     })
 }

@@ -15,7 +15,7 @@ use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
 use std::collections::BTreeSet;
 
-/// The operator classes for LIKE, with their OIDs. They order by bytes, as all indexes do here.
+/// The operator classes for LIKE, with their OIDs. They order by bytes, whatever the collation.
 const PATTERN_CLASSES: [(&str, u32); 3] =
     [("text_pattern_ops", 4_217), ("varchar_pattern_ops", 4_218), ("bpchar_pattern_ops", 4_219)];
 
@@ -69,8 +69,10 @@ impl Binder<'_> {
     pub(super) fn add_index_key(&mut self, table: &Table, index: &mut Index, key: &ast::IndexColumn) -> Result<()> {
         let tree = self.key_tree(key)?;
         if let ast::Expr::Identifier(name) = tree {
-            index.columns.push(self.column_as_key(table, name, key, KeyKind::Index, index.method)?);
-            return Ok(());
+            let column = self.column_as_key(table, name, key, KeyKind::Index, index.method)?;
+            index.columns.push(column);
+            let ty = table.column(column.column).map_or(Type::Unknown, |column| column.ty.clone());
+            return self.key_collation(index, &Expr::null(ty), key);
         }
         let (sql, bound) = self.store_expr(Some(table), tree, "index expressions")?;
         let bound = self.decided(bound)?;
@@ -78,7 +80,7 @@ impl Binder<'_> {
         self.names_its_columns(table, &sql, &bound, tree.span())?;
         index.columns.push(self.key_order(IndexColumn::EXPRESSION, bound.ty(), key, index.method)?);
         index.expressions.push(KeyExpression { name: name_of(tree).unwrap_or_else(|| "expr".to_owned()), sql });
-        Ok(())
+        self.key_collation(index, &bound, key)
     }
 
     /// The predicate of a partial index.
@@ -96,7 +98,7 @@ impl Binder<'_> {
             tree = match tree {
                 ast::Expr::Nested(inner) => inner,
                 ast::Expr::Collate { expr, collation } => {
-                    self.bytewise(collation, expr.span())?;
+                    self.collation(collation)?;
                     expr
                 }
                 other => return Ok(other),
@@ -142,7 +144,7 @@ impl Binder<'_> {
         let ast::IndexColumn { column: ast::OrderByExpr { expr, options, with_fill }, operator_class } = key;
         let (ast::OrderByOptions { sort, nulls_first }, span) = (options, expr.span());
         self.refuse(with_fill.is_some(), "WITH FILL", "Leave it out.", span)?;
-        if !ty.is_orderable() || matches!(ty.base(), Type::Json | Type::Record) {
+        if !method.is_inverted() && (!ty.is_orderable() || matches!(ty.base(), Type::Json | Type::Record)) {
             let (ty, method) = (ty.sql_name(), method.name());
             let message = format!("data type {ty} has no default operator class for access method \"{method}\"");
             return self.fail(SqlState::UNDEFINED_OBJECT, message, span);
@@ -151,12 +153,14 @@ impl Binder<'_> {
             let words = if sort.is_some() { "ASC/DESC options" } else { "NULLS FIRST/LAST options" };
             return Err(self.at(lacking(method, words), span));
         }
-        let class = match operator_class {
-            Some(class) => self.operator_class(&name_parts(class)?.pop().unwrap_or_default(), ty, span)?,
+        let class = match operator_class.as_ref().map(name_parts).transpose()?.and_then(|mut parts| parts.pop()) {
+            name if method.is_inverted() => self.inverted_class(method, name.as_deref(), ty, span)?,
+            Some(name) => self.operator_class(&name, ty, span)?,
             None => 0,
         };
         let descending = matches!(sort, Some(ast::OrderBySort::Desc));
-        Ok(IndexColumn { column, descending, nulls_flipped: nulls_first.is_some_and(|it| it != descending), class })
+        let nulls_flipped = nulls_first.is_some_and(|it| it != descending);
+        Ok(IndexColumn { descending, nulls_flipped, class, ..IndexColumn::ascending(column) })
     }
 
     /// The OID of an operator class that has to be shown; 0 for a default one. All must order as ORDER BY does.

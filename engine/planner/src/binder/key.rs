@@ -159,14 +159,6 @@ impl Binder<'_> {
         Ok(index)
     }
 
-    /// Collations under which strings are ordered by their bytes, as they are here.
-    pub(super) fn bytewise(&self, collation: &ast::ObjectName, span: Span) -> Result<()> {
-        let bare = name_parts(collation)?.pop().unwrap_or_default();
-        let is_bytewise = matches!(bare.as_str(), "C" | "POSIX" | "default" | "ucs_basic" | "C.UTF-8" | "c" | "posix");
-        let what = format!("collation \"{bare}\"");
-        self.refuse(!is_bytewise, &what, "Strings are ordered by their bytes: use \"C\".", span)
-    }
-
     /// `table_column_label`, with a number if that name is taken: for relations.
     pub(super) fn choose_name(
         &self,

@@ -118,7 +118,8 @@ impl Binder<'_> {
 }
 
 fn unfit(index: &Index) -> Option<&'static str> {
-    let is_ordered_otherwise = index.columns.iter().any(|key| key.descending || key.nulls_flipped || key.class != 0);
+    let is_ordered_otherwise =
+        index.columns.iter().any(|key| key.descending || key.nulls_flipped || key.class != 0 || key.collate);
     let reasons = [
         (!index.unique, "is not a unique index"),
         (!index.expressions.is_empty(), "contains expressions"),

@@ -12,6 +12,7 @@
 //!     view     views, bound as their queries;  stored  the SQL that the catalog keeps
 //!     partition  partitioned tables: their keys, the routing of rows, their DDL
 //!     security   policies of row security, put on the tables of the bound statement
+//!     collation   sort keys wherever strings are ordered;  extension  the names that extensions bring
 //!     access   what a role must be allowed: noted with each name that is found
 //! ```
 //! Untyped literals and parameters have the type `unknown` until their place asks for one; a parameter keeps the first
@@ -28,6 +29,7 @@ mod arguments;
 mod call;
 mod changes;
 mod coerce;
+mod collation;
 mod column_name;
 mod comment;
 mod composite;
@@ -41,6 +43,7 @@ mod ddl;
 mod domain;
 mod drop;
 mod expr;
+mod extension;
 mod from;
 mod from_function;
 mod functions;
@@ -50,6 +53,7 @@ mod grouping;
 mod history;
 mod identity;
 mod index;
+mod index_class;
 mod index_keys;
 mod insert;
 mod key;
@@ -109,6 +113,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub use history::{UndoRules, bind_undo_rules};
+pub use index_class::fit_indexes;
 pub use index_keys::bind_indexes;
 pub use key::index_name;
 pub use partition::{bind_condition, splits_above};

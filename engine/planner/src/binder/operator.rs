@@ -19,7 +19,7 @@ impl Binder<'_> {
         Ok(Expr::compare(op, left, right))
     }
 
-    /// Casts both sides to the type that they are compared in; 42883 if there is none.
+    /// Casts both sides to the type that they are compared in, or makes their sort keys; 42883 if there is no such type.
     pub(super) fn comparable(&mut self, symbol: &str, left: Expr, right: Expr, span: Span) -> Result<(Expr, Expr)> {
         let right = narrowed(right, left.ty());
         let left = narrowed(left, right.ty());
@@ -31,7 +31,7 @@ impl Binder<'_> {
         }
         let left = self.coerce(left, &ty, CastKind::Implicit, span)?;
         let right = self.coerce(right, &ty, CastKind::Implicit, span)?;
-        Ok((left, right))
+        self.compared(symbol, left, right, span)
     }
 
     pub(super) fn no_operator(&self, symbol: &str, left: &Type, right: &Type, span: Span) -> Error {
@@ -72,8 +72,10 @@ impl Binder<'_> {
 
     /// An operator of the types that have no variant of their own, if one fits.
     pub(super) fn base_operator(&mut self, written: &str, operands: &[Expr], span: Span) -> Result<Option<Expr>> {
-        let symbol = written.strip_prefix("OPERATOR(pg_catalog.").map_or(written, |rest| rest.trim_end_matches(')'));
-        let signatures: Vec<_> = quorate_function::base::operator_signatures(symbol).cloned().collect();
+        let qualified =
+            written.strip_prefix("OPERATOR(").and_then(|name| name.trim_end_matches(')').rsplit('.').next());
+        let signatures = quorate_function::base::operator_signatures(qualified.unwrap_or(written));
+        let signatures: Vec<_> = signatures.filter(|signature| self.has_function(signature.name)).cloned().collect();
         let types: Vec<Type> = operands.iter().map(|operand| operand.ty().clone()).collect();
         let Some(choice) = super::functions::choose(&signatures, &types) else { return Ok(None) };
         self.call(choice.function.name(), operands.to_vec(), span).map(Some)

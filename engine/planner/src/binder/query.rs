@@ -4,6 +4,7 @@ use super::Binder;
 use super::refuse::{Limit, QueryClauses, SortBy};
 use super::scope::{Level, Scope, ScopeColumn, ScopeTable, name_parts, name_span};
 use crate::parser::WEAK;
+use crate::plan::collation::Derivation;
 use crate::plan::logical::{Col, Query, Rel};
 use crate::plan::{Expr, Lock, SetOperation, SortKey};
 use quorate_txn::{LockMode, LockWait};
@@ -128,9 +129,9 @@ impl Binder<'_> {
         let mut columns = Vec::with_capacity(left.columns.len());
         for (a, b) in left.columns.iter().zip(&right.columns) {
             let (mut both, ty) = self.unify(vec![a.expr(), b.expr()], name, span)?;
+            columns.push(self.new_col(Derivation::of(&both).carried_by(&ty)));
             rights.extend(both.pop());
             lefts.extend(both.pop());
-            columns.push(self.new_col(ty));
         }
         Ok((self.extend_query(left, lefts), self.extend_query(right, rights), columns))
     }
@@ -161,7 +162,7 @@ impl Binder<'_> {
         for place in 0..width {
             let column: Vec<Expr> = rows.iter().map(|row| row[place].clone()).collect();
             let (column, ty) = self.unify(column, "VALUES", Span::empty())?;
-            columns.push(self.new_col(ty));
+            columns.push(self.new_col(Derivation::of(&column).carried_by(&ty)));
             for (row, value) in cast.iter_mut().zip(column) {
                 row.push(value);
             }
@@ -196,6 +197,7 @@ impl Binder<'_> {
             };
             sort.push(SortKey { expr, descending: *descending, nulls_first: *nulls_first });
         }
+        self.collate_keys(&mut sort)?;
         Ok(sort)
     }
 

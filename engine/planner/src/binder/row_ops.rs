@@ -202,6 +202,7 @@ impl Binder<'_> {
         };
         let left = self.coerce(left, &ty, CastKind::Implicit, span)?;
         let array = self.coerce(array, &Type::array_of(ty), CastKind::Implicit, right.span())?;
+        let (left, array) = self.compared(op.symbol(), left, array, span)?;
         Ok(Expr::Quantified { op, left: Box::new(left), array: Box::new(array), all })
     }
 
@@ -239,6 +240,7 @@ impl Binder<'_> {
             let message = "op ANY/ALL (array) requires array on right side".to_string();
             return self.fail(SqlState::WRONG_OBJECT_TYPE, message, array.span());
         }
+        let matching = ArrayMatch { fold: matching.fold || input.ty().is_citext(), ..matching };
         let input = self.coerce(input, &Type::Text, CastKind::Implicit, span)?;
         let patterns = self.coerce(patterns, &Type::array_of(Type::Text), CastKind::Implicit, array.span())?;
         Ok(Expr::Call {

@@ -27,6 +27,7 @@ impl Binder<'_> {
     /// The rules that concern the written rows themselves.
     pub(super) fn own_rules(&mut self, table: &Arc<Table>, writes: Writes<'_>) -> Result<WriteRules> {
         let mut rules = WriteRules::of_plain(table.clone());
+        self.refuse_stale(table)?;
         rules.indexes = self.bound_indexes(table)?;
         if writes.inserts || !writes.updates.is_empty() {
             rules.generated = self.generated_values(table)?;
@@ -44,6 +45,7 @@ impl Binder<'_> {
         let links = table.foreign_keys.iter().map(|key| ForeignKeyLink::of_child(self.context.catalog, table, key));
         let mut links = links.collect::<Result<Vec<_>>>()?;
         links.retain(|link| is_touched(&link.child_columns, changed));
+        links.iter().try_for_each(|link| self.refuse_stale(&link.parent))?;
         Ok(links)
     }
 
@@ -56,6 +58,7 @@ impl Binder<'_> {
             let key = child.foreign_keys.iter().find(|key| key.id == reference.foreign_key).ok_or_else(missing)?;
             let places: Vec<usize> = key.parent_columns.iter().filter_map(|column| table.place(*column)).collect();
             if is_touched(&places, changed) {
+                self.refuse_stale(child)?;
                 links.push(ForeignKeyLink::of_child(self.context.catalog, child, key)?);
             }
         }

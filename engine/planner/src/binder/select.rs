@@ -204,7 +204,10 @@ impl Binder<'_> {
                 expr => self.computed(expr, &mut computed),
             });
         }
-        if is_distinct && let Some((_, key)) = keys.iter().zip(order_by).find(|(key, _)| matches!(key, Key::Expr(_))) {
+        let is_shown =
+            |expr: &Expr| expr.as_collate().is_some_and(|(it, _)| columns.iter().any(|col| col.expr() == *it));
+        let is_hidden = |key: &Key| matches!(key, Key::Expr(expr) if !is_shown(expr));
+        if is_distinct && let Some((_, key)) = keys.iter().zip(order_by).find(|(key, _)| is_hidden(key)) {
             let message = "for SELECT DISTINCT, ORDER BY expressions must appear in select list".to_string();
             return self.fail(SqlState::INVALID_COLUMN_REFERENCE, message, key.expr.span());
         }
@@ -230,6 +233,7 @@ impl Binder<'_> {
         if !on.is_empty() {
             self.check_distinct_on(&on, &mut sort, order_by)?;
         }
+        self.collate_keys(&mut sort)?;
         if !sort.is_empty() {
             rel = Rel::Sort { input: Box::new(rel), keys: sort };
         }
@@ -255,14 +259,18 @@ impl Binder<'_> {
 
     /// A new column for an expression.
     pub(super) fn computed(&mut self, expr: Expr, computed: &mut Vec<(Col, Expr)>) -> Col {
-        let col = self.new_col(expr.declared_ty().clone());
+        let col = self.new_col(expr.derivation().carried_by(expr.declared_ty()));
         computed.push((col.clone(), expr));
         col
     }
 
     /// DISTINCT ON needs rows sorted by its expressions first: ORDER BY must begin with them, or they are added.
     fn check_distinct_on(&self, on: &[Expr], sort: &mut Vec<SortKey>, order_by: &[SortBy<'_>]) -> Result<()> {
-        if let Some(wrong) = sort.iter().take(on.len()).position(|key| !on.contains(&key.expr)) {
+        if let Some(wrong) = sort
+            .iter()
+            .take(on.len())
+            .position(|key| !on.contains(&key.expr) && !on.contains(&key.expr.clone().uncollated()))
+        {
             let message = "SELECT DISTINCT ON expressions must match initial ORDER BY expressions".to_string();
             return self.fail(SqlState::INVALID_COLUMN_REFERENCE, message, order_by[wrong].expr.span());
         }

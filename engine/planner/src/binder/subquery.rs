@@ -50,7 +50,7 @@ impl Binder<'_> {
             match expr {
                 Expr::Column { slot, ty } => columns.push(crate::plan::logical::Col { id: slot, ty }),
                 expr => {
-                    let col = self.new_col(expr.ty().clone());
+                    let col = self.new_col(expr.collated_ty());
                     columns.push(col.clone());
                     computed.push((col, expr));
                 }

@@ -177,9 +177,9 @@ impl Binder<'_> {
 
     /// The type of an attribute, or the base type of a domain.
     pub(super) fn attribute_type(&self, attribute: &Attribute) -> Result<Type> {
-        let ty = self.data_type(&attribute.data_type)?;
+        let mut ty = self.data_type(&attribute.data_type)?;
         if let Some(collation) = &attribute.collation {
-            self.collation(collation)?;
+            ty = self.collated_type(ty, collation)?;
         }
         self.need_type(&ty);
         self.refuse_unstorable(&ident(&attribute.name), &ty, attribute.name.span)?;

@@ -151,14 +151,21 @@ impl Binder<'_> {
         if let Some(level) = self.levels.last_mut() {
             (level.windows.allowed, level.clause) = (true, clause);
         }
-        let ((function, args, ty), Specification { partition, order, frame }) = bound?;
+        let ((mut function, args, mut ty), Specification { partition, mut order, frame }) = bound?;
+        self.collate_keys(&mut order)?;
+        let mut of_strings = None;
+        if let WindowFunction::Aggregate(aggregate) = &mut function {
+            of_strings = self.collate_aggregate(aggregate, call.span)?;
+            ty = aggregate.ty.clone();
+        }
         let call = WindowCall { function, args, frame: frame.unwrap_or_default(), ty };
-        self.gather_window(Window { partition, order, calls: Vec::new() }, call)
+        let value = self.gather_window(Window { partition, order, calls: Vec::new() }, call)?;
+        Ok(super::collation::from_sort_key(value, of_strings))
     }
 
     /// The column of a call, which joins those of the same window.
     fn gather_window(&mut self, window: Window, call: WindowCall) -> Result<Expr> {
-        let col = self.new_col(call.ty.clone());
+        let col = self.new_col(crate::plan::collation::Derivation::of(&call.args).carried_by(&call.ty));
         let level = self.levels.last_mut().ok_or_else(|| Error::internal("a window function outside of a query"))?;
         let used = &mut level.windows.used;
         let is_same = |(known, _): &(Window, _)| known.partition == window.partition && known.order == window.order;

@@ -63,7 +63,7 @@ impl Binder<'_> {
         &mut self,
         function: AggregateFunction,
         direct: Vec<Expr>,
-        order_by: Vec<SortKey>,
+        mut order_by: Vec<SortKey>,
         filter: Option<Expr>,
         call: &Call<'_>,
     ) -> Result<Expr> {
@@ -75,6 +75,7 @@ impl Binder<'_> {
         };
         let args = args.into_iter().zip(&takes).map(|(arg, ty)| self.coerce(arg, ty, CastKind::Implicit, call.span));
         let args = args.collect::<Result<_>>()?;
+        self.collate_keys(&mut order_by)?;
         self.gather_aggregate(AggregateCall { function, args, distinct: false, order_by, filter, ty }, call.span)
     }
 
@@ -90,7 +91,10 @@ impl Binder<'_> {
         let mut branches = Vec::with_capacity(keys.len());
         for (key, value) in keys.iter().zip(direct) {
             let (both, _) = self.unify(vec![key.expr.clone(), value], "WITHIN GROUP", call.span)?;
-            branches.extend(both.first().zip(both.last()).map(|(own, value)| comes_first(key, own, value)));
+            if let Ok([own, value]) = <[Expr; 2]>::try_from(both) {
+                let (own, value) = self.compared("<", own, value, call.span)?;
+                branches.push(comes_first(key, &own, &value));
+            }
         }
         let otherwise = Some(Box::new(Expr::bool(*rank == WindowFunction::CumeDist)));
         let is_before = Expr::Case { branches, otherwise, ty: Type::Bool };

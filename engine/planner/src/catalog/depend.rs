@@ -136,6 +136,7 @@ impl CatalogView {
                     edges.extend(self.views_grouping_by_key(table).into_iter().map(|view| edge(view, Tie::Normal)));
                 }
             }
+            Some(Shared::Extension(extension)) => edges.extend(extension.users(self)),
             Some(holder) if holder.id() == object.id => {
                 edges.extend(holder.members().into_iter().map(|id| edge(id, Tie::Auto)));
                 edges.extend(self.contents(object.id).map(|inner| edge(inner.id(), Tie::Normal)));

@@ -72,9 +72,29 @@ ids!(
 pub struct Database {
     pub id: DatabaseId,
     pub name: String,
+    pub locale: Locale,
 }
 
-tagged! { struct Database { 1 id, 2 name } }
+tagged! { struct Database { 1 id, 2 name, 30 locale } }
+
+/// The locale of a database, with its names as CREATE DATABASE gave them; empty if it did not.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Locale {
+    pub collate: String,
+    pub ctype: String,
+    pub icu: String,
+    /// The OID of the collation of its strings; 0 if they are ordered by their bytes.
+    pub collation: u32,
+}
+
+tagged! { struct Locale { 1 collate, 2 ctype, 3 icu, 4 collation } }
+
+impl Locale {
+    /// `lc_collate` and `lc_ctype`.
+    pub fn names(&self) -> [&str; 2] {
+        [&self.collate, &self.ctype].map(|name| if name.is_empty() { "C.UTF-8" } else { name.as_str() })
+    }
+}
 
 /// A schema.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -236,6 +256,8 @@ pub struct Index {
     /// The index of a PRIMARY KEY that does not hold the rows, because it is deferrable.
     pub primary_key: bool,
     pub method: IndexMethod,
+    /// The version of the terms or sort keys in its entries; 0 if they hold neither.
+    pub key_version: u32,
     /// In a partition, the index of the partitioned table that this one is a part of.
     pub parent: Option<IndexId>,
 }
@@ -243,7 +265,7 @@ pub struct Index {
 tagged! {
     struct Index {
         1 id, 2 name, 3 columns, 4 unique, 5 constraint, 6 ready, 7 nulls_equal,
-        8 expressions, 9 predicate, 10 include, 11 deferral, 12 primary_key, 13 method,
+        8 expressions, 9 predicate, 10 include, 11 deferral, 12 primary_key, 13 method, 30 key_version,
         30 parent,
     }
 }
@@ -257,11 +279,15 @@ pub struct IndexColumn {
     pub descending: bool,
     /// NULLs are first ascending and last descending, against the default.
     pub nulls_flipped: bool,
-    /// The OID of its operator class, unless that is the default. It is kept to be shown.
+    /// The OID of its operator class; in an ordered index, 0 for the default.
     pub class: u32,
+    /// The OID of its collation; 0 if it orders by bytes and none was named.
+    pub collation: u32,
+    /// The collation was named with COLLATE, and is not that of the value.
+    pub collate: bool,
 }
 
-tagged! { struct IndexColumn { 1 column, 2 descending, 3 nulls_flipped, 4 class } }
+tagged! { struct IndexColumn { 1 column, 2 descending, 3 nulls_flipped, 4 class, 30 collation, 31 collate } }
 
 impl IndexColumn {
     /// A key column in the default order.

@@ -2,6 +2,7 @@
 
 use super::codec::tagged;
 use super::{ColumnId, Index, IndexColumn, Stored, Table};
+use quorate_types::{Collation, collation};
 
 /// When a constraint is checked.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -33,24 +34,33 @@ impl Deferral {
     }
 }
 
-/// The method after USING. It is kept to be shown: all indexes are ordered.
+/// The method after USING. There are two kinds of indexes, ordered and inverted ones; the rest is kept to be shown.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum IndexMethod {
     #[default]
     Btree,
     Hash,
     Brin,
+    Gin,
+    Gist,
 }
 
-tagged! { enum IndexMethod { 0 Btree, 1 Hash, 2 Brin } }
+tagged! { enum IndexMethod { 0 Btree, 1 Hash, 2 Brin, 3 Gin, 4 Gist } }
 
 impl IndexMethod {
+    /// Whether a row has an entry for each term of its keys, rather than one in all.
+    pub fn is_inverted(self) -> bool {
+        matches!(self, IndexMethod::Gin | IndexMethod::Gist)
+    }
+
     /// Its name in `pg_am`.
     pub fn name(self) -> &'static str {
         match self {
             IndexMethod::Btree => "btree",
             IndexMethod::Hash => "hash",
             IndexMethod::Brin => "brin",
+            IndexMethod::Gin => "gin",
+            IndexMethod::Gist => "gist",
         }
     }
 
@@ -60,6 +70,8 @@ impl IndexMethod {
             IndexMethod::Btree => 403,
             IndexMethod::Hash => 405,
             IndexMethod::Brin => 3_580,
+            IndexMethod::Gin => 2_742,
+            IndexMethod::Gist => 783,
         }
     }
 }
@@ -77,6 +89,11 @@ tagged! { struct KeyExpression { 1 name, 2 sql } }
 impl IndexColumn {
     /// The column of a key that is an expression, as in `pg_index.indkey`.
     pub const EXPRESSION: ColumnId = ColumnId(0);
+
+    /// The collation whose sort keys stand for the values in entries. The classes for LIKE order by bytes.
+    pub fn language(&self) -> Option<Collation> {
+        Collation::from_oid(self.collation).filter(|collation| collation.is_linguistic() && self.class == 0)
+    }
 
     /// Whether NULLs come before all values.
     pub fn nulls_first(&self) -> bool {
@@ -101,6 +118,20 @@ impl Index {
     /// The same, to be changed.
     pub fn texts_mut(&mut self) -> impl Iterator<Item = &mut Stored> {
         self.expressions.iter_mut().map(|key| &mut key.sql).chain(&mut self.predicate)
+    }
+
+    /// Whether entries hold sort keys.
+    pub fn is_collated(&self) -> bool {
+        self.columns.iter().any(|key| key.collation != 0 && key.language().is_some())
+    }
+
+    /// Whether this build would make other entries than the index has. It is then neither read nor written.
+    pub fn is_stale(&self) -> bool {
+        match self.key_version {
+            0 => false,
+            version if self.method.is_inverted() => version != quorate_function::inverted::VERSION,
+            version => version != collation::KEY_VERSION || !collation::HAS_LOCALES,
+        }
     }
 
     /// Whether SQL is evaluated to find the entry of a row.
@@ -130,7 +161,7 @@ impl Index {
 
     /// Whether values can be decoded from its entries, so that rows need not be fetched.
     pub fn is_decodable(&self) -> bool {
-        self.expressions.is_empty() && !self.columns.iter().any(|key| key.nulls_flipped)
+        self.expressions.is_empty() && self.key_version == 0 && !self.columns.iter().any(|key| key.nulls_flipped)
     }
 
     /// Whether a foreign key to these columns, in any order, can rely on it.
@@ -147,7 +178,8 @@ impl Index {
 
     /// Whether it holds all rows, and its first keys are these columns in any order.
     pub fn begins_with(&self, columns: &[ColumnId]) -> bool {
-        let first = self.columns.get(..columns.len()).filter(|_| self.predicate.is_none());
+        let first =
+            self.columns.get(..columns.len()).filter(|_| self.predicate.is_none() && !self.method.is_inverted());
         first.is_some_and(|first| first.iter().all(|key| columns.contains(&key.column)))
     }
 }

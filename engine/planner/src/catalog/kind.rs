@@ -4,6 +4,7 @@ use super::acl::ObjectClass;
 use super::codec::tagged;
 use super::depend;
 use super::descriptor::{Database, DatabaseId, Schema, SchemaId, Sequence, Table};
+use super::extension::Extension;
 use super::object::{Dependency, Object, Part};
 use super::role::Role;
 use super::user_type::UserType;
@@ -98,6 +99,7 @@ kinds! {
     3 Sequence(Sequence),
     4 Role(Role),
     6 Type(UserType),
+    12 Extension(Extension),
 }
 
 /// The struct of one kind of descriptor, for [`CatalogView::get`] and [`CatalogView::all`].
@@ -187,6 +189,8 @@ pub enum NameKind {
     Type,
     /// Roles; no parent.
     Role,
+    /// Extensions of a database.
+    Extension,
 }
 
 impl NameKind {

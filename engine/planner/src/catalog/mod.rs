@@ -16,11 +16,13 @@ pub mod codec;
 pub mod definition;
 pub mod depend;
 mod descriptor;
+pub mod extension;
 mod index;
 mod kind;
 mod missing;
 pub mod names;
 mod object;
+mod operator_class;
 mod partition;
 mod path;
 mod policy;
@@ -39,14 +41,16 @@ pub use basis::Basis;
 pub use codec::Record;
 pub use descriptor::{
     Check, Column, ColumnId, Database, DatabaseId, FIRST_USER_OID, ForeignKey, ForeignKeyRule, Identity, Index,
-    IndexColumn, IndexId, OF_CONSTRAINT, POSTGRES_DATABASE, POSTGRES_ROLE, PUBLIC_SCHEMA, Persistence, ROOT_ROLE,
-    ROWID, Reference, RoleId, Schema, SchemaId, Sequence, SequenceId, SequenceOptions, Table, TableId,
+    IndexColumn, IndexId, Locale, OF_CONSTRAINT, POSTGRES_DATABASE, POSTGRES_ROLE, PUBLIC_SCHEMA, Persistence,
+    ROOT_ROLE, ROWID, Reference, RoleId, Schema, SchemaId, Sequence, SequenceId, SequenceOptions, Table, TableId,
 };
+pub use extension::Extension;
 pub use index::{Deferral, IndexMethod, KeyExpression};
 pub use kind::{Described, Descriptor, Kind, Name, NameKind, Shared};
 pub use missing::MissingValue;
 pub use names::{CatalogNames, parse_qualified};
 pub use object::{Dependency, Object, Part, Tie};
+pub use operator_class::OperatorClass;
 pub use partition::{Datum, Partition, PartitionBound, PartitionKey, Partitioning};
 pub use path::{SearchPath, TEMPORARY_SCHEMA};
 pub use policy::{Policy, RowSecurity};

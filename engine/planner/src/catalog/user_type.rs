@@ -237,7 +237,10 @@ impl CatalogView {
     /// A type as this version of the catalog defines it; as it is if it was dropped.
     pub fn current_type(&self, ty: &Type) -> Type {
         let found = definer(ty.oid()).and_then(|_| self.type_by_oid(ty.oid(), ty.typmod()));
-        found.unwrap_or_else(|| ty.clone())
+        match (found, ty.form()) {
+            (Some(found), Some(Form::Collated(_, collation))) => found.collated(*collation),
+            (found, _) => found.unwrap_or_else(|| ty.clone()),
+        }
     }
 
     /// The type that a user made, or the row type, that a name means on a search path. `_name` is the array of `name`.
@@ -255,7 +258,7 @@ impl CatalogView {
     pub fn type_in(&self, schema: SchemaId, name: &str) -> Option<Type> {
         match self.id_named(NameKind::Type, schema.0, name) {
             Some(id) => self.user_type(id).map(|it| it.ty.clone()),
-            None => self.relation_in(schema, name)?.row_type(),
+            None => self.extension_type(schema, name).or_else(|| self.relation_in(schema, name)?.row_type()),
         }
     }
 
@@ -270,7 +273,7 @@ impl CatalogView {
     pub fn is_type_visible(&self, path: &SearchPath, ty: &Type) -> bool {
         let ty = if let Type::Array(element) = ty { element } else { ty };
         if Type::from_oid(ty.oid(), -1).is_some() {
-            return true;
+            return !super::extension::is_citext(ty) || self.qualifier(path, "citext").is_empty();
         }
         let name = ty.internal_name();
         Type::by_name(&name).is_none() && self.resolve_type(path, None, &name).is_some_and(|found| found.same_base(ty))
@@ -286,6 +289,9 @@ impl CatalogView {
 
     /// A type as SQL with its modifiers, and with its schema unless `path` finds it without.
     pub fn spelled_type(&self, path: Option<&SearchPath>, ty: &Type) -> String {
+        if let Some(path) = path.filter(|_| super::extension::is_citext(ty)) {
+            return format!("{}{ty}", self.qualifier(path, "citext"));
+        }
         if Type::from_oid(ty.oid(), -1).is_some() || path.is_some_and(|path| self.is_type_visible(path, ty)) {
             return ty.to_string();
         }

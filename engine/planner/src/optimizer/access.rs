@@ -113,11 +113,18 @@ pub(super) fn choose(wish: &Wish<'_>) -> Path {
     }
 }
 
-fn cheapest(wish: &Wish<'_>) -> Path {
+/// The way through the primary index.
+pub(super) fn primary_path(wish: &Wish<'_>) -> Path {
+    let served: Vec<Option<(usize, Serves)>> = wish.conjuncts.iter().map(|conjunct| serves(wish, conjunct)).collect();
+    let primary = Usable { places: wish.table.key_places(&wish.table.primary), implied: Vec::new(), share: 1.0 };
+    path(wish, &wish.table.primary, &primary, &served)
+}
+
+pub(super) fn cheapest(wish: &Wish<'_>) -> Path {
     let served: Vec<Option<(usize, Serves)>> = wish.conjuncts.iter().map(|conjunct| serves(wish, conjunct)).collect();
     let facts = wish.computed.facts(wish.conjuncts);
     let primary = Usable { places: wish.table.key_places(&wish.table.primary), implied: Vec::new(), share: 1.0 };
-    let secondary = wish.table.indexes.iter().filter(|index| index.ready);
+    let secondary = wish.table.indexes.iter().filter(|it| it.ready && !it.method.is_inverted() && !it.is_stale());
     let secondary = secondary.filter_map(|index| Some((index, wish.computed.usable(wish.table, index, &facts)?)));
     let first = path(wish, &wish.table.primary, &primary, &served);
     if first.is_point {
@@ -218,7 +225,7 @@ fn elements(array: &Expr) -> Serves {
 }
 
 /// The place of a column of the table, or of an expression that an index has.
-fn key_column(wish: &Wish<'_>, expr: &Expr) -> Option<usize> {
+pub(super) fn key_column(wish: &Wish<'_>, expr: &Expr) -> Option<usize> {
     plain_column(wish.columns, expr).or_else(|| wish.computed.place_of(expr))
 }
 
@@ -232,7 +239,7 @@ pub(super) fn plain_column(columns: &[Col], expr: &Expr) -> Option<usize> {
 }
 
 /// Whether the value is known before the scan starts.
-fn is_known(wish: &Wish<'_>, expr: &Expr) -> bool {
+pub(super) fn is_known(wish: &Wish<'_>, expr: &Expr) -> bool {
     !expr.is_volatile() && !super::build::has_subquery(expr) && columns_of(expr).is_disjoint(wish.local)
 }
 
@@ -300,9 +307,9 @@ fn parts(wish: &Wish<'_>, index: &Index, usable: &Usable, served: &[Option<(usiz
     }
     let mut bounds = 0;
     if !wish.equal_only
-        && let Some(place) = places.get(equal)
+        && let Some((key, place)) = index.columns.get(equal).zip(places.get(equal))
     {
-        bounds = bound_spans(served, *place, &mut spans, &mut used);
+        bounds = bound_spans(served, wish.computed.ordered_place(key, *place), &mut spans, &mut used);
     }
     let implied: Vec<usize> = usable.implied.iter().copied().filter(|at| !used.contains(at)).collect();
     let seeks = spans.len() as f64 * elements.unwrap_or(1.0);
@@ -516,7 +523,8 @@ fn first_behind(prefix: &str) -> Option<String> {
 fn provided_order(wish: &Wish<'_>, index: &Index, places: &[usize], free_from: usize) -> (Order, bool) {
     let id = |place: usize, nulls_flipped| wish.computed.order_id(wish.table, wish.columns, place, nulls_flipped);
     // The columns before `free_from` have one value: they fit any order. Several spans are read in the order of the index.
-    let mut keys: Vec<_> = index.columns.iter().zip(places.iter().copied()).skip(free_from).collect();
+    let keys = index.columns.iter().zip(places).map(|(key, place)| (key, wish.computed.ordered_place(key, *place)));
+    let mut keys: Vec<_> = keys.skip(free_from).collect();
     // Entries of equal keys of an index that is not unique are in the order of the primary key.
     if !index.is_always_unique() {
         keys.extend(wish.table.primary.columns.iter().zip(wish.table.key_places(&wish.table.primary)));

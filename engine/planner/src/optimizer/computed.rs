@@ -4,6 +4,7 @@
 //!   a condition on an expression   the expression has a place behind the table's columns, and is served like one
 //!   an order by an expression,     the sort key has a column id of its own that no row holds; a scan provides that order
 //!   or with NULLs at the other end
+//!   a key in a collation           is ordered by its sort key, which has a place like an expression
 //!   a predicate                    must follow from the conditions (`plan::implication`)
 //! ```
 //! A cached plan cannot know that `status = $1` asks for the rows of `WHERE status = 'open'`. It says so instead
@@ -13,11 +14,11 @@ use super::access::Order;
 use super::build::Planner;
 use super::rewrite::conjuncts_of;
 use super::scan::TableSource;
-use crate::catalog::{Index, IndexId, Table};
+use crate::catalog::{Index, IndexColumn, IndexId, Table};
 use crate::plan::implication::{Constants, as_condition, comparable, implies};
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
 use crate::plan::{BoundIndex, Expr, Lock, SortKey};
-use quorate_types::Value;
+use quorate_types::{Collation, Value};
 use std::sync::Arc;
 
 /// The planner's knowledge of such indexes, for a whole statement.
@@ -50,6 +51,8 @@ pub(super) struct Computed {
     width: usize,
     /// The distinct key expressions of all indexes.
     keys: Vec<Expr>,
+    /// For a key in a collation, the place of its value and that of its sort key.
+    collated: Vec<(usize, Collation, usize)>,
     indexes: Vec<ComputedIndex>,
     values: Arc<[Value]>,
     orders: Vec<OrderKey>,
@@ -85,9 +88,13 @@ impl Planner {
     ) -> TableSource {
         let Indexes { bound, values, orders, wants_values: _ } = &self.indexes;
         let (width, values, orders) = (columns.len(), values.clone(), orders.clone());
-        let mut computed = Computed { width, keys: Vec::new(), indexes: Vec::new(), values, orders };
+        let mut computed =
+            Computed { width, keys: Vec::new(), collated: Vec::new(), indexes: Vec::new(), values, orders };
         for index in bound.iter().filter(|index| table.index(index.id).is_some()) {
             computed.add(index, &table, &columns);
+        }
+        for index in table.indexes.iter().filter(|index| index.key_version != 0) {
+            computed.add_sort_keys(index, &table, &columns);
         }
         let profile = self.estimator.profile(&table);
         self.estimator.note_table(&table, &columns, &profile);
@@ -97,7 +104,8 @@ impl Planner {
     /// The order of these keys over the rows of `input`, as a scan would provide it.
     pub(super) fn index_order(&mut self, keys: &[SortKey], input: &Rel) -> Option<Order> {
         let defined: &[(Col, Expr)] = if let Rel::Extend { columns, .. } = input { columns } else { &[] };
-        let has_keys = self.indexes.bound.iter().any(|index| !index.keys.is_empty());
+        let has_keys = self.indexes.bound.iter().any(|index| !index.keys.is_empty())
+            || keys.iter().map(|key| &key.expr).chain(defined.iter().map(|(_, expr)| expr)).any(Expr::is_sort_key);
         let mut order = Order::new();
         for key in keys {
             let nulls_flipped = key.nulls_first != key.descending;
@@ -160,6 +168,26 @@ impl Computed {
         self.indexes.push(ComputedIndex { id: index.id, places, predicate });
     }
 
+    fn add_sort_keys(&mut self, index: &Index, table: &Table, columns: &[Col]) {
+        let own = self.indexes.iter().find(|known| known.id == index.id);
+        let mut places = own.map(|own| own.places.clone()).unwrap_or_default().into_iter();
+        for key in &index.columns {
+            let place = table.place(key.column).or_else(|| places.next());
+            let Some((place, collation)) = place.zip(key.language()) else { continue };
+            let value = columns.get(place).map_or_else(|| self.keys[place - self.width].clone(), Col::expr);
+            let sort_key = comparable(&value.sort_key(collation), Constants::Stored);
+            let known = self.keys.iter().position(|known| *known == sort_key);
+            self.collated.push((place, collation, self.width + known.unwrap_or(self.keys.len())));
+            self.keys.extend(known.is_none().then_some(sort_key));
+        }
+    }
+
+    /// The place of the values in whose order an index has the key at `place`.
+    pub(super) fn ordered_place(&self, key: &IndexColumn, place: usize) -> usize {
+        let is_own = |known: &&(usize, Collation, usize)| known.0 == place && Some(known.1) == key.language();
+        self.collated.iter().find(is_own).map_or(place, |known| known.2)
+    }
+
     /// The place of an expression that is the key of an index.
     pub(super) fn place_of(&self, expr: &Expr) -> Option<usize> {
         if self.keys.is_empty() {
@@ -215,12 +243,15 @@ impl Computed {
     pub(super) fn wants_values(&self, table: &Table, columns: &[Col], conjuncts: &[Expr]) -> bool {
         let open = || conjuncts.iter().filter(|conjunct| has_parameter(conjunct));
         let is_key = |expr: &Expr| {
-            let indexed = |place| table.all_indexes().any(|index| table.key_places(index).contains(&place));
+            let bytewise = || table.all_indexes().filter(|index| index.key_version == 0);
+            let indexed = |place| bytewise().any(|index| table.key_places(index).contains(&place));
             self.place_of(expr).is_some() || super::access::plain_column(columns, expr).is_some_and(indexed)
         };
         let may_become_key = |side: &Expr| {
             let has_constant = |key: &Expr| key.any(&mut |part| part.as_literal().is_some());
-            has_parameter(side) && self.keys.iter().any(|key| has_constant(key) && columns_of(key) == columns_of(side))
+            has_parameter(side)
+                && self.place_of(side).is_none()
+                && self.keys.iter().any(|key| has_constant(key) && columns_of(key) == columns_of(side))
         };
         let may_serve = |conjunct: &Expr| match conjunct {
             Expr::Like { input, case_insensitive: false, negated: false, .. } if is_key(input) => true,

@@ -51,9 +51,12 @@ fn ordered_columns(input: &Rel) -> Option<BTreeSet<ColId>> {
     let Rel::Table { table, columns, lock: None, .. } = rel else { return None };
     let equal = conditions.iter().map(|condition| columns_of(fixed(condition)?.0).pop_first());
     let equal: BTreeSet<ColId> = equal.collect::<Option<_>>()?;
-    let next_key = table.all_indexes().filter(|index| index.ready && index.predicate.is_none()).filter_map(|index| {
-        let id = |at: usize| Some(columns[table.place(index.columns.get(at)?.column)?].id);
-        (0..equal.len()).all(|at| id(at).is_some_and(|id| equal.contains(&id))).then(|| id(equal.len()))?
-    });
+    let next_key = table
+        .all_indexes()
+        .filter(|index| index.ready && index.key_version == 0 && index.predicate.is_none())
+        .filter_map(|index| {
+            let id = |at: usize| Some(columns[table.place(index.columns.get(at)?.column)?].id);
+            (0..equal.len()).all(|at| id(at).is_some_and(|id| equal.contains(&id))).then(|| id(equal.len()))?
+        });
     Some(next_key.collect())
 }

@@ -13,6 +13,7 @@
 //!             decorrelate  subqueries in one pass                     recursion  WITH RECURSIVE
 //!             aggregate    groups (extremes: MIN and MAX)             set        DISTINCT, UNION and their like
 //!             partition    partitioned tables                         prune      which partitions can hold a row
+//!             search       inverted indexes
 //!        ─► constants expressions that read no row are computed once
 //!        ─► Node      columns become slots, unused ones are gone
 //! ```
@@ -48,6 +49,7 @@ mod prune;
 mod recursion;
 mod rewrite;
 mod scan;
+mod search;
 mod set;
 mod skip;
 mod union;

@@ -55,8 +55,14 @@ impl Planner {
             own.into_iter().partition(|conjunct| !columns_of(conjunct).is_disjoint(&local) || conjunct.is_volatile());
         let first = self.rows_read(want).map(|first| first / cost::FILTERED.powi(later.len() as i32));
         let skipped = if later.is_empty() && source.lock.is_none() { want.skipped } else { 0.0 };
-        let mut path =
-            access::choose(&Wish { first, skipped, ..self.wish(&source, &own, &local, &needed, &want.order) });
+        let wish = Wish { first, skipped, ..self.wish(&source, &own, &local, &needed, &want.order) };
+        if let Some(searched) = super::search::choose(&wish) {
+            let limit = want.limit.clone().filter(|_| later.is_empty());
+            let built = self.searching_scan((source, own), searched, &needed, limit, want)?;
+            let built = self.filter_for(built, later, want)?;
+            return self.filter(built, once);
+        }
+        let mut path = access::choose(&wish);
         let below = Want { order: want.order.clone(), expected: first, ..Want::columns(needed) };
         if let Some(built) = self.index_union(&source, &own, &path, &below)? {
             let built = self.filter_for(built, later, want)?;
@@ -162,6 +168,7 @@ impl Planner {
             is_point: path.is_point,
             alias: shown,
             skip: None,
+            search: None,
             cost: path.whole,
             table_rows: profile.statistics.map(|_| profile.rows),
             table,

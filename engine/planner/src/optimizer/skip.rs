@@ -39,18 +39,20 @@ impl Planner {
         let keys = ids(keys)?;
         let equal: BTreeSet<ColId> = conditions.iter().filter_map(fixed).flat_map(|(it, _)| columns_of(it)).collect();
         let profile = self.estimator.profile(table);
-        table.all_indexes().filter(|index| index.ready && !index.is_computed()).find_map(|index| {
-            let places = index.columns.iter().zip(table.key_places(index));
-            let all: Order = places.map(|(key, place)| (columns[place].id, key.descending)).collect();
-            let before = all.iter().take_while(|(id, _)| equal.contains(id) && !keys.contains(id)).count();
-            let order = all.get(before..before + keys.len())?;
-            let is_unique = index.unique && before + keys.len() == all.len();
-            let groups = profile.prefix_values(index, before + keys.len());
-            let pays = groups.is_none_or(|groups| groups * (JUMP + each) < profile.rows);
-            let expected = Some(groups.unwrap_or(profile.rows.sqrt()) * (each + 2.0));
-            let begins_so = order.iter().all(|(id, _)| keys.contains(id));
-            (begins_so && pays && !is_unique).then(|| Want { order: order.to_vec(), expected, ..Want::default() })
-        })
+        table.all_indexes().filter(|index| index.ready && index.key_version == 0 && !index.is_computed()).find_map(
+            |index| {
+                let places = index.columns.iter().zip(table.key_places(index));
+                let all: Order = places.map(|(key, place)| (columns[place].id, key.descending)).collect();
+                let before = all.iter().take_while(|(id, _)| equal.contains(id) && !keys.contains(id)).count();
+                let order = all.get(before..before + keys.len())?;
+                let is_unique = index.unique && before + keys.len() == all.len();
+                let groups = profile.prefix_values(index, before + keys.len());
+                let pays = groups.is_none_or(|groups| groups * (JUMP + each) < profile.rows);
+                let expected = Some(groups.unwrap_or(profile.rows.sqrt()) * (each + 2.0));
+                let begins_so = order.iter().all(|(id, _)| keys.contains(id));
+                (begins_so && pays && !is_unique).then(|| Want { order: order.to_vec(), expected, ..Want::default() })
+            },
+        )
     }
 
     /// Lets the scan of `built` stop after `rows` rows with the same `keys`; one if none are given.

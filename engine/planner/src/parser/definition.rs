@@ -79,6 +79,12 @@ pub enum Definition {
     Access(Access),
     /// Enums, domains and composite types.
     Type(super::TypeStatement),
+    Extension(super::ExtensionStatement),
+    /// REINDEX of an index, or of all of a table.
+    Reindex {
+        name: ObjectName,
+        of_table: bool,
+    },
     /// COMMENT ON.
     Comment {
         object: Commented,
@@ -123,6 +129,7 @@ pub enum Commented {
     Schema(ast::Ident),
     /// A database.
     Database(ast::Ident),
+    Extension(ast::Ident),
     /// A role.
     Role(ast::Ident),
     /// A type; true after the word DOMAIN.
@@ -536,6 +543,7 @@ pub(super) fn comment(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         }
         "schema" => Commented::Schema(ident(cursor)?),
         "database" => Commented::Database(ident(cursor)?),
+        "extension" => Commented::Extension(ident(cursor)?),
         "role" => Commented::Role(ident(cursor)?),
         "type" | "domain" => Commented::Type(cursor.object_name()?, kind == "domain"),
         _ => {

@@ -195,6 +195,8 @@ fn read(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         "create" | "alter" | "drop" if super::user_type::is_about_types(cursor) => super::user_type::statement(cursor),
         "create" | "alter" | "drop" if cursor.is_word(1, "policy") => super::policy::statement(cursor),
         "create" if super::partition::is_create(cursor) => super::partition::create(cursor),
+        "create" | "alter" | "drop" if cursor.is_word(1, "extension") => super::extension::statement(cursor),
+        "reindex" => after(cursor, super::extension::reindex),
         "alter" if is_split(cursor) => split(cursor),
         "create" if access::is_about_roles(cursor) => access::create_role(cursor),
         "alter" if access::is_about_roles(cursor) => access::alter_role(cursor),
@@ -253,7 +255,7 @@ fn unsupported(word: &str) -> Option<Error> {
         "listen" | "notify" => "Notifications are not supported.",
         "security" => "There are no security labels.",
         "do" | "call" => "Procedures are not supported; run the statements from the client.",
-        "cluster" | "reindex" | "checkpoint" | "load" | "import" => "Storage takes care of itself.",
+        "cluster" | "checkpoint" | "load" | "import" => "Storage takes care of itself.",
         _ => return None,
     };
     let name = word.to_uppercase();

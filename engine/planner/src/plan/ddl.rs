@@ -28,7 +28,9 @@ pub enum Ddl {
         name: String,
         /// Its owner, if that is another role than the one that makes it.
         owner: Option<RoleSpec>,
+        locale: crate::catalog::Locale,
     },
+    CreateExtension(crate::catalog::Extension),
     /// DROP DATABASE with everything in it.
     DropDatabase {
         database: Arc<Database>,
@@ -36,9 +38,14 @@ pub enum Ddl {
         force: bool,
     },
     /// The ON COMMIT actions of the tables in a temporary schema.
-    OnCommit { schema: SchemaId },
+    OnCommit {
+        schema: SchemaId,
+    },
     /// Drops the objects of a temporary schema, and with `whole` the schema too.
-    DiscardTemporary { schema: SchemaId, whole: bool },
+    DiscardTemporary {
+        schema: SchemaId,
+        whole: bool,
+    },
     /// CREATE SCHEMA in the current database.
     CreateSchema {
         /// In which database.
@@ -56,9 +63,15 @@ pub enum Ddl {
     /// CREATE TABLE.
     CreateTable(Box<CreateTable>),
     /// ALTER TABLE: all actions, in order.
-    AlterTable { table: Arc<Table>, actions: Vec<AlterAction> },
+    AlterTable {
+        table: Arc<Table>,
+        actions: Vec<AlterAction>,
+    },
     /// CREATE SCHEMA with statements inside, which are planned one by one as they run.
-    SchemaWith { schema: Box<Ddl>, elements: Vec<String> },
+    SchemaWith {
+        schema: Box<Ddl>,
+        elements: Vec<String>,
+    },
     /// REFRESH MATERIALIZED VIEW.
     Refresh {
         table: Arc<Table>,
@@ -84,9 +97,15 @@ pub enum Ddl {
         checks: Vec<(String, String)>,
     },
     /// RENAME TO of any other object with a descriptor.
-    Rename { id: u32, name: String },
+    Rename {
+        id: u32,
+        name: String,
+    },
     /// SET SCHEMA of any object with a descriptor; indexes and the sequences of columns go along.
-    SetSchema { id: u32, schema: SchemaId },
+    SetSchema {
+        id: u32,
+        schema: SchemaId,
+    },
     /// A change of a partitioned table that concerns its partitions too.
     Partition(Box<super::partition::PartitionDdl>),
     /// CREATE POLICY, or with an id ALTER POLICY.
@@ -149,9 +168,16 @@ pub enum Ddl {
         owner: RoleSpec,
     },
     /// UNDO TRANSACTION; without an ID, of the session's last commit. It changes rows only, of tables that no plan can name.
-    Undo { id: Option<Expr>, skip_changed: bool },
+    Undo {
+        id: Option<Expr>,
+        skip_changed: bool,
+    },
     /// UNDROP TABLE from one of these schemas.
-    Undrop { schemas: Vec<SchemaId>, name: String, new_name: String },
+    Undrop {
+        schemas: Vec<SchemaId>,
+        name: String,
+        new_name: String,
+    },
 }
 
 /// CREATE TABLE.
@@ -344,6 +370,8 @@ pub enum AlterAction {
     Keys(KeyChange),
     /// ADD UNIQUE.
     AddUnique(NewIndex),
+    /// REINDEX: builds an index anew, in the place of the one with its id.
+    Reindex(NewIndex),
     /// ADD CHECK; rows that exist are checked unless `not_valid`.
     AddCheck {
         check: NewCheck,

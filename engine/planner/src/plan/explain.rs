@@ -316,7 +316,10 @@ impl Text {
         let condition = show_index_condition(scan, &nothing, outer);
         let is_primary = scan.index == scan.table.primary.id;
         let direction = if scan.reverse { " Backward" } else { "" };
-        let name = if is_primary && condition.is_empty() && !scan.ordered {
+        let used = scan.search.as_ref().map_or_else(|| index_name(scan).to_owned(), |search| search.index_names(scan));
+        let name = if scan.search.is_some() {
+            format!("Inverted Index Scan{direction} using {used} on {}", table_name(scan))
+        } else if is_primary && condition.is_empty() && !scan.ordered {
             format!("Seq Scan on {}", table_name(scan))
         } else {
             let only = if is_primary || scan.fetch { "" } else { "Only " };
@@ -324,14 +327,16 @@ impl Text {
         };
         self.operator(depth, name.as_str(), node);
         let (kind, index) = match name.split_once(" using ") {
-            Some((kind, _)) => (kind, Some(("Index Name", index_name(scan).to_owned()))),
+            Some((kind, _)) => (kind, Some(("Index Name", used))),
             None => ("Seq Scan", None),
         };
         let alias = scan.alias.clone().unwrap_or_else(|| scan.table.name.clone());
         let relation = [("Relation Name", scan.table.name.clone()), ("Alias", alias)];
         self.parts([("Node Type", kind.to_owned())].into_iter().chain(index).chain(relation));
-        if !condition.is_empty() {
-            self.fact("Index Cond", condition);
+        let searched = scan.search.iter().map(|search| search.shown(scan, outer));
+        let conditions: Vec<String> = searched.chain((!condition.is_empty()).then_some(condition)).collect();
+        if !conditions.is_empty() {
+            self.fact("Index Cond", conjunction(conditions));
         }
         self.scan_facts(scan, outer);
         if let Some((fragment, _)) = Fragment::of(scan, grouping).or_else(|| Fragment::of(scan, None)) {

@@ -435,7 +435,7 @@ impl Expr {
             Expr::Column { .. } | Expr::Outer { .. } | Expr::Literal { .. } | Expr::Parameter { .. } => body(&value),
             Expr::Cast { ref input, .. } if matches!(**input, Expr::Column { .. }) => body(&value),
             value => {
-                let body = body(&Expr::Shared { ty: value.ty().clone() })?;
+                let body = body(&Expr::Shared { ty: value.collated_ty() })?;
                 Ok(Expr::Share { value: Box::new(value), body: Box::new(body) })
             }
         }

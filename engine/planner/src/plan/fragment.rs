@@ -200,6 +200,7 @@ impl Scan {
         let is_primary = self.index == self.table.primary.id;
         let of_keys = is_primary && self.spans.iter().all(|span| span.equal.len() == self.table.primary.columns.len());
         self.skip.is_none()
+            && self.search.is_none()
             && !self.is_point
             && !of_keys
             && !self.reverse

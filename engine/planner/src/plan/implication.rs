@@ -70,7 +70,7 @@ fn constant(value: Value, ty: &Type) -> Expr {
 
 /// Whether a cast leaves every value equal to itself, in the same bytes of a key.
 pub fn keeps_values(from: &Type, to: &Type) -> bool {
-    match (from, to) {
+    match (from, to.uncollated()) {
         (Type::Array(from), Type::Array(to)) => keeps_values(from, to),
         (Type::Text | Type::Varchar(_), Type::Text | Type::Varchar(None)) => true,
         (Type::Int2, Type::Int4) | (Type::Int2 | Type::Int4, Type::Int8) => true,

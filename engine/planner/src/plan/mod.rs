@@ -19,6 +19,7 @@
 pub mod actual;
 pub mod bound;
 pub mod choices;
+pub mod collation;
 pub mod ddl;
 pub mod dml;
 mod domain;
@@ -34,6 +35,7 @@ pub mod needs;
 pub mod node;
 pub mod partition;
 pub mod rules;
+pub mod search;
 pub mod security;
 mod set_function;
 mod show;

@@ -320,6 +320,8 @@ pub struct Scan {
     pub alias: Option<String>,
     /// Rows may be left out behind the first of each group. The operators above do not rely on that.
     pub skip: Option<Skip>,
+    /// Only the rows that inverted indexes find are read, through the primary index.
+    pub search: Option<super::search::Search>,
     /// The estimated nanoseconds for all its rows; in a lookup join, for one key.
     pub cost: f64,
     /// The rows of the whole table, if it has statistics.
@@ -339,7 +341,7 @@ impl Scan {
     /// Whether it reads all of its index.
     pub fn is_whole(&self) -> bool {
         let is_unbounded = |span: &IndexSpan| span.lower.value().or(span.upper.value()).is_none();
-        self.spans.iter().any(|span| span.equal.is_empty() && is_unbounded(span))
+        self.search.is_none() && self.spans.iter().any(|span| span.equal.is_empty() && is_unbounded(span))
     }
 }
 

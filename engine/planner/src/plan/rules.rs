@@ -152,13 +152,16 @@ impl ForeignKeyLink {
 /// Whether equal values of the types are equal bytes in keys.
 fn have_equal_keys(own: &Type, other: &Type) -> bool {
     let (own, other) = (own.base(), other.base());
-    (own.is_integer() && other.is_integer()) || (own.is_string() && other.is_string()) || own.same_base(other)
+    (own.is_integer() && other.is_integer())
+        || (own.is_string() && other.is_string() && own.is_citext() == other.is_citext())
+        || own.same_base(other)
 }
 
 /// Whether a column of one type may refer to one of another: its values are equal there in keys, or after a cast that loses
 /// nothing.
 pub fn may_refer(own: &Type, other: &Type) -> bool {
     have_equal_keys(own, other)
+        || own.is_citext() && other.is_string()
         || matches!(
             (own.base(), other.base()),
             (Type::Int2 | Type::Int4 | Type::Int8, Type::Numeric(_))

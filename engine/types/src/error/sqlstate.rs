@@ -202,6 +202,7 @@ codes! {
     "42P18" INDETERMINATE_DATATYPE "indeterminate_datatype";
     "42P19" INVALID_RECURSION "invalid_recursion";
     "42P20" WINDOWING_ERROR "windowing_error";
+    "42P21" COLLATION_MISMATCH "collation_mismatch";
     "42P22" INDETERMINATE_COLLATION "indeterminate_collation";
     "44000" WITH_CHECK_OPTION_VIOLATION "with_check_option_violation";
     "53000" INSUFFICIENT_RESOURCES "insufficient_resources";

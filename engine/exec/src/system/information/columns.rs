@@ -6,8 +6,9 @@ use super::super::{Rows, schema_name, text, user_views, yes_no};
 use super::catalog;
 use super::privileges::relations;
 use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::extension::is_citext;
 use quorate_planner::catalog::{Column, Identity, Table, system};
-use quorate_types::{Type, Value};
+use quorate_types::{Collation, Type, Value};
 
 /// Fills the view if it is one of these; whether it was.
 pub fn fill(rows: &mut Rows<'_>) -> bool {
@@ -99,23 +100,24 @@ fn digits(ty: &Type) -> Value {
 /// Database, schema and name of a collation that is not the default one.
 fn collation(rows: &Rows<'_>, ty: &Type) -> [Value; 3] {
     let own = system::form(ty).collation;
-    let found = system::collations().find(|(oid, name)| *oid == own && *name != "default");
-    found.map_or([Value::Null, Value::Null, Value::Null], |(_, name)| {
-        [catalog(rows), text(system::PG_CATALOG), text(name)]
-    })
+    let found = Collation::from_oid(own).filter(|collation| *collation != Collation::DEFAULT);
+    found.map(|collation| [catalog(rows), text(system::PG_CATALOG), text(collation.name())]).unwrap_or_default()
 }
 
 fn data_type(ty: &Type) -> Value {
     match ty {
         Type::Array(_) => text("ARRAY"),
-        ty if Type::from_oid(ty.oid(), -1).is_none() => text("USER-DEFINED"),
+        ty if Type::from_oid(ty.oid(), -1).is_none() || is_citext(ty) => text("USER-DEFINED"),
         ty => text(ty.sql_name()),
     }
 }
 
 /// Database, schema and name of a type.
 fn qualified(rows: &Rows<'_>, ty: &Type) -> [Value; 3] {
-    [catalog(rows), text(schema_name(rows.env, rows.env.facts.catalog.schema_of_type(ty))), text(ty.internal_name())]
+    let facts = &rows.env.facts;
+    let extension = facts.catalog.extension(facts.database_id, "citext").filter(|_| is_citext(ty));
+    let schema = extension.map_or_else(|| facts.catalog.schema_of_type(ty), |extension| extension.schema);
+    [catalog(rows), text(schema_name(rows.env, schema)), text(ty.internal_name())]
 }
 
 /// `information_schema.domains` and `user_defined_types`, which lists the composite types.
@@ -161,11 +163,11 @@ pub fn user_types(rows: &mut Rows<'_>) {
 fn column_row(rows: &mut Rows<'_>, own: &Named<'_>, column: Option<(&Table, &Column)>, is_updatable: bool) {
     let domain = rows.env.facts.catalog.user_type(own.ty.oid()).filter(|it| it.domain_base().is_some());
     let [domain_catalog, domain_schema, domain_name] = domain.map(|it| qualified(rows, &it.ty)).unwrap_or_default();
-    let own = &Named { ty: domain.and_then(|it| it.domain_base()).unwrap_or(own.ty), ..*own };
+    let [collation_catalog, collation_schema, collation_name] = collation(rows, own.ty);
+    let own = &Named { ty: domain.and_then(|it| it.domain_base()).unwrap_or(own.ty).uncollated(), ..*own };
     let [udt_catalog, udt_schema, udt_name] = qualified(rows, own.ty);
     let [length, octets] = lengths(own.ty);
     let [precision, radix, scale] = numeric_facts(own.ty);
-    let [collation_catalog, collation_schema, collation_name] = collation(rows, own.ty);
     let identity = column.and_then(|(_, column)| column.identity);
     let generation = identity.map_or(Value::Null, |identity| {
         text(match identity {

@@ -17,6 +17,8 @@ mod print;
 mod query;
 mod tree;
 
+pub(super) use tree::strip;
+
 use super::scope::{Level, Scope};
 use super::{BindContext, Binder, constraint};
 use crate::catalog::{CatalogView, ColumnId, SearchPath, Table};

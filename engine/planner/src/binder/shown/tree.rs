@@ -143,6 +143,12 @@ impl Binder<'_> {
             }
             E::CompoundFieldAccess { root, access_chain } => self.shown_subscripts(root, access_chain, expr),
             E::Function(function) => self.shown_call(function, expr),
+            E::Collate { expr: input, collation } => {
+                let (input, name) = (self.shown(input)?, quote_ident(self.collation(collation)?.name()));
+                let ty = if input.1 == Type::Unknown { Type::Text } else { input.1.clone() };
+                let left = Some(Box::new(self.as_type(input, &ty)));
+                Ok((Tree::Operator { left, symbol: "COLLATE".to_owned(), right: Box::new(Tree::Word(name)) }, ty))
+            }
             other => self.shown_spelled(other),
         }
     }
@@ -266,6 +272,14 @@ impl Binder<'_> {
         let bound = self.expr(whole)?;
         let (left, right) = (self.shown(left)?, self.shown(right)?);
         let (left_type, right_type) = operand_types(&symbol, &left.1, &right.1, &bound);
+        let extension = match &bound {
+            Expr::Call { function, args: _, ty: _ } => function.name().split_once('.').map(|(extension, _)| extension),
+            _ => left_type.is_citext().then_some("citext"),
+        };
+        let symbol = match extension.map(|extension| self.context.catalog.qualifier(self.context.path, extension)) {
+            Some(schema) if !schema.is_empty() => format!("OPERATOR({schema}{symbol})"),
+            _ => symbol,
+        };
         let (left, right) = (self.as_type(left, &left_type), self.as_type(right, &right_type));
         Ok((Tree::Operator { left: Some(Box::new(left)), symbol, right: Box::new(right) }, bound.ty().clone()))
     }
@@ -423,11 +437,17 @@ impl Binder<'_> {
             let args = args.into_iter().map(|shown| self.as_type(shown, &common)).collect();
             return Ok((Tree::Call { name: name.to_uppercase(), args }, ty));
         }
-        let choice = functions::scalar(&name).and_then(|found| functions::choose(found, &types));
+        if types.first().is_some_and(Type::is_citext) && super::super::extension::has_citext_form(&name) {
+            return Err(without_form());
+        }
+        let declared = self.extension_function(None, &name).unwrap_or(&name);
+        let schema =
+            declared.split_once('.').map(|(extension, _)| self.context.catalog.qualifier(self.context.path, extension));
+        let choice = functions::scalar(declared).and_then(|found| functions::choose(found, &types));
         let choice = choice.filter(|choice| choice.args.len() >= args.len()).ok_or_else(without_form)?;
         let cast = |(shown, to): (Typed, &Option<Type>)| self.as_type(shown, to.as_ref().unwrap_or(&Type::Unknown));
         let args = args.into_iter().zip(&choice.args).map(cast).collect();
-        Ok((Tree::Call { name: quote_ident(&name), args }, ty))
+        Ok((Tree::Call { name: schema.unwrap_or_default() + &quote_ident(&name), args }, ty))
     }
 
     /// Functions that the standard spells with words between their arguments.
@@ -481,7 +501,7 @@ impl Binder<'_> {
     }
 }
 
-pub(super) fn strip(expr: &ast::Expr) -> &ast::Expr {
+pub fn strip(expr: &ast::Expr) -> &ast::Expr {
     match expr {
         ast::Expr::Nested(inner) => strip(inner),
         other => other,
@@ -538,7 +558,11 @@ fn operand_types(symbol: &str, left: &Type, right: &Type, bound: &Expr) -> (Type
         Expr::Compare { left, right, .. } | Expr::Binary { left, right, .. } | Expr::Distinct { left, right, .. } => {
             (text(left.ty()), text(right.ty()))
         }
+        Expr::Like { .. } | Expr::Regex { .. } if left.is_citext() => (own_left, own_right),
         Expr::Like { .. } | Expr::Regex { .. } => (Type::Text, Type::Text),
+        Expr::Call { function: _, args, ty: _ } if let [left, right, ..] = args.as_slice() => {
+            (text(left.ty()), text(right.ty()))
+        }
         _ => match operator::comparison_type(&own_left, &own_right) {
             Some(ty) => (text(&ty), text(&ty)),
             None => (own_left, own_right),

@@ -55,7 +55,11 @@ impl Planner {
         let lookup = cost(true).map(|cost| (Method::Lookup, cost));
         let may_rerun = source.profile.statistics.is_some() && source.lock.is_none();
         let ranges = may_rerun.then(|| cost(false)).flatten().map(|cost| (Method::Ranges, cost + cost::RERUN));
-        lookup.into_iter().chain(ranges).min_by(|one, other| one.1.total_cmp(&other.1))
+        let (local, order) = (source.ids(), Order::new());
+        let searched = crate::optimizer::search::choose(&self.wish(source, &all, &local, &graph.needed, &order))
+            .filter(|searched| source.lock.is_none() && searched.serves_from(leaf.own.len()))
+            .map(|searched| (Method::Ranges, searched.path.whole + cost::RERUN));
+        lookup.into_iter().chain(ranges).chain(searched).min_by(|one, other| one.1.total_cmp(&other.1))
     }
 
     /// The path to the rows of a table for one row of the other side.

@@ -200,7 +200,11 @@ static FORMS: LazyLock<BTreeMap<u32, Form>> = LazyLock::new(|| {
 /// The form of a type's values.
 pub fn form(ty: &Type) -> Form {
     let unknown = Form { length: -1, by_value: false, alignment: 'i', storage: 'x', collation: 0 };
+    if let Some(collation) = ty.collation() {
+        return Form { collation: collation.oid(), ..form(&Type::from(quorate_types::stable::Type::from(ty))) };
+    }
     match ty.base() {
+        ty if ty.is_citext() => form(&Type::Text),
         ty if let Some(form) = FORMS.get(&ty.oid()) => *form,
         ty if ty.labels().is_some() => Form { length: 4, by_value: true, storage: 'p', ..unknown },
         Type::Array(element) => Form { collation: form(element).collation, ..unknown },
@@ -229,6 +233,7 @@ fn operand(ty: &Type) -> u32 {
         ty if ty.labels().is_some() => ANY_ENUM,
         ty if *ty == CIDR.ty() => INET.ty().oid(),
         Type::Varchar(_) => Type::Text.oid(),
+        ty if ty.is_citext() => Type::Text.oid(),
         ty if ty.is_oid() => Type::Oid.oid(),
         ty => ty.oid(),
     }

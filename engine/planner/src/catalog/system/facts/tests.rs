@@ -135,7 +135,7 @@ fn choose(all: &mut BTreeMap<&str, Source>) {
     keep("pg_proc", &|it, row| of_user_types.contains(&it.get(row, "proname")));
     keep("pg_operator", &is_operator);
     keep("pg_cast", &is_cast);
-    keep("pg_am", &|it, row| matches!(it.get(row, "amname"), "heap" | "btree" | "hash" | "brin"));
+    keep("pg_am", &|it, row| matches!(it.get(row, "amname"), "heap" | "btree" | "hash" | "brin" | "gin" | "gist"));
     keep("pg_collation", &|it, row| matches!(it.get(row, "collname"), "default" | "C" | "POSIX" | "ucs_basic"));
     keep("pg_opclass", &|it, row| it.oid(row, "opcmethod") == 403 && indexed(it.oid(row, "opcintype")));
     let families = all["pg_opclass"].named(|name, _| name == "opcfamily");

@@ -1,0 +1,205 @@
+//! Extensions, collations, the operator classes of inverted indexes and the configurations of text search in `pg_catalog`.
+
+use super::types::{self, Derived, Owner};
+use super::{OWNER, Rows, letter, oid, rights, text};
+use quorate_function::extension::{self, AVAILABLE};
+use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::{OperatorClass, SchemaId, system};
+use quorate_types::collation::{HAS_LOCALES, KEY_VERSION};
+use quorate_types::named::base::citext::CITEXT;
+use quorate_types::search::Configuration;
+use quorate_types::{Collation, Type, Value};
+
+/// OIDs of catalogs.
+const EXTENSION: u32 = 3_079;
+const NAMESPACE: u32 = system::NAMESPACE_CLASS;
+const OPERATOR_CLASS: u32 = 2_616;
+const OPERATOR_FAMILY: u32 = 2_753;
+const TYPE: u32 = 1_247;
+
+const DEFAULT_PARSER: u32 = 3_722;
+const SIMPLE_TEMPLATE: u32 = 3_727;
+const SNOWBALL_TEMPLATE: u32 = 13_700;
+
+struct Installed {
+    id: u32,
+    name: &'static str,
+    schema: SchemaId,
+}
+
+fn installed(rows: &Rows<'_>) -> Vec<Installed> {
+    let facts = &rows.env.facts;
+    let own = facts.catalog.extensions(facts.database_id);
+    let own =
+        own.filter_map(|it| Some(Installed { id: it.id, name: extension::named(&it.name)?.name, schema: it.schema }));
+    let always = Installed { id: system::EXTENSION, name: "plpgsql", schema: system::PG_CATALOG_ID };
+    std::iter::once(always).chain(own).collect()
+}
+
+/// Adds the rows that these objects have in the table.
+pub fn fill(rows: &mut Rows<'_>) {
+    match rows.name() {
+        "pg_extension" => extensions(rows),
+        "pg_available_extensions" => available(rows),
+        "pg_description" => comments(rows),
+        "pg_depend" => members(rows),
+        "pg_type" => citext(rows),
+        "pg_opclass" | "pg_opfamily" => operator_classes(rows),
+        "pg_collation" => collations(rows),
+        "pg_ts_config" | "pg_ts_dict" => Configuration::all().for_each(|config| configuration(rows, config)),
+        "pg_ts_parser" => {
+            let schema = oid(system::PG_CATALOG_ID.0);
+            rows.push([("oid", oid(DEFAULT_PARSER)), ("prsname", text("default")), ("prsnamespace", schema)]);
+        }
+        "pg_ts_template" => {
+            for (id, name) in [(SIMPLE_TEMPLATE, "simple"), (SNOWBALL_TEMPLATE, "snowball")] {
+                rows.push([
+                    ("oid", oid(id)),
+                    ("tmplname", text(name)),
+                    ("tmplnamespace", oid(system::PG_CATALOG_ID.0)),
+                ]);
+            }
+        }
+        _ => {}
+    }
+}
+
+fn extensions(rows: &mut Rows<'_>) {
+    let owner = rights::owner(rows, ObjectClass::Database, rows.env.facts.database_id.0).0;
+    for Installed { id, name, schema } in installed(rows) {
+        rows.push([
+            ("oid", oid(id)),
+            ("extname", text(name)),
+            ("extowner", oid(if id == system::EXTENSION { OWNER } else { owner })),
+            ("extnamespace", oid(schema.0)),
+            ("extrelocatable", Value::Bool(false)),
+            ("extversion", extension::named(name).map(|known| known.version).into()),
+        ]);
+    }
+}
+
+fn available(rows: &mut Rows<'_>) {
+    let installed = installed(rows);
+    for known in &AVAILABLE {
+        rows.push([
+            ("name", text(known.name)),
+            ("default_version", text(known.version)),
+            ("installed_version", installed.iter().any(|it| it.name == known.name).then_some(known.version).into()),
+            ("comment", text(known.comment)),
+        ]);
+    }
+}
+
+fn comments(rows: &mut Rows<'_>) {
+    for Installed { id, name, .. } in installed(rows) {
+        let own = rows.env.facts.catalog.comment(id, 0).or(extension::named(name).map(|known| known.comment));
+        let description = Value::from(own);
+        rows.push([
+            ("objoid", oid(id)),
+            ("classoid", oid(EXTENSION)),
+            ("objsubid", Value::Int4(0)),
+            ("description", description),
+        ]);
+    }
+}
+
+/// pg_dump leaves out the members of an extension.
+fn members(rows: &mut Rows<'_>) {
+    for Installed { id, name, schema } in installed(rows) {
+        let classes = OperatorClass::all().iter().filter(|class| class.extension == Some(name));
+        let classes = classes.flat_map(|class| [(OPERATOR_CLASS, class.oid), (OPERATOR_FAMILY, class.oid)]);
+        let types = [CITEXT.ty().oid(), CITEXT.ty().array_oid()].into_iter().filter(|_| name == "citext");
+        for (class, member) in classes.chain(types.map(|ty| (TYPE, ty))) {
+            super::depend::depends(rows, (class, member, 0), (EXTENSION, id, 0), 'e');
+        }
+        if schema != system::PG_CATALOG_ID {
+            super::depend::depends(rows, (EXTENSION, id, 0), (NAMESPACE, schema.0, 0), 'n');
+        }
+    }
+}
+
+fn citext(rows: &mut Rows<'_>) {
+    let facts = &rows.env.facts;
+    let Some(schema) = facts.catalog.extension(facts.database_id, "citext").map(|known| known.schema) else { return };
+    let (id, array, form) = (CITEXT.ty().oid(), CITEXT.ty().array_oid(), system::form(&Type::Text));
+    let owner = Owner { id, class: ObjectClass::Type, name: "citext", schema };
+    let base = || Derived { kind: 'b', form, ..Derived::default() };
+    types::push(rows, &owner, Derived { id, name: "citext".into(), category: 'S', array, ..base() });
+    let name = "_citext".into();
+    types::push(rows, &owner, Derived { id: array, name, category: 'A', element: id, functions: "array", ..base() });
+}
+
+/// Each class has a family of its own, with the same OID.
+fn operator_classes(rows: &mut Rows<'_>) {
+    let installed = installed(rows);
+    for class in OperatorClass::all() {
+        let Some(home) = installed.iter().find(|it| it.name == class.extension.unwrap_or("plpgsql")) else { continue };
+        let (id, method, name, schema) =
+            (oid(class.oid), oid(class.method.oid()), text(&class.name), oid(home.schema.0));
+        if rows.name() == "pg_opfamily" {
+            rows.push([
+                ("oid", id),
+                ("opfmethod", method),
+                ("opfname", name),
+                ("opfnamespace", schema),
+                ("opfowner", oid(OWNER)),
+            ]);
+            continue;
+        }
+        rows.push([
+            ("oid", id.clone()),
+            ("opcmethod", method),
+            ("opcname", name),
+            ("opcnamespace", schema),
+            ("opcowner", oid(OWNER)),
+            ("opcfamily", id),
+            ("opcintype", oid(class.input)),
+            ("opcdefault", Value::Bool(class.is_default)),
+            ("opckeytype", oid(0)),
+        ]);
+    }
+}
+
+/// The collations beyond the facts.
+fn collations(rows: &mut Rows<'_>) {
+    let is_listed = |it: &Collation| system::collations().any(|(known, _)| known == it.oid());
+    for collation in Collation::all().filter(|it| if it.is_linguistic() { HAS_LOCALES } else { !is_listed(it) }) {
+        let (name, is_icu) = (collation.name(), collation.name().ends_with("-x-icu"));
+        let of_libc = Value::from((!is_icu).then_some(name));
+        rows.push([
+            ("oid", oid(collation.oid())),
+            ("collname", text(name)),
+            ("collnamespace", oid(system::PG_CATALOG_ID.0)),
+            ("collowner", oid(OWNER)),
+            ("collprovider", letter(if is_icu { 'i' } else { 'c' })),
+            ("collisdeterministic", Value::Bool(true)),
+            ("collencoding", Value::Int4(if is_icu { -1 } else { 6 })),
+            ("collcollate", of_libc.clone()),
+            ("collctype", of_libc),
+            ("colliculocale", collation.locale().filter(|_| is_icu).into()),
+            ("collversion", collation.is_linguistic().then(|| KEY_VERSION.to_string()).into()),
+        ]);
+    }
+}
+
+fn configuration(rows: &mut Rows<'_>, config: Configuration) {
+    let schema = oid(system::PG_CATALOG_ID.0);
+    if rows.name() == "pg_ts_config" {
+        return rows.push([
+            ("oid", oid(config.oid())),
+            ("cfgname", text(config.name())),
+            ("cfgnamespace", schema),
+            ("cfgowner", oid(OWNER)),
+            ("cfgparser", oid(DEFAULT_PARSER)),
+        ]);
+    }
+    let is_simple = config == Configuration::SIMPLE;
+    rows.push([
+        ("oid", oid(config.dictionary_oid())),
+        ("dictname", text(config.dictionary_name())),
+        ("dictnamespace", schema),
+        ("dictowner", oid(OWNER)),
+        ("dicttemplate", oid(if is_simple { SIMPLE_TEMPLATE } else { SNOWBALL_TEMPLATE })),
+        ("dictinitoption", (!is_simple).then(|| format!("language = '{}'", config.name())).into()),
+    ]);
+}

@@ -1,0 +1,145 @@
+//! The extensions that are installed in a database.
+//!
+//! Their functions, types and operator classes are built in, and have no descriptors. So definitions state no edges to an
+//! extension; its users are looked for when it is dropped.
+
+use super::acl::ObjectClass;
+use super::codec::tagged;
+use super::{
+    CatalogView, ColumnId, DatabaseId, Dependency, Described, Name, NameKind, Object, SchemaId, SearchPath, Stored,
+    Table, Tie, UserType, quote_ident,
+};
+use crate::parser::Outline;
+use quorate_types::Type;
+use std::sync::Arc;
+
+/// An installed extension. It belongs to the owner of its database.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Extension {
+    /// 0 until the executor gives it one.
+    pub id: u32,
+    pub database: DatabaseId,
+    /// The schema of its functions, types and operator classes.
+    pub schema: SchemaId,
+    pub name: String,
+}
+
+tagged! { struct Extension { 1 id, 2 database, 3 schema, 4 name } }
+
+impl Described for Extension {
+    fn id(&self) -> u32 {
+        self.id
+    }
+
+    fn noun(&self) -> &'static str {
+        "extension"
+    }
+
+    fn class(&self) -> Option<ObjectClass> {
+        None
+    }
+
+    fn name(&self) -> Name {
+        Name::new(NameKind::Extension, self.database.0, &self.name)
+    }
+
+    fn set_name(&mut self, name: Name) {
+        (self.database, self.name) = (DatabaseId(name.parent), name.text);
+    }
+
+    fn uses(&self, _catalog: &CatalogView) -> Vec<Dependency> {
+        let own = Object::whole(self.id);
+        vec![own.uses(Object::whole(self.database.0), Tie::Auto), own.uses(Object::whole(self.schema.0), Tie::Normal)]
+    }
+}
+
+impl Extension {
+    /// The edges from the objects that cannot be without it.
+    pub(super) fn users(&self, catalog: &CatalogView) -> Vec<Dependency> {
+        let mut users = Vec::new();
+        catalog.tables_of(self.database).for_each(|table| self.users_in_table(table, &mut users));
+        catalog.user_types(self.database).for_each(|known| self.users_in_type(known, &mut users));
+        users.into_iter().map(|user| user.uses(Object::whole(self.id), Tie::Normal)).collect()
+    }
+
+    fn users_in_table(&self, table: &Table, users: &mut Vec<Object>) {
+        let id = table.id.0;
+        users.extend(table.view.iter().filter(|view| self.is_named_in(&view.query)).map(|_| Object::whole(id)));
+        for column in table.columns.iter().filter(|_| table.view.is_none()) {
+            let has_default = column.default.as_ref().is_some_and(|text| self.is_named_in(text));
+            if self.has_type(&column.ty) || has_default && column.generated {
+                users.push(Object::column(id, column.id));
+            } else if has_default {
+                users.push(Object::default_of(id, column.id));
+            }
+        }
+        users.extend(table.checks.iter().filter(|it| self.is_named_in(&it.expression)).map(|it| Object::whole(it.id)));
+        for index in &table.indexes {
+            let mut classes = index.columns.iter().filter_map(|key| key.operator_class()?.extension);
+            if classes.any(|name| name == self.name) || index.texts().any(|text| self.is_named_in(text)) {
+                users.push(Object::whole(index.id.0));
+            }
+        }
+    }
+
+    fn users_in_type(&self, known: &UserType, users: &mut Vec<Object>) {
+        if known.domain_base().is_some_and(|base| self.has_type(base))
+            || known.default.iter().any(|it| self.is_named_in(it))
+        {
+            users.push(Object::whole(known.id));
+        }
+        let attributes =
+            known.attributes().unwrap_or_default().iter().zip(1..).filter(|((_, ty), _)| self.has_type(ty));
+        users.extend(attributes.map(|(_, number)| Object::column(known.id, ColumnId(number))));
+        users.extend(known.checks.iter().filter(|it| self.is_named_in(&it.condition)).map(|it| Object::whole(it.id)));
+    }
+
+    fn has_type(&self, ty: &Type) -> bool {
+        self.name == "citext" && ty.element().unwrap_or(ty).uncollated().base_type().is_some_and(|_| is_citext(ty))
+    }
+
+    /// Whether a text calls one of its functions, or casts to its type.
+    fn is_named_in(&self, text: &Stored) -> bool {
+        let outline = Outline::of(text.written());
+        (0..outline.pieces.len()).any(|at| match outline.name(at) {
+            Some(name) if outline.is(at + 1, "(") && quorate_function::signatures(&name).is_none() => {
+                quorate_function::extension::declaring(&name).is_some_and(|(extension, _)| extension.name == self.name)
+            }
+            name => self.name == "citext" && name.as_deref() == Some("citext"),
+        })
+    }
+}
+
+/// Whether a type is `citext` or an array of it.
+pub fn is_citext(ty: &Type) -> bool {
+    let own = quorate_types::named::base::citext::CITEXT.ty();
+    [own.oid(), own.array_oid()].contains(&ty.oid())
+}
+
+impl CatalogView {
+    /// The extension of this name, if the database has it.
+    pub fn extension(&self, database: DatabaseId, name: &str) -> Option<&Arc<Extension>> {
+        self.get(self.id_named(NameKind::Extension, database.0, name)?)
+    }
+
+    /// The extensions of a database, without `plpgsql`, which all have.
+    pub fn extensions(&self, database: DatabaseId) -> impl Iterator<Item = &Arc<Extension>> {
+        self.ids_in(NameKind::Extension, database.0).filter_map(|id| self.get(id))
+    }
+
+    /// The schema and a dot that must stand before a name from an extension; empty if the path finds it without.
+    pub fn qualifier(&self, path: &SearchPath, extension: &str) -> String {
+        let schema = self.extension(path.database, extension).map(|known| known.schema);
+        let hidden = schema.filter(|schema| !self.path_schemas(path, true).contains(schema));
+        hidden
+            .and_then(|schema| self.schema_name(schema))
+            .map(|name| format!("{}.", quote_ident(name)))
+            .unwrap_or_default()
+    }
+
+    /// The type that an extension has put into a schema under this name.
+    pub(super) fn extension_type(&self, schema: SchemaId, name: &str) -> Option<Type> {
+        let database = Some(name).filter(|name| *name == "citext").and_then(|_| self.schema(schema))?.database;
+        (self.extension(database, name)?.schema == schema).then(|| quorate_types::named::base::citext::CITEXT.ty())
+    }
+}

@@ -1,0 +1,92 @@
+//! The search of inverted indexes, by which a scan of a table skips the rows that cannot pass its filter.
+//!
+//! The operands may be parameters, so only the executor knows which terms are looked for. If they turn out not to narrow the
+//! search, as in `LIKE '%a%'`, it reads the table.
+
+use super::show::{Names, show};
+use super::{Expr, Scan};
+use crate::catalog::IndexId;
+use quorate_function::inverted::{Class, Test};
+
+/// A condition that all rows of a scan meet.
+#[derive(Clone, Debug)]
+pub enum Search {
+    Key(KeySearch),
+    All(Vec<Search>),
+    Any(Vec<Search>),
+}
+
+/// A test of one key of an inverted index.
+#[derive(Clone, Debug)]
+pub struct KeySearch {
+    pub index: IndexId,
+    /// The place of the key in the index.
+    pub key: usize,
+    pub class: Class,
+    pub test: Test,
+    /// Known before the scan starts.
+    pub operands: Vec<Expr>,
+}
+
+impl Search {
+    /// All its tests.
+    pub fn keys(&self) -> Vec<&KeySearch> {
+        match self {
+            Search::Key(key) => vec![key],
+            Search::All(parts) | Search::Any(parts) => parts.iter().flat_map(Search::keys).collect(),
+        }
+    }
+
+    /// The operands of all its tests.
+    pub fn operands_mut(&mut self) -> Vec<&mut Expr> {
+        match self {
+            Search::Key(key) => key.operands.iter_mut().collect(),
+            Search::All(parts) | Search::Any(parts) => parts.iter_mut().flat_map(Search::operands_mut).collect(),
+        }
+    }
+
+    /// The names of its indexes, for EXPLAIN.
+    pub(super) fn index_names(&self, scan: &Scan) -> String {
+        let indexes = self.keys().into_iter().filter_map(|key| scan.table.index(key.index));
+        let names: std::collections::BTreeSet<&str> = indexes.map(|index| index.name.as_str()).collect();
+        Vec::from_iter(names).join(", ")
+    }
+
+    /// The condition, for EXPLAIN.
+    pub(super) fn shown(&self, scan: &Scan, outer: &[Names]) -> String {
+        let (parts, word) = match self {
+            Search::Key(key) => return key.shown(scan, outer),
+            Search::All(parts) => (parts, " AND "),
+            Search::Any(parts) => (parts, " OR "),
+        };
+        format!("({})", parts.iter().map(|part| part.shown(scan, outer)).collect::<Vec<_>>().join(word))
+    }
+}
+
+impl KeySearch {
+    fn shown(&self, scan: &Scan, outer: &[Names]) -> String {
+        let key = scan.table.index(self.index).and_then(|index| index.keys().nth(self.key));
+        let name = key.and_then(|(key, expression)| match expression {
+            Some(expression) => Some(expression.sql.written()),
+            None => scan.table.column(key.column).map(|column| column.name.as_str()),
+        });
+        let (symbol, shown) = match self.test {
+            Test::Contains => ("@>", 1),
+            Test::ContainedBy => ("<@", 1),
+            Test::Overlaps => ("&&", 1),
+            Test::Equals if self.operands.len() > 1 => ("IN", usize::MAX),
+            Test::Equals => ("=", 1),
+            Test::AtLeast => (">=", 1),
+            Test::AtMost => ("<=", 1),
+            Test::HasAnyKey => ("?|", 1),
+            Test::HasAllKeys => ("?&", 1),
+            Test::Matches => ("@@", 1),
+            Test::Like => ("~~", 1),
+            Test::Regex => ("~", 1),
+            Test::Similar => ("%", 1),
+        };
+        let operands: Vec<String> =
+            self.operands.iter().take(shown).map(|it| show(it, &Names::default(), outer)).collect();
+        format!("({} {symbol} {})", name.unwrap_or("?"), operands.join(", "))
+    }
+}
