@@ -113,6 +113,8 @@ pub struct Env {
     pub settings: Arc<Settings>,
     /// Volatile expressions are evaluated for one row at a time, so that rows which are never asked for have no effects.
     pub row_by_row: bool,
+    /// Its place among routines that call each other.
+    pub(crate) nesting: super::routine::Nesting,
     /// The statement is a transaction of its own.
     pub is_alone: bool,
     /// The reads that the runs of a subquery share, while one of them is under way.
@@ -143,6 +145,8 @@ pub struct Effects {
     /// An advisory lock was granted.
     pub has_locked: bool,
     pub notices: Vec<Notice>,
+    /// Left by routines.
+    pub nested: super::routine::Nested,
 }
 
 impl Effects {
@@ -199,6 +203,7 @@ impl Env {
             events: Events::default(),
             settings,
             row_by_row: false,
+            nesting: Default::default(),
             is_alone: false,
             batching: None,
             profile: None,

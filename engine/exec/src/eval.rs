@@ -56,6 +56,7 @@ impl Env {
                 let outer = self.outer.len().checked_sub(*depth).and_then(|at| self.outer.get(at));
                 outer.and_then(|row| row.get(*slot)).map(Cow::Borrowed).ok_or_else(|| missing("outer column", *slot))
             }
+            awaited if let Some(value) = self.nesting.value_of(awaited) => Ok(Cow::Borrowed(value)),
             computed => {
                 let value = self.operands.around(|| stack::deeper(|| self.compute(computed, row)))?;
                 self.operands.hold(&value)?;
@@ -96,6 +97,7 @@ impl Env {
             Expr::Coalesce { args, .. } => self.coalesce(args, row),
             Expr::Array { elements, ty } => self.array(elements, ty, row),
             Expr::Row { fields, .. } => Ok(Value::Record(self.eval_all(fields, row)?.into())),
+            Expr::Routine { call, args, .. } => super::routine::call_detached(self, call, args, row),
             Expr::Call { function, args, ty } => function::call(self, function, args, ty, row),
             other => self.compute_strict(other, row),
         }

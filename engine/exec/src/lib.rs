@@ -43,6 +43,7 @@ mod operator_kernel;
 mod profile;
 mod program;
 mod pushdown;
+mod routine;
 mod run;
 mod sequence;
 mod session_call;

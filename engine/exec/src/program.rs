@@ -6,6 +6,7 @@
 use super::column::Suitability;
 use super::dml::{PartProgram, TableLayout};
 use super::keys::ScanLayout;
+use super::routine::Calls;
 use quorate_planner::catalog::VirtualTable;
 use quorate_planner::plan::{
     AggregateCall, ApplyKind, CteId, Delete, Expr, Insert, JoinKind, Node, NodeKind, Plan, PlanBody, Scan,
@@ -33,6 +34,7 @@ pub struct Program {
     pub target: Option<Arc<TableLayout>>,
     /// The rows of an INSERT come from what it writes itself.
     pub reads_own_writes: bool,
+    pub(crate) calls: Calls,
 }
 
 /// A node of a program.
@@ -162,8 +164,12 @@ impl Program {
             },
             _ => None,
         };
+        let calls = Calls::of(&plan);
         let mut source = source.map(Tree::new).transpose()?;
-        if let (PlanBody::Delete(delete), Some(tree)) = (&plan.body, source.as_mut().and_then(Arc::get_mut)) {
+        if let (PlanBody::Delete(delete), Some(tree)) = (&plan.body, source.as_mut().and_then(Arc::get_mut))
+            && !calls.may_write()
+            && !delete.rules.has_triggers()
+        {
             tree.narrow_for(delete);
         }
         let init = plan.init.iter().map(|init| Ok((init.kind.clone(), Tree::new(&init.node)?)));
@@ -186,7 +192,7 @@ impl Program {
             PlanBody::With(parts) => parts.iter().map(|part| PartProgram::new(part, &ctes)).collect::<Result<_>>()?,
             _ => Vec::new(),
         };
-        Ok(Program { source, init, ctes, parts, target, reads_own_writes, plan })
+        Ok(Program { source, init, ctes, parts, target, reads_own_writes, calls, plan })
     }
 
     /// The strongest lock that its reads take.

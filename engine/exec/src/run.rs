@@ -7,6 +7,7 @@ use super::kept::Kept;
 use super::memory::MemoryCharge;
 use super::operator::{Operator, Spool};
 use super::program::Program;
+use super::routine::{self, Calls};
 use super::sequence;
 use super::word::Word;
 use quorate_net::runtime::boxed;
@@ -34,6 +35,14 @@ pub struct Context<'a> {
 impl Context<'_> {
     /// Evaluates `exprs` over `row`, fetching values of sequences when they run out.
     pub async fn evaluate(&mut self, exprs: &[Expr], row: &[Value]) -> Result<Row> {
+        if self.env.nesting.calls != Calls::None && exprs.iter().any(Expr::calls_routine) {
+            return routine::values(self, exprs, row).await;
+        }
+        self.evaluate_now(exprs, row).await
+    }
+
+    /// The same once the routines in them have been called.
+    pub(crate) async fn evaluate_now(&mut self, exprs: &[Expr], row: &[Value]) -> Result<Row> {
         interrupt::turn(1).await?;
         loop {
             match self.env.eval_all(exprs, row) {
@@ -48,6 +57,9 @@ impl Context<'_> {
 
     /// Whether `condition` holds for `row`.
     pub async fn holds(&mut self, condition: &Expr, row: &[Value]) -> Result<bool> {
+        if self.env.nesting.calls != Calls::None && condition.calls_routine() {
+            return routine::holds(self, condition, row).await;
+        }
         interrupt::turn(1).await?;
         loop {
             match self.env.holds(condition, row) {
@@ -70,6 +82,7 @@ impl Context<'_> {
             (effects.wanted_sequence.take(), effects.wanted_call.take())
         };
         match (sequence, call) {
+            _ if self.env.nesting.is_detached => Err(error),
             (Some(id), _) => {
                 let earlier = self.env.effects.get_mut().refills;
                 self.env.effects.get_mut().refills = earlier.saturating_add(1);
@@ -94,6 +107,10 @@ impl Context<'_> {
             }
             (std::mem::take(&mut effects.set_sequence), std::mem::take(&mut effects.sleep))
         };
+        if self.env.nesting.is_detached {
+            return Err(Error::unsupported("a function that waits cannot be called here", "Use a trigger."));
+        }
+        self.env.effects.get_mut().nested.is_behind |= sleep > 0;
         for (id, value, called) in sets {
             Box::pin(sequence::set(self.client, &self.env.facts, id, value, called)).await?;
             Box::pin(Word::SequenceSet(sequence::counter_of(&self.env.facts, id)).tell(self.client)).await;
@@ -102,6 +119,18 @@ impl Context<'_> {
             self.env.facts.runtime.sleep(std::time::Duration::from_micros(sleep)).await;
         }
         Ok(())
+    }
+
+    /// The next rows of a statement's source, which does not see what the routines that it calls write.
+    pub(crate) async fn pull(&mut self, source: &mut Operator) -> Result<Option<Vec<Row>>> {
+        if self.env.nesting.calls != Calls::BesideScans {
+            return source.next(self).await;
+        }
+        let frozen = self.env.frozen.get_or_insert_with(|| self.txn.freeze()).clone();
+        self.txn.read_frozen(Some(&frozen));
+        let rows = source.next(self).await;
+        self.txn.read_frozen(None);
+        rows
     }
 
     /// An empty reservation of memory.
@@ -137,7 +166,10 @@ pub struct Run {
 
 impl Run {
     /// An execution that has not begun.
-    pub fn new(program: Arc<Program>, env: Env) -> Run {
+    pub fn new(program: Arc<Program>, mut env: Env) -> Run {
+        env.nesting.calls = program.calls;
+        env.nesting.plan = (program.calls != Calls::None || program.source.is_none() || program.target.is_some())
+            .then(|| program.plan.clone());
         let ctes = program.ctes.iter().map(|_| Spool::default()).collect();
         Run { program, env, ctes, operator: None, started: false, changed: 0, returned: 0 }
     }
@@ -180,12 +212,15 @@ impl Run {
     /// The next rows. INSERT, UPDATE and DELETE run to their end in the first call, and give all rows of RETURNING.
     pub async fn next(&mut self, txn: &mut Transaction, client: &Client) -> Result<Outcome> {
         self.env.profile.iter_mut().for_each(|profile| profile.count_requests(txn));
-        let outcome = self.advance(txn, client).await;
+        let mut outcome = self.advance(txn, client).await;
+        if self.env.nesting.has_called() {
+            outcome = boxed(|| routine::finish(self, txn, client, outcome)).await;
+        }
         self.env.profile.iter_mut().for_each(|profile| profile.count_requests(txn));
         outcome
     }
 
-    async fn advance(&mut self, txn: &mut Transaction, client: &Client) -> Result<Outcome> {
+    pub(crate) async fn advance(&mut self, txn: &mut Transaction, client: &Client) -> Result<Outcome> {
         let Run { program, env, ctes, operator, started, changed, returned } = self;
         let program: &Program = program;
         let mut context = Context { txn, client, env, ctes, program };
@@ -201,7 +236,7 @@ impl Run {
             }
         }
         let Some(operator) = operator else { return Ok(Outcome::Done) };
-        match operator.next(&mut context).await? {
+        match context.pull(operator).await? {
             Some(rows) => {
                 rows.iter().try_for_each(|row| super::operands::check_row(row))?;
                 *returned += rows.len() as u64;

@@ -16,10 +16,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 const MOST_LOCKS: usize = 10_000;
 
 /// The state that the statements of one session share.
-#[derive(Debug)]
 pub struct SessionState {
     /// The session's advisory locks, and those of LOCK TABLE.
     pub keeper: Keeper,
+    pub(crate) client: Client,
+    pub(crate) routines: crate::routine::Routines,
     /// Its row of `pg_stat_activity`, and its counters.
     pub activity: Activity,
     /// The answer of `txid_current()` in the open transaction; 0 until it is called.
@@ -28,11 +29,19 @@ pub struct SessionState {
     last_commit: AtomicU64,
 }
 
+impl std::fmt::Debug for SessionState {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("SessionState").field("keeper", &self.keeper).finish_non_exhaustive()
+    }
+}
+
 impl SessionState {
     /// The state of a new session.
     pub fn new(client: Client, activity: Activity) -> SessionState {
         SessionState {
-            keeper: Keeper::new(client),
+            keeper: Keeper::new(client.clone()),
+            client,
+            routines: Default::default(),
             activity,
             transaction_id: AtomicU64::new(0),
             last_commit: AtomicU64::new(0),
@@ -43,6 +52,7 @@ impl SessionState {
     pub fn end_transaction(&self) {
         self.transaction_id.store(0, Ordering::Relaxed);
         self.keeper.give_up_since(0);
+        self.routines.end_transaction();
     }
 
     /// Notes a commit of the session that wrote.
@@ -128,6 +138,7 @@ async fn lock(context: &mut Context<'_>, claim: &Claim, wait: LockWait) -> Resul
     }
     let granted = context.txn.claim(claim, wait).await?;
     context.env.effects.get_mut().has_locked |= granted;
+    context.env.effects.get_mut().nested.is_behind |= granted;
     context.env.row_by_row = true;
     Ok(if wait == LockWait::Wait { Value::text("") } else { Value::Bool(granted) })
 }

@@ -104,3 +104,16 @@ pub fn plan_arguments(execute: &Statement, types: &[Type], context: BindContext<
         optimize(binder::bind_arguments(args, types, context)?, Options::default(), &[], &Knowledge::default(), room)
     })
 }
+
+/// Plans a statement of a routine's body. If it only computes one value, also returns the expression of that.
+pub fn plan_in_routine<'a>(
+    statement: &Statement,
+    purpose: crate::parser::plpgsql::Purpose,
+    context: BindContext<'a>,
+    variables: &'a binder::Variables<'a>,
+    options: Options,
+) -> Result<(Plan, Option<crate::plan::Expr>)> {
+    let (bound, value) = binder::bind_in_routine(statement, purpose, context, variables)?;
+    let room = statement.room.max(context.catalog.room()).plus(bound.room);
+    room.provide(|| Ok((optimize(bound, options, &[], &Knowledge::default(), room)?, value)))
+}

@@ -66,9 +66,15 @@ impl Session {
                 unless_stopped(&cancel, &runtime, &mut no_limit, work).await
             };
             match result {
-                Ok(()) => return Ok(()),
+                Ok(()) => {
+                    self.take_effects_of(&mut env);
+                    return Ok(());
+                }
                 Err(error) if wants_restart(&error) => txn.rollback_to(mark),
-                Err(error) => return Err(self.as_told(error).await),
+                Err(error) => {
+                    self.take_effects_of(&mut env);
+                    return Err(self.as_told(error).await);
+                }
             }
         }
     }
@@ -104,7 +110,8 @@ fn constraints_named(catalog: &CatalogView, schema: SchemaId, name: &str) -> Vec
         let keys = table.all_indexes().filter(|it| it.constraint).map(|it| (&it.name, it.id.0, it.deferral));
         let references = table.foreign_keys.iter().map(|it| (&it.name, it.id, it.deferral));
         let checks = table.checks.iter().map(|it| (&it.name, it.id, Deferral::Never));
-        let named = keys.chain(references).chain(checks).filter(|(known, ..)| *known == name);
+        let triggers = table.triggers.iter().filter_map(|it| Some((&it.name, it.id, it.deferral?)));
+        let named = keys.chain(references).chain(checks).chain(triggers).filter(|(known, ..)| *known == name);
         found.extend(named.map(|(_, id, deferral)| (id, deferral)));
     }
     found

@@ -181,6 +181,12 @@ impl Session {
             unless_stopped(&cancel, &runtime, &mut left, inserting).await
         };
         copy.left = left;
+        if end || inserted.is_err() {
+            if inserted.is_err() {
+                copy.run.env_mut().effects.get_mut().nested = Default::default();
+            }
+            self.take_effects(&mut copy.run);
+        }
         inserted
     }
 

@@ -201,9 +201,11 @@ impl Session {
         let alone = mode == ExecuteMode::Autocommit && self.block.is_none();
         let timeout = self.settings.derived().statement_timeout;
         let mut left = (timeout > 0).then(|| Duration::from_millis(timeout));
-        let mut attempt = 0;
+        let (mut attempt, notices) = (0, self.notices.len());
         loop {
             attempt += 1;
+            // The client hears only of the attempt that counts.
+            self.notices.truncate(notices);
             let attempted = self.attempt(prepared, &params, alone, &mut left).await;
             if matches!(attempted, Err(Failed { again: true, .. })) {
                 self.state.keeper.undo_statement();
@@ -437,24 +439,38 @@ impl Session {
         let txn = block.txn.as_mut().ok_or_else(|| Error::internal("no transaction is open"))?;
         let outcome = run.next(txn, &self.gateway.client).await;
         self.take_effects(run);
+        if let Some(table) = run.env_mut().effects.get_mut().nested.closed.take() {
+            return Err(Box::pin(self.wait_for_table(table)).await);
+        }
         outcome
     }
 
     /// Notices and settings that evaluation left behind.
     pub(super) fn take_effects(&mut self, run: &mut Run) {
-        let effects = run.env_mut().effects.get_mut();
+        self.take_effects_of(run.env_mut());
+    }
+
+    pub(super) fn take_effects_of(&mut self, env: &mut quorate_exec::Env) {
+        let effects = env.effects.get_mut();
+        if effects.nested.catalog.is_some() {
+            let (view, temporary) = (effects.nested.catalog.take(), effects.nested.temporary.take());
+            self.adopt(&mut quorate_exec::CatalogChange { view, temporary, ..Default::default() });
+            if std::mem::take(&mut effects.nested.changes_rights) {
+                self.changes_rights();
+            }
+        }
         if !effects.notices.is_empty() {
             self.notices.append(&mut effects.notices);
         }
         if let (true, Some(block)) = (std::mem::take(&mut effects.has_locked), &mut self.block) {
             block.note_grant();
         }
-        if let Some(settings) = effects.settings.take() {
-            let found = std::mem::replace(&mut self.settings, Arc::new(settings));
+        if let Some(settings) = effects.settings.take().map(Arc::new).or(effects.nested.settings.take()) {
+            let found = std::mem::replace(&mut self.settings, settings);
             if let Some(block) = &mut self.block {
                 block.found.get_or_insert(found);
             }
-            run.env_mut().settings = self.settings.clone();
+            env.settings = self.settings.clone();
             self.settings_changed();
         }
     }
@@ -582,6 +598,7 @@ struct Failed {
 fn tag_of(run: &Run) -> CommandTag {
     let plan: &Plan = &run.program().plan;
     match &plan.body {
+        PlanBody::Query(_) if matches!(plan.tag, "CALL" | "DO") => CommandTag::new(plan.tag),
         PlanBody::Query(_) => CommandTag::counted("SELECT", run.count()),
         PlanBody::CopyTo(_) => CommandTag::counted("COPY", run.count()),
         PlanBody::Insert(_) | PlanBody::Update(_) | PlanBody::Delete(_) | PlanBody::Merge(_) | PlanBody::With(_) => {

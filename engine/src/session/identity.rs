@@ -115,14 +115,7 @@ impl Session {
 
     /// The search path without the schemas that the role may not use: they are passed over without a word.
     fn find_path(&mut self, view: &CatalogView) {
-        let actor = &self.identity.actor;
-        let is_usable = |name: &String| {
-            let schema = view.schema_named(self.database_id, name).filter(|_| !actor.superuser);
-            schema.is_none_or(|id| actor.rights_on(view, ObjectClass::Schema, id.0).has(Rights::USAGE))
-        };
-        let schemas = self.settings.derived().search_path.iter();
-        let schemas = schemas.map(|name| if name == "$user" { actor.name.to_string() } else { name.clone() });
-        let schemas: Vec<String> = schemas.filter(is_usable).collect();
+        let schemas = view.usable_schemas(&self.identity.actor, self.database_id, &self.settings.derived().search_path);
         if self.path.schemas != schemas || self.path.database != self.database_id {
             self.path = Arc::new(SearchPath { database: self.database_id, schemas, temporary: self.path.temporary });
         }

@@ -302,6 +302,13 @@ impl Error {
         if self.0.span.is_some() { self } else { self.with_span(start, end) }
     }
 
+    /// Blames no bytes: the text that the error is about is not the one that the client sent.
+    #[doc(hidden)]
+    pub fn without_span(mut self) -> Error {
+        self.0.span = None;
+        self
+    }
+
     /// Names the schema.
     pub fn with_schema(mut self, schema: impl Into<String>) -> Error {
         self.0.names.schema = Some(schema.into());

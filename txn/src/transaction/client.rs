@@ -264,6 +264,12 @@ impl Client {
         Ok(self.begin_reading(options, Reading { read_id, catalog_id }, watch))
     }
 
+    /// A transaction for code that must be given one, but neither reads nor writes. It costs no request.
+    pub fn begin_unused(&self) -> Transaction {
+        let options = TxnOptions { isolation: Isolation::Snapshot, read_only: true, ..TxnOptions::default() };
+        self.begin_reading(options, Reading { read_id: TxnId(0), catalog_id: TxnId(0) }, None)
+    }
+
     /// Begins a transaction that reads at the S of another, which is open.
     pub(super) fn begin_beside(&self, reading: Reading) -> Transaction {
         let options = TxnOptions { isolation: Isolation::Snapshot, read_only: true, ..TxnOptions::default() };

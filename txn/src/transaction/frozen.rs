@@ -30,6 +30,11 @@ impl Transaction {
         self.frozen = frozen.cloned();
     }
 
+    /// The writes that reads are limited to, if they are.
+    pub fn frozen(&self) -> Option<Frozen> {
+        self.frozen.clone()
+    }
+
     /// Whether the writes since `frozen` have changed a key.
     ///
     /// # Errors

@@ -12,3 +12,5 @@ pub use cache::{CatalogCache, stamp};
 pub use compare::ValueCompare;
 pub use gates::{GATE_OF_READS, GATE_OF_ROW_LOCKS, GATE_OF_WRITES, gates};
 pub use relied::{closed_table, relied_spans};
+
+pub(crate) use relied::relied_ids;

@@ -18,7 +18,7 @@ pub fn relied_spans(plan: &Plan) -> Arc<[Span]> {
     relied_ids(plan).into_iter().map(|id| Span::point(&descriptor_key(id))).collect()
 }
 
-pub(super) fn relied_ids(plan: &Plan) -> BTreeSet<u32> {
+pub(crate) fn relied_ids(plan: &Plan) -> BTreeSet<u32> {
     let mut ids = BTreeSet::new();
     ids.extend(plan.needs.iter().filter_map(named));
     add_body(&mut ids, &plan.body);
@@ -58,7 +58,7 @@ fn named(need: &Need) -> Option<u32> {
             ) || *class == ObjectClass::Type && *id >= quorate_planner::catalog::FIRST_USER_OID;
             has_descriptor.then_some(*id)
         }
-        Need::CreateDatabases(_) | Need::Comment(_) => None,
+        Need::CreateDatabases(_) | Need::Comment(_) | Need::Call { .. } => None,
     }
 }
 

@@ -67,6 +67,7 @@ pub fn name_key(kind: NameKind, parent: u32, name: &str) -> Vec<u8> {
         NameKind::Schema => b's',
         NameKind::Relation => b'r',
         NameKind::Type => b't',
+        NameKind::Routine => b'f',
         NameKind::Role => b'u',
         NameKind::Extension => b'x',
     };
@@ -166,7 +167,8 @@ pub fn encode(client: &Client, descriptor: &Descriptor) -> Result<Vec<u8>> {
         return descriptor.to_bytes();
     }
     descriptor.to_format1().ok_or_else(|| {
-        let (noun, name, version) = (descriptor.noun(), descriptor.name().text, Feature::TaggedDescriptors.since());
+        let (noun, name, version) =
+            (descriptor.noun(), descriptor.name().shown().to_owned(), Feature::TaggedDescriptors.since());
         let message = format!("this definition of {noun} \"{name}\" needs cluster version {version}");
         Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first.")
     })

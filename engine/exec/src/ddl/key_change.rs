@@ -3,6 +3,7 @@
 use super::writer::Writer;
 use super::{alter, create};
 use crate::Env;
+use quorate_planner::catalog::trigger::Firing;
 use quorate_planner::catalog::{Index, TableId};
 use quorate_planner::plan::Ddl;
 use quorate_planner::plan::ddl::KeyChange;
@@ -11,11 +12,18 @@ use quorate_types::error::{Error, Result, SqlState};
 /// Carries out one action.
 pub async fn apply(writer: &mut Writer<'_, '_>, id: TableId, change: &KeyChange) -> Result<()> {
     let mut table = writer.table(id)?.as_ref().clone();
+    if let KeyChange::Suspend(suspended) = change {
+        let firing = if *suspended { Firing::Disabled } else { Firing::Origin };
+        table.triggers.iter_mut().for_each(|trigger| trigger.firing = firing);
+    }
     match change {
+        KeyChange::Triggers(id, firing) => {
+            table.triggers.iter_mut().filter(|it| id.is_none_or(|id| id == it.id)).for_each(|it| it.firing = *firing);
+        }
         KeyChange::SetDeferral { name, deferral } => {
             table.foreign_keys.iter_mut().filter(|key| key.name == *name).for_each(|key| key.deferral = *deferral);
         }
-        KeyChange::Suspend(_) if table.foreign_keys.is_empty() && table.referenced_by.is_empty() => return Ok(()),
+        KeyChange::Suspend(_) if table.foreign_keys.is_empty() && table.referenced_by.is_empty() => {}
         KeyChange::Suspend(_) if !writer.actor().superuser => {
             let message = format!("permission denied: the foreign keys of \"{}\" are system triggers", table.name);
             return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message)

@@ -34,6 +34,7 @@ mod policy;
 mod refresh;
 pub(crate) mod restore;
 mod role;
+mod routine;
 mod schema_elements;
 mod temporary;
 mod truncate;
@@ -76,6 +77,15 @@ pub struct CatalogChange {
 
 /// Runs a DDL statement.
 pub async fn run_ddl(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogChange> {
+    let with_triggers = routine::truncated_with_triggers(&ddl_context.context.env.facts.catalog, ddl);
+    let changed = match with_triggers.is_empty() {
+        true => run_plainly(ddl_context, ddl).await,
+        false => Box::pin(routine::truncate(ddl_context, ddl, &with_triggers)).await,
+    };
+    changed.inspect_err(|_| crate::routine::abandon(ddl_context.context.env))
+}
+
+async fn run_plainly(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogChange> {
     if ddl_context.in_block {
         key_change::refuse_with_open_checks(ddl_context.context.env, ddl)?;
         return change(ddl_context, ddl).await;
@@ -127,6 +137,7 @@ async fn change_in(
     let mut splits = Vec::new();
     match ddl {
         Ddl::Nothing => {}
+        Ddl::Routine(change) => Box::pin(routine::apply(&mut writer, change)).await?,
         Ddl::Type(change) => user_type::put(&mut writer, change).await?,
         Ddl::SchemaWith { .. } => return Err(Error::internal("a schema is made inside another")),
         Ddl::CreateDatabase { name, owner, locale } => {

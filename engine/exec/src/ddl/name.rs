@@ -32,6 +32,12 @@ async fn change_name(writer: &mut Writer<'_, '_>, id: u32, new: impl FnOnce(Name
 impl Writer<'_, '_> {
     /// The kind and name of a relation or of an object with a descriptor, such as `table app.t`.
     pub fn describe(&self, id: u32) -> String {
+        if let Some(routine) = self.view.routine(id) {
+            return format!("function {}", self.view.routine_signature(&self.context.env.facts.search_path, routine));
+        }
+        if let Some((table, trigger)) = self.view.trigger(id) {
+            return format!("trigger {} on {}", trigger.name, self.describe(table.id.0));
+        }
         let names = self.context.env.types.names.as_ref();
         let visible = |kind| names.and_then(|names| names.name_of(kind, id));
         match (self.view.relation(id), self.view.descriptor(id)) {

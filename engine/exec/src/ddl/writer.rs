@@ -257,7 +257,9 @@ impl<'w, 'a> Writer<'w, 'a> {
         let checks = before.checks.iter().map(|check| check.id).filter(|id| after.checks.iter().all(|it| it.id != *id));
         let keys = before.foreign_keys.iter().map(|key| key.id);
         let keys = keys.filter(|id| after.foreign_keys.iter().all(|it| it.id != *id));
-        for id in checks.chain(keys) {
+        let triggers =
+            before.triggers.iter().map(|trigger| trigger.id).filter(|id| after.triggers.iter().all(|it| it.id != *id));
+        for id in checks.chain(keys).chain(triggers) {
             self.move_comments(id, None);
         }
         for policy in before.security.policies.iter().filter(|policy| after.security.policy(policy.id).is_none()) {
@@ -377,8 +379,10 @@ pub fn name_taken(kind: NameKind, name: &str) -> Error {
         NameKind::Schema => (SqlState::DUPLICATE_SCHEMA, "schema"),
         NameKind::Relation => (SqlState::DUPLICATE_TABLE, "relation"),
         NameKind::Type => (SqlState::DUPLICATE_OBJECT, "type"),
+        NameKind::Routine => (SqlState::DUPLICATE_FUNCTION, "function"),
         NameKind::Role => (SqlState::DUPLICATE_OBJECT, "role"),
         NameKind::Extension => (SqlState::DUPLICATE_OBJECT, "extension"),
     };
+    let name = name.split('\0').next().unwrap_or_default();
     Error::new(code, format!("{what} \"{name}\" already exists"))
 }

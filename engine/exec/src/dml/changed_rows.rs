@@ -7,7 +7,7 @@ use super::super::operator::Operator;
 use super::super::program::{Step, Tree};
 use super::super::run::Context;
 use super::{Row, layout};
-use quorate_planner::plan::Scan;
+use quorate_planner::plan::{Scan, WriteRules};
 use quorate_types::error::{Error, Result};
 use std::collections::BTreeSet;
 
@@ -19,9 +19,13 @@ pub struct ChangedRows {
 
 impl ChangedRows {
     /// `may_page`: whether the statement can be carried out page by page while this scan goes on.
-    pub fn new(context: &Context<'_>, may_page: impl FnOnce(&Scan) -> bool) -> Result<ChangedRows> {
+    pub fn new(context: &Context<'_>, rules: &WriteRules, may_page: impl FnOnce(&Scan) -> bool) -> Result<ChangedRows> {
         let source = context.program.source.as_ref().ok_or_else(|| Error::internal("a statement without source"))?;
-        Ok(ChangedRows { source: Some(Operator::new(source)), in_pages: plain_scan(source).is_some_and(may_page) })
+        let is_alone = !rules.has_triggers_before() && !context.env.nesting.calls.may_write();
+        Ok(ChangedRows {
+            source: Some(Operator::new(source)),
+            in_pages: is_alone && plain_scan(source).is_some_and(may_page),
+        })
     }
 
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
@@ -31,7 +35,8 @@ impl ChangedRows {
         }
         let mut rows = source.collect(context).await?;
         self.source = None;
-        if rows.len() > 1 {
+        // The rows of a view have no key.
+        if rows.len() > 1 && layout(context)?.table.view.is_none() {
             let (layout, mut seen) = (layout(context)?, BTreeSet::new());
             for row in std::mem::take(&mut rows) {
                 if seen.insert(super::partition::row_key(context.env, context.program, &layout, &row)?) {

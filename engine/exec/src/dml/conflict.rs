@@ -26,6 +26,16 @@ pub async fn apply(
     changes: &mut Vec<Change>,
     touched: &mut BTreeSet<Vec<u8>>,
 ) -> Result<()> {
+    if writer.rules.has_triggers_before() {
+        // The statement gives one row at a time.
+        let mut kept = Vec::with_capacity(changes.len());
+        for mut change in std::mem::take(changes) {
+            if writer.before_row(context, &mut change).await? {
+                kept.push(change);
+            }
+        }
+        *changes = kept;
+    }
     writer.prepare(context, changes)?;
     let rules = writer.rules;
     if !rules.policies.is_empty() {
@@ -56,6 +66,9 @@ pub async fn apply(
                 }
                 let Some(new) = updated(context, &layout, update, (&old, row), touched).await? else { continue };
                 let mut change = [Change::Update { old, new }];
+                if !writer.before_row(context, &mut change[0]).await? {
+                    continue;
+                }
                 writer.prepare(context, &mut change)?;
                 change
             }

@@ -3,7 +3,7 @@
 //! Both are logs that only grow, so a savepoint is a pair of lengths. SET CONSTRAINTS ... IMMEDIATE removes no check: it
 //! settles those before it, and they are open again if it is rolled back.
 //!
-//! Invariant: a statement adds its checks as its last step, so one that fails or is run again has added none.
+//! Invariant: a statement adds its checks as its last step, and takes back those of its routines if it fails.
 
 use super::super::Env;
 use super::super::memory::{LISTED, MemoryCharge};
@@ -110,14 +110,39 @@ impl Deferred {
 
     /// Runs the open checks of some constraints, or of all.
     pub async fn verify(txn: &mut Transaction, env: &mut Env, constraints: Option<&[u32]>) -> Result<()> {
-        let checks = env.facts.deferred.open(constraints);
-        let oldest_first: Vec<&Check> = checks.iter().rev().map(Arc::as_ref).collect();
-        verify(txn, env, &oldest_first).await
+        let verified = Deferred::verify_in_rounds(txn, env, constraints).await;
+        verified.inspect_err(|_| crate::routine::abandon(env))
     }
 
-    fn open(&self, constraints: Option<&[u32]>) -> Vec<Arc<Check>> {
+    /// Deferred triggers may leave more checks, which the next round takes.
+    async fn verify_in_rounds(txn: &mut Transaction, env: &mut Env, constraints: Option<&[u32]>) -> Result<()> {
+        let (state, mut done) = (env.facts.state.clone(), 0);
+        loop {
+            let checks = env.facts.deferred.open(constraints, &mut done);
+            if checks.is_empty() {
+                return Ok(());
+            }
+            let oldest_first: Vec<&Check> = checks.iter().rev().map(Arc::as_ref).collect();
+            verify(txn, env, &oldest_first).await?;
+            for check in oldest_first {
+                if let (Cause::Trigger(firing), [old, new]) = (&check.cause, check.values.as_slice())
+                    && env.facts.catalog.trigger(check.constraint).is_some()
+                {
+                    firing.fire((&mut *txn, &state.client), env, [old.clone(), new.clone()], None).await?;
+                }
+            }
+        }
+    }
+
+    /// The open checks behind the first `done`, which then counts all.
+    fn open(&self, constraints: Option<&[u32]>, done: &mut usize) -> Vec<Arc<Check>> {
         let log = self.log.lock();
-        log.open().filter(|check| constraints.is_none_or(|ids| ids.contains(&check.constraint))).cloned().collect()
+        let new = log.checks.len() - std::mem::replace(done, log.checks.len());
+        log.open()
+            .take(new)
+            .filter(|check| constraints.is_none_or(|ids| ids.contains(&check.constraint)))
+            .cloned()
+            .collect()
     }
 
     /// Whether the checks of a constraint wait for the end of the transaction.
@@ -145,7 +170,7 @@ impl Deferred {
     /// Fails if writes to the table have left checks of foreign keys: their values are in its present types.
     pub(crate) fn refuse_change(&self, catalog: &CatalogView, table: &Table, statement: &str) -> Result<()> {
         let is_of_table = |check: &Arc<Check>| match check.cause {
-            Cause::Child(_) => check.table == table.id,
+            Cause::Child(_) | Cause::Trigger(_) => check.table == table.id,
             Cause::Parent => catalog.table(check.table).is_some_and(|child| {
                 child.foreign_keys.iter().any(|key| key.id == check.constraint && key.parent == table.id)
             }),

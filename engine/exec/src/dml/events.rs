@@ -3,7 +3,8 @@
 //! ```text
 //!   1  cascades   children follow their parents; they are written like all rows, and may queue more
 //!   2  checks     keys at which a constraint may be broken are looked at, now that nothing changes any more
-//!   3  deferred   the checks of deferred constraints go on waiting, with the transaction (`deferred.rs`)
+//!   3  triggers   AFTER triggers fire (`trigger.rs`)
+//!   4  deferred   the checks of deferred constraints go on waiting, with the transaction (`deferred.rs`)
 //! ```
 //! A check names a constraint and a key, not a row: whatever has happened to the rows since, it asks whether the constraint
 //! holds for that key now.
@@ -13,7 +14,7 @@ use super::super::memory::LISTED;
 use super::super::run::Context;
 use super::cascade::{self, Cascade};
 use super::deferred::Deferred;
-use super::{Row, deferrable_key, foreign_key};
+use super::{Row, deferrable_key, foreign_key, trigger};
 use quorate_net::runtime::boxed;
 use quorate_planner::catalog::{Deferral, IndexId, TableId};
 use quorate_planner::plan::ForeignKeyLink;
@@ -29,6 +30,7 @@ const CHECKED_AT_ONCE: usize = 2_048;
 pub struct Events {
     pub(super) cascades: VecDeque<Cascade>,
     checks: Vec<Check>,
+    pub(super) triggers: trigger::Pending,
 }
 
 impl Events {
@@ -60,6 +62,8 @@ pub(super) enum Cause {
     Parent,
     /// A row has got the key in a deferrable unique index.
     Entry,
+    /// A deferred trigger is to fire; the values are the old and the new row.
+    Trigger(trigger::Firing),
 }
 
 impl Check {
@@ -83,11 +87,16 @@ pub(super) fn check_later(env: &mut Env, check: Check) -> Result<()> {
 
 /// Ends a statement that has written rows: runs its events.
 pub async fn finish_statement(context: &mut Context<'_>) -> Result<()> {
+    let program = context.program;
+    if let Some(triggers) = super::triggers_of(&program.plan.body) {
+        // A COPY of no rows has not begun.
+        boxed(|| trigger::begin(context, triggers, triggers.events)).await?;
+    }
     while let Some(cascade) = context.env.events.cascades.pop_front() {
         boxed(|| cascade::run(context, cascade)).await?;
     }
     let checks = std::mem::take(&mut context.env.events.checks);
-    if checks.is_empty() {
+    if checks.is_empty() && context.env.events.triggers.is_empty() {
         return Ok(());
     }
     let deferred = &context.env.facts.deferred;
@@ -95,6 +104,9 @@ pub async fn finish_statement(context: &mut Context<'_>) -> Result<()> {
         checks.into_iter().partition(|check| deferred.defers(check.constraint, check.deferral));
     let now = Vec::from_iter(&now);
     boxed(|| verify(context.txn, context.env, &now)).await?;
+    if !context.env.events.triggers.is_empty() {
+        boxed(|| trigger::finish(context)).await?;
+    }
     Deferred::add(context.env, later)
 }
 

@@ -19,8 +19,12 @@ pub async fn run(context: &mut Context<'_>, insert: &Insert) -> Result<(u64, Opt
     let mut operator = Operator::new(&source);
     let mut inserter = Inserter::new(layout(context)?);
     let mut batches = Vec::new();
-    while let Some(rows) = operator.next(context).await? {
-        if context.program.reads_own_writes {
+    // A function sees the rows before its own; the source sees neither those nor what triggers write.
+    context.env.row_by_row |= context.env.nesting.calls.may_write();
+    let reads_first = !context.env.nesting.calls.may_write()
+        && (context.program.reads_own_writes || insert.rules.has_triggers_before());
+    while let Some(rows) = context.pull(&mut operator).await? {
+        if reads_first {
             context.env.memory.charge_rows(&rows)?;
             batches.push(rows);
         } else {
@@ -54,6 +58,16 @@ impl Inserter {
 
     /// Inserts a batch.
     pub async fn insert(&mut self, context: &mut Context<'_>, insert: &Insert, rows: Vec<Row>) -> Result<()> {
+        if insert.on_conflict.is_none() || !insert.rules.has_triggers_before() {
+            return self.insert_batch(context, insert, rows).await;
+        }
+        for row in rows {
+            Box::pin(self.insert_batch(context, insert, vec![row])).await?;
+        }
+        Ok(())
+    }
+
+    async fn insert_batch(&mut self, context: &mut Context<'_>, insert: &Insert, rows: Vec<Row>) -> Result<()> {
         let mut writer = TableWriter::new(self.layout.clone(), &insert.rules);
         let mut changes: Vec<Change> = rows.into_iter().map(Change::Insert).collect();
         let written = match (&insert.on_conflict, insert.rules.routing.as_deref()) {
@@ -68,6 +82,7 @@ impl Inserter {
         };
         self.place = writer.place;
         written?;
+        writer.drop_skipped(&mut changes);
         self.count += changes.len() as u64;
         for change in &changes {
             returning(context, insert.returning.as_deref(), change.row(), &mut self.returned).await?;

@@ -34,6 +34,8 @@ pub async fn run(context: &mut Context<'_>, merge: &Merge) -> Result<(u64, Optio
         }
         changes.push(change);
     }
-    TableWriter::new(layout, &merge.rules).apply(context, &mut changes).await?;
+    let mut writer = TableWriter::new(layout, &merge.rules);
+    writer.apply(context, &mut changes).await?;
+    writer.drop_skipped(&mut changes);
     Ok((changes.len() as u64, None))
 }

@@ -26,6 +26,7 @@ mod layout;
 mod merge;
 mod partition;
 mod parts;
+mod trigger;
 mod unique;
 mod update;
 mod violation;
@@ -39,6 +40,7 @@ pub use inverted::key_prefix;
 pub use layout::TableLayout;
 pub use partition::belongs;
 pub use parts::PartProgram;
+pub use trigger::fire_statement;
 pub use unique::{are_new, find_keys};
 pub use violation::duplicated_key;
 pub use writer::{Change, TableWriter};
@@ -61,6 +63,9 @@ pub async fn run(context: &mut Context<'_>) -> Result<(u64, Option<Vec<Row>>)> {
 
 async fn change_rows(context: &mut Context<'_>) -> Result<(u64, Option<Vec<Row>>)> {
     let program = context.program;
+    if let Some(triggers) = triggers_of(&program.plan.body) {
+        Box::pin(trigger::begin(context, triggers, triggers.events)).await?;
+    }
     match &program.plan.body {
         PlanBody::Merge(merge) => Box::pin(merge::run(context, merge)).await,
         PlanBody::Insert(insert) => insert::run(context, insert).await,
@@ -68,6 +73,18 @@ async fn change_rows(context: &mut Context<'_>) -> Result<(u64, Option<Vec<Row>>
         PlanBody::Delete(delete) => delete::run(context, delete).await,
         PlanBody::Nothing => Ok((0, None)),
         _ => Err(Error::internal("this statement changes no rows")),
+    }
+}
+
+/// The triggers of the table that a statement names.
+fn triggers_of(body: &PlanBody) -> Option<&std::sync::Arc<quorate_planner::plan::Triggers>> {
+    match body {
+        PlanBody::Insert(insert) => insert.rules.triggers.as_ref(),
+        PlanBody::CopyFrom(copy) => copy.insert.rules.triggers.as_ref(),
+        PlanBody::Update(update) => update.rules.triggers.as_ref(),
+        PlanBody::Delete(delete) => delete.rules.triggers.as_ref(),
+        PlanBody::Merge(merge) => merge.rules.triggers.as_ref(),
+        _ => None,
     }
 }
 

@@ -114,6 +114,7 @@ pub(super) async fn apply(
         let written = below.apply_here(context, &mut own).await;
         writer.place = origins.get(below.place).copied().unwrap_or_default();
         written?;
+        writer.skipped.extend(below.skipped.iter().map(|place| origins[*place]));
         for (written, origin) in own.into_iter().zip(origins) {
             if let (Change::Insert(row) | Change::Update { new: row, .. }, Some(_)) =
                 (&mut changes[origin], written.after())
@@ -122,6 +123,8 @@ pub(super) async fn apply(
             }
         }
     }
+    writer.skipped.sort_unstable();
+    Box::pin(writer.fill_transition_tables(context, changes)).await?;
     finish(context, writer, changes).await
 }
 

@@ -69,7 +69,11 @@ pub async fn run(context: &mut Context<'_>, parts: &[Part]) -> Result<(u64, Opti
 
 /// The rows of a source without those whose old row an earlier part has changed.
 async fn unchanged(context: &mut Context<'_>, program: &Program, rows: Vec<Row>, frozen: &Frozen) -> Result<Vec<Row>> {
-    let Some(layout) = program.target.as_ref().filter(|_| !matches!(program.plan.body, PlanBody::Insert(_))) else {
+    let Some(layout) = program
+        .target
+        .as_ref()
+        .filter(|it| it.table.view.is_none() && !matches!(program.plan.body, PlanBody::Insert(_)))
+    else {
         return Ok(rows);
     };
     let mut kept = Vec::with_capacity(rows.len());

@@ -12,14 +12,20 @@ const PART_BYTES: usize = 768 << 10;
 
 /// Runs an UPDATE.
 pub async fn run(context: &mut Context<'_>, update: &Update) -> Result<(u64, Option<Vec<Row>>)> {
-    let mut source = ChangedRows::new(context, |scan| may_page(update, scan))?;
+    let mut source = ChangedRows::new(context, &update.rules, |scan| may_page(update, scan))?;
     let (mut count, mut out) = (0, Vec::new());
-    let most = if source.in_pages { PART_BYTES } else { usize::MAX };
+    // A function sees the rows that were changed before its own.
+    let most = if context.env.nesting.calls.may_write() {
+        1
+    } else if source.in_pages {
+        PART_BYTES
+    } else {
+        usize::MAX
+    };
     while let Some(rows) = source.next(context).await? {
-        count += rows.len() as u64;
         let mut rows = rows.into_iter();
         while rows.len() > 0 {
-            change(context, update, &mut rows, most, &mut out).await?;
+            count += change(context, update, &mut rows, most, &mut out).await?;
         }
     }
     Ok((count, update.returning.is_some().then_some(out)))
@@ -34,14 +40,14 @@ fn may_page(update: &Update, scan: &Scan) -> bool {
     !fixed.flat_map(|index| index.used_columns()).any(is_set)
 }
 
-/// Changes rows until the new ones take `most` bytes, and appends those of RETURNING to `out`.
+/// Changes rows until the new ones take `most` bytes, appends those of RETURNING to `out`, and counts them.
 async fn change(
     context: &mut Context<'_>,
     update: &Update,
     rows: &mut std::vec::IntoIter<Row>,
     most: usize,
     out: &mut Vec<Row>,
-) -> Result<()> {
+) -> Result<u64> {
     let width = update.table.columns.len();
     let mut changes = Vec::with_capacity(rows.len());
     let mut extras = Vec::new();
@@ -57,6 +63,10 @@ async fn change(
         extras.push(row.split_off(width));
         changes.push(Change::Update { old: row, new });
     }
-    TableWriter::new(layout(context)?, &update.rules).apply(context, &mut changes).await?;
-    return_changed(context, update.returning.as_deref(), changes, extras, out).await
+    let mut writer = TableWriter::new(layout(context)?, &update.rules);
+    writer.apply(context, &mut changes).await?;
+    writer.drop_skipped(&mut changes);
+    writer.drop_skipped(&mut extras);
+    let count = changes.len() as u64;
+    return_changed(context, update.returning.as_deref(), changes, extras, out).await.map(|()| count)
 }

@@ -89,6 +89,8 @@ pub struct TableWriter<'r> {
     actions: &'r Arc<[ForeignKeyAction]>,
     /// The change of the last batch that is to blame for an error.
     pub(super) place: usize,
+    /// The changes of the last batch that triggers have skipped, in order.
+    pub(super) skipped: Vec<usize>,
     /// For a partition under ON CONFLICT: the rules of the table that the statement names, and the partition's place in it.
     pub(super) named: Option<(&'r WriteRules, &'r quorate_planner::plan::partition::Leaf)>,
 }
@@ -96,7 +98,7 @@ pub struct TableWriter<'r> {
 impl<'r> TableWriter<'r> {
     /// A writer for the table that a statement names.
     pub fn new(layout: Arc<TableLayout>, rules: &'r WriteRules) -> TableWriter<'r> {
-        TableWriter { layout, rules, actions: &rules.referenced_by, place: 0, named: None }
+        TableWriter { layout, rules, actions: &rules.referenced_by, place: 0, skipped: Vec::new(), named: None }
     }
 
     /// A writer for rows that follow their parents.
@@ -105,7 +107,7 @@ impl<'r> TableWriter<'r> {
         rules: &'r WriteRules,
         actions: &'r Arc<[ForeignKeyAction]>,
     ) -> TableWriter<'r> {
-        TableWriter { layout, rules, actions, place: 0, named: None }
+        TableWriter { layout, rules, actions, place: 0, skipped: Vec::new(), named: None }
     }
 
     /// Checks and writes a batch in which no row occurs twice. Afterwards it holds the rows as they were written. The
@@ -113,13 +115,24 @@ impl<'r> TableWriter<'r> {
     pub async fn apply(&mut self, context: &mut Context<'_>, changes: &mut [Change]) -> Result<()> {
         let rules = self.rules;
         match &rules.routing {
-            Some(routing) => Box::pin(super::partition::apply(context, self, routing, changes)).await,
+            Some(routing) => {
+                self.skipped.clear();
+                Box::pin(super::partition::apply(context, self, routing, changes)).await
+            }
             None => self.apply_here(context, changes).await,
         }
     }
 
     /// The same for a table that stores rows itself.
     pub(super) async fn apply_here(&mut self, context: &mut Context<'_>, changes: &mut [Change]) -> Result<()> {
+        if self.is_reentrant(context) {
+            return boxed(|| self.apply_with_triggers(context, changes)).await;
+        }
+        self.apply_plainly(context, changes).await
+    }
+
+    /// The same once the BEFORE triggers have fired.
+    pub(super) async fn apply_plainly(&mut self, context: &mut Context<'_>, changes: &mut [Change]) -> Result<()> {
         self.prepare(context, changes)?;
         self.write(context, changes).await
     }
@@ -163,8 +176,24 @@ impl<'r> TableWriter<'r> {
         Ok(())
     }
 
+    /// The CHECK constraints that call routines.
+    async fn check_waiting(&mut self, context: &mut Context<'_>, changes: &[Change]) -> Result<()> {
+        for (place, row) in changes.iter().enumerate().filter_map(|(place, change)| Some((place, change.after()?))) {
+            self.place = place;
+            for check in &self.rules.waiting_checks {
+                if context.evaluate(std::slice::from_ref(&check.condition), row).await?[0].as_bool() == Some(false) {
+                    return Err(violation::check(context.env, &self.layout.table, &check.name, row));
+                }
+            }
+        }
+        Ok(())
+    }
+
     /// Writes changes that are prepared.
     pub(super) async fn write(&mut self, context: &mut Context<'_>, changes: &mut [Change]) -> Result<()> {
+        if !self.rules.waiting_checks.is_empty() {
+            boxed(|| self.check_waiting(context, changes)).await?;
+        }
         if !self.rules.policies.is_empty() {
             Box::pin(super::check_option::must_pass(context, self.rules, changes)).await?;
         }
@@ -192,6 +221,12 @@ impl<'r> TableWriter<'r> {
     }
 
     async fn queue_events(&self, context: &mut Context<'_>, changes: &[Change]) -> Result<()> {
+        if context.env.nesting.depth > 0 && changes.iter().any(|change| change.before().is_some()) {
+            context.env.effects.get_mut().nested.written.insert(self.layout.table.id);
+        }
+        if let Some(triggers) = &self.rules.triggers {
+            boxed(|| super::trigger::rows_written(context, triggers, changes)).await?;
+        }
         for place in 0..self.layout.secondary.len() {
             if self.layout.secondary[place].deferrable {
                 boxed(|| deferrable_key::entries_written(context, &self.layout, place, changes)).await?;

@@ -118,7 +118,7 @@ fn object(call: &Call<'_>, class: ObjectClass, place: usize) -> Result<Option<u3
         let exists = match class {
             ObjectClass::Database => view.databases().any(|database| database.id.0 == id),
             ObjectClass::Schema => view.schema_name(quorate_planner::catalog::SchemaId(id)).is_some(),
-            ObjectClass::Function => system::function_name(id).is_some(),
+            ObjectClass::Function => system::function_name(id).is_some() || view.routine(id).is_some(),
             ObjectClass::Table | ObjectClass::Column | ObjectClass::Sequence => view.relation(id).is_some(),
             _ => true,
         };
@@ -140,7 +140,8 @@ fn object(call: &Call<'_>, class: ObjectClass, place: usize) -> Result<Option<u3
         ObjectClass::Function => {
             let bare = name.split('(').next().unwrap_or_default().trim();
             let found = system::functions_named(bare.strip_prefix("pg_catalog.").unwrap_or(bare)).first();
-            *found.ok_or_else(|| missing(SqlState::UNDEFINED_FUNCTION))?
+            let exact = call.types.names.as_ref().and_then(|names| names.oid_of_signature(name));
+            exact.or(found.copied()).ok_or_else(|| missing(SqlState::UNDEFINED_FUNCTION))?
         }
         ObjectClass::Type => Value::parse(name, &Type::Regtype, call.types)?.as_i64().unwrap_or_default() as u32,
         ObjectClass::Language if name == "internal" || name == "sql" || name == "c" => 0,

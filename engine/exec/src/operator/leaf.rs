@@ -77,6 +77,9 @@ impl Leaf {
         {
             out.push(context.evaluate(exprs, &[]).await?);
             self.place += 1;
+            if context.env.row_by_row && context.env.nesting.calls.may_write() {
+                break;
+            }
         }
         Ok(some_rows(out))
     }

@@ -3,7 +3,7 @@
 use super::super::program::{Step, Tree};
 use super::super::{Context, Row};
 use super::{Operator, compare_keys, some_rows};
-use quorate_function::Volatility;
+
 use quorate_planner::plan::{Expr, SortKey};
 use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
@@ -74,7 +74,7 @@ impl Rowwise {
             Step::Project(exprs) => (&exprs[..], false),
             _ => return Err(Error::internal("a row-wise operator has another step")),
         };
-        let is_volatile = || exprs.iter().any(|expr| expr.volatility() == Volatility::Volatile);
+        let is_volatile = || exprs.iter().any(Expr::is_volatile);
         // A batch has a bounded number of rows, but what is computed for each may be of any size.
         let mut memory = (!is_filter && self.rest.len() > 1).then(|| context.reserve("computed values"));
         out.reserve(if context.env.row_by_row { 1 } else { self.rest.len() });

@@ -180,9 +180,7 @@ impl Binder<'_> {
             GrantedOn::Schemas(names) => {
                 names.iter().map(|name| Ok((ObjectClass::Schema, self.schema_of_name(name)?.0))).collect()
             }
-            GrantedOn::Functions(functions) => {
-                functions.iter().map(|(name, types)| self.granted_function(name, types.as_deref())).collect()
-            }
+            GrantedOn::Functions(functions) => functions.iter().map(|name| self.granted_function(name)).collect(),
             GrantedOn::Types(types) => {
                 types.iter().map(|ty| Ok((ObjectClass::Type, self.data_type(ty)?.without_modifiers().oid()))).collect()
             }
@@ -219,39 +217,30 @@ impl Binder<'_> {
         Ok(match kind {
             "tables" => tables.map(|table| (ObjectClass::Table, table.id.0)).collect(),
             "sequences" => sequences.map(|sequence| (ObjectClass::Sequence, sequence.id.0)).collect(),
-            // There are none of users.
-            _ => Vec::new(),
+            _ => {
+                let routines = catalog.routines(self.context.path.database).filter(|routine| routine.schema == schema);
+                let wanted =
+                    routines.filter(|routine| kind == "routines" || routine.is_procedure == (kind == "procedures"));
+                wanted.map(|routine| (ObjectClass::Function, routine.id)).collect()
+            }
         })
     }
 
-    fn granted_function(&self, name: &ast::ObjectName, types: Option<&[ast::DataType]>) -> Result<(ObjectClass, u32)> {
-        let bare = name_parts(name)?.pop().unwrap_or_default();
+    fn granted_function(&self, name: &crate::parser::RoutineName) -> Result<(ObjectClass, u32)> {
+        let missing = match self.named_routine(name) {
+            Err(error) if error.is(SqlState::UNDEFINED_FUNCTION) => error,
+            found => return found.map(|routine| (ObjectClass::Function, routine.id)),
+        };
+        let (bare, types) = (name_parts(&name.name)?.pop().unwrap_or_default(), self.listed_types(name)?);
         let mut known = system::functions_named(&bare).to_vec();
-        let mut shown = bare.clone();
-        if let Some(types) = types {
-            let types = types.iter().map(|ty| self.data_type(ty)).collect::<Result<Vec<Type>>>()?;
-            let wanted: Vec<i64> = types.iter().map(|ty| i64::from(ty.oid())).collect();
-            known.retain(|oid| match system::fixed_value("pg_proc", *oid, "proargtypes") {
-                Some(Value::Array(array)) => array.values().iter().filter_map(Value::as_i64).eq(wanted.iter().copied()),
-                _ => wanted.is_empty(),
-            });
-            let names: Vec<String> = types.iter().map(Type::sql_name).collect();
-            shown = format!("{bare}({})", names.join(", "));
-        }
+        known.retain(|oid| types.as_ref().is_none_or(|types| system::argument_types(*oid) == *types));
         match known.as_slice() {
             [only] => Ok((ObjectClass::Function, *only)),
-            [] if types.is_none() => {
-                let message = format!("could not find a function named \"{bare}\"");
-                self.fail(SqlState::UNDEFINED_FUNCTION, message, name_span(name))
-            }
-            [] => {
-                let message = format!("function {shown} does not exist");
-                self.fail(SqlState::UNDEFINED_FUNCTION, message, name_span(name))
-            }
+            [] => Err(missing),
             _ => {
                 let error = Error::new(SqlState::AMBIGUOUS_FUNCTION, format!("function name \"{bare}\" is not unique"));
                 let hint = "Specify the argument list to select the function unambiguously.";
-                Err(self.at(error.with_hint(hint), name_span(name)))
+                Err(self.at(error.with_hint(hint), name_span(&name.name)))
             }
         }
     }

@@ -12,6 +12,7 @@ use super::access::owner_spec;
 use super::alter_type::NewType;
 use super::key::has_constraint;
 use super::scope::{ident, name_parts, name_span};
+use crate::catalog::trigger::Firing;
 use crate::catalog::{Check, Column, ColumnId, Index, IndexColumn, Relation, Table};
 use crate::parser::TableAction;
 use crate::plan::Ddl;
@@ -178,8 +179,10 @@ impl Binder<'_> {
                 AlterAction::RenameConstraint { from, to }
             }
             Op::ValidateConstraint { name } => return self.validate(table, name),
-            Op::DisableTrigger { name } => return self.switch_triggers(table, name, false),
-            Op::EnableTrigger { name } => return self.switch_triggers(table, name, true),
+            Op::DisableTrigger { name } => return self.switch_triggers(table, name, Firing::Disabled),
+            Op::EnableTrigger { name } => return self.switch_triggers(table, name, Firing::Origin),
+            Op::EnableAlwaysTrigger { name } => return self.switch_triggers(table, name, Firing::Always),
+            Op::EnableReplicaTrigger { name } => return self.switch_triggers(table, name, Firing::Replica),
             Op::OwnerTo { new_owner } => AlterAction::SetOwner(owner_spec(new_owner)),
             // What a logical subscriber would be told: there are none.
             Op::ReplicaIdentity { identity: _ } => return Ok(None),

@@ -41,6 +41,9 @@ impl Binder<'_> {
             };
         }
         let call = self.call_parts(function)?;
+        if let Some(value) = self.routine_in_expression(function, &call)? {
+            return Ok(value);
+        }
         if let Some(value) = self.call_with_clause(function, &call)? {
             return Ok(value);
         }
@@ -303,16 +306,28 @@ impl Binder<'_> {
 
     /// A set-returning function in the select list becomes a column of `ExtendSet`.
     fn set_in_select(&mut self, call: &Call<'_>) -> Result<Expr> {
-        if self.levels.last().is_none_or(|level| level.sets.is_none()) {
-            let message = format!("set-returning functions are not allowed in {}", self.clause());
-            return self.fail(SqlState::FEATURE_NOT_SUPPORTED, message, call.span);
-        }
+        self.refuse_set(call.span)?;
         let args = self.args(call)?;
         if call.name == "unnest" && args.len() > 1 {
             let error = Error::unsupported("unnest(...) returns several columns", "Call it in FROM.");
             return Err(self.at(error, call.span));
         }
-        let super::from_function::Rows { function, args, ty, column: _ } = self.rows_of(&call.name, args, call.span)?;
+        let rows = self.rows_of(&call.name, args, call.span)?;
+        self.set_column(rows, call.span)
+    }
+
+    fn refuse_set(&self, span: Span) -> Result<()> {
+        if self.levels.last().is_none_or(|level| level.sets.is_none()) {
+            let message = format!("set-returning functions are not allowed in {}", self.clause());
+            return self.fail(SqlState::FEATURE_NOT_SUPPORTED, message, span);
+        }
+        Ok(())
+    }
+
+    /// The column for the rows of a call in the select list.
+    pub(super) fn set_column(&mut self, rows: super::from_function::Rows, span: Span) -> Result<Expr> {
+        self.refuse_set(span)?;
+        let super::from_function::Rows { function, args, ty, column: _ } = rows;
         let mut known = self.levels.last().into_iter().flat_map(|level| level.sets.iter().flatten());
         if let Some((col, ..)) = known.find(|known| known.1 == function && known.2 == args)
             && !args.iter().any(Expr::is_volatile)
@@ -326,7 +341,7 @@ impl Binder<'_> {
         Ok(col.expr())
     }
 
-    fn call_parts<'a>(&self, function: &'a ast::Function) -> Result<Call<'a>> {
+    pub(super) fn call_parts<'a>(&self, function: &'a ast::Function) -> Result<Call<'a>> {
         let ast::Function {
             name,
             uses_odbc_syntax: _, // {fn f(x)} means f(x)
@@ -405,10 +420,7 @@ impl Binder<'_> {
             schema if let Some(declared) = self.extension_function(schema, &name) => Ok(declared.to_owned()),
             None | Some("pg_catalog" | "information_schema") => Ok(name),
             Some(QUORATE) => Ok(format!("{QUORATE}.{name}")),
-            Some(schema) => {
-                let message = format!("function {schema}.{name} does not exist");
-                self.fail(SqlState::UNDEFINED_FUNCTION, message, span)
-            }
+            Some(schema) => Ok(format!("{schema}.{name}")),
         }
     }
 }

@@ -52,6 +52,11 @@ impl Binder<'_> {
                 self.need(Need::Owner(ObjectClass::Type, domain.id));
                 (domain.checks[super::domain::place_of(&domain, name)?].id, 0)
             }
+            Commented::Routine(name) => (self.owned_routine(name)?.id, 0),
+            Commented::Trigger(name, table) => {
+                let (table, at) = self.owned_trigger(name, table)?;
+                (table.triggers[at].id, 0)
+            }
             Commented::Schema(name) => {
                 let wanted = ident(name);
                 match catalog.schema_named(self.context.path.database, &wanted) {

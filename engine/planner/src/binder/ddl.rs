@@ -50,7 +50,12 @@ impl Binder<'_> {
                 self.drop(&Drop { kind: *object_type, if_exists: *if_exists, names, cascade: *cascade })?
             }
             S::Truncate(truncate) => self.truncate(truncate)?,
-            other => return Err(unsupported(other)),
+            _ => {
+                return Err(Error::unsupported(
+                    "this statement is not supported",
+                    "docs/sql.md lists what is supported.",
+                ));
+            }
         };
         Ok(Bound::Ddl(Box::new(ddl), None))
     }
@@ -68,6 +73,7 @@ impl Binder<'_> {
                     return Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, message));
                 }
             },
+            Definition::Routine(statement) => return self.routine_statement(statement),
             Definition::CreateView(create) => return self.create_view(create),
             Definition::Refresh(refresh) => return self.refresh(refresh),
             Definition::Partition(statement) => self.partition_statement(statement)?,
@@ -362,17 +368,4 @@ fn refuse_reserved(schema: &str) -> Result<()> {
     }
     let error = Error::new(SqlState::RESERVED_NAME, format!("unacceptable schema name \"{schema}\""));
     Err(error.with_detail("The prefix \"pg_\" is reserved for system schemas."))
-}
-
-/// Statements that are not carried out.
-fn unsupported(statement: &ast::Statement) -> Error {
-    let (what, hint) = match statement {
-        S::CreateFunction(_)
-        | S::CreateTrigger(_)
-        | S::CreateProcedure { or_alter: _, name: _, params: _, language: _, body: _ } => {
-            ("functions, procedures and triggers are not supported", "Functions and triggers run in the client.")
-        }
-        _ => ("this statement is not supported", "docs/sql.md lists what is supported."),
-    };
-    Error::unsupported(what, hint)
 }

@@ -70,7 +70,12 @@ impl Binder<'_> {
     }
 
     fn identifier(&mut self, name: &ast::Ident) -> Result<Expr> {
-        let bound = self.bare_column(name);
+        let bound = self.bare_column(name).or_else(|error| {
+            self.whole_row(None, &ident(name))
+                .filter(|_| self.variables.is_some() && error.is(SqlState::UNDEFINED_COLUMN))
+                .ok_or(error)
+        });
+        let bound = self.or_variable(std::slice::from_ref(name), bound);
         // A few functions of the standard are called without parentheses and arrive as names.
         match bound {
             Err(error) => {
@@ -84,12 +89,16 @@ impl Binder<'_> {
         }
     }
 
-    fn compound(&mut self, parts: &[ast::Ident]) -> Result<Expr> {
-        self.qualified_column(parts)
+    pub(super) fn compound(&mut self, parts: &[ast::Ident]) -> Result<Expr> {
+        let column = self.qualified_column(parts);
+        self.or_variable(parts, column)
     }
 
     /// `table.*` as an argument: the row.
     fn row_of_table(&mut self, name: &ast::ObjectName) -> Result<Expr> {
+        if let Some((ty, fields)) = self.variable_fields(name)? {
+            return Ok(Expr::Row { fields: fields.into_iter().map(|(_, field)| field).collect(), ty });
+        }
         let (schema, table) = self.qualified(name)?;
         let row = self.whole_row(schema.as_deref(), &table);
         row.ok_or_else(|| self.no_table(schema.as_deref(), &table, scope::name_span(name)))

@@ -312,6 +312,9 @@ impl Binder<'_> {
         {
             return Ok(source);
         }
+        if let Some(source) = self.transition_table(name, alias)? {
+            return Ok(source);
+        }
         if let Some(source) = self.kept_source(name)? {
             return Ok(source);
         }

@@ -55,6 +55,10 @@ impl Binder<'_> {
                 }
             });
         }
+        if let Some((rows, column)) = self.routine_in_from(name, &given, &names)? {
+            let bare = name_parts(name)?.pop().unwrap_or_default();
+            return self.source_of(&bare, (rows, column.as_deref()), alias, ordinality, span);
+        }
         let name = match name_parts(name)?.as_slice() {
             [schema, name] if schema == QUORATE => format!("{QUORATE}.{name}"),
             [schema @ .., name]
@@ -76,9 +80,22 @@ impl Binder<'_> {
         ordinality: bool,
         span: Span,
     ) -> Result<Source> {
-        let mut rows = self.rows_of(name, args, span)?;
+        let rows = self.rows_of(name, args, span)?;
+        let column = rows.column;
+        self.source_of(name, (rows, column), alias, ordinality, span)
+    }
+
+    /// The rows of a call as a relation; `column` is the function's own name for its only column.
+    fn source_of(
+        &mut self,
+        name: &str,
+        (mut rows, column): (Rows, Option<&str>),
+        alias: Option<&Alias>,
+        ordinality: bool,
+        span: Span,
+    ) -> Result<Source> {
         self.define_columns(&mut rows, alias, span)?;
-        let Rows { mut function, args, ty, column } = rows;
+        let Rows { mut function, args, ty, column: _ } = rows;
         let name = name.rsplit('.').next().unwrap_or(name);
         let table = alias.map_or(name, |alias| &alias.name);
         let mut shown = match (ty.base(), &mut function) {
@@ -139,6 +156,9 @@ impl Binder<'_> {
                 if rows.ty == Type::Record && function.name().starts_with("json") =>
             {
                 *ty = wrap(&defined);
+            }
+            [Expr::Routine { call, args: _, ty }] if rows.ty == Type::Record => {
+                (Arc::make_mut(call).result, *ty) = (defined.clone(), wrap(&defined));
             }
             _ if same_fields(&rows.ty, &defined) => {}
             _ => {

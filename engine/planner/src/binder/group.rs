@@ -78,6 +78,7 @@ impl Binder<'_> {
                 groups.push((col, expr));
             }
         }
+        let rel = self.routines_first(rel, &mut groups, &mut aggregates);
         Ok(Rel::Aggregate { input: Box::new(rel), groups, aggregates, sets })
     }
 

@@ -59,7 +59,10 @@ impl Binder<'_> {
                 return self.insert_of(nothing.table, &alias, insert, query);
             }
             Some(source) => match plain_values(source) {
-                Some(rows) => self.insert_rows(&target, rows)?,
+                Some(rows) => {
+                    let spread = self.spread_variables(rows)?;
+                    self.insert_rows(&target, spread.as_deref().unwrap_or(rows))?
+                }
                 None => self.insert_query(&target, source)?,
             },
         };
@@ -89,6 +92,12 @@ impl Binder<'_> {
 
     /// What happens to the rows of `query`.
     fn insert_of(&mut self, table: Arc<Table>, alias: &str, insert: &ast::Insert, query: Query) -> Result<Bound> {
+        self.refuse(
+            insert.on.is_some() && table.view.is_some(),
+            "ON CONFLICT on a view with triggers",
+            "Name the table.",
+            Span::empty(),
+        )?;
         let on_conflict = match &insert.on {
             None => None,
             Some(ast::OnInsert::OnConflict(conflict)) => Some(self.on_conflict(&table, alias, conflict)?),

@@ -3,6 +3,7 @@
 use super::Binder;
 use super::key::has_constraint;
 use super::scope::ident;
+use crate::catalog::trigger::Firing;
 use crate::catalog::{Deferral, Index, Relation, Table};
 use crate::plan::ddl::{AlterAction, KeyChange};
 use quorate_types::error::{Error, Result, SqlState};
@@ -48,14 +49,14 @@ impl Binder<'_> {
         &self,
         table: &Table,
         name: &ast::Ident,
-        enable: bool,
+        firing: Firing,
     ) -> Result<Option<AlterAction>> {
         match (ident(name).as_str(), name.quote_style) {
-            ("all", None) => Ok(Some(AlterAction::Keys(KeyChange::Suspend(!enable)))),
-            ("user", None) => Ok(None),
-            (other, _) => {
-                let message = format!("trigger \"{other}\" for table \"{}\" does not exist", table.name);
-                self.fail(SqlState::UNDEFINED_OBJECT, message, name.span)
+            ("all", None) => Ok(Some(AlterAction::Keys(KeyChange::Suspend(firing == Firing::Disabled)))),
+            ("user", None) => Ok(Some(AlterAction::Keys(KeyChange::Triggers(None, firing)))),
+            _ => {
+                let id = table.triggers[self.trigger_place(table, name)?].id;
+                Ok(Some(AlterAction::Keys(KeyChange::Triggers(Some(id), firing))))
             }
         }
     }

@@ -56,7 +56,9 @@ impl Binder<'_> {
 
     fn parameter(&mut self, name: &str, span: Span) -> Result<Expr> {
         let number = name.strip_prefix('$').and_then(|digits| digits.parse::<usize>().ok());
-        let Some(number) = number.filter(|number| (1..=MAX_PARAMETERS).contains(number)) else {
+        let Some(number) =
+            number.filter(|number| (1..=MAX_PARAMETERS).contains(number) && self.has_positional(*number))
+        else {
             return self.fail(SqlState::UNDEFINED_PARAMETER, format!("there is no parameter {name}"), span);
         };
         if self.parameters.len() < number {

@@ -68,6 +68,7 @@ mod partition;
 mod query;
 mod recursion;
 mod refuse;
+mod routine;
 mod row_assignment;
 mod row_ops;
 mod row_rules;
@@ -117,6 +118,7 @@ pub use index_class::fit_indexes;
 pub use index_keys::bind_indexes;
 pub use key::index_name;
 pub use partition::{bind_condition, splits_above};
+pub use routine::{Variables, bind_in_routine, bind_triggers, rules_of, variable_types};
 pub use row_rules::bind_row_rules;
 pub use shown::ShownExpression;
 pub use view::{condition_text, updatable_columns, view_text};
@@ -218,6 +220,10 @@ struct Binder<'a> {
     /// Set while a text is bound that the catalog is to keep.
     notes: RefCell<Option<stored::Notes>>,
     views: view::Views,
+    /// Set while a statement of a routine is bound.
+    variables: Option<&'a Variables<'a>>,
+    /// The bodies and defaults of routines that are being bound in place of their calls.
+    expanded_routines: usize,
     security: security::Security,
     /// For each level of a query that is being shown: the aliases of its relations, and the names that they are shown by.
     shown_aliases: Vec<Vec<(String, String)>>,
@@ -250,6 +256,8 @@ impl<'a> Binder<'a> {
             domains: Vec::new(),
             notes: RefCell::default(),
             views: view::Views::default(),
+            variables: None,
+            expanded_routines: 0,
             security: security::Security::default(),
             shown_aliases: Vec::new(),
         }

@@ -19,7 +19,11 @@ impl Binder<'_> {
     /// The rules for the table that a statement names.
     pub(super) fn write_rules(&mut self, table: &Arc<Table>, writes: Writes<'_>) -> Result<Arc<WriteRules>> {
         let mut rules = self.own_rules(table, writes)?;
-        rules.referenced_by = self.actions(table, (!writes.deletes).then_some(writes.updates))?.into();
+        if table.partition_of.is_some() {
+            rules.triggers = self.triggers_of(table, writes, true)?;
+        }
+        let changed = (!writes.deletes && !sets_any_column(&rules)).then_some(writes.updates);
+        rules.referenced_by = self.actions(table, changed)?.into();
         rules.routing = self.routing(table, writes)?;
         Ok(Arc::new(rules))
     }
@@ -29,12 +33,15 @@ impl Binder<'_> {
         let mut rules = WriteRules::of_plain(table.clone());
         self.refuse_stale(table)?;
         rules.indexes = self.bound_indexes(table)?;
+        rules.triggers = self.triggers_of(table, writes, table.partition_of.is_none())?;
         if writes.inserts || !writes.updates.is_empty() {
             rules.generated = self.generated_values(table)?;
             rules.check_options = self.check_options(table)?;
-            rules.checks = self.checks(table)?;
+            (rules.waiting_checks, rules.checks) =
+                self.checks(table)?.into_iter().partition(|check| check.condition.calls_routine());
             rules.above = super::partition::splits_above(self.context.catalog, table)?;
-            rules.foreign_keys = self.links_from(table, (!writes.inserts).then_some(writes.updates))?;
+            let changed = (!writes.inserts && !sets_any_column(&rules)).then_some(writes.updates);
+            rules.foreign_keys = self.links_from(table, changed)?;
             rules.foreign_keys.retain(|link| !link.key.suspended);
         }
         Ok(rules)
@@ -116,6 +123,14 @@ impl Binder<'_> {
         }
         Ok(ForeignKeyAction { link, defaults, domains, rules })
     }
+}
+
+/// Whether a trigger may change columns that the statement does not name.
+pub(super) fn sets_any_column(rules: &WriteRules) -> bool {
+    rules
+        .triggers
+        .as_ref()
+        .is_some_and(|triggers| triggers.precede_rows() && triggers.events.has(crate::catalog::trigger::Events::UPDATE))
 }
 
 fn is_touched(places: &[usize], changed: Option<&[usize]>) -> bool {

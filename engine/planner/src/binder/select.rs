@@ -399,6 +399,10 @@ impl Binder<'_> {
         star: sqlparser::tokenizer::Span,
         items: &mut Vec<Item>,
     ) -> Result<()> {
+        if let Some((_, fields)) = self.variable_fields(name)? {
+            items.extend(fields.into_iter().map(|(name, expr)| Item { expr, name }));
+            return Ok(());
+        }
         let mut parts = name_parts(name)?;
         let table = parts.pop().unwrap_or_default();
         let schema = parts.pop();

@@ -35,6 +35,8 @@ pub(super) struct Notes {
     pub(super) spelled: Vec<(Span, String)>,
     /// Types that users made, and where they were named.
     types: Vec<(u32, Span)>,
+    /// The same of functions.
+    routines: Vec<(u32, Span)>,
     /// Strings that were read as a type whose input depends on the session.
     constants: Vec<(String, Type)>,
     /// Strings that were read as labels of an enum, each with its meaning.
@@ -44,14 +46,15 @@ pub(super) struct Notes {
 }
 
 impl Notes {
-    /// The places of the types and labels in the text that was bound.
+    /// The places of the types, functions and labels in the text that was bound.
     pub(super) fn type_places(&self, text: &str) -> impl Iterator<Item = Place> {
         let places = Places::new(text);
-        self.types
-            .iter()
-            .filter_map(move |(oid, span)| {
+        let types = self.types.iter().map(|(oid, span)| (Name::Type(*oid), span));
+        types
+            .chain(self.routines.iter().map(|(id, span)| (Name::Routine(*id), span)))
+            .filter_map(move |(name, span)| {
                 let (start, end) = places.span(*span)?;
-                Some(Place { bytes: start..end, name: Name::Type(*oid) })
+                Some(Place { bytes: start..end, name })
             })
             .chain(self.label_places.iter().cloned())
     }
@@ -65,6 +68,13 @@ impl<'a> Binder<'a> {
     pub(super) fn note_type(&self, span: Span, oid: u32) {
         if let Some(notes) = self.notes.borrow_mut().as_mut() {
             notes.types.push((oid, span));
+        }
+    }
+
+    /// The same of a function.
+    pub(super) fn note_routine(&self, span: Span, id: u32) {
+        if let Some(notes) = self.notes.borrow_mut().as_mut() {
+            notes.routines.push((id, span));
         }
     }
 
@@ -117,8 +127,9 @@ impl<'a> Binder<'a> {
     pub(super) fn apart<T>(&mut self, bind: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
         let (levels, ctes) = (std::mem::take(&mut self.levels), std::mem::take(&mut self.ctes));
         let (notes, seen) = (self.notes.take(), self.seen.len());
+        let variables = self.variables.take();
         let bound = bind(self);
-        (self.levels, self.ctes) = (levels, ctes);
+        (self.levels, self.ctes, self.variables) = (levels, ctes, variables);
         self.notes.replace(notes);
         self.seen.truncate(seen);
         bound

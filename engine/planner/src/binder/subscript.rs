@@ -36,7 +36,7 @@ impl Binder<'_> {
             self.expr(root)?
         } else {
             names.extend(more);
-            self.qualified_column(&names)?
+            self.compound(&names)?
         };
         if *value.ty() == Type::Unknown {
             value = self.decided(value)?;

@@ -66,7 +66,7 @@ impl Binder<'_> {
         let (set, returning) = returning?;
         let changed: Vec<usize> = set.iter().map(|(place, _)| *place).collect();
         let Target { table, alias, cols, mut rel } = target;
-        if !table.has_key_among(&changed) {
+        if table.view.is_none() && !table.has_key_among(&changed) {
             // This mode does not conflict with locks on the key alone.
             let lock = Lock { mode: LockMode::NoKeyUpdate, wait: LockWait::Wait, must_hold: false };
             lock_tables(&mut rel, Some(&alias), lock);
@@ -183,7 +183,10 @@ impl Binder<'_> {
         };
         let row = self.row_scope(&table, &shown, schema);
         let lock = Some(Lock { mode: LockMode::Update, wait: LockWait::Wait, must_hold: false });
-        let rel = Rel::Table { table: table.clone(), columns: row.cols.clone(), alias: shown.clone(), lock };
+        let rel = match table.view {
+            None => Rel::Table { table: table.clone(), columns: row.cols.clone(), alias: shown.clone(), lock },
+            Some(_) => self.rows_instead(&table, &row.cols)?,
+        };
         let mut rel = super::partition::only(self.shown_rows(&table, &row.cols, rel), inheritance.as_ref());
         let mut scope = super::scope::Scope::of_table(row.table);
         if !from.is_empty() {

@@ -12,6 +12,8 @@ pub(super) enum Lookup {
     /// The descriptor that holds an id.
     Id(u32),
     Name(NameKind, u32, String),
+    /// The routines of one name in a schema.
+    Overloads(u32, String),
     /// The owners and rights from one place to another.
     Records(u32, u32),
     /// A listing, which any change may affect.
@@ -51,11 +53,16 @@ impl Basis {
         if self.confirmed.load(Ordering::Relaxed) == other.version() {
             return true;
         }
-        let holds = self.lookups.iter().all(|lookup| self.is_answered_alike(lookup, other));
+        let holds = self.is_answered_by(other);
         if holds {
             self.confirmed.store(other.version(), Ordering::Relaxed);
         }
         holds
+    }
+
+    /// The same of any catalog, also one with uncommitted changes, which its version does not tell.
+    pub fn is_answered_by(&self, other: &CatalogView) -> bool {
+        self.lookups.iter().all(|lookup| self.is_answered_alike(lookup, other))
     }
 
     fn is_answered_alike(&self, lookup: &Lookup, other: &CatalogView) -> bool {
@@ -66,6 +73,7 @@ impl Basis {
                 own.id_named(*kind, *parent, name) == other.id_named(*kind, *parent, name)
             }
             Lookup::Records(first, last) => own.ownerships(*first..=*last).eq(other.ownerships(*first..=*last)),
+            Lookup::Overloads(schema, name) => own.overloads(*schema, name) == other.overloads(*schema, name),
             Lookup::Everything => false,
         }
     }

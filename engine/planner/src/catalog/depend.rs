@@ -52,7 +52,7 @@ impl Graph {
 /// The edges from an object to those that its stored SQL names.
 pub fn uses_of_sql(user: Object, stored: &Stored) -> impl Iterator<Item = Dependency> {
     stored.uses().into_iter().map(move |used| match used {
-        Used::Relation(id) | Used::Type(id) => user.uses(Object::whole(id), Tie::Normal),
+        Used::Relation(id) | Used::Type(id) | Used::Routine(id) => user.uses(Object::whole(id), Tie::Normal),
         Used::Column(id, column) => user.uses(Object::column(id, column), Tie::Normal),
     })
 }
@@ -88,6 +88,7 @@ pub(super) fn of_table(table: &Table, catalog: &CatalogView) -> Vec<Dependency> 
         edges.extend(text.columns().into_iter().map(|id| user.uses(own(id), Tie::Normal)));
         edges.push(default.uses(own(column.id), if column.generated { Tie::Internal } else { Tie::Auto }));
     }
+    edges.extend(table.triggers.iter().flat_map(|trigger| trigger.uses(table)));
     for check in &table.checks {
         let user = Object::whole(check.id);
         edges.extend(of_text(user, &check.expression));

@@ -140,6 +140,7 @@ pub struct Table {
     pub partition_of: Option<TableId>,
     /// Set for a view or materialized view.
     pub view: Option<Arc<View>>,
+    pub triggers: Vec<super::trigger::Trigger>,
 }
 
 tagged! {
@@ -147,7 +148,7 @@ tagged! {
         1 id, 2 schema, 3 name, 4 columns, 5 next_column, 6 primary,
         7 indexes, 8 checks, 9 foreign_keys, 10 referenced_by, 11 closed, 12 persistence,
         40 partitioning, 41 partition_of, 42 security,
-        20 view,
+        20 view, 30 triggers,
     }
 }
 

@@ -7,6 +7,7 @@ use super::descriptor::{Database, DatabaseId, Schema, SchemaId, Sequence, Table}
 use super::extension::Extension;
 use super::object::{Dependency, Object, Part};
 use super::role::Role;
+use super::routine::Routine;
 use super::user_type::UserType;
 use super::view::CatalogView;
 use std::ops::{Deref, DerefMut};
@@ -99,6 +100,7 @@ kinds! {
     3 Sequence(Sequence),
     4 Role(Role),
     6 Type(UserType),
+    7 Routine(Routine),
     12 Extension(Extension),
 }
 
@@ -143,6 +145,11 @@ pub trait Described: 'static {
         Vec::new()
     }
 
+    /// The ids of its triggers.
+    fn triggers(&self) -> Vec<u32> {
+        Vec::new()
+    }
+
     /// Takes out one of its indexes, constraints, columns or defaults.
     fn remove(&mut self, _part: Object) {}
 
@@ -166,7 +173,11 @@ impl dyn Described {
     /// The ids of its indexes and constraints.
     pub fn members(&self) -> Vec<u32> {
         let indexes = self.indexes().into_iter().map(|(id, _)| id);
-        indexes.chain(self.policies()).chain(self.constraints().into_iter().map(|(id, _)| id)).collect()
+        indexes
+            .chain(self.policies())
+            .chain(self.triggers())
+            .chain(self.constraints().into_iter().map(|(id, _)| id))
+            .collect()
     }
 
     /// Its schema, if it is in one.
@@ -191,11 +202,13 @@ pub enum NameKind {
     Role,
     /// Extensions of a database.
     Extension,
+    /// Functions and procedures of a schema, each with its types.
+    Routine,
 }
 
 impl NameKind {
     /// The kinds whose parent is a schema.
-    pub const IN_SCHEMA: [NameKind; 2] = [NameKind::Relation, NameKind::Type];
+    pub const IN_SCHEMA: [NameKind; 3] = [NameKind::Relation, NameKind::Type, NameKind::Routine];
 }
 
 /// A name, which is unique among those of its kind and parent.
@@ -294,11 +307,16 @@ impl Described for Table {
         self.security.policies.iter().map(|policy| policy.id).collect()
     }
 
+    fn triggers(&self) -> Vec<u32> {
+        self.triggers.iter().map(|trigger| trigger.id).collect()
+    }
+
     fn remove(&mut self, Object { id, part }: Object) {
         match part {
             Part::Whole => {
                 self.indexes.retain(|index| index.id.0 != id);
                 self.checks.retain(|check| check.id != id);
+                self.triggers.retain(|trigger| trigger.id != id);
                 self.security.policies.retain(|policy| policy.id != id);
                 self.foreign_keys.retain(|key| key.id != id);
             }

@@ -88,7 +88,8 @@ impl ObjectNames for CatalogNames {
     fn oid_of(&self, kind: ObjectKind, name: &str) -> Option<u32> {
         if kind == ObjectKind::Type {
             let pseudo = || system::pseudo_type(name.strip_prefix("pg_catalog.").unwrap_or(name));
-            return self.type_named(name).map(|ty| ty.oid()).or_else(pseudo);
+            let own = || super::routine::own_types().find(|(own, _)| *own == name).map(|(_, oid)| oid);
+            return self.type_named(name).map(|ty| ty.oid()).or_else(pseudo).or_else(own);
         }
         let parts = parse_qualified(name)?;
         let parts: Vec<&str> = parts.iter().map(String::as_str).collect();
@@ -101,6 +102,11 @@ impl ObjectNames for CatalogNames {
             }
             (ObjectKind::Schema, [name]) => self.view.schema_named(self.path.database, name).map(|id| id.0),
             (ObjectKind::Role, [name]) => self.view.role_named(name).map(|role| role.id.0),
+            (ObjectKind::Function, [schema @ .., name])
+                if let [only] = self.routines(schema.last().copied(), name).as_slice() =>
+            {
+                Some(only.id)
+            }
             (ObjectKind::Function, [name] | ["pg_catalog", name]) => match system::functions_named(name) {
                 [only] => Some(*only),
                 _ => None,
@@ -125,6 +131,10 @@ impl ObjectNames for CatalogNames {
             }
             ObjectKind::Schema => self.view.schema_name(SchemaId(oid)).map(quote_ident),
             ObjectKind::Role => self.view.role(super::RoleId(oid)).map(|role| quote_ident(&role.name)),
+            ObjectKind::Function if let Some(routine) = self.view.routine(oid) => {
+                let is_only = self.routines(None, &routine.name).len() == 1;
+                Some(self.view.spelled_routine(is_only.then_some(&self.path), routine))
+            }
             ObjectKind::Function => {
                 let name = system::function_name(oid)?;
                 let shown = quote_ident(name);
@@ -134,25 +144,34 @@ impl ObjectNames for CatalogNames {
             }
             ObjectKind::Type => match self.view.type_by_oid(oid, -1) {
                 Some(ty) => Some(self.view.spelled_type(Some(&self.path), &ty)),
-                None => system::pseudo_type_name(oid).map(quote_ident),
+                None => {
+                    let own = || super::routine::own_types().find(|(_, own)| *own == oid).map(|(name, _)| name);
+                    system::pseudo_type_name(oid).or_else(own).map(quote_ident)
+                }
             },
         }
     }
 
     fn oid_of_signature(&self, signature: &str) -> Option<u32> {
         let (name, list) = signature.trim_end().strip_suffix(')')?.split_once('(')?;
-        let type_oid =
-            |name: &str| Type::by_spelling(name).map(|ty| ty.oid()).or_else(|| system::pseudo_type(name.trim()));
+        let type_oid = |name: &str| {
+            Type::by_spelling(name).map(|ty| ty.oid()).or_else(|| self.oid_of(ObjectKind::Type, name.trim()))
+        };
         let wanted: Vec<u32> =
             list.split(',').filter(|_| !list.trim().is_empty()).map(type_oid).collect::<Option<_>>()?;
         let parts = parse_qualified(name)?;
         let (name, schema) = parts.split_last()?;
         let mut known =
             system::functions_named(name).iter().filter(|_| schema.iter().all(|it| it == system::PG_CATALOG));
-        known.find(|oid| system::argument_types(**oid) == wanted).copied()
+        let own = self.routines(schema.last().map(String::as_str), name);
+        let own = own.iter().find(|routine| routine.input_types() == wanted).map(|routine| routine.id);
+        known.find(|oid| system::argument_types(**oid) == wanted).copied().or(own)
     }
 
     fn signature_of(&self, oid: u32) -> Option<String> {
+        if let Some(routine) = self.view.routine(oid) {
+            return Some(self.view.routine_signature(&self.path, routine));
+        }
         let type_name =
             |oid| Type::from_oid(oid, -1).map(|ty| ty.sql_name()).or_else(|| self.name_of(ObjectKind::Type, oid));
         let types: Vec<String> = system::argument_types(oid).into_iter().map(type_name).collect::<Option<_>>()?;
@@ -163,6 +182,13 @@ impl ObjectNames for CatalogNames {
 impl CatalogNames {
     fn is_current(&self, database: &str) -> bool {
         self.view.database(self.path.database).is_some_and(|current| current.name == database)
+    }
+
+    fn routines(&self, schema: Option<&str>, name: &str) -> Vec<Arc<super::routine::Routine>> {
+        if schema.is_some_and(|schema| self.usable_schema(schema).is_none()) {
+            return Vec::new();
+        }
+        self.view.routines_named(&self.path, schema, name)
     }
 
     /// The id of a schema, unless the role may not use it.

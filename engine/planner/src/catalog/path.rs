@@ -2,7 +2,8 @@
 //!
 //! The session's temporary schema comes first and `pg_catalog` second, unless the path names them; then the schemas of the path.
 
-use super::{CatalogView, DatabaseId, Persistence, Relation, SchemaId, Shared, Table, system};
+use super::acl::{ObjectClass, Rights};
+use super::{Actor, CatalogView, DatabaseId, Persistence, Relation, SchemaId, Shared, Table, system};
 use std::sync::Arc;
 
 /// The name by which each session calls its own temporary schema.
@@ -67,6 +68,19 @@ impl CatalogView {
         let unnamed = [TEMPORARY_SCHEMA, system::PG_CATALOG].into_iter();
         let unnamed = unnamed.filter(|name| implicit && !named().any(|other| other == *name));
         unnamed.chain(named()).filter_map(|name| self.schema_on(path, name)).collect()
+    }
+
+    /// The names of the setting `search_path` for a role: `$user` is replaced, and schemas that it may not use are left out.
+    pub fn usable_schemas(&self, actor: &Actor, database: DatabaseId, names: &[String]) -> Vec<String> {
+        let is_usable = |name: &String| {
+            let schema = self.schema_named(database, name).filter(|_| !actor.superuser);
+            schema.is_none_or(|id| actor.rights_on(self, ObjectClass::Schema, id.0).has(Rights::USAGE))
+        };
+        names
+            .iter()
+            .map(|name| if name == "$user" { actor.name.to_string() } else { name.clone() })
+            .filter(is_usable)
+            .collect()
     }
 
     /// The schema where CREATE puts objects: the first of the path that exists.

@@ -79,9 +79,11 @@ pub enum Name {
     Source(Source),
     /// A column of a [`Source`]: the number of that among the sources of the text, and the column.
     Field(usize, ColumnId),
+    /// A function that a user made.
+    Routine(u32),
 }
 
-tagged! { enum Name { 0 Column(id), 1 Constant(id), 2 Type(id), 3 Source(source), 4 Field(source, id), 10 Labels(ty, value) } }
+tagged! { enum Name { 0 Column(id), 1 Constant(id), 2 Type(id), 3 Source(source), 4 Field(source, id), 10 Labels(ty, value), 20 Routine(id) } }
 
 /// A relation in FROM as the query saw it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -111,12 +113,14 @@ pub enum Used {
     Column(u32, ColumnId),
     /// A type that a user made.
     Type(u32),
+    /// A function that a user made.
+    Routine(u32),
 }
 
 impl Used {
     /// The id of the relation or type.
     pub fn id(self) -> u32 {
-        let (Used::Relation(id) | Used::Column(id, _) | Used::Type(id)) = self;
+        let (Used::Relation(id) | Used::Column(id, _) | Used::Type(id) | Used::Routine(id)) = self;
         id
     }
 }
@@ -164,6 +168,7 @@ impl Stored {
             Name::Constant(oid) => spelled_name(catalog, None, ObjectKind::Relation, *oid).map(|name| quoted(&name)),
             Name::Labels(ty, value) => catalog.spelled_labels(*ty, value).map(|text| quoted(&text)),
             Name::Type(oid) => spelled_name(catalog, None, ObjectKind::Type, *oid),
+            Name::Routine(id) => catalog.routine(*id).map(|routine| catalog.spelled_routine(None, routine)),
             Name::Source(_) | Name::Field(..) => None,
         };
         self.edited(self.places().iter().filter_map(|place| Some((place.bytes.clone(), spelling(&place.name)?))))
@@ -267,6 +272,7 @@ impl Stored {
         for place in self.places() {
             match &place.name {
                 Name::Constant(oid) => used.push(Used::Relation(*oid)),
+                Name::Routine(id) => used.push(Used::Routine(*id)),
                 Name::Type(oid) => used.extend(super::user_type::definer(*oid).map(Used::Type)),
                 Name::Source(source) if source.read.is_empty() => used.push(Used::Relation(source.relation)),
                 Name::Source(source) => used.extend(source.read.iter().map(|id| Used::Column(source.relation, *id))),

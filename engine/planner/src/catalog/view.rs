@@ -431,6 +431,13 @@ impl CatalogView {
         self.names.get(&(kind, parent))?.get(name).copied()
     }
 
+    /// The ids of the routines with this name in a schema.
+    pub(super) fn overloads(&self, schema: u32, name: &str) -> Vec<u32> {
+        self.note(|| Lookup::Overloads(schema, name.to_owned()));
+        let names = self.names.get(&(NameKind::Routine, schema)).into_iter();
+        names.flat_map(|names| names.range(format!("{name}\0")..format!("{name}\u{1}"))).map(|(_, id)| *id).collect()
+    }
+
     /// The database of this name.
     pub fn database_named(&self, name: &str) -> Option<&Arc<Database>> {
         self.get(self.id_named(NameKind::Database, 0, name)?)

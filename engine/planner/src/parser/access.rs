@@ -96,7 +96,7 @@ pub enum GrantedOn {
     /// ON SCHEMA.
     Schemas(Vec<String>),
     /// ON FUNCTION, with the types of its arguments if they are given.
-    Functions(Vec<(ObjectName, Option<Vec<ast::DataType>>)>),
+    Functions(Vec<super::RoutineName>),
     /// ON TYPE, ON DOMAIN.
     Types(Vec<ast::DataType>),
 }
@@ -485,8 +485,8 @@ fn granted_on(cursor: &mut Cursor<'_>) -> Result<GrantedOn> {
     if cursor.eat("schema") {
         return names(cursor).map(GrantedOn::Schemas);
     }
-    if cursor.eat("function") || cursor.eat("procedure") || cursor.eat("routine") {
-        return list(cursor, function).map(GrantedOn::Functions);
+    if let Some(kind) = super::routine::kind(cursor) {
+        return list(cursor, |cursor| super::routine::name(cursor, kind)).map(GrantedOn::Functions);
     }
     if cursor.eat("type") || cursor.eat("domain") {
         return list(cursor, |cursor| cursor.parse(|parser| parser.parse_data_type())).map(GrantedOn::Types);
@@ -504,20 +504,6 @@ fn granted_on(cursor: &mut Cursor<'_>) -> Result<GrantedOn> {
     }
     cursor.eat("table");
     list(cursor, |cursor| cursor.object_name()).map(GrantedOn::Tables)
-}
-
-/// `name` or `name(type, ...)`.
-fn function(cursor: &mut Cursor<'_>) -> Result<(ObjectName, Option<Vec<ast::DataType>>)> {
-    let name = cursor.object_name()?;
-    if !cursor.eat_token(&Token::LParen) {
-        return Ok((name, None));
-    }
-    if cursor.eat_token(&Token::RParen) {
-        return Ok((name, Some(Vec::new())));
-    }
-    let types = list(cursor, |cursor| cursor.parse(|parser| parser.parse_data_type()))?;
-    cursor.expect_token(&Token::RParen)?;
-    Ok((name, Some(types)))
 }
 
 /// ALTER DEFAULT PRIVILEGES.

@@ -85,6 +85,8 @@ pub enum Definition {
         name: ObjectName,
         of_table: bool,
     },
+    /// Routines and triggers, CALL and DO.
+    Routine(super::RoutineStatement),
     /// COMMENT ON.
     Comment {
         object: Commented,
@@ -136,6 +138,9 @@ pub enum Commented {
     Type(ObjectName, bool),
     /// A constraint of a domain.
     DomainConstraint(ast::Ident, ObjectName),
+    Routine(super::RoutineName),
+    /// A trigger of a table.
+    Trigger(ast::Ident, ObjectName),
 }
 
 /// One action of ALTER TABLE.
@@ -541,6 +546,10 @@ pub(super) fn comment(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
             cursor.expect("on")?;
             Commented::Policy(name, cursor.object_name()?)
         }
+        "function" => Commented::Routine(super::routine::name(cursor, "function")?),
+        "procedure" => Commented::Routine(super::routine::name(cursor, "procedure")?),
+        "routine" => Commented::Routine(super::routine::name(cursor, "routine")?),
+        "trigger" => Commented::Trigger(ident(cursor)?, cursor.expect("on").and_then(|()| cursor.object_name())?),
         "schema" => Commented::Schema(ident(cursor)?),
         "database" => Commented::Database(ident(cursor)?),
         "extension" => Commented::Extension(ident(cursor)?),

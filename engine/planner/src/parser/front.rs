@@ -9,7 +9,7 @@ use super::place::Places;
 use super::rows::Bulk;
 use super::statement::{Discard, ExplainOptions, IsolationLevel, Statement, StatementKind, TransactionModes};
 use super::tokens::tokenize;
-use super::{access, cursor_statement, definition, error, settings, spellings, table};
+use super::{access, cursor_statement, definition, error, routine, settings, spellings, table};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::stack::Room;
 use sqlparser::ast;
@@ -35,13 +35,16 @@ pub(super) fn parse_all(sql: &str) -> Result<Vec<Statement>> {
     let mut tokens = tokenize(sql)?;
     respell(&mut tokens);
     let (mut statements, mut written) = (Vec::new(), None);
-    let is_end = |token: &TokenWithSpan| token.token == Token::SemiColon;
-    for (number, part) in tokens.split(is_end).enumerate().filter(|(_, part)| part.iter().any(error::is_significant)) {
+
+    for (number, part) in
+        routine::split(&tokens).into_iter().enumerate().filter(|(_, part)| part.iter().any(error::is_significant))
+    {
         statements.push(match statement(places, part) {
             Err(error) if error::is_unreadable(&error) => {
                 let written = match &mut written {
                     Some(written) => written,
-                    None => written.insert(tokenize(sql)?.split(is_end).map(<[_]>::to_vec).collect::<Vec<_>>()),
+                    None => written
+                        .insert(routine::split(&tokenize(sql)?).into_iter().map(<[_]>::to_vec).collect::<Vec<_>>()),
                 };
                 read_again(places, &written[number], error)?
             }
@@ -74,12 +77,17 @@ pub fn parse_expr(text: &str) -> Result<ast::Expr> {
 
 /// A whole text by one rule of sqlparser's grammar.
 pub(super) fn parse_part<T>(text: &str, rule: impl FnOnce(&mut Parser<'_>) -> Result<T, ParserError>) -> Result<T> {
+    read_part(text, |cursor| cursor.parse(rule))
+}
+
+/// A whole text by one of our own rules.
+pub(super) fn read_part<T>(text: &str, rule: impl FnOnce(&mut Cursor<'_>) -> Result<T>) -> Result<T> {
     let places = Places::new(text);
     let tokens = tokenize(text)?;
     let depth = Depth::of(&tokens)?;
     depth.room().provide(|| {
         let mut cursor = Cursor::new(places, &tokens, depth);
-        let part = cursor.parse(rule)?;
+        let part = rule(&mut cursor)?;
         cursor.expect_end().map(|()| part)
     })
 }
@@ -198,6 +206,8 @@ fn read(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         "create" | "alter" | "drop" if cursor.is_word(1, "extension") => super::extension::statement(cursor),
         "reindex" => after(cursor, super::extension::reindex),
         "alter" if is_split(cursor) => split(cursor),
+        "create" | "alter" | "drop" if routine::is_about_routines(cursor) => routine::statement(cursor),
+        "call" | "do" => routine::statement(cursor),
         "create" if access::is_about_roles(cursor) => access::create_role(cursor),
         "alter" if access::is_about_roles(cursor) => access::alter_role(cursor),
         "alter" if cursor.is_word(1, "default") => access::defaults(cursor),
@@ -254,8 +264,8 @@ fn unsupported(word: &str) -> Option<Error> {
     let hint = match word {
         "listen" | "notify" => "Notifications are not supported.",
         "security" => "There are no security labels.",
-        "do" | "call" => "Procedures are not supported; run the statements from the client.",
         "cluster" | "checkpoint" | "load" | "import" => "Storage takes care of itself.",
+
         _ => return None,
     };
     let name = word.to_uppercase();

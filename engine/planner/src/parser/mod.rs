@@ -34,7 +34,9 @@ mod merge;
 mod outline;
 mod partition;
 mod place;
+pub mod plpgsql;
 mod policy;
+mod routine;
 mod rows;
 mod settings;
 mod shape;
@@ -44,6 +46,7 @@ mod strings;
 mod table;
 mod targets;
 mod tokens;
+mod trigger;
 mod user_type;
 mod view;
 mod words;
@@ -61,6 +64,7 @@ pub use outline::{Outline, PieceKind};
 pub use partition::{BoundSpec, CreatePartitioned, PartitionStatement, PartitionStrategy};
 pub use place::Places;
 pub use policy::{PolicyAction, PolicyClauses, PolicyCommand, PolicyStatement};
+pub use routine::{CreateRoutine, ParameterClause, ParameterMode, RoutineName, RoutineStatement, Trait, TypeClause};
 pub use shape::shape;
 pub use spellings::{MAX_ROWS_FROM, ROWS_FROM, TARGET, WEAK};
 pub use statement::{
@@ -68,5 +72,6 @@ pub use statement::{
     TableLock, TransactionModes,
 };
 pub use table::DeleteSets;
+pub use trigger::{CreateTrigger, TriggerEvents, TriggerTiming};
 pub use user_type::{Attribute, AttributeAction, DomainClause, TypeAction, TypeStatement};
 pub use view::{CreateView, Options, Refresh};

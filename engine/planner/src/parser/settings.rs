@@ -53,7 +53,7 @@ pub(super) fn set(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
 }
 
 /// `name`, `name.name`; lower case.
-fn setting_name(cursor: &mut Cursor<'_>) -> Result<String> {
+pub(super) fn setting_name(cursor: &mut Cursor<'_>) -> Result<String> {
     let mut name = cursor.name()?;
     while cursor.eat_token(&Token::Period) {
         name.push('.');

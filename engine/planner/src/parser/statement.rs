@@ -211,10 +211,11 @@ pub enum StatementKind {
 }
 
 impl StatementKind {
-    /// Whether it is INSERT, UPDATE or DELETE.
+    /// Whether it is INSERT, UPDATE, DELETE or CALL.
     pub fn is_dml(&self) -> bool {
         use ast::Statement::{Delete, Insert, Update};
         matches!(self, StatementKind::Sql(statement) if matches!(**statement, Insert(..) | Update { .. } | Delete(..)))
+            || matches!(self, StatementKind::Definition(it) if matches!(**it, Definition::Routine(super::RoutineStatement::Call(_))))
     }
 }
 

@@ -209,7 +209,7 @@ fn constraint(cursor: &mut Cursor<'_>) -> Result<DomainClause> {
     Ok(DomainClause::Check { name, condition, not_valid: cursor.eat("not valid") })
 }
 
-fn change(cursor: &mut Cursor<'_>) -> Result<Option<Change>> {
+pub(super) fn change(cursor: &mut Cursor<'_>) -> Result<Option<Change>> {
     Ok(if cursor.eat("rename to") {
         Some(Change::Rename(ident(cursor)?))
     } else if cursor.eat("set schema") {

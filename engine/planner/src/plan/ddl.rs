@@ -22,6 +22,8 @@ pub enum Ddl {
     Nothing,
     /// CREATE or ALTER of a type.
     Type(Box<super::TypeChange>),
+    /// CREATE or ALTER of a routine or trigger.
+    Routine(Box<super::RoutineChange>),
     /// CREATE DATABASE.
     CreateDatabase {
         /// Its name.
@@ -262,6 +264,8 @@ pub enum KeyChange {
     SetDeferral { name: String, deferral: Deferral },
     /// DISABLE TRIGGER ALL, or ENABLE.
     Suspend(bool),
+    /// ENABLE or DISABLE of the trigger with this id, or of all that users made.
+    Triggers(Option<u32>, crate::catalog::trigger::Firing),
     /// ADD CONSTRAINT ... USING INDEX: the name of the index, and the index as it will be. Its id may change before.
     Adopt(String, Index),
 }

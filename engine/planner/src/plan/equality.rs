@@ -44,6 +44,7 @@ impl PartialEq for Expr {
             Shared { ty },
             Coalesce { args, ty },
             Call { function, args, ty },
+            Routine { call, args, ty },
             Array { elements, ty },
             Subscript { array, indexes, ty },
             Row { fields, ty },

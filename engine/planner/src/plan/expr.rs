@@ -196,6 +196,12 @@ pub enum Expr {
         /// Type of the result.
         ty: Type,
     },
+    /// A function or procedure of a user, with a value for each input. One that returns rows gives them as an array.
+    Routine {
+        call: std::sync::Arc<super::RoutineCall>,
+        args: Vec<Expr>,
+        ty: Type,
+    },
     /// `ARRAY[...]`; elements that are arrays make a further dimension.
     Array {
         /// The elements, of one type.
@@ -461,6 +467,7 @@ impl Expr {
             | Expr::Shared { ty }
             | Expr::Coalesce { ty, .. }
             | Expr::Call { ty, .. }
+            | Expr::Routine { ty, .. }
             | Expr::Array { ty, .. }
             | Expr::Subscript { ty, .. }
             | Expr::Row { ty, .. } => ty,
@@ -503,7 +510,11 @@ impl Expr {
 
     /// Whether the value may be another one each time, or its making changes something. Subqueries are not entered.
     pub fn is_volatile(&self) -> bool {
-        self.any(&mut |part| matches!(part, Expr::Call { function, .. } if function.is_volatile()))
+        self.any(&mut |part| match part {
+            Expr::Call { function, .. } => function.is_volatile(),
+            Expr::Routine { call, .. } => call.is_volatile(),
+            _ => false,
+        })
     }
 
     /// Whether any part satisfies `test`.
@@ -567,7 +578,7 @@ macro_rules! visit_children {
                 $visit(value);
                 $visit(body);
             }
-            Expr::Coalesce { args, .. } | Expr::Call { args, .. } => args.$($iter)+().for_each($visit),
+            Expr::Coalesce { args, .. } | Expr::Call { args, .. } | Expr::Routine { args, .. } => args.$($iter)+().for_each($visit),
             Expr::Array { elements, .. } => elements.$($iter)+().for_each($visit),
             Expr::Subscript { array, indexes, .. } => {
                 $visit(array);
@@ -582,6 +593,14 @@ impl Expr {
     /// Visits the direct parts.
     pub fn children(&self, visit: &mut dyn FnMut(&Expr)) {
         visit_children!(self, &mut *visit, iter);
+    }
+
+    /// The direct parts.
+    pub fn parts<'e>(&'e self) -> Vec<&'e Expr> {
+        let mut parts = Vec::new();
+        let visit: &mut dyn FnMut(&'e Expr) = &mut |part| parts.push(part);
+        visit_children!(self, &mut *visit, iter);
+        parts
     }
 
     /// Visits the direct parts for change.

@@ -34,6 +34,7 @@ pub mod logical;
 pub mod needs;
 pub mod node;
 pub mod partition;
+mod routine;
 pub mod rules;
 pub mod search;
 pub mod security;
@@ -53,6 +54,7 @@ pub use function::{
 };
 pub use needs::{Need, Needs};
 pub use node::{ApplyKind, Bound, CteId, IndexSpan, JoinKind, Lock, Node, NodeKind, Scan, SetOperation};
+pub use routine::{BoundTrigger, RoutineCall, RoutineChange, Triggers};
 pub use rules::{BoundIndex, ForeignKeyAction, ForeignKeyLink, WriteRules};
 pub use window::Window;
 

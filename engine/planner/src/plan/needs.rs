@@ -56,6 +56,8 @@ pub enum Need {
     CreateDatabases(&'static str),
     /// To comment on a role.
     Comment(RoleId),
+    /// No right: the plan calls a routine.
+    Call { is_volatile: bool },
 }
 
 /// All that a plan needs.
@@ -110,7 +112,7 @@ impl Needs {
         for need in inner.list {
             match need {
                 Need::Rows { .. } => self.add_in_view((view, need)),
-                Need::Object { class: ObjectClass::Function, .. } => self.add(need),
+                Need::Object { class: ObjectClass::Function, .. } | Need::Call { .. } => self.add(need),
                 _ => {}
             }
         }
@@ -290,6 +292,9 @@ impl Need {
                 view.relation(*id).is_some()
             }
             Need::Object { class: ObjectClass::Schema, id, .. } => view.schema(SchemaId(*id)).is_some(),
+            Need::Object { class: ObjectClass::Function, id, .. } | Need::Owner(ObjectClass::Function, id) => {
+                *id < crate::catalog::FIRST_USER_OID || view.routine(*id).is_some()
+            }
             _ => true,
         }
     }
@@ -328,6 +333,7 @@ impl Need {
             Need::Owner(class, id) if actor.owns(view, *class, *id) => Ok(()),
             Need::Owner(class, id) => denied_owner(view, *class, *id),
             Need::CreateDatabases(_) if view.role(actor.role).is_some_and(|role| role.record.create_db) => Ok(()),
+            Need::Call { .. } => Ok(()),
             Need::CreateDatabases(message) => denied(*message),
             Need::Comment(role) if view.role(*role).is_some_and(|role| role.superuser) => denied("must be superuser"),
             Need::Comment(_) if view.role(actor.role).is_some_and(|role| role.record.create_role) => Ok(()),
@@ -379,7 +385,7 @@ fn kind_of_system(table: &VirtualTable) -> &'static str {
 /// An object's name, without its schema.
 pub fn object_name(view: &CatalogView, class: ObjectClass, id: u32) -> String {
     if let Some(descriptor) = view.descriptor(id).filter(|descriptor| descriptor.class() == Some(class)) {
-        return descriptor.name().text;
+        return descriptor.name().shown().to_owned();
     }
     let found = match class {
         ObjectClass::Schema => view.schema_name(SchemaId(id)).map(str::to_owned),

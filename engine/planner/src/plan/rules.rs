@@ -23,6 +23,9 @@ pub struct WriteRules {
     pub above: Vec<super::partition::Split>,
     /// CHECK constraints, over the new row.
     pub checks: Vec<TableCheck>,
+    /// Those that call routines, and so may have to wait.
+    pub waiting_checks: Vec<TableCheck>,
+    pub triggers: Option<Arc<super::Triggers>>,
     /// Those of its indexes that have expressions or a predicate, all of them and in order.
     pub indexes: Vec<BoundIndex>,
     /// Foreign keys of the table whose columns may get new values.
@@ -33,6 +36,22 @@ pub struct WriteRules {
 }
 
 impl WriteRules {
+    /// The triggers of the table and of the partitions that rows are routed to.
+    fn all_triggers(&self) -> impl Iterator<Item = &Arc<super::Triggers>> {
+        let leaves = self.routing.iter().flat_map(|routing| &routing.leaves);
+        self.triggers.iter().chain(leaves.filter_map(|leaf| leaf.rules.triggers.as_ref()))
+    }
+
+    /// Whether writing a row may fire a trigger.
+    pub fn has_triggers(&self) -> bool {
+        self.all_triggers().next().is_some()
+    }
+
+    /// Whether one fires before the row is written, or instead.
+    pub fn has_triggers_before(&self) -> bool {
+        self.all_triggers().any(|triggers| triggers.precede_rows())
+    }
+
     /// The rules of a table without checks, foreign keys and computed indexes.
     pub fn of_plain(table: Arc<Table>) -> WriteRules {
         WriteRules {
@@ -43,6 +62,8 @@ impl WriteRules {
             routing: None,
             above: Vec::new(),
             checks: Vec::new(),
+            waiting_checks: Vec::new(),
+            triggers: None,
             indexes: Vec::new(),
             foreign_keys: Vec::new(),
             referenced_by: Arc::new([]),

@@ -183,6 +183,7 @@ pub(super) fn show(expr: &Expr, names: &Names, outer: &[Names]) -> String {
         Expr::Share { value, body } => format!("{} WITH {}", sub(body), sub(value)),
         Expr::Shared { .. } => "$value".into(),
         Expr::Coalesce { args, .. } => format!("COALESCE({})", list(args)),
+        Expr::Routine { call, args, .. } => format!("{}({})", call.routine.name, list(args)),
         Expr::Call { function, args, .. } => format!("{}({})", function.name(), list(args)),
         Expr::Array { elements, .. } => format!("ARRAY[{}]", list(elements)),
         Expr::Subscript { array, indexes, .. } => format!("{}[{}]", sub(array), list(indexes)),

@@ -22,6 +22,7 @@ fn own_volatility(expr: &Expr) -> Volatility {
     let is_zoned = |side: &Expr| matches!(side.ty(), Type::Timestamptz(_));
     match expr {
         Expr::Call { function, .. } => function.volatility(),
+        Expr::Routine { call, .. } => call.routine.volatility,
         // A quoted literal is a constant, which stored SQL fixes when it is created.
         Expr::Cast { input, .. } if input.as_literal().is_some() && *input.ty() == Type::Unknown => {
             Volatility::Immutable

@@ -96,11 +96,14 @@ codes! {
     "0L000" INVALID_GRANTOR "invalid_grantor";
     "0LP01" INVALID_GRANT_OPERATION "invalid_grant_operation";
     "0P000" INVALID_ROLE_SPECIFICATION "invalid_role_specification";
+    "0Z002" STACKED_DIAGNOSTICS_ACCESSED_WITHOUT_ACTIVE_HANDLER "stacked_diagnostics_accessed_without_active_handler";
+    "20000" CASE_NOT_FOUND "case_not_found";
     "21000" CARDINALITY_VIOLATION "cardinality_violation";
     "22000" DATA_EXCEPTION "data_exception";
     "22001" STRING_DATA_RIGHT_TRUNCATION "string_data_right_truncation";
     "22003" NUMERIC_VALUE_OUT_OF_RANGE "numeric_value_out_of_range";
     "22004" NULL_VALUE_NOT_ALLOWED "null_value_not_allowed";
+    "22005" ERROR_IN_ASSIGNMENT "error_in_assignment";
     "22007" INVALID_DATETIME_FORMAT "invalid_datetime_format";
     "22008" DATETIME_FIELD_OVERFLOW "datetime_field_overflow";
     "22009" INVALID_TIME_ZONE_DISPLACEMENT_VALUE "invalid_time_zone_displacement_value";
@@ -153,10 +156,12 @@ codes! {
     "25P02" IN_FAILED_SQL_TRANSACTION "in_failed_sql_transaction";
     "25P03" IDLE_IN_TRANSACTION_SESSION_TIMEOUT "idle_in_transaction_session_timeout";
     "26000" INVALID_SQL_STATEMENT_NAME "invalid_sql_statement_name";
+    "27000" TRIGGERED_DATA_CHANGE_VIOLATION "triggered_data_change_violation";
     "28000" INVALID_AUTHORIZATION_SPECIFICATION "invalid_authorization_specification";
     "28P01" INVALID_PASSWORD "invalid_password";
     "2BP01" DEPENDENT_OBJECTS_STILL_EXIST "dependent_objects_still_exist";
     "2D000" INVALID_TRANSACTION_TERMINATION "invalid_transaction_termination";
+    "2F005" FUNCTION_EXECUTED_NO_RETURN_STATEMENT "function_executed_no_return_statement";
     "34000" INVALID_CURSOR_NAME "invalid_cursor_name";
     "3B001" S_E_INVALID_SPECIFICATION "invalid_savepoint_specification";
     "3D000" INVALID_CATALOG_NAME "invalid_catalog_name";
@@ -197,6 +202,7 @@ codes! {
     "42P08" AMBIGUOUS_PARAMETER "ambiguous_parameter";
     "42P10" INVALID_COLUMN_REFERENCE "invalid_column_reference";
     "42P11" INVALID_CURSOR_DEFINITION "invalid_cursor_definition";
+    "42P13" INVALID_FUNCTION_DEFINITION "invalid_function_definition";
     "42P16" INVALID_TABLE_DEFINITION "invalid_table_definition";
     "42P17" INVALID_OBJECT_DEFINITION "invalid_object_definition";
     "42P18" INDETERMINATE_DATATYPE "indeterminate_datatype";
@@ -230,6 +236,10 @@ codes! {
     "58C01" INTERNAL_CONNECTION_FAILURE "internal_connection_failure";
     "72000" SNAPSHOT_TOO_OLD "snapshot_too_old";
     "F0000" CONFIG_FILE_ERROR "config_file_error";
+    "P0001" RAISE_EXCEPTION "raise_exception";
+    "P0002" NO_DATA_FOUND "no_data_found";
+    "P0003" TOO_MANY_ROWS "too_many_rows";
+    "P0004" ASSERT_FAILURE "assert_failure";
     "XX000" INTERNAL_ERROR "internal_error";
     "XX001" DATA_CORRUPTED "data_corrupted";
     "XX002" INDEX_CORRUPTED "index_corrupted";

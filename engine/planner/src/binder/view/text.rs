@@ -99,6 +99,9 @@ impl Text<'_> {
             let name = match &place.name {
                 Name::Constant(oid) => spelled(ObjectKind::Relation, *oid).map(|name| quoted(&name)),
                 Name::Type(oid) => spelled(ObjectKind::Type, *oid),
+                Name::Routine(id) => {
+                    self.catalog.routine(*id).map(|it| self.catalog.spelled_routine(Some(self.path), it))
+                }
                 Name::Labels(ty, value) => self.catalog.spelled_labels(*ty, value).map(|text| quoted(&text)),
                 Name::Source(source) => {
                     columns.push((source, self.source(&place.bytes, source, columns.len())));

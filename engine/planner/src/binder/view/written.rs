@@ -159,6 +159,16 @@ fn verb(right: Rights) -> &'static str {
     }
 }
 
+/// Whether triggers make the change for which a statement needs this right.
+fn has_instead(view: &Table, right: Rights) -> bool {
+    use crate::catalog::trigger::Events;
+    view.has_instead(match right {
+        Rights::INSERT => Events::INSERT,
+        Rights::UPDATE => Events::UPDATE,
+        _ => Events::DELETE,
+    })
+}
+
 fn not_updatable(view: &Table, right: Rights, obstacle: &str) -> Error {
     let message = format!("cannot {} view \"{}\"", verb(right), view.name);
     Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
@@ -204,6 +214,10 @@ impl Binder<'_> {
     /// The table whose rows a statement changes, under its own name or that of a view; notes the need of `right`.
     pub(in crate::binder) fn written_table(&mut self, name: &ast::ObjectName, right: Rights) -> Result<Arc<Table>> {
         let mut table = self.table_or_view(name)?;
+        if has_instead(&table, right) {
+            self.need_rows(table.id.0, right);
+            return Ok(table);
+        }
         if table.plain_view().is_some() {
             let written = self.written(&table, right)?;
             if right != Rights::DELETE && written.places().all(|place| place.is_none()) {
@@ -233,6 +247,15 @@ impl Binder<'_> {
         // FROM is bound first, so the views on the way to the table begin where this one does.
         let levels = self.views.expanded[known..].iter().rev().filter(|level| level.made.start == first);
         let levels: Vec<Expanded> = levels.cloned().collect();
+        if let Some(level) = levels.iter().find(|level| has_instead(&level.view, right)) {
+            let message = format!(
+                "cannot {} view \"{}\" through the triggers of \"{}\"",
+                verb(right),
+                view.name,
+                level.view.name
+            );
+            return Err(Error::unsupported(message, "Give it INSTEAD OF triggers of its own."));
+        }
         if let Some((level, obstacle)) = levels.iter().find_map(|level| Some((level, level.obstacle?))) {
             return Err(not_updatable(&level.view, right, obstacle));
         }

@@ -1,0 +1,114 @@
+//! CREATE and ALTER of routines and triggers, and the triggers of TRUNCATE.
+
+use super::definition::settled;
+use super::writer::Writer;
+use super::{CatalogChange, DdlContext};
+use crate::routine::{self, check_body};
+use crate::settings::{canonical, joined, unknown_setting};
+use crate::{Env, dml};
+use quorate_planner::binder::bind_triggers;
+use quorate_planner::catalog::routine::Routine;
+use quorate_planner::catalog::trigger::{Events, Timing};
+use quorate_planner::catalog::{CatalogView, Descriptor, Table};
+use quorate_planner::plan::{Ddl, RoutineCall, RoutineChange};
+use quorate_types::error::{Error, Result, SqlState};
+use std::sync::Arc;
+
+pub async fn apply(writer: &mut Writer<'_, '_>, change: &RoutineChange) -> Result<()> {
+    match change {
+        RoutineChange::Put { routine, settings, check } => {
+            put(writer, Routine::clone(routine), settings, check.as_ref()).await
+        }
+        RoutineChange::Triggers(table, triggers) => {
+            let mut table = Table { triggers: triggers.clone(), ..Table::clone(&*writer.table(*table)?) };
+            for trigger in &mut table.triggers {
+                if trigger.id == 0 {
+                    trigger.id = writer.id().await?;
+                }
+                if let Some(condition) = &mut trigger.condition {
+                    *condition = settled(writer, condition).await?;
+                }
+            }
+            writer.put_table(table).await
+        }
+    }
+}
+
+async fn put(
+    writer: &mut Writer<'_, '_>,
+    mut routine: Routine,
+    settings: &[(String, Option<Vec<String>>)],
+    check: Option<&RoutineCall>,
+) -> Result<()> {
+    let was_leakproof = writer.view.routine(routine.id).is_some_and(|known| known.is_leakproof) && check.is_none();
+    if routine.is_leakproof && !was_leakproof && !writer.actor().superuser {
+        return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, "only superuser can define a leakproof function"));
+    }
+    add_settings(writer.context.env, &mut routine, settings)?;
+    routine.schema = writer.schema(routine.schema).await?;
+    if routine.id == 0 {
+        routine.id = writer.id().await?;
+    }
+    for parameter in &mut routine.parameters {
+        if let Some(default) = &mut parameter.default {
+            *default = settled(writer, default).await?;
+        }
+    }
+    writer.put(Descriptor::Routine(routine.clone())).await?;
+    match check.filter(|_| writer.context.env.settings.get("check_function_bodies") == Some("on")) {
+        Some(call) => {
+            check_body(writer.context.env, &writer.view, RoutineCall { routine: Arc::new(routine), ..call.clone() })
+        }
+        None => Ok(()),
+    }
+}
+
+/// The role must be allowed to set each of them itself.
+fn add_settings(env: &Env, routine: &mut Routine, settings: &[(String, Option<Vec<String>>)]) -> Result<()> {
+    for (name, values) in settings {
+        let value = match values {
+            Some(values) => joined(name, values)?,
+            None => env.setting(name).ok_or_else(|| unknown_setting(name))?,
+        };
+        routine::set(env, &mut env.settings.as_ref().clone(), name, Some(&value), true)?;
+        routine.settings.retain(|(known, _)| !known.eq_ignore_ascii_case(name));
+        routine.settings.push((canonical(name), value));
+    }
+    Ok(())
+}
+
+/// The tables that a statement truncates and that have triggers for that.
+pub fn truncated_with_triggers(catalog: &CatalogView, ddl: &Ddl) -> Vec<Arc<Table>> {
+    let Ddl::Truncate { tables, cascade, .. } = ddl else { return Vec::new() };
+    let (mut all, mut place) = (tables.clone(), 0);
+    while let Some(table) = all.get(place).cloned().filter(|_| *cascade) {
+        for child in table.referenced_by.iter().filter_map(|reference| catalog.table(reference.child)) {
+            if all.iter().all(|known| known.id != child.id) {
+                all.push(child.clone());
+            }
+        }
+        place += 1;
+    }
+    all.retain(|table| table.triggers.iter().any(|trigger| trigger.events.has(Events::TRUNCATE)));
+    all
+}
+
+/// TRUNCATE between its triggers. The new catalog is left in the effects, like one that a trigger has made.
+pub async fn truncate(ddl_context: &mut DdlContext<'_>, ddl: &Ddl, tables: &[Arc<Table>]) -> Result<CatalogChange> {
+    ddl_context.in_block = true;
+    ddl_context.context.env.before_call()?;
+    for timing in [Timing::Before, Timing::After] {
+        if timing == Timing::After {
+            super::key_change::refuse_with_open_checks(ddl_context.context.env, ddl)?;
+            let mut change = super::change(ddl_context, ddl).await?;
+            routine::adopt(ddl_context.context.env, &mut change);
+        }
+        for table in tables {
+            let facts = ddl_context.context.env.facts.clone();
+            if let Some(triggers) = bind_triggers(&facts.catalog, &facts.search_path, table, Events::TRUNCATE)? {
+                dml::fire_statement(&mut ddl_context.context, &triggers, (timing, Events::TRUNCATE), None).await?;
+            }
+        }
+    }
+    Ok(CatalogChange::default())
+}

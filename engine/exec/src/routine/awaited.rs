@@ -1,0 +1,172 @@
+//! Expressions that call routines.
+//!
+//! The calls in an expression are made first, and `Env::eval` then finds their values. AND, OR, CASE and COALESCE are walked
+//! here instead, so that a call is made only if its value is needed. No part is evaluated twice.
+
+use super::invocation::{Host, Invocation};
+use crate::eval::truth;
+use crate::{Context, Env, Row};
+use futures::future::BoxFuture;
+use quorate_planner::plan::{Expr, RoutineCall};
+use quorate_types::error::Result;
+use quorate_types::{Value, stack};
+use std::future::Future;
+use std::pin::{Pin, pin};
+use std::sync::Arc;
+use std::task::{Poll, Waker};
+
+/// One level of a recursion of futures. It finds the stack to be polled and dropped on.
+pub struct Deeper<'a, T>(Option<BoxFuture<'a, T>>);
+
+pub(super) fn deeper<'a, F: Future + Send + 'a>(make: impl FnOnce() -> F) -> Deeper<'a, F::Output> {
+    let future: BoxFuture<'a, F::Output> = stack::deeper(|| Box::pin(make()));
+    Deeper(Some(future))
+}
+
+impl<T> Future for Deeper<'_, T> {
+    type Output = T;
+
+    fn poll(mut self: Pin<&mut Self>, task: &mut std::task::Context<'_>) -> Poll<T> {
+        self.0.as_mut().map_or(Poll::Pending, |future| stack::deeper(|| future.as_mut().poll(task)))
+    }
+}
+
+impl<T> Drop for Deeper<'_, T> {
+    fn drop(&mut self) {
+        let future = self.0.take();
+        stack::deeper(|| drop(future));
+    }
+}
+
+/// The values of `exprs` over `row`.
+pub fn values<'a>(context: &'a mut Context<'_>, exprs: &'a [Expr], row: &'a [Value]) -> BoxFuture<'a, Result<Row>> {
+    Box::pin(async move {
+        let mut values = Vec::with_capacity(exprs.len());
+        for expr in exprs {
+            values.push(value(context, expr, row).await?);
+        }
+        Ok(values)
+    })
+}
+
+/// Whether `condition` holds for `row`.
+pub fn holds<'a>(context: &'a mut Context<'_>, condition: &'a Expr, row: &'a [Value]) -> BoxFuture<'a, Result<bool>> {
+    Box::pin(async move { Ok(value(context, condition, row).await?.is_true()) })
+}
+
+fn value<'a>(context: &'a mut Context<'_>, expr: &'a Expr, row: &'a [Value]) -> Deeper<'a, Result<Value>> {
+    deeper(move || async move {
+        if is_walked(expr) && expr.calls_routine() {
+            return walk(context, expr, row).await;
+        }
+        let (mut parts, known) = (Vec::new(), context.env.nesting.awaited.len());
+        waiting_parts(expr, &mut parts);
+        let mut result = Ok(Value::Null);
+        for part in parts {
+            match value(context, part, row).await {
+                Ok(found) => context.env.nesting.awaited.push((std::ptr::from_ref(part).addr(), found)),
+                Err(error) => {
+                    result = Err(error);
+                    break;
+                }
+            }
+        }
+        if result.is_ok() {
+            result = context
+                .evaluate_now(std::slice::from_ref(expr), row)
+                .await
+                .map(|mut row| row.pop().unwrap_or_default());
+        }
+        context.env.nesting.awaited.truncate(known);
+        result
+    })
+}
+
+fn is_walked(expr: &Expr) -> bool {
+    use Expr as E;
+    matches!(expr, E::Routine { .. } | E::And(_) | E::Or(_) | E::Case { .. } | E::Coalesce { .. } | E::Share { .. })
+}
+
+/// The outermost parts below `expr` that are walked and call a routine.
+fn waiting_parts<'e>(expr: &'e Expr, parts: &mut Vec<&'e Expr>) {
+    for part in expr.parts() {
+        if !is_walked(part) {
+            stack::deeper(|| waiting_parts(part, parts));
+        } else if part.calls_routine() {
+            parts.push(part);
+        }
+    }
+}
+
+async fn walk(context: &mut Context<'_>, expr: &Expr, row: &[Value]) -> Result<Value> {
+    match expr {
+        Expr::Routine { call, args, .. } => {
+            let args = if args.is_empty() { Vec::new() } else { context.evaluate(args, row).await? };
+            if call.routine.is_strict && args.iter().any(Value::is_null) {
+                return Ok(Value::Null);
+            }
+            let txn = (!context.env.nesting.is_detached).then_some(&mut *context.txn);
+            let mut invocation = Invocation::new(context.env, call, args)?;
+            invocation.run(Host { txn, client: context.client }, context.env).await
+        }
+        Expr::And(parts) | Expr::Or(parts) => {
+            let (decides, mut is_unknown) = (matches!(expr, Expr::Or(_)), false);
+            for part in parts {
+                match value(context, part, row).await?.as_bool() {
+                    Some(found) if found == decides => return Ok(Value::Bool(decides)),
+                    found => is_unknown |= found.is_none(),
+                }
+            }
+            Ok(truth((!is_unknown).then_some(!decides)))
+        }
+        Expr::Case { branches, otherwise, .. } => {
+            for (condition, result) in branches {
+                if value(context, condition, row).await?.is_true() {
+                    return value(context, result, row).await;
+                }
+            }
+            let Some(otherwise) = otherwise else { return Ok(Value::Null) };
+            value(context, otherwise, row).await
+        }
+        Expr::Coalesce { args, .. } => {
+            for arg in args {
+                let found = value(context, arg, row).await?;
+                if !found.is_null() {
+                    return Ok(found);
+                }
+            }
+            Ok(Value::Null)
+        }
+        Expr::Share { value: shared, body } => {
+            let shared = value(context, shared, row).await?;
+            context.env.shared.get_mut().push(shared);
+            let result = value(context, body, row).await;
+            context.env.shared.get_mut().pop();
+            result
+        }
+        _ => Err(quorate_types::error::Error::internal("this expression is not walked")),
+    }
+}
+
+/// Makes a call where nothing can wait, such as in the key of an index. It may compute, but not read or write tables.
+pub fn call_detached(env: &Env, call: &Arc<RoutineCall>, args: &[Expr], row: &[Value]) -> Result<Value> {
+    let args = env.eval_all(args, row)?;
+    if call.routine.is_strict && args.iter().any(Value::is_null) {
+        return Ok(Value::Null);
+    }
+    let (mut caller, state) = (env.inner(Vec::new()), env.facts.state.clone());
+    caller.nesting.is_detached = true;
+    let mut invocation = Invocation::new(&mut caller, call, args)?;
+    let result = {
+        let host = Host { txn: None, client: &state.client };
+        let mut work = pin!(tokio::task::coop::unconstrained(invocation.run(host, &mut caller)));
+        // It is pending only when it gives way to others, which it cannot do here.
+        loop {
+            if let Poll::Ready(result) = work.as_mut().poll(&mut std::task::Context::from_waker(Waker::noop())) {
+                break result;
+            }
+        }
+    };
+    env.effects.borrow_mut().notices.append(&mut caller.effects.get_mut().notices);
+    result
+}

@@ -1,0 +1,121 @@
+//! The cursors of PL/pgSQL. They belong to the transaction, so one routine may open what another reads. OPEN reads all rows.
+
+use super::machine::Machine;
+use crate::{MemoryCharge, Row};
+use quorate_planner::parser::Direction;
+use quorate_planner::parser::plpgsql::{Source, SqlId, Target};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Type, Value};
+use std::collections::BTreeMap;
+
+/// The open cursors, by name.
+#[derive(Default)]
+pub(super) struct Cursors {
+    open: BTreeMap<String, Cursor>,
+    /// The number of cursors that were ever opened.
+    opened: u64,
+}
+
+struct Cursor {
+    number: u64,
+    ty: Type,
+    rows: Vec<Row>,
+    /// The number of the current row: 0 before the first, and one more than there are behind the last.
+    position: i64,
+    _memory: MemoryCharge,
+}
+
+impl Cursors {
+    pub(super) fn mark(&self) -> u64 {
+        self.opened
+    }
+
+    pub(super) fn close_since(&mut self, mark: u64) {
+        self.open.retain(|_, cursor| cursor.number <= mark);
+    }
+}
+
+impl Cursor {
+    /// Moves; returns the number of rows that it has passed or landed on.
+    fn go(&mut self, direction: Direction) -> u64 {
+        let (before, count) = (self.position, self.rows.len() as i64);
+        self.position = match direction {
+            Direction::Rows(rows) | Direction::Relative(rows) => before.saturating_add(rows),
+            Direction::Absolute(row) if row < 0 => row + count + 1,
+            Direction::Absolute(row) => row,
+        }
+        .clamp(0, count + 1);
+        match direction {
+            Direction::Rows(1..) => (self.position.min(count) - before).max(0) as u64,
+            Direction::Rows(..0) => (before - self.position.max(1)).max(0) as u64,
+            _ => u64::from(self.current().is_some()),
+        }
+    }
+
+    fn current(&self) -> Option<&Row> {
+        self.rows.get(usize::try_from(self.position - 1).ok()?)
+    }
+}
+
+fn unknown(name: &str) -> Error {
+    Error::new(SqlState::INVALID_CURSOR_NAME, format!("cursor \"{name}\" does not exist"))
+}
+
+impl Machine<'_, '_> {
+    fn cursor_name(&self, slot: usize) -> Result<String> {
+        self.env.params[slot].as_str().map(str::to_owned).ok_or_else(|| {
+            let message = format!("cursor variable \"{}\" is null", self.instance.code.variables[slot].name);
+            Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, message)
+        })
+    }
+
+    pub(super) async fn open_cursor(&mut self, slot: usize, source: &Source) -> Result<()> {
+        if self.instance.types[slot] != Type::Text {
+            let message =
+                format!("variable \"{}\" must be of type cursor or refcursor", self.instance.code.variables[slot].name);
+            return Err(Error::new(SqlState::DATATYPE_MISMATCH, message));
+        }
+        let (ty, done) = self.all_rows(source).await?;
+        let state = self.env.facts.state.clone();
+        let mut cursors = state.routines.cursors();
+        let number = cursors.opened + 1;
+        let name = self.cursor_name(slot).unwrap_or_else(|_| format!("<unnamed portal {number}>"));
+        if cursors.open.contains_key(&name) {
+            return Err(Error::new(SqlState::DUPLICATE_CURSOR, format!("cursor \"{name}\" already in use")));
+        }
+        self.env.params[slot] = Value::text(name.as_str());
+        cursors.opened = number;
+        cursors.open.insert(name, Cursor { number, ty, rows: done.rows, position: 0, _memory: done.memory });
+        Ok(())
+    }
+
+    /// FETCH and MOVE.
+    pub(super) async fn fetch(
+        &mut self,
+        slot: usize,
+        mut direction: Direction,
+        count: Option<SqlId>,
+        targets: &[Target],
+    ) -> Result<()> {
+        if let Some(count) = count {
+            let null = || Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, "relative or absolute cursor position is null");
+            let count = self.value_as(count, &Type::Int4).await?.as_i64().ok_or_else(null)?;
+            let (Direction::Rows(number) | Direction::Absolute(number) | Direction::Relative(number)) = &mut direction;
+            *number *= count;
+        }
+        let (name, state) = (self.cursor_name(slot)?, self.env.facts.state.clone());
+        let (passed, row, ty) = {
+            let mut cursors = state.routines.cursors();
+            let cursor = cursors.open.get_mut(&name).ok_or_else(|| unknown(&name))?;
+            (cursor.go(direction), cursor.current().cloned(), cursor.ty.clone())
+        };
+        self.frame.row_count = passed;
+        self.set_found(passed > 0);
+        self.store_row(targets, row, &ty)
+    }
+
+    pub(super) fn close_cursor(&mut self, slot: usize) -> Result<()> {
+        let name = self.cursor_name(slot)?;
+        self.env.facts.state.routines.cursors().open.remove(&name).map(drop).ok_or_else(|| unknown(&name))
+    }
+}

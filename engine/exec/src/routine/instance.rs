@@ -1,0 +1,149 @@
+//! The bodies that a session has parsed, with the plans of their statements.
+//!
+//! A plan is made when its statement first runs. It serves until the catalog answers one of its look-ups differently, the role or
+//! the search path is another, or a `record` that it reads has other fields.
+
+use super::cursor::Cursors;
+use super::statement::{Planned, plan};
+use crate::{Env, Facts};
+use parking_lot::{Mutex, MutexGuard};
+use quorate_planner::binder::{self, BindContext};
+use quorate_planner::catalog::{Basis, CatalogView, RoleId, SearchPath};
+use quorate_planner::parser::plpgsql::{Code, SqlId};
+use quorate_planner::parser::{self, Statement};
+use quorate_planner::plan::{RoutineCall, ValueRule};
+use quorate_types::Type;
+use quorate_types::error::Result;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+
+/// Bodies that a session keeps, and those of one routine: it has one for each set of types, and for each table.
+const MOST_KEPT: usize = 1_024;
+const MOST_OF_ONE: usize = 128;
+
+/// The routines' part of the state of a session. Each lock is held for one look-up.
+#[derive(Default, quorate_derive::SendSync)]
+pub struct Routines {
+    instances: Mutex<BTreeMap<u32, Vec<Arc<Instance>>>>,
+    cursors: Mutex<Cursors>,
+}
+
+impl Routines {
+    /// Closes the cursors.
+    pub fn end_transaction(&self) {
+        self.cursors().close_since(0);
+    }
+
+    pub(super) fn cursors(&self) -> MutexGuard<'_, Cursors> {
+        self.cursors.lock()
+    }
+
+    pub(super) fn instance(&self, facts: &Facts, call: &Arc<RoutineCall>) -> Result<Arc<Instance>> {
+        let id = call.routine.id;
+        let known = self.instances.lock().get(&id).and_then(|all| all.iter().find(|it| it.call == *call).cloned());
+        if let Some(known) = known.filter(|known| known.validity.holds(facts)) {
+            return Ok(known);
+        }
+        let instance = Arc::new(Instance::new(facts, call)?);
+        if id != 0 {
+            let mut instances = self.instances.lock();
+            if instances.len() >= MOST_KEPT {
+                instances.clear();
+            }
+            let all = instances.entry(id).or_default();
+            all.retain(|other| other.call.routine == call.routine && other.call != *call);
+            all.truncate(MOST_OF_ONE);
+            all.insert(0, instance.clone());
+        }
+        Ok(instance)
+    }
+}
+
+/// The conditions under which something was bound.
+pub(super) struct Validity {
+    basis: Arc<Basis>,
+    path: Arc<SearchPath>,
+    role: RoleId,
+    /// The catalog and the rights under which it last held.
+    seen: Mutex<[Weak<CatalogView>; 2]>,
+}
+
+impl Validity {
+    /// Runs `bind` with what the statement sees.
+    pub(super) fn of<T>(facts: &Facts, bind: impl FnOnce(BindContext<'_>) -> Result<T>) -> Result<(T, Validity)> {
+        let (path, actor) = (&*facts.search_path, Some(&*facts.actor));
+        let (bound, basis) = Basis::of(&facts.catalog, |catalog| {
+            bind(BindContext { catalog, path, sql: "", parameters: &[], literals: false, actor })
+        });
+        let seen = Mutex::new([&facts.catalog, &facts.rights].map(Arc::downgrade));
+        Ok((bound?, Validity { basis, path: facts.search_path.clone(), role: facts.actor.role, seen }))
+    }
+
+    fn holds(&self, facts: &Facts) -> bool {
+        self.holds_if(facts, || true)
+    }
+
+    /// `is_allowed` is asked when the catalog or the rights are others than last time.
+    pub(super) fn holds_if(&self, facts: &Facts, is_allowed: impl FnOnce() -> bool) -> bool {
+        if self.role != facts.actor.role || self.path != facts.search_path {
+            return false;
+        }
+        let (mut seen, now) = (self.seen.lock(), [&facts.catalog, &facts.rights]);
+        if seen.iter().zip(now).all(|(seen, now)| seen.as_ptr() == Arc::as_ptr(now)) {
+            return true;
+        }
+        let holds = self.basis.is_answered_by(&facts.catalog) && is_allowed();
+        if holds {
+            *seen = now.map(Arc::downgrade);
+        }
+        holds
+    }
+}
+
+/// A body for one set of types.
+#[derive(quorate_derive::SendSync)]
+pub(super) struct Instance {
+    pub call: Arc<RoutineCall>,
+    pub code: Code,
+    /// The declared type of each variable.
+    pub types: Vec<Type>,
+    validity: Validity,
+    plans: Vec<Mutex<Option<Arc<Planned>>>>,
+    /// The constraints of the domains that values were assigned to.
+    rules: Mutex<BTreeMap<Type, (Arc<[ValueRule]>, Validity)>>,
+}
+
+impl Instance {
+    pub(super) fn new(facts: &Facts, call: &Arc<RoutineCall>) -> Result<Instance> {
+        let code = call.code()?;
+        let (types, validity) =
+            Validity::of(facts, |context| binder::variable_types(call, &code, context)).map_err(|error| {
+                error.with_context(format!("compilation of PL/pgSQL function \"{}\"", call.routine.name))
+            })?;
+        let plans = code.sql.iter().map(|_| Mutex::default()).collect();
+        Ok(Instance { call: call.clone(), code, types, validity, plans, rules: Mutex::default() })
+    }
+
+    /// The plan of an embedded statement, when the variables have these types.
+    pub(super) fn plan(&self, env: &Env, id: SqlId, types: &[Type]) -> Result<Arc<Planned>> {
+        let known = self.plans[id].lock().clone();
+        if let Some(known) = known.filter(|known| known.serves(env, types)) {
+            return Ok(known);
+        }
+        let sql = &self.code.sql[id];
+        let statement = parser::parse(&sql.text)?.pop().unwrap_or_else(Statement::nothing);
+        let variables = binder::Variables::new(&self.code, sql.scope, &self.call.tables);
+        let planned = Arc::new(plan(env, &statement, (&sql.text, sql.purpose), &variables, types)?);
+        *self.plans[id].lock() = Some(planned.clone());
+        Ok(planned)
+    }
+
+    pub(super) fn rules(&self, facts: &Facts, ty: &Type) -> Result<Arc<[ValueRule]>> {
+        if let Some((rules, _)) = self.rules.lock().get(ty).filter(|(_, validity)| validity.holds(facts)) {
+            return Ok(rules.clone());
+        }
+        let (rules, validity) = Validity::of(facts, |context| binder::rules_of(ty, context))?;
+        self.rules.lock().insert(ty.clone(), (rules.clone(), validity));
+        Ok(rules)
+    }
+}

@@ -1,0 +1,151 @@
+//! One call of a routine: its variables, the role and settings that it runs with, and its result.
+
+use super::awaited::{Deeper, deeper};
+use super::instance::Instance;
+use super::machine::{Frame, Machine};
+use super::nesting::{self, Calls};
+use crate::Env;
+use crate::settings::Settings;
+use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::routine::{Language, TRIGGER};
+use quorate_planner::plan::{RoutineCall, Volatility};
+use quorate_txn::{Client, Transaction};
+use quorate_types::Value;
+use quorate_types::error::{Error, Result, SqlState};
+use std::sync::Arc;
+
+/// Calls inside each other, those of triggers included.
+const MAX_DEPTH: u32 = 1_000;
+
+/// The transaction that a call runs in; a detached call has none.
+pub struct Host<'a> {
+    pub txn: Option<&'a mut Transaction>,
+    pub client: &'a Client,
+}
+
+/// A call that has not returned.
+pub struct Invocation {
+    call: Arc<RoutineCall>,
+    env: Env,
+    /// The rows of the transition tables, until they join the variables.
+    tables: Vec<Value>,
+    begun: Option<(Arc<Instance>, Frame)>,
+}
+
+impl Invocation {
+    /// A call with a value for each input.
+    pub fn new(caller: &mut Env, call: &Arc<RoutineCall>, mut args: Vec<Value>) -> Result<Invocation> {
+        if caller.nesting.depth >= MAX_DEPTH {
+            return Err(Error::new(SqlState::STATEMENT_TOO_COMPLEX, "stack depth limit exceeded")
+                .with_detail(format!("The limit is {MAX_DEPTH} calls of functions and triggers inside each other.")));
+        }
+        caller.before_call()?;
+        let routine = &call.routine;
+        for (slot, parameter) in routine.parameters.iter().enumerate() {
+            if routine.language == Language::Plpgsql && !parameter.mode.is_input() {
+                args.insert(slot, Value::Null);
+            }
+        }
+        let mut env = caller.inner(args);
+        env.nesting.depth += 1;
+        env.nesting.triggers += u32::from(routine.result == TRIGGER);
+        env.nesting.calls = Calls::Volatile;
+        if routine.is_definer {
+            env.nesting.definer = Some(env.facts.rights.owner(ObjectClass::Function, routine.id));
+        }
+        Ok(Invocation { call: call.clone(), env, tables: Vec::new(), begun: None })
+    }
+
+    /// Gives a trigger function the rows of its transition tables.
+    pub fn with_tables(self, tables: Vec<Value>) -> Invocation {
+        Invocation { tables, ..self }
+    }
+
+    /// Runs to the end; the rows of a set come as an array.
+    pub fn run<'a>(&'a mut self, host: Host<'a>, caller: &'a mut Env) -> Deeper<'a, Result<Value>> {
+        deeper(move || async move { Ok(self.resume(host, caller, false).await?.unwrap_or_default()) })
+    }
+
+    /// Runs for as long as it only computes; `None` if it has stopped before a step that may look at tables.
+    pub fn compute<'a>(&'a mut self, host: Host<'a>, caller: &'a mut Env) -> Deeper<'a, Result<Option<Value>>> {
+        deeper(move || async move {
+            if self.call.routine.settings.is_empty() { self.resume(host, caller, true).await } else { Ok(None) }
+        })
+    }
+
+    async fn resume(&mut self, mut host: Host<'_>, caller: &mut Env, may_pause: bool) -> Result<Option<Value>> {
+        // A volatile function sees the newest writes, whichever the statement around it sees.
+        let frozen = host.txn.as_ref().and_then(|txn| txn.frozen());
+        if let (Some(txn), Some(_), Volatility::Volatile) = (&mut host.txn, &frozen, self.call.routine.volatility) {
+            txn.read_frozen(None);
+        }
+        caller.exchange(&mut self.env);
+        let own = Host { txn: host.txn.as_deref_mut(), client: host.client };
+        let result = self.run_with_settings(own, may_pause).await;
+        caller.exchange(&mut self.env);
+        if let (Some(txn), Some(_)) = (&mut host.txn, &frozen) {
+            txn.read_frozen(frozen.as_ref());
+        }
+        let result = result?;
+        nesting::follow(caller).map(|()| result)
+    }
+
+    async fn run_with_settings(&mut self, host: Host<'_>, may_pause: bool) -> Result<Option<Value>> {
+        let before = self.enter()?;
+        let result = self.run_body(host, may_pause).await;
+        let Some((outer, entered, pending)) = before else { return result };
+        let result = result?;
+        nesting::follow(&mut self.env)?;
+        self.env.effects.get_mut().nested.settings = match Arc::ptr_eq(&self.env.settings, &entered) {
+            true => pending,
+            false => {
+                let mut left = Settings::clone(&self.env.settings);
+                for (name, _) in &self.call.routine.settings {
+                    left.set(name, outer.get(name).unwrap_or_default(), true, true)?;
+                }
+                Some(Arc::new(left))
+            }
+        };
+        Ok(result)
+    }
+
+    /// Takes on the role and the settings of the routine. If it has any settings: those before, those now, and those that the
+    /// effects held.
+    #[expect(clippy::type_complexity, reason = "the three go from here to the end of the call, and nowhere else")]
+    fn enter(&mut self) -> Result<Option<(Arc<Settings>, Arc<Settings>, Option<Arc<Settings>>)>> {
+        let (routine, env) = (&self.call.routine, &mut self.env);
+        if routine.is_definer && env.nesting.definer != Some(env.facts.actor.role) {
+            nesting::derive(env, None);
+        }
+        if routine.settings.is_empty() {
+            return Ok(None);
+        }
+        let (outer, mut settings) = (env.settings.clone(), Settings::clone(&env.settings));
+        routine
+            .settings
+            .iter()
+            .try_for_each(|(name, value)| nesting::set(env, &mut settings, name, Some(value), true))?;
+        let entered = Arc::new(settings);
+        let pending = env.effects.get_mut().nested.settings.replace(entered.clone());
+        nesting::follow(env).map(|()| Some((outer, entered, pending)))
+    }
+
+    async fn run_body(&mut self, host: Host<'_>, may_pause: bool) -> Result<Option<Value>> {
+        let (instance, frame) = match &mut self.begun {
+            Some(begun) => begun,
+            none => {
+                let instance = self.env.facts.state.routines.instance(&self.env.facts, &self.call)?;
+                self.env.params.resize(instance.code.variables.len(), Value::Null);
+                self.env.params.append(&mut self.tables);
+                if let Some(found) = instance.code.found {
+                    self.env.params[found] = Value::Bool(false);
+                }
+                let frame = Frame::new(&instance);
+                none.insert((instance, frame))
+            }
+        };
+        let mut machine =
+            Machine { host, env: &mut self.env, instance: &**instance, frame, may_pause, is_paused: false };
+        machine.run().await
+    }
+}

@@ -1,0 +1,145 @@
+//! FOR and FOREACH. A loop over a query has all its rows before the first round, so its body cannot disturb them.
+
+use super::assign::{is_row, row_type_of};
+use super::machine::Machine;
+use crate::{MemoryCharge, Row};
+use quorate_planner::parser::plpgsql::{Iteration, SqlId, Target};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Array, Type, Value};
+use std::sync::Arc;
+
+/// A loop under way.
+pub(super) struct Loop {
+    items: Items,
+    rounds: usize,
+}
+
+enum Items {
+    Range {
+        next: i64,
+        last: i64,
+        step: i64,
+    },
+    Rows {
+        rows: std::vec::IntoIter<Row>,
+        ty: Type,
+        _memory: MemoryCharge,
+    },
+    /// `slice` is the number of dimensions of each item.
+    Elements {
+        array: Arc<Array>,
+        element: Type,
+        slice: usize,
+    },
+}
+
+impl Machine<'_, '_> {
+    pub(super) async fn begin_loop(&mut self, number: usize, iteration: &Iteration) -> Result<()> {
+        let items = match iteration {
+            Iteration::Range { from, to, by, reverse } => {
+                let (next, last) = (self.bound(*from, "lower bound").await?, self.bound(*to, "upper bound").await?);
+                let step = if let Some(by) = by { self.bound(*by, "BY value").await? } else { 1 };
+                if step <= 0 {
+                    return Err(Error::new(
+                        SqlState::INVALID_PARAMETER_VALUE,
+                        "BY value of FOR loop must be greater than zero",
+                    ));
+                }
+                Items::Range { next, last, step: if *reverse { -step } else { step } }
+            }
+            Iteration::Rows(source) => {
+                let (ty, done) = self.all_rows(source).await?;
+                Items::Rows { rows: done.rows.into_iter(), ty, _memory: done.memory }
+            }
+            Iteration::Elements(array, slice) => {
+                let (value, ty) = self.value(*array).await?;
+                elements(value, &ty, *slice)?
+            }
+        };
+        self.frame.loops[number] = Some(Loop { items, rounds: 0 });
+        Ok(())
+    }
+
+    async fn bound(&mut self, id: SqlId, what: &str) -> Result<i64> {
+        let null = || Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, format!("{what} of FOR loop cannot be null"));
+        self.value_as(id, &Type::Int4).await?.as_i64().ok_or_else(null)
+    }
+
+    /// Assigns the next item; false after the last.
+    pub(super) fn next_item(&mut self, number: usize, targets: &[Target]) -> Result<bool> {
+        let Some(Loop { items, rounds }) = &mut self.frame.loops[number] else { return Ok(false) };
+        let round = *rounds;
+        match items {
+            Items::Range { next, last, step } => {
+                if (*last - *next) * step.signum() < 0 {
+                    return Ok(false);
+                }
+                self.env.params[targets[0].slot] = Value::Int4(*next as i32);
+                (*next, *rounds) = (*next + *step, round + 1);
+            }
+            Items::Rows { rows, ty, .. } => {
+                let (row, ty) = (rows.next(), ty.clone());
+                let goes_on = row.is_some();
+                *rounds += usize::from(goes_on);
+                // Without any row the targets become NULL; after the last they keep it.
+                if goes_on || round == 0 {
+                    self.store_row(targets, row, &ty)?;
+                }
+                return Ok(goes_on);
+            }
+            Items::Elements { array, element, slice } => {
+                let Some((value, ty)) = item(array, element, *slice, round)? else { return Ok(false) };
+                *rounds += 1;
+                self.store_element(targets, value, &ty)?;
+            }
+        }
+        Ok(true)
+    }
+
+    fn store_element(&mut self, targets: &[Target], value: Value, ty: &Type) -> Result<()> {
+        let mismatch = |message: &'static str| Err(Error::new(SqlState::DATATYPE_MISMATCH, message));
+        match (targets, ty.element().is_some(), self.type_of(&targets[0])?.element().is_some()) {
+            ([_], true, false) => mismatch("FOREACH ... SLICE loop variable must be of an array type"),
+            ([_], false, true) => mismatch("FOREACH loop variable must not be of an array type"),
+            ([only], ..) => self.store(only, value, ty),
+            _ if !is_row(ty) => mismatch("cannot assign non-composite value to a row variable"),
+            _ => {
+                let row = if let Value::Record(values) = &value { Some(values.to_vec()) } else { None };
+                self.store_row(targets, row, &row_type_of(&value, ty))
+            }
+        }
+    }
+
+    pub(super) fn end_loop(&mut self, number: usize) {
+        let found = self.frame.loops[number].take().is_some_and(|ended| ended.rounds > 0);
+        self.set_found(found);
+    }
+}
+
+fn elements(value: Value, ty: &Type, slice: usize) -> Result<Items> {
+    match (value, ty.element()) {
+        (Value::Null, _) => Err(Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, "FOREACH expression must not be null")),
+        (Value::Array(array), _) if slice > array.dimensions().len() => {
+            let message =
+                format!("slice dimension ({slice}) is out of the valid range 0..{}", array.dimensions().len());
+            Err(Error::new(SqlState::ARRAY_SUBSCRIPT_ERROR, message))
+        }
+        (Value::Array(array), Some(element)) => Ok(Items::Elements { array, element: element.clone(), slice }),
+        _ => {
+            let message = format!("FOREACH expression must yield an array, not type {}", ty.sql_name());
+            Err(Error::new(SqlState::DATATYPE_MISMATCH, message))
+        }
+    }
+}
+
+/// The element or slice of one round, with its type.
+fn item(array: &Array, element: &Type, slice: usize, round: usize) -> Result<Option<(Value, Type)>> {
+    if slice == 0 {
+        return Ok(array.values().get(round).map(|value| (value.clone(), element.clone())));
+    }
+    let dimensions = &array.dimensions()[array.dimensions().len() - slice..];
+    let size: usize = dimensions.iter().map(|dimension| dimension.length as usize).product();
+    let Some(values) = array.values().get(round * size..(round + 1) * size) else { return Ok(None) };
+    let part = Array::with_dimensions(element.clone(), dimensions.to_vec(), values.to_vec())?;
+    Ok(Some((Value::Array(Arc::new(part)), Type::array_of(element.clone()))))
+}

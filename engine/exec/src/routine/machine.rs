@@ -1,0 +1,273 @@
+//! The interpreter: it takes the steps of a body in turn, and hands an error to the innermost handler that names it.
+
+use super::instance::Instance;
+use super::invocation::Host;
+use super::loops::Loop;
+use super::nesting::{self, Checkpoint};
+use crate::settings::Settings;
+use crate::{Env, Facts};
+use quorate_net::runtime::boxed;
+use quorate_planner::catalog::routine::{Language, TRIGGER};
+use quorate_planner::catalog::{CatalogView, SchemaId};
+use quorate_planner::parser::plpgsql::{Op, Step, Target};
+use quorate_txn::Mark;
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Type, TypeContext, Value, interrupt};
+use std::ops::Range;
+use std::sync::Arc;
+
+/// The state of a call beside its variables.
+pub(super) struct Frame {
+    /// The type of each variable; of a `record`, that of its present value.
+    pub types: Vec<Type>,
+    pub loops: Vec<Option<Loop>>,
+    /// The rows that the last statement returned or changed.
+    pub row_count: u64,
+    /// The rows of RETURN NEXT and RETURN QUERY.
+    pub rows: Vec<Value>,
+    /// The next step.
+    next: usize,
+    /// The blocks with handlers that the step is in, the innermost last, each with its steps.
+    guards: Vec<(Range<usize>, Guard)>,
+}
+
+enum Guard {
+    Trying(Box<Savepoint>),
+    /// A handler runs for this error.
+    Handling(Error),
+}
+
+/// The state at the start of a block with handlers.
+struct Savepoint {
+    /// The place of its `Op::Try`.
+    step: usize,
+    mark: Option<Mark>,
+    claims: u64,
+    checkpoint: Checkpoint,
+    env: (Arc<Facts>, Arc<Settings>, TypeContext),
+    changed: (Option<Arc<Settings>>, Option<Arc<CatalogView>>, Option<SchemaId>),
+}
+
+impl Frame {
+    pub(super) fn new(instance: &Instance) -> Frame {
+        let loops = (0..instance.code.loops).map(|_| None).collect();
+        Frame { types: instance.types.clone(), loops, row_count: 0, rows: Vec::new(), next: 0, guards: Vec::new() }
+    }
+
+    /// The error that the innermost handler runs for.
+    pub(super) fn handled(&self) -> Option<&Error> {
+        self.guards
+            .iter()
+            .rev()
+            .find_map(|(_, guard)| if let Guard::Handling(error) = guard { Some(error) } else { None })
+    }
+}
+
+/// A call while it runs.
+pub(super) struct Machine<'a, 'h> {
+    pub host: Host<'h>,
+    /// Its parameters are the variables.
+    pub env: &'a mut Env,
+    pub instance: &'a Instance,
+    pub frame: &'a mut Frame,
+    /// It is to stop before the first step that may look at tables; that step is taken again later.
+    pub may_pause: bool,
+    pub is_paused: bool,
+}
+
+impl Machine<'_, '_> {
+    /// Runs to the result; `None` after a pause.
+    pub(super) async fn run(&mut self) -> Result<Option<Value>> {
+        let instance = self.instance;
+        while let Some(step) = instance.code.steps.get(self.frame.next) {
+            let at = self.frame.next;
+            self.frame.next += 1;
+            let taken = match interrupt::turn(4).await {
+                Ok(()) => self.take(&step.op).await,
+                Err(error) => Err(error),
+            };
+            match taken {
+                Ok(None) => {}
+                Ok(Some(result)) => return Ok(Some(result)),
+                Err(_) if self.is_paused => {
+                    self.frame.next = at;
+                    return Ok(None);
+                }
+                Err(error) => {
+                    let is_old = matches!(step.op, Op::RaiseAgain) && self.frame.handled().is_some();
+                    let error = if is_old { error } else { error.without_span().with_context(self.place_of(step)) };
+                    boxed(|| self.catch(error)).await?;
+                }
+            }
+        }
+        let what = if instance.call.routine.result == TRIGGER { "trigger procedure" } else { "function" };
+        let error = Error::new(
+            SqlState::FUNCTION_EXECUTED_NO_RETURN_STATEMENT,
+            format!("control reached end of {what} without RETURN"),
+        );
+        Err(error.with_context(format!("PL/pgSQL function {}", self.signature())))
+    }
+
+    /// Takes one step; the result, if it is the last.
+    async fn take(&mut self, op: &Op) -> Result<Option<Value>> {
+        match op {
+            Op::Nothing => {}
+            Op::Jump(to) => self.jump(*to),
+            Op::JumpUnless(condition, to) => {
+                if !self.value_as(*condition, &Type::Bool).await?.is_true() {
+                    self.jump(*to);
+                }
+            }
+            Op::Assign(target, value) => {
+                let (value, ty) = self.value(*value).await?;
+                self.store(target, value, &ty)?;
+            }
+            Op::Declare(slot, value) => {
+                let (value, ty) =
+                    if let Some(value) = value { self.value(*value).await? } else { (Value::Null, Type::Unknown) };
+                self.store(&Target { slot: *slot, field: None }, value, &ty)?;
+            }
+            Op::Next { number, targets, exit } => {
+                if !self.next_item(*number, targets)? {
+                    self.jump(*exit);
+                }
+            }
+            Op::EndLoop(number) => self.end_loop(*number),
+            Op::Try { handlers, .. } => self.begin_guard(handlers.first().map_or(0, |first| first.start))?,
+            Op::Return(None) => return self.result().map(Some),
+            Op::Return(Some(value)) => {
+                let (value, ty) = self.value(*value).await?;
+                return self.as_result(value, &ty).map(Some);
+            }
+            Op::Run(source, usage) => return boxed(|| self.run_statement(source, usage)).await,
+            other => boxed(|| self.take_rare(other)).await?,
+        }
+        Ok(None)
+    }
+
+    async fn take_rare(&mut self, op: &Op) -> Result<()> {
+        match op {
+            Op::BeginLoop(number, iteration) => self.begin_loop(*number, iteration).await,
+            Op::ReturnNext(value) => self.return_next(*value).await,
+            Op::Raise(raise) => self.raise(raise).await,
+            Op::RaiseAgain => Err(self.raise_again()),
+            Op::Assert(condition, message) => self.assert(*condition, *message).await,
+            Op::Diagnostics(items) => self.diagnostics(items),
+            Op::Open(slot, source) => self.open_cursor(*slot, source).await,
+            Op::Fetch { cursor, direction, count, targets } => self.fetch(*cursor, *direction, *count, targets).await,
+            Op::Close(slot) => self.close_cursor(*slot),
+            Op::CaseNotFound => Err(Error::new(SqlState::CASE_NOT_FOUND, "case not found")
+                .with_hint("CASE statement is missing ELSE part.")),
+            Op::EndTransaction(_) => {
+                let hint = "A call is part of one transaction. Commit between calls.";
+                Err(Error::unsupported("COMMIT and ROLLBACK are not supported in a routine", hint))
+            }
+            _ => Err(Error::internal("a step of a routine is not known")),
+        }
+    }
+
+    /// Fails, to pause, if the call is to stop before it looks at tables.
+    pub(super) fn may_go_on(&mut self) -> Result<()> {
+        self.is_paused = self.may_pause;
+        if self.is_paused { Err(Error::internal("the call is paused")) } else { Ok(()) }
+    }
+
+    fn jump(&mut self, to: usize) {
+        while self.frame.guards.pop_if(|(steps, _)| !steps.contains(&to)).is_some() {}
+        self.frame.next = to;
+    }
+
+    fn signature(&self) -> String {
+        let (routine, facts) = (&self.instance.call.routine, &self.env.facts);
+        if routine.id == 0 {
+            routine.name.clone()
+        } else {
+            facts.catalog.routine_signature(&facts.search_path, routine)
+        }
+    }
+
+    /// The line of an error's context for a step.
+    fn place_of(&self, step: &Step) -> String {
+        let routine = &self.instance.call.routine;
+        match routine.language {
+            Language::Sql => format!("SQL function \"{}\" statement {}", routine.name, step.line),
+            Language::Plpgsql => format!("PL/pgSQL function {} line {} {}", self.signature(), step.line, step.place),
+        }
+    }
+
+    /// The same for the step that is being taken.
+    pub(super) fn place(&self) -> String {
+        self.place_of(&self.instance.code.steps[self.frame.next - 1])
+    }
+
+    /// Enters a block whose first handler begins at `end`.
+    fn begin_guard(&mut self, end: usize) -> Result<()> {
+        self.may_go_on()?;
+        let (env, step) = (&mut *self.env, self.frame.next - 1);
+        let nested = &env.effects.get_mut().nested;
+        let savepoint = Savepoint {
+            step,
+            mark: self.host.txn.as_ref().map(|txn| txn.mark()),
+            claims: env.facts.state.keeper.mark(),
+            checkpoint: Checkpoint::of(&env.facts),
+            env: (env.facts.clone(), env.settings.clone(), env.types.clone()),
+            changed: (nested.settings.clone(), nested.catalog.clone(), nested.temporary),
+        };
+        self.frame.guards.push((step + 1..end, Guard::Trying(Box::new(savepoint))));
+        Ok(())
+    }
+
+    /// Goes on with the handler for an error, or fails with it.
+    async fn catch(&mut self, error: Error) -> Result<()> {
+        let Some(state) = error.sqlstate().filter(|state| is_catchable(*state)) else { return Err(error) };
+        let instance = self.instance;
+        while let Some((_, guard)) = self.frame.guards.pop() {
+            let Guard::Trying(savepoint) = guard else { continue };
+            let Op::Try { handlers, variables, end } = &instance.code.steps[savepoint.step].op else { continue };
+            let Some(handler) = handlers.iter().find(|it| it.conditions.iter().any(|named| covers(*named, state)))
+            else {
+                continue;
+            };
+            self.roll_back(*savepoint).await?;
+            self.env.params[*variables] = Value::text(state.as_str());
+            self.env.params[*variables + 1] = Value::text(error.message());
+            self.frame.guards.push((handler.start..*end, Guard::Handling(error)));
+            self.frame.next = handler.start;
+            return Ok(());
+        }
+        Err(error)
+    }
+
+    async fn roll_back(&mut self, savepoint: Savepoint) -> Result<()> {
+        let env = &mut *self.env;
+        (env.facts, env.settings, env.types) = savepoint.env;
+        savepoint.checkpoint.restore(&env.facts);
+        let effects = env.effects.get_mut();
+        (effects.nested.settings, effects.nested.catalog, effects.nested.temporary) = savepoint.changed;
+        effects.settings = None;
+        effects.forget_answers();
+        env.shared.get_mut().clear();
+        if let (Some(txn), Some(mark)) = (&mut self.host.txn, savepoint.mark) {
+            env.facts.state.keeper.give_up_since(savepoint.claims);
+            let frozen = txn.frozen();
+            txn.rollback_to(mark);
+            txn.unlock_since(mark).await;
+            txn.read_frozen(frozen.as_ref());
+        }
+        nesting::follow(env)
+    }
+}
+
+/// Whether the transaction can go on after such an error.
+fn is_catchable(state: SqlState) -> bool {
+    !state.is_retryable()
+        && !state.is_ambiguous()
+        && !["57", "58", "72"].iter().any(|class| state.as_str().starts_with(class))
+}
+
+/// Whether a handler's condition names an error, or its class. `None` is OTHERS.
+fn covers(condition: Option<SqlState>, state: SqlState) -> bool {
+    condition.map_or(state != SqlState::ASSERT_FAILURE, |named| {
+        named == state || named.as_str().strip_suffix("000").is_some_and(|class| state.as_str().starts_with(class))
+    })
+}

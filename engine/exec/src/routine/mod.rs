@@ -1,0 +1,32 @@
+//! Running functions and procedures, inside the statement that calls them and in its transaction.
+//!
+//! ```text
+//!   awaited     expressions that call routines           invocation  one call: role, settings, result
+//!   instance    a body with its plans, kept by a session  machine     its steps, and EXCEPTION
+//!   statement   a statement inside another               assign, query, loops, report, cursor   the kinds of steps
+//!   nesting     what a call inherits, and what it hands back: settings, notices, a changed catalog
+//! ```
+//! A call gets an `Env` of its own, whose parameters are its variables. An expression without subqueries is evaluated over
+//! these directly; any other SQL is a `Run`.
+//!
+//! Invariant: a body has no effects outside its transaction but notices, so a statement that is run again has run it once.
+//! Invariant: EXCEPTION never catches a conflict, a cancel or a time-out: those belong to the statement as a whole.
+
+mod assign;
+mod awaited;
+mod check;
+mod cursor;
+mod instance;
+mod invocation;
+mod loops;
+mod machine;
+mod nesting;
+mod query;
+mod report;
+mod statement;
+
+pub use awaited::{call_detached, holds, values};
+pub use check::check_body;
+pub use instance::Routines;
+pub use invocation::{Host, Invocation};
+pub use nesting::{Calls, Nested, Nesting, abandon, adopt, finish, set};

@@ -1,0 +1,277 @@
+//! The steps that run SQL: expressions, embedded statements, and EXECUTE.
+
+use super::assign::{fields_of, is_row};
+use super::check::check_result;
+use super::machine::Machine;
+use super::nesting;
+use super::statement::{self, Done, Planned, Work};
+use crate::kept::Kept;
+use crate::{Context, Row};
+use quorate_net::runtime::boxed;
+use quorate_planner::binder::Variables;
+use quorate_planner::catalog::routine::Language;
+use quorate_planner::parser::plpgsql::{Code, Purpose, Source, SqlId, Target, Usage};
+use quorate_planner::parser::{self, Statement};
+use quorate_planner::plan::{PlanBody, Volatility};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Type, Value};
+use std::sync::Arc;
+
+impl Machine<'_, '_> {
+    /// The value of an expression, and its type.
+    pub(super) async fn value(&mut self, id: SqlId) -> Result<(Value, Type)> {
+        let planned = self.planned(id)?;
+        // Its sets are known by their addresses, and were made of other values of the variables.
+        self.env.kept = Kept::default();
+        if let Some(expr) = planned.value.as_ref().filter(|_| planned.is_plain) {
+            match self.env.eval(expr, &[]) {
+                Err(_) if self.env.effects.get_mut().wanted_call.take().is_some() => {}
+                value => return value.map(|value| (value, expr.declared_ty().clone())),
+            }
+        }
+        boxed(|| self.awaited_value(id, &planned)).await
+    }
+
+    /// The value of an expression as one of a type.
+    pub(super) async fn value_as(&mut self, id: SqlId, to: &Type) -> Result<Value> {
+        let (value, from) = self.value(id).await?;
+        self.converted(value, &from, to)
+    }
+
+    async fn awaited_value(&mut self, id: SqlId, planned: &Planned) -> Result<(Value, Type)> {
+        if let (Some(expr), Work::Program(compiled)) = (&planned.value, &planned.work) {
+            if expr.calls_routine() {
+                self.may_go_on()?;
+            }
+            let Some(txn) = &mut self.host.txn else {
+                return Ok((self.env.eval(expr, &[])?, expr.declared_ty().clone()));
+            };
+            let (client, program) = (self.host.client, &*compiled.program);
+            let mut context = Context { txn, client, env: self.env, ctes: &mut Vec::new(), program };
+            let value = context.evaluate(std::slice::from_ref(expr), &[]).await?.pop().unwrap_or_default();
+            return nesting::follow(self.env).map(|()| (value, expr.declared_ty().clone()));
+        }
+        let [(_, ty)] = planned.row.as_ref().map_or(&[][..], fields_of) else {
+            let count = planned.row.as_ref().map_or(0, |row| fields_of(row).len());
+            return Err(self.in_sql(Error::new(SqlState::SYNTAX_ERROR, format!("query returned {count} columns")), id));
+        };
+        let params = planned.arguments(&self.env.params);
+        let mut rows = self.execute(planned, params, 2).await.map_err(|error| self.in_sql(error, id))?.rows;
+        if rows.len() > 1 {
+            return Err(
+                self.in_sql(Error::new(SqlState::CARDINALITY_VIOLATION, "query returned more than one row"), id)
+            );
+        }
+        Ok((rows.pop().and_then(|mut row| row.pop()).unwrap_or_default(), ty.clone()))
+    }
+
+    fn planned(&self, id: SqlId) -> Result<Arc<Planned>> {
+        self.instance.plan(self.env, id, &self.frame.types).map_err(|error| self.in_sql(error, id))
+    }
+
+    /// An error with the SQL that it comes from in its context.
+    fn in_sql(&self, error: Error, id: SqlId) -> Error {
+        let sql = &self.instance.code.sql[id];
+        match sql.purpose {
+            _ if self.instance.call.routine.language == Language::Sql => error,
+            Purpose::Statement => error.with_context(format!("SQL statement \"{}\"", sql.text)),
+            _ => error.with_context(format!("SQL expression \"{}\"", sql.text.trim_start_matches("SELECT "))),
+        }
+    }
+
+    async fn execute(&mut self, planned: &Planned, params: Vec<Value>, most: usize) -> Result<Done> {
+        self.may_go_on()?;
+        if let Some(verb) = planned.writes().filter(|_| self.instance.call.routine.volatility != Volatility::Volatile) {
+            return Err(Error::unsupported(
+                format!("{verb} is not allowed in a non-volatile function"),
+                "Declare it VOLATILE.",
+            ));
+        }
+        statement::run(&mut self.host, self.env, planned, params, most).await
+    }
+
+    /// Runs a statement, or those of an EXECUTE; keeps `most` rows of the last, as many as it asks for.
+    pub(super) async fn query(&mut self, source: &Source, most: fn(&Planned) -> usize) -> Result<(Arc<Planned>, Done)> {
+        self.may_go_on()?;
+        match source {
+            Source::Static(id) => {
+                let planned = self.planned(*id)?;
+                let params = planned.arguments(&self.env.params);
+                let done = self.execute(&planned, params, most(&planned)).await;
+                Ok((planned, done.map_err(|error| self.in_sql(error, *id))?))
+            }
+            Source::Dynamic(text, using) => boxed(|| self.dynamic(*text, using, most)).await,
+        }
+    }
+
+    async fn dynamic(
+        &mut self,
+        text: SqlId,
+        using: &[SqlId],
+        most: fn(&Planned) -> usize,
+    ) -> Result<(Arc<Planned>, Done)> {
+        let text = self.value_as(text, &Type::Text).await?;
+        let Some(text) = text.as_str() else {
+            return Err(Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, "query string argument of EXECUTE is null"));
+        };
+        let (mut values, mut types, instance) = (Vec::new(), Vec::new(), self.instance);
+        for id in using {
+            let (value, ty) = self.value(*id).await?;
+            types.push(super::assign::row_type_of(&value, &ty));
+            values.push(value);
+        }
+        let tables = instance.code.variables.len();
+        values.extend_from_slice(&self.env.params[tables..]);
+        types.extend_from_slice(&instance.types[tables..]);
+        let (code, in_text) =
+            (Code::of_parameters(using.len()), |error: Error| error.with_context(format!("SQL statement \"{text}\"")));
+        let mut statements = parser::parse(text).map_err(in_text)?.into_iter();
+        let mut next = statements.next().unwrap_or_else(Statement::nothing);
+        loop {
+            let planned = {
+                let variables = Variables::new(&code, None, &instance.call.tables);
+                statement::plan(self.env, &next, (text, Purpose::Statement), &variables, &types).map_err(in_text)?
+            };
+            let done = self.execute(&planned, values.clone(), most(&planned)).await.map_err(in_text)?;
+            match statements.next() {
+                Some(following) => next = following,
+                None => return Ok((Arc::new(planned), done)),
+            }
+        }
+    }
+
+    /// All rows of a statement, with their type.
+    pub(super) async fn all_rows(&mut self, source: &Source) -> Result<(Type, Done)> {
+        let (planned, done) = self.query(source, |_| usize::MAX).await?;
+        let no_rows =
+            || Error::new(SqlState::INVALID_CURSOR_DEFINITION, "cannot open a statement without rows as cursor");
+        Ok((planned.row.clone().ok_or_else(no_rows)?, done))
+    }
+
+    /// The step of a statement; the result of the routine, if that is its rows.
+    pub(super) async fn run_statement(&mut self, source: &Source, usage: &Usage) -> Result<Option<Value>> {
+        let most: fn(&Planned) -> usize = match usage {
+            Usage::Nothing | Usage::Discard => |_| 0,
+            Usage::Into { strict: true, .. } => |_| 2,
+            Usage::Append => |_| usize::MAX,
+            Usage::Result if self.instance.call.routine.returns_set => |_| usize::MAX,
+            Usage::Into { .. } | Usage::Outputs(_) | Usage::Result => |_| 1,
+        };
+        let (planned, mut done) = self.query(source, most).await?;
+        let (is_static, tag) = (matches!(source, Source::Static(_)), counted_tag(&planned));
+        self.frame.row_count =
+            if tag.is_some() || planned.row.is_none() && planned.writes().is_some() { done.count } else { 0 };
+        if is_static && tag.is_some() || matches!(usage, Usage::Append) {
+            self.set_found(done.count > 0);
+        }
+        let syntax = |message: &'static str| Error::new(SqlState::SYNTAX_ERROR, message);
+        match (usage, &planned.row) {
+            (Usage::Result, row) => return self.sql_result(done.rows, row.as_ref()).map(Some),
+            (Usage::Nothing, Some(_)) => {
+                let hint = "If you want to discard the results of a SELECT, use PERFORM instead.";
+                let error = syntax("query has no destination for result data");
+                return Err(if tag == Some("SELECT") { error.with_hint(hint) } else { error });
+            }
+            (Usage::Into { .. } | Usage::Append, None) => {
+                return Err(syntax("INTO used with a command that cannot return data"));
+            }
+            (Usage::Into { targets, strict }, Some(row)) => {
+                expect_one(done.count, *strict, is_static && tag != Some("SELECT"))?;
+                self.store_row(targets, done.rows.pop(), row)?;
+            }
+            (Usage::Outputs(arguments), Some(row)) => {
+                self.store_outputs(arguments, &planned.outputs, done.rows.pop().unwrap_or_default(), row)?;
+            }
+            (Usage::Append, Some(row)) => self.append(done.rows, row)?,
+            _ => {}
+        }
+        Ok(None)
+    }
+
+    fn store_outputs(
+        &mut self,
+        arguments: &[Option<Target>],
+        outputs: &[Option<usize>],
+        row: Row,
+        ty: &Type,
+    ) -> Result<()> {
+        for ((argument, value), (name, ty)) in outputs.iter().zip(row).zip(fields_of(ty)) {
+            let Some(target) = argument.and_then(|at| arguments.get(at)?.as_ref()) else {
+                let message = format!(
+                    "procedure parameter \"{name}\" is an output parameter but corresponding argument is not writable"
+                );
+                return Err(Error::new(SqlState::SYNTAX_ERROR, message));
+            };
+            self.store(target, value, ty)?;
+        }
+        Ok(())
+    }
+
+    /// RETURN QUERY. The columns must have the types of the result.
+    fn append(&mut self, rows: Vec<Row>, ty: &Type) -> Result<()> {
+        let result = &self.instance.call.result;
+        let wanted: Vec<&Type> =
+            if is_row(result) { fields_of(result).iter().map(|(_, ty)| ty).collect() } else { vec![result] };
+        let given = fields_of(ty);
+        let differs = given.iter().zip(&wanted).position(|((_, given), wanted)| !given.base().same_base(wanted.base()));
+        let detail = match differs {
+            _ if *result == Type::Record => None,
+            Some(at) => {
+                let (given, wanted) = (&given[at].1, wanted[at]);
+                Some(format!("Returned type {given} does not match expected type {wanted} in column {}.", at + 1))
+            }
+            None => (given.len() != wanted.len()).then(|| {
+                format!(
+                    "Number of returned columns ({}) does not match expected column count ({}).",
+                    given.len(),
+                    wanted.len()
+                )
+            }),
+        };
+        if let Some(detail) = detail {
+            let error =
+                Error::new(SqlState::DATATYPE_MISMATCH, "structure of query does not match function result type");
+            return Err(error.with_detail(detail));
+        }
+        let is_whole = is_row(result);
+        for mut row in rows {
+            self.add_row(if is_whole { Value::Record(row.into()) } else { row.pop().unwrap_or_default() })?;
+        }
+        Ok(())
+    }
+
+    /// The result of a body in SQL, from the rows of its last statement.
+    fn sql_result(&mut self, rows: Vec<Row>, ty: Option<&Type>) -> Result<Value> {
+        let (call, ty) = (&self.instance.call, ty.unwrap_or(&Type::Void));
+        let is_whole = check_result(call, ty)?;
+        for mut row in rows {
+            let value = match fields_of(ty).first() {
+                Some((_, first)) if !is_whole => self.converted(row.pop().unwrap_or_default(), first, &call.result)?,
+                _ => self.converted(Value::Record(row.into()), ty, &call.result)?,
+            };
+            if !call.routine.returns_set {
+                return Ok(value);
+            }
+            self.add_row(value)?;
+        }
+        if call.routine.returns_set { self.result() } else { Ok(Value::Null) }
+    }
+}
+
+/// The tag of a statement that counts rows.
+fn counted_tag(planned: &Planned) -> Option<&'static str> {
+    let Work::Program(compiled) = &planned.work else { return None };
+    let plan = &compiled.program.plan;
+    (!matches!(plan.body, PlanBody::Ddl(_) | PlanBody::Nothing) && !matches!(plan.tag, "CALL" | "DO"))
+        .then_some(plan.tag)
+}
+
+/// STRICT wants exactly one row; a statement that changes rows may return at most one.
+fn expect_one(count: u64, strict: bool, changes: bool) -> Result<()> {
+    match count {
+        0 if strict => Err(Error::new(SqlState::NO_DATA_FOUND, "query returned no rows")),
+        2.. if strict || changes => Err(Error::new(SqlState::TOO_MANY_ROWS, "query returned more than one row")
+            .with_hint("Make sure the query returns a single row, or use LIMIT 1.")),
+        _ => Ok(()),
+    }
+}

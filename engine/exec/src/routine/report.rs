@@ -1,0 +1,161 @@
+//! RAISE, ASSERT and GET DIAGNOSTICS.
+
+use super::machine::Machine;
+use crate::memory::LISTED;
+use crate::{Notice, Severity};
+use quorate_planner::parser::plpgsql::{Diagnostic as D, Level, Raise, SqlId, Target, condition_named};
+use quorate_types::budget::text_of;
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Type, Value};
+
+/// Bytes of notices that a statement may gather. They are sent when it ends, since it may be run again.
+const MOST_NOTICE_BYTES: usize = 64 << 20;
+
+/// The fields of an error beside its code and message.
+const FIELDS: [D; 8] =
+    [D::Detail, D::Hint, D::ErrorContext, D::Column, D::Constraint, D::Datatype, D::Table, D::Schema];
+
+fn field(error: &Error, field: D) -> Option<&str> {
+    match field {
+        D::Message => Some(error.message()),
+        D::Detail => error.detail(),
+        D::Hint => error.hint(),
+        D::ErrorContext => error.context(),
+        D::Column => error.column(),
+        D::Constraint => error.constraint(),
+        D::Datatype => error.datatype(),
+        D::Table => error.table(),
+        D::Schema => error.schema(),
+        D::State | D::RowCount | D::Context => None,
+    }
+}
+
+fn with_field(error: Error, field: D, text: String) -> Error {
+    match field {
+        D::Detail => error.with_detail(text),
+        D::Hint => error.with_hint(text),
+        D::ErrorContext => error.with_context(text),
+        D::Column => error.with_column(text),
+        D::Constraint => error.with_constraint(text),
+        D::Datatype => error.with_datatype(text),
+        D::Table => error.with_table(text),
+        D::Schema => error.with_schema(text),
+        D::State | D::Message | D::RowCount | D::Context => error,
+    }
+}
+
+fn outside_handler(what: &str) -> Error {
+    let message = format!("{what} cannot be used outside an exception handler");
+    Error::new(SqlState::STACKED_DIAGNOSTICS_ACCESSED_WITHOUT_ACTIVE_HANDLER, message)
+}
+
+impl Machine<'_, '_> {
+    async fn text(&mut self, id: SqlId) -> Result<Option<String>> {
+        let (value, ty) = self.value(id).await?;
+        (!value.is_null()).then(|| text_of(&value, &ty, &self.env.types)).transpose()
+    }
+
+    /// The format with an argument in place of each `%`.
+    async fn formatted(&mut self, format: &str, arguments: &[SqlId]) -> Result<String> {
+        let (mut message, mut arguments) = (String::new(), arguments.iter());
+        let mut letters = format.chars().peekable();
+        while let Some(letter) = letters.next() {
+            if letter == '%'
+                && letters.next_if_eq(&'%').is_none()
+                && let Some(id) = arguments.next()
+            {
+                message.push_str(self.text(*id).await?.as_deref().unwrap_or("<NULL>"));
+            } else {
+                message.push(letter);
+            }
+        }
+        Ok(message)
+    }
+
+    pub(super) async fn raise(&mut self, raise: &Raise) -> Result<()> {
+        let (mut condition, mut fields) = (raise.condition.clone(), Vec::new());
+        if let Some(format) = &raise.format {
+            fields.push((D::Message, self.formatted(format, &raise.arguments).await?));
+        }
+        for (option, id) in &raise.options {
+            let null = || Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, "RAISE statement option cannot be null");
+            let text = self.text(*id).await?.ok_or_else(null)?;
+            if fields.iter().any(|(known, _)| known == option) || *option == D::State && condition.is_some() {
+                let name =
+                    if *option == D::State { "ERRCODE".to_owned() } else { format!("{option:?}").to_uppercase() };
+                return Err(Error::new(SqlState::SYNTAX_ERROR, format!("RAISE option already specified: {name}")));
+            }
+            match option {
+                D::State => condition = Some((text.clone(), condition_named(&text)?)),
+                _ => fields.push((*option, text)),
+            }
+        }
+        let usual = match raise.level {
+            Level::Exception => SqlState::RAISE_EXCEPTION,
+            Level::Warning => SqlState::WARNING,
+            _ => SqlState::SUCCESSFUL_COMPLETION,
+        };
+        let (name, state) =
+            condition.filter(|(_, it)| *it != SqlState::SUCCESSFUL_COMPLETION).unwrap_or((usual.to_string(), usual));
+        let message = fields.iter().find(|(known, _)| *known == D::Message).map_or(name, |(_, text)| text.clone());
+        let error =
+            fields.into_iter().fold(Error::new(state, message), |error, (field, text)| with_field(error, field, text));
+        match raise.level {
+            Level::Exception => Err(error),
+            Level::Warning => self.tell(Severity::Warning, state, &error),
+            Level::Notice => self.tell(Severity::Notice, state, &error),
+            Level::Info => self.tell(Severity::Info, state, &error),
+            Level::Log => {
+                tracing::debug!(routine = self.instance.call.routine.name, message = error.message(), "RAISE");
+                Ok(())
+            }
+        }
+    }
+
+    fn tell(&mut self, severity: Severity, sqlstate: SqlState, report: &Error) -> Result<()> {
+        if !severity.is_told(self.env.settings.derived().least_severity) {
+            return Ok(());
+        }
+        let effects = self.env.effects.get_mut();
+        let [message, detail, hint] = [D::Message, D::Detail, D::Hint].map(|it| field(report, it).map(str::to_owned));
+        effects.nested.notice_bytes +=
+            2 * LISTED + [&message, &detail, &hint].into_iter().flatten().map(String::len).sum::<usize>();
+        if effects.nested.notice_bytes > MOST_NOTICE_BYTES {
+            let message = format!("the notices of a statement are limited to {} MiB", MOST_NOTICE_BYTES >> 20);
+            return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message).with_hint("Raise client_min_messages."));
+        }
+        effects.notices.push(Notice { severity, sqlstate, message: message.unwrap_or_default(), detail, hint });
+        Ok(())
+    }
+
+    /// A copy of the error that is being handled.
+    pub(super) fn raise_again(&self) -> Error {
+        let Some(handled) = self.frame.handled() else { return outside_handler("RAISE without parameters") };
+        let copy = Error::new(handled.sqlstate().unwrap_or(SqlState::RAISE_EXCEPTION), handled.message().to_owned());
+        let fields = FIELDS.into_iter().filter_map(|it| Some((it, field(handled, it)?.to_owned())));
+        fields.fold(copy, |copy, (field, text)| with_field(copy, field, text))
+    }
+
+    pub(super) async fn assert(&mut self, condition: SqlId, message: Option<SqlId>) -> Result<()> {
+        let is_off = self.env.settings.get("plpgsql.check_asserts").and_then(crate::settings::boolean) == Some(false);
+        if is_off || self.value_as(condition, &Type::Bool).await?.is_true() {
+            return Ok(());
+        }
+        let message = if let Some(message) = message { self.text(message).await? } else { None };
+        Err(Error::new(SqlState::ASSERT_FAILURE, message.unwrap_or_else(|| "assertion failed".to_owned())))
+    }
+
+    pub(super) fn diagnostics(&mut self, items: &[(Target, D)]) -> Result<()> {
+        for (target, item) in items {
+            let (value, ty) = match (item, self.frame.handled()) {
+                (D::RowCount, _) => (Value::Int8(self.frame.row_count as i64), Type::Int8),
+                (D::Context, _) => (Value::text(self.place()), Type::Text),
+                (_, None) => return Err(outside_handler("GET STACKED DIAGNOSTICS")),
+                (D::State, Some(error)) => (error.sqlstate().map(|state| state.to_string()).into(), Type::Text),
+                (_, Some(error)) => (Value::text(field(error, *item).unwrap_or_default()), Type::Text),
+            };
+            self.store(target, value, &ty)?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,276 @@
+//! A statement inside another: its plan, the checks that a session would make before it, and its run.
+
+use super::instance::Validity;
+use super::invocation::Host;
+use super::nesting::{self, Calls};
+use crate::catalog::{closed_table, gates, relied_spans};
+use crate::settings::{Settings, joined};
+use crate::{DdlContext, Env, MemoryCharge, Outcome, Program, Row, Run, run_ddl};
+use quorate_net::runtime::boxed;
+use quorate_planner::binder::{BindContext, Variables};
+use quorate_planner::catalog::TableId;
+use quorate_planner::compile;
+use quorate_planner::parser::plpgsql::Purpose;
+use quorate_planner::parser::{Statement, StatementKind};
+use quorate_planner::plan::{Ddl, Expr, Need, Plan, PlanBody};
+use quorate_storage::Span;
+use quorate_txn::{Client, Error as TxnError, Gate, LockWait, Transaction};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{RowType, Type, Value};
+use std::sync::Arc;
+
+/// A statement of a body, ready to run.
+#[derive(quorate_derive::SendSync)]
+pub(super) struct Planned {
+    pub work: Work,
+    /// The expression of a statement that only computes one value.
+    pub value: Option<Expr>,
+    /// That expression calls nothing that is volatile, and no routine.
+    pub is_plain: bool,
+    /// The type of its rows; `None` if it returns none.
+    pub row: Option<Type>,
+    /// Of a CALL: for each output, the place of its argument.
+    pub outputs: Vec<Option<usize>>,
+    /// The variables that it reads, with the types that they had.
+    used: Vec<(usize, Type)>,
+    validity: Validity,
+}
+
+pub(super) enum Work {
+    Program(Compiled),
+    /// SET, or RESET without a value.
+    Set {
+        name: String,
+        value: Option<String>,
+        local: bool,
+    },
+    ResetAll,
+}
+
+pub(super) struct Compiled {
+    pub program: Arc<Program>,
+    relied: Arc<[Span]>,
+    gates: Arc<[Gate]>,
+    closed: Option<TableId>,
+    /// Its name in errors, if it writes or locks rows.
+    writes: Option<&'static str>,
+    has_tables: bool,
+}
+
+impl Drop for Planned {
+    fn drop(&mut self) {
+        if let Work::Program(compiled) = &self.work {
+            compiled.program.plan.room.provide(|| drop(self.value.take()));
+        }
+    }
+}
+
+/// The rows of a statement, and how many it returned or changed.
+pub(super) struct Done {
+    pub rows: Vec<Row>,
+    pub count: u64,
+    pub memory: MemoryCharge,
+}
+
+/// Plans a statement for variables of these types, and checks the rights that it needs.
+pub(super) fn plan(
+    env: &Env,
+    statement: &Statement,
+    (sql, purpose): (&str, Purpose),
+    variables: &Variables<'_>,
+    types: &[Type],
+) -> Result<Planned> {
+    let parameters: Vec<Option<Type>> = types.iter().cloned().map(Some).collect();
+    let ((work, value), validity) = Validity::of(&env.facts, |context| {
+        if let Some(work) = of_session(&statement.kind)? {
+            return Ok((work, None));
+        }
+        let (context, options) =
+            (BindContext { sql, parameters: &parameters, ..context }, env.settings.derived().planning);
+        let (plan, value) = compile::plan_in_routine(statement, purpose, context, variables, options)?;
+        plan.needs.check_past(&env.facts.rights, &env.facts.catalog, &env.facts.actor)?;
+        Ok((Work::Program(compiled(plan)?), value))
+    })?;
+    let plan = if let Work::Program(compiled) = &work { Some(&compiled.program.plan) } else { None };
+    let row = plan.and_then(|plan| plan.columns.as_ref()).map(|columns| {
+        let fields = columns.iter().map(|column| (column.name.clone(), column.ty.clone())).collect();
+        Type::Row(Arc::new(RowType { table: None, oids: None, fields }))
+    });
+    let is_plain =
+        plan.is_some_and(|plan| Calls::of(plan) == Calls::None) && value.as_ref().is_some_and(|it| !it.is_volatile());
+    let used = variables.used().into_iter().map(|slot| (slot, types[slot].clone())).collect();
+    Ok(Planned { work, value, is_plain, row, outputs: variables.outputs(), used, validity })
+}
+
+/// The work of a statement that has no plan; an error for those that only a session can run.
+fn of_session(kind: &StatementKind) -> Result<Option<Work>> {
+    use StatementKind as K;
+    Ok(Some(match kind {
+        K::Sql(_) | K::Definition(_) | K::Vacuum { analyze: true, .. } => return Ok(None),
+        K::Set { name, value, local } => Work::Set {
+            value: value.as_ref().map(|values| joined(name, values)).transpose()?,
+            name: name.clone(),
+            local: *local,
+        },
+        K::Reset(Some(name)) => Work::Set { name: name.clone(), value: None, local: false },
+        K::Reset(None) => Work::ResetAll,
+        K::Begin(_) | K::Commit { .. } | K::Rollback { .. } | K::Savepoint(_) | K::Release(_) | K::RollbackTo(_) => {
+            let hint = "Use a BEGIN block with an EXCEPTION clause instead.";
+            return Err(Error::unsupported("unsupported transaction command in a routine", hint));
+        }
+        _ => return Err(only_alone("this statement")),
+    }))
+}
+
+fn only_alone(what: &str) -> Error {
+    Error::unsupported(format!("{what} cannot be executed from a function"), "Send it by itself.")
+}
+
+fn compiled(plan: Plan) -> Result<Compiled> {
+    if matches!(&plan.body, PlanBody::Ddl(ddl) if matches!(**ddl, Ddl::DropDatabase { .. } | Ddl::CreateDatabase { .. }))
+    {
+        return Err(Error::new(SqlState::ACTIVE_SQL_TRANSACTION, only_alone(plan.tag).message().to_owned()));
+    }
+    let (relied, closed) = (relied_spans(&plan), closed_table(&plan.body));
+    let is_query = matches!(plan.body, PlanBody::Query(_));
+    let has_tables = !is_query || plan.needs.iter().any(|need| matches!(need, Need::Rows { .. }));
+    let program = Arc::new(Program::new(Arc::new(plan))?);
+    let writes = if is_query { program.lock().map(|_| "SELECT FOR UPDATE") } else { Some(program.plan.tag) };
+    Ok(Compiled { gates: gates(&program), program, relied, closed, writes, has_tables })
+}
+
+impl Planned {
+    /// Whether it is the plan that would be made now, and the role may still run it.
+    pub(super) fn serves(&self, env: &Env, types: &[Type]) -> bool {
+        let facts = &env.facts;
+        let is_allowed = || match &self.work {
+            Work::Program(Compiled { program, .. }) => {
+                let needs = &program.plan.needs;
+                needs.suits(&facts.rights, &facts.actor)
+                    && needs.check_past(&facts.rights, &facts.catalog, &facts.actor).is_ok()
+            }
+            _ => true,
+        };
+        self.used.iter().all(|(slot, ty)| types[*slot] == *ty) && self.validity.holds_if(facts, is_allowed)
+    }
+
+    /// The name of the statement, if it changes anything.
+    pub(super) fn writes(&self) -> Option<&'static str> {
+        if let Work::Program(compiled) = &self.work { compiled.writes } else { Some("SET") }
+    }
+
+    /// The values of the variables that it reads; NULL for the others.
+    pub(super) fn arguments(&self, variables: &[Value]) -> Vec<Value> {
+        let mut arguments = vec![Value::Null; self.used.last().map_or(0, |(slot, _)| slot + 1)];
+        self.used.iter().for_each(|(slot, _)| arguments[*slot] = variables[*slot].clone());
+        arguments
+    }
+}
+
+/// Runs a statement inside `env`. It keeps `most` rows; a query that has them ends, unless they are none.
+pub(super) async fn run(
+    host: &mut Host<'_>,
+    env: &mut Env,
+    planned: &Planned,
+    params: Vec<Value>,
+    most: usize,
+) -> Result<Done> {
+    let mut done = Done { rows: Vec::new(), count: 0, memory: env.facts.memory.reserve("the rows of a routine") };
+    let compiled = match &planned.work {
+        Work::Program(compiled) => compiled,
+        other => return change_settings(env, other).map(|()| done),
+    };
+    let mut unused = None;
+    let txn = match &mut host.txn {
+        Some(txn) => &mut **txn,
+        None if compiled.has_tables => {
+            let hint = "In an index, a generated column or a domain, a function can only compute. Use a trigger.";
+            return Err(Error::unsupported("a function that uses tables cannot be called here", hint));
+        }
+        None => unused.insert(host.client.begin_unused()),
+    };
+    if compiled.has_tables {
+        admit(txn, env, compiled).await?;
+    }
+    let mut run = Run::new(compiled.program.clone(), env.inner(params));
+    env.exchange(run.env_mut());
+    let result = match &compiled.program.plan.body {
+        PlanBody::Ddl(ddl) => boxed(|| define(&mut run, txn, host.client, ddl, &mut done)).await,
+        _ => pull(&mut run, txn, host.client, most, &mut done).await,
+    };
+    env.exchange(run.env_mut());
+    result?;
+    nesting::follow(env).map(|()| done)
+}
+
+fn change_settings(env: &mut Env, work: &Work) -> Result<()> {
+    let mut settings = Settings::clone(&env.settings);
+    match work {
+        Work::Set { name, value, local } => nesting::set(env, &mut settings, name, value.as_deref(), *local)?,
+        _ => settings.reset_all(true)?,
+    }
+    env.effects.get_mut().settings = Some(settings);
+    nesting::follow(env)
+}
+
+/// The checks before a statement that uses tables. After a wait the outermost statement begins anew.
+async fn admit(txn: &mut Transaction, env: &mut Env, compiled: &Compiled) -> Result<()> {
+    if let Some(verb) = compiled.writes.filter(|_| env.facts.read_only) {
+        return Err(Error::new(
+            SqlState::READ_ONLY_SQL_TRANSACTION,
+            format!("cannot execute {verb} in a read-only transaction"),
+        ));
+    }
+    let effects = env.effects.get_mut();
+    if compiled.closed.is_some() {
+        effects.nested.closed = compiled.closed;
+        return Err(TxnError::RestartStatement.into());
+    }
+    if !env.nesting.is_beside_scan && !env.facts.read_only && std::mem::take(&mut effects.nested.is_behind) {
+        // The statement must see what the former holder of a lock has committed.
+        let catalog = txn.catalog_id();
+        txn.restart_statement().await?;
+        txn.catch_up().await?;
+        if txn.catalog_id() != catalog {
+            return Err(TxnError::RestartStatement.into());
+        }
+    }
+    txn.rely_on(&compiled.relied);
+    if !txn.passes_at_once(&compiled.gates) && txn.pass(&compiled.gates, LockWait::Wait).await? {
+        effects.has_locked = true;
+        return Err(TxnError::RestartStatement.into());
+    }
+    for (sqlstate, message) in &compiled.program.plan.notices {
+        effects.notices.push(crate::Notice { sqlstate: *sqlstate, ..crate::Notice::new(message.clone()) });
+    }
+    Ok(())
+}
+
+async fn pull(run: &mut Run, txn: &mut Transaction, client: &Client, most: usize, done: &mut Done) -> Result<()> {
+    let plan = &run.program().plan;
+    let (is_query, keeps) = (matches!(plan.body, PlanBody::Query(_)), if plan.columns.is_some() { most } else { 0 });
+    run.env_mut().row_by_row = is_query && (1..usize::MAX).contains(&keeps);
+    while let Outcome::Rows(mut rows) = run.next(txn, client).await? {
+        rows.truncate(keeps - done.rows.len());
+        done.memory.charge_rows(&rows)?;
+        done.rows.append(&mut rows);
+        if !is_query || keeps > 0 && done.rows.len() == keeps {
+            break;
+        }
+    }
+    done.count = if is_query && keeps > 0 { done.rows.len() as u64 } else { run.count() };
+    Ok(())
+}
+
+async fn define(run: &mut Run, txn: &mut Transaction, client: &Client, ddl: &Ddl, done: &mut Done) -> Result<()> {
+    let mut change = run_ddl(&mut DdlContext { context: run.context(txn, client), in_block: true }, ddl).await?;
+    let env = run.env_mut();
+    env.effects.get_mut().nested.changes_rights |= matches!(ddl, Ddl::Access { .. } | Ddl::SetOwner { .. });
+    nesting::adopt(env, &mut change);
+    done.count = change.rows.unwrap_or(0);
+    let cluster = env.facts.cluster.clone();
+    for key in change.splits {
+        cluster.split_at(key).await?;
+    }
+    Ok(())
+}

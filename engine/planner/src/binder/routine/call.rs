@@ -1,0 +1,339 @@
+//! Calls of routines: in expressions, in FROM, and by CALL and DO.
+
+use super::super::call::Call;
+use super::super::from_function::Rows;
+use super::super::scope::{Level, name_parts, name_span};
+use super::super::{Binder, functions};
+use super::choose::{Arguments, Fit, choose};
+use crate::catalog::SchemaId;
+use crate::catalog::acl::{ObjectClass, Rights};
+use crate::catalog::routine::{Language, Mode, Routine, TRIGGER};
+use crate::plan::bound::Bound;
+use crate::plan::logical::{Col, Query, Rel, Subquery, SubqueryKind};
+use crate::plan::{AggregateCall, Expr, Need, RoutineCall, TableFunction, Volatility};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{CastKind, Type};
+use sqlparser::ast;
+use sqlparser::tokenizer::Span;
+use std::sync::Arc;
+
+/// Defaults of parameters and inlined bodies inside each other.
+pub(super) const MAX_EXPANDED: usize = 16;
+
+impl Binder<'_> {
+    /// The routines that a name may mean.
+    pub(in crate::binder) fn routines_named(&self, name: &ast::ObjectName) -> Result<Vec<Arc<Routine>>> {
+        let ((schema, bare), catalog) = (self.qualified(name)?, self.context.catalog);
+        let found = catalog.routines_named(self.context.path, schema.as_deref(), &bare);
+        if let (Some(_), Some(routine)) = (schema, found.first()) {
+            if catalog.is_temporary(routine.schema) && Some(routine.schema) != self.context.path.temporary {
+                return Ok(Vec::new());
+            }
+            self.need_on_schema(routine.schema, Rights::USAGE);
+        }
+        Ok(found)
+    }
+
+    /// The call of a user's function in an expression; `None` if the name means none.
+    pub(in crate::binder) fn routine_in_expression(
+        &mut self,
+        function: &ast::Function,
+        call: &Call<'_>,
+    ) -> Result<Option<Expr>> {
+        let is_plain = !call.distinct && !call.star && call.filter.is_none() && call.order_by.is_empty();
+        let has_list = matches!(function.args, ast::FunctionArguments::List(_));
+        if !is_plain || !has_list || function.over.is_some() || !function.within_group.is_empty() {
+            return Ok(None);
+        }
+        let candidates = self.routines_named(&function.name)?;
+        if candidates.is_empty() {
+            return Ok(None);
+        }
+        let trees: Vec<&ast::Expr> = call.args.iter().map(|arg| &**arg).collect();
+        let arguments = self.routine_arguments(&trees, &call.names, call.span)?;
+        let Some(fit) = self.best_function(&candidates, &function.name, &arguments)? else {
+            let is_scalar = functions::scalar(&call.name).is_some() && functions::table_function(&call.name).is_none();
+            let is_simple = is_scalar && arguments.names.is_empty() && !arguments.is_spread;
+            return is_simple.then(|| self.call(&call.name, arguments.values, call.span)).transpose();
+        };
+        let rows = self.rows_of_routine(&fit, arguments, call.span)?;
+        if fit.routine.returns_set {
+            return self.set_column(rows, call.span).map(Some);
+        }
+        Ok(rows.args.into_iter().next().map(|value| self.evaluated_once(value)))
+    }
+
+    /// The same in FROM. Also tells the name of the only column, if a parameter gives it one.
+    pub(in crate::binder) fn routine_in_from(
+        &mut self,
+        name: &ast::ObjectName,
+        trees: &[&ast::Expr],
+        names: &[String],
+    ) -> Result<Option<(Rows, Option<String>)>> {
+        let (candidates, span) = (self.routines_named(name)?, name_span(name));
+        if candidates.is_empty() {
+            return Ok(None);
+        }
+        let arguments = self.in_function(|binder| binder.routine_arguments(trees, names, span))?;
+        let Some(fit) = self.best_function(&candidates, name, &arguments)? else { return Ok(None) };
+        let column = fit.routine.outputs().next().map(|output| output.name.clone()).filter(|name| !name.is_empty());
+        Ok(Some((self.rows_of_routine(&fit, arguments, span)?, column)))
+    }
+
+    fn routine_arguments(&mut self, trees: &[&ast::Expr], names: &[String], span: Span) -> Result<Arguments> {
+        if let Some((_, twice)) = names.iter().enumerate().find(|(at, name)| names[..*at].contains(name)) {
+            return self.fail(SqlState::SYNTAX_ERROR, format!("argument name \"{twice}\" used more than once"), span);
+        }
+        let mut arguments = Arguments { values: Vec::new(), names: names.to_vec(), is_spread: false };
+        for tree in trees {
+            if arguments.is_spread {
+                return self.fail(SqlState::SYNTAX_ERROR, "VARIADIC must come before the last argument".into(), span);
+            }
+            let value = match tree {
+                ast::Expr::Prefixed { prefix, value } if prefix.value.eq_ignore_ascii_case("variadic") => {
+                    arguments.is_spread = true;
+                    &**value
+                }
+                other => *other,
+            };
+            match self.expr(value)? {
+                // JDBC sends the result of `{? = call f(?)}` as one more argument, of this type.
+                Expr::Parameter { ty: Type::Void, .. } if names.is_empty() => {}
+                bound => arguments.values.push(bound),
+            }
+        }
+        Ok(arguments)
+    }
+
+    /// The function that a call means; `None` if that is a built-in one.
+    fn best_function(
+        &self,
+        candidates: &[Arc<Routine>],
+        name: &ast::ObjectName,
+        arguments: &Arguments,
+    ) -> Result<Option<Fit>> {
+        let parts = name_parts(name)?;
+        let built_in = parts.first().filter(|_| parts.len() == 1).map_or("", String::as_str);
+        let types: Vec<Type> = arguments.values.iter().map(|value| value.ty().clone()).collect();
+        let rival = functions::scalar(built_in).and_then(|found| functions::choose(found, &types));
+        let rival = rival.filter(|_| arguments.names.is_empty()).map(|choice| {
+            choice.args.iter().zip(&types).all(|(wanted, given)| wanted.as_ref().is_some_and(|it| it.same_base(given)))
+        });
+        let aggregate = functions::aggregate(built_in).and_then(|function| function.typing(&types)).map(|_| true);
+        let fits = choose(self.context.catalog, candidates, arguments);
+        match rival.or(aggregate) {
+            Some(is_exact) if is_exact || !fits.iter().any(Fit::is_exact) => Ok(None),
+            _ => self.only_fit(fits, name, arguments, false).map(Some),
+        }
+    }
+
+    fn only_fit(
+        &self,
+        mut fits: Vec<Fit>,
+        name: &ast::ObjectName,
+        arguments: &Arguments,
+        by_call: bool,
+    ) -> Result<Fit> {
+        let noun = if by_call { "procedure" } else { "function" };
+        let is_ambiguous = fits.len() > 1;
+        let (state, wrong, hint) = match fits.pop() {
+            Some(_) if is_ambiguous => {
+                let hint =
+                    format!("Could not choose a best candidate {noun}. You might need to add explicit type casts.");
+                (SqlState::AMBIGUOUS_FUNCTION, "is not unique", hint)
+            }
+            Some(fit) if fit.routine.is_procedure == by_call => return Ok(fit),
+            Some(_) if by_call => {
+                (SqlState::WRONG_OBJECT_TYPE, "is not a procedure", "To call a function, use SELECT.".to_owned())
+            }
+            Some(_) => (SqlState::WRONG_OBJECT_TYPE, "is a procedure", "To call a procedure, use CALL.".to_owned()),
+            None => {
+                let hint = format!(
+                    "No {noun} matches the given name and argument types. You might need to add explicit type casts."
+                );
+                (SqlState::UNDEFINED_FUNCTION, "does not exist", hint)
+            }
+        };
+        let positional = arguments.values.len() - arguments.names.len();
+        let names =
+            std::iter::repeat_n(String::new(), positional).chain(arguments.names.iter().map(|it| format!("{it} => ")));
+        let shown: Vec<String> =
+            names.zip(&arguments.values).map(|(name, it)| name + &it.declared_ty().sql_name()).collect();
+        let noun = if state == SqlState::WRONG_OBJECT_TYPE { String::new() } else { format!("{noun} ") };
+        let message = format!("{noun}{}({}) {wrong}", name_parts(name)?.join("."), shown.join(", "));
+        Err(self.at(Error::new(state, message).with_hint(hint), name_span(name)))
+    }
+
+    /// The call as a source of rows. Its one argument is the expression of the call.
+    fn rows_of_routine(&mut self, fit: &Fit, arguments: Arguments, span: Span) -> Result<Rows> {
+        let routine = &fit.routine;
+        if routine.result == TRIGGER {
+            return self.fail(
+                SqlState::FEATURE_NOT_SUPPORTED,
+                "trigger functions can only be called as triggers".into(),
+                span,
+            );
+        }
+        let call = fit.call(self.context.catalog).map_err(|error| self.at(error, span))?;
+        let args = self.inputs(fit, &call, arguments.values, span)?;
+        self.need(Need::Object { class: ObjectClass::Function, id: routine.id, rights: Rights::EXECUTE, any: false });
+        self.note_routine(span, routine.id);
+        let ty = call.result.clone();
+        let (function, value) = match routine.returns_set {
+            true => (TableFunction::Elements { name: "function", fields: None }, self.calling(call, args)),
+            false => {
+                let inlined = self.inlined(&call, &args);
+                (TableFunction::Scalar { fields: None }, inlined.unwrap_or_else(|| self.calling(call, args)))
+            }
+        };
+        Ok(Rows { function, args: vec![value], ty, column: None })
+    }
+
+    /// The expression of a call. A function that returns rows gives them as an array.
+    fn calling(&self, call: RoutineCall, args: Vec<Expr>) -> Expr {
+        let is_volatile = call.routine.volatility == Volatility::Volatile;
+        self.needs.borrow_mut().add(Need::Call { is_volatile });
+        let ty = if call.routine.returns_set { Type::array_of(call.result.clone()) } else { call.result.clone() };
+        Expr::Routine { call: Arc::new(call), args, ty }
+    }
+
+    /// One value for each input: given, gathered into an array, or the default.
+    fn inputs(&mut self, fit: &Fit, call: &RoutineCall, values: Vec<Expr>, span: Span) -> Result<Vec<Expr>> {
+        let mut given: Vec<Vec<Expr>> = vec![Vec::new(); call.parameters.len()];
+        values.into_iter().zip(&fit.places).for_each(|(value, place)| given[*place].push(value));
+        let mut inputs = Vec::with_capacity(given.len());
+        for ((parameter, ty), mut values) in fit.routine.parameters.iter().zip(&call.parameters).zip(given) {
+            let value = match (&parameter.default, ty.element()) {
+                (_, Some(element)) if fit.gathers && parameter.mode == Mode::Variadic => {
+                    let cast = |value| self.coerce(value, element, CastKind::Implicit, span);
+                    Expr::Array { elements: values.into_iter().map(cast).collect::<Result<_>>()?, ty: ty.clone() }
+                }
+                _ if let Some(value) = values.pop() => match *ty == Type::Record {
+                    true => value,
+                    false => self.coerce(value, ty, CastKind::Implicit, span)?,
+                },
+                (Some(default), _) => {
+                    let value = self.expanding(|binder| binder.stored_expr(None, default))?;
+                    self.assign_named(value, ty, None, span)?
+                }
+                (None, _) => continue,
+            };
+            inputs.extend(parameter.mode.is_input().then_some(value));
+        }
+        Ok(inputs)
+    }
+
+    /// Binds a part of a routine's definition in place of its call. Such parts may call each other without end.
+    fn expanding(&mut self, bind: impl FnOnce(&mut Self) -> Result<Expr>) -> Result<Expr> {
+        if self.expanded_routines >= MAX_EXPANDED {
+            return Err(Error::new(
+                SqlState::STATEMENT_TOO_COMPLEX,
+                "the defaults of parameters are nested too deeply",
+            ));
+        }
+        self.expanded_routines += 1;
+        let bound = quorate_types::interrupt::spend(64).and_then(|()| quorate_types::stack::deeper(|| bind(self)));
+        self.expanded_routines -= 1;
+        bound
+    }
+
+    /// In a condition, a call that is the same for all rows becomes a subquery: it runs once, and an index can serve its value.
+    fn evaluated_once(&mut self, value: Expr) -> Expr {
+        let varies = &mut |part: &Expr| matches!(part, Expr::Column { .. } | Expr::Subquery(_) | Expr::Outer { .. });
+        let is_condition =
+            matches!(self.clause(), "WHERE" | "JOIN conditions" | "LIMIT" | "OFFSET") && !self.of_catalog;
+        if !is_condition || !value.calls_routine() || value.volatility() == Volatility::Volatile || value.any(varies) {
+            return value;
+        }
+        let (ty, col) = (value.declared_ty().clone(), self.new_col(value.declared_ty().clone()));
+        let query =
+            Query { rel: Rel::Values { rows: vec![vec![value]], columns: vec![col.clone()] }, columns: vec![col] };
+        Expr::Subquery(Box::new(Subquery { kind: SubqueryKind::Scalar, query, ty }))
+    }
+
+    /// Computes the keys and arguments that call routines below an aggregation, which cannot wait for them.
+    pub(in crate::binder) fn routines_first(
+        &mut self,
+        rel: Rel,
+        groups: &mut [(Col, Expr)],
+        aggregates: &mut [(Col, AggregateCall)],
+    ) -> Rel {
+        let (mut filters, mut values) = (Vec::new(), Vec::new());
+        for (_, key) in groups.iter_mut().filter(|(_, key)| key.calls_routine()) {
+            *key = self.computed(key.clone(), &mut values).expr();
+        }
+        for (_, call) in aggregates {
+            if let Some(filter) = call.filter.as_mut().filter(|filter| filter.calls_routine()) {
+                *filter = self.computed(filter.clone(), &mut filters).expr();
+            }
+            let parts = call.args.iter_mut().chain(call.order_by.iter_mut().map(|key| &mut key.expr));
+            for part in parts.filter(|part| part.calls_routine()) {
+                let value = match &call.filter {
+                    None => part.clone(),
+                    Some(filter) => Expr::Case {
+                        branches: vec![(filter.clone(), part.clone())],
+                        otherwise: None,
+                        ty: part.ty().clone(),
+                    },
+                };
+                *part = self.computed(value, &mut values).expr();
+            }
+        }
+        [filters, values].into_iter().fold(rel, super::super::select::extended)
+    }
+
+    /// CALL: a query of one row, whose columns are the outputs.
+    pub(super) fn call_procedure(&mut self, function: &ast::Function) -> Result<Bound> {
+        self.tag = "CALL";
+        let (call, candidates) = (self.call_parts(function)?, self.routines_named(&function.name)?);
+        if call.distinct || call.star || call.filter.is_some() || !call.order_by.is_empty() || function.over.is_some() {
+            return self.fail(
+                SqlState::WRONG_OBJECT_TYPE,
+                format!("{} is not an aggregate function", call.name),
+                call.span,
+            );
+        }
+        let trees: Vec<&ast::Expr> = call.args.iter().map(|arg| &**arg).collect();
+        self.levels.push(Level::new("CALL arguments"));
+        let arguments = self.routine_arguments(&trees, &call.names, call.span);
+        self.levels.pop();
+        let arguments = arguments?;
+        let fits = choose(self.context.catalog, &candidates, &arguments);
+        let fit = self.only_fit(fits, &function.name, &arguments, true)?;
+        if let Some(variables) = self.variables {
+            let outputs = fit.routine.parameters.iter().enumerate().filter(|(_, parameter)| parameter.mode.is_output());
+            variables
+                .outputs
+                .replace(outputs.map(|(at, _)| fit.places.iter().position(|place| *place == at)).collect());
+        }
+        let Rows { args, ty, .. } = self.rows_of_routine(&fit, arguments, call.span)?;
+        Ok(self.query_of_call(args, &ty))
+    }
+
+    /// DO: the call of a function that is in no catalog.
+    pub(super) fn anonymous_block(&mut self, language: &str, body: &str) -> Result<Bound> {
+        self.tag = "DO";
+        if super::define::language_named(language)? == Language::Sql {
+            return Err(Error::unsupported("language \"sql\" does not support inline code execution", "Use plpgsql."));
+        }
+        let routine =
+            Routine::new(SchemaId::default(), "inline_code_block".to_owned(), Language::Plpgsql, body.to_owned());
+        let call =
+            RoutineCall { routine: Arc::new(routine), parameters: Vec::new(), result: Type::Void, tables: Vec::new() };
+        Ok(self.query_of_call(vec![self.calling(call, Vec::new())], &Type::Void))
+    }
+
+    fn query_of_call(&mut self, args: Vec<Expr>, result: &Type) -> Bound {
+        let Type::Row(row) = result else {
+            let columns = vec![self.new_col(result.clone())];
+            return Bound::Query(Query { rel: Rel::Values { rows: vec![args], columns: columns.clone() }, columns });
+        };
+        let columns: Vec<Col> = row.fields.iter().map(|(_, ty)| self.new_col(ty.clone())).collect();
+        self.result = Some(self.output_columns(&columns, row.fields.iter().map(|(name, _)| name.clone()).collect()));
+        let function = TableFunction::Scalar { fields: Some(columns.len()) };
+        Bound::Query(Query {
+            rel: Rel::Function { function, args, ordinality: false, columns: columns.clone() },
+            columns,
+        })
+    }
+}

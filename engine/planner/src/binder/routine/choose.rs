@@ -1,0 +1,138 @@
+//! The choice among the routines of one name, by PostgreSQL's rules: most exact types, then preferred types, then strings for
+//! literals of unknown type.
+
+use crate::catalog::CatalogView;
+use crate::catalog::routine::{ANYENUM, Mode, Routine, polymorphic};
+use crate::plan::{Expr, RoutineCall};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{CastKind, Category, RowType, Type, can_cast, common_type};
+use std::sync::Arc;
+
+/// The arguments of a call.
+pub(super) struct Arguments {
+    pub values: Vec<Expr>,
+    /// The names of the last ones.
+    pub names: Vec<String>,
+    /// The last one is `VARIADIC array`.
+    pub is_spread: bool,
+}
+
+/// A routine that can take the arguments.
+pub(super) struct Fit {
+    pub routine: Arc<Routine>,
+    /// For each argument, the place of its parameter.
+    pub places: Vec<usize>,
+    /// The variadic parameter gets its elements one by one.
+    pub gathers: bool,
+    /// The types that `anyelement` and `anycompatible` stand for.
+    elements: [Type; 2],
+    /// Higher is better.
+    score: [usize; 5],
+}
+
+impl Fit {
+    /// Whether no argument needs a cast.
+    pub fn is_exact(&self) -> bool {
+        self.score[0] == self.places.len()
+    }
+
+    /// The routine with the types that it has in this call.
+    pub fn call(&self, catalog: &CatalogView) -> Result<RoutineCall> {
+        typed(catalog, &self.routine, &self.elements)
+    }
+}
+
+/// A routine with `elements` for its polymorphic types.
+pub(super) fn typed(catalog: &CatalogView, routine: &Arc<Routine>, elements: &[Type; 2]) -> Result<RoutineCall> {
+    let resolve = |oid: u32| match polymorphic(oid) {
+        None => Ok(catalog.declared_type(oid).unwrap_or(Type::Record)),
+        Some(kind) => match &elements[usize::from(kind.is_compatible)] {
+            Type::Unknown => Err(Error::new(
+                SqlState::DATATYPE_MISMATCH,
+                "could not determine polymorphic type because input has type unknown",
+            )),
+            element if kind.is_array == Some(true) => Ok(Type::array_of(element.clone())),
+            element => Ok(element.clone()),
+        },
+    };
+    let parameters = routine.parameters.iter().map(|parameter| resolve(parameter.ty)).collect::<Result<Vec<_>>>()?;
+    let mut fields = Vec::new();
+    for (parameter, ty) in routine.parameters.iter().zip(&parameters).filter(|(it, _)| it.mode.is_output()) {
+        let name =
+            if parameter.name.is_empty() { format!("column{}", fields.len() + 1) } else { parameter.name.clone() };
+        fields.push((name, ty.clone()));
+    }
+    let result = match fields.len() > usize::from(!routine.is_procedure) {
+        true => Type::Row(Arc::new(RowType { table: None, oids: None, fields })),
+        false => resolve(routine.result)?,
+    };
+    Ok(RoutineCall { routine: routine.clone(), parameters, result, tables: Vec::new() })
+}
+
+/// The routines that fit best; several if the call is ambiguous.
+pub(super) fn choose(catalog: &CatalogView, candidates: &[Arc<Routine>], arguments: &Arguments) -> Vec<Fit> {
+    let mut fits: Vec<Fit> = candidates.iter().filter_map(|routine| fit(catalog, routine, arguments)).collect();
+    let best = fits.iter().map(|fit| fit.score).max();
+    fits.retain(|fit| Some(fit.score) == best);
+    // Of equals, those in the first schema of the path count.
+    let first = fits.first().map(|fit| fit.routine.schema);
+    fits.retain(|fit| Some(fit.routine.schema) == first);
+    fits
+}
+
+/// For each argument the place of its parameter, and whether the variadic one gathers.
+fn places(routine: &Routine, arguments: &Arguments) -> Option<(Vec<usize>, bool)> {
+    let all = &routine.parameters;
+    // CALL gives an argument for an OUT parameter too.
+    let taking: Vec<usize> = (0..all.len()).filter(|at| all[*at].mode.is_input() || routine.is_procedure).collect();
+    let positional = arguments.values.len() - arguments.names.len();
+    let variadic = taking.last().copied().filter(|last| all[*last].mode == Mode::Variadic);
+    let gathers =
+        variadic.is_some() && !arguments.is_spread && arguments.names.is_empty() && positional >= taking.len();
+    let mut places = Vec::with_capacity(arguments.values.len());
+    for at in 0..positional {
+        places.push(taking.get(at).copied().or(variadic.filter(|_| gathers))?);
+    }
+    for name in &arguments.names {
+        places.push(taking.iter().copied().find(|at| all[*at].name == *name && !places.contains(at))?);
+    }
+    taking.iter().all(|at| places.contains(at) || all[*at].default.is_some()).then_some((places, gathers))
+}
+
+fn fit(catalog: &CatalogView, routine: &Arc<Routine>, arguments: &Arguments) -> Option<Fit> {
+    let (places, gathers) = places(routine, arguments)?;
+    let (mut score, mut seen) = ([0, 0, 0, 0, usize::from(!gathers)], [Vec::new(), Vec::new()]);
+    for (value, place) in arguments.values.iter().zip(&places) {
+        let (parameter, given) = (&routine.parameters[*place], value.ty());
+        let is_element = gathers && parameter.mode == Mode::Variadic;
+        if let Some(kind) = polymorphic(parameter.ty) {
+            let element = match (kind.is_array.filter(|_| !is_element), given.element()) {
+                _ if *given == Type::Unknown => continue,
+                (Some(true), element) => element?,
+                (Some(false), Some(_)) => return None,
+                _ if kind.oid == ANYENUM && given.labels().is_none() => return None,
+                _ => value.declared_ty(),
+            };
+            seen[usize::from(kind.is_compatible)].push(element.without_modifiers());
+            continue;
+        }
+        let declared = catalog.declared_type(parameter.ty)?;
+        let wanted = if is_element { declared.element()? } else { &declared };
+        if !can_cast(given, wanted, CastKind::Implicit) {
+            return None;
+        }
+        let is_unknown = *given == Type::Unknown;
+        let is_exact = value.declared_ty().same_base(wanted) || given.same_base(wanted);
+        score[0] += usize::from(is_exact);
+        score[1] += usize::from(is_exact || wanted.is_preferred() && wanted.category() == given.category());
+        score[2] += usize::from(is_unknown && wanted.category() == Category::String);
+        score[3] += usize::from(is_unknown && wanted.is_preferred() || value.declared_ty().same_base(wanted));
+    }
+    let [same, compatible] = seen;
+    if same.iter().any(|ty| !ty.base().same_base(same[0].base())) {
+        return None;
+    }
+    let common = if compatible.is_empty() { Type::Text } else { common_type(&compatible, "").ok()? };
+    let elements = [same.into_iter().next().unwrap_or(Type::Unknown), common];
+    Some(Fit { routine: routine.clone(), places, gathers, elements, score })
+}

@@ -1,0 +1,392 @@
+//! CREATE, ALTER and DROP of functions and procedures.
+
+use super::super::Binder;
+use super::super::drop::dropping;
+use super::super::scope::{ident, name_parts, name_span};
+use super::choose::typed;
+use crate::catalog::acl::{ObjectClass, Rights};
+use crate::catalog::routine::{Language, Mode, Parameter, Routine, TRIGGER, own_types, polymorphic};
+use crate::catalog::{Described, NameKind, SchemaId, system};
+use crate::parser::{Change, CreateRoutine, ParameterClause, RoutineName, RoutineStatement, Trait, TypeClause};
+use crate::plan::bound::Bound;
+use crate::plan::{Ddl, Need, RoutineChange};
+use quorate_types::Type;
+use quorate_types::error::{Error, Result, SqlState};
+use sqlparser::ast;
+use sqlparser::tokenizer::Span;
+use std::sync::Arc;
+
+/// Most inputs of a routine, as in PostgreSQL.
+const MAX_INPUTS: usize = 100;
+
+fn invalid<T>(message: impl Into<String>) -> Result<T> {
+    Err(Error::new(SqlState::INVALID_FUNCTION_DEFINITION, message.into()))
+}
+
+pub(super) fn language_named(name: &str) -> Result<Language> {
+    let hint = "Write it in SQL or PL/pgSQL.";
+    match name {
+        "sql" => Ok(Language::Sql),
+        "plpgsql" => Ok(Language::Plpgsql),
+        "c" | "internal" => Err(Error::unsupported(format!("functions in language {name} are not supported"), hint)),
+        _ => Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("language \"{name}\" does not exist")).with_hint(hint)),
+    }
+}
+
+/// The command tag, of three that are for a function, a procedure and either.
+fn tag_of(kind: &str, tags: [&'static str; 3]) -> &'static str {
+    tags[["function", "procedure"].iter().position(|known| *known == kind).unwrap_or(2)]
+}
+
+impl Binder<'_> {
+    pub(in crate::binder) fn routine_statement(&mut self, statement: &RoutineStatement) -> Result<Bound> {
+        use RoutineStatement as S;
+        if let S::Move(name, _) | S::Alter(name, _) = statement {
+            self.tag = tag_of(name.kind, ["ALTER FUNCTION", "ALTER PROCEDURE", "ALTER ROUTINE"]);
+        }
+        let ddl = match statement {
+            S::Call(function) => return self.call_procedure(function),
+            S::Do { language, body } => return self.anonymous_block(language, body),
+            S::Create(create) => self.create_routine(create)?,
+            S::Move(name, change) => self.move_routine(name, change)?,
+            S::Alter(name, traits) => {
+                let mut routine = Routine::clone(&*self.owned_routine(name)?);
+                let settings = apply_traits(&mut routine, traits)?;
+                Ddl::Routine(Box::new(RoutineChange::Put { routine: Box::new(routine), settings, check: None }))
+            }
+            S::Drop { names, if_exists, cascade } => self.drop_routines(names, *if_exists, *cascade)?,
+            S::CreateTrigger(create) => self.create_trigger(create)?,
+            S::RenameTrigger { name, table, to } => self.rename_trigger(name, table, to)?,
+            S::DropTrigger { name, table, if_exists } => self.drop_trigger(name, table, *if_exists)?,
+        };
+        Ok(Bound::Ddl(Box::new(ddl), None))
+    }
+
+    /// The type of a variable.
+    pub(super) fn clause_type(&self, clause: &TypeClause) -> Result<Type> {
+        match clause {
+            TypeClause::Named(_) if let Some(oid) = own_type(clause) => {
+                self.context.catalog.declared_type(oid).ok_or_else(|| {
+                    let name = self.context.catalog.declared_name(self.context.path, oid);
+                    Error::unsupported(format!("a variable cannot have pseudo-type {name}"), "Use $1%TYPE.")
+                })
+            }
+            TypeClause::Named(data_type) => self.data_type(data_type),
+            TypeClause::OfRow(name) => self.row_type_named(name),
+            TypeClause::OfColumn(name) => {
+                let (mut table, parts) = (name.clone(), name_parts(name)?);
+                let (Some(_), [.., relation, column]) = (table.0.pop(), parts.as_slice()) else {
+                    return Err(Error::new(SqlState::SYNTAX_ERROR, format!("invalid type name \"{name}%TYPE\"")));
+                };
+                let row = self.row_type_named(&table)?;
+                let fields = if let Type::Row(row) = &row { row.fields.as_slice() } else { &[] };
+                fields.iter().find(|(field, _)| field == column).map(|(_, ty)| ty.clone()).ok_or_else(|| {
+                    let message = format!("column \"{column}\" of relation \"{relation}\" does not exist");
+                    Error::new(SqlState::UNDEFINED_COLUMN, message)
+                })
+            }
+        }
+    }
+
+    /// The type of the rows of a relation, or a composite type.
+    fn row_type_named(&self, name: &ast::ObjectName) -> Result<Type> {
+        let found = self.relation(name).map(|relation| relation.row_type());
+        match found.or_else(|error| self.custom_type(name, &[]).map(Some).map_err(|_| error))? {
+            Some(row @ Type::Row(_)) => Ok(row),
+            _ => Err(Error::new(
+                SqlState::WRONG_OBJECT_TYPE,
+                format!("relation \"{name}\" does not have a composite type"),
+            )),
+        }
+    }
+
+    /// The OID of the type of a parameter or result.
+    fn clause_oid(&self, clause: &TypeClause) -> Result<u32> {
+        own_type(clause)
+            .map_or_else(|| self.clause_type(clause).inspect(|ty| self.need_type(ty)).map(|ty| ty.oid()), Ok)
+    }
+
+    fn create_routine(&mut self, create: &CreateRoutine) -> Result<Ddl> {
+        self.tag = if create.is_procedure { "CREATE PROCEDURE" } else { "CREATE FUNCTION" };
+        let (schema, name) = self.new_relation_name(&create.name, false)?;
+        let Some((body, is_standard)) = create.body.clone() else { return invalid("no function body specified") };
+        let language = match (&create.language, is_standard) {
+            (Some(name), _) => language_named(name)?,
+            (None, true) => Language::Sql,
+            (None, false) => return invalid("no language specified"),
+        };
+        let mut routine = Routine::new(schema, name, language, body);
+        (routine.is_procedure, routine.is_standard, routine.returns_set) =
+            (create.is_procedure, is_standard, create.returns_set);
+        for clause in &create.parameters {
+            let parameter = self.new_parameter(&routine, clause)?;
+            routine.parameters.push(parameter);
+        }
+        routine.result = self.result_of(&routine, create.result.as_ref())?;
+        let settings = apply_traits(&mut routine, &create.traits)?;
+        check_types(&routine)?;
+        match self.rival(&routine) {
+            Some(known) if create.or_replace => {
+                self.need(Need::Owner(ObjectClass::Function, known.id));
+                self.check_replacement(&known, &routine)?;
+                routine.id = known.id;
+            }
+            Some(_) => {
+                let message = format!("function \"{}\" already exists with same argument types", routine.name);
+                return Err(Error::new(SqlState::DUPLICATE_FUNCTION, message));
+            }
+            None => {}
+        }
+        let check = Some(typed(self.context.catalog, &Arc::new(routine.clone()), &[Type::Int4, Type::Int4])?);
+        Ok(Ddl::Routine(Box::new(RoutineChange::Put { routine: Box::new(routine), settings, check })))
+    }
+
+    /// The routine that has the same name and inputs.
+    fn rival(&self, routine: &Routine) -> Option<Arc<Routine>> {
+        let catalog = self.context.catalog;
+        catalog.routine(catalog.id_named(NameKind::Routine, routine.schema.0, &Described::name(routine).text)?).cloned()
+    }
+
+    /// A parameter that follows those which the routine has.
+    fn new_parameter(&mut self, routine: &Routine, clause: &ParameterClause) -> Result<Parameter> {
+        let ParameterClause { name, mode, ty, default } = clause;
+        let (oid, mode) = (self.clause_oid(ty)?, *mode);
+        let ty = self.context.catalog.declared_type(oid);
+        let is_array = ty.as_ref().is_some_and(|ty| ty.element().is_some())
+            || polymorphic(oid).is_some_and(|kind| kind.is_array == Some(true));
+        let clashes = |other: &Parameter| {
+            other.name == *name
+                && (other.mode.is_input() && mode.is_input() || other.mode.is_output() && mode.is_output())
+        };
+        let is_given = mode.is_input() || routine.is_procedure;
+        if !name.is_empty() && routine.parameters.iter().any(clashes) {
+            return invalid(format!("parameter name \"{name}\" used more than once"));
+        } else if is_given && routine.inputs().any(|input| input.mode == Mode::Variadic) {
+            return invalid("VARIADIC parameter must be the last input parameter");
+        } else if mode == Mode::Variadic && !is_array {
+            return invalid("VARIADIC parameter must be an array");
+        } else if default.is_some() && !mode.is_input() {
+            return invalid("only input parameters can have default values");
+        } else if is_given && default.is_none() && routine.inputs().any(|input| input.default.is_some()) {
+            return invalid("input parameters after one with a default value must also have defaults");
+        } else if is_given && routine.inputs().count() >= MAX_INPUTS {
+            let message = format!("functions cannot have more than {MAX_INPUTS} arguments");
+            return Err(Error::new(SqlState::TOO_MANY_ARGUMENTS, message));
+        }
+        let mut stored = None;
+        if let Some(tree) = default {
+            stored = Some(
+                self.store(tree, &mut |binder, text| {
+                    let value = binder.over(None, &crate::parser::parse_expr(text)?, "DEFAULT expressions")?;
+                    match &ty {
+                        Some(ty) => binder.assign_named(value, ty, None, Span::empty()),
+                        None => Ok(value),
+                    }
+                })
+                .map_err(Error::without_span)?,
+            );
+        }
+        Ok(Parameter { name: name.clone(), mode, ty: oid, default: stored })
+    }
+
+    fn result_of(&self, routine: &Routine, written: Option<&TypeClause>) -> Result<u32> {
+        let outputs: Vec<u32> = routine.outputs().map(|output| output.ty).collect();
+        let implied = match outputs.as_slice() {
+            [] => routine.is_procedure.then(|| Type::Void.oid()),
+            [only] if !routine.is_procedure => Some(*only),
+            _ => Some(Type::Record.oid()),
+        };
+        match (written.map(|clause| self.clause_oid(clause)).transpose()?, implied) {
+            (Some(written), Some(implied)) if written != implied => {
+                let name = self.context.catalog.declared_name(self.context.path, implied);
+                invalid(format!("function result type must be {name} because of OUT parameters"))
+            }
+            (written, implied) => {
+                written.or(implied).map_or_else(|| invalid("function result type must be specified"), Ok)
+            }
+        }
+    }
+
+    /// Stored SQL and callers rely on the result of a routine, on the names of its parameters and on their defaults.
+    fn check_replacement(&self, old: &Routine, new: &Routine) -> Result<()> {
+        if old.is_procedure != new.is_procedure {
+            let error = Error::new(SqlState::WRONG_OBJECT_TYPE, "cannot change routine kind");
+            return Err(error.with_detail(format!("\"{}\" is a {}.", old.name, old.noun())));
+        }
+        let columns = |routine: &Routine| routine.outputs().map(|it| (it.name.clone(), it.ty)).collect::<Vec<_>>();
+        let defaults = |routine: &Routine| routine.inputs().filter(|input| input.default.is_some()).count();
+        let renamed = old.inputs().zip(new.inputs()).find(|(old, new)| !old.name.is_empty() && old.name != new.name);
+        let is_same_result = (old.result, old.returns_set) == (new.result, new.returns_set)
+            && (old.result != Type::Record.oid() || columns(old) == columns(new));
+        let message = match renamed {
+            _ if !is_same_result => "cannot change return type of existing function".to_owned(),
+            Some((old, _)) => format!("cannot change name of input parameter \"{}\"", old.name),
+            None if defaults(new) < defaults(old) => {
+                "cannot remove parameter defaults from existing function".to_owned()
+            }
+            None => return Ok(()),
+        };
+        let signature = self.context.catalog.routine_signature(self.context.path, old);
+        let hint = format!("Use DROP {} {signature} first.", old.noun().to_uppercase());
+        invalid(message).map_err(|error| error.with_hint(hint))
+    }
+
+    /// The OIDs of the types that a name gives for the inputs, if it has a list.
+    pub(in crate::binder) fn listed_types(&self, name: &RoutineName) -> Result<Option<Vec<u32>>> {
+        let inputs = |list: &Vec<ParameterClause>| {
+            list.iter().filter(|clause| clause.mode.is_input()).map(|clause| self.clause_oid(&clause.ty)).collect()
+        };
+        name.parameters.as_ref().map(inputs).transpose()
+    }
+
+    /// The routine of a user that a statement about routines names.
+    pub(in crate::binder) fn named_routine(&self, name: &RoutineName) -> Result<Arc<Routine>> {
+        let (mut found, types) = (self.routines_named(&name.name)?, self.listed_types(name)?);
+        let (bare, span) = (name_parts(&name.name)?.join("."), name_span(&name.name));
+        let noun = if name.kind == "procedure" { "procedure" } else { "function" };
+        let is_of_kind = |routine: &Arc<Routine>| name.kind == "routine" || routine.noun() == name.kind;
+        let Some(types) = types else {
+            found.retain(is_of_kind);
+            return match found.as_slice() {
+                [only] => Ok(only.clone()),
+                [] => {
+                    self.fail(SqlState::UNDEFINED_FUNCTION, format!("could not find a {noun} named \"{bare}\""), span)
+                }
+                _ => Err(Error::new(
+                    SqlState::AMBIGUOUS_FUNCTION,
+                    format!("{} name \"{bare}\" is not unique", name.kind),
+                )
+                .with_hint(format!("Specify the argument list to select the {} unambiguously.", name.kind))),
+            };
+        };
+        let names: Vec<String> =
+            types.iter().map(|oid| self.context.catalog.declared_name(self.context.path, *oid)).collect();
+        let shown = format!("{bare}({})", names.join(", "));
+        let has_all =
+            |it: &&Arc<Routine>| it.is_procedure && it.parameters.iter().map(|it| it.ty).eq(types.iter().copied());
+        match found.iter().find(|routine| routine.input_types() == types).or_else(|| found.iter().find(has_all)) {
+            Some(routine) if is_of_kind(routine) => Ok(routine.clone()),
+            Some(_) => self.fail(SqlState::WRONG_OBJECT_TYPE, format!("{shown} is not a {noun}"), span),
+            None => self.fail(SqlState::UNDEFINED_FUNCTION, format!("{noun} {shown} does not exist"), span),
+        }
+    }
+
+    /// The same, for its owner.
+    pub(in crate::binder) fn owned_routine(&self, name: &RoutineName) -> Result<Arc<Routine>> {
+        self.named_routine(name).inspect(|routine| self.need(Need::Owner(ObjectClass::Function, routine.id)))
+    }
+
+    fn drop_routines(&mut self, names: &[RoutineName], if_exists: bool, cascade: bool) -> Result<Ddl> {
+        let mut ids = Vec::new();
+        for name in names {
+            self.tag = tag_of(name.kind, ["DROP FUNCTION", "DROP PROCEDURE", "DROP ROUTINE"]);
+            match self.owned_routine(name) {
+                Ok(routine) => ids.push(routine.id),
+                Err(error) => match error.sqlstate() {
+                    Some(SqlState::UNDEFINED_FUNCTION | SqlState::UNDEFINED_OBJECT | SqlState::INVALID_SCHEMA_NAME)
+                        if if_exists =>
+                    {
+                        let nameless = format!("{} {}() does not exist", name.kind, name_parts(&name.name)?.join("."));
+                        let message = if name.parameters.is_some() { error.message().to_owned() } else { nameless };
+                        self.skip(SqlState::SUCCESSFUL_COMPLETION, message);
+                    }
+                    _ => return Err(error),
+                },
+            }
+        }
+        Ok(dropping(ids, cascade))
+    }
+
+    /// RENAME TO, SET SCHEMA and OWNER TO.
+    fn move_routine(&mut self, name: &RoutineName, change: &Change) -> Result<Ddl> {
+        let (known, catalog) = (self.owned_routine(name)?, self.context.catalog);
+        let mut moved = Routine::clone(&known);
+        match change {
+            Change::Owner(owner) => return Ok(self.set_owner(ObjectClass::Function, known.id, owner)),
+            Change::Rename(new) => moved.name = ident(new),
+            Change::SetSchema(new) => {
+                let is_usable = |id: &SchemaId| system::schema_name(*id).is_none() && !catalog.is_temporary(*id);
+                let Some(schema) = catalog.schema_named(self.context.path.database, &ident(new)).filter(is_usable)
+                else {
+                    return self.fail(
+                        SqlState::INVALID_SCHEMA_NAME,
+                        format!("schema \"{}\" does not exist", ident(new)),
+                        new.span,
+                    );
+                };
+                moved.schema = schema;
+            }
+        }
+        self.need_on_schema(moved.schema, Rights::CREATE);
+        if let Some(rival) =
+            self.rival(&moved).filter(|rival| rival.id != known.id || matches!(change, Change::Rename(_)))
+        {
+            let (signature, schema) =
+                (catalog.routine_signature(self.context.path, &rival), catalog.schema_name(moved.schema));
+            let message = format!("function {signature} already exists in schema \"{}\"", schema.unwrap_or_default());
+            return Err(Error::new(SqlState::DUPLICATE_FUNCTION, message));
+        }
+        Ok(Ddl::Routine(Box::new(RoutineChange::Put { routine: Box::new(moved), settings: Vec::new(), check: None })))
+    }
+}
+
+/// The OID of a type that only routines can have.
+fn own_type(clause: &TypeClause) -> Option<u32> {
+    let TypeClause::Named(data_type) = clause else { return None };
+    let written = data_type.to_string().to_lowercase().replace('"', "");
+    own_types().find(|(name, _)| *name == written.trim_start_matches("pg_catalog.")).map(|(_, oid)| oid)
+}
+
+fn check_types(routine: &Routine) -> Result<()> {
+    for kind in routine.outputs().map(|output| output.ty).chain([routine.result]).filter_map(polymorphic) {
+        if !routine.inputs().filter_map(|input| polymorphic(input.ty)).any(|it| it.is_compatible == kind.is_compatible)
+        {
+            let detail = format!("A result of type {} requires at least one input of a type of its family.", kind.name);
+            return invalid("cannot determine result data type").map_err(|error| error.with_detail(detail));
+        }
+    }
+    let is_sql = routine.language == Language::Sql;
+    match () {
+        () if routine.is_standard && !is_sql => invalid("inline SQL function body only valid for language SQL"),
+        () if routine.result == TRIGGER && is_sql => invalid("SQL functions cannot return type trigger"),
+        () if routine.result == TRIGGER && !routine.parameters.is_empty() => {
+            let hint = "The arguments of the trigger can be accessed through TG_NARGS and TG_ARGV instead.";
+            invalid("trigger functions cannot have declared arguments").map_err(|error| error.with_hint(hint))
+        }
+        () if routine.parameters.iter().any(|it| it.ty == TRIGGER) => invalid("functions cannot accept type trigger"),
+        () if is_sql && routine.inputs().any(|input| input.ty == Type::Record.oid()) => {
+            invalid("SQL functions cannot have arguments of type record")
+        }
+        () => Ok(()),
+    }
+}
+
+/// Changes a routine; returns the settings that it is to get, which the executor checks.
+fn apply_traits(routine: &mut Routine, traits: &[Trait]) -> Result<Vec<(String, Option<Vec<String>>)>> {
+    let mut settings = Vec::new();
+    for clause in traits {
+        if routine.is_procedure && !matches!(clause, Trait::Definer(_) | Trait::Set(..) | Trait::Reset(_)) {
+            return invalid("invalid attribute in procedure definition");
+        }
+        match clause.clone() {
+            Trait::Volatility(volatility) => routine.volatility = volatility,
+            Trait::Strict(is) => routine.is_strict = is,
+            Trait::Definer(is) => routine.is_definer = is,
+            Trait::Leakproof(is) => routine.is_leakproof = is,
+            Trait::Parallel(letter) => routine.parallel = letter,
+            Trait::Cost(cost) => routine.cost = Some(cost),
+            Trait::Rows(rows) if routine.returns_set => routine.rows = Some(rows),
+            Trait::Rows(_) => {
+                let message = "ROWS is not applicable when function does not return a set";
+                return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
+            }
+            Trait::Set(name, values) => settings.push((name, values)),
+            Trait::Reset(name) => {
+                let stays = |known: &String| name.as_ref().is_some_and(|name| !name.eq_ignore_ascii_case(known));
+                routine.settings.retain(|(known, _)| stays(known));
+                settings.retain(|(known, _)| stays(known));
+            }
+        }
+    }
+    Ok(settings)
+}

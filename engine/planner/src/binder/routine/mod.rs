@@ -1,0 +1,17 @@
+//! Routines and triggers.
+//!
+//! ```text
+//!   define     CREATE, ALTER and DROP of routines        trigger     the same of triggers, and those of a statement
+//!   choose     the overload that a call means            call        calls in expressions and FROM; CALL and DO
+//!   variables  the SQL inside a body                     inline      a simple function as the expression that it returns
+//! ```
+
+mod call;
+mod choose;
+mod define;
+mod inline;
+mod trigger;
+mod variables;
+
+pub use trigger::bind_triggers;
+pub use variables::{Variables, bind_in_routine, rules_of, variable_types};

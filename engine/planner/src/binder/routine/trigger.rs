@@ -1,0 +1,333 @@
+//! CREATE, ALTER and DROP TRIGGER, and the triggers that a statement fires.
+
+use super::super::conflict::slots;
+use super::super::rules::Writes;
+use super::super::scope::{Level, Scope, ident, name_parts, name_span};
+use super::super::{BindContext, Binder};
+use crate::catalog::acl::{ObjectClass, Rights};
+use crate::catalog::routine::TRIGGER;
+use crate::catalog::stored::{Name, Place};
+use crate::catalog::trigger::{Events, Firing, Timing, Trigger};
+use crate::catalog::{CatalogView, ColumnId, Relation, SearchPath, Stored, Table};
+use crate::parser::{CreateTrigger, parse_expr};
+use crate::plan::logical::{Col, Rel};
+use crate::plan::{BoundTrigger, Ddl, Expr, Need, RoutineCall, RoutineChange, Triggers};
+use quorate_types::Type;
+use quorate_types::error::{Error, Result, SqlState};
+use sqlparser::ast;
+use sqlparser::tokenizer::Span;
+use std::sync::Arc;
+
+/// The triggers of a table for an event that changes no single rows.
+pub fn bind_triggers(
+    catalog: &CatalogView,
+    path: &SearchPath,
+    table: &Arc<Table>,
+    event: Events,
+) -> Result<Option<Arc<Triggers>>> {
+    let context = BindContext { catalog, path, sql: "", parameters: &[], literals: false, actor: None };
+    catalog.room().provide(|| Binder::new(context).triggers_for(table, event, &[], true))
+}
+
+impl Binder<'_> {
+    /// The triggers that a statement's writes may fire; those for statements only if it names the table.
+    pub(in crate::binder) fn triggers_of(
+        &mut self,
+        table: &Arc<Table>,
+        writes: Writes<'_>,
+        is_named: bool,
+    ) -> Result<Option<Arc<Triggers>>> {
+        let kinds = [
+            (writes.inserts, Events::INSERT),
+            (!writes.updates.is_empty(), Events::UPDATE),
+            (writes.deletes, Events::DELETE),
+        ];
+        let events = Events(kinds.into_iter().filter(|(is, _)| *is).map(|(_, event)| event.0).sum());
+        self.triggers_for(table, events, writes.updates, is_named)
+    }
+
+    fn triggers_for(
+        &mut self,
+        table: &Arc<Table>,
+        events: Events,
+        set: &[usize],
+        is_named: bool,
+    ) -> Result<Option<Arc<Triggers>>> {
+        let mut list = Vec::new();
+        // Row triggers fire where the rows are stored: in a partition also those of the tables above it.
+        let fires = |it: &Trigger, is_own: bool| {
+            it.firing != Firing::Disabled
+                && if it.for_each_row { table.partitioning.is_none() } else { is_own && is_named }
+        };
+        let owners: Vec<&Arc<Table>> = std::iter::once(table).chain(self.context.catalog.ancestors(table)).collect();
+        let all = owners.into_iter().flat_map(|owner| owner.triggers.iter().map(move |known| (owner, known)));
+        for (owner, known) in all.filter(|(owner, known)| fires(known, owner.id == table.id)) {
+            let mut trigger = Trigger { events: Events(known.events.0 & events.0), ..known.clone() };
+            let is_set =
+                |column: &crate::catalog::Column| set.iter().any(|place| table.columns[*place].name == column.name);
+            if !known.columns.is_empty() && !known.columns.iter().filter_map(|id| owner.column(*id)).any(is_set) {
+                trigger.events.0 &= !Events::UPDATE.0;
+            }
+            if trigger.events != Events::default() {
+                list.push(self.bound_trigger(table, owner, trigger)?);
+            }
+        }
+        list.sort_by(|one, other| one.trigger.name.cmp(&other.trigger.name));
+        Ok((!list.is_empty()).then(|| Arc::new(Triggers { table: table.clone(), events, list })))
+    }
+
+    fn bound_trigger(&mut self, table: &Arc<Table>, owner: &Table, trigger: Trigger) -> Result<BoundTrigger> {
+        let routine = self.context.catalog.routine(trigger.function).cloned();
+        let call = Arc::new(RoutineCall {
+            routine: routine.ok_or_else(|| Error::internal("a trigger has lost its function"))?,
+            parameters: Vec::new(),
+            result: Relation::Table(table.clone()).row_type().unwrap_or(Type::Record),
+            tables: trigger.old_table.iter().chain(&trigger.new_table).cloned().collect(),
+        });
+        let mut condition = None;
+        if let Some(stored) = &trigger.condition {
+            let tree = parse_expr(&stored.sql(self.context.catalog, Some(owner)))?;
+            condition = Some(self.apart(|binder| binder.trigger_condition(table, &tree))?);
+        }
+        Ok(BoundTrigger { trigger, call, condition })
+    }
+
+    /// The rows `old` and `new` of a table.
+    pub(in crate::binder) fn trigger_scope(&mut self, table: &Table) -> Scope {
+        let [old, new] = ["old", "new"].map(|alias| Scope::of_table(self.own_scope(table, alias, None).table));
+        old.join(new)
+    }
+
+    /// WHEN, over the visible columns of the old row and then of the new one.
+    fn trigger_condition(&mut self, table: &Table, tree: &ast::Expr) -> Result<Expr> {
+        let scope = self.trigger_scope(table);
+        let slots = slots(scope.columns.iter().filter(|column| !column.hidden).map(|column| &column.col));
+        self.levels.push(Level::with_scope("trigger WHEN conditions", scope));
+        let of_catalog = std::mem::replace(&mut self.of_catalog, true);
+        let bound = self.expr(tree).and_then(|bound| self.condition(bound, "WHEN", Span::empty()));
+        self.of_catalog = of_catalog;
+        self.levels.pop();
+        let mut bound = bound?;
+        if bound.any(&mut |part| matches!(part, Expr::Subquery(_))) {
+            return Err(Error::unsupported(
+                "cannot use subquery in trigger WHEN condition",
+                "Test it in the function.",
+            ));
+        }
+        self.to_slots(&mut bound, &slots).map(|()| bound)
+    }
+
+    /// The rows of a view whose triggers change them, in the columns `cols`.
+    pub(in crate::binder) fn rows_instead(&mut self, view: &Arc<Table>, cols: &[Col]) -> Result<Rel> {
+        let (rel, scope) = self.view_source(view, None)?;
+        let shown = scope.columns.iter().map(|column| column.col.expr());
+        let values = shown.chain(std::iter::repeat(Expr::null(Type::Int8)));
+        Ok(Rel::Extend { input: Box::new(Rel::fence(rel)), columns: cols.iter().cloned().zip(values).collect() })
+    }
+
+    pub(super) fn create_trigger(&mut self, create: &CreateTrigger) -> Result<Ddl> {
+        self.tag = "CREATE TRIGGER";
+        let table = self.table_or_view(&create.table)?;
+        self.need(Need::Object { class: ObjectClass::Table, id: table.id.0, rights: Rights::TRIGGER, any: false });
+        check_kind(&table, create)?;
+        check_transition_tables(&table, create)?;
+        let mut trigger = Trigger {
+            id: 0,
+            name: ident(&create.name),
+            function: self.trigger_function(&create.function)?,
+            timing: create.timing,
+            events: create.events,
+            for_each_row: create.for_each_row,
+            columns: self.trigger_columns(&table, &create.columns)?,
+            condition: create
+                .condition
+                .as_ref()
+                .map(|tree| self.store_trigger_condition(&table, create, tree))
+                .transpose()?,
+            arguments: create.arguments.clone(),
+            old_table: create.old_table.clone(),
+            new_table: create.new_table.clone(),
+            deferral: create.is_constraint.then(|| self.deferral(Some(&create.characteristics))).transpose()?,
+            firing: Firing::Origin,
+        };
+        let mut triggers = table.triggers.clone();
+        if let Some(at) = triggers.iter().position(|known| known.name == trigger.name) {
+            if !create.or_replace || create.is_constraint || triggers[at].deferral.is_some() {
+                return Err(taken(&table, &trigger.name));
+            }
+            trigger.id = triggers.remove(at).id;
+        }
+        triggers.push(trigger);
+        Ok(Ddl::Routine(Box::new(RoutineChange::Triggers(table.id, triggers))))
+    }
+
+    fn trigger_function(&self, name: &ast::ObjectName) -> Result<u32> {
+        let (found, shown) = (self.routines_named(name)?, name_parts(name)?.join("."));
+        let Some(routine) = found.iter().find(|routine| routine.inputs().next().is_none()) else {
+            let missing = self.missing_builtin(&shown, name_span(name));
+            return Err(missing.unwrap_or_else(|| {
+                Error::new(SqlState::UNDEFINED_FUNCTION, format!("function {shown}() does not exist"))
+            }));
+        };
+        if routine.result != TRIGGER {
+            return Err(Error::new(
+                SqlState::INVALID_OBJECT_DEFINITION,
+                format!("function {shown} must return type trigger"),
+            ));
+        }
+        self.need(Need::Object { class: ObjectClass::Function, id: routine.id, rights: Rights::EXECUTE, any: false });
+        Ok(routine.id)
+    }
+
+    fn trigger_columns(&self, table: &Table, names: &[ast::Ident]) -> Result<Vec<ColumnId>> {
+        let mut columns = Vec::with_capacity(names.len());
+        for name in names {
+            let column = &table.columns[self.target_column(table, &ident(name), name.span)?];
+            if columns.contains(&column.id) {
+                let message = format!("column \"{}\" specified more than once", column.name);
+                return self.fail(SqlState::DUPLICATE_COLUMN, message, name.span);
+            }
+            columns.push(column.id);
+        }
+        Ok(columns)
+    }
+
+    fn store_trigger_condition(&mut self, table: &Table, create: &CreateTrigger, tree: &ast::Expr) -> Result<Stored> {
+        let (bound, width) = (self.trigger_condition(table, tree)?, table.visible_columns().count());
+        let reads = |test: &dyn Fn(usize) -> bool| {
+            bound.any(&mut |part| matches!(part, Expr::Column { slot, .. } if test(*slot)))
+        };
+        let is_generated = |slot: usize| slot >= width && table.columns[slot - width].generated;
+        let refusals = [
+            (
+                !create.for_each_row && reads(&|_| true),
+                "statement trigger's WHEN condition cannot reference column values",
+            ),
+            (
+                create.events.has(Events::INSERT) && reads(&|slot| slot < width),
+                "INSERT trigger's WHEN condition cannot reference OLD values",
+            ),
+            (
+                create.events.has(Events::DELETE) && reads(&|slot| slot >= width),
+                "DELETE trigger's WHEN condition cannot reference NEW values",
+            ),
+            (
+                create.timing == Timing::Before && reads(&is_generated),
+                "BEFORE trigger's WHEN condition cannot reference NEW generated columns",
+            ),
+        ];
+        refuse(SqlState::INVALID_OBJECT_DEFINITION, &refusals)?;
+        let stored = self.store(tree, &mut |binder, text| binder.trigger_condition(table, &parse_expr(text)?))?;
+        // A rename replaces the name of the column, and leaves `old.` or `new.` before it.
+        let narrowed = |place: &Place| {
+            let dot = stored.written()[place.bytes.clone()].find('.').filter(|_| matches!(place.name, Name::Column(_)));
+            Place { bytes: place.bytes.start + dot.map_or(0, |at| at + 1)..place.bytes.end, name: place.name.clone() }
+        };
+        Ok(Stored::new(stored.written().to_owned(), stored.places().iter().map(narrowed).collect()))
+    }
+
+    /// The table of this name, for its owner, and the place of a trigger among its own.
+    pub(in crate::binder) fn owned_trigger(
+        &mut self,
+        name: &ast::Ident,
+        table: &ast::ObjectName,
+    ) -> Result<(Arc<Table>, usize)> {
+        let table = self.table_or_view(table)?;
+        self.need_relation(&Relation::Table(table.clone()), false);
+        self.trigger_place(&table, name).map(|at| (table, at))
+    }
+
+    /// The place of a trigger among those of its table.
+    pub(in crate::binder) fn trigger_place(&self, table: &Table, name: &ast::Ident) -> Result<usize> {
+        table.triggers.iter().position(|trigger| trigger.name == ident(name)).ok_or_else(|| {
+            let message = format!("trigger \"{}\" for table \"{}\" does not exist", ident(name), table.name);
+            self.at(Error::new(SqlState::UNDEFINED_OBJECT, message), name.span)
+        })
+    }
+
+    pub(super) fn rename_trigger(
+        &mut self,
+        name: &ast::Ident,
+        table: &ast::ObjectName,
+        to: &ast::Ident,
+    ) -> Result<Ddl> {
+        self.tag = "ALTER TRIGGER";
+        let (table, at) = self.owned_trigger(name, table)?;
+        if self.trigger_place(&table, to).is_ok_and(|other| other != at) {
+            return Err(taken(&table, &ident(to)));
+        }
+        let mut triggers = table.triggers.clone();
+        triggers[at].name = ident(to);
+        Ok(Ddl::Routine(Box::new(RoutineChange::Triggers(table.id, triggers))))
+    }
+
+    pub(super) fn drop_trigger(&mut self, name: &ast::Ident, table: &ast::ObjectName, if_exists: bool) -> Result<Ddl> {
+        self.tag = "DROP TRIGGER";
+        let error = match self.owned_trigger(name, table) {
+            Ok((table, at)) => return Ok(super::super::drop::dropping(vec![table.triggers[at].id], false)),
+            Err(error) => error,
+        };
+        let message = match error.sqlstate() {
+            Some(SqlState::UNDEFINED_TABLE) if if_exists => error.message().to_owned(),
+            Some(SqlState::UNDEFINED_OBJECT) if if_exists => {
+                format!("trigger \"{}\" for relation \"{}\" does not exist", ident(name), name_parts(table)?.join("."))
+            }
+            _ => return Err(error),
+        };
+        Ok(self.skip(SqlState::SUCCESSFUL_COMPLETION, message))
+    }
+}
+
+fn taken(table: &Table, name: &str) -> Error {
+    Error::new(SqlState::DUPLICATE_OBJECT, format!("trigger \"{name}\" for relation \"{}\" already exists", table.name))
+}
+
+/// Fails with the first message whose condition holds.
+fn refuse(state: SqlState, refusals: &[(bool, &'static str)]) -> Result<()> {
+    refusals.iter().find(|(applies, _)| *applies).map_or(Ok(()), |(_, message)| Err(Error::new(state, *message)))
+}
+
+fn check_kind(table: &Table, create: &CreateTrigger) -> Result<()> {
+    let (is_instead, truncates) = (create.timing == Timing::Instead, create.events.has(Events::TRUNCATE));
+    let wrong = match (table.view.is_some(), table.plain_view().is_some()) {
+        (true, false) => Some("Materialized views cannot have triggers."),
+        (true, true) if create.for_each_row && !is_instead => {
+            Some("Views cannot have row-level BEFORE or AFTER triggers.")
+        }
+        (true, true) if truncates => Some("Views cannot have TRUNCATE triggers."),
+        (false, _) if is_instead => Some("Tables cannot have INSTEAD OF triggers."),
+        _ => None,
+    };
+    if let Some(detail) = wrong {
+        let message = format!("\"{}\" is a {}", table.name, table.kind());
+        return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, message).with_detail(detail));
+    }
+    let refusals = [
+        (truncates && create.for_each_row, "TRUNCATE FOR EACH ROW triggers are not supported"),
+        (is_instead && !create.for_each_row, "INSTEAD OF triggers must be FOR EACH ROW"),
+        (is_instead && create.condition.is_some(), "INSTEAD OF triggers cannot have WHEN conditions"),
+        (is_instead && !create.columns.is_empty(), "INSTEAD OF triggers cannot have column lists"),
+    ];
+    refuse(SqlState::FEATURE_NOT_SUPPORTED, &refusals)
+}
+
+fn check_transition_tables(table: &Table, create: &CreateTrigger) -> Result<()> {
+    let (has_old, has_new, events) = (create.old_table.is_some(), create.new_table.is_some(), create.events);
+    if !has_old && !has_new {
+        return Ok(());
+    }
+    refuse(SqlState::WRONG_OBJECT_TYPE, &[(table.view.is_some(), "triggers on views cannot have transition tables")])?;
+    let unsupported = [
+        (events.has(Events::TRUNCATE), "TRUNCATE triggers with transition tables are not supported"),
+        (events.each().count() > 1, "transition tables cannot be specified for triggers with more than one event"),
+        (!create.columns.is_empty(), "transition tables cannot be specified for triggers with column lists"),
+    ];
+    refuse(SqlState::FEATURE_NOT_SUPPORTED, &unsupported)?;
+    let invalid = [
+        (create.timing != Timing::After, "transition table name can only be specified for an AFTER trigger"),
+        (has_new && events == Events::DELETE, "NEW TABLE can only be specified for an INSERT or UPDATE trigger"),
+        (has_old && events == Events::INSERT, "OLD TABLE can only be specified for a DELETE or UPDATE trigger"),
+        (create.old_table == create.new_table, "OLD TABLE name and NEW TABLE name cannot be the same"),
+    ];
+    refuse(SqlState::INVALID_OBJECT_DEFINITION, &invalid)
+}

@@ -1,0 +1,285 @@
+//! SQL inside a body. Its variables are the parameters of the statement, by their slots.
+
+use super::super::from::Source;
+use super::super::refuse::Alias;
+use super::super::scope::{ident, name_parts};
+use super::super::{BindContext, Binder, view};
+use crate::parser::plpgsql::{Code, Conflict, Purpose, Scope, VariableType};
+use crate::parser::{Definition, RoutineStatement, Statement, StatementKind};
+use crate::plan::bound::{Bound, BoundStatement};
+use crate::plan::logical::{Query, Rel};
+use crate::plan::{Expr, RoutineCall, ValueRule};
+use quorate_types::Type;
+use quorate_types::error::{Error, Result, SqlState};
+use sqlparser::ast;
+use sqlparser::tokenizer::Span;
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// The variables that a statement sees.
+#[derive(Debug)]
+pub struct Variables<'a> {
+    code: &'a Code,
+    scope: Scope,
+    /// The names of transition tables. Their rows are the last parameters, each an array.
+    tables: &'a [String],
+    used: RefCell<BTreeSet<usize>>,
+    /// Of a CALL: for each output, the place of its argument.
+    pub(super) outputs: RefCell<Vec<Option<usize>>>,
+}
+
+impl<'a> Variables<'a> {
+    pub fn new(code: &'a Code, scope: Scope, tables: &'a [String]) -> Variables<'a> {
+        Variables { code, scope, tables, used: RefCell::default(), outputs: RefCell::default() }
+    }
+
+    /// For each output of a CALL, the place of its argument.
+    pub fn outputs(&self) -> Vec<Option<usize>> {
+        self.outputs.take()
+    }
+
+    /// The slots that the statement reads.
+    pub fn used(&self) -> BTreeSet<usize> {
+        self.used.borrow().clone()
+    }
+}
+
+/// Binds a statement of a body. If it only computes one value, also returns the expression of that.
+pub fn bind_in_routine<'a>(
+    statement: &Statement,
+    purpose: Purpose,
+    context: BindContext<'a>,
+    variables: &'a Variables<'a>,
+) -> Result<(BoundStatement, Option<Expr>)> {
+    view::with_room(context, statement.room.max(context.catalog.room()), |mut binder| {
+        match takes_variables(&statement.kind) {
+            true => binder.variables = Some(variables),
+            false => binder.parameters.clear(),
+        }
+        let bound =
+            if purpose == Purpose::Part { binder.part_assignment(statement) } else { binder.statement(statement) };
+        let (room, has_result) = (binder.views.most_room, binder.result.is_some());
+        let done = bound.and_then(|bound| {
+            let value = only_value(&bound).filter(|_| has_result && binder.cte_queries.is_empty());
+            Ok((binder.finish(bound)?, value))
+        });
+        (done, room)
+    })
+}
+
+/// A definition outlives the call, so it cannot hold variables.
+fn takes_variables(kind: &StatementKind) -> bool {
+    use ast::Statement as S;
+    match kind {
+        StatementKind::Sql(tree) => {
+            matches!(**tree, S::Query(_) | S::Insert(_) | S::Update(_) | S::Delete(_) | S::Merge(_) | S::CreateTable(_))
+        }
+        StatementKind::Definition(it) => matches!(**it, Definition::Routine(RoutineStatement::Call(_))),
+        _ => false,
+    }
+}
+
+/// The expression of a query that is one value and reads no rows.
+pub(super) fn only_value(bound: &Bound) -> Option<Expr> {
+    let Bound::Query(Query { rel: Rel::Extend { input, columns: computed }, columns }) = bound else { return None };
+    let is_one_row = matches!(&**input, Rel::Values { rows, columns } if rows.len() == 1 && columns.is_empty());
+    match (computed.as_slice(), columns.as_slice()) {
+        ([(col, value)], [shown]) if is_one_row && col.id == shown.id => {
+            let reads_rows = value.any(&mut |part| matches!(part, Expr::Subquery(_) | Expr::Column { .. }));
+            (!reads_rows).then(|| value.clone())
+        }
+        _ => None,
+    }
+}
+
+/// The type of each variable of a body, followed by those of the transition tables.
+pub fn variable_types(call: &RoutineCall, code: &Code, context: BindContext<'_>) -> Result<Vec<Type>> {
+    let (binder, mut types) = (Binder::new(context), call.given_types());
+    for variable in code.variables.iter().skip(types.len()) {
+        let ty = match &variable.ty {
+            VariableType::Given | VariableType::Record | VariableType::Any => Type::Record,
+            VariableType::Result => call.result.clone(),
+            VariableType::Fixed(ty) => ty.clone(),
+            VariableType::Written(clause) => binder.clause_type(clause).map_err(Error::without_span)?,
+            VariableType::Like(slot, None) => types[*slot].clone(),
+            VariableType::Like(slot, Some(field)) => {
+                let fields = if let Type::Row(row) = types[*slot].base() { row.fields.as_slice() } else { &[] };
+                let found = fields.iter().find(|(name, _)| name == field).map(|(_, ty)| ty.clone());
+                found.ok_or_else(|| no_field(&code.variables[*slot].name, field))?
+            }
+        };
+        types.push(ty);
+    }
+    types.extend(call.tables.iter().map(|_| Type::array_of(call.result.clone())));
+    Ok(types)
+}
+
+/// The constraints of the domains in a type.
+pub fn rules_of(ty: &Type, context: BindContext<'_>) -> Result<Arc<[ValueRule]>> {
+    match context.catalog.room().provide(|| Binder::new(context).checked(Expr::null(ty.base().clone()), ty))? {
+        Expr::Checked { rules, .. } => Ok(rules),
+        _ => Ok(Arc::default()),
+    }
+}
+
+fn no_field(record: &str, field: &str) -> Error {
+    Error::new(SqlState::UNDEFINED_COLUMN, format!("record \"{record}\" has no field \"{field}\""))
+}
+
+impl<'a> Binder<'a> {
+    /// The variables, unless SQL of the catalog is being bound.
+    fn variables_in_sight(&self) -> Option<&'a Variables<'a>> {
+        self.variables.filter(|_| !self.of_catalog)
+    }
+
+    fn variable_at(&self, variables: &Variables<'_>, slot: usize) -> Expr {
+        variables.used.borrow_mut().insert(slot);
+        Expr::Parameter { index: slot, ty: self.parameters.get(slot).cloned().flatten().unwrap_or(Type::Text) }
+    }
+
+    /// Notes the use of `$number` in a body; false if the body has no such parameter.
+    pub(in crate::binder) fn has_positional(&self, number: usize) -> bool {
+        self.variables.is_none_or(|variables| {
+            let exists = number <= variables.code.positional;
+            variables.used.borrow_mut().extend(exists.then_some(number - 1));
+            exists
+        })
+    }
+
+    /// The meaning of a name that may be a variable. `column` is its meaning otherwise.
+    pub(in crate::binder) fn or_variable(&mut self, parts: &[ast::Ident], column: Result<Expr>) -> Result<Expr> {
+        let Some(variables) = self.variables_in_sight() else { return column };
+        let names: Vec<String> = parts.iter().map(ident).collect();
+        let Some((slot, taken)) = variables.code.find(variables.scope, &names) else { return column };
+        let ty = self.parameters.get(slot).cloned().flatten().unwrap_or(Type::Text);
+        let is_found = column.as_ref().map_or_else(|error| error.is(SqlState::AMBIGUOUS_COLUMN), |_| true);
+        let is_row = matches!(ty.base(), Type::Row(_) | Type::Record);
+        if taken < names.len() && !is_row || is_found && variables.code.conflict == Conflict::UseColumn {
+            return column;
+        }
+        let value = match self.fields_of(self.variable_at(variables, slot), &names[taken - 1], &parts[taken..]) {
+            Err(_) if is_found => return column,
+            value => value?,
+        };
+        if is_found && variables.code.conflict == Conflict::Error {
+            let message = format!("column reference \"{}\" is ambiguous", names.join("."));
+            let error = Error::new(SqlState::AMBIGUOUS_COLUMN, message);
+            return Err(error.with_detail("It could refer to either a PL/pgSQL variable or a table column."));
+        }
+        Ok(value)
+    }
+
+    fn fields_of(&mut self, mut value: Expr, variable: &str, fields: &[ast::Ident]) -> Result<Expr> {
+        for field in fields {
+            if *value.ty() == Type::Record {
+                return Err(unassigned(variable));
+            }
+            value = self.row_field(value, field).map_err(|_| no_field(variable, &ident(field)))?;
+        }
+        Ok(value)
+    }
+
+    /// The fields of `variable.*`, if the name is that of a variable and of no table in sight.
+    pub(in crate::binder) fn variable_fields(
+        &mut self,
+        name: &ast::ObjectName,
+    ) -> Result<Option<(Type, Vec<(String, Expr)>)>> {
+        let (Some(variables), names) = (self.variables_in_sight(), name_parts(name)?) else { return Ok(None) };
+        let found = variables.code.find(variables.scope, &names).filter(|(_, taken)| *taken == names.len());
+        let Some((slot, taken)) = found.filter(|(_, taken)| self.scope_table(None, &names[taken - 1]).is_none()) else {
+            return Ok(None);
+        };
+        let row = self.variable_at(variables, slot);
+        if *row.ty() == Type::Record {
+            return Err(unassigned(&names[taken - 1]));
+        }
+        Ok(Some((row.ty().clone(), self.row_fields_of(row, Span::empty())?)))
+    }
+
+    /// The rows of VALUES with the fields in place of each `variable.*`; `None` if there is none.
+    pub(in crate::binder) fn spread_variables(
+        &mut self,
+        rows: &[ast::Parens<Vec<ast::Expr>>],
+    ) -> Result<Option<Vec<ast::Parens<Vec<ast::Expr>>>>> {
+        let is_star = |cell: &ast::Expr| matches!(cell, ast::Expr::QualifiedWildcard(_, _));
+        if self.variables.is_none() || !rows.iter().any(|row| row.content.iter().any(is_star)) {
+            return Ok(None);
+        }
+        let mut spread = Vec::with_capacity(rows.len());
+        for row in rows {
+            let mut cells = Vec::new();
+            for cell in &row.content {
+                if let ast::Expr::QualifiedWildcard(name, _) = cell
+                    && let Some((_, fields)) = self.variable_fields(name)?
+                {
+                    let names = name_parts(name)?;
+                    let quoted = |field: &String| {
+                        names.iter().chain([field]).map(|it| ast::Ident::with_quote('"', it)).collect()
+                    };
+                    cells.extend(fields.iter().map(|(field, _)| ast::Expr::CompoundIdentifier(quoted(field))));
+                } else {
+                    cells.push(cell.clone());
+                }
+            }
+            spread.push(ast::Parens::with_empty_span(cells));
+        }
+        Ok(Some(spread))
+    }
+
+    /// The rows of the transition table of this name, if there is one.
+    pub(in crate::binder) fn transition_table(
+        &mut self,
+        name: &ast::ObjectName,
+        alias: Option<&Alias>,
+    ) -> Result<Option<Source>> {
+        let Some(variables) = self.variables_in_sight() else { return Ok(None) };
+        let names = name_parts(name)?;
+        let Some(at) = variables.tables.iter().position(|table| names == [table.as_str()]) else { return Ok(None) };
+        let rows = self.variable_at(variables, self.context.parameters.len() - variables.tables.len() + at);
+        let own = Alias { name: names.concat(), columns: Vec::new(), types: Vec::new(), span: Span::empty() };
+        self.function_of("unnest", vec![rows], alias.or(Some(&own)), false, Span::empty()).map(Some)
+    }
+
+    /// `SELECT a[i], (value)` as the query for the variable `a` after `a[i] := value`.
+    fn part_assignment(&mut self, statement: &Statement) -> Result<Bound> {
+        let wrong = || Error::new(SqlState::SYNTAX_ERROR, "this cannot be assigned to");
+        let (target, value) = assigned(statement).ok_or_else(wrong)?;
+        let (root, chain) = match target {
+            ast::Expr::CompoundFieldAccess { root, access_chain } => (&**root, access_chain.as_slice()),
+            other => (other, &[][..]),
+        };
+        let mut names = match root {
+            ast::Expr::CompoundIdentifier(names) => names.clone(),
+            ast::Expr::Identifier(name) => vec![name.clone()],
+            other => vec![ast::Ident::new(other.to_string())],
+        };
+        let variables = self.variables.ok_or_else(wrong)?;
+        let texts: Vec<String> = names.iter().map(ident).collect();
+        let (slot, taken) = variables.code.find(variables.scope, &texts).ok_or_else(wrong)?;
+        let fields = names.drain(taken..).map(|name| ast::AccessExpr::Dot(ast::Expr::Identifier(name)));
+        let steps: Vec<ast::AccessExpr> = fields.chain(chain.iter().cloned()).collect();
+        self.levels.push(super::super::scope::Level::new("assignments"));
+        let (old, value) = (self.variable_at(variables, slot), self.expr(value)?);
+        let whole = self.with_part(old, &steps, value, &texts[taken - 1], Span::empty())?;
+        let row = Query { rel: Rel::Values { rows: vec![Vec::new()], columns: Vec::new() }, columns: Vec::new() };
+        let query = self.extend_query(row, vec![whole]);
+        self.result = Some(self.output_columns(&query.columns, texts));
+        Ok(Bound::Query(query))
+    }
+}
+
+/// The two items of `SELECT target, (value)`.
+fn assigned(statement: &Statement) -> Option<(&ast::Expr, &ast::Expr)> {
+    let StatementKind::Sql(tree) = &statement.kind else { return None };
+    let ast::Statement::Query(query) = &**tree else { return None };
+    match query.body.as_select()?.projection.as_slice() {
+        [ast::SelectItem::UnnamedExpr(target), ast::SelectItem::UnnamedExpr(value)] => Some((target, value)),
+        _ => None,
+    }
+}
+
+fn unassigned(variable: &str) -> Error {
+    Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, format!("record \"{variable}\" is not assigned yet"))
+        .with_detail("The tuple structure of a not-yet-assigned record is indeterminate.")
+}

@@ -1,0 +1,287 @@
+//! Functions and procedures that users make.
+//!
+//! A routine keeps the OIDs of its types and the text of its body. Both are looked up when it is called, so it follows changes
+//! of the types, and its body sees the tables of that moment.
+//!
+//! Its entry among the names of its schema is `name`, a NUL and the OIDs of its inputs, so overloads lie side by side.
+
+use super::acl::ObjectClass;
+use super::codec::tagged;
+use super::user_type::definer;
+use super::{
+    CatalogView, DatabaseId, Dependency, Described, Name, NameKind, Object, SchemaId, SearchPath, Stored, Tie,
+    quote_ident, system,
+};
+use quorate_function::Volatility;
+use quorate_types::Type;
+use std::sync::Arc;
+
+/// OID of the result type of trigger functions.
+pub const TRIGGER: u32 = 2_279;
+/// OID of `refcursor`. Its values are the names of cursors, as text.
+pub const REFCURSOR: u32 = 1_790;
+/// OID of `anyenum`.
+pub const ANYENUM: u32 = 3_500;
+
+/// A type of parameters that each call decides.
+#[derive(Clone, Copy, Debug)]
+pub struct Polymorphic {
+    pub oid: u32,
+    pub name: &'static str,
+    /// Arguments are cast to a common type, and need not have the same.
+    pub is_compatible: bool,
+    /// It is an array, it is none, or it may be either.
+    pub is_array: Option<bool>,
+}
+
+const POLYMORPHIC: [Polymorphic; 7] = [
+    Polymorphic { oid: 2_283, name: "anyelement", is_compatible: false, is_array: None },
+    Polymorphic { oid: 2_277, name: "anyarray", is_compatible: false, is_array: Some(true) },
+    Polymorphic { oid: 2_776, name: "anynonarray", is_compatible: false, is_array: Some(false) },
+    Polymorphic { oid: ANYENUM, name: "anyenum", is_compatible: false, is_array: Some(false) },
+    Polymorphic { oid: 5_077, name: "anycompatible", is_compatible: true, is_array: None },
+    Polymorphic { oid: 5_078, name: "anycompatiblearray", is_compatible: true, is_array: Some(true) },
+    Polymorphic { oid: 5_079, name: "anycompatiblenonarray", is_compatible: true, is_array: Some(false) },
+];
+
+/// The polymorphic type with this OID.
+pub fn polymorphic(oid: u32) -> Option<Polymorphic> {
+    POLYMORPHIC.into_iter().find(|known| known.oid == oid)
+}
+
+/// The types that only routines can have, with their OIDs.
+pub fn own_types() -> impl Iterator<Item = (&'static str, u32)> {
+    POLYMORPHIC.into_iter().map(|it| (it.name, it.oid)).chain([("trigger", TRIGGER), ("refcursor", REFCURSOR)])
+}
+
+/// A function or a procedure.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Routine {
+    /// Its OID in `pg_proc`; 0 until the executor gives it one, and for the code of a DO.
+    pub id: u32,
+    pub schema: SchemaId,
+    pub name: String,
+    pub is_procedure: bool,
+    pub parameters: Vec<Parameter>,
+    /// The OID of the type of its result, or of each of its rows.
+    pub result: u32,
+    pub returns_set: bool,
+    pub language: Language,
+    pub body: String,
+    /// The body is `RETURN ...` or `BEGIN ATOMIC ... END`, not a string.
+    pub is_standard: bool,
+    pub volatility: Volatility,
+    /// A NULL argument gives NULL without a call.
+    pub is_strict: bool,
+    /// SECURITY DEFINER: it runs with the rights of its owner.
+    pub is_definer: bool,
+    /// The settings that hold while it runs.
+    pub settings: Vec<(String, String)>,
+    /// LEAKPROOF, PARALLEL (as its letter in `pg_proc`), COST and ROWS are kept to be shown.
+    pub is_leakproof: bool,
+    pub parallel: char,
+    pub cost: Option<String>,
+    pub rows: Option<String>,
+}
+
+tagged! {
+    struct Routine {
+        1 id, 2 schema, 3 name, 4 is_procedure, 5 parameters, 6 result, 7 returns_set, 8 language, 9 body, 10 is_standard,
+        11 volatility, 12 is_strict, 13 is_definer, 14 settings, 15 is_leakproof, 16 parallel, 17 cost, 18 rows,
+    }
+}
+
+tagged! { enum Volatility { 0 Volatile, 1 Stable, 2 Immutable } }
+
+/// The language of a body.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Language {
+    Sql,
+    Plpgsql,
+}
+
+tagged! { enum Language { 0 Sql, 1 Plpgsql } }
+
+impl Language {
+    /// Its name in `pg_language`.
+    pub fn name(self) -> &'static str {
+        if self == Language::Sql { "sql" } else { "plpgsql" }
+    }
+}
+
+/// A parameter, or a column of RETURNS TABLE.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Parameter {
+    /// Empty if it has none.
+    pub name: String,
+    pub mode: Mode,
+    /// The OID of its type.
+    pub ty: u32,
+    pub default: Option<Stored>,
+}
+
+tagged! { struct Parameter { 1 name, 2 mode, 3 ty, 4 default } }
+
+pub use crate::parser::ParameterMode as Mode;
+
+tagged! { enum Mode { 0 In, 1 Out, 2 InOut, 3 Variadic, 4 Table } }
+
+impl Routine {
+    /// A volatile function without parameters that returns nothing.
+    pub fn new(schema: SchemaId, name: String, language: Language, body: String) -> Routine {
+        Routine {
+            id: 0,
+            schema,
+            name,
+            is_procedure: false,
+            parameters: Vec::new(),
+            result: Type::Void.oid(),
+            returns_set: false,
+            language,
+            body,
+            is_standard: false,
+            volatility: Volatility::Volatile,
+            is_strict: false,
+            is_definer: false,
+            settings: Vec::new(),
+            is_leakproof: false,
+            parallel: 'u',
+            cost: None,
+            rows: None,
+        }
+    }
+
+    /// The parameters that take values.
+    pub fn inputs(&self) -> impl Iterator<Item = &Parameter> {
+        self.parameters.iter().filter(|parameter| parameter.mode.is_input())
+    }
+
+    /// The parameters that make up the result.
+    pub fn outputs(&self) -> impl Iterator<Item = &Parameter> {
+        self.parameters.iter().filter(|parameter| parameter.mode.is_output())
+    }
+
+    /// The OIDs of the types of its inputs, which tell it from others of its name.
+    pub fn input_types(&self) -> Vec<u32> {
+        self.inputs().map(|parameter| parameter.ty).collect()
+    }
+
+    /// Whether its types depend on the call.
+    pub fn is_polymorphic(&self) -> bool {
+        self.parameters.iter().any(|parameter| polymorphic(parameter.ty).is_some())
+    }
+}
+
+impl Described for Routine {
+    fn id(&self) -> u32 {
+        self.id
+    }
+
+    fn noun(&self) -> &'static str {
+        if self.is_procedure { "procedure" } else { "function" }
+    }
+
+    fn class(&self) -> Option<ObjectClass> {
+        Some(ObjectClass::Function)
+    }
+
+    fn name(&self) -> Name {
+        let types: Vec<String> = self.inputs().map(|parameter| parameter.ty.to_string()).collect();
+        Name { kind: NameKind::Routine, parent: self.schema.0, text: format!("{}\0{}", self.name, types.join(",")) }
+    }
+
+    fn set_name(&mut self, name: Name) {
+        (self.schema, self.name) = (SchemaId(name.parent), name.shown().to_owned());
+    }
+
+    fn texts(&self) -> Vec<&str> {
+        self.parameters.iter().filter_map(|parameter| parameter.default.as_ref()).map(Stored::written).collect()
+    }
+
+    fn uses(&self, _catalog: &CatalogView) -> Vec<Dependency> {
+        let whole = Object::whole(self.id);
+        let types = self.parameters.iter().map(|parameter| parameter.ty).chain([self.result]).filter_map(definer);
+        let mut uses: Vec<Dependency> = types.map(|id| whole.uses(Object::whole(id), Tie::Normal)).collect();
+        for default in self.parameters.iter().filter_map(|parameter| parameter.default.as_ref()) {
+            uses.extend(super::depend::uses_of_sql(whole, default));
+        }
+        uses.sort_unstable();
+        uses.dedup();
+        uses
+    }
+}
+
+impl Name {
+    /// The name as messages show it: that of a routine without its types.
+    pub fn shown(&self) -> &str {
+        self.text.split('\0').next().unwrap_or_default()
+    }
+}
+
+impl CatalogView {
+    /// The function or procedure with this OID.
+    pub fn routine(&self, id: u32) -> Option<&Arc<Routine>> {
+        self.get(id)
+    }
+
+    /// The functions and procedures of a database.
+    pub fn routines(&self, database: DatabaseId) -> impl Iterator<Item = &Arc<Routine>> {
+        self.all::<Routine>().filter(move |routine| self.is_in(routine.schema, database))
+    }
+
+    /// The routines that a name may mean, in the order of the search path. A temporary one must be named with its schema.
+    pub fn routines_named(&self, path: &SearchPath, schema: Option<&str>, name: &str) -> Vec<Arc<Routine>> {
+        let schemas = match schema {
+            Some(schema) => self.schema_on(path, schema).into_iter().collect(),
+            None => self.path_schemas(path, false),
+        };
+        let mut found: Vec<Arc<Routine>> = Vec::new();
+        for id in schemas {
+            if system::schema_name(id).is_some() || schema.is_none() && Some(id) == path.temporary {
+                continue;
+            }
+            for routine in self.overloads(id.0, name).into_iter().filter_map(|id| self.routine(id)) {
+                if found.iter().all(|earlier| earlier.input_types() != routine.input_types()) {
+                    found.push(routine.clone());
+                }
+            }
+        }
+        found
+    }
+
+    /// Whether the bare name of a routine finds it.
+    pub fn is_routine_visible(&self, path: &SearchPath, routine: &Routine) -> bool {
+        self.routines_named(path, None, &routine.name).iter().any(|found| found.id == routine.id)
+    }
+
+    /// The name of a routine as SQL, with its schema unless `path` finds it without.
+    pub fn spelled_routine(&self, path: Option<&SearchPath>, routine: &Routine) -> String {
+        let name = quote_ident(&routine.name);
+        if path.is_some_and(|path| self.is_routine_visible(path, routine)) {
+            return name;
+        }
+        format!("{}.{name}", quote_ident(self.schema_name(routine.schema).unwrap_or_default()))
+    }
+
+    /// The same with the types of its inputs, as `regprocedure` shows it.
+    pub fn routine_signature(&self, path: &SearchPath, routine: &Routine) -> String {
+        let types: Vec<String> = routine.inputs().map(|input| self.declared_name(path, input.ty)).collect();
+        format!("{}({})", self.spelled_routine(Some(path), routine), types.join(","))
+    }
+
+    /// The type of the values of a parameter or result; `None` if the call decides it.
+    pub fn declared_type(&self, oid: u32) -> Option<Type> {
+        if oid == REFCURSOR { Some(Type::Text) } else { self.type_by_oid(oid, -1) }
+    }
+
+    /// The name of the type of a parameter or result.
+    pub fn declared_name(&self, path: &SearchPath, oid: u32) -> String {
+        if let Some(ty) = Type::from_oid(oid, -1) {
+            return ty.sql_name();
+        }
+        match own_types().find(|(_, own)| *own == oid) {
+            Some((name, _)) => name.to_owned(),
+            None => self.type_by_oid(oid, -1).map_or_else(|| oid.to_string(), |ty| self.spelled_type(Some(path), &ty)),
+        }
+    }
+}

@@ -1,0 +1,91 @@
+//! Triggers. They are part of their table's descriptor, so a transaction that writes the table relies on them.
+
+use super::codec::tagged;
+use super::{CatalogView, ColumnId, Deferral, Dependency, Object, Stored, Table, Tie};
+pub use crate::parser::{TriggerEvents as Events, TriggerTiming as Timing};
+use std::sync::Arc;
+
+/// A trigger of a table or view.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Trigger {
+    /// Its OID in `pg_trigger`; 0 until the executor gives it one.
+    pub id: u32,
+    pub name: String,
+    /// The OID of its function.
+    pub function: u32,
+    pub timing: Timing,
+    pub events: Events,
+    pub for_each_row: bool,
+    /// The columns of UPDATE OF.
+    pub columns: Vec<ColumnId>,
+    /// WHEN, over the rows `old` and `new`.
+    pub condition: Option<Stored>,
+    pub arguments: Vec<String>,
+    /// The names of its transition tables.
+    pub old_table: Option<String>,
+    pub new_table: Option<String>,
+    /// Set for a constraint trigger.
+    pub deferral: Option<Deferral>,
+    pub firing: Firing,
+}
+
+tagged! {
+    struct Trigger {
+        1 id, 2 name, 3 function, 4 timing, 5 events, 6 for_each_row, 7 columns, 8 condition, 9 arguments, 10 old_table,
+        11 new_table, 12 deferral, 13 firing,
+    }
+}
+
+tagged! { enum Timing { 0 Before, 1 After, 2 Instead } }
+tagged! { wrapper Events }
+
+/// The values of `session_replication_role` under which a trigger fires.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Firing {
+    Origin,
+    Disabled,
+    Replica,
+    Always,
+}
+
+tagged! { enum Firing { 0 Origin, 1 Disabled, 2 Replica, 3 Always } }
+
+impl Trigger {
+    /// Whether it fires in a session of this role.
+    pub fn is_enabled(&self, is_replica: bool) -> bool {
+        match self.firing {
+            Firing::Origin => !is_replica,
+            Firing::Replica => is_replica,
+            Firing::Always => true,
+            Firing::Disabled => false,
+        }
+    }
+
+    /// The edges to its function, and to what it names.
+    pub(super) fn uses(&self, table: &Table) -> Vec<Dependency> {
+        let user = Object::whole(self.id);
+        let columns = self.columns.iter().copied().chain(self.condition.iter().flat_map(Stored::columns));
+        let mut uses: Vec<Dependency> =
+            columns.map(|column| user.uses(Object::column(table.id.0, column), Tie::Normal)).collect();
+        uses.push(user.uses(Object::whole(self.function), Tie::Normal));
+        uses.extend(self.condition.iter().flat_map(|condition| super::depend::uses_of_sql(user, condition)));
+        uses.sort_unstable();
+        uses.dedup();
+        uses
+    }
+}
+
+impl Table {
+    /// Whether triggers carry out this kind of change in place of the statement.
+    pub fn has_instead(&self, event: Events) -> bool {
+        self.triggers.iter().any(|trigger| trigger.timing == Timing::Instead && trigger.events.has(event))
+    }
+}
+
+impl CatalogView {
+    /// The trigger with this OID, and its table.
+    pub fn trigger(&self, id: u32) -> Option<(&Arc<Table>, &Trigger)> {
+        let table = self.table_of_constraint(id)?;
+        Some((table, table.triggers.iter().find(|trigger| trigger.id == id)?))
+    }
+}
