@@ -42,6 +42,26 @@ pub fn parts(text: &str) -> Result<Parts<'_>> {
     }
 }
 
+/// The value of the first member with this key, as written. `Some(None)` if there is none, or the text is no object; `None` if a
+/// key has an escape, so that only [`parts`] can tell. Allocates nothing.
+pub fn plain_member<'a>(text: &'a str, key: &str) -> Option<Option<&'a str>> {
+    let mut scan = Scan { text: text.trim_start_matches(is_blank), at: 1 };
+    while scan.text.starts_with('{')
+        && let Some(name) = scan.next()
+    {
+        let value = scan.next()?;
+        if plain_string(name)? == key {
+            return Some(Some(value));
+        }
+    }
+    Some(None)
+}
+
+/// The text of a quoted string that has no escapes.
+pub fn plain_string(quoted: &str) -> Option<&str> {
+    quoted.strip_prefix('"')?.strip_suffix('"').filter(|text| text.bytes().all(|byte| byte != b'\\'))
+}
+
 fn is_blank(c: char) -> bool {
     matches!(c, ' ' | '\t' | '\n' | '\r')
 }

@@ -65,12 +65,17 @@ pub struct Way {
 pub const WAYS: [Way; 3] = [
     Way {
         name: "plain",
-        settings: &["SET optimizer = off", "SET enable_hashjoin = off"],
+        settings: &["SET optimizer = off", "SET enable_hashjoin = off", "SET column_batch_rows = 0"],
         parameters: false,
         layout: Layout { indexes: false, splits: false },
     },
     Way { name: "indexes", settings: &[], parameters: false, layout: Layout { indexes: true, splits: false } },
-    Way { name: "ranges", settings: &[], parameters: true, layout: Layout { indexes: false, splits: true } },
+    Way {
+        name: "ranges",
+        settings: &["SET column_batch_rows = 3"],
+        parameters: true,
+        layout: Layout { indexes: false, splits: true },
+    },
 ];
 
 /// A session of Quorate.

@@ -3,6 +3,7 @@
 use super::super::Row;
 use super::vector::Vector;
 use std::borrow::Cow;
+use std::cell::OnceCell;
 
 /// Rows whose columns can be asked for.
 pub trait Columns {
@@ -11,6 +12,11 @@ pub trait Columns {
 
     /// The values of the selected `rows` in a slot; `None` if they cannot be read.
     fn column(&self, slot: usize, rows: &[u32]) -> Option<Cow<'_, Vector>>;
+
+    /// `->>` with a key, of a `jsonb` column whose documents need not be parsed for it; otherwise `None`.
+    fn json_member(&self, _slot: usize, _key: &str, _rows: &[u32]) -> Option<Vector> {
+        None
+    }
 }
 
 /// The selection of all of so many rows.
@@ -95,5 +101,34 @@ impl Batch {
     /// Bytes in memory.
     pub fn size(&self) -> usize {
         self.columns.iter().map(Vector::size).sum()
+    }
+}
+
+/// The selected rows of a source, numbered from 0. Each column is read once, when it is first asked for.
+pub struct Selected<'s> {
+    source: &'s dyn Columns,
+    rows: &'s [u32],
+    columns: Vec<OnceCell<Option<Cow<'s, Vector>>>>,
+}
+
+impl<'s> Selected<'s> {
+    /// For the slots below `width`.
+    pub fn new(source: &'s dyn Columns, rows: &'s [u32], width: usize) -> Selected<'s> {
+        Selected { source, rows, columns: vec![OnceCell::new(); width] }
+    }
+}
+
+impl Columns for Selected<'_> {
+    fn count(&self) -> usize {
+        self.rows.len()
+    }
+
+    fn column(&self, slot: usize, rows: &[u32]) -> Option<Cow<'_, Vector>> {
+        let column = self.columns.get(slot)?.get_or_init(|| self.source.column(slot, self.rows)).as_deref()?;
+        Some(if rows.len() == self.rows.len() { Cow::Borrowed(column) } else { Cow::Owned(column.gather(rows)) })
+    }
+
+    fn json_member(&self, slot: usize, key: &str, rows: &[u32]) -> Option<Vector> {
+        self.source.json_member(slot, key, &rows.iter().map(|row| self.rows[*row as usize]).collect::<Vec<_>>())
     }
 }

@@ -24,7 +24,7 @@ mod stored;
 mod texts;
 mod vector;
 
-pub use batch::{Batch, Columns, all_rows};
+pub use batch::{Batch, Columns, Selected, all_rows};
 pub use formula::mark_slots;
 pub use groups::GroupTable;
 pub use kernel::{Kernel, KernelReader, type_of};

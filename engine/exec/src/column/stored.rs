@@ -5,6 +5,7 @@ use super::super::keys::{KeyPart, decode_parts};
 use super::batch::{Batch, Columns};
 use super::texts::Texts;
 use super::vector::{Kind, Vector, Words};
+use quorate_types::json_text::{plain_member, plain_string};
 use quorate_types::row::{Field, TableKey, locate_fields};
 use quorate_types::{Type, Value};
 use std::borrow::Cow;
@@ -100,13 +101,34 @@ impl Columns for StoredPairs {
             StoredPairs::Entries { batch, .. } => batch.column(slot, rows),
         }
     }
+
+    fn json_member(&self, slot: usize, key: &str, rows: &[u32]) -> Option<Vector> {
+        let StoredPairs::Rows(stored) = self else { return None };
+        let (column, fields) = stored.fields(slot, rows).filter(|(column, _)| column.ty == Type::Jsonb)?;
+        // A document is stored as it is printed, so its parts are too.
+        let member = |field: &Field| {
+            if column.is_null(*field) {
+                return Some(None);
+            }
+            match plain_member(std::str::from_utf8(field.bytes(&stored.bytes)?).ok()?, key)? {
+                None | Some("null") => Some(None),
+                Some(string) if string.starts_with('"') => Some(Some((plain_string(string)?.as_bytes(), 0))),
+                Some(other) => Some(Some((other.as_bytes(), 0))),
+            }
+        };
+        Texts::from_stored(false, fields.iter().map(member)).map(Vector::Texts)
+    }
 }
 
 impl StoredRows {
-    fn decode(&self, slot: usize, rows: &[u32]) -> Option<Vector> {
+    fn fields(&self, slot: usize, rows: &[u32]) -> Option<(&StoredColumn, Vec<Field>)> {
         let place = self.columns.iter().position(|column| column.slot == slot)?;
-        let column = &self.columns[place];
-        let fields: Vec<Field> = rows.iter().map(|row| self.fields[*row as usize * self.ids.len() + place]).collect();
+        let fields = rows.iter().map(|row| self.fields[*row as usize * self.ids.len() + place]);
+        Some((&self.columns[place], fields.collect()))
+    }
+
+    fn decode(&self, slot: usize, rows: &[u32]) -> Option<Vector> {
+        let (column, fields) = self.fields(slot, rows)?;
         column.typed(&fields, &self.bytes).or_else(|| {
             let value = |field: &Field| match *field {
                 Field::ABSENT => Some(column.default.clone()),

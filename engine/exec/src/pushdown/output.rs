@@ -1,7 +1,7 @@
 //! The output of a piece, made from the rows of each batch that pass the filter.
 
 use super::super::column::{
-    Batch, Columns, GroupTable, Kernel, KernelReader, MOST_RANKED, Partials, Ranking, Vector, all_rows,
+    Batch, Columns, GroupTable, Kernel, KernelReader, MOST_RANKED, Partials, Ranking, Selected, Vector, all_rows,
 };
 use super::columns::{self, put_batch};
 use super::wire::{encode_values, put_item};
@@ -39,8 +39,8 @@ enum Form {
 struct Groups {
     keys: Vec<Kernel>,
     calls: Vec<(PartialCall<Kernel>, Partials)>,
-    /// The slots that keys and calls read. They are decoded once.
-    reads: Vec<bool>,
+    /// The slots that keys and calls read are below this.
+    width: usize,
     table: GroupTable,
 }
 
@@ -153,7 +153,6 @@ impl Output {
 
 impl Groups {
     fn new(keys: &[Code], calls: &[PartialCall<Code>], reader: &mut KernelReader) -> Option<Groups> {
-        let read_before = std::mem::take(&mut reader.slots);
         let keys: Vec<Kernel> = keys.iter().map(|key| reader.read(key)).collect::<Option<_>>()?;
         let calls = calls.iter().map(|PartialCall { fold, argument, filter }| {
             let (argument, filter) = (reader.optional(argument.as_deref())?, reader.optional(filter.as_deref())?);
@@ -161,15 +160,13 @@ impl Groups {
         });
         let calls = calls.collect::<Option<_>>()?;
         let width = reader.slots.last().map_or(0, |last| last + 1);
-        let reads = (0..width).map(|slot| reader.slots.contains(&slot)).collect();
-        reader.slots.extend(read_before);
-        Some(Groups { table: GroupTable::new(keys.len()), keys, calls, reads })
+        Some(Groups { table: GroupTable::new(keys.len()), keys, calls, width })
     }
 
     fn add(&mut self, pairs: &dyn Columns, rows: &[u32]) -> Option<()> {
-        let (batch, all) = (Batch::read(pairs, &self.reads, rows)?, all_rows(rows.len()));
+        let (batch, all) = (Selected::new(pairs, rows, self.width), all_rows(rows.len()));
         let keys: Vec<Cow<'_, Vector>> = self.keys.iter().map(|key| key.values(&batch, &all)).collect::<Option<_>>()?;
-        let groups = self.table.insert(&keys.iter().map(AsRef::as_ref).collect::<Vec<&Vector>>(), batch.count);
+        let groups = self.table.insert(&keys.iter().map(AsRef::as_ref).collect::<Vec<&Vector>>(), all.len());
         for (call, partials) in &mut self.calls {
             let (mut rows, mut groups) = (Cow::Borrowed(&all[..]), Cow::Borrowed(&groups[..]));
             if let Some(filter) = &call.filter {

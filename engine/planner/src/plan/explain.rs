@@ -339,7 +339,7 @@ impl Text {
             self.fact("Index Cond", conjunction(conditions));
         }
         self.scan_facts(scan, outer);
-        if let Some((fragment, _)) = Fragment::of(scan, grouping).or_else(|| Fragment::of(scan, None)) {
+        if let Some(fragment) = Fragment::expected(scan, grouping, node.rows) {
             let at_once = fragment.grouping.is_some() && scan.is_whole() && outer.is_empty();
             let work = [fragment.filter.map(|_| "filter"), fragment.grouping.map(|_| "aggregate")];
             let work = work.into_iter().flatten().collect::<Vec<_>>().join(", ");

@@ -177,6 +177,23 @@ pub type Grouping<'p> = (&'p [Expr], &'p [AggregateCall]);
 impl Fragment {
     /// The fragment for the filter of `scan` and all of `grouping`, with its constants; `None` if leaseholders cannot run it.
     pub fn of<'p>(scan: &'p Scan, grouping: Option<Grouping<'p>>) -> Option<(Fragment, Vec<&'p Expr>)> {
+        Fragment::made_by(Compiler::default(), scan, grouping)
+    }
+
+    /// The work that EXPLAIN shows at the leaseholders of a scan with so many estimated `rows`.
+    pub fn expected(scan: &Scan, grouping: Option<Grouping<'_>>, rows: f64) -> Option<Fragment> {
+        let of = |grouping| {
+            let compiler = Compiler { is_extended: scan.suits_columns(rows), ..Compiler::default() };
+            Fragment::made_by(compiler, scan, grouping).map(|(fragment, _)| fragment)
+        };
+        of(grouping).or_else(|| of(None))
+    }
+
+    fn made_by<'p>(
+        mut compiler: Compiler<'p>,
+        scan: &'p Scan,
+        grouping: Option<Grouping<'p>>,
+    ) -> Option<(Fragment, Vec<&'p Expr>)> {
         // UPDATE and DELETE lock the rows that pass the filter afterwards, wherever that ran.
         let is_primary = scan.index == scan.table.primary.id;
         let locks_later = scan.lock.is_none_or(|lock| !lock.must_hold && is_primary && grouping.is_none());
@@ -184,7 +201,6 @@ impl Fragment {
         if !scan.reads_spans_in_order() || !locks_later || !has_work {
             return None;
         }
-        let mut compiler = Compiler::default();
         let filter = compiler.optional(scan.filter.as_ref())?;
         let grouping = match grouping {
             Some(grouping) => Some(compiler.grouping(grouping)?),

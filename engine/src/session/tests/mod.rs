@@ -14,6 +14,7 @@
 mod beside;
 mod catalog_changes;
 mod catalogs;
+mod columns;
 mod deadlock;
 mod deep;
 mod expressions;

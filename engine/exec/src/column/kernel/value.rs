@@ -32,6 +32,11 @@ impl Kernel {
             Kernel::Coalesce(args) => coalesce(args, columns, rows)?,
             Kernel::Call(function, args, ty) => call(*function, args, ty, columns, rows)?,
             Kernel::JsonText(document, step) => {
+                if let (Kernel::Column(slot), Kernel::Constant(Value::Text(key))) = (&**document, &**step)
+                    && let Some(members) = columns.json_member(*slot, key, rows)
+                {
+                    return Some(Cow::Owned(members));
+                }
                 let sides = [document.values(columns, rows)?, step.values(columns, rows)?];
                 by_value(&sides, rows, true, |sides, _| json::get_one(&sides[0], &sides[1], true))?
             }

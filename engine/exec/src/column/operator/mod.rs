@@ -129,7 +129,7 @@ impl ColumnOperator {
         }))
     }
 
-    /// The next chunk for another column operator, which gives the same `demand` each time. Only scans look at it.
+    /// The next chunk for another column operator, which gives the same `demand` each time. It is meant for a scan.
     fn next<'s>(&'s mut self, demand: Demand<'s>, context: &'s mut Context<'_>) -> Deeper<'s> {
         Deeper(Some(boxed(|| async move {
             let entered = context.enter(self.tree.origin, !std::mem::replace(&mut self.is_begun, true));
@@ -161,7 +161,7 @@ impl ColumnOperator {
         let (tree, needed) = (&*self.tree, &self.needed[..]);
         let chunk = match &mut self.state {
             State::Scan(scan) => boxed(|| scan.next(tree, needed, demand, context)).await?,
-            State::Rowwise(rowwise) => boxed(|| rowwise.next(tree, needed, context)).await?,
+            State::Rowwise(rowwise) => boxed(|| rowwise.next(tree, needed, demand, context)).await?,
             State::Join(join) => boxed(|| join.next(tree, needed, context)).await?.map(Chunk::Columns),
             State::Aggregate(aggregate) => aggregate.next(tree, needed, context)?.map(Chunk::Columns),
             State::Sort(sort) => sort.next(needed, context).map(Chunk::Columns),

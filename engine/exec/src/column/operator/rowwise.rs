@@ -34,6 +34,14 @@ fn is_skipped(expr: &Expr, is_needed: bool) -> bool {
     !is_needed && matches!(expr, Expr::Column { .. })
 }
 
+/// The distinct rows of a projection are the groups of its input by its expressions.
+fn demand_below<'t>(tree: &'t Tree, demand: Demand<'_>) -> Demand<'t> {
+    let (Step::Project(exprs), Demand::Groups((keys, []))) = (&tree.step, demand) else { return Demand::Rows };
+    let is_column = |(place, key): (usize, &Expr)| matches!(key, Expr::Column { slot, .. } if *slot == place);
+    let is_distinct = keys.len() == exprs.len() && keys.iter().enumerate().all(is_column);
+    if is_distinct { Demand::Groups((&exprs[..], &[])) } else { Demand::Rows }
+}
+
 fn is_about_data(error: &Error) -> bool {
     error.sqlstate().is_some_and(|state| state.as_str().starts_with("22"))
 }
@@ -54,23 +62,24 @@ impl Rowwise {
         &mut self,
         tree: &Tree,
         needed: &[bool],
+        demand: Demand<'_>,
         context: &mut Context<'_>,
     ) -> Result<Option<Chunk>> {
+        let below = demand_below(tree, demand);
         loop {
             if let Some(error) = self.failed.take() {
                 return Err(error);
             }
-            let rows = match self.input.next(Demand::Rows, context).await? {
+            let rows = match self.input.next(below, context).await? {
                 None => return Ok(None),
                 Some(Chunk::Rows(rows)) => rows,
-                Some(Chunk::Columns(batch) | Chunk::Groups(batch)) => {
-                    match self.of_batch(tree, &batch, needed, context).await {
-                        Ok(made) if made.count == 0 => continue,
-                        Ok(made) => return Ok(Some(Chunk::Columns(made))),
-                        Err(error) if is_about_data(&error) => batch.to_rows(),
-                        Err(error) => return Err(error),
-                    }
-                }
+                Some(Chunk::Groups(distinct)) => return Ok(Some(Chunk::Groups(distinct))),
+                Some(Chunk::Columns(batch)) => match self.of_batch(tree, &batch, needed, context).await {
+                    Ok(made) if made.count == 0 => continue,
+                    Ok(made) => return Ok(Some(Chunk::Columns(made))),
+                    Err(error) if is_about_data(&error) => batch.to_rows(),
+                    Err(error) => return Err(error),
+                },
             };
             let mut out = Vec::with_capacity(rows.len());
             match of_rows(tree, rows, &mut out, context).await {
