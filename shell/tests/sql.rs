@@ -187,3 +187,19 @@ fn version_is_stable_json() {
     let version: serde_json::Value = serde_json::from_str(&ran.out).unwrap();
     assert_eq!((&version["schema"], &version["version"]), (&1.into(), &env!("CARGO_PKG_VERSION").into()));
 }
+
+#[test]
+fn changes_are_printed_as_whole_transactions_and_move_their_cursor() {
+    let directory = tempfile::tempdir().unwrap();
+    let place = directory.path().to_str().unwrap();
+    let setup =
+        ["CREATE TABLE t (a int PRIMARY KEY)", "SELECT quorate.create_cursor('c')", "INSERT INTO t VALUES (1), (2)"];
+    assert_eq!(run(["sql", place, "-e", setup[0], "-e", setup[1], "-e", setup[2]]).code, 0);
+    let ran = run(["changes", place, "--cursor", "c"]);
+    let lines: Vec<serde_json::Value> = ran.out.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+    let shown: Vec<String> = lines.iter().map(|line| format!("{} {}", line["op"], line["new"])).collect();
+    assert_eq!(shown, [r#""insert" {"a":1}"#, r#""insert" {"a":2}"#, r#""commit" null"#], "{}", ran.err);
+    assert!(lines.iter().all(|line| line["commit_id"] == lines[0]["commit_id"]));
+    assert_eq!(run(["changes", place, "--cursor", "c"]).out, "");
+    assert!(run(["changes", place, "--cursor", "other"]).err.contains("does not exist"));
+}

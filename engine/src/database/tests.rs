@@ -3,6 +3,7 @@
 #[cfg(feature = "blocking")]
 mod blocking;
 mod calls;
+mod changes;
 mod values;
 
 use crate::{Database, Error, ErrorKind, FromRow, Isolation, Row, Session, SqlState, TxOptions};

@@ -11,8 +11,8 @@ use crate::history::{descriptors, need_changes};
 use quorate_planner::catalog::acl::{ObjectClass, PUBLIC, Rights};
 use quorate_planner::catalog::definition::{for_all, retold_where_known};
 use quorate_planner::catalog::{
-    CatalogView, Descriptor, ForeignKey, NameKind, Object, Ownership, Reference, RoleId, SchemaId, Sequence,
-    SequenceId, Stored, Table, Tie, quote_ident,
+    CatalogView, Described, Descriptor, ForeignKey, NameKind, Object, Ownership, Partitioning, Reference, RoleId,
+    SchemaId, Sequence, SequenceId, Shared, Stored, Table, TableId, Tie, quote_ident,
 };
 use quorate_planner::plan::ForeignKeyLink;
 use quorate_planner::plan::needs::{denied_object, denied_owner};
@@ -39,37 +39,90 @@ struct Dropped {
     then: Arc<CatalogView>,
 }
 
-/// Brings back the table of this name that was dropped last from one of `schemas`.
+/// Brings back the table of this name that was dropped last from one of `schemas`, with its partitions.
 pub async fn undrop(writer: &mut Writer<'_, '_>, schemas: &[SchemaId], name: &str, new_name: &str) -> Result<()> {
     need_changes(writer.context.client, "UNDROP TABLE")?;
     let mut dropped = find(writer, schemas, name).await?;
-    check(writer, &dropped, new_name).await?;
-    holds::require(writer.context.txn, dropped.txn.read_id()).await?;
-    let (then, id) = (dropped.then.clone(), dropped.table.id);
-    let mut table = Table { schema: dropped.schema, name: new_name.to_owned(), ..dropped.table.clone() };
-    table.foreign_keys.retain(|key| key.parent == id);
-    table.referenced_by.retain(|reference| reference.child == id);
-    let mut names = Names { schema: dropped.schema, old: name, new: new_name, taken: [new_name.to_owned()].into() };
-    for index in std::iter::once(&mut table.primary).chain(&mut table.indexes) {
-        index.name = names.free(&writer.view, &index.name);
+    let tables = tables_to_restore(&writer.view, &dropped);
+    for table in &tables {
+        check(writer, &dropped, table).await?;
     }
-    let sequences: Vec<Arc<Sequence>> = then.sequences_owned_by(id.0).cloned().collect();
+    if writer.view.id_named(NameKind::Relation, dropped.schema.0, new_name).is_some() {
+        let hint = format!("Give the table another name: UNDROP TABLE {} AS name.", quote_ident(name));
+        return Err(name_taken(NameKind::Relation, new_name).with_hint(hint));
+    }
+    holds::require(writer.context.txn, dropped.txn.read_id()).await?;
+    let (then, ids) = (dropped.then.clone(), tables.iter().map(|table| table.id).collect::<BTreeSet<TableId>>());
+    let mut names = Names { old: name, new: new_name, taken: [new_name.to_owned()].into() };
+    for mut table in tables {
+        let is_named = table.id == dropped.table.id;
+        table.name = if is_named { new_name.to_owned() } else { names.free(&writer.view, table.schema, &table.name) };
+        restore(writer, &mut dropped, table, &mut names).await?;
+    }
+    for before in ids.iter().filter_map(|id| then.table(*id)) {
+        restore_foreign_keys(writer, before, &ids).await?;
+        let members = writer.view.descriptor(before.id.0).map(|table| table.members()).unwrap_or_default();
+        restore_records(writer, &then, ObjectClass::Table, before.id.0, members).await?;
+        tell_lost_users(writer, &then, before);
+    }
+    if let Some(parent) = then.parent_of(&dropped.table) {
+        let message = format!("table \"{new_name}\" is no longer a partition of \"{}\"", parent.name);
+        let hint = Some("ALTER TABLE ... ATTACH PARTITION makes it one again.".to_owned());
+        writer.context.env.notice(Notice { hint, ..Notice::new(message) });
+    }
+    Ok(())
+}
+
+/// The table and the partitions below it that are gone too, each before its own, without their ties to other tables.
+fn tables_to_restore(view: &CatalogView, dropped: &Dropped) -> Vec<Table> {
+    let mut root = Table { schema: dropped.schema, partition_of: None, ..dropped.table.clone() };
+    std::iter::once(&mut root.primary).chain(&mut root.indexes).for_each(|index| index.parent = None);
+    let (mut tables, mut next) = (vec![root], 0);
+    while let Some(table) = tables.get_mut(next) {
+        next += 1;
+        let Some(partitioning) = table.partitioning.take() else { continue };
+        let gone = partitioning.partitions().iter().filter(|partition| view.table(partition.table).is_none());
+        table.partitioning = Some(Arc::new(Partitioning::new(
+            partitioning.strategy,
+            partitioning.keys.clone(),
+            gone.cloned().collect(),
+        )));
+        for partition in dropped.then.partitions_of(table) {
+            let schema = view.schema(partition.schema).map_or(dropped.schema, |schema| schema.id);
+            tables.push(Table { schema, ..Table::clone(&partition) });
+        }
+    }
+    let ids: BTreeSet<TableId> = tables.iter().map(|table| table.id).collect();
+    for table in &mut tables {
+        table.foreign_keys.retain(|key| ids.contains(&key.parent));
+        table.referenced_by.retain(|reference| ids.contains(&reference.child));
+    }
+    tables
+}
+
+/// Puts one table into the catalog, with the sequences of its columns.
+async fn restore(
+    writer: &mut Writer<'_, '_>,
+    dropped: &mut Dropped,
+    mut table: Table,
+    names: &mut Names<'_>,
+) -> Result<()> {
+    let (then, schema) = (dropped.then.clone(), table.schema);
+    for index in std::iter::once(&mut table.primary).chain(&mut table.indexes) {
+        index.name = names.free(&writer.view, schema, &index.name);
+    }
+    let sequences: Vec<Arc<Sequence>> = then.sequences_owned_by(table.id.0).cloned().collect();
     for sequence in sequences {
         // A new counter: a concurrent UNDROP that fails must not set back the one in use.
         let (counter, state) = (SequenceId(writer.id().await?), sequence::state(&mut dropped.txn, &sequence).await?);
         writer.start_sequence(counter, state).await?;
-        let (name, renewed) = (names.free(&writer.view, &sequence.name), Some(counter));
-        writer.put_sequence(Sequence { schema: dropped.schema, name, renewed, ..Sequence::clone(&sequence) }).await?;
+        let (name, renewed) = (names.free(&writer.view, schema, &sequence.name), Some(counter));
+        writer.put_sequence(Sequence { schema, name, renewed, ..Sequence::clone(&sequence) }).await?;
         restore_records(writer, &then, ObjectClass::Sequence, sequence.id.0, Vec::new()).await?;
     }
     retell_bare_texts(writer, &then, &mut table);
     let table = refreshed_table(&writer.view, &table)?.unwrap_or(table);
-    writer.put_table(table).await?;
-    restore_foreign_keys(writer, &dropped.table).await?;
-    let members = writer.view.descriptor(id.0).map(|table| table.members()).unwrap_or_default();
-    restore_records(writer, &then, ObjectClass::Table, id.0, members).await?;
-    tell_lost_users(writer, &then, &dropped.table);
-    Ok(())
+    writer.put_table(table).await
 }
 
 async fn find(writer: &mut Writer<'_, '_>, schemas: &[SchemaId], name: &str) -> Result<Dropped> {
@@ -123,18 +176,14 @@ async fn dropped_tables(
     Ok(found)
 }
 
-/// Fails unless the role may bring the table back, and the table can be as it was.
-async fn check(writer: &mut Writer<'_, '_>, dropped: &Dropped, new_name: &str) -> Result<()> {
-    let (actor, table, then) = (writer.actor(), &dropped.table, &dropped.then);
-    if !actor.superuser && !actor.owns(then, ObjectClass::Table, table.id.0) {
-        return denied_owner(then, ObjectClass::Table, table.id.0);
+/// Fails unless the role may bring a table back, and the table can be as it was.
+async fn check(writer: &mut Writer<'_, '_>, dropped: &Dropped, table: &Table) -> Result<()> {
+    let (actor, then) = (writer.actor(), &dropped.then);
+    if !actor.superuser && !actor.owns(then, ObjectClass::Table, dropped.table.id.0) {
+        return denied_owner(then, ObjectClass::Table, dropped.table.id.0);
     }
-    if !actor.rights_on(&writer.view, ObjectClass::Schema, dropped.schema.0).has(Rights::CREATE) {
-        return denied_object(&writer.view, ObjectClass::Schema, dropped.schema.0);
-    }
-    if writer.view.id_named(NameKind::Relation, dropped.schema.0, new_name).is_some() {
-        let hint = format!("Give the table another name: UNDROP TABLE {} AS name.", quote_ident(&table.name));
-        return Err(name_taken(NameKind::Relation, new_name).with_hint(hint));
+    if !actor.rights_on(&writer.view, ObjectClass::Schema, table.schema.0).has(Rights::CREATE) {
+        return denied_object(&writer.view, ObjectClass::Schema, table.schema.0);
     }
     let before = dropped.txn.read_id();
     let refused = |reason: String| {
@@ -142,10 +191,16 @@ async fn check(writer: &mut Writer<'_, '_>, dropped: &Dropped, new_name: &str) -
             .with_detail(reason)
             .with_hint(format!("Its rows can be read AS OF SYSTEM TIME {before}."))
     };
-    let own: BTreeSet<u32> = then.sequences_owned_by(table.id.0).map(|it| it.id.0).chain([table.id.0]).collect();
-    let is_key = |user: Object| table.foreign_keys.iter().any(|key| key.id == user.id);
-    for edge in then.uses_of(table.id.0).iter().filter(|edge| !own.contains(&edge.used.id) && !is_key(edge.user)) {
-        if let Some(used) = then.holder(edge.used.id).filter(|_| writer.view.holder(edge.used.id).is_none()) {
+    let comes_back = |used: &Shared| {
+        let table = match used {
+            Shared::Table(table) => Some(table),
+            Shared::Sequence(sequence) => sequence.owned_by.and_then(|(owner, _)| then.table(owner)),
+            _ => None,
+        };
+        table.is_some_and(|table| then.ancestors(table).chain([table]).any(|above| above.id == dropped.table.id))
+    };
+    for edge in table.uses(then).into_iter().filter(|edge| writer.view.holder(edge.used.id).is_none()) {
+        if let Some(used) = then.holder(edge.used.id).filter(|used| !comes_back(used)) {
             return Err(refused(format!("It needs {} \"{}\", which is gone.", used.noun(), used.name().text)));
         }
     }
@@ -158,9 +213,8 @@ async fn check(writer: &mut Writer<'_, '_>, dropped: &Dropped, new_name: &str) -
     }
 }
 
-/// Chooses the names of the indexes and sequences, which a later table may have taken.
+/// Chooses the names of the partitions, indexes and sequences, which a later table may have taken.
 struct Names<'a> {
-    schema: SchemaId,
     /// The names of the table.
     old: &'a str,
     new: &'a str,
@@ -168,9 +222,9 @@ struct Names<'a> {
 }
 
 impl Names<'_> {
-    fn free(&mut self, view: &CatalogView, name: &str) -> String {
+    fn free(&mut self, view: &CatalogView, schema: SchemaId, name: &str) -> String {
         let is_free =
-            |name: &str| !self.taken.contains(name) && view.id_named(NameKind::Relation, self.schema.0, name).is_none();
+            |name: &str| !self.taken.contains(name) && view.id_named(NameKind::Relation, schema.0, name).is_none();
         let stem = match name.strip_prefix(self.old) {
             Some(rest) if !is_free(name) => format!("{}{rest}", self.new),
             _ => name.to_owned(),
@@ -195,9 +249,13 @@ fn retell_bare_texts(writer: &Writer<'_, '_>, then: &Arc<CatalogView>, table: &m
 }
 
 /// Adds the foreign keys to other tables as NOT VALID, since parents may have gone meanwhile.
-async fn restore_foreign_keys(writer: &mut Writer<'_, '_>, dropped: &Table) -> Result<()> {
+async fn restore_foreign_keys(
+    writer: &mut Writer<'_, '_>,
+    dropped: &Table,
+    restored: &BTreeSet<TableId>,
+) -> Result<()> {
     let actor = writer.actor();
-    for key in dropped.foreign_keys.iter().filter(|key| key.parent != dropped.id) {
+    for key in dropped.foreign_keys.iter().filter(|key| !restored.contains(&key.parent)) {
         let child = writer.table(dropped.id)?;
         let link = ForeignKeyLink::of_child(&writer.view, &child, key).ok();
         let is_allowed = actor.rights_on(&writer.view, ObjectClass::Table, key.parent.0).has(Rights::REFERENCES);

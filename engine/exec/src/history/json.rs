@@ -21,10 +21,10 @@ pub(super) fn object(table: &Table, places: impl Iterator<Item = usize>, row: &[
 }
 
 /// The name, columns and key of a table. A column keeps its number when it is renamed.
-pub(super) fn definition(Placed { table, schema }: &Placed) -> Json {
+pub(super) fn definition(Placed { table, schema, parent }: &Placed) -> Json {
     let column = |(_, column): (usize, &Column)| {
         let number = Json::Number(Numeric::from(i64::from(column.id.0)));
-        fields([("name", string(&column.name)), ("type", string(&column.ty.sql_name())), ("number", number)])
+        fields([("name", string(&column.name)), ("type", string(&column.ty.to_string())), ("number", number)])
     };
     let key = table.key_places(&table.primary).into_iter().map(|place| string(&table.columns[place].name));
     fields([
@@ -32,6 +32,7 @@ pub(super) fn definition(Placed { table, schema }: &Placed) -> Json {
         ("name", string(&table.name)),
         ("columns", Json::Array(table.visible_columns().map(column).collect())),
         ("key", Json::Array(key.collect())),
+        ("partition_of", parent.as_deref().map_or(Json::Null, string)),
     ])
 }
 

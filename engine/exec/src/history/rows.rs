@@ -6,13 +6,12 @@
 //! A primary index is read whole at the commit that puts it into the catalog, since a rewrite, a restore or UNDROP has written
 //! its rows under lower IDs. Its changes up to that commit are passed over.
 
-use super::timeline::{Placed, Timeline, lasting_tables, reads_whole};
+use super::timeline::{Placed, Timeline, lasting_tables, lineage, needed_rights, whole_rights};
 use super::{id_of, id_value, json, need_changes, of_history};
 use crate::dml::TableLayout;
 use crate::{Context, Facts, Row, wall_to_pg};
-use quorate_planner::catalog::acl::ObjectClass;
-use quorate_planner::catalog::{CatalogView, TableId};
-use quorate_planner::plan::needs::denied_object;
+use quorate_planner::catalog::acl::Rights;
+use quorate_planner::catalog::{CatalogView, Table};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
 use quorate_txn::history::{Interval, KeyChange, OrderedChanges, TimeMarks, holds};
@@ -253,30 +252,26 @@ impl Event {
     /// The columns are those of the function's declaration.
     fn into_row(self, marks: Option<&TimeMarks>) -> Row {
         let time = marks.and_then(|marks| marks.time_of(self.id)).map(|time| Value::Timestamptz(wall_to_pg(time)));
-        let ([old, new, key], Placed { table, schema }) = (self.documents.map(json::value), &self.source.placed);
+        let ([old, new, key], Placed { table, schema, .. }) = (self.documents.map(json::value), &self.source.placed);
         let (name, schema) = (table.name.as_str().into(), schema.as_str().into());
         vec![id_value(self.id), time.into(), name, self.op.into(), old, new, key, schema]
     }
 }
 
-/// The tables whose changes a role is shown: all that it may read whole, or the one that it names.
+/// The tables whose changes a role is shown: all that it may read whole, or the one that it names with its partitions.
 pub(super) fn shown_tables(catalog: &CatalogView, facts: &Facts, relation: Option<u32>) -> Result<BTreeSet<u32>> {
-    let mut tables = lasting_tables(catalog, facts.database_id);
-    let Some(id) = relation else {
-        return Ok(tables.filter(|table| reads_whole(catalog, &facts.actor, table)).map(|table| table.id.0).collect());
-    };
-    let Some(table) = tables.find(|table| table.id == TableId(id)) else {
-        let name = catalog.relation(id).map_or_else(|| id.to_string(), |relation| relation.name().to_owned());
-        return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, format!("\"{name}\" has no history of changes"))
-            .with_detail("Only tables have one, unless they are temporary."));
-    };
-    if catalog.hides_rows(&facts.actor, table) {
-        let message = format!("the changes of table \"{}\" would be affected by row-level security", table.name);
-        return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message));
+    let tables = || lasting_tables(catalog, facts.database_id);
+    if let Some(id) = relation {
+        let Some(table) = tables().find(|table| table.id.0 == id) else {
+            let name = catalog.relation(id).map_or_else(|| id.to_string(), |relation| relation.name().to_owned());
+            return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, format!("\"{name}\" has no history of changes"))
+                .with_detail("Only tables have one, unless they are temporary."));
+        };
+        needed_rights(catalog, &facts.actor, table)?;
     }
-    if reads_whole(catalog, &facts.actor, table) {
-        Ok([id].into())
-    } else {
-        denied_object(catalog, ObjectClass::Table, id)
-    }
+    let is_shown = |table: &Table| match relation {
+        Some(id) => lineage(catalog, table).any(|above| above.id.0 == id),
+        None => whole_rights(catalog, &facts.actor, table).has(Rights::SELECT),
+    };
+    Ok(tables().filter(|table| table.partitioning.is_none() && is_shown(table)).map(|table| table.id.0).collect())
 }

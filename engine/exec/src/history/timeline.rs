@@ -9,10 +9,11 @@ use crate::catalog::CatalogCache;
 use crate::catalog::store::{descriptor_key, record_key};
 use quorate_planner::catalog::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{Actor, CatalogView, DatabaseId, Descriptor, Record, Schema, Table};
+use quorate_planner::plan::needs::denied_object;
 use quorate_storage::Span;
 use quorate_txn::history::{Interval, KeyChange, OrderedChanges};
 use quorate_txn::{TxnId, TxnOptions};
-use quorate_types::error::Result;
+use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::row::TableKey;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -30,11 +31,12 @@ pub(super) struct Timeline {
     commits: VecDeque<(TxnId, Vec<Edit>)>,
 }
 
-/// A table with the name of its schema.
+/// A table with the names of its schema and of the table that it is a partition of.
 #[derive(Clone)]
 pub(super) struct Placed {
     pub table: Arc<Table>,
     pub schema: String,
+    pub parent: Option<String>,
 }
 
 impl Timeline {
@@ -98,7 +100,8 @@ impl Timeline {
     pub fn table(&self, id: u32) -> Option<Placed> {
         let table = self.tables.get(&id)?.clone();
         let schema = self.schemas.get(&table.schema.0).map(|schema| schema.name.clone()).unwrap_or_default();
-        Some(Placed { table, schema })
+        let parent = table.partition_of.and_then(|parent| self.tables.get(&parent.0)).map(|parent| parent.name.clone());
+        Some(Placed { table, schema, parent })
     }
 
     /// The spans in which these tables have had their rows during the interval.
@@ -148,9 +151,35 @@ pub(super) fn lasting_tables(catalog: &CatalogView, database: DatabaseId) -> imp
     })
 }
 
-/// Whether a role may read every row and column of a table.
-pub(super) fn reads_whole(catalog: &CatalogView, actor: &Actor, table: &Table) -> bool {
-    actor.rights_on(catalog, ObjectClass::Table, table.id.0).has(Rights::SELECT)
-        && actor.rights_on(catalog, ObjectClass::Schema, table.schema.0).has(Rights::USAGE)
-        && !catalog.hides_rows(actor, table)
+/// A table, and the partitioned ones above it.
+pub(super) fn lineage<'c>(catalog: &'c CatalogView, table: &'c Table) -> impl Iterator<Item = &'c Table> {
+    std::iter::once(table).chain(catalog.ancestors(table).map(Arc::as_ref))
+}
+
+/// The rights of a role on all rows and columns of a table, directly or through a partitioned table above it. Rights that row
+/// security narrows do not count.
+pub(super) fn whole_rights(catalog: &CatalogView, actor: &Actor, table: &Table) -> Rights {
+    let is_open = |table: &&Table| {
+        actor.rights_on(catalog, ObjectClass::Schema, table.schema.0).has(Rights::USAGE)
+            && !catalog.hides_rows(actor, table)
+    };
+    let rights =
+        lineage(catalog, table).filter(is_open).map(|table| actor.rights_on(catalog, ObjectClass::Table, table.id.0));
+    rights.fold(Rights::NONE, Rights::and)
+}
+
+/// The same of a table that a statement has to read.
+///
+/// # Errors
+/// 42501 unless they include SELECT.
+pub(super) fn needed_rights(catalog: &CatalogView, actor: &Actor, table: &Table) -> Result<Rights> {
+    let rights = whole_rights(catalog, actor, table);
+    if rights.has(Rights::SELECT) {
+        Ok(rights)
+    } else if catalog.hides_rows(actor, table) {
+        let message = format!("the changes of table \"{}\" would be affected by row-level security", table.name);
+        Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message))
+    } else {
+        denied_object(catalog, ObjectClass::Table, table.id.0)
+    }
 }

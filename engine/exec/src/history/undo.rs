@@ -7,7 +7,7 @@
 //! ```
 //! So rows may have exchanged unique keys in any way. Neither cascades nor triggers fire: what they did is part of the commit.
 
-use super::timeline::{Timeline, lasting_tables, reads_whole};
+use super::timeline::{Timeline, lasting_tables, lineage, needed_rights};
 use super::{id_of, need_changes, of_history};
 use crate::catalog::store::descriptor_key;
 use crate::catalog::{GATE_OF_ROW_LOCKS, GATE_OF_WRITES};
@@ -64,8 +64,8 @@ pub async fn undo(context: &mut Context<'_>, id: Option<&Expr>, skip_changed: bo
     need_changes(context.client, "UNDO TRANSACTION")?;
     let id = commit_id(context, id).await?;
     let before = TxnId(id.0.saturating_sub(1));
-    let _beginning = context.client.begin_as_of(before).await?;
     let timeline = Timeline::read(context, before, id).await?;
+    let _beginning = context.client.begin_as_of(before).await?;
     if timeline.next_commit().is_some() {
         let hint = format!(
             "UNDROP TABLE brings a dropped table back, and RESTORE TABLE name AS OF SYSTEM TIME {before} its earlier rows."
@@ -178,15 +178,12 @@ impl Undo {
         let (known, lost) = (&self.timeline.known, || Error::internal("a changed row belongs to no table"));
         let (then, last) =
             (self.timeline.table(id).ok_or_else(lost)?.table, known.table(TableId(id)).ok_or_else(lost)?);
-        if !reads_whole(known, &facts.actor, last) {
-            return denied_object(known, ObjectClass::Table, id);
-        }
+        let rights = needed_rights(known, &facts.actor, last)?;
         let table = match facts.catalog.table(TableId(id)) {
             Some(table) if table.primary.id == then.primary.id => table.clone(),
             now => return Err(replaced(self.id, &then, now.is_some())),
         };
         let rules = bind_undo_rules(&facts.catalog, &table)?;
-        let rights = facts.actor.rights_on(known, ObjectClass::Table, id);
         let target = Target { unique: unique_places(&table), layout: Arc::new(TableLayout::new(table)), rules, rights };
         target.enter(context).await?;
         Ok(vacant.insert(Arc::new(target)).clone())
@@ -200,7 +197,7 @@ impl Target {
         let parents = rules.foreign_keys.iter().map(|link| link.parent.id.0);
         let children = rules.referenced_by.iter().map(|action| action.link.child.id.0);
         let mut levels: BTreeMap<u32, u8> = parents.chain(children).map(|id| (id, GATE_OF_ROW_LOCKS)).collect();
-        levels.insert(table.id.0, GATE_OF_WRITES);
+        levels.extend(lineage(&context.env.facts.catalog, table).map(|table| (table.id.0, GATE_OF_WRITES)));
         let relied: Arc<[Span]> = levels.keys().map(|id| Span::point(&descriptor_key(*id))).collect();
         let gates: Vec<Gate> = levels.into_iter().map(|(object, level)| Gate { object, level }).collect();
         if table.closed {

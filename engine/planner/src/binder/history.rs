@@ -14,7 +14,7 @@ use std::sync::Arc;
 /// The constraints that hold while earlier rows are written back into a table.
 #[derive(Clone, Debug)]
 pub struct UndoRules {
-    /// Foreign keys are checked, and make no rows follow.
+    /// Foreign keys are checked, and make no rows follow; no trigger fires.
     pub rules: WriteRules,
     /// Expressions over a row that fail unless the domains of its columns allow it.
     pub domains: Vec<Expr>,
@@ -27,6 +27,7 @@ pub fn bind_undo_rules(catalog: &CatalogView, table: &Arc<Table>) -> Result<Undo
     let context = BindContext { catalog, path: &path, sql: "", parameters: &[], literals: false, actor: None };
     let mut binder = Binder::new(context);
     let mut rules = binder.own_rules(table, Writes { inserts: true, updates: &[], deletes: true })?;
+    rules.triggers = None;
     let checked = |mut link: ForeignKeyLink| {
         (link.key.on_delete, link.key.on_update) = (ForeignKeyRule::NoAction, ForeignKeyRule::NoAction);
         ForeignKeyAction { link, defaults: Vec::new(), domains: Vec::new(), rules: None }

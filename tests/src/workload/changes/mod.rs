@@ -203,15 +203,18 @@ impl Workload for Changes {
             0..28 => write(client),
             28..38 => CHANGES[client.rng.random_range(0..CHANGES.len())].to_owned(),
             38..41 => "UNDO LAST TRANSACTION SKIP CHANGED".to_owned(),
-            41..44 => {
+            41..43 => {
                 let (first, bytes) =
                     (client.rng.random_range(0..ITEMS), LARGE[client.rng.random_range(0..LARGE.len())]);
-                format!(
+                let sql = format!(
                     "INSERT INTO item (id, n, text) SELECT id, 0, repeat('x', {bytes}) FROM generate_series({first}, {first} + 2) id \
                      ON CONFLICT (id) DO UPDATE SET text = excluded.text"
-                )
+                );
+                client.single(&sql).await;
+                // Few states have such rows, since each is compared.
+                "UPDATE item SET text = NULL WHERE text IS NOT NULL".to_owned()
             }
-            44..58 => {
+            43..58 => {
                 let done = self.write_several(client).await;
                 client.end(done).await;
                 return;

@@ -7,6 +7,7 @@ mod counters;
 mod dead;
 mod deadlock;
 mod detached;
+mod history;
 mod oracle;
 mod past;
 mod ranges;

@@ -214,3 +214,33 @@ fn long_keys_stay_within_the_cache() {
     let estimate: u64 = engine.sample(Keyspace::Data, &all()).unwrap().iter().map(|sample| sample.bytes).sum();
     assert!(estimate.abs_diff(20_000_000) < 5_000_000, "{estimate}");
 }
+
+#[test]
+fn a_search_for_newer_versions_passes_over_old_tables_also_after_a_restart() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("state");
+    let seen = |engine: &LsmEngine, id| engine.view().scan_newer(&all(), id).count();
+    let engine = open(&path).unwrap();
+    for (keys, id) in [(0..300, 7_u64), (100..110, 9)] {
+        engine.write(keys.map(|key| put(Keyspace::Data, key, &id.to_be_bytes())).collect()).unwrap();
+        engine.persist().unwrap();
+    }
+    assert_eq!([6, 7, 9].map(|id| seen(&engine, id)), [300, 10, 0]);
+    drop(engine);
+    assert_eq!(seen(&open(&path).unwrap(), 7), 10);
+    std::fs::write(path.join("newest"), "torn").unwrap();
+    assert_eq!(seen(&open(&path).unwrap(), 9), 300, "a table without a hint is searched");
+}
+
+#[test]
+fn a_table_of_which_a_part_is_discarded_gives_that_part_back() {
+    let dir = tempfile::tempdir().unwrap();
+    let engine = LsmEngine::open(&dir.path().join("state"), &EngineSettings::default()).unwrap();
+    engine.write((0..6_000).map(|key| put(Keyspace::Data, key, &key.to_le_bytes())).collect()).unwrap();
+    engine.persist().unwrap();
+    let before = engine.size();
+    engine.discard(Keyspace::Data, &Span::new(100_u32.to_be_bytes(), [0xff; 5])).unwrap();
+    while engine.compact().unwrap() {}
+    assert_eq!(engine.scan(Keyspace::Data, &all()).count(), 100);
+    assert!(engine.size() < before / 10, "{} of {before} bytes are left", engine.size());
+}

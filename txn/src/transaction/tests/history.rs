@@ -1,0 +1,73 @@
+//! The read of changes, holds and the horizon.
+
+use super::world::{World, key};
+use crate::history::{ChangeScan, Interval, KeyChange, OrderedChanges, holds};
+use crate::{Client, Error, TxnId};
+use quorate_storage::Span;
+use std::time::Duration;
+
+fn interval(after: TxnId, upto: TxnId) -> Interval {
+    Interval { spans: vec![Span::new(key(0, ""), [0xff])], after, upto, old_values: true }
+}
+
+async fn by_key(client: &Client, interval: Interval) -> Result<Vec<KeyChange>, Error> {
+    let (mut scan, mut all) = (ChangeScan::new(interval), Vec::new());
+    while let Some(page) = scan.next(client).await? {
+        all.extend(page);
+    }
+    Ok(all)
+}
+
+#[tokio::test(start_paused = true)]
+async fn pages_end_within_a_key_and_passes_within_a_transaction() {
+    let world = World::new(1, 1).await;
+    let (client, keys) = (&world.clients[0], [key(0, "a"), key(0, "b"), key(1, "c")]);
+    let mut written: Vec<KeyChange> = Vec::new();
+    for round in 0..6 {
+        let value = round.to_string().repeat(150_000);
+        let some = &keys[..if round % 2 == 0 { 1 } else { 3 }];
+        let pairs: Vec<(&[u8], &str)> = some.iter().map(|key| (key.as_slice(), value.as_str())).collect();
+        let id = world.write(&pairs).await.commit_id.unwrap();
+        for key in some {
+            let old = written.iter().rfind(|change| change.key == *key).and_then(|change| change.value.clone());
+            written.push(KeyChange { key: key.clone().into(), id, value: Some(value.clone().into()), old });
+        }
+    }
+    let wanted = interval(written[0].id, written[written.len() - 1].id);
+    let mut expected = written[1..].to_vec();
+    for most_bytes in [1, 700_000, 64 << 20] {
+        let (mut ordered, mut all) = (OrderedChanges::within(wanted.clone(), most_bytes), Vec::new());
+        while let Some(page) = ordered.next(client).await.unwrap() {
+            all.extend(page);
+        }
+        assert!(all == expected, "within {most_bytes} bytes");
+    }
+    expected.sort_by_key(|change| (change.key.clone(), std::cmp::Reverse(change.id)));
+    assert!(by_key(client, wanted).await.unwrap() == expected);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_hold_keeps_changes_until_it_is_older_than_the_limit() {
+    let world = World::new(2, 3).await;
+    let (client, a) = (&world.clients[0], key(0, "a"));
+    for client in &world.clients {
+        client.retain(Some(Duration::from_secs(2)));
+        client.limit_holds(Duration::from_secs(15));
+        client.oracle().service().keep_times_from(Some(TxnId(0)));
+    }
+    let first = world.write(&[(&a, "1")]).await.commit_id.unwrap();
+    let mut txn = world.begin().await;
+    holds::set(&mut txn, "test", first).await.unwrap();
+    txn.commit().await.unwrap();
+    world.write(&[(&a, "2")]).await;
+    let last = world.write(&[(&a, "3")]).await.commit_id.unwrap();
+    world.runtime.sleep(Duration::from_secs(8)).await;
+    assert_eq!(client.advance_horizon().await, Ok(first));
+    assert_eq!(by_key(client, interval(first, last)).await.unwrap().len(), 2);
+
+    world.runtime.sleep(Duration::from_secs(12)).await;
+    assert!(matches!(by_key(client, interval(first, last)).await, Err(Error::TooOld { .. })));
+    let mut txn = world.begin().await;
+    assert!(holds::get(&mut txn, "test").await.unwrap().unwrap().lost);
+    assert!(matches!(holds::set(&mut txn, "late", first).await, Err(Error::TooOld { .. })));
+}
