@@ -1,6 +1,6 @@
 //! The command line: what was typed, as data; and what happens at the end.
 
-use crate::command::{self, bench, changes, cluster, completions, console, demo, sql, start, version};
+use crate::command::{self, backup, bench, changes, cluster, completions, console, demo, sql, start, version};
 use crate::exit::{Exit, Failure};
 use crate::logging::{self, LogFormat};
 use crate::terminal::{ColorChoice, Terminal};
@@ -51,6 +51,12 @@ enum Command {
     Demo(demo::DemoArgs),
     /// Look at a cluster, let nodes join and leave
     Cluster(cluster::ClusterArgs),
+    /// Back up, once or continuously; list, verify and expire backups
+    Backup(backup::BackupArgs),
+    /// Bring a cluster, a database or a table back from a backup
+    Restore(backup::restore::RestoreArgs),
+    /// Compare indexes with rows, and replicas with each other
+    Check(backup::check::CheckArgs),
     /// Print an address that logs in to a node's console
     Console(console::ConsoleArgs),
     /// Follow the changes of a database, as JSON lines
@@ -101,6 +107,9 @@ pub fn run() -> ExitCode {
         Command::Start(args) => start::run(&context, args),
         Command::Demo(args) => demo::run(&context, args),
         Command::Cluster(args) => cluster::run(&context, args),
+        Command::Backup(args) => backup::run(&context, &args),
+        Command::Restore(args) => backup::restore::run(&context, &args),
+        Command::Check(args) => backup::check::run(&context, &args),
         Command::Changes(args) => changes::run(&context, args),
         Command::Bench(args) => bench::run(&context, args),
         Command::Console(args) => console::run(&context, &args),

@@ -1,5 +1,6 @@
 //! The commands, a module each: what was typed becomes what is done.
 
+pub mod backup;
 pub mod bench;
 pub mod changes;
 pub mod cluster;

@@ -10,6 +10,7 @@ pub fn duration(text: &str) -> Result<Duration, String> {
         "s" => 1.0,
         "m" | "min" => 60.0,
         "h" => 3600.0,
+        "d" => 86_400.0,
         _ => return Err("a time has a unit: 500ms, 30s, 5m, 1h".to_owned()),
     };
     let number: f64 = number.parse().map_err(|_| format!("\"{number}\" is no number"))?;

@@ -3,9 +3,12 @@
 use super::{Answer, query};
 use crate::client::{Connection, Rows};
 use crate::exit::Failure;
+use crate::render::harmless;
+use indicatif::HumanDuration;
 use quorate::node::Health;
 use serde_json::json;
 use std::io::{self, Write};
+use std::time::Duration;
 
 pub(super) async fn status(connection: &mut dyn Connection, format: Answer) -> Result<(), Failure> {
     let nodes = query(connection, "SHOW NODES").await?;
@@ -24,6 +27,8 @@ pub(super) async fn status(connection: &mut dyn Connection, format: Answer) -> R
         text += " Warning: only some nodes ask for passwords, and any node opens the whole cluster. To close all: \
                  quorate cluster settings --set require_password=on TARGET";
     }
+    let (backup_age, backups) = backups(connection).await.unwrap_or_default();
+    text += &backups;
     let mut out = io::stdout().lock();
     match format {
         Answer::Table | Answer::Csv => writeln!(out, "{text}")?,
@@ -41,11 +46,30 @@ pub(super) async fn status(connection: &mut dyn Connection, format: Answer) -> R
                 "ranges_without_majority": health.without_majority,
                 "tolerated_failures": health.tolerated,
                 "cluster_version": version,
+                "backup_age_seconds": backup_age,
                 "text": text,
             })
         )?,
     }
     Ok(())
+}
+
+/// The age of the newest backup in seconds, and sentences about backups; `None` for a server that knows none.
+async fn backups(connection: &mut dyn Connection) -> Option<(Option<u64>, String)> {
+    let sql = "SELECT extract(epoch FROM age)::bigint, store, database_name FROM quorate.backups ORDER BY age LIMIT 1";
+    let newest = query(connection, sql).await.ok()?.rows.pop();
+    let (age, mut text) = match newest.as_deref() {
+        Some([Some(age), Some(store), database]) => {
+            let age: u64 = age.parse().ok()?;
+            let of = database.as_ref().map(|name| format!(", of database {name} alone,")).unwrap_or_default();
+            let shown = HumanDuration(Duration::from_secs(age));
+            (Some(age), format!(" The newest backup{of} is {shown} old, in {store}."))
+        }
+        _ => (None, " There is no backup; take one with: quorate backup TARGET DEST".to_owned()),
+    };
+    let sql = "SELECT format(' Warning: job %s: %s.', job_id, error) FROM quorate.jobs WHERE state = 'retrying'";
+    text.extend(query(connection, sql).await.ok()?.rows.into_iter().flatten().flatten());
+    Some((age, harmless(&text).to_string()))
 }
 
 /// The replication factor. Older servers have no such table, and always the factor 3.

@@ -165,7 +165,7 @@ struct Query {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-enum Answer {
+pub(super) enum Answer {
     #[default]
     Table,
     Json,
@@ -289,7 +289,7 @@ async fn list(
     print_rows(name, query(connection, sql).await?, format, context)
 }
 
-fn print_rows(name: &str, rows: Rows, format: Answer, context: &Context) -> Result<(), Failure> {
+pub(super) fn print_rows(name: &str, rows: Rows, format: Answer, context: &Context) -> Result<(), Failure> {
     let mut out = io::stdout().lock();
     let style = |format| Style { format, palette: Palette::plain(), max_rows: None, width: None };
     match format {

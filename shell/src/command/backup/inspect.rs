@@ -1,0 +1,127 @@
+//! `quorate backup list`, `verify` and `expire`: this process opens the store itself.
+
+use super::super::cluster::{Answer, print_rows};
+use super::super::sql::Opened;
+use super::super::{Context, runtime, units};
+use super::statement::{Statement, bar};
+use super::store::StoreFlags;
+use crate::client::{Address, Column, Kind, Rows, SqlError};
+use crate::exit::{Exit, Failure};
+use clap::Args;
+use indicatif::{HumanBytes, HumanCount};
+use quorate::IntoValue as _;
+use quorate::backup::{RestoreOptions, Store, Window};
+use quorate::sql::types::TypeContext;
+use std::collections::BTreeSet;
+use std::time::{Duration, SystemTime};
+use tokio::runtime::Runtime;
+
+const LIST: &str = "Examples:\n  quorate backup list ./saved\n  quorate backup list s3://bucket/bank --format json";
+const VERIFY: &str = "Examples:\n  quorate backup verify ./saved\n  quorate backup verify ./saved --key-file key --deep";
+const EXPIRE: &str =
+    "Examples:\n  quorate backup expire ./saved --keep 14d\n  quorate backup expire s3://bucket/bank --keep 12h";
+
+#[derive(Debug, Args)]
+#[command(before_help = LIST)]
+pub(super) struct ListArgs {
+    /// Directory, or s3://BUCKET/PREFIX
+    dest: String,
+    /// Form of the answer
+    #[arg(long, value_enum, default_value_t)]
+    format: Answer,
+    #[command(flatten)]
+    store: StoreFlags,
+}
+
+#[derive(Debug, Args)]
+#[command(before_help = VERIFY)]
+pub(super) struct VerifyArgs {
+    /// Directory, or s3://BUCKET/PREFIX
+    dest: String,
+    /// Also restore into a temporary directory, and check that
+    #[arg(long)]
+    deep: bool,
+    #[command(flatten)]
+    store: StoreFlags,
+}
+
+#[derive(Debug, Args)]
+#[command(before_help = EXPIRE)]
+pub(super) struct ExpireArgs {
+    /// Directory, or s3://BUCKET/PREFIX
+    dest: String,
+    /// The time that stays restorable; the newest backup always does
+    #[arg(long, value_name = "TIME", value_parser = units::duration)]
+    keep: Duration,
+    #[command(flatten)]
+    store: StoreFlags,
+}
+
+fn failure(error: quorate::Error) -> Failure {
+    SqlError::of_session(&error).into()
+}
+
+pub(super) fn list(context: &Context, args: &ListArgs) -> Result<(), Failure> {
+    let store = args.store.store(&args.dest, None)?;
+    let windows = runtime()?.block_on(store.list()).map_err(failure)?;
+    let number = |name: &str| Column { kind: Kind::Number, ..Column::text(name) };
+    let columns = vec![
+        Column::text("source"),
+        number("first_id"),
+        Column::text("first_time"),
+        number("last_id"),
+        Column::text("last_time"),
+        number("layers"),
+        number("bytes"),
+    ];
+    let time = |time: SystemTime| time.into_value().to_text(&TypeContext::default());
+    let row = |it: Window| {
+        let ends = [it.first_id.to_string(), time(it.first_time), it.last_id.to_string(), time(it.last_time)];
+        [it.source].into_iter().chain(ends).chain([it.layers.to_string(), it.bytes.to_string()]).map(Some).collect()
+    };
+    print_rows("backups", Rows { columns, rows: windows.into_iter().map(row).collect() }, args.format, context)
+}
+
+pub(super) fn verify(context: &Context, args: &VerifyArgs) -> Result<(), Failure> {
+    let (store, runtime, bar) = (args.store.store(&args.dest, None)?, runtime()?, bar(context, "verify"));
+    let found = runtime.block_on(store.verify(|done, total| {
+        bar.set_length(total);
+        bar.set_position(done);
+    }));
+    bar.finish_and_clear();
+    let found = found.map_err(failure)?;
+    if !found.problems.is_empty() {
+        return Err(Failure::new(Exit::CheckFailed, found.problems.join("\n"))
+            .with_hint("The moments that need these objects cannot be restored. Take a new backup with --full."));
+    }
+    let (rows, bytes) = (HumanCount(found.rows), HumanBytes(found.bytes));
+    context.note(&format!("Sound: {} manifests, {} pieces, {rows} rows, {bytes}.", found.manifests, found.pieces));
+    if args.deep {
+        let windows = runtime.block_on(store.list()).map_err(failure)?;
+        for source in windows.into_iter().map(|window| window.source).collect::<BTreeSet<_>>() {
+            restore_and_check(context, &runtime, &store, &source)?;
+            context.note(&format!("The newest backup of source {source} was restored and checked."));
+        }
+    }
+    Ok(())
+}
+
+fn restore_and_check(context: &Context, runtime: &Runtime, store: &Store, source: &str) -> Result<(), Failure> {
+    let sql = RestoreOptions::default().source(source).sql(store).map_err(failure)?;
+    let folder = tempfile::tempdir()?;
+    let opened = Opened::open(runtime, &Address::Directory(folder.path().to_owned()))?;
+    let run = |label, sql| {
+        let statement = Statement { label, sql, database: None, relay: None };
+        runtime.block_on(statement.run(context, opened.connector.as_ref()))
+    };
+    let findings = run("restore", sql).and_then(|_| run("check", "CHECK CLUSTER".to_owned()));
+    opened.close(runtime)?;
+    let findings = findings?;
+    super::check::judge(&findings).or_else(|failure| print_rows("findings", findings, Answer::Table, context).and(Err(failure)))
+}
+
+pub(super) fn expire(context: &Context, args: &ExpireArgs) -> Result<(), Failure> {
+    let gone = runtime()?.block_on(args.store.store(&args.dest, None)?.expire(args.keep)).map_err(failure)?;
+    context.note(&format!("Deleted {} manifests and {} pieces: {}.", gone.manifests, gone.pieces, HumanBytes(gone.bytes)));
+    Ok(())
+}

@@ -1,0 +1,136 @@
+//! `quorate backup`, `quorate restore` and `quorate check`. Each is one statement, sent to a node or run in this process.
+//!
+//! `store.rs` reads the flags of a store; `statement.rs` runs a statement with its progress bar; `inspect.rs` is `list`, `verify`
+//! and `expire`, which need no cluster.
+
+pub mod check;
+mod inspect;
+pub mod restore;
+mod statement;
+mod store;
+
+use super::{Context, units};
+use crate::client::Address;
+use crate::exit::{Exit, Failure};
+use clap::{Args, Subcommand};
+use indicatif::{HumanBytes, HumanCount};
+use quorate::backup::BackupOptions;
+use statement::{Statement, cell, count};
+use std::time::{Duration, Instant};
+use store::StoreFlags;
+
+const EXAMPLES: &str = "\
+Examples:
+  quorate backup ./bank ./saved                            full at first, then incremental
+  quorate backup ./n1 s3://bucket/bank --every 10s --keep 14d      goes on in the cluster
+  quorate backup list ./saved";
+
+/// Back a cluster or a database up, once or continuously.
+#[derive(Debug, Args)]
+#[command(before_help = EXAMPLES, args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
+#[command(disable_help_subcommand = true)]
+pub struct BackupArgs {
+    #[command(subcommand)]
+    command: Option<Command>,
+    /// Data directory, or URL of a server
+    #[arg(required = true)]
+    target: Option<String>,
+    /// Directory, or s3://BUCKET/PREFIX
+    #[arg(required = true)]
+    dest: Option<String>,
+    /// Only this database
+    #[arg(long, value_name = "NAME")]
+    database: Option<String>,
+    /// A full backup, even if an incremental one would do
+    #[arg(long)]
+    full: bool,
+    /// A state of the past: -10m, a time, or an ID
+    #[arg(long, value_name = "WHEN", allow_hyphen_values = true, conflicts_with = "every")]
+    as_of: Option<String>,
+    /// Go on in the cluster, with this pause
+    #[arg(long, value_name = "TIME", value_parser = units::duration)]
+    every: Option<Duration>,
+    /// With --every: delete what is older
+    #[arg(long, value_name = "TIME", value_parser = units::duration, requires = "every")]
+    keep: Option<Duration>,
+    /// End the continuous backup
+    #[arg(long, conflicts_with_all = ["every", "full", "as_of"])]
+    stop: bool,
+    /// All nodes see the directory, so any of them may write to it
+    #[arg(long, hide_short_help = true)]
+    shared: bool,
+    #[command(flatten)]
+    store: StoreFlags,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// The times that can be restored
+    List(inspect::ListArgs),
+    /// Read everything and check it
+    Verify(inspect::VerifyArgs),
+    /// Delete old backups
+    Expire(inspect::ExpireArgs),
+}
+
+impl BackupArgs {
+    fn options(&self) -> BackupOptions {
+        let mut options = BackupOptions::default();
+        options = self.database.iter().fold(options, BackupOptions::database);
+        options = self.as_of.iter().fold(options, BackupOptions::as_of);
+        options = self.every.iter().fold(options, |options, every| options.every(*every, self.keep));
+        if self.stop {
+            options.stop()
+        } else if self.full {
+            options.full()
+        } else {
+            options
+        }
+    }
+}
+
+/// Runs `quorate backup`.
+pub fn run(context: &Context, args: &BackupArgs) -> Result<(), Failure> {
+    match &args.command {
+        Some(Command::List(args)) => return inspect::list(context, args),
+        Some(Command::Verify(args)) => return inspect::verify(context, args),
+        Some(Command::Expire(args)) => return inspect::expire(context, args),
+        None => {}
+    }
+    let (target, dest) = (existing(args.target.as_deref())?, args.dest.as_deref().unwrap_or_default());
+    // A directory of a server's job is one of that server; any other is one of this machine.
+    let is_of_server = args.shared || args.stop;
+    let relay = store::relay(&target, dest, true).filter(|_| !is_of_server);
+    if relay.is_some() && args.every.is_some() {
+        return Err(Failure::new(Exit::Usage, "a continuous backup cannot write into a directory of this machine")
+            .with_hint("Name an S3 store, or a directory that all nodes see with --shared, or run this on a node."));
+    }
+    let store = args.store.store(dest, relay.as_ref())?;
+    let sql = args.options().sql(&if args.shared { store.shared() } else { store });
+    let began = Instant::now();
+    let rows = Statement { label: "backup", sql, database: None, relay }.run_at(context, &target)?;
+    if args.stop {
+        context.note(&format!("The continuous backup into {dest} has ended."));
+        return Ok(());
+    }
+    let kind = if cell(&rows, "kind") == "full" { "Full" } else { "Incremental" };
+    let (id, time, seconds) = (cell(&rows, "id"), cell(&rows, "time"), began.elapsed().as_secs_f64());
+    let (written, bytes) = (HumanCount(count(&rows, "rows")), HumanBytes(count(&rows, "bytes")));
+    context.note(&format!("{kind} backup as of {time} (ID {id}): {written} rows, {bytes}, {seconds:.1} s."));
+    if let Some(every) = args.every {
+        let job = cell(&rows, "job_id");
+        context.note(&format!("Job {job} goes on every {every:?} while the database runs. SHOW JOBS shows it; --stop ends it."));
+    }
+    Ok(())
+}
+
+/// A target that is read: a directory is not created for it.
+fn existing(target: Option<&str>) -> Result<Address, Failure> {
+    match Address::parse(target) {
+        Address::Directory(path) if !path.join("FORMAT").exists() => {
+            Err(Failure::new(Exit::Directory, format!("{} is no data directory", path.display()))
+                .with_hint("The database comes first: quorate backup TARGET DEST, quorate check TARGET."))
+        }
+        address => Ok(address),
+    }
+}

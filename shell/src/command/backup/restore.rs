@@ -1,0 +1,86 @@
+//! `quorate restore`: into a new directory, a directory that exists, or a running cluster.
+
+use super::super::Context;
+use super::statement::{Statement, cell, count};
+use super::store::{self, StoreFlags};
+use crate::client::Address;
+use crate::exit::{Exit, Failure};
+use clap::Args;
+use indicatif::HumanCount;
+use quorate::backup::RestoreOptions;
+use std::time::Instant;
+
+const EXAMPLES: &str = "\
+Examples:
+  quorate restore ./saved ./copy                                   everything, into a new directory
+  quorate restore s3://bucket/bank ./n1 --as-of '2030-01-01 12:00' into a new cluster
+  quorate restore ./saved ./n1 --table account --as old_account --as-of -1h";
+
+/// Bring a cluster, a database or a table back from a backup.
+#[derive(Debug, Args)]
+#[command(before_help = EXAMPLES)]
+pub struct RestoreArgs {
+    /// Directory, or s3://BUCKET/PREFIX
+    src: String,
+    /// Data directory, which is created if need be, or URL of a server
+    target: String,
+    /// An earlier state: -10m, a time (UTC by default), or an ID
+    #[arg(long, value_name = "WHEN", allow_hyphen_values = true)]
+    as_of: Option<String>,
+    /// Only this database; with --table, the one that has the table
+    #[arg(long, value_name = "NAME")]
+    database: Option<String>,
+    /// Only this table
+    #[arg(long, value_name = "NAME")]
+    table: Option<String>,
+    /// Another name for the database or table
+    #[arg(long = "as", value_name = "NAME")]
+    rename: Option<String>,
+    /// One of the sources that `backup list` shows
+    #[arg(long, value_name = "NAME")]
+    source: Option<String>,
+    /// All nodes see the directory, so any of them may read it
+    #[arg(long, hide_short_help = true)]
+    shared: bool,
+    #[command(flatten)]
+    store: StoreFlags,
+}
+
+impl RestoreArgs {
+    fn options(&self) -> RestoreOptions {
+        let mut options = self.database.iter().fold(RestoreOptions::default(), RestoreOptions::database);
+        options = self.table.iter().fold(options, RestoreOptions::table);
+        options = self.rename.iter().fold(options, RestoreOptions::rename);
+        options = self.source.iter().fold(options, RestoreOptions::source);
+        self.as_of.iter().fold(options, RestoreOptions::as_of)
+    }
+}
+
+/// Runs the command.
+pub fn run(context: &Context, args: &RestoreArgs) -> Result<(), Failure> {
+    let target = Address::parse(Some(&args.target));
+    let relay = store::relay(&target, &args.src, false).filter(|_| !args.shared);
+    let store = args.store.store(&args.src, relay.as_ref())?;
+    let sql = args.options().sql(&if args.shared { store.shared() } else { store });
+    let sql = sql.map_err(|error| Failure::new(Exit::Usage, error.message()))?;
+    let database = args.database.clone().filter(|_| args.table.is_some());
+    let created = if let Address::Directory(path) = &target { create(path) } else { None };
+    let began = Instant::now();
+    let rows = Statement { label: "restore", sql, database, relay }.run_at(context, &target).inspect_err(|_| {
+        if let Some(Err(error)) = created.map(std::fs::remove_dir_all) {
+            tracing::debug!(%error, "the empty database of a failed restore is left");
+        }
+    })?;
+    let time = Some(cell(&rows, "time")).filter(|time| !time.is_empty()).map(|time| format!("{time} "));
+    let (id, tables, loaded) = (cell(&rows, "id"), count(&rows, "tables"), HumanCount(count(&rows, "rows")));
+    let (plural, seconds) = (if tables == 1 { "" } else { "s" }, began.elapsed().as_secs_f64());
+    let time = time.unwrap_or_default();
+    context.note(&format!("Restored {tables} table{plural} as of {time}(ID {id}): {loaded} rows, {seconds:.1} s."));
+    Ok(())
+}
+
+/// Creates the directory; `None` if it was there before, so that a failure must not remove it.
+fn create(path: &std::path::Path) -> Option<&std::path::Path> {
+    use std::os::unix::fs::DirBuilderExt as _;
+    std::fs::DirBuilder::new().mode(0o700).create(path).is_ok().then_some(path)
+}

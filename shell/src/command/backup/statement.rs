@@ -1,0 +1,150 @@
+//! Runs one long statement: with a progress bar from `quorate.jobs`, ^C to cancel it, and the relay to a local directory.
+
+use super::super::sql::Opened;
+use super::super::{Context, runtime};
+use crate::client::{Address, Column, Connector, ErrorKind, Notice, Receive, Row, Rows, SqlError, fetch};
+use crate::exit::Failure;
+use crate::render::harmless;
+use indicatif::{HumanCount, ProgressBar, ProgressDrawTarget, ProgressStyle};
+use quorate::backup::RelayClient;
+use std::convert::Infallible;
+use std::future::pending;
+use std::io;
+use std::time::Duration;
+
+/// Time between two questions about the progress.
+const REFRESH: Duration = Duration::from_millis(400);
+
+pub(super) struct Statement {
+    /// The word before the bar.
+    pub label: &'static str,
+    pub sql: String,
+    /// The database to connect to, if not that of the target.
+    pub database: Option<String>,
+    pub relay: Option<RelayClient>,
+}
+
+impl Statement {
+    /// Opens the target, runs the statement, and closes it.
+    pub(super) fn run_at(&self, context: &Context, target: &Address) -> Result<Rows, Failure> {
+        let runtime = runtime()?;
+        let opened = Opened::open(&runtime, target)?;
+        let done = runtime.block_on(self.run(context, opened.connector.as_ref()));
+        let closed = opened.close(&runtime);
+        let rows = done?;
+        closed.map(|()| rows)
+    }
+
+    pub(super) async fn run(&self, context: &Context, connector: &dyn Connector) -> Result<Rows, SqlError> {
+        let mut connection = connector.connect(self.database.as_deref()).await?;
+        let (session, canceller, bar) = (connection.process_id(), connection.canceller(), bar(context, self.label));
+        let cancel = async {
+            while tokio::signal::ctrl_c().await.is_ok() {
+                canceller.cancel().await;
+            }
+            pending::<Infallible>().await
+        };
+        let mut received = Received::default();
+        let done = tokio::select! {
+            done = connection.run(&self.sql, &mut received) => done.map(drop),
+            Err(error) = self.relay(connector) => Err(error),
+            never = self.follow(connector, session, &bar) => match never {},
+            never = cancel => match never {},
+        };
+        bar.finish_and_clear();
+        connection.close().await;
+        for Notice { severity, message, hint, .. } in received.notices {
+            let hint = hint.map(|hint| format!("\nhint: {}", harmless(&hint))).unwrap_or_default();
+            // A warning is shown even with --quiet.
+            if severity == "WARNING" || !context.global.quiet {
+                eprintln!("{}: {}{hint}", severity.to_lowercase(), harmless(&message));
+            }
+        }
+        match done {
+            Ok(()) => Ok(received.rows),
+            Err(error) if error.kind == ErrorKind::Connection && self.relay.is_none() && self.label != "check" => {
+                Err(error.with_hint("The job may go on in the cluster: SHOW JOBS on another node tells."))
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Answers the server's requests to the directory, for ever.
+    async fn relay(&self, connector: &dyn Connector) -> Result<Infallible, SqlError> {
+        let Some(relay) = &self.relay else { return pending().await };
+        let (mut connection, mut request) = (connector.connect(self.database.as_deref()).await?, Row::new());
+        loop {
+            request = fetch(connection.as_mut(), &relay.statement(&request).await).await?.pop().unwrap_or_default();
+        }
+    }
+
+    /// Moves the bar, for ever. Without figures it shows the time alone.
+    async fn follow(&self, connector: &dyn Connector, session: i32, bar: &ProgressBar) -> Infallible {
+        let sql = format!("SELECT greatest(rows_read, rows_written), done, total, unit FROM quorate.jobs WHERE session = {session}");
+        tokio::time::sleep(REFRESH).await;
+        if !bar.is_hidden()
+            && let Ok(mut connection) = connector.connect(self.database.as_deref()).await
+        {
+            bar.enable_steady_tick(REFRESH);
+            while let Ok(mut rows) = fetch(connection.as_mut(), &sql).await {
+                if let Some([rows, done, total, unit]) = rows.pop().as_deref() {
+                    let number = |field: &Option<String>| field.as_ref().and_then(|it| it.parse().ok()).unwrap_or(0u64);
+                    let [rows, done, total] = [rows, done, total].map(number);
+                    let stage = unit.as_ref().map(|unit| format!(", {done} of {total} {unit}")).unwrap_or_default();
+                    bar.set_length(total.max(1));
+                    bar.set_position(done);
+                    bar.set_message(format!("{} rows{stage}", HumanCount(rows)));
+                }
+                tokio::time::sleep(REFRESH).await;
+            }
+        }
+        pending().await
+    }
+}
+
+/// A bar on standard error, hidden unless that is a terminal.
+pub(super) fn bar(context: &Context, label: &str) -> ProgressBar {
+    let is_seen = context.terminal.stderr && !context.global.quiet;
+    let target = if is_seen { ProgressDrawTarget::stderr() } else { ProgressDrawTarget::hidden() };
+    let style = ProgressStyle::with_template(&format!("{label}  {{bar:30}}  {{elapsed}}  {{msg}}"));
+    ProgressBar::with_draw_target(Some(1), target).with_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()))
+}
+
+/// A field of the first row.
+pub(super) fn cell<'r>(rows: &'r Rows, column: &str) -> &'r str {
+    let place = rows.columns.iter().position(|known| known.name == column);
+    place.and_then(|place| rows.rows.first()?.get(place)?.as_deref()).unwrap_or_default()
+}
+
+pub(super) fn count(rows: &Rows, column: &str) -> u64 {
+    cell(rows, column).parse().unwrap_or_default()
+}
+
+#[derive(Default)]
+struct Received {
+    rows: Rows,
+    notices: Vec<Notice>,
+}
+
+impl Receive for Received {
+    fn columns(&mut self, columns: Vec<Column>) -> io::Result<()> {
+        self.rows.columns(columns)
+    }
+
+    fn row(&mut self, row: Row) -> io::Result<()> {
+        self.rows.row(row)
+    }
+
+    fn complete(&mut self, _: &str) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn copy_out(&mut self, _: &[u8]) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn notice(&mut self, notice: Notice) -> io::Result<()> {
+        self.notices.push(notice);
+        Ok(())
+    }
+}

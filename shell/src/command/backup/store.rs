@@ -1,0 +1,71 @@
+//! The flags and environment variables that open a backup store. Secrets never stand on the command line.
+
+use super::super::variable;
+use crate::client::Address;
+use crate::exit::{Exit, Failure};
+use clap::Args;
+use quorate::backup::{RelayClient, Store};
+use std::path::{Path, PathBuf};
+
+#[derive(Debug, Args)]
+pub(super) struct StoreFlags {
+    /// File with the password that encrypts the backups
+    #[arg(long, value_name = "FILE")]
+    key_file: Option<PathBuf>,
+    /// Address of an S3 service; or AWS_ENDPOINT_URL
+    #[arg(long, value_name = "URL")]
+    endpoint: Option<String>,
+    /// Region of the bucket; or AWS_REGION
+    #[arg(long, value_name = "NAME", hide_short_help = true)]
+    region: Option<String>,
+    /// Authorities that may certify the S3 service, instead of the system's
+    #[arg(long, value_name = "FILE", hide_short_help = true)]
+    ca_file: Option<PathBuf>,
+    /// Ask the machine's metadata service for credentials, instead of taking AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
+    #[arg(long, value_name = "URL", num_args = 0..=1, require_equals = true, hide_short_help = true)]
+    instance_credentials: Option<Option<String>>,
+}
+
+impl StoreFlags {
+    /// The store at `place`, or the one behind the relay to it.
+    pub(super) fn store(&self, place: &str, relay: Option<&RelayClient>) -> Result<Store, Failure> {
+        let mut store = match relay {
+            Some(relay) => Store::new(relay.url()),
+            None if place.contains("://") || place.is_empty() => Store::new(place),
+            None => std::path::absolute(place)?.as_path().into(),
+        };
+        let variable = |name: &str| variable(name).filter(|_| place.starts_with("s3://"));
+        let endpoint = self.endpoint.clone().or_else(|| variable("AWS_ENDPOINT_URL"));
+        let region = self.region.clone().or_else(|| variable("AWS_REGION")).or_else(|| variable("AWS_DEFAULT_REGION"));
+        store = endpoint.into_iter().fold(store, Store::endpoint);
+        store = region.into_iter().fold(store, Store::region);
+        if let Some(file) = &self.ca_file {
+            store = store.certificate(text_of(file)?);
+        }
+        if let Some(file) = &self.key_file {
+            store = store.key(text_of(file)?.trim_end_matches(['\r', '\n']));
+        }
+        Ok(match (&self.instance_credentials, variable("AWS_ACCESS_KEY_ID").zip(variable("AWS_SECRET_ACCESS_KEY"))) {
+            (Some(service), _) => store.instance_credentials(service.clone()),
+            (None, Some((id, secret))) => store.credentials(id, secret, variable("AWS_SESSION_TOKEN")),
+            (None, None) => store,
+        })
+    }
+}
+
+/// The relay by which a server at a URL reaches a directory of this machine.
+pub(super) fn relay(target: &Address, place: &str, may_write: bool) -> Option<RelayClient> {
+    let is_directory = !place.contains("://") && !place.is_empty();
+    let root = std::path::absolute(place).ok().filter(|_| is_directory && matches!(target, Address::Url(_)))?;
+    Some(RelayClient::new(root, may_write))
+}
+
+fn text_of(file: &Path) -> Result<String, Failure> {
+    let text = std::fs::read_to_string(file);
+    let failure = |why: String| Failure::new(Exit::Usage, format!("cannot read {}: {why}", file.display()));
+    match text {
+        Ok(text) if !text.contains('\0') => Ok(text),
+        Err(error) if error.kind() != std::io::ErrorKind::InvalidData => Err(failure(error.to_string())),
+        _ => Err(failure("it is no text".to_owned()).with_hint("Make a key with: openssl rand -base64 32 > FILE")),
+    }
+}
