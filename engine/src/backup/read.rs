@@ -272,7 +272,8 @@ impl RowSource for Pieces<'_> {
         for (key, id, value) in read.await.map_err(|_| interrupted())?? {
             let is_wanted =
                 TableKey::parse(&key).is_some_and(|(table, index, _)| self.indexes.contains(&(table, index)));
-            if is_wanted && id <= self.id && !(id < self.last.1 && key == self.last.0) {
+            let is_replaced = id < self.last.1 && key == self.last.0 && !planted("restore-takes-oldest");
+            if is_wanted && id <= self.id && !is_replaced {
                 self.last = (key.clone(), id);
                 writes.push((key, value));
             }

@@ -24,7 +24,6 @@ use quorate_exec::{Notice, retry};
 use quorate_planner::catalog::Descriptor;
 use quorate_storage::Span;
 use quorate_storage::keys::USER_PREFIX;
-use quorate_storage::mutation::planted;
 use quorate_txn::history::holds;
 use quorate_txn::{Error as TxnError, Transaction, TxnId};
 use std::convert::Infallible;
@@ -279,7 +278,7 @@ async fn database_name(txn: &mut Transaction, id: u32) -> Result<String> {
 /// Holds the history that `link` needs, and notes its mark before the store can have it.
 async fn announce(txn: &mut Transaction, tenure: Tenure, suffix: Vec<u8>, link: Link) -> Result<()> {
     tenure.fence(txn).await?;
-    let from = TxnId(if link.is_base() || planted("backup-holds-end") { link.upto } else { link.after });
+    let from = TxnId(if link.is_base() { link.upto } else { link.after });
     let held = holds::get(txn, &tenure.hold()).await?.filter(|hold| !hold.lost && hold.id <= from);
     if held.is_none() || link.is_base() {
         holds::set(txn, &tenure.hold(), from).await?;

@@ -20,6 +20,7 @@
 //!   prepared     prepared transfers                   the sum; ended only as a client asked
 //!   large        pages of a megabyte                  seen and left as one transaction wrote them
 //!   changes      rows and tables that change, a feed  the replayed feed equals AS OF each ID
+//!   backup       the same beside a continuous backup  a restore to any ID equals AS OF that ID
 //!   batch        many spans in one request            they show what one scan shows, and enter the read set
 //! ```
 //! A workload talks SQL to a [`Target`], simulated or real. Everything that the check needs it keeps itself.
@@ -53,7 +54,7 @@ use quorate_bench::target::{Target, TargetError};
 use std::sync::Arc;
 
 /// The names of the workloads.
-pub const NAMES: [&str; 21] = [
+pub const NAMES: [&str; 22] = [
     "bank",
     "list-append",
     "register",
@@ -75,6 +76,7 @@ pub const NAMES: [&str; 21] = [
     "advisory",
     "changes",
     "batch",
+    "backup",
 ];
 
 /// The operations of clients, and the invariants to check.
@@ -118,6 +120,7 @@ pub fn named(name: &str) -> Arc<dyn Workload> {
         "index" => Arc::new(index::Index::default()),
         "mutex" => Arc::new(mutex::Doors::default()),
         "advisory" => Arc::new(advisory::Advisory::default()),
+        "backup" => Arc::new(changes::Backup::default()),
         "changes" => Arc::new(changes::Changes::default()),
         "schema" => Arc::new(schema::Schema::default()),
         "prepared" => Arc::new(prepared::Prepared::default()),

@@ -48,7 +48,8 @@ pub fn run(context: &Context, args: &CheckArgs) -> Result<(), Failure> {
 
 /// Fails unless all was checked and found in order.
 pub(super) fn judge(findings: &Rows) -> Result<(), Failure> {
-    let with = |status| findings.rows.iter().filter(|row| row.get(2).and_then(Option::as_deref) == Some(status)).count();
+    let with =
+        |status| findings.rows.iter().filter(|row| row.get(2).and_then(Option::as_deref) == Some(status)).count();
     match (with("failed"), with("not checked")) {
         (0, 0) => Ok(()),
         (0, _) => Err(Failure::new(Exit::TimedOut, "no difference was found, but not everything could be checked")),

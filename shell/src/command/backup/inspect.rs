@@ -17,7 +17,8 @@ use std::time::{Duration, SystemTime};
 use tokio::runtime::Runtime;
 
 const LIST: &str = "Examples:\n  quorate backup list ./saved\n  quorate backup list s3://bucket/bank --format json";
-const VERIFY: &str = "Examples:\n  quorate backup verify ./saved\n  quorate backup verify ./saved --key-file key --deep";
+const VERIFY: &str =
+    "Examples:\n  quorate backup verify ./saved\n  quorate backup verify ./saved --key-file key --deep";
 const EXPIRE: &str =
     "Examples:\n  quorate backup expire ./saved --keep 14d\n  quorate backup expire s3://bucket/bank --keep 12h";
 
@@ -117,11 +118,17 @@ fn restore_and_check(context: &Context, runtime: &Runtime, store: &Store, source
     let findings = run("restore", sql).and_then(|_| run("check", "CHECK CLUSTER".to_owned()));
     opened.close(runtime)?;
     let findings = findings?;
-    super::check::judge(&findings).or_else(|failure| print_rows("findings", findings, Answer::Table, context).and(Err(failure)))
+    super::check::judge(&findings)
+        .or_else(|failure| print_rows("findings", findings, Answer::Table, context).and(Err(failure)))
 }
 
 pub(super) fn expire(context: &Context, args: &ExpireArgs) -> Result<(), Failure> {
     let gone = runtime()?.block_on(args.store.store(&args.dest, None)?.expire(args.keep)).map_err(failure)?;
-    context.note(&format!("Deleted {} manifests and {} pieces: {}.", gone.manifests, gone.pieces, HumanBytes(gone.bytes)));
+    context.note(&format!(
+        "Deleted {} manifests and {} pieces: {}.",
+        gone.manifests,
+        gone.pieces,
+        HumanBytes(gone.bytes)
+    ));
     Ok(())
 }

@@ -119,7 +119,9 @@ pub fn run(context: &Context, args: &BackupArgs) -> Result<(), Failure> {
     context.note(&format!("{kind} backup as of {time} (ID {id}): {written} rows, {bytes}, {seconds:.1} s."));
     if let Some(every) = args.every {
         let job = cell(&rows, "job_id");
-        context.note(&format!("Job {job} goes on every {every:?} while the database runs. SHOW JOBS shows it; --stop ends it."));
+        context.note(&format!(
+            "Job {job} goes on every {every:?} while the database runs. SHOW JOBS shows it; --stop ends it."
+        ));
     }
     Ok(())
 }

@@ -80,7 +80,9 @@ impl Statement {
 
     /// Moves the bar, for ever. Without figures it shows the time alone.
     async fn follow(&self, connector: &dyn Connector, session: i32, bar: &ProgressBar) -> Infallible {
-        let sql = format!("SELECT greatest(rows_read, rows_written), done, total, unit FROM quorate.jobs WHERE session = {session}");
+        let sql = format!(
+            "SELECT greatest(rows_read, rows_written), done, total, unit FROM quorate.jobs WHERE session = {session}"
+        );
         tokio::time::sleep(REFRESH).await;
         if !bar.is_hidden()
             && let Ok(mut connection) = connector.connect(self.database.as_deref()).await

@@ -64,13 +64,18 @@ pub async fn as_of(connection: &mut dyn Connection, id: i64) -> Result<Tables, T
     connection.batch(&format!("BEGIN AS OF SYSTEM TIME {id}")).await?;
     let mut tables = Tables::new();
     for name in connection.query("SELECT tablename::text FROM pg_tables WHERE schemaname = 'public'").await? {
-        let rows = connection.query(&format!("SELECT to_jsonb(t)::text FROM {} t", name[0].text())).await?;
-        let mut rows: Vec<String> = rows.iter().map(|row| document(row[0].text()).to_string()).collect();
-        rows.sort();
-        tables.insert(name[0].text().to_owned(), rows);
+        tables.insert(name[0].text().to_owned(), rows(connection, name[0].text()).await?);
     }
     connection.batch("COMMIT").await?;
     Ok(tables)
+}
+
+/// The rows of one table as JSON, sorted.
+pub async fn rows(connection: &mut dyn Connection, table: &str) -> Result<Vec<String>, TargetError> {
+    let rows = connection.query(&format!("SELECT to_jsonb(t)::text FROM {table} t")).await?;
+    let mut rows: Vec<String> = rows.iter().map(|row| document(row[0].text()).to_string()).collect();
+    rows.sort();
+    Ok(rows)
 }
 
 impl Replica {

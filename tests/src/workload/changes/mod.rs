@@ -6,7 +6,10 @@
 //!   reread    an earlier interval is the same as at first, or too old; never too old under a cursor
 //! ```
 
+mod backup;
 mod copy;
+
+pub use backup::Backup;
 
 use self::copy::{Event, Replica, Tables};
 use super::{Client, Workload, split_at};
