@@ -59,6 +59,8 @@ pub enum Feature {
     Monitoring,
     /// Reads of many spans in one request, whose scans share the size of one reply.
     BatchedReads,
+    /// The records of the statistics of tables.
+    Statistics,
 }
 
 impl Feature {
@@ -71,7 +73,7 @@ impl Feature {
             Feature::Planner | Feature::Reductions | Feature::Jobs | Feature::LargeWrites => 3,
             Feature::Backups => 4,
             Feature::Changes | Feature::NamedLocks | Feature::TaggedDescriptors | Feature::Passwords => 4,
-            Feature::BatchedReads | Feature::Monitoring => 4,
+            Feature::BatchedReads | Feature::Statistics | Feature::Monitoring => 4,
         }
     }
 }

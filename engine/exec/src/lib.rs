@@ -49,6 +49,7 @@ mod sequence;
 mod session_call;
 pub mod settings;
 pub mod spill;
+pub mod statistics;
 mod system;
 mod word;
 

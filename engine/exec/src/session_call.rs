@@ -3,6 +3,7 @@
 //! Like calls of the cluster they are performed between two evaluations of their row, so each takes effect once.
 
 use crate::monitor::Activity;
+use crate::statistics::SessionStatistics;
 use crate::{Context, Notice};
 use futures::future::BoxFuture;
 use quorate_planner::catalog::DatabaseId;
@@ -23,6 +24,8 @@ pub struct SessionState {
     pub(crate) routines: crate::routine::Routines,
     /// Its row of `pg_stat_activity`, and its counters.
     pub activity: Activity,
+    /// The statistics of tables, and its changes that they do not count yet.
+    pub statistics: SessionStatistics,
     /// The answer of `txid_current()` in the open transaction; 0 until it is called.
     transaction_id: AtomicU64,
     /// The ID of the last commit that wrote; 0 before the first.
@@ -37,12 +40,13 @@ impl std::fmt::Debug for SessionState {
 
 impl SessionState {
     /// The state of a new session.
-    pub fn new(client: Client, activity: Activity) -> SessionState {
+    pub fn new(client: Client, activity: Activity, statistics: SessionStatistics) -> SessionState {
         SessionState {
             keeper: Keeper::new(client.clone()),
             client,
             routines: Default::default(),
             activity,
+            statistics,
             transaction_id: AtomicU64::new(0),
             last_commit: AtomicU64::new(0),
         }

@@ -1,6 +1,6 @@
 //! Words: news of one session that concerns the sessions of all nodes.
 
-use quorate_planner::catalog::{DatabaseId, SequenceId};
+use quorate_planner::catalog::{DatabaseId, SequenceId, TableId};
 use quorate_txn::Client;
 
 /// Known since `Feature::NamedLocks`. On the wire a letter and an id.
@@ -18,6 +18,8 @@ pub enum Word {
     ResetCounters(DatabaseId),
     /// The counters of statements begin anew.
     ResetStatements,
+    /// New statistics of a table are stored.
+    Analyzed(TableId),
     /// There are durable jobs, which the runner of each node shall watch.
     Jobs,
 }
@@ -32,6 +34,7 @@ impl Word {
             Word::Terminate(pid) => (b't', pid.cast_unsigned()),
             Word::ResetCounters(id) => (b'r', id.0),
             Word::ResetStatements => (b'q', 0),
+            Word::Analyzed(id) => (b'A', id.0),
             Word::Jobs => (b'j', 0),
         };
         client.tell_all([&[letter][..], &id.to_be_bytes()].concat()).await;
@@ -49,6 +52,7 @@ impl Word {
             b'r' => Some(Word::ResetCounters(DatabaseId(id))),
             b'q' => Some(Word::ResetStatements),
             b'j' => Some(Word::Jobs),
+            b'A' => Some(Word::Analyzed(TableId(id))),
             _ => None,
         }
     }

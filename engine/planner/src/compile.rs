@@ -12,12 +12,7 @@ use std::sync::Arc;
 
 /// Binds and plans a statement that the catalog has a part in; `EXPLAIN` plans what it explains.
 pub fn plan(statement: &Statement, context: BindContext<'_>, options: Options) -> Result<Plan> {
-    plan_for(statement, context, options, &[])
-}
-
-/// The same; if `values` are given for the parameters, the plan is right for these alone.
-pub fn plan_for(statement: &Statement, context: BindContext<'_>, options: Options, values: &[Value]) -> Result<Plan> {
-    plan_with(statement, context, options, values, &Knowledge::default())
+    plan_with(statement, context, options, &[], &Knowledge::default())
 }
 
 /// The plan that shows another one.
@@ -38,7 +33,7 @@ pub fn explained(mut plan: Plan, options: ExplainOptions) -> Plan {
     }
 }
 
-/// As [`plan_for`], with statistics.
+/// As [`plan`], with statistics. If `values` are given for the parameters, the plan is right for these alone.
 pub fn plan_with(
     statement: &Statement,
     context: BindContext<'_>,
@@ -112,8 +107,9 @@ pub fn plan_in_routine<'a>(
     context: BindContext<'a>,
     variables: &'a binder::Variables<'a>,
     options: Options,
+    knowledge: &Knowledge,
 ) -> Result<(Plan, Option<crate::plan::Expr>)> {
     let (bound, value) = binder::bind_in_routine(statement, purpose, context, variables)?;
     let room = statement.room.max(context.catalog.room()).plus(bound.room);
-    room.provide(|| Ok((optimize(bound, options, &[], &Knowledge::default(), room)?, value)))
+    room.provide(|| Ok((optimize(bound, options, &[], knowledge, room)?, value)))
 }

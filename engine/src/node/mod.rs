@@ -46,6 +46,7 @@ mod settings;
 mod simulated;
 mod space;
 mod start;
+mod statistics;
 mod storage;
 mod temporary;
 mod threads;

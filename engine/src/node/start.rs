@@ -372,6 +372,7 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
     }
     start_upkeep(&inner, cluster);
     let gateway = Arc::new(Gateway::new(client.clone(), runtime.clone(), inner.clone()));
+    tasks.spawn(super::statistics::refresh(Arc::downgrade(&gateway)));
     tasks.spawn(super::temporary::drop_abandoned(Arc::downgrade(&inner), Arc::downgrade(&gateway)));
     tasks.spawn(crate::session::run_jobs(Arc::downgrade(&gateway)));
     dispatch.complete(Arc::downgrade(&inner), gateway.backends.clone());

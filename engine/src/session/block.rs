@@ -236,6 +236,7 @@ impl Session {
         block.unguarded.clear();
         block.streams.clear();
         self.deferred.forget_checks();
+        self.state.statistics.end_transaction(false);
         self.state.end_transaction();
     }
 
@@ -284,6 +285,7 @@ impl Session {
     }
 
     pub(super) fn end_block(&mut self, committed: bool) {
+        self.state.statistics.end_transaction(committed);
         self.state.end_transaction();
         for id in self.sequences.dropped.lock().drain(..).filter(|_| committed) {
             self.gateway.sequences.forget(id);

@@ -139,7 +139,7 @@ impl Session {
         self.execute_planned(&prepared, params, mode).await
     }
 
-    /// EXPLAIN EXECUTE: explains the statement of the name as if it had been written in its place.
+    /// EXPLAIN EXECUTE: shows the plan that EXECUTE would run.
     async fn explain_named(
         &mut self,
         options: ExplainOptions,
@@ -152,6 +152,10 @@ impl Session {
         let kind = StatementKind::Explain { options, statement: Box::new(prepared.statement.clone()) };
         let room = prepared.statement.room;
         let statement = Statement { kind, start, end, as_of: None, delete_sets: Vec::new(), room };
+        if matches!(prepared.statement.kind, StatementKind::Sql(_)) && prepared.statement.as_of.is_none() {
+            let explained = Arc::new(Prepared::explaining(prepared.clone(), prepared.sql.clone(), statement));
+            return self.execute_planned(&explained, params, mode).await;
+        }
         let given = self.parameter_types(&prepared).iter().cloned().map(Some).collect();
         let explained = self.analyse(prepared.sql.clone(), statement, given, false).await?;
         self.execute_planned(&explained, params, mode).await

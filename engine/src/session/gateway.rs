@@ -6,6 +6,7 @@ use crate::error::{Error, SqlState};
 use quorate_exec::catalog::CatalogCache;
 pub use quorate_exec::cluster::{ClusterInfo, NodeStatus, RangeStatus};
 use quorate_exec::monitor::Monitor;
+use quorate_exec::statistics::Statistics;
 use quorate_exec::{QueryMemory, Sequences, Word, wall_to_pg};
 use quorate_net::runtime::Runtime;
 use quorate_txn::Listener;
@@ -32,6 +33,8 @@ pub struct Gateway {
     pub(crate) temporaries: Arc<super::temporary::Temporaries>,
     /// The runner of durable jobs, and the relays to clients that keep a backup store.
     pub(crate) jobs: Arc<super::jobs::Jobs>,
+    /// The statistics of tables.
+    pub(crate) statistics: Arc<Statistics>,
     /// Plans of statements sent as text.
     pub(super) plans: PlanCache,
     /// Blocks of sequence values.
@@ -42,6 +45,7 @@ pub struct Gateway {
 
 /// Acts on the words of the sessions of all nodes.
 struct Words {
+    statistics: Arc<Statistics>,
     jobs: Arc<super::jobs::Jobs>,
     sequences: Arc<Sequences>,
     backends: Arc<Backends>,
@@ -60,6 +64,7 @@ impl Listener for Words {
                 self.monitor.upgrade().into_iter().for_each(|all| all.reset_counters(id.0))
             }
             Some(Word::ResetStatements) => self.monitor.upgrade().into_iter().for_each(|all| all.shapes.reset()),
+            Some(Word::Analyzed(_)) => self.statistics.outdate(),
             None => tracing::debug!("a word of another node cannot be read"),
         }
     }
@@ -70,9 +75,11 @@ impl Gateway {
     pub fn new(client: quorate_txn::Client, runtime: Runtime, cluster: Arc<dyn ClusterInfo>) -> Gateway {
         let jobs = Arc::<super::jobs::Jobs>::default();
         let sequences = Arc::<Sequences>::default();
+        let statistics = Arc::<Statistics>::default();
         let backends = Arc::new(Backends::new(cluster.node_id(), &runtime));
         let monitor = cluster.monitor().unwrap_or_else(|| Arc::new(Monitor::new(runtime.clone())));
         let words = Words {
+            statistics: statistics.clone(),
             jobs: jobs.clone(),
             sequences: sequences.clone(),
             backends: backends.clone(),
@@ -89,6 +96,7 @@ impl Gateway {
             runtime,
             cluster,
             memory: Arc::default(),
+            statistics,
             plans: PlanCache::default(),
             temporaries: Arc::default(),
             sequences,

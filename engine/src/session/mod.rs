@@ -19,6 +19,7 @@
 //!   a statement    simple.rs (a text of several)   prepared.rs (plans and their cache)   named.rs (by name)
 //!                  execution.rs (attempts, rows)   stream.rs (unfetched rows)   closed.rs (waiting for DDL)
 //!                  special.rs (DDL, and other plans without operators)
+//!                  plans.rs (which plan of a statement runs; EXPLAIN of it)
 //!                  declared.rs (parameters and rows of named types)
 //!   a transaction  block.rs (begin, end)   savepoint.rs   two_phase.rs (PREPARE TRANSACTION)
 //!                  constraints.rs (deferred checks)
@@ -69,6 +70,7 @@ mod jobs;
 mod login;
 mod maintenance;
 mod named;
+mod plans;
 mod prepared;
 mod restore;
 mod result;

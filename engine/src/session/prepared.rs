@@ -12,6 +12,7 @@
 
 use super::cancel::told_why;
 use super::declared::{Declared, declared};
+use super::plans::Values;
 use super::{ColumnDesc, Session, TransactionStatus};
 use crate::error::{Error, SqlState};
 use futures::FutureExt as _;
@@ -56,19 +57,23 @@ pub struct Prepared {
     /// Types that the client gave.
     given: Vec<Option<Type>>,
     /// The parameters stand for literals of a text.
-    literals: bool,
+    pub(super) literals: bool,
     /// The catalog that types and columns come from, and their basis in it if it was committed.
     analysed: (Weak<CatalogView>, Option<Arc<Basis>>),
-    /// The newest plan. The lock is held to clone a pointer, inside no other.
-    planned: Mutex<Option<Planned>>,
+    /// Its plans, the newest last.
+    pub(super) plans: Mutex<Vec<Planned>>,
+    /// Of an EXPLAIN: the statement whose plans it shows.
+    pub(super) explains: Option<Arc<Prepared>>,
 }
 
 /// A plan with what it was made for.
 #[derive(Clone)]
 pub(super) struct Planned {
-    basis: Arc<Basis>,
-    path: Arc<SearchPath>,
-    options: optimizer::Options,
+    pub basis: Arc<Basis>,
+    pub path: Arc<SearchPath>,
+    pub options: optimizer::Options,
+    /// The class of the parameters that it was made for; `None` if it was made without them.
+    pub class: Option<u64>,
     /// The plan, ready to run.
     pub program: Arc<Program>,
     /// Columns of its result.
@@ -135,8 +140,15 @@ impl Prepared {
             given: Vec::new(),
             literals: false,
             analysed: (Weak::new(), None),
-            planned: Mutex::new(None),
+            plans: Mutex::default(),
+            explains: None,
         }
+    }
+
+    /// The EXPLAIN `statement` of the text `sql`, which shows the plans of `subject` and takes its parameters.
+    pub(super) fn explaining(subject: Arc<Prepared>, sql: Arc<str>, statement: Statement) -> Prepared {
+        let (param_types, parameters) = (subject.param_types.clone(), subject.parameters.clone());
+        Prepared { param_types, parameters, explains: Some(subject), ..Prepared::of_session(sql, statement, None) }
     }
 
     /// Whether a plan is made for it.
@@ -275,6 +287,9 @@ impl Session {
         if !was_open {
             self.abandon().await;
         }
+        if result.is_ok() && self.gateway.statistics.lacks_stored() {
+            self.load_statistics().await;
+        }
         result
     }
 
@@ -288,7 +303,7 @@ impl Session {
         let view = self.view()?;
         let actor = Some(&*self.identity.actor);
         let context = BindContext { catalog: view, path: &self.path, sql: &sql, parameters: &given, literals, actor };
-        let (plan, basis) = self.plan(&statement, context, &[])?;
+        let (plan, basis) = self.plan(&statement, context, Values::Unknown)?;
         plan.needs.check_schemas(view, &self.identity.actor)?;
         let parameters = plan.parameters.clone();
         let planned = self.planned(plan, basis)?;
@@ -298,7 +313,8 @@ impl Session {
             declared: planned.declared.clone(),
             columns: planned.columns.clone(),
             analysed: (self.view_seen(), (!self.has_overlay()).then(|| planned.basis.clone())),
-            planned: Mutex::new((!self.has_overlay()).then_some(planned)),
+            plans: Mutex::new((!self.has_overlay()).then_some(planned).into_iter().collect()),
+            explains: None,
             sql,
             statement,
             shape: Default::default(),
@@ -312,55 +328,46 @@ impl Session {
         &self,
         statement: &Statement,
         context: BindContext<'_>,
-        values: &[Value],
+        values: Values<'_>,
     ) -> Result<(Plan, Arc<Basis>), Error> {
+        let knowledge = self.evaluator(values.typical())?.into_knowledge();
         let (runtime, timeout) = (&self.gateway.runtime, self.settings.derived().statement_timeout);
         let deadline = (timeout > 0).then(|| runtime.now() + Duration::from_millis(timeout));
         let interrupt = Interrupt::new(runtime.clone(), self.cancel.signals(), deadline);
         let (plan, basis) = Basis::of(context.catalog, |catalog| {
             interrupt.watch_sync(|| {
-                compile::plan_for(statement, BindContext { catalog, ..context }, self.planning(), values)
+                let context = BindContext { catalog, ..context };
+                compile::plan_with(statement, context, self.planning(), values.exact(), &knowledge)
             })
         });
-        Ok((plan.map_err(|error| told_why(error, &self.cancel))?, basis))
+        let plan = plan.map_err(|error| told_why(error, &self.cancel))?;
+        self.gateway.statistics.note_plan(&plan.choices, self.settings.derived().refreshes_statistics);
+        Ok((plan, basis))
     }
 
-    fn planned(&self, plan: Plan, basis: Arc<Basis>) -> Result<Planned, Error> {
+    pub(super) fn planned(&self, plan: Plan, basis: Arc<Basis>) -> Result<Planned, Error> {
         let (columns, relied, closed) =
             (plan.columns.as_deref().map(describe), relied_spans(&plan), closed_table(&plan.body));
         let declared = declared(plan.columns.as_deref());
         let program = Arc::new(Program::new(Arc::new(plan))?);
         let (path, options) = (self.path.clone(), self.planning());
         let (gates, reads_lists) = (gates(&program), SessionLists::are_read_by(&program.plan));
-        Ok(Planned { gates, reads_lists, basis, path, options, program, columns, declared, relied, closed })
+        Ok(Planned {
+            class: None,
+            gates,
+            reads_lists,
+            basis,
+            path,
+            options,
+            program,
+            columns,
+            declared,
+            relied,
+            closed,
+        })
     }
 
-    /// The plan of a statement for the catalog of the open transaction.
-    pub(super) fn plan_of(&self, prepared: &Prepared) -> Result<Planned, Error> {
-        let view = self.view()?;
-        if !self.has_overlay()
-            && let Some(planned) = prepared.planned.lock().clone()
-            && planned.basis.holds_in(view)
-            && planned.path == self.path
-            && planned.options == self.planning()
-            && planned.program.plan.needs.suits(view, &self.identity.actor)
-        {
-            return Ok(planned);
-        }
-        let planned = self.plan_again(prepared, &[])?;
-        if !self.has_overlay() {
-            *prepared.planned.lock() = Some(planned.clone());
-        }
-        Ok(planned)
-    }
-
-    /// The plan for one execution: one of its own, if the values of the parameters decide which indexes serve.
-    pub(super) fn plan_for(&self, prepared: &Prepared, values: &[Value]) -> Result<Planned, Error> {
-        let planned = self.plan_of(prepared)?;
-        if planned.program.plan.wants_values { self.plan_again(prepared, values) } else { Ok(planned) }
-    }
-
-    fn plan_again(&self, prepared: &Prepared, values: &[Value]) -> Result<Planned, Error> {
+    pub(super) fn plan_again(&self, prepared: &Prepared, values: Values<'_>) -> Result<Planned, Error> {
         let view = self.view()?;
         let given: Vec<Option<Type>> = if prepared.literals {
             prepared.given.clone()
@@ -390,7 +397,7 @@ impl Session {
     /// described.
     #[crate::boxed]
     pub async fn revalidate(&mut self, prepared: &Prepared) -> Result<(), Error> {
-        let basis = prepared.planned.lock().as_ref().map(|planned| planned.basis.clone());
+        let basis = prepared.plans.lock().last().map(|planned| planned.basis.clone());
         if basis.is_none_or(|basis| self.holds_in_newest(&basis)) || !self.may_replan(prepared) {
             return Ok(());
         }
@@ -411,16 +418,12 @@ impl Session {
         !failed && !self.has_overlay() && prepared.statement.as_of.is_none()
     }
 
-    fn planning(&self) -> optimizer::Options {
-        self.settings.derived().planning
-    }
-
-    fn view(&self) -> Result<&CatalogView, Error> {
+    pub(super) fn view(&self) -> Result<&CatalogView, Error> {
         let view = self.block.as_ref().and_then(|block| block.view.as_deref());
         view.ok_or_else(|| Error::internal("no transaction is open"))
     }
 
-    fn has_overlay(&self) -> bool {
+    pub(super) fn has_overlay(&self) -> bool {
         self.block.as_ref().is_some_and(|block| block.overlay)
     }
 

@@ -59,6 +59,13 @@ impl Session {
             sink.empty().await?;
             return Ok(None);
         }
+        if let [statement] = statements.as_slice()
+            && matches!(statement.kind, parser::StatementKind::Explain { .. })
+            && let Some((prepared, values)) = Box::pin(self.explain_by_fingerprint(sql, statement)).await
+        {
+            let execution = Box::pin(self.execute_planned(&prepared, values, ExecuteMode::Autocommit)).await?;
+            return self.send(execution, sink).await;
+        }
         self.run_statements(sql.into(), statements, sink).await
     }
 

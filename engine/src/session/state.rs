@@ -15,6 +15,7 @@ use crate::sql::types::{ObjectKind, TextStyle, TypeContext, Value};
 use quorate_exec::catalog::store;
 use quorate_exec::monitor::Activity;
 use quorate_exec::settings::Settings;
+use quorate_exec::statistics::SessionStatistics;
 use quorate_exec::{Env, Facts, SessionLists, SessionMemory, SessionSequences, SessionState, wall_to_pg};
 use quorate_planner::catalog::names::CatalogNames;
 use quorate_planner::catalog::{CatalogView, DatabaseId, SearchPath};
@@ -120,7 +121,11 @@ impl Session {
         Session {
             job: Job::new(0, Arc::default(), Arc::default(), gateway.runtime.now()),
             memory,
-            state: Arc::new(SessionState::new(gateway.client.clone(), Activity::new(gateway.monitor.clone()))),
+            state: Arc::new(SessionState::new(
+                gateway.client.clone(),
+                Activity::new(gateway.monitor.clone()),
+                SessionStatistics::new(gateway.statistics.clone()),
+            )),
             measure: Measure::default(),
             gateway,
             user: params.user.into(),
@@ -345,6 +350,13 @@ impl Session {
 
     /// What the expressions of a statement see; a transaction must be open.
     pub(super) fn env(&mut self, params: Vec<Value>) -> Result<Env, Error> {
+        let mut env = self.env_without_names(params)?;
+        env.types.names = Some(self.names_for(env.facts.catalog.clone()));
+        Ok(env)
+    }
+
+    /// The same for expressions that need no names of the catalog's objects.
+    pub(super) fn env_without_names(&self, params: Vec<Value>) -> Result<Env, Error> {
         let block = self.block.as_ref().ok_or_else(|| Error::internal("no transaction is open"))?;
         let view = block.view.clone().ok_or_else(|| Error::internal("the transaction has no catalog"))?;
         let facts = Facts {
@@ -372,9 +384,8 @@ impl Session {
             started: self.gateway.started,
         };
         let now = block.now;
-        let names = self.names_for(view);
         let derived = self.settings.derived();
-        let types = TypeContext { zone: derived.zone.clone(), now, style: derived.style, names: Some(names) };
+        let types = TypeContext { zone: derived.zone.clone(), now, style: derived.style, names: None };
         let now = wall_to_pg(self.gateway.runtime.wall());
         let mut env = Env::new(params, types, now, Arc::new(facts), self.settings.clone());
         env.is_alone = self.block.as_ref().is_some_and(|block| block.alone);

@@ -78,6 +78,7 @@ fn add_body(ids: &mut BTreeSet<u32>, body: &PlanBody) {
         | PlanBody::CopyTo(_)
         | PlanBody::ShowRanges { .. }
         | PlanBody::ShowNodes
+        | PlanBody::Analyze(_)
         | PlanBody::Nothing => {}
     }
 }

@@ -214,6 +214,9 @@ impl<'r> TableWriter<'r> {
         self.add_new(context.txn, changes).await?;
         context.env.facts.job.wrote(changes.len());
         context.env.facts.state.activity.wrote(self.layout.table.id.0, changes);
+        if context.env.settings.derived().refreshes_statistics {
+            context.env.facts.state.statistics.wrote(&self.layout.table, changes);
+        }
         if !self.rules.indexes.is_empty() {
             changes.iter_mut().for_each(|change| change.truncate(self.layout.table.columns.len()));
         }

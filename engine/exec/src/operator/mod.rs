@@ -31,6 +31,7 @@ mod reduced;
 mod rowwise;
 mod scan;
 mod set;
+mod skip;
 mod sort;
 mod sorted_join;
 mod spans;

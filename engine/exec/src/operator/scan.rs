@@ -5,6 +5,7 @@
 //!   points              get_many                  one request per range
 //!   spans, primary      scan                      page by page; long ones at the leaseholders (reduced.rs)
 //!   many spans          scan_many                 one request per range (spans.rs)
+//!   groups              scan, and jump            only the first rows of each (skip.rs)
 //!   secondary           scan, then get_many       unless the entry holds all that is needed
 //!   search              scans, then get_many      the rows that inverted indexes list (inverted.rs)
 //! ```
@@ -62,6 +63,7 @@ pub struct ScanOperator {
     first: Option<u64>,
     returned: u64,
     pub(super) evaluation: Evaluation,
+    skipping: super::skip::Skipping,
     /// The search of inverted indexes, if it narrows the scan.
     matches: Option<Box<Matches>>,
 }
@@ -85,6 +87,7 @@ impl ScanOperator {
             first: None,
             returned: 0,
             evaluation: Evaluation::Gateway(0),
+            skipping: Default::default(),
             matches: None,
         }
     }
@@ -120,6 +123,9 @@ impl ScanOperator {
                 let most = self.at_once().map_or(usize::MAX, |most| most as usize);
                 let keys: Vec<_> = self.found.by_ref().take(most).collect();
                 lock_rows(scan, layout, &keys, context).await?
+            } else if let (Some(skip), None) = (&scan.skip, &self.matches) {
+                let Some(span) = self.spans.pop_front() else { return Ok(None) };
+                boxed(|| self.skipping.read((scan, layout, skip), span, &mut self.spans, context)).await?
             } else if self.matches.is_none()
                 && self.evaluation.is_due(scan, grouping.is_some(), context)
                 && let Some(batch) =

@@ -262,8 +262,9 @@ impl Machine<'_, '_> {
 fn counted_tag(planned: &Planned) -> Option<&'static str> {
     let Work::Program(compiled) = &planned.work else { return None };
     let plan = &compiled.program.plan;
-    (!matches!(plan.body, PlanBody::Ddl(_) | PlanBody::Nothing) && !matches!(plan.tag, "CALL" | "DO"))
-        .then_some(plan.tag)
+    (!matches!(plan.body, PlanBody::Ddl(_) | PlanBody::Analyze(_) | PlanBody::Nothing)
+        && !matches!(plan.tag, "CALL" | "DO"))
+    .then_some(plan.tag)
 }
 
 /// STRICT wants exactly one row; a statement that changes rows may return at most one.

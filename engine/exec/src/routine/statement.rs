@@ -5,6 +5,7 @@ use super::invocation::Host;
 use super::nesting::{self, Calls};
 use crate::catalog::{closed_table, gates, relied_spans};
 use crate::settings::{Settings, joined};
+use crate::statistics::Evaluator;
 use crate::{DdlContext, Env, MemoryCharge, Outcome, Program, Row, Run, run_ddl};
 use quorate_net::runtime::boxed;
 use quorate_planner::binder::{BindContext, Variables};
@@ -87,7 +88,9 @@ pub(super) fn plan(
         }
         let (context, options) =
             (BindContext { sql, parameters: &parameters, ..context }, env.settings.derived().planning);
-        let (plan, value) = compile::plan_in_routine(statement, purpose, context, variables, options)?;
+        let knowledge = Evaluator::beside(env).into_knowledge();
+        let (plan, value) = compile::plan_in_routine(statement, purpose, context, variables, options, &knowledge)?;
+        env.facts.state.statistics.node.note_plan(&plan.choices, env.settings.derived().refreshes_statistics);
         plan.needs.check_past(&env.facts.rights, &env.facts.catalog, &env.facts.actor)?;
         Ok((Work::Program(compiled(plan)?), value))
     })?;
@@ -151,7 +154,13 @@ impl Planned {
             }
             _ => true,
         };
-        self.used.iter().all(|(slot, ty)| types[*slot] == *ty) && self.validity.holds_if(facts, is_allowed)
+        let is_current = match &self.work {
+            Work::Program(compiled) => compiled.program.plan.choices.are_current(&*facts.state.statistics.node),
+            _ => true,
+        };
+        is_current
+            && self.used.iter().all(|(slot, ty)| types[*slot] == *ty)
+            && self.validity.holds_if(facts, is_allowed)
     }
 
     /// The name of the statement, if it changes anything.

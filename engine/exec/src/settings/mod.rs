@@ -69,8 +69,10 @@ pub struct Derived {
     pub search_path: Vec<String>,
     /// `default_transaction_read_only`
     pub read_only: bool,
-    /// `optimizer`, `enable_hashjoin`
+    /// `optimizer`, `optimizer_rules_off`, `optimizer_seed`, `enable_hashjoin`
     pub planning: optimizer::Options,
+    /// `track_counts`
+    pub refreshes_statistics: bool,
 }
 
 /// Which setting.
@@ -134,6 +136,7 @@ impl Settings {
                 search_path: vec!["$user".into(), "public".into()],
                 read_only: false,
                 planning: optimizer::Options::default(),
+                refreshes_statistics: true,
             },
         }
     }
@@ -289,6 +292,7 @@ impl Settings {
             // What a new style does not name stays.
             Kind::DateStyle => changed_date_style(value, self.get("DateStyle").unwrap_or_default())
                 .map_err(|detail| invalid(definition.name, value).with_detail(detail))?,
+            Kind::Text if definition.name == "optimizer_rules_off" => value::rules(value)?.names().join(", "),
             _ => check(definition, value)?,
         };
         if definition.supported.is_empty() || definition.supported.contains(&value.as_str()) {
@@ -326,6 +330,9 @@ impl Settings {
             "search_path" => self.derived.search_path = split_names(&value),
             "default_transaction_read_only" => self.derived.read_only = value == "on",
             "enable_hashjoin" => self.derived.planning.hash_joins = value == "on",
+            "optimizer_rules_off" => self.derived.planning.rules_off = value::rules(&value)?,
+            "optimizer_seed" => self.derived.planning.seed = value.parse().unwrap_or(0),
+            "track_counts" => self.derived.refreshes_statistics = value == "on",
             "optimizer" => self.derived.planning.optimizer = value == "on",
             _ => {}
         }

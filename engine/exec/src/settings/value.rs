@@ -5,10 +5,11 @@
 //! ```
 
 use super::table::{Definition, Kind};
+use quorate_planner::plan::choices::{Rule, RuleSet};
 use quorate_types::error::{Error, SqlState};
 
 /// Settings that take several values.
-const LISTS: [&str; 2] = ["search_path", "datestyle"];
+const LISTS: [&str; 3] = ["search_path", "datestyle", "optimizer_rules_off"];
 
 /// A value given as a list: names of a search path are quoted again where they must be.
 ///
@@ -232,6 +233,14 @@ pub(super) fn choose(definition: &Definition, value: &str, words: &[&str]) -> Re
     named(value)
         .or_else(spelt)
         .ok_or_else(|| invalid(definition.name, value).with_hint(format!("Available values: {}.", words.join(", "))))
+}
+
+/// The rules of the optimizer in a list of their names.
+pub fn rules(list: &str) -> Result<RuleSet, Error> {
+    RuleSet::parse(list).map_err(|name| {
+        let names: Vec<&str> = Rule::NAMED.iter().map(|(name, _)| *name).collect();
+        invalid("optimizer_rules_off", name).with_hint(format!("Available values: {}.", names.join(", ")))
+    })
 }
 
 #[cfg(test)]

@@ -1,10 +1,11 @@
 //! `pg_class`, `pg_attribute` and `pg_attrdef`: relations, their columns, and defaults.
 
 use super::super::function::{acl_value, kept_default, partition};
-use super::{HEAP_AM, Rows, int2, letter, named_indexes, oid, rights, text, user_views};
+use super::{HEAP_AM, Rows, int2, letter, named_indexes, oid, rights, statistics, text, user_views};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{
-    CatalogView, Column, ColumnId, Identity, IndexMethod, Persistence, Relation, SchemaId, Table, View, system,
+    CatalogView, Column, ColumnId, FIRST_USER_OID, Identity, IndexMethod, Persistence, Relation, SchemaId, Table, View,
+    system,
 };
 use quorate_types::{Type, Value};
 
@@ -59,6 +60,8 @@ fn class(rows: &mut Rows<'_>, class: Class<'_>) {
         'v' if class.view.is_none() => (0, 0.0),
         _ => (0, -1.0),
     };
+    let has_size = class.id >= FIRST_USER_OID && (rows.wants("reltuples") || rows.wants("relpages"));
+    let (pages, tuples) = has_size.then(|| statistics::size(rows.env, class.id)).flatten().unwrap_or((pages, tuples));
     let row_type = if matches!(class.kind, 'r' | 'v' | 'm') { system::row_type(class.id) } else { 0 };
     let object = if class.kind == 'S' { ObjectClass::Sequence } else { ObjectClass::Table };
     let view = &rows.env.facts.catalog;

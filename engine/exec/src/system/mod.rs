@@ -6,6 +6,7 @@
 //!   depend.rs       pg_depend                                     types.rs     pg_type
 //!   user_types.rs   enums, domains and composite types in pg_type, pg_enum and pg_constraint
 //!   views.rs        pg_tables, pg_indexes, pg_sequences, ...      objects.rs   pg_namespace, pg_database, pg_settings, ...
+//!   statistics.rs   pg_stats
 //!   user_views.rs   pg_views, pg_matviews, pg_rewrite, information_schema.views
 //!   information/    information_schema                         rights.rs    pg_authid, pg_auth_members, pg_default_acl, ...
 //!   monitor/        pg_stat_*, pg_locks, quorate.events, ...: from all nodes
@@ -28,6 +29,7 @@ mod partitions;
 mod policies;
 mod rights;
 pub mod session;
+mod statistics;
 mod types;
 mod user_types;
 pub mod user_views;
@@ -61,6 +63,7 @@ pub struct Rows<'a> {
 
 /// The wanted columns of the rows of a system table. Rows that no key asks for may be missing.
 pub async fn rows(asked: &Asked<'_>, context: &mut Context<'_>) -> Result<Vec<Row>> {
+    statistics::load(asked, context).await?;
     if let Some(rows) = monitor::rows(asked, context.env).await {
         return Ok(rows);
     }
@@ -112,7 +115,7 @@ impl<'a> Rows<'a> {
         if self.asked.table.sequence().is_some() {
             return views::sequence_itself(self);
         }
-        if session::fill(self) || policies::fill(self) || partitions::fill(self) {
+        if session::fill(self) || statistics::fill(self) || policies::fill(self) || partitions::fill(self) {
             return;
         }
         self.fill_fixed();

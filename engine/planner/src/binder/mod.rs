@@ -331,12 +331,10 @@ impl<'a> Binder<'a> {
             StatementKind::ShowRanges { table } => self.show_ranges(table.as_ref()),
             StatementKind::ShowNodes => self.show_nodes(),
             StatementKind::LockTables { mode, tables, no_wait } => self.lock_tables(tables, *mode, *no_wait),
-            StatementKind::Vacuum { tables, analyze } => {
+            StatementKind::Vacuum { tables, analyze, collects } => {
                 self.tag = if *analyze { "ANALYZE" } else { "VACUUM" };
-                for name in tables {
-                    self.table_or_view(name)?;
-                }
-                Ok(Bound::Body(plan::PlanBody::Nothing))
+                let tables = tables.iter().map(|name| self.table_or_view(name)).collect::<Result<Vec<_>>>()?;
+                Ok(Bound::Body(if *collects { plan::PlanBody::Analyze(tables) } else { plan::PlanBody::Nothing }))
             }
             _ => Err(Error::unsupported("this statement cannot be prepared", "Send it by itself.")),
         }

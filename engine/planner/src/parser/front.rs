@@ -188,8 +188,8 @@ fn read(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         "deallocate" => after(cursor, deallocate),
         "discard" => after(cursor, discard),
         "lock" => after(cursor, lock_table),
-        "vacuum" => after(cursor, |cursor| vacuum(cursor, false)),
-        "analyze" | "analyse" => after(cursor, |cursor| vacuum(cursor, true)),
+        "vacuum" => after(cursor, |cursor| super::vacuum::vacuum(cursor, false)),
+        "analyze" | "analyse" => after(cursor, |cursor| super::vacuum::vacuum(cursor, true)),
         "table" => {
             // A query, though sqlparser knows it only inside of others.
             let query = cursor.parse(|parser| parser.parse_query())?;
@@ -542,56 +542,6 @@ fn unlisten(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         cursor.name()?;
     }
     Ok(StatementKind::Nothing("UNLISTEN"))
-}
-
-/// After VACUUM or ANALYZE: options, then tables with column lists.
-fn vacuum(cursor: &mut Cursor<'_>, analyze: bool) -> Result<StatementKind> {
-    if cursor.eat_token(&Token::LParen) {
-        loop {
-            vacuum_option(cursor, analyze)?;
-            if !cursor.eat_token(&Token::Comma) {
-                break;
-            }
-        }
-        cursor.expect_token(&Token::RParen)?;
-    } else {
-        while ["full", "freeze", "verbose", "analyze", "analyse"].iter().any(|word| cursor.eat(word)) {}
-    }
-    let mut tables = Vec::new();
-    while !cursor.at_end() {
-        tables.push(cursor.object_name()?);
-        if cursor.peek().is_some_and(|token| token.token == Token::LParen) {
-            cursor.idents()?;
-        }
-        if !cursor.eat_token(&Token::Comma) {
-            break;
-        }
-    }
-    Ok(StatementKind::Vacuum { tables, analyze })
-}
-
-/// Storage takes care of itself, whatever the option says; but it must be one.
-fn vacuum_option(cursor: &mut Cursor<'_>, analyze: bool) -> Result<()> {
-    const OF_BOTH: [&str; 2] = ["verbose", "skip_locked"];
-    const OF_VACUUM: [&str; 8] = [
-        "full",
-        "freeze",
-        "analyze",
-        "disable_page_skipping",
-        "index_cleanup",
-        "process_toast",
-        "truncate",
-        "parallel",
-    ];
-    let name = cursor.name()?;
-    if !OF_BOTH.contains(&name.as_str()) && (analyze || !OF_VACUUM.contains(&name.as_str())) {
-        let statement = if analyze { "ANALYZE" } else { "VACUUM" };
-        return Err(Error::new(SqlState::SYNTAX_ERROR, format!("unrecognized {statement} option \"{name}\"")));
-    }
-    if let Some(Token::Word(_) | Token::Number(..) | Token::SingleQuotedString(_)) = cursor.peek().map(|it| &it.token) {
-        cursor.take();
-    }
-    Ok(())
 }
 
 /// `ALTER TABLE name SPLIT AT VALUES`: three tokens, then a name of one to five tokens, then SPLIT AT.

@@ -96,7 +96,7 @@ fn copy_takes_both_forms_of_options() {
 #[test]
 fn other_statements() {
     assert!(
-        matches!(one("vacuum analyze pgbench_branches"), StatementKind::Vacuum { tables, analyze: false } if tables.len() == 1)
+        matches!(one("vacuum analyze pgbench_branches"), StatementKind::Vacuum { tables, analyze: false, collects: true } if tables.len() == 1)
     );
     let StatementKind::SplitAt { rows, .. } = one("alter table t split at values (1, 'a'), (2, 'b')") else { panic!() };
     assert_eq!(rows.len(), 2);

@@ -48,6 +48,7 @@ mod targets;
 mod tokens;
 mod trigger;
 mod user_type;
+mod vacuum;
 mod view;
 mod words;
 

@@ -135,12 +135,14 @@ pub enum StatementKind {
     ShowNodes,
     /// SHOW COMMIT TRACE [FOR LAST TRANSACTION].
     ShowCommitTrace,
-    /// VACUUM and ANALYZE: answered, without effect; the tables must exist.
+    /// VACUUM and ANALYZE; the tables must exist.
     Vacuum {
         /// The tables named.
         tables: Vec<ast::ObjectName>,
         /// ANALYZE rather than VACUUM.
         analyze: bool,
+        /// ANALYZE, or VACUUM with that option: statistics are collected.
+        collects: bool,
     },
     /// BEGIN, START TRANSACTION.
     Begin(TransactionModes),

@@ -112,6 +112,7 @@ fn entries(plan: &Plan, options: ExplainOptions) -> Vec<Entry> {
         PlanBody::LockTables { .. } => text.line(0, "Lock Table"),
         PlanBody::ShowRanges { .. } => text.line(0, "Show Ranges"),
         PlanBody::ShowNodes => text.line(0, "Show Nodes"),
+        PlanBody::Analyze(_) => text.line(0, "Analyze"),
         PlanBody::Nothing => text.line(0, "Nothing"),
     }
     let mut constants = Vec::new();

@@ -152,7 +152,9 @@ pub enum PlanBody {
         /// Fail instead of waiting.
         no_wait: bool,
     },
-    /// Accepted and answered, without effect here (VACUUM, ANALYZE): storage takes care of itself.
+    /// ANALYZE of these tables, or of all if there is none.
+    Analyze(Vec<Arc<crate::catalog::Table>>),
+    /// Accepted and answered, without effect here (VACUUM): storage takes care of itself.
     Nothing,
 }
 

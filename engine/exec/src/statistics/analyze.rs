@@ -1,0 +1,57 @@
+//! ANALYZE, and VACUUM with it.
+//!
+//! It reads with the statement's transaction, so it sees that one's rows. If the transaction has written anything, the result
+//! serves plans but is not stored: the node analyzes the table again once those rows are committed.
+
+use super::{Analysis, sample, summary};
+use crate::{Context, Facts, Notice};
+use quorate_planner::catalog::Table;
+use quorate_planner::catalog::acl::ObjectClass;
+use quorate_types::error::{Result, SqlState};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Analyzes these tables with their partitions, or all that the role owns in its database if none is named.
+pub(crate) async fn analyze(context: &mut Context<'_>, named: &[Arc<Table>]) -> Result<()> {
+    let facts = context.env.facts.clone();
+    let mut tables = BTreeMap::new();
+    if named.is_empty() {
+        let all = facts.catalog.tables_of(facts.database_id).filter(|table| refusal(&facts, table).is_none());
+        tables.extend(all.map(|table| (table.id, table.clone())));
+    }
+    for table in named {
+        match refusal(&facts, table) {
+            Some(why) => {
+                context.env.notice(Notice::warning(SqlState::WARNING, format!("skipping \"{}\" --- {why}", table.name)))
+            }
+            None => tables.extend(facts.catalog.partition_tree(table).into_iter().map(|table| (table.id, table))),
+        }
+    }
+    let own = &facts.state.statistics;
+    for table in tables.into_values() {
+        let seen = own.node.written(table.id);
+        let sample = sample::of(context.txn, facts.cluster.as_ref(), &table, &facts.catalog.leaves_of(&table)).await?;
+        facts.job.read(sample.read.0 as usize);
+        let statistics = summary::of(&table, sample).await?;
+        if context.txn.has_writes() {
+            own.keep_private(table.id, statistics, facts.process_id);
+        } else {
+            let analysis =
+                Analysis { table: table.id, statistics, seen, time: context.env.clock(), is_automatic: false };
+            own.node.publish(analysis, context.client).await?;
+        }
+    }
+    Ok(())
+}
+
+/// The reason for which a table is passed over, in PostgreSQL's words.
+fn refusal(facts: &Facts, table: &Table) -> Option<&'static str> {
+    let owns = |class, id| facts.actor.superuser || facts.actor.owns(&facts.catalog, class, id);
+    if !owns(ObjectClass::Table, table.id.0) && !owns(ObjectClass::Database, facts.database_id.0) {
+        return Some("only table or database owner can analyze it");
+    }
+    if facts.catalog.is_temporary(table.schema) && facts.search_path.temporary != Some(table.schema) {
+        return Some("cannot analyze temporary tables of other sessions");
+    }
+    table.plain_view().map(|_| "cannot analyze non-tables or special system tables")
+}

@@ -1,0 +1,65 @@
+//! The executor's evaluator in the service of estimates.
+
+use crate::Env;
+use crate::kept::Kept;
+use quorate_planner::plan::Expr;
+use quorate_planner::statistics::{Evaluate, Knowledge};
+use quorate_types::Value;
+use std::cell::RefCell;
+use std::rc::Rc;
+
+/// A condition that fails for so many rows of a sample is not tried further.
+const MOST_ERRORS: usize = 16;
+
+/// Evaluates with an environment of its own, which no statement runs in.
+pub struct Evaluator(RefCell<Env>);
+
+impl Evaluator {
+    pub fn new(env: Env) -> Evaluator {
+        Evaluator(RefCell::new(env))
+    }
+
+    /// An evaluator without parameters in the session of a running statement.
+    pub(crate) fn beside(env: &Env) -> Evaluator {
+        Evaluator::new(Env::new(
+            Vec::new(),
+            env.types.clone(),
+            env.statement_time,
+            env.facts.clone(),
+            env.settings.clone(),
+        ))
+    }
+
+    /// All that the optimizer estimates with, in the session of this evaluator.
+    pub fn into_knowledge(self) -> Knowledge {
+        let source = self.0.borrow().facts.state.statistics.node.clone();
+        Knowledge { source: Some(source), evaluator: Some(Rc::new(self)) }
+    }
+
+    /// Lists are kept by their addresses, which the next expression may have as well.
+    fn with_env<T>(&self, work: impl FnOnce(&Env) -> T) -> T {
+        let mut env = self.0.borrow_mut();
+        env.kept = Kept::default();
+        work(&env)
+    }
+}
+
+impl Evaluate for Evaluator {
+    fn value(&self, expr: &Expr) -> Option<Value> {
+        self.with_env(|env| env.eval(expr, &[]).ok())
+    }
+
+    fn count(&self, condition: &Expr, rows: &[Vec<Value>]) -> Option<usize> {
+        self.with_env(|env| {
+            let (mut passed, mut failed) = (0, 0);
+            for row in rows {
+                match env.holds(condition, row) {
+                    Ok(holds) => passed += usize::from(holds),
+                    Err(_) if failed + 1 == MOST_ERRORS.min(rows.len()) => return None,
+                    Err(_) => failed += 1,
+                }
+            }
+            Some(passed)
+        })
+    }
+}

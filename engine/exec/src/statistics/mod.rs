@@ -1,0 +1,323 @@
+//! Statistics of tables: collected by ANALYZE or in the background, stored beside the catalog, and kept in each node's memory.
+//!
+//! ```text
+//!   written.rs   the rows that a session has changed; they count when it commits
+//!   refresh.rs   the node's background work: loads, and analyses of tables that have changed by a tenth
+//!   analyze.rs   the statement ANALYZE
+//!   sample.rs    rows chosen at random        summary.rs   their statistics
+//!   store.rs     the stored records           evaluate.rs  the evaluator that estimates use
+//! ```
+//! A node loads the statistics of a table when a plan first asks for them. One that stores new ones tells the others, and a
+//! node that plans also looks now and then, in case it has missed that.
+//!
+//! Invariant: statistics abort no transaction: their reads enter no read set, and no plan relies on their records.
+//! Invariant: planning reads only memory.
+
+mod analyze;
+mod evaluate;
+mod refresh;
+mod sample;
+mod store;
+mod summary;
+mod written;
+
+pub(crate) use analyze::analyze;
+pub use evaluate::Evaluator;
+pub use refresh::Refresher;
+pub(crate) use store::Header;
+pub use written::SessionStatistics;
+
+use futures::future::BoxFuture;
+use parking_lot::Mutex;
+use quorate_planner::catalog::{IndexId, Table, TableId};
+use quorate_planner::plan::choices::Choices;
+use quorate_planner::statistics::{Known, Source, TableStatistics};
+use quorate_txn::Client;
+use quorate_types::error::Result;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use tokio::sync::Notify;
+
+/// A table is analyzed again when so many of its rows have changed, and at least a tenth.
+const LEAST_CHANGES: u64 = 500;
+
+/// The statistics that a node knows. The lock is held for one look-up, and no other inside it.
+#[derive(Debug, Default)]
+pub struct Statistics {
+    state: Mutex<State>,
+    version: AtomicU64,
+    /// A plan has relied on them since the last look at the stored headers.
+    is_used: AtomicBool,
+    work: Notify,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    tables: BTreeMap<TableId, Entry>,
+    /// Tables whose stored statistics are wanted in memory.
+    missing: BTreeSet<TableId>,
+    due: BTreeMap<TableId, Due>,
+    /// The times that the stored headers may have changed, and the last of these that they have been read after.
+    changes: u64,
+    polled: Option<u64>,
+}
+
+#[derive(Debug, Default)]
+struct Entry {
+    header: Option<Header>,
+    statistics: Option<Arc<TableStatistics>>,
+    epoch: u64,
+    /// The session that has made `statistics` from rows which it has not committed.
+    private_to: Option<i32>,
+    /// Plans have asked for them.
+    is_wanted: bool,
+    /// The primary index under which the table has been found too small to be analyzed.
+    probed: Option<IndexId>,
+    written: Written,
+}
+
+/// The rows that were changed under one primary index.
+#[derive(Clone, Copy, Debug, Default)]
+struct Written {
+    primary: IndexId,
+    changed: u64,
+    /// Rows inserted less rows deleted.
+    growth: i64,
+}
+
+/// The reason to analyze a table, the weakest first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Due {
+    /// A plan has met it without statistics, which matters unless it is small.
+    IfLarge,
+    /// The same beside a table that has them.
+    IfMissing,
+    Changed,
+}
+
+/// The figures of a table for system tables.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Report {
+    pub header: Option<Header>,
+    /// The rows and their average bytes at the last analysis.
+    pub size: Option<(f64, f64)>,
+    pub statistics: Option<Arc<TableStatistics>>,
+    /// Rows changed, and rows gained, through this node since then.
+    pub changed: u64,
+    pub growth: i64,
+}
+
+impl Entry {
+    fn statistics_of(&self, table: &Table) -> Option<&Arc<TableStatistics>> {
+        self.statistics.as_ref().filter(|statistics| statistics.primary == table.primary.id)
+    }
+
+    fn header_of(&self, table: &Table) -> Option<&Header> {
+        self.header.as_ref().filter(|header| header.primary == table.primary.id.0)
+    }
+
+    fn written_of(&self, table: &Table) -> Written {
+        if self.written.primary == table.primary.id { self.written } else { Written::default() }
+    }
+}
+
+impl Source for Statistics {
+    fn known(&self, table: &Table) -> Known {
+        self.state.lock().tables.get(&table.id).map_or_else(Known::default, |entry| Known {
+            statistics: entry.statistics_of(table).cloned(),
+            growth: entry.written_of(table).growth as f64,
+            epoch: entry.epoch,
+        })
+    }
+
+    fn version(&self) -> u64 {
+        if !self.is_used.load(Ordering::Relaxed) {
+            self.is_used.store(true, Ordering::Relaxed);
+        }
+        self.version.load(Ordering::Acquire)
+    }
+}
+
+impl Statistics {
+    /// Notes the tables that a new plan has asked for. If `analyzes`, those without statistics get them soon.
+    pub fn note_plan(&self, choices: &Choices, analyzes: bool) {
+        if choices.tables.is_empty() {
+            return;
+        }
+        let State { tables, missing, due, .. } = &mut *self.state.lock();
+        let has_statistics = |table: &Table| tables.get(&table.id).and_then(|it| it.statistics_of(table)).is_some();
+        let reason =
+            if choices.tables.iter().any(|(table, _)| has_statistics(table)) { Due::IfMissing } else { Due::IfLarge };
+        for (table, _) in &choices.tables {
+            let entry = tables.entry(table.id).or_default();
+            entry.is_wanted = true;
+            if entry.statistics_of(table).is_some() {
+                continue;
+            }
+            if entry.header_of(table).is_some() {
+                missing.insert(table.id);
+            } else if analyzes && (reason == Due::IfMissing || entry.probed != Some(table.primary.id)) {
+                let known = due.entry(table.id).or_insert(reason);
+                *known = reason.max(*known);
+            } else {
+                continue;
+            }
+            self.work.notify_one();
+        }
+    }
+
+    /// Whether a plan may have been made without statistics that are stored.
+    pub fn lacks_stored(&self) -> bool {
+        let state = self.state.lock();
+        !state.missing.is_empty() || state.polled.is_none() && !state.tables.is_empty()
+    }
+
+    /// Another node has stored statistics, or may have.
+    pub fn outdate(&self) {
+        let mut state = self.state.lock();
+        state.changes += 1;
+        if state.polled.is_some() {
+            self.work.notify_one();
+        }
+    }
+
+    /// Reads the stored headers if they may have changed, and then the statistics that are wanted and not in memory.
+    pub fn load<'a>(&'a self, client: &'a Client) -> BoxFuture<'a, Result<()>> {
+        Box::pin(self.load_missing(client))
+    }
+
+    async fn load_missing(&self, client: &Client) -> Result<()> {
+        let (changes, polled) = {
+            let state = self.state.lock();
+            (state.changes, state.polled)
+        };
+        if polled != Some(changes) {
+            let headers = store::headers(client).await?;
+            self.take_headers(headers, changes);
+        }
+        let missing: Vec<TableId> = self.state.lock().missing.iter().copied().collect();
+        for id in missing {
+            let stored = store::read(client, id).await?;
+            let mut state = self.state.lock();
+            state.missing.remove(&id);
+            let entry = state.tables.entry(id).or_default();
+            match stored {
+                Some((header, statistics)) => self.install(entry, header, statistics),
+                // It is gone, or a later release has written it.
+                None => entry.header = None,
+            }
+        }
+        Ok(())
+    }
+
+    /// The same with a look at the headers in any case, and with the statistics of these tables.
+    pub(crate) async fn load_now(&self, client: &Client, tables: &[Arc<Table>]) -> Result<()> {
+        self.state.lock().changes += 1;
+        self.load(client).await?;
+        {
+            let State { tables: entries, missing, .. } = &mut *self.state.lock();
+            let lacks =
+                |entry: &Entry, table: &Table| entry.header_of(table).is_some() && entry.statistics_of(table).is_none();
+            let lacking = tables.iter().filter(|table| entries.get(&table.id).is_some_and(|entry| lacks(entry, table)));
+            missing.extend(lacking.map(|table| table.id));
+        }
+        self.load(client).await
+    }
+
+    fn take_headers(&self, headers: Vec<(TableId, Header)>, changes: u64) {
+        let State { tables, missing, polled, .. } = &mut *self.state.lock();
+        *polled = Some(changes).max(*polled);
+        for (id, header) in headers {
+            let entry = tables.entry(id).or_default();
+            if entry.header.as_ref().is_some_and(|known| known.analyses() >= header.analyses()) {
+                continue;
+            }
+            if entry.header.is_some() {
+                entry.written = Written::default();
+            }
+            entry.header = Some(header);
+            if entry.is_wanted || entry.statistics.is_some() {
+                missing.insert(id);
+            }
+        }
+    }
+
+    /// Makes stored statistics those of the node, unless a session still plans with its own.
+    fn install(&self, entry: &mut Entry, header: Header, statistics: TableStatistics) {
+        if entry.header.as_ref().is_none_or(|known| known.analyses() <= header.analyses()) {
+            entry.header = Some(header);
+            if entry.private_to.is_none() {
+                self.replace(entry, Some(statistics));
+            }
+        }
+    }
+
+    fn replace(&self, entry: &mut Entry, statistics: Option<TableStatistics>) {
+        entry.statistics = statistics.map(Arc::new);
+        entry.epoch = self.version.fetch_add(1, Ordering::Release) + 1;
+    }
+
+    /// Counts changes that are committed.
+    fn count(&self, id: TableId, more: Written) {
+        let State { tables, due, .. } = &mut *self.state.lock();
+        let entry = tables.entry(id).or_default();
+        if entry.written.primary != more.primary {
+            entry.written = Written { primary: more.primary, ..Written::default() };
+        }
+        entry.written.changed += more.changed;
+        entry.written.growth += more.growth;
+        let header = entry.header.as_ref().filter(|header| header.primary == more.primary.0);
+        let enough = LEAST_CHANGES.max(header.map_or(0, |header| (header.rows / 10.0) as u64));
+        if entry.written.changed >= enough && due.insert(id, Due::Changed) != Some(Due::Changed) {
+            self.work.notify_one();
+        }
+    }
+
+    /// The changes of a table so far, which an analysis that begins now will see.
+    fn written(&self, id: TableId) -> Written {
+        self.state.lock().tables.get(&id).map(|entry| entry.written).unwrap_or_default()
+    }
+
+    /// Stores the result of an analysis that has seen the changes `seen`, and tells the other nodes.
+    async fn publish(&self, analysis: Analysis, client: &Client) -> Result<()> {
+        let Analysis { table, statistics, seen, time, is_automatic } = analysis;
+        let before = self.state.lock().tables.get(&table).and_then(|entry| entry.header.clone());
+        let header = store::write(client, table, &statistics, before, (time, is_automatic)).await?;
+        {
+            let State { tables, due, .. } = &mut *self.state.lock();
+            let entry = tables.entry(table).or_default();
+            if entry.written.primary == seen.primary {
+                entry.written.changed = entry.written.changed.saturating_sub(seen.changed);
+                entry.written.growth -= seen.growth;
+            }
+            if entry.written.changed < LEAST_CHANGES.max((statistics.rows / 10.0) as u64) {
+                due.remove(&table);
+            }
+            self.install(entry, header, statistics);
+        }
+        crate::Word::Analyzed(table).tell(client).await;
+        Ok(())
+    }
+
+    /// The figures of a table, as the session with this process id may see them.
+    pub(crate) fn report(&self, table: &Table, process_id: i32) -> Report {
+        let state = self.state.lock();
+        let Some(entry) = state.tables.get(&table.id) else { return Report::default() };
+        let statistics = entry.statistics_of(table).filter(|_| entry.private_to.is_none_or(|it| it == process_id));
+        let Written { changed, growth, .. } = entry.written_of(table);
+        let stored = entry.header_of(table).map(|header| (header.rows, header.width));
+        let size = statistics.map(|statistics| (statistics.rows, statistics.width)).or(stored);
+        Report { header: entry.header.clone(), size, statistics: statistics.cloned(), changed, growth }
+    }
+}
+
+/// The result of analyzing a table.
+struct Analysis {
+    table: TableId,
+    statistics: TableStatistics,
+    seen: Written,
+    /// In microseconds since 2000.
+    time: i64,
+    is_automatic: bool,
+}

@@ -1,0 +1,156 @@
+//! The background work of a node on statistics. It sends nothing while no statement is planned and no row is written.
+//!
+//! An analysis reads at an ID that is some seconds old, so that it pushes no writer. Analyses together take a fiftieth of the
+//! time, once they have used up a credit that lets a new database be analyzed at once.
+
+use super::{Analysis, Due, LEAST_CHANGES, Statistics, Written, sample, store, summary};
+use crate::catalog::CatalogCache;
+use crate::cluster::ClusterInfo;
+use crate::wall_to_pg;
+use futures::future::BoxFuture;
+use quorate_net::runtime::Runtime;
+use quorate_planner::catalog::{CatalogView, Table, TableId};
+use quorate_txn::{Client, Transaction};
+use quorate_types::error::Result;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+/// The age of the state that is analyzed.
+const AGE: Duration = Duration::from_secs(3);
+/// The pause between two looks at the stored headers, and after a failure.
+const POLL: Duration = Duration::from_secs(30);
+/// Seconds of pause for a second of work, and the most seconds of work that can be saved up.
+const PAUSE_PER_WORK: f64 = 50.0;
+const MOST_CREDIT: f64 = 20.0;
+
+/// The state of the background work between its rounds.
+pub struct Refresher {
+    statistics: Arc<Statistics>,
+    runtime: Runtime,
+    /// Seconds of work that may be done now; below zero, a pause is owed.
+    credit: f64,
+}
+
+impl Refresher {
+    pub fn new(statistics: Arc<Statistics>, runtime: Runtime) -> Refresher {
+        Refresher { statistics, runtime, credit: MOST_CREDIT }
+    }
+
+    /// Waits until there is something to load or to analyze.
+    pub async fn wait(&mut self) {
+        loop {
+            let begin = self.runtime.now();
+            let is_woken = self.runtime.timeout(POLL, self.statistics.work.notified()).await.is_some();
+            let idle = self.runtime.now().saturating_duration_since(begin).as_secs_f64();
+            self.credit = (self.credit + idle / PAUSE_PER_WORK).min(MOST_CREDIT);
+            let mut state = self.statistics.state.lock();
+            if !is_woken && self.statistics.is_used.swap(false, Ordering::Relaxed) && state.polled.is_some() {
+                state.changes += 1;
+                return;
+            }
+            if is_woken || !state.missing.is_empty() || !state.due.is_empty() && self.credit > 0.0 {
+                return;
+            }
+        }
+    }
+
+    /// Loads new statistics, analyzes the tables that are due, and deletes the statistics of those that are gone. After an
+    /// error, a later round does the rest.
+    pub fn round<'a>(
+        &'a mut self,
+        client: &'a Client,
+        catalogs: &'a CatalogCache,
+        cluster: &'a dyn ClusterInfo,
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(self.refresh(client, catalogs, cluster))
+    }
+
+    async fn refresh(&mut self, client: &Client, catalogs: &CatalogCache, cluster: &dyn ClusterInfo) -> Result<()> {
+        let statistics = self.statistics.clone();
+        statistics.load(client).await?;
+        if self.credit <= 0.0 || statistics.state.lock().due.is_empty() {
+            return self.forget_dropped(client, catalogs).await;
+        }
+        let due: Vec<(TableId, Due)> = statistics.state.lock().due.iter().map(|(id, due)| (*id, *due)).collect();
+        let seen: Vec<Written> = due.iter().map(|(id, _)| statistics.written(*id)).collect();
+        let read_id = client.oracle().read_id().await?.read_id;
+        self.runtime.sleep(AGE).await;
+        statistics.load(client).await?;
+        let mut txn = client.begin_as_of(read_id).await?;
+        let catalog = catalogs.at(&txn).await?;
+        for ((id, due), seen) in due.into_iter().zip(seen) {
+            // ANALYZE may have run meanwhile.
+            if self.credit <= 0.0 || statistics.state.lock().due.remove(&id).is_none() {
+                continue;
+            }
+            let Some(table) = catalog.table(id) else { continue };
+            let begin = self.runtime.now();
+            let analyzed = self.analyze(&mut txn, (client, cluster), &catalog, table, (due, seen)).await;
+            self.credit -= self.runtime.now().saturating_duration_since(begin).as_secs_f64();
+            if analyzed.as_ref().is_err_and(|error| error.is_retryable()) {
+                statistics.state.lock().due.insert(id, due);
+            }
+            analyzed?;
+        }
+        txn.rollback().await;
+        self.forget_dropped(client, catalogs).await
+    }
+
+    async fn analyze(
+        &self,
+        txn: &mut Transaction,
+        (client, cluster): (&Client, &dyn ClusterInfo),
+        catalog: &CatalogView,
+        table: &Arc<Table>,
+        (due, seen): (Due, Written),
+    ) -> Result<()> {
+        let leaves = catalog.leaves_of(table);
+        let is_known = self.statistics.report(table, 0).size.is_some();
+        if due != Due::Changed && is_known {
+            return Ok(());
+        }
+        if due == Due::IfLarge && !sample::has_rows(txn, &leaves, LEAST_CHANGES).await? {
+            self.statistics.state.lock().tables.entry(table.id).or_default().probed = Some(table.primary.id);
+            return Ok(());
+        }
+        let statistics = summary::of(table, sample::of(txn, cluster, table, &leaves).await?).await?;
+        let time = wall_to_pg(self.runtime.wall());
+        self.statistics
+            .publish(Analysis { table: table.id, statistics, seen, time, is_automatic: true }, client)
+            .await?;
+        // Rows are written to partitions, and their changes add up in the tables above them.
+        for above in catalog.ancestors(table).filter(|_| table.partitioning.is_none()) {
+            self.statistics.count(above.id, Written { primary: above.primary.id, ..seen });
+        }
+        Ok(())
+    }
+
+    async fn forget_dropped(&self, client: &Client, catalogs: &CatalogCache) -> Result<()> {
+        let absent = |catalog: &CatalogView, ids: &[TableId]| -> Vec<TableId> {
+            ids.iter().copied().filter(|id| catalog.table(*id).is_none()).collect()
+        };
+        let known: Vec<TableId> = self.statistics.state.lock().tables.keys().copied().collect();
+        let suspects = catalogs.latest().map(|catalog| absent(&catalog, &known)).unwrap_or_default();
+        if suspects.is_empty() {
+            return Ok(());
+        }
+        // Only tables that were committed have a header, so a newer catalog that lacks one has seen it dropped.
+        let mut txn = client.begin_as_of(client.oracle().read_id().await?.read_id).await?;
+        let catalog = catalogs.at(&txn).await?;
+        txn.rollback().await;
+        for id in absent(&catalog, &suspects) {
+            let (is_private, is_stored) = match self.statistics.state.lock().tables.get(&id) {
+                Some(entry) => (entry.private_to.is_some(), entry.header.is_some()),
+                None => continue,
+            };
+            if is_stored {
+                store::delete(client, id).await?;
+            }
+            if !is_private {
+                self.statistics.state.lock().tables.remove(&id);
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,172 @@
+//! A random sample of the rows of a table, and their number.
+//!
+//! A table of a few ranges is read whole. Of a larger one, the ranges at both ends are read whole, and so is one between them,
+//! which tells the rows per byte. Each other range gives a run of its first rows, which stand for all that its size suggests.
+//!
+//! The sample is the rows with the least priority: a hash of the key, divided by the number of rows that the row stands for.
+
+use crate::Row;
+use crate::cluster::ClusterInfo;
+use ahash::RandomState;
+use quorate_planner::catalog::Table;
+use quorate_storage::Span;
+use quorate_txn::{Scan, Transaction};
+use quorate_types::error::Result;
+use quorate_types::row::{TableKey, decode_row};
+use quorate_types::{Type, Value, interrupt};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+const SAMPLE_ROWS: usize = 20_000;
+/// Memory for the rows of the sample, which has fewer if they are wide.
+const SAMPLE_BYTES: usize = 16 << 20;
+/// A larger value is only counted.
+const LONG_VALUE: usize = 4 << 10;
+/// Bytes after which the ranges of a table are asked for.
+const READ_WHOLE: u64 = 64 << 20;
+/// Rows in the runs of all ranges together, and in the shortest run.
+const RUN_ROWS: u64 = 10 * SAMPLE_ROWS as u64;
+const SHORTEST_RUN: u64 = 256;
+const PAGE: u64 = 4_096;
+
+pub(super) struct SampledRow {
+    /// Its place among the rows that were read, which come in the order of their keys.
+    pub position: u64,
+    /// One for each column of the table; NULL in the place of a long value.
+    pub values: Row,
+    /// The places and sizes of the long values.
+    pub long: Vec<(usize, usize)>,
+}
+
+#[derive(Default)]
+pub(super) struct Sample {
+    /// The rows of the table.
+    pub rows: f64,
+    /// The number and the bytes of the rows that were read.
+    pub read: (u64, u64),
+    /// By priority and position.
+    pub chosen: BTreeMap<(u64, u64), SampledRow>,
+    /// A row with a higher priority would not stay in the sample.
+    threshold: Option<u64>,
+    bytes: usize,
+}
+
+/// Reads one table that stores rows into the sample of another: itself, or a partitioned table above it.
+struct Reader<'a> {
+    txn: &'a mut Transaction,
+    sample: &'a mut Sample,
+    /// The ids of the columns to decode, with their places in a sampled row and their types.
+    columns: Vec<(u32, usize, Type)>,
+    /// A sampled row before it is decoded: the values of the columns that a stored row may lack.
+    blank: Row,
+}
+
+/// Samples `table`, whose rows are those of `leaves`.
+pub(super) async fn of(
+    txn: &mut Transaction,
+    cluster: &dyn ClusterInfo,
+    table: &Table,
+    leaves: &[Arc<Table>],
+) -> Result<Sample> {
+    let mut sample = Sample::default();
+    for leaf in leaves {
+        let places =
+            if leaf.id == table.id { (0..leaf.columns.len()).map(Some).collect() } else { leaf.places_in(table) };
+        let own = leaf.columns.iter().zip(&places);
+        let mut columns: Vec<_> = own.filter_map(|(it, place)| Some((it.id.0, (*place)?, it.ty.clone()))).collect();
+        columns.sort_by_key(|(id, ..)| *id);
+        let mut blank = vec![Value::Null; table.columns.len()];
+        for (own, value) in leaf.missing_values(0..leaf.columns.len())? {
+            if let Some(place) = places[own] {
+                blank[place] = value;
+            }
+        }
+        let mut reader = Reader { txn: &mut *txn, sample: &mut sample, columns, blank };
+        reader.read_table(TableKey::span(leaf.id.0, leaf.primary.id.0), cluster).await?;
+    }
+    Ok(sample)
+}
+
+/// Whether the tables together have at least so many rows.
+pub(super) async fn has_rows(txn: &mut Transaction, leaves: &[Arc<Table>], mut rows: u64) -> Result<bool> {
+    for leaf in leaves {
+        let mut rest = Some(TableKey::span(leaf.id.0, leaf.primary.id.0));
+        while let Some(span) = rest.filter(|_| rows > 0) {
+            let page = txn.scan(look_at(span, rows)).await?;
+            (rows, rest) = (rows.saturating_sub(page.pairs.len() as u64), page.resume);
+        }
+    }
+    Ok(rows == 0)
+}
+
+fn look_at(span: Span, rows: u64) -> Scan {
+    Scan { limit: Some(rows), looks_only: true, ..Scan::all(span) }
+}
+
+impl Reader<'_> {
+    async fn read_table(&mut self, span: Span, cluster: &dyn ClusterInfo) -> Result<()> {
+        let (mut rest, until) = (Some(span), self.sample.read.1 + READ_WHOLE);
+        while let Some(span) = rest.take_if(|_| self.sample.read.1 < until) {
+            let (rows, resume) = self.read(span, PAGE, 1.0).await?;
+            (self.sample.rows, rest) = (self.sample.rows + rows as f64, resume);
+        }
+        let Some(rest) = rest else { return Ok(()) };
+        let ranges = cluster.ranges(&rest).await?;
+        let run = (RUN_ROWS / ranges.len().max(1) as u64).max(SHORTEST_RUN);
+        // The rows and bytes of a range that holds nothing but this index.
+        let mut measure: Option<(f64, f64)> = None;
+        for range in ranges {
+            let Some(span) = range.span.intersect(&rest) else { continue };
+            let (is_inside, bytes) = (span == range.span, range.bytes.filter(|bytes| *bytes > 0).map(|it| it as f64));
+            let expected = measure.filter(|_| is_inside).map(|(rows, size)| rows * bytes.map_or(1.0, |it| it / size));
+            let (rows, resume) = match expected {
+                Some(expected) => self.read(span, run, (expected / run as f64).max(1.0)).await?,
+                None => self.read(span, u64::MAX, 1.0).await?,
+            };
+            let rows = rows as f64;
+            self.sample.rows += expected.filter(|_| resume.is_some()).map_or(rows, |expected| expected.max(rows));
+            if is_inside && rows > 0.0 && measure.is_none() {
+                measure = bytes.map(|bytes| (rows, bytes));
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads at most so many rows, each of which stands for `weight`; their number and the rest of the span.
+    async fn read(&mut self, span: Span, most: u64, weight: f64) -> Result<(u64, Option<Span>)> {
+        let hasher = RandomState::with_seeds(1, 2, 3, 4);
+        let (mut rows, mut rest) = (0, Some(span));
+        while let Some(span) = rest.take_if(|_| rows < most) {
+            let page = self.txn.scan(look_at(span, PAGE.min(most - rows))).await?;
+            for (key, value) in &page.pairs {
+                let priority = (hasher.hash_one(key) as f64 / weight) as u64;
+                if self.sample.threshold.is_none_or(|threshold| priority < threshold) {
+                    let mut values = self.blank.clone();
+                    decode_row(value, &self.columns, &mut values)?;
+                    self.sample.add(priority, values);
+                }
+                self.sample.read = (self.sample.read.0 + 1, self.sample.read.1 + value.len() as u64);
+            }
+            rows += page.pairs.len() as u64;
+            interrupt::turn(4 * page.pairs.len()).await?;
+            rest = page.resume;
+        }
+        Ok((rows, rest))
+    }
+}
+
+impl Sample {
+    fn add(&mut self, priority: u64, mut values: Row) {
+        let size = |values: &Row| values.iter().map(Value::size).sum::<usize>();
+        let too_long = values.iter_mut().enumerate().filter(|(_, value)| value.heap_size() > LONG_VALUE);
+        let long = too_long.map(|(place, value)| (place, std::mem::take(value).heap_size())).collect();
+        self.bytes += size(&values);
+        self.chosen.insert((priority, self.read.0), SampledRow { position: self.read.0, values, long });
+        while (self.chosen.len() > SAMPLE_ROWS || self.bytes > SAMPLE_BYTES)
+            && let Some(((priority, _), row)) = self.chosen.pop_last()
+        {
+            self.bytes -= size(&row.values);
+            self.threshold = Some(priority);
+        }
+    }
+}

@@ -1,0 +1,76 @@
+//! A session's part in statistics. Its changes count when it commits: an analysis before that would not see them.
+
+use super::{Due, State, Statistics, Written};
+use crate::dml::Change;
+use parking_lot::Mutex;
+use quorate_planner::catalog::{Table, TableId};
+use quorate_planner::statistics::TableStatistics;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// The statistics of the node, and what the open transaction of a session has done to their tables.
+#[derive(Debug)]
+pub struct SessionStatistics {
+    pub node: Arc<Statistics>,
+    open: Mutex<Open>,
+}
+
+#[derive(Debug, Default)]
+struct Open {
+    written: BTreeMap<TableId, Written>,
+    /// Tables that it has analyzed with rows that are not committed.
+    analyzed: Vec<TableId>,
+}
+
+impl SessionStatistics {
+    pub fn new(node: Arc<Statistics>) -> SessionStatistics {
+        SessionStatistics { node, open: Mutex::default() }
+    }
+
+    pub(crate) fn wrote(&self, table: &Table, changes: &[Change]) {
+        let growth = |change: &Change| i64::from(change.after().is_some()) - i64::from(change.before().is_some());
+        let mut open = self.open.lock();
+        let written = open.written.entry(table.id).or_default();
+        if written.primary != table.primary.id {
+            *written = Written { primary: table.primary.id, ..Written::default() };
+        }
+        written.changed += changes.len() as u64;
+        written.growth += changes.iter().map(growth).sum::<i64>();
+    }
+
+    /// Lets the node plan with statistics of rows that the transaction has not committed. Only this session is shown them.
+    pub(super) fn keep_private(&self, id: TableId, statistics: TableStatistics, process_id: i32) {
+        {
+            let mut open = self.open.lock();
+            open.written.remove(&id);
+            open.analyzed.push(id);
+        }
+        let mut state = self.node.state.lock();
+        let entry = state.tables.entry(id).or_default();
+        (entry.private_to, entry.written) = (Some(process_id), Written::default());
+        self.node.replace(entry, Some(statistics));
+    }
+
+    /// The transaction has ended. Statistics of its own stay if it has committed, until those of the committed rows are stored.
+    pub fn end_transaction(&self, committed: bool) {
+        let Open { written, analyzed } = std::mem::take(&mut *self.open.lock());
+        written.into_iter().filter(|_| committed).for_each(|(id, written)| self.node.count(id, written));
+        for id in analyzed {
+            let State { tables, due, .. } = &mut *self.node.state.lock();
+            let entry = tables.entry(id).or_default();
+            entry.private_to = None;
+            if committed {
+                due.insert(id, Due::Changed);
+                self.node.work.notify_one();
+            } else {
+                self.node.replace(entry, None);
+            }
+        }
+    }
+}
+
+impl Drop for SessionStatistics {
+    fn drop(&mut self) {
+        self.end_transaction(false);
+    }
+}
