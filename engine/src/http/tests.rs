@@ -72,7 +72,7 @@ async fn requests_need_our_name_our_origin_and_the_token() {
     assert_eq!(status(&listener, &action, "action=drain&target=1").await, 403);
     for (_, path, _) in super::console::PAGES {
         let page = ask(&listener, &format!("GET {path} HTTP/1.1\r\nHost: [::1]:1\r\nCookie: {cookie}"), "").await;
-        assert!(page.contains("</main>") && !page.contains("<p class=\"note"), "{page}");
+        assert!(page.split_once("<main").is_some_and(|(_, main)| !main.contains("class=\"note")), "{page}");
     }
     node.shutdown().await.unwrap();
 }

@@ -43,7 +43,8 @@ impl Inner {
     pub(super) async fn ask_all(&self, question: &Question) -> Answers {
         let (connected, payload) = (self.connected_nodes(), codec::encode(question));
         let is_understood = self.running.store.version().has(Feature::Monitoring);
-        let others = self.members.addresses().into_keys().filter(|node| !self.members.has_removed(*node));
+        let known = self.members.addresses().into_keys().chain(self.member_states().into_keys());
+        let others = known.filter(|node| !self.members.has_removed(*node));
         let members: BTreeSet<NodeId> = others.chain(connected.iter().copied()).collect();
         let answers = join_all(members.iter().map(|node| {
             let (can_ask, payload) = (is_understood && connected.contains(node), payload.clone());

@@ -57,6 +57,7 @@ async fn a_blocked_session_is_found_and_ended_through_another_node() {
     assert!(blocked.await.unwrap().unwrap().is(SqlState::ADMIN_SHUTDOWN));
 
     second.kill().await;
+    until(&mut holder, "select 1 from quorate.nodes where status = 'down'", "1").await;
     let told = answer(&mut holder, "select count(*) from pg_stat_activity").await;
     assert!(told.contains("node 2 did not answer"), "{told}");
     first.shutdown().await.unwrap();
