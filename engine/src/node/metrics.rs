@@ -1,7 +1,7 @@
 //! The metrics of a node: read from its layers when they are asked for, and written in the OpenMetrics text format.
 //!
 //! Invariant: no label names a range, a table or a statement, so the number of series does not grow with the data.
-//! Invariant: reading them needs no quorum.
+//! Invariant: reading them needs no quorum; those of backups and holds are then the ones that were read last.
 
 use super::census::has_majority;
 use super::machine::{self, Process};
@@ -12,9 +12,12 @@ use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, MetricEncoder, NoLabelSet, text};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::registry::Registry;
+use quorate_exec::cluster::backups;
 use quorate_exec::monitor::{Counts, Sample, State};
 use quorate_net::runtime::Instant;
 use quorate_storage::{Histogram, NodeId, ReplicaRole, Role, Space};
+use quorate_txn::TxnId;
+use quorate_txn::history::holds;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::atomic::Ordering;
@@ -22,6 +25,19 @@ use std::time::Duration;
 
 /// How long a scrape waits for a store that is stuck.
 const PATIENCE: Duration = Duration::from_secs(1);
+
+/// How long it waits for the catalog.
+const READING: Duration = Duration::from_millis(250);
+
+/// The figures that are stored in the catalog's range. Times are microseconds since 1970.
+#[derive(Clone, Default)]
+pub(super) struct Stored {
+    /// The newest restorable time, by store.
+    backups: BTreeMap<String, u64>,
+    /// The time of the oldest state that is held, by the kind of hold.
+    holds: BTreeMap<String, u64>,
+    lost_holds: usize,
+}
 
 /// The numbers of a node at one moment.
 pub(super) struct Readings {
@@ -45,6 +61,34 @@ pub(super) struct Readings {
 }
 
 impl Inner {
+    async fn stored(&self) -> Stored {
+        if let Some(Ok(stored)) = self.runtime.timeout(READING, self.read_stored()).await {
+            *self.stored.lock() = stored;
+        }
+        self.stored.lock().clone()
+    }
+
+    async fn read_stored(&self) -> crate::Result<Stored> {
+        let (client, mut stored) = (&self.running.client, Stored::default());
+        for backup in backups::newest(client).await? {
+            let time = stored.backups.entry(backup.store).or_default();
+            *time = backup.time.max(*time);
+        }
+        let mut txn = backups::reading(client).await?;
+        let mut all = holds::list(&mut txn).await?;
+        txn.rollback().await;
+        stored.lost_holds = all.iter().filter(|hold| hold.lost).count();
+        all.sort_by_key(|hold| hold.id);
+        for hold in all.iter().filter(|hold| !hold.lost) {
+            let kind = hold.name.split(':').next().unwrap_or_default();
+            if !stored.holds.contains_key(kind) {
+                let marks = client.time_marks(TxnId(hold.id.0.saturating_sub(1)), hold.id, Duration::ZERO).await?;
+                stored.holds.extend(marks.time_of(hold.id).map(|time| (kind.to_owned(), time)));
+            }
+        }
+        Ok(stored)
+    }
+
     pub(super) async fn readings(&self) -> Readings {
         let store = &self.running.store;
         let lags = self.runtime.timeout(PATIENCE, store.lags()).await.unwrap_or_default();
@@ -247,6 +291,15 @@ impl Metrics {
         self.by(Gauge, ["quorate_net_rtt_seconds", "peer"], "Round trip to another member.", trips);
     }
 
+    fn add_stored(&mut self, Stored { backups, holds, lost_holds }: Stored, now: u64) {
+        use MetricType::Gauge;
+        let times = backups.into_iter().map(|(store, time)| (store, time as f64 / 1e6)).collect();
+        self.by(Gauge, ["quorate_backup_restorable_timestamp_seconds", "store"], "The newest state in a store.", times);
+        let ages = holds.into_iter().map(|(kind, time)| (kind, now.saturating_sub(time) as f64 / 1e6)).collect();
+        self.by(Gauge, ["quorate_hold_oldest_age_seconds", "kind"], "Age of the oldest state that is held.", ages);
+        self.one(Gauge, "quorate_holds_lost", "Backups and cursors whose history is gone.", lost_holds as f64);
+    }
+
     fn add_machine(&mut self, Readings { syncs, store_bytes, space, process, .. }: &Readings) {
         use MetricType::{Counter, Gauge};
         self.durations("quorate_store_fsync_duration_seconds", "Synced appends to the Raft log.", syncs);
@@ -289,10 +342,17 @@ impl Node {
         );
         all.add_ranges(&readings);
         all.add_machine(&readings);
+        all.one(
+            Gauge,
+            "quorate_spill_bytes",
+            "Rows of statements that lie on disk.",
+            self.gateway.memory.spill_area().used() as f64,
+        );
         let place = inner.running.place.lock().clone();
         let expiry =
             place.and_then(|place| place.identity().ok().flatten()).map(|identity| identity.not_after() as f64 / 1e6);
         all.one(Gauge, "quorate_certificate_expiry_timestamp_seconds", "When this node's certificate ends.", expiry);
+        all.add_stored(inner.stored().await, inner.runtime.wall());
         all
     }
 }

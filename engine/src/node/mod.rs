@@ -127,6 +127,8 @@ pub(crate) struct Inner {
     sizes: Arc<placement::Sizes>,
     engine: Arc<dyn quorate_storage::Engine>,
     monitor: Arc<quorate_exec::monitor::Monitor>,
+    /// Held for a copy.
+    stored: Mutex<metrics::Stored>,
     /// Held while the planner's orders are carried out.
     ordered: Arc<tokio::sync::Mutex<()>>,
     /// Cancelled once the node is about to stop.

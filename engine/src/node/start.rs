@@ -345,6 +345,7 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
         sizes,
         engine,
         monitor,
+        stored: Mutex::default(),
         ordered: Arc::default(),
         draining: dispatch.draining.clone(),
         running,

@@ -14,7 +14,12 @@ const JOBS: [List; 3] = [
          FROM quorate.jobs WHERE elapsed > interval '1 second'",
         "No job runs, and no statement has been running for a second.",
     ),
-    ("Backups", "SELECT * FROM quorate.backups", "There is no backup. Make one with: quorate backup TARGET DEST"),
+    (
+        "Backups",
+        "SELECT store, database_name, restorable_id, date_trunc('second', restorable_time) AS restorable_time,\n\
+         date_trunc('second', age) AS age FROM quorate.backups",
+        "There is no backup. Make one with: quorate backup TARGET DEST",
+    ),
     ("Holds on history", "SELECT * FROM quorate.holds", "No backup and no cursor of a feed holds old versions back."),
 ];
 

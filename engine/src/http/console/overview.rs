@@ -12,7 +12,7 @@ use quorate_planner::catalog::{Actor, DatabaseId};
 
 const EVENTS: &str = "SELECT time, node_id, kind, message\nFROM quorate.events\nORDER BY time DESC LIMIT 8";
 const FACTOR: &str = "SELECT value::int8 AS factor FROM quorate.cluster_settings WHERE name = 'replication_factor'";
-const BACKUP: &str = "SELECT max(restorable_until) AS newest FROM quorate.backups";
+const BACKUP: &str = "SELECT max(restorable_time) AS newest FROM quorate.backups";
 
 /// Title, column of `quorate.metrics`, unit, and how the nodes add up.
 const TILES: [(&str, &str, Unit, Combine); 4] = [
