@@ -37,6 +37,7 @@ mod keys;
 mod memory;
 pub mod monitor;
 mod notice;
+pub mod notify;
 mod operands;
 mod operator;
 mod operator_kernel;

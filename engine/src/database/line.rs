@@ -157,7 +157,11 @@ impl Line {
 }
 
 impl Inner {
-    fn is_clean(&self) -> bool {
+pub(super) fn inbox(&self) -> Arc<quorate_exec::notify::Inbox> {
+self.session.inbox().clone()
+}
+
+fn is_clean(&self) -> bool {
         !self.busy && !self.touched && self.session.is_at_rest() && !self.session.has_settings()
     }
 

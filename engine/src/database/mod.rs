@@ -22,6 +22,7 @@
 //! | `into_value`, `params`, `named` | Rust values on their way in |
 //! | `rows`, `row`, `from_row`, `from_value` | results on their way out |
 //! | `changes` | the feed of changes |
+//! | `notifications` | LISTEN as a stream |
 //! | `convert` | types of other crates, both ways |
 //! | `blocking` | all of it without `async` |
 //!
@@ -51,6 +52,7 @@ mod line;
 mod named;
 mod nested;
 mod node;
+mod notifications;
 mod params;
 mod pool;
 mod retry;
@@ -62,6 +64,8 @@ mod transaction;
 
 pub use builder::Builder;
 pub use changes::{Change, ChangeOp, Changes, Commit, Cursor};
+pub use crate::session::Notification;
+pub use notifications::Notifications;
 pub use from_row::{ColumnMap, FromRow};
 pub use from_value::FromValue;
 pub use handle::Database;

@@ -43,7 +43,11 @@ impl Session {
         Ok(self.line.lock().await?.status())
     }
 
-    async fn call(&self) -> Result<Call> {
+    pub(super) async fn inbox(&self) -> Result<Arc<quorate_exec::notify::Inbox>> {
+Ok(self.line.lock().await?.inbox())
+}
+
+async fn call(&self) -> Result<Call> {
         Ok(Call { line: self.line.clone(), home: None, in_transaction: false })
     }
 }

@@ -113,6 +113,10 @@ impl Connection {
                 Some(why) = OptionFuture::from(stopped.as_mut()) => return Ok(Next::Stopped(why)),
                 filled = self.input.fill() => filled?,
                 why = self.session.must_end() => return Err(Ending::Fatal(why)),
+() = self.session.notified(), if idle && free => {
+self.send_notifications()?;
+self.output.flush().await?;
+}
                 () = self.seat.drained(), if free => break,
                 () = self.seat.terminated(), if !free => return Err(Ending::Fatal(terminated())),
                 () = self.session.pause(limit.unwrap_or_default()), if limit.is_some() => {
@@ -187,11 +191,19 @@ impl Connection {
         if let Some(token) = self.session.token_of_writes() {
             self.output.parameter_status("txn_token", &token)?;
         }
-        self.output.ready(self.session.transaction_status());
+        self.send_notifications()?;
+self.output.ready(self.session.transaction_status());
         Ok(())
     }
 
-    pub(super) fn send_notices(&mut self) -> Flow<()> {
+    fn send_notifications(&mut self) -> Flow<()> {
+while let Some(notification) = self.session.notification().map_err(Ending::Fatal)? {
+self.output.notification(&notification)?;
+}
+Ok(())
+}
+
+pub(super) fn send_notices(&mut self) -> Flow<()> {
         for notice in self.session.notices() {
             self.output.notice(&notice)?;
         }

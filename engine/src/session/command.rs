@@ -12,6 +12,7 @@ use quorate_planner::compile;
 use quorate_planner::parser::{Discard, ExplainOptions, Statement, StatementKind};
 use quorate_planner::plan::OutputColumn;
 use quorate_types::{Type, Value};
+use quorate_exec::notify::Listen;
 use std::sync::Arc;
 
 /// An `EXECUTE name (arguments)`.
@@ -72,7 +73,12 @@ impl Session {
             K::CloseCursor(name) => self.close_cursor(name.as_deref()).await?,
             K::Deallocate(name) => self.deallocate(name.as_deref())?,
             K::Discard(what) => self.discard(*what, mode).await?,
-            K::Nothing(tag) => CommandTag::new(*tag),
+            K::Listen(channel) => Box::pin(self.listen(Listen::On(channel.as_str().into()), mode)).await?,
+K::Unlisten(channel) => {
+let change = channel.as_deref().map_or(Listen::AllOff, |channel| Listen::Off(channel.into()));
+Box::pin(self.listen(change, mode)).await?
+}
+K::Nothing(tag) => CommandTag::new(*tag),
             _ => return Err(Error::internal("a planned statement was taken for one of the session")),
         };
         Ok(Execution::done(tag))
@@ -220,7 +226,8 @@ impl Session {
         let tag = match what {
             Discard::All => {
                 self.prepared.clear();
-                self.cursors.clear();
+                self.state.channels.leave_all();
+self.cursors.clear();
                 self.state.keeper.give_up_all();
                 self.state.keeper.settle().await;
                 let settings = Arc::make_mut(&mut self.settings);

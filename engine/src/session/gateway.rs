@@ -10,6 +10,7 @@ use quorate_exec::statistics::Statistics;
 use quorate_exec::{QueryMemory, Sequences, Word, wall_to_pg};
 use quorate_net::runtime::Runtime;
 use quorate_txn::Listener;
+use quorate_exec::notify::Hub;
 use std::sync::Arc;
 
 /// The way from sessions to the rest of a node. One per node, shared by its sessions.
@@ -35,7 +36,9 @@ pub struct Gateway {
     pub(crate) jobs: Arc<super::jobs::Jobs>,
     /// The statistics of tables.
     pub(crate) statistics: Arc<Statistics>,
-    /// Plans of statements sent as text.
+    /// The listeners of the sessions.
+pub(super) hub: Arc<Hub>,
+/// Plans of statements sent as text.
     pub(super) plans: PlanCache,
     /// Blocks of sequence values.
     pub(super) sequences: Arc<Sequences>,
@@ -46,6 +49,7 @@ pub struct Gateway {
 /// Acts on the words of the sessions of all nodes.
 struct Words {
     statistics: Arc<Statistics>,
+hub: std::sync::Weak<Hub>,
     jobs: Arc<super::jobs::Jobs>,
     sequences: Arc<Sequences>,
     backends: Arc<Backends>,
@@ -63,8 +67,9 @@ impl Listener for Words {
             Some(Word::ResetCounters(id)) => {
                 self.monitor.upgrade().into_iter().for_each(|all| all.reset_counters(id.0))
             }
-            Some(Word::ResetStatements) => self.monitor.upgrade().into_iter().for_each(|all| all.shapes.reset()),
             Some(Word::Analyzed(_)) => self.statistics.outdate(),
+            Some(Word::Notified(id)) => self.hub.upgrade().into_iter().for_each(|hub| hub.hear(id)),
+Some(Word::ResetStatements) => self.monitor.upgrade().into_iter().for_each(|all| all.shapes.reset()),
             None => tracing::debug!("a word of another node cannot be read"),
         }
     }
@@ -78,8 +83,8 @@ impl Gateway {
         let statistics = Arc::<Statistics>::default();
         let backends = Arc::new(Backends::new(cluster.node_id(), &runtime));
         let monitor = cluster.monitor().unwrap_or_else(|| Arc::new(Monitor::new(runtime.clone())));
-        let words = Words {
-            statistics: statistics.clone(),
+        let hub = Hub::new(client.clone(), runtime.clone(), cluster.node_id());
+let words = Words { hub: Arc::downgrade(&hub), statistics: statistics.clone(),
             jobs: jobs.clone(),
             sequences: sequences.clone(),
             backends: backends.clone(),
@@ -87,6 +92,7 @@ impl Gateway {
         };
         client.listen(Arc::new(words));
         Gateway {
+hub,
             jobs,
             monitor,
             started: wall_to_pg(runtime.wall()),

@@ -67,6 +67,7 @@ mod execution;
 mod gateway;
 mod identity;
 mod jobs;
+mod listen;
 mod login;
 mod maintenance;
 mod named;
@@ -104,6 +105,7 @@ pub use gateway::{ClusterInfo, Gateway, NodeStatus, RangeStatus};
 pub(crate) use jobs::run_jobs;
 pub(crate) use login::Standing;
 pub use prepared::Prepared;
+pub use quorate_exec::notify::Notification;
 pub use result::{ColumnDesc, CommandTag, CopyFormat, Fetch, Notice, ResultSink, Row, Severity};
 pub use state::{Session, StartupParams, TransactionStatus};
 

@@ -125,7 +125,8 @@ impl Session {
                 gateway.client.clone(),
                 Activity::new(gateway.monitor.clone()),
                 SessionStatistics::new(gateway.statistics.clone()),
-            )),
+            gateway.hub.clone(),
+)),
             measure: Measure::default(),
             gateway,
             user: params.user.into(),
@@ -211,6 +212,7 @@ impl Session {
         self.state.keeper.give_up_all();
         self.abandon().await;
         self.prepared.clear();
+self.state.channels.leave_all();
         self.temporary = None;
         self.cursors.clear();
     }
@@ -234,9 +236,9 @@ impl Session {
         self.block.is_none() && self.state.keeper.names() == 0 && self.end_reason().is_none()
     }
 
-    /// Whether anything was set for the session, by SET or `set_config`, or it has temporary objects.
+    /// Whether anything was set for the session, by SET or `set_config`, or it has temporary objects or listens.
     pub(crate) fn has_settings(&self) -> bool {
-        self.settings.are_set() || self.temporary.is_some()
+        self.settings.are_set() || self.temporary.is_some() || self.state.channels.listens()
     }
 
     /// A cancel request that came while nothing ran is for nothing.

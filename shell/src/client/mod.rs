@@ -52,6 +52,15 @@ pub struct Notice {
     pub hint: Option<String>,
 }
 
+impl Notice {
+/// A notification of a channel that the session listens on.
+fn of_notification(process_id: i32, channel: &str, payload: &str) -> Notice {
+let payload = if payload.is_empty() { String::new() } else { format!(" with payload \"{payload}\"") };
+let message = format!("channel \"{channel}\"{payload}, from process {process_id}");
+Notice { severity: "NOTIFY".to_owned(), message, detail: None, hint: None }
+}
+}
+
 /// Takes the results of a statement. An error (the pipe is closed, the disk is full) ends the statement.
 pub trait Receive: Send {
     /// A result with these columns begins.

@@ -13,6 +13,7 @@ use tokio::sync::{mpsc, oneshot};
 enum Ask {
     Run(&'static Statement, Vec<Param>),
     Query(String),
+Notifications,
     Tell(LastToken),
 }
 
@@ -57,7 +58,8 @@ async fn serve(node: Node, mut asked: mpsc::Receiver<(Ask, oneshot::Sender<Answe
             Ok(session) => match ask {
                 Ask::Run(statement, params) => session.run(statement, &params).await,
                 Ask::Query(sql) => session.query(&sql).await,
-                Ask::Tell(to) => session.tell_tokens(to).await.map(|()| Vec::new()),
+                Ask::Notifications => session.notifications().await,
+Ask::Tell(to) => session.tell_tokens(to).await.map(|()| Vec::new()),
             },
         };
         // A client that went away needs no answer.
@@ -78,7 +80,8 @@ impl Remote {
         let text = match &ask {
             Ask::Run(statement, params) => format!("{} {params:?}", statement.sql),
             Ask::Query(sql) => sql.clone(),
-            Ask::Tell(_) => "tell tokens".to_owned(),
+            Ask::Notifications => "notifications".to_owned(),
+Ask::Tell(_) => "tell tokens".to_owned(),
         };
         let who = [self.at as u64 + 1, 0];
         let trace = self.world.trace();
@@ -118,7 +121,11 @@ impl Connection for Remote {
         self.ask(Ask::Query(sql.to_owned())).await
     }
 
-    async fn tell_tokens(&mut self, to: LastToken) -> Result<(), TargetError> {
+    async fn notifications(&mut self) -> Result<Vec<Row>, TargetError> {
+self.ask(Ask::Notifications).await
+}
+
+async fn tell_tokens(&mut self, to: LastToken) -> Result<(), TargetError> {
         self.ask(Ask::Tell(to)).await.map(drop)
     }
 }

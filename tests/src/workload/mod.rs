@@ -21,6 +21,7 @@
 //!   large        pages of a megabyte                  seen and left as one transaction wrote them
 //!   changes      rows and tables that change, a feed  the replayed feed equals AS OF each ID
 //!   backup       the same beside a continuous backup  a restore to any ID equals AS OF that ID
+//!   notify       counters that notify of each value   listeners hear every value once, in order
 //!   batch        many spans in one request            they show what one scan shows, and enter the read set
 //! ```
 //! A workload talks SQL to a [`Target`], simulated or real. Everything that the check needs it keeps itself.
@@ -38,6 +39,7 @@ mod index;
 mod large;
 mod long_fork;
 mod mutex;
+mod notify;
 mod prepared;
 mod register;
 mod schema;
@@ -54,7 +56,7 @@ use quorate_bench::target::{Target, TargetError};
 use std::sync::Arc;
 
 /// The names of the workloads.
-pub const NAMES: [&str; 22] = [
+pub const NAMES: [&str; 23] = [
     "bank",
     "list-append",
     "register",
@@ -77,6 +79,7 @@ pub const NAMES: [&str; 22] = [
     "changes",
     "batch",
     "backup",
+    "notify",
 ];
 
 /// The operations of clients, and the invariants to check.
@@ -127,7 +130,8 @@ pub fn named(name: &str) -> Arc<dyn Workload> {
         "large" => Arc::new(large::Large::default()),
         "wide" => Arc::new(wide::Wide::default()),
         "batch" => Arc::new(batch::Batch::default()),
-        "tpcc" => Arc::new(tpcc::Tpcc),
+        "notify" => Arc::new(notify::Notify::default()),
+"tpcc" => Arc::new(tpcc::Tpcc),
         _ => Arc::new(bank::Bank::default()),
     }
 }

@@ -79,7 +79,8 @@ fn add_body(ids: &mut BTreeSet<u32>, body: &PlanBody) {
         | PlanBody::ShowRanges { .. }
         | PlanBody::ShowNodes
         | PlanBody::Analyze(_)
-        | PlanBody::Nothing => {}
+        | PlanBody::Notify { .. }
+| PlanBody::Nothing => {}
     }
 }
 

@@ -109,7 +109,7 @@ pub(super) fn plan(
 fn of_session(kind: &StatementKind) -> Result<Option<Work>> {
     use StatementKind as K;
     Ok(Some(match kind {
-        K::Sql(_) | K::Definition(_) | K::Vacuum { analyze: true, .. } => return Ok(None),
+        K::Sql(_) | K::Definition(_) | K::Notify { .. } | K::Vacuum { analyze: true, .. } => return Ok(None),
         K::Set { name, value, local } => Work::Set {
             value: value.as_ref().map(|values| joined(name, values)).transpose()?,
             name: name.clone(),

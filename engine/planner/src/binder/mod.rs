@@ -329,7 +329,11 @@ impl<'a> Binder<'a> {
             },
             StatementKind::SplitAt { table, rows } => self.split_at(table, rows),
             StatementKind::ShowRanges { table } => self.show_ranges(table.as_ref()),
-            StatementKind::ShowNodes => self.show_nodes(),
+            StatementKind::Notify { channel, payload } => {
+self.tag = "NOTIFY";
+Ok(Bound::Body(plan::PlanBody::Notify { channel: channel.clone(), payload: payload.clone() }))
+}
+StatementKind::ShowNodes => self.show_nodes(),
             StatementKind::LockTables { mode, tables, no_wait } => self.lock_tables(tables, *mode, *no_wait),
             StatementKind::Vacuum { tables, analyze, collects } => {
                 self.tag = if *analyze { "ANALYZE" } else { "VACUUM" };

@@ -31,6 +31,7 @@ mod history;
 mod lexer;
 pub mod maintenance;
 mod merge;
+mod notify;
 mod outline;
 mod partition;
 mod place;

@@ -116,7 +116,7 @@ pub(super) fn create(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         let mut clause = cursor.over(&tokens[start..]);
         clause.expect("partition of")?;
         let parent = clause.object_name()?;
-        let constraints = elements(&mut clause, &mut options)?;
+        let constraints = elements(&mut clause, tokens[start].span, &mut options)?;
         of = Some((parent, bound(&mut clause)?));
         let end = tokens.len() - clause.left();
         tokens = [&tokens[..start], &constraints[..], &tokens[end..]].concat();
@@ -153,13 +153,16 @@ fn partition_by(cursor: &mut Cursor<'_>) -> Result<(PartitionStrategy, Vec<ast::
     }
 }
 
-/// The list after PARTITION OF. Options of columns go to `options`; returns the constraints of the table, in parentheses.
+/// The list after PARTITION OF. Options of columns go to `options`; returns the constraints of the table, in parentheses
+/// at `place`.
 fn elements(
     cursor: &mut Cursor<'_>,
-    options: &mut Vec<(ast::Ident, Vec<ast::ColumnOptionDef>)>,
+    place: Span,
+options: &mut Vec<(ast::Ident, Vec<ast::ColumnOptionDef>)>,
 ) -> Result<Vec<TokenWithSpan>> {
-    let plain = |token| TokenWithSpan { token, span: Span::empty() };
-    let (tokens, mut kept) = (cursor.rest(), vec![plain(Token::LParen)]);
+    // The cursor tells tokens apart by their places.
+let plain = |token, at| TokenWithSpan { token, span: Span::new(at, at) };
+    let (tokens, mut kept) = (cursor.rest(), vec![plain(Token::LParen, place.start)]);
     let opens = cursor.peek().is_some_and(|next| next.token == Token::LParen);
     let separators = separators(tokens).filter(|_| opens).unwrap_or_default();
     for pair in separators.windows(2) {
@@ -171,7 +174,8 @@ fn elements(
         let name = element.take().ok_or_else(|| cursor.unexpected())?.clone();
         element.eat("with options");
         // sqlparser reads options only behind a type, which is not looked at.
-        let typed = [&[name, plain(Token::make_keyword("TEXT"))][..], element.rest()].concat();
+        let ty = plain(Token::make_keyword("TEXT"), name.span.end);
+let typed = [&[name, ty][..], element.rest()].concat();
         let mut element = cursor.over(&typed);
         let column = element.parse(|parser| parser.parse_column_def())?;
         element.expect_end()?;
@@ -179,7 +183,7 @@ fn elements(
     }
     let left = separators.last().map_or(tokens.len(), |close| tokens.len() - close - 1);
     while cursor.left() > left && cursor.take().is_some() {}
-    kept.push(plain(Token::RParen));
+    kept.push(plain(Token::RParen, place.end));
     Ok(kept)
 }
 

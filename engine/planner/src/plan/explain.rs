@@ -113,7 +113,8 @@ fn entries(plan: &Plan, options: ExplainOptions) -> Vec<Entry> {
         PlanBody::ShowRanges { .. } => text.line(0, "Show Ranges"),
         PlanBody::ShowNodes => text.line(0, "Show Nodes"),
         PlanBody::Analyze(_) => text.line(0, "Analyze"),
-        PlanBody::Nothing => text.line(0, "Nothing"),
+        PlanBody::Notify { .. } => text.line(0, "Notify"),
+PlanBody::Nothing => text.line(0, "Nothing"),
     }
     let mut constants = Vec::new();
     for (number, init) in plan.init.iter().enumerate() {

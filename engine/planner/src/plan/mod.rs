@@ -145,6 +145,7 @@ pub enum PlanBody {
     },
     /// SHOW NODES.
     ShowNodes,
+Notify { channel: String, payload: String },
     LockTables {
         mode: crate::parser::TableLock,
         /// The tables.

@@ -1,0 +1,272 @@
+//! The channels of one session: those that it listens on, the changes that its transaction will make to them, and its inbox.
+
+use super::hub::{Channel, Hub};
+use super::{Notification, need_version, slot};
+use parking_lot::Mutex;
+use quorate_planner::catalog::DatabaseId;
+use quorate_txn::TxnId;
+use quorate_types::error::{Error, Result, SqlState};
+use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
+use tokio::sync::Notify;
+
+/// Bytes of notifications that wait for one session. Beyond them it has lost its place.
+const INBOX_BYTES: usize = 16 << 20;
+/// Channels of one session, and changes of them in one transaction.
+const MAX_CHANNELS: usize = 100_000;
+
+/// The notifications that a session has not taken yet.
+#[derive(Debug)]
+pub struct Inbox {
+    pub(super) number: u64,
+    /// Held to add or take one.
+    queue: Mutex<Queue>,
+    filled: Notify,
+}
+
+#[derive(Debug, Default)]
+struct Queue {
+    waiting: VecDeque<Notification>,
+    bytes: usize,
+    has_lost: bool,
+}
+
+fn size(notification: &Notification) -> usize {
+    size_of::<Notification>() + notification.channel.len() + notification.payload.len()
+}
+
+impl Inbox {
+    pub(super) fn new(number: u64) -> Inbox {
+        Inbox { number, queue: Mutex::default(), filled: Notify::new() }
+    }
+
+    pub(super) fn push(&self, notification: Notification) {
+        let mut queue = self.queue.lock();
+        queue.has_lost |= queue.bytes + size(&notification) > INBOX_BYTES;
+        if !queue.has_lost {
+            queue.bytes += size(&notification);
+            queue.waiting.push_back(notification);
+        }
+        self.filled.notify_waiters();
+    }
+
+    /// Some notifications will never come.
+    pub(super) fn lose(&self) {
+        self.queue.lock().has_lost = true;
+        self.filled.notify_waiters();
+    }
+
+    /// The oldest notification, if one waits.
+    ///
+    /// # Errors
+    /// 54000 in the place of the first one that was lost, and from then on.
+    pub fn take(&self) -> Result<Option<Notification>> {
+        let mut queue = self.queue.lock();
+        let next = queue.waiting.pop_front();
+        queue.bytes -= next.as_ref().map_or(0, size);
+        if next.is_none() && queue.has_lost {
+            let message = "the session has fallen too far behind its notifications, and has lost some";
+            return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message)
+                .with_hint("Connect and LISTEN again. Notifications wait while the listener is in a transaction."));
+        }
+        Ok(next)
+    }
+
+    /// Returns when [`Inbox::take`] has something to tell.
+    pub async fn filled(&self) {
+        loop {
+            let filled = self.filled.notified();
+            if self.has_news() {
+                return;
+            }
+            filled.await;
+        }
+    }
+
+    fn has_news(&self) -> bool {
+        let queue = self.queue.lock();
+        queue.has_lost || !queue.waiting.is_empty()
+    }
+
+    /// The share of its room that is used.
+    pub fn usage(&self) -> f64 {
+        self.queue.lock().bytes as f64 / INBOX_BYTES as f64
+    }
+
+    fn forget(&self, channel: &str) {
+        let mut queue = self.queue.lock();
+        queue.waiting.retain(|notification| *notification.channel != *channel);
+        queue.bytes = queue.waiting.iter().map(size).sum();
+    }
+}
+
+/// A change of the channels of a session.
+#[derive(Clone, Debug)]
+pub enum Listen {
+    On(Arc<str>),
+    Off(Arc<str>),
+    AllOff,
+}
+
+/// The part that one session has in notifications.
+#[derive(Debug)]
+pub struct Channels {
+    hub: Arc<Hub>,
+    inbox: Arc<Inbox>,
+    /// Only its session takes it, and never while it waits.
+    state: Mutex<State>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    listening: BTreeSet<Channel>,
+    /// Channels that are subscribed for a transaction that is committing.
+    coming: BTreeSet<Channel>,
+    /// The changes of the open transaction, in order.
+    changes: Vec<(DatabaseId, Listen)>,
+    /// The slot of the open transaction, and the number of its notifications.
+    sent: Option<(u32, u64)>,
+}
+
+impl State {
+    /// The channels after the changes of the transaction.
+    fn wanted(&self) -> BTreeSet<Channel> {
+        let mut wanted = self.listening.clone();
+        for (database, change) in &self.changes {
+            match change {
+                Listen::On(name) => drop(wanted.insert((*database, name.clone()))),
+                Listen::Off(name) => drop(wanted.remove(&(*database, name.clone()))),
+                Listen::AllOff => wanted.clear(),
+            }
+        }
+        wanted
+    }
+}
+
+impl Channels {
+    /// Those of a new session.
+    pub fn new(hub: Arc<Hub>) -> Channels {
+        Channels { inbox: hub.new_inbox(), hub, state: Mutex::default() }
+    }
+
+    /// The notifications that have come for it.
+    pub fn inbox(&self) -> &Arc<Inbox> {
+        &self.inbox
+    }
+
+    /// The channels that it listens on.
+    pub fn names(&self) -> Vec<Arc<str>> {
+        self.state.lock().listening.iter().map(|(_, name)| name.clone()).collect()
+    }
+
+    /// Whether it listens on any.
+    pub fn listens(&self) -> bool {
+        !self.state.lock().listening.is_empty()
+    }
+
+    /// Whether the open transaction has run LISTEN, UNLISTEN or NOTIFY.
+    pub fn is_involved(&self) -> bool {
+        let state = self.state.lock();
+        state.sent.is_some() || !state.changes.is_empty()
+    }
+
+    /// Notes a change, which takes effect when the transaction commits.
+    pub fn change(&self, database: DatabaseId, change: Listen) -> Result<()> {
+        let mut state = self.state.lock();
+        if matches!(change, Listen::On(_)) {
+            need_version(&self.hub.client)?;
+            if state.listening.len() + state.changes.len() >= MAX_CHANNELS {
+                let message = format!("a session can listen on at most {MAX_CHANNELS} channels");
+                return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
+            }
+        }
+        state.changes.push((database, change));
+        Ok(())
+    }
+
+    /// The position of a savepoint among the changes.
+    pub fn mark(&self) -> usize {
+        self.state.lock().changes.len()
+    }
+
+    /// Forgets the changes since a savepoint.
+    pub fn rollback_to(&self, mark: usize) {
+        self.state.lock().changes.truncate(mark);
+    }
+
+    /// The key of the transaction's next notification.
+    pub(super) fn next_key(&self) -> Vec<u8> {
+        let mut state = self.state.lock();
+        let (slot, count) = state.sent.get_or_insert_with(|| (self.hub.take_slot(), 0));
+        *count += 1;
+        slot::key(self.hub.node, *slot, *count - 1)
+    }
+
+    /// Subscribes to the new channels of a transaction that is about to commit, so that it hears its own notifications.
+    /// `read_id` is its S, if it has begun.
+    pub async fn before_commit(&self, read_id: Option<TxnId>) -> Result<()> {
+        let (new, own): (Vec<Channel>, _) = {
+            let state = self.state.lock();
+            if state.changes.is_empty() {
+                return Ok(());
+            }
+            (state.wanted().difference(&state.listening).cloned().collect(), read_id.filter(|_| state.sent.is_some()))
+        };
+        let after = match own {
+            _ if new.is_empty() => return Ok(()),
+            Some(read_id) => read_id,
+            None => self.hub.client.oracle().read_id().await?.read_id,
+        };
+        for channel in new {
+            self.hub.subscribe(channel.clone(), &self.inbox, after);
+            self.state.lock().coming.insert(channel);
+        }
+        Ok(())
+    }
+
+    /// Tells the nodes of a commit, if it has notifications. A session that listens waits for its own, as in PostgreSQL.
+    pub async fn after_commit(&self, id: TxnId) {
+        let (has_sent, listens) = {
+            let state = self.state.lock();
+            (state.sent.is_some(), !state.listening.is_empty() || !state.coming.is_empty())
+        };
+        if has_sent {
+            self.hub.announce(id);
+            if listens {
+                self.hub.delivered(id).await;
+            }
+        }
+    }
+
+    /// Ends the transaction.
+    pub fn end_transaction(&self, committed: bool) {
+        let mut state = self.state.lock();
+        if let Some((slot, count)) = state.sent.take() {
+            self.hub.give_slot(slot, if committed { count } else { 0 });
+        }
+        if !state.changes.is_empty() {
+            let wanted = if committed { state.wanted() } else { state.listening.clone() };
+            self.keep(&mut state, wanted);
+        }
+    }
+
+    /// Stops listening at once.
+    pub fn leave_all(&self) {
+        self.keep(&mut self.state.lock(), BTreeSet::new());
+    }
+
+    fn keep(&self, state: &mut State, wanted: BTreeSet<Channel>) {
+        for channel in state.listening.union(&state.coming).filter(|channel| !wanted.contains(*channel)) {
+            self.hub.unsubscribe(channel, &self.inbox);
+            self.inbox.forget(&channel.1);
+        }
+        (state.listening, state.coming, state.changes) = (wanted, BTreeSet::new(), Vec::new());
+    }
+}
+
+impl Drop for Channels {
+    fn drop(&mut self) {
+        self.end_transaction(false);
+        self.leave_all();
+    }
+}

@@ -1,0 +1,219 @@
+//! The listeners of one node, and the task that reads notifications for them. It runs only while there are any.
+
+use super::channels::Inbox;
+use super::{Notification, slot};
+use crate::Word;
+use parking_lot::Mutex;
+use quorate_net::Runtime;
+use quorate_planner::catalog::DatabaseId;
+use quorate_storage::mutation::planted;
+use quorate_txn::history::{Interval, KeyChange, OrderedChanges};
+use quorate_txn::{Client, Error as TxnError, TxnId};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::Notify;
+
+/// The pause between two reads while no word comes: a word may be lost, or its node may stop before it sends it.
+const POLL: Duration = Duration::from_secs(1);
+/// The pause after a read that failed.
+const RETRY: Duration = Duration::from_millis(100);
+/// Commits within this time share one word.
+const GATHER: Duration = Duration::from_millis(1);
+
+/// A channel of a database.
+pub(super) type Channel = (DatabaseId, Arc<str>);
+
+/// The notifications of one node.
+pub struct Hub {
+    pub(super) client: Client,
+    runtime: Runtime,
+    pub(super) node: u64,
+    /// Held for a look-up or for the delivery of one page; the lock of an inbox is taken inside it.
+    state: Mutex<State>,
+    /// Wakes the reading task.
+    news: Notify,
+    /// Tells that `position` has moved.
+    progress: Notify,
+}
+
+#[derive(Default)]
+struct State {
+    /// The inboxes of each channel by their numbers, each with the ID after which it listens.
+    listeners: BTreeMap<Channel, BTreeMap<u64, (TxnId, Arc<Inbox>)>>,
+    /// While the task runs: all notifications up to this ID are delivered.
+    position: Option<TxnId>,
+    /// The greatest commit with notifications that this node has heard of.
+    heard: TxnId,
+    /// The greatest commit that a word is about to tell of.
+    untold: Option<TxnId>,
+    inboxes: u64,
+    slots: u32,
+    free_slots: Vec<u32>,
+}
+
+impl std::fmt::Debug for Hub {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Hub").field("node", &self.node).finish_non_exhaustive()
+    }
+}
+
+impl Hub {
+    /// A hub without listeners.
+    pub fn new(client: Client, runtime: Runtime, node: u64) -> Arc<Hub> {
+        Arc::new(Hub { client, runtime, node, state: Mutex::default(), news: Notify::new(), progress: Notify::new() })
+    }
+
+    /// Notes that a transaction with notifications has committed at this ID.
+    pub fn hear(&self, id: TxnId) {
+        let mut state = self.state.lock();
+        state.heard = state.heard.max(id);
+        if state.position.is_some() {
+            self.news.notify_one();
+        }
+    }
+
+    /// The same for a transaction of this node, of which the other nodes are told.
+    pub(super) fn announce(self: &Arc<Self>, id: TxnId) {
+        self.hear(id);
+        let mut state = self.state.lock();
+        let waiting = state.untold;
+        state.untold = waiting.max(Some(id));
+        if waiting.is_none() {
+            let hub = self.clone();
+            drop(self.runtime.spawn(async move {
+                hub.runtime.sleep(GATHER).await;
+                let id = hub.state.lock().untold.take();
+                Word::Notified(id.unwrap_or_default()).tell(&hub.client).await;
+            }));
+        }
+    }
+
+    /// Waits, for a while, until the notifications of a commit are in the inboxes.
+    pub(super) async fn delivered(&self, id: TxnId) {
+        let reached = async {
+            loop {
+                let moved = self.progress.notified();
+                if self.state.lock().position.is_none_or(|position| position >= id) {
+                    return;
+                }
+                moved.await;
+            }
+        };
+        self.runtime.timeout(POLL, reached).await;
+    }
+
+    /// A slot that no other transaction of this node has.
+    pub(super) fn take_slot(&self) -> u32 {
+        let mut state = self.state.lock();
+        state.free_slots.pop().unwrap_or_else(|| {
+            state.slots += 1;
+            state.slots
+        })
+    }
+
+    /// Gives back a slot of which so many keys may be stored.
+    pub(super) fn give_slot(self: &Arc<Self>, slot: u32, stored: u64) {
+        if stored <= slot::KEPT {
+            return self.state.lock().free_slots.push(slot);
+        }
+        let hub = self.clone();
+        drop(self.runtime.spawn(async move {
+            if let Err(error) = slot::trim(&hub.client, hub.node, slot, stored).await {
+                tracing::debug!(%error, "old notifications stay until their keys are written again");
+            }
+            hub.state.lock().free_slots.push(slot);
+        }));
+    }
+
+    pub(super) fn new_inbox(&self) -> Arc<Inbox> {
+        let mut state = self.state.lock();
+        state.inboxes += 1;
+        Arc::new(Inbox::new(state.inboxes))
+    }
+
+    /// From now on the inbox gets the notifications of a channel that commit above `after`.
+    pub(super) fn subscribe(self: &Arc<Self>, channel: Channel, inbox: &Arc<Inbox>, after: TxnId) {
+        let mut state = self.state.lock();
+        state.listeners.entry(channel).or_default().insert(inbox.number, (after, inbox.clone()));
+        if state.position.is_none() {
+            state.position = Some(after);
+            drop(self.runtime.spawn(self.clone().follow()));
+        }
+    }
+
+    pub(super) fn unsubscribe(&self, channel: &Channel, inbox: &Inbox) {
+        let mut state = self.state.lock();
+        let Some(inboxes) = state.listeners.get_mut(channel) else { return };
+        inboxes.remove(&inbox.number);
+        if inboxes.is_empty() {
+            state.listeners.remove(channel);
+        }
+        if state.listeners.is_empty() {
+            self.news.notify_one();
+        }
+    }
+
+    /// The position of the task, and the newest commit that is known; `None`, and the task has ended, without listeners.
+    fn next_interval(&self) -> Option<(TxnId, TxnId)> {
+        let mut state = self.state.lock();
+        if state.listeners.is_empty() {
+            state.position = None;
+            self.progress.notify_waiters();
+        }
+        Some((state.position?, state.heard))
+    }
+
+    async fn follow(self: Arc<Self>) {
+        while let Some((after, heard)) = self.next_interval() {
+            if heard > after {
+                self.read(after, heard).await;
+                let reached = if planted("notify-skips") { self.state.lock().heard } else { heard };
+                self.state.lock().position = Some(reached);
+                self.progress.notify_waiters();
+            } else if self.runtime.timeout(POLL, self.news.notified()).await.is_none()
+                && let Ok(now) = self.client.oracle().read_id().await
+            {
+                self.hear(now.read_id);
+            }
+        }
+    }
+
+    /// Delivers the notifications of an interval, however long its range is unavailable.
+    async fn read(&self, after: TxnId, upto: TxnId) {
+        let mut changes = OrderedChanges::new(Interval { spans: vec![slot::span()], after, upto, old_values: false });
+        let mut sent = (after, BTreeSet::new());
+        while !self.state.lock().listeners.is_empty() {
+            match changes.next(&self.client).await {
+                Ok(Some(page)) => self.deliver(page, &mut sent),
+                Ok(None) => return,
+                Err(TxnError::TooOld { .. }) => {
+                    let state = self.state.lock();
+                    let inboxes = state.listeners.values().flat_map(BTreeMap::values);
+                    return inboxes.filter(|(since, _)| *since < upto).for_each(|(_, inbox)| inbox.lose());
+                }
+                Err(error) => {
+                    tracing::debug!(%error, "notifications cannot be read now");
+                    self.runtime.sleep(RETRY).await;
+                }
+            }
+        }
+    }
+
+    /// `sent` has the last commit and its messages so far: equal notifications of one transaction count once.
+    fn deliver(&self, page: Vec<KeyChange>, sent: &mut (TxnId, BTreeSet<(Arc<str>, Arc<str>)>)) {
+        let state = self.state.lock();
+        for KeyChange { id, value, .. } in page {
+            let Some((database, notification)) = value.as_deref().and_then(slot::decode) else { continue };
+            let Notification { channel, payload, .. } = notification.clone();
+            let Some(inboxes) = state.listeners.get(&(database, channel.clone())) else { continue };
+            if sent.0 != id {
+                *sent = (id, BTreeSet::new());
+            }
+            if sent.1.insert((channel, payload)) {
+                let listening = inboxes.values().filter(|(after, _)| *after < id);
+                listening.for_each(|(_, inbox)| inbox.push(notification.clone()));
+            }
+        }
+    }
+}

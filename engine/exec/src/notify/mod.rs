@@ -1,0 +1,68 @@
+//! LISTEN and NOTIFY over all nodes.
+//!
+//! ```text
+//!   NOTIFY ─► a write of its transaction ─► commit ─► a word to all nodes
+//!                                                          │
+//!   client ◄─ Inbox ◄─ Hub: reads the changes of those keys, in the order of their commits
+//! ```
+//! A notification is a version of a key, so it commits, rolls back and is retried with its transaction, and needs no lock. The
+//! word only saves time: a node with listeners also looks by itself, once a second.
+//!
+//! `channels` has the state of one session, `hub` that of a node, and `slot` the keys and values.
+//!
+//! Invariant: a session gets every notification that commits after its LISTEN has, once and in commit order, or is told that it
+//! has lost some.
+
+mod channels;
+mod hub;
+mod slot;
+
+pub use channels::{Channels, Inbox, Listen};
+pub use hub::Hub;
+
+use crate::run::Context;
+use quorate_storage::Feature;
+use quorate_types::error::{Error, Result, SqlState};
+use std::sync::Arc;
+
+/// Bytes of a channel's name and of a payload, as in PostgreSQL.
+const MAX_CHANNEL: usize = 63;
+const MAX_PAYLOAD: usize = 7_999;
+
+/// A message of NOTIFY or `pg_notify`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Notification {
+    pub channel: Arc<str>,
+    pub payload: Arc<str>,
+    /// The `pg_backend_pid()` of the session that sent it.
+    pub process_id: i32,
+}
+
+/// Sends a notification when the transaction commits.
+pub(crate) async fn send(context: &mut Context<'_>, channel: &str, payload: &str) -> Result<()> {
+    let refusals = [
+        (channel.is_empty(), "channel name cannot be empty"),
+        (channel.len() > MAX_CHANNEL, "channel name too long"),
+        (payload.len() > MAX_PAYLOAD, "payload string too long"),
+    ];
+    if let Some((_, message)) = refusals.into_iter().find(|(is_wrong, _)| *is_wrong) {
+        return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
+    }
+    let facts = context.env.facts.clone();
+    if facts.read_only {
+        return Err(Error::new(SqlState::READ_ONLY_SQL_TRANSACTION, "cannot execute NOTIFY in a read-only transaction"));
+    }
+    need_version(context.client)?;
+    let value = slot::encode(facts.database_id, facts.process_id, channel, payload);
+    context.txn.put_any(facts.state.channels.next_key(), value);
+    Ok(context.txn.make_room().await?)
+}
+
+fn need_version(client: &quorate_txn::Client) -> Result<()> {
+    if client.version().has(Feature::Changes) {
+        return Ok(());
+    }
+    let message = format!("notifications need cluster version {}", Feature::Changes.since());
+    Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first."))
+}

@@ -1,0 +1,42 @@
+//! LISTEN and UNLISTEN, and the notifications that a session hands to its client between transactions.
+
+use super::{CommandTag, ExecuteMode, Notification, Session};
+use crate::error::Error;
+use quorate_exec::notify::{Inbox, Listen};
+use std::sync::Arc;
+
+impl Session {
+    /// Runs LISTEN or UNLISTEN.
+    pub(super) async fn listen(&mut self, change: Listen, mode: ExecuteMode) -> Result<CommandTag, Error> {
+        let tag = CommandTag::new(if matches!(change, Listen::On(_)) { "LISTEN" } else { "UNLISTEN" });
+        self.end_left_statement().await?;
+        self.state.channels.change(self.database_id, change)?;
+        if self.block.is_none() {
+            self.open_block(false, Default::default());
+            if mode == ExecuteMode::Autocommit {
+                self.commit_block().await?;
+            }
+        }
+        Ok(tag)
+    }
+
+    /// The next notification on the channels of LISTEN, if one has come and no transaction is open.
+    ///
+    /// # Errors
+    /// 54000 if the session has fallen so far behind that notifications were lost.
+    pub fn notification(&mut self) -> Result<Option<Notification>, Error> {
+        if self.block.is_some() { Ok(None) } else { self.inbox().take() }
+    }
+
+    /// Returns when [`Session::notification`] has something to tell.
+    pub(crate) async fn notified(&self) {
+        if self.block.is_some() || !self.state.channels.listens() {
+            return std::future::pending().await;
+        }
+        self.inbox().filled().await;
+    }
+
+    pub(crate) fn inbox(&self) -> &Arc<Inbox> {
+        self.state.channels.inbox()
+    }
+}
