@@ -122,11 +122,11 @@ pub trait Connection: Send {
     async fn query(&mut self, sql: &str) -> Result<Vec<Row>, TargetError>;
 
     /// The channels and payloads of the notifications that have come since the last call, as rows.
-async fn notifications(&mut self) -> Result<Vec<Row>, TargetError> {
-Err(TargetError::new("0A000", "this target does not pass notifications on"))
-}
+    async fn notifications(&mut self) -> Result<Vec<Row>, TargetError> {
+        Err(TargetError::new("0A000", "this target does not pass notifications on"))
+    }
 
-/// From now on the token of every COMMIT is put there before that is carried out, if the target tells it.
+    /// From now on the token of every COMMIT is put there before that is carried out, if the target tells it.
     async fn tell_tokens(&mut self, _to: LastToken) -> Result<(), TargetError> {
         Ok(())
     }

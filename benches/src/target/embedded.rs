@@ -76,14 +76,14 @@ impl Connection for InProcess {
     }
 
     async fn notifications(&mut self) -> Result<Vec<Row>, TargetError> {
-let mut rows = Vec::new();
-while let Some(next) = self.session.notification().map_err(error)? {
-rows.push([next.channel, next.payload].iter().map(|text| cell(&Value::text(&**text))).collect());
-}
-Ok(rows)
-}
+        let mut rows = Vec::new();
+        while let Some(next) = self.session.notification().map_err(error)? {
+            rows.push([next.channel, next.payload].iter().map(|text| cell(&Value::text(&**text))).collect());
+        }
+        Ok(rows)
+    }
 
-async fn tell_tokens(&mut self, to: LastToken) -> Result<(), TargetError> {
+    async fn tell_tokens(&mut self, to: LastToken) -> Result<(), TargetError> {
         self.token = to;
         self.batch("SET txn_token = on").await
     }

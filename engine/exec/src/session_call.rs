@@ -26,8 +26,8 @@ pub struct SessionState {
     pub activity: Activity,
     /// The statistics of tables, and its changes that they do not count yet.
     pub statistics: SessionStatistics,
-/// Its part in LISTEN and NOTIFY.
-pub channels: crate::notify::Channels,
+    /// Its part in LISTEN and NOTIFY.
+    pub channels: crate::notify::Channels,
     /// The answer of `txid_current()` in the open transaction; 0 until it is called.
     transaction_id: AtomicU64,
     /// The ID of the last commit that wrote; 0 before the first.
@@ -42,12 +42,17 @@ impl std::fmt::Debug for SessionState {
 
 impl SessionState {
     /// The state of a new session.
-    pub fn new(client: Client, activity: Activity, statistics: SessionStatistics, hub: std::sync::Arc<crate::notify::Hub>) -> SessionState {
+    pub fn new(
+        client: Client,
+        activity: Activity,
+        statistics: SessionStatistics,
+        hub: std::sync::Arc<crate::notify::Hub>,
+    ) -> SessionState {
         SessionState {
             keeper: Keeper::new(client.clone()),
             client,
             routines: Default::default(),
-channels: crate::notify::Channels::new(hub),
+            channels: crate::notify::Channels::new(hub),
             activity,
             statistics,
             transaction_id: AtomicU64::new(0),
@@ -92,8 +97,8 @@ pub enum SessionCall {
     /// `txid_current_if_assigned()`
     AssignedId,
     /// `pg_notify(channel, payload)`
-Notify(String, String),
-/// `pg_export_snapshot()`
+    Notify(String, String),
+    /// `pg_export_snapshot()`
     ExportSnapshot,
 }
 
@@ -130,9 +135,9 @@ impl SessionCall {
                 Ok(Value::Int8(i64::try_from(id).unwrap_or(i64::MAX)))
             }
             SessionCall::Notify(channel, payload) => {
-crate::notify::send(context, channel, payload).await.map(|()| Value::text(""))
-}
-SessionCall::ExportSnapshot => {
+                crate::notify::send(context, channel, payload).await.map(|()| Value::text(""))
+            }
+            SessionCall::ExportSnapshot => {
                 context.txn.keep_snapshot();
                 let id = context.txn.read_id().0;
                 Ok(Value::text(format!("{:08X}-{:08X}-1", id >> 32, id & u64::from(u32::MAX))))

@@ -22,8 +22,8 @@ pub enum Word {
     Analyzed(TableId),
     /// There are durable jobs, which the runner of each node shall watch.
     Jobs,
-/// A transaction with notifications has committed at this ID.
-Notified(quorate_txn::TxnId),
+    /// A transaction with notifications has committed at this ID.
+    Notified(quorate_txn::TxnId),
 }
 
 impl Word {
@@ -37,7 +37,7 @@ impl Word {
             Word::ResetCounters(id) => (b'r', id.0),
             Word::ResetStatements => (b'q', 0),
             Word::Analyzed(id) => (b'A', id.0),
-Word::Notified(id) => return client.tell_all([&b"N"[..], &id.0.to_be_bytes()].concat()).await,
+            Word::Notified(id) => return client.tell_all([&b"N"[..], &id.0.to_be_bytes()].concat()).await,
             Word::Jobs => (b'j', 0),
         };
         client.tell_all([&[letter][..], &id.to_be_bytes()].concat()).await;
@@ -46,9 +46,9 @@ Word::Notified(id) => return client.tell_all([&b"N"[..], &id.0.to_be_bytes()].co
     /// `None` for a word of a later release.
     pub fn from_bytes(bytes: &[u8]) -> Option<Word> {
         let (letter, id) = bytes.split_first()?;
-if *letter == b'N' {
-return Some(Word::Notified(quorate_txn::TxnId(u64::from_be_bytes(id.try_into().ok()?))));
-}
+        if *letter == b'N' {
+            return Some(Word::Notified(quorate_txn::TxnId(u64::from_be_bytes(id.try_into().ok()?))));
+        }
         let id = u32::from_be_bytes(id.try_into().ok()?);
         match letter {
             b's' => Some(Word::SequenceSet(SequenceId(id))),

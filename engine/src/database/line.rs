@@ -157,11 +157,11 @@ impl Line {
 }
 
 impl Inner {
-pub(super) fn inbox(&self) -> Arc<quorate_exec::notify::Inbox> {
-self.session.inbox().clone()
-}
+    pub(super) fn inbox(&self) -> Arc<quorate_exec::notify::Inbox> {
+        self.session.inbox().clone()
+    }
 
-fn is_clean(&self) -> bool {
+    fn is_clean(&self) -> bool {
         !self.busy && !self.touched && self.session.is_at_rest() && !self.session.has_settings()
     }
 

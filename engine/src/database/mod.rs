@@ -62,16 +62,16 @@ mod session;
 mod statement;
 mod transaction;
 
+pub use crate::session::Notification;
 pub use builder::Builder;
 pub use changes::{Change, ChangeOp, Changes, Commit, Cursor};
-pub use crate::session::Notification;
-pub use notifications::Notifications;
 pub use from_row::{ColumnMap, FromRow};
 pub use from_value::FromValue;
 pub use handle::Database;
 pub use into_value::IntoValue;
 pub use named::NamedParams;
 pub use node::NodeBuilder;
+pub use notifications::Notifications;
 pub use params::Params;
 pub use retry::{AsyncFunc, Isolation, RetryHook, TxOptions};
 pub use row::{ColumnIndex, Row};

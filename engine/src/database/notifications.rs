@@ -15,8 +15,8 @@ const STILL_OPEN: Duration = Duration::from_millis(500);
 /// The notifications on some channels, from all nodes and in the order of their commits. Dropping it stops listening.
 pub struct Notifications {
     db: Database,
-runtime: quorate_net::Runtime,
-session: Session,
+    runtime: quorate_net::Runtime,
+    session: Session,
     inbox: Arc<Inbox>,
 }
 
@@ -38,7 +38,12 @@ impl Database {
     /// Those of a statement.
     pub async fn listen(&self, channel: &str) -> Result<Notifications> {
         let session = self.session().await?;
-        let notifications = Notifications { db: self.clone(), runtime: self.pool.runtime.clone(), inbox: session.inbox().await?, session };
+        let notifications = Notifications {
+            db: self.clone(),
+            runtime: self.pool.runtime.clone(),
+            inbox: session.inbox().await?,
+            session,
+        };
         notifications.listen(channel).await.map(|()| notifications)
     }
 }
@@ -70,8 +75,8 @@ impl Notifications {
                 return Ok(notification);
             }
             if self.runtime.timeout(STILL_OPEN, self.inbox.filled()).await.is_none() {
-self.db.pool.gateway()?;
-}
+                self.db.pool.gateway()?;
+            }
         }
     }
 

@@ -44,10 +44,10 @@ impl Session {
     }
 
     pub(super) async fn inbox(&self) -> Result<Arc<quorate_exec::notify::Inbox>> {
-Ok(self.line.lock().await?.inbox())
-}
+        Ok(self.line.lock().await?.inbox())
+    }
 
-async fn call(&self) -> Result<Call> {
+    async fn call(&self) -> Result<Call> {
         Ok(Call { line: self.line.clone(), home: None, in_transaction: false })
     }
 }

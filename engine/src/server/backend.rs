@@ -169,11 +169,11 @@ impl Output {
     }
 
     pub(super) fn notification(&mut self, notification: &crate::session::Notification) -> Flow<()> {
-let (channel, payload) = (clean(&notification.channel), clean(&notification.payload));
-self.message(&pgwire::messages::response::NotificationResponse::new(notification.process_id, channel, payload))
-}
+        let (channel, payload) = (clean(&notification.channel), clean(&notification.payload));
+        self.message(&pgwire::messages::response::NotificationResponse::new(notification.process_id, channel, payload))
+    }
 
-pub(super) fn authenticated(&mut self) -> Flow<()> {
+    pub(super) fn authenticated(&mut self) -> Flow<()> {
         self.message(&Authentication::Ok)
     }
 

@@ -109,20 +109,20 @@ impl Connection {
             let free = !self.pipelined && outside;
             let limit = self.session.idle_limit().filter(|_| idle && (free || !outside));
             tokio::select! {
-                biased;
-                Some(why) = OptionFuture::from(stopped.as_mut()) => return Ok(Next::Stopped(why)),
-                filled = self.input.fill() => filled?,
-                why = self.session.must_end() => return Err(Ending::Fatal(why)),
-() = self.session.notified(), if idle && free => {
-self.send_notifications()?;
-self.output.flush().await?;
-}
-                () = self.seat.drained(), if free => break,
-                () = self.seat.terminated(), if !free => return Err(Ending::Fatal(terminated())),
-                () = self.session.pause(limit.unwrap_or_default()), if limit.is_some() => {
-                    return Err(Ending::Fatal(idle_for_too_long(outside)));
-                }
+                            biased;
+                            Some(why) = OptionFuture::from(stopped.as_mut()) => return Ok(Next::Stopped(why)),
+                            filled = self.input.fill() => filled?,
+                            why = self.session.must_end() => return Err(Ending::Fatal(why)),
+            () = self.session.notified(), if idle && free => {
+            self.send_notifications()?;
+            self.output.flush().await?;
             }
+                            () = self.seat.drained(), if free => break,
+                            () = self.seat.terminated(), if !free => return Err(Ending::Fatal(terminated())),
+                            () = self.session.pause(limit.unwrap_or_default()), if limit.is_some() => {
+                                return Err(Ending::Fatal(idle_for_too_long(outside)));
+                            }
+                        }
         }
         // Drivers report an error that answers no request as a closed connection, and a request that is never read resets
         // the connection. So a busy client gets the error as the answer to its next request.
@@ -192,18 +192,18 @@ self.output.flush().await?;
             self.output.parameter_status("txn_token", &token)?;
         }
         self.send_notifications()?;
-self.output.ready(self.session.transaction_status());
+        self.output.ready(self.session.transaction_status());
         Ok(())
     }
 
     fn send_notifications(&mut self) -> Flow<()> {
-while let Some(notification) = self.session.notification().map_err(Ending::Fatal)? {
-self.output.notification(&notification)?;
-}
-Ok(())
-}
+        while let Some(notification) = self.session.notification().map_err(Ending::Fatal)? {
+            self.output.notification(&notification)?;
+        }
+        Ok(())
+    }
 
-pub(super) fn send_notices(&mut self) -> Flow<()> {
+    pub(super) fn send_notices(&mut self) -> Flow<()> {
         for notice in self.session.notices() {
             self.output.notice(&notice)?;
         }

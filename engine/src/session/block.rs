@@ -286,7 +286,7 @@ impl Session {
 
     pub(super) fn end_block(&mut self, committed: bool) {
         self.state.statistics.end_transaction(committed);
-self.state.channels.end_transaction(committed);
+        self.state.channels.end_transaction(committed);
         self.state.end_transaction();
         for id in self.sequences.dropped.lock().drain(..).filter(|_| committed) {
             self.gateway.sequences.forget(id);
@@ -331,12 +331,12 @@ self.state.channels.end_transaction(committed);
             self.end_temporary_tables(schema).await?;
         }
         let is_involved = self.state.channels.is_involved();
-let read_id = self.block.as_ref().and_then(|block| block.txn.as_ref()).map(Transaction::read_id);
-if is_involved && let Err(error) = Box::pin(self.state.channels.before_commit(read_id)).await {
-self.abandon().await;
-return Err(error);
-}
-let protocol = self.settings.derived().commit_protocol;
+        let read_id = self.block.as_ref().and_then(|block| block.txn.as_ref()).map(Transaction::read_id);
+        if is_involved && let Err(error) = Box::pin(self.state.channels.before_commit(read_id)).await {
+            self.abandon().await;
+            return Err(error);
+        }
+        let protocol = self.settings.derived().commit_protocol;
         let Some(block) = &mut self.block else { return Ok(()) };
         let has_writes = block.txn.as_ref().is_some_and(Transaction::has_writes);
         let result = match block.txn.take() {
@@ -353,9 +353,9 @@ let protocol = self.settings.derived().commit_protocol;
                         }
                         committed.commit_id.into_iter().for_each(|id| self.state.committed(id));
                         if let Some(id) = committed.commit_id.filter(|_| is_involved) {
-Box::pin(self.state.channels.after_commit(id)).await;
-}
-self.last_commit = Some(LastCommit { committed, read_id, view });
+                            Box::pin(self.state.channels.after_commit(id)).await;
+                        }
+                        self.last_commit = Some(LastCommit { committed, read_id, view });
                         Ok(())
                     }
                     Err(error) => {

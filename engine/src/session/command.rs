@@ -6,13 +6,13 @@ use super::prepared::describe;
 use super::settings::show_columns;
 use super::{ColumnDesc, CommandTag, Prepared, Session};
 use crate::error::{Error, SqlState};
+use quorate_exec::notify::Listen;
 use quorate_exec::{Outcome, Program, Run};
 use quorate_planner::binder::BindContext;
 use quorate_planner::compile;
 use quorate_planner::parser::{Discard, ExplainOptions, Statement, StatementKind};
 use quorate_planner::plan::OutputColumn;
 use quorate_types::{Type, Value};
-use quorate_exec::notify::Listen;
 use std::sync::Arc;
 
 /// An `EXECUTE name (arguments)`.
@@ -74,11 +74,11 @@ impl Session {
             K::Deallocate(name) => self.deallocate(name.as_deref())?,
             K::Discard(what) => self.discard(*what, mode).await?,
             K::Listen(channel) => Box::pin(self.listen(Listen::On(channel.as_str().into()), mode)).await?,
-K::Unlisten(channel) => {
-let change = channel.as_deref().map_or(Listen::AllOff, |channel| Listen::Off(channel.into()));
-Box::pin(self.listen(change, mode)).await?
-}
-K::Nothing(tag) => CommandTag::new(*tag),
+            K::Unlisten(channel) => {
+                let change = channel.as_deref().map_or(Listen::AllOff, |channel| Listen::Off(channel.into()));
+                Box::pin(self.listen(change, mode)).await?
+            }
+            K::Nothing(tag) => CommandTag::new(*tag),
             _ => return Err(Error::internal("a planned statement was taken for one of the session")),
         };
         Ok(Execution::done(tag))
@@ -227,7 +227,7 @@ K::Nothing(tag) => CommandTag::new(*tag),
             Discard::All => {
                 self.prepared.clear();
                 self.state.channels.leave_all();
-self.cursors.clear();
+                self.cursors.clear();
                 self.state.keeper.give_up_all();
                 self.state.keeper.settle().await;
                 let settings = Arc::make_mut(&mut self.settings);

@@ -6,11 +6,11 @@ use crate::error::{Error, SqlState};
 use quorate_exec::catalog::CatalogCache;
 pub use quorate_exec::cluster::{ClusterInfo, NodeStatus, RangeStatus};
 use quorate_exec::monitor::Monitor;
+use quorate_exec::notify::Hub;
 use quorate_exec::statistics::Statistics;
 use quorate_exec::{QueryMemory, Sequences, Word, wall_to_pg};
 use quorate_net::runtime::Runtime;
 use quorate_txn::Listener;
-use quorate_exec::notify::Hub;
 use std::sync::Arc;
 
 /// The way from sessions to the rest of a node. One per node, shared by its sessions.
@@ -37,8 +37,8 @@ pub struct Gateway {
     /// The statistics of tables.
     pub(crate) statistics: Arc<Statistics>,
     /// The listeners of the sessions.
-pub(super) hub: Arc<Hub>,
-/// Plans of statements sent as text.
+    pub(super) hub: Arc<Hub>,
+    /// Plans of statements sent as text.
     pub(super) plans: PlanCache,
     /// Blocks of sequence values.
     pub(super) sequences: Arc<Sequences>,
@@ -49,7 +49,7 @@ pub(super) hub: Arc<Hub>,
 /// Acts on the words of the sessions of all nodes.
 struct Words {
     statistics: Arc<Statistics>,
-hub: std::sync::Weak<Hub>,
+    hub: std::sync::Weak<Hub>,
     jobs: Arc<super::jobs::Jobs>,
     sequences: Arc<Sequences>,
     backends: Arc<Backends>,
@@ -69,7 +69,7 @@ impl Listener for Words {
             }
             Some(Word::Analyzed(_)) => self.statistics.outdate(),
             Some(Word::Notified(id)) => self.hub.upgrade().into_iter().for_each(|hub| hub.hear(id)),
-Some(Word::ResetStatements) => self.monitor.upgrade().into_iter().for_each(|all| all.shapes.reset()),
+            Some(Word::ResetStatements) => self.monitor.upgrade().into_iter().for_each(|all| all.shapes.reset()),
             None => tracing::debug!("a word of another node cannot be read"),
         }
     }
@@ -84,7 +84,9 @@ impl Gateway {
         let backends = Arc::new(Backends::new(cluster.node_id(), &runtime));
         let monitor = cluster.monitor().unwrap_or_else(|| Arc::new(Monitor::new(runtime.clone())));
         let hub = Hub::new(client.clone(), runtime.clone(), cluster.node_id());
-let words = Words { hub: Arc::downgrade(&hub), statistics: statistics.clone(),
+        let words = Words {
+            hub: Arc::downgrade(&hub),
+            statistics: statistics.clone(),
             jobs: jobs.clone(),
             sequences: sequences.clone(),
             backends: backends.clone(),
@@ -92,7 +94,7 @@ let words = Words { hub: Arc::downgrade(&hub), statistics: statistics.clone(),
         };
         client.listen(Arc::new(words));
         Gateway {
-hub,
+            hub,
             jobs,
             monitor,
             started: wall_to_pg(runtime.wall()),

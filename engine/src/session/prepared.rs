@@ -171,7 +171,7 @@ pub(super) fn is_planned(kind: &StatementKind) -> bool {
             | StatementKind::ShowRanges { .. }
             | StatementKind::ShowNodes
             | StatementKind::Vacuum { .. }
-| StatementKind::Notify { .. }
+            | StatementKind::Notify { .. }
     )
 }
 

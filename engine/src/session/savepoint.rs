@@ -13,8 +13,8 @@ pub(super) struct Savepoint {
     streams: u64,
     mark: Mark,
     deferred: quorate_exec::DeferredMark,
-/// The position among the LISTENs and UNLISTENs of the transaction.
-listens: usize,
+    /// The position among the LISTENs and UNLISTENs of the transaction.
+    listens: usize,
     /// The position among the table and advisory locks of the transaction.
     claims: u64,
     first: bool,
@@ -39,7 +39,7 @@ impl Session {
                 streams: self.streams,
                 mark: txn.mark(),
                 deferred: self.deferred.mark(),
-listens: self.state.channels.mark(),
+                listens: self.state.channels.mark(),
                 claims: self.state.keeper.mark(),
                 first: block.statements == 0,
                 changed: block.view.clone().filter(|_| block.overlay),
@@ -78,7 +78,7 @@ listens: self.state.channels.mark(),
         let changed = savepoint.changed.clone();
         block.read_only = savepoint.read_only;
         self.deferred.rollback_to(savepoint.deferred);
-self.state.channels.rollback_to(savepoint.listens);
+        self.state.channels.rollback_to(savepoint.listens);
         // Streams opened since the savepoint may have read writes that are now undone.
         let begun = savepoint.streams;
         block.streams.retain(|number, _| *number <= begun);

@@ -125,8 +125,8 @@ impl Session {
                 gateway.client.clone(),
                 Activity::new(gateway.monitor.clone()),
                 SessionStatistics::new(gateway.statistics.clone()),
-            gateway.hub.clone(),
-)),
+                gateway.hub.clone(),
+            )),
             measure: Measure::default(),
             gateway,
             user: params.user.into(),
@@ -212,7 +212,7 @@ impl Session {
         self.state.keeper.give_up_all();
         self.abandon().await;
         self.prepared.clear();
-self.state.channels.leave_all();
+        self.state.channels.leave_all();
         self.temporary = None;
         self.cursors.clear();
     }

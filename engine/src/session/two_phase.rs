@@ -48,10 +48,10 @@ impl Session {
     async fn hold_block(&mut self, gid: &str) -> Result<(), Error> {
         check_gid(gid)?;
         self.refuse_temporary()?;
-if self.state.channels.is_involved() {
-let message = "cannot PREPARE a transaction that has executed LISTEN, UNLISTEN, or NOTIFY";
-return Err(Error::unsupported(message, "Notify after COMMIT PREPARED."));
-}
+        if self.state.channels.is_involved() {
+            let message = "cannot PREPARE a transaction that has executed LISTEN, UNLISTEN, or NOTIFY";
+            return Err(Error::unsupported(message, "Notify after COMMIT PREPARED."));
+        }
         self.hold_cursors().await?;
         if self.block.as_ref().is_some_and(|block| block.txn.is_none()) {
             self.ensure_transaction().await?;

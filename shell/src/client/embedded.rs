@@ -86,13 +86,13 @@ impl Connection for Embedded {
     async fn run(&mut self, sql: &str, out: &mut dyn Receive) -> Result<Flow, SqlError> {
         let mut sink = Sink::new(out);
         let result = self.session.simple(sql, &mut sink).await;
-let failed = sink.failed;
-let flow = self.flow(result, failed)?;
-while let Some(next) = self.session.notification().map_err(|error| SqlError::of_session(&error))? {
-let notice = Notice::of_notification(next.process_id, &next.channel, &next.payload);
-out.notice(notice).map_err(|error| SqlError::output(&error))?;
-}
-Ok(flow)
+        let failed = sink.failed;
+        let flow = self.flow(result, failed)?;
+        while let Some(next) = self.session.notification().map_err(|error| SqlError::of_session(&error))? {
+            let notice = Notice::of_notification(next.process_id, &next.channel, &next.payload);
+            out.notice(notice).map_err(|error| SqlError::output(&error))?;
+        }
+        Ok(flow)
     }
 
     async fn copy_data(&mut self, data: &[u8]) -> Result<(), SqlError> {

@@ -53,12 +53,12 @@ pub struct Notice {
 }
 
 impl Notice {
-/// A notification of a channel that the session listens on.
-fn of_notification(process_id: i32, channel: &str, payload: &str) -> Notice {
-let payload = if payload.is_empty() { String::new() } else { format!(" with payload \"{payload}\"") };
-let message = format!("channel \"{channel}\"{payload}, from process {process_id}");
-Notice { severity: "NOTIFY".to_owned(), message, detail: None, hint: None }
-}
+    /// A notification of a channel that the session listens on.
+    fn of_notification(process_id: i32, channel: &str, payload: &str) -> Notice {
+        let payload = if payload.is_empty() { String::new() } else { format!(" with payload \"{payload}\"") };
+        let message = format!("channel \"{channel}\"{payload}, from process {process_id}");
+        Notice { severity: "NOTIFY".to_owned(), message, detail: None, hint: None }
+    }
 }
 
 /// Takes the results of a statement. An error (the pipe is closed, the disk is full) ends the statement.

@@ -146,7 +146,9 @@ impl Wire {
             b'C' => out.complete(&frame.body.text()?),
             b'd' => out.copy_out(&frame.body.rest()),
             b'N' => out.notice(notice(frame.body.fields()?)),
-b'A' => out.notice(super::Notice::of_notification(frame.body.i32()?, &frame.body.text()?, &frame.body.text()?)),
+            b'A' => {
+                out.notice(super::Notice::of_notification(frame.body.i32()?, &frame.body.text()?, &frame.body.text()?))
+            }
             b'S' => {
                 let (name, value) = (frame.body.text()?, frame.body.text()?);
                 self.token = Some(value).filter(|_| name == "txn_token").or(self.token.take());

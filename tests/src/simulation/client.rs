@@ -13,7 +13,7 @@ use tokio::sync::{mpsc, oneshot};
 enum Ask {
     Run(&'static Statement, Vec<Param>),
     Query(String),
-Notifications,
+    Notifications,
     Tell(LastToken),
 }
 
@@ -59,7 +59,7 @@ async fn serve(node: Node, mut asked: mpsc::Receiver<(Ask, oneshot::Sender<Answe
                 Ask::Run(statement, params) => session.run(statement, &params).await,
                 Ask::Query(sql) => session.query(&sql).await,
                 Ask::Notifications => session.notifications().await,
-Ask::Tell(to) => session.tell_tokens(to).await.map(|()| Vec::new()),
+                Ask::Tell(to) => session.tell_tokens(to).await.map(|()| Vec::new()),
             },
         };
         // A client that went away needs no answer.
@@ -81,7 +81,7 @@ impl Remote {
             Ask::Run(statement, params) => format!("{} {params:?}", statement.sql),
             Ask::Query(sql) => sql.clone(),
             Ask::Notifications => "notifications".to_owned(),
-Ask::Tell(_) => "tell tokens".to_owned(),
+            Ask::Tell(_) => "tell tokens".to_owned(),
         };
         let who = [self.at as u64 + 1, 0];
         let trace = self.world.trace();
@@ -122,10 +122,10 @@ impl Connection for Remote {
     }
 
     async fn notifications(&mut self) -> Result<Vec<Row>, TargetError> {
-self.ask(Ask::Notifications).await
-}
+        self.ask(Ask::Notifications).await
+    }
 
-async fn tell_tokens(&mut self, to: LastToken) -> Result<(), TargetError> {
+    async fn tell_tokens(&mut self, to: LastToken) -> Result<(), TargetError> {
         self.ask(Ask::Tell(to)).await.map(drop)
     }
 }

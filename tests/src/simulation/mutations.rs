@@ -127,13 +127,13 @@ pub const MUTATIONS: &[Mutation] = &[
         within: Some(1_000),
     },
     Mutation {
-name: "notify-skips",
-what: "a node goes on from the newest commit that it has heard of, not from the end of the notifications that it has read",
-workload: "notify",
-seed: Some(0),
-within: None,
-},
-// Found by `a_change_of_a_table_keeps_the_one_that_it_waited_for`.
+        name: "notify-skips",
+        what: "a node goes on from the newest commit that it has heard of, not from the end of the notifications that it has read",
+        workload: "notify",
+        seed: Some(0),
+        within: None,
+    },
+    // Found by `a_change_of_a_table_keeps_the_one_that_it_waited_for`.
     Mutation {
         name: "descriptor-unrelied",
         what: "a change of a table undoes another one that came first",

@@ -131,7 +131,7 @@ pub fn named(name: &str) -> Arc<dyn Workload> {
         "wide" => Arc::new(wide::Wide::default()),
         "batch" => Arc::new(batch::Batch::default()),
         "notify" => Arc::new(notify::Notify::default()),
-"tpcc" => Arc::new(tpcc::Tpcc),
+        "tpcc" => Arc::new(tpcc::Tpcc),
         _ => Arc::new(bank::Bank::default()),
     }
 }

@@ -80,7 +80,7 @@ fn add_body(ids: &mut BTreeSet<u32>, body: &PlanBody) {
         | PlanBody::ShowNodes
         | PlanBody::Analyze(_)
         | PlanBody::Notify { .. }
-| PlanBody::Nothing => {}
+        | PlanBody::Nothing => {}
     }
 }
 

@@ -73,9 +73,9 @@ async fn change_rows(context: &mut Context<'_>) -> Result<(u64, Option<Vec<Row>>
         PlanBody::Delete(delete) => delete::run(context, delete).await,
         PlanBody::Analyze(tables) => Box::pin(crate::statistics::analyze(context, tables)).await.map(|()| (0, None)),
         PlanBody::Notify { channel, payload } => {
-Box::pin(crate::notify::send(context, channel, payload)).await.map(|()| (0, None))
-}
-PlanBody::Nothing => Ok((0, None)),
+            Box::pin(crate::notify::send(context, channel, payload)).await.map(|()| (0, None))
+        }
+        PlanBody::Nothing => Ok((0, None)),
         _ => Err(Error::internal("this statement changes no rows")),
     }
 }

@@ -157,7 +157,8 @@ async fn finish(context: &mut Context<'_>, writer: &TableWriter<'_>, changes: &[
     cascade::parents_written(context.env, rules.table.id, &rules.referenced_by, changes)
 }
 
-/// As [`conflict::apply`]. Rows keep their order, so each run of rows for one partition is a batch.
+/// As [`conflict::apply`]. Rows keep their order, so each run of rows for one partition is a batch, unless it has
+/// BEFORE triggers.
 pub(super) async fn upsert(
     context: &mut Context<'_>,
     writer: &mut TableWriter<'_>,
@@ -172,7 +173,7 @@ pub(super) async fn upsert(
         let leaf = leaf_of(context.env, routing, change.row())?;
         let own = Change::Insert(into_leaf(&routing.leaves[leaf], change.row()));
         match runs.last_mut() {
-            Some((last, run)) if *last == leaf => run.push(own),
+            Some((last, run)) if *last == leaf && !routing.leaves[leaf].rules.has_triggers_before() => run.push(own),
             _ => runs.push((leaf, vec![own])),
         }
     }

@@ -81,15 +81,15 @@ pub fn call(function: SessionFn, call: &Call<'_>) -> Result<Value> {
         F::DropCursor => super::history::drop_cursor(call),
         F::TypeOf => Ok(type_of(call)),
         F::Notify => {
-let notify = SessionCall::Notify(call.text(0).to_owned(), call.text(1).to_owned());
-ask_session(call, notify, "pg_notify(channel, payload)")
-}
-F::ListeningChannels => {
-let names = call.env.facts.state.channels.names().iter().map(|name| Value::text(&**name)).collect();
-Ok(Value::Array(quorate_types::Array::new(quorate_types::Type::Text, names).into()))
-}
-F::NotificationQueueUsage => Ok(Value::Float8(call.env.facts.state.channels.inbox().usage())),
-F::TxidCurrent => ask_session(call, SessionCall::TransactionId, "txid_current()"),
+            let notify = SessionCall::Notify(call.text(0).to_owned(), call.text(1).to_owned());
+            ask_session(call, notify, "pg_notify(channel, payload)")
+        }
+        F::ListeningChannels => {
+            let names = call.env.facts.state.channels.names().iter().map(|name| Value::text(&**name)).collect();
+            Ok(Value::Array(quorate_types::Array::new(quorate_types::Type::Text, names).into()))
+        }
+        F::NotificationQueueUsage => Ok(Value::Float8(call.env.facts.state.channels.inbox().usage())),
+        F::TxidCurrent => ask_session(call, SessionCall::TransactionId, "txid_current()"),
         F::TxidIfAssigned => ask_session(call, SessionCall::AssignedId, "txid_current_if_assigned()"),
         F::CurrentOf => {
             let (table, place) = (u32::try_from(call.int(1)).unwrap_or(0), usize::try_from(call.int(2)).unwrap_or(0));

@@ -51,7 +51,10 @@ pub(crate) async fn send(context: &mut Context<'_>, channel: &str, payload: &str
     }
     let facts = context.env.facts.clone();
     if facts.read_only {
-        return Err(Error::new(SqlState::READ_ONLY_SQL_TRANSACTION, "cannot execute NOTIFY in a read-only transaction"));
+        return Err(Error::new(
+            SqlState::READ_ONLY_SQL_TRANSACTION,
+            "cannot execute NOTIFY in a read-only transaction",
+        ));
     }
     need_version(context.client)?;
     let value = slot::encode(facts.database_id, facts.process_id, channel, payload);

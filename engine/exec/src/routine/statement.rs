@@ -92,6 +92,9 @@ pub(super) fn plan(
         let (plan, value) = compile::plan_in_routine(statement, purpose, context, variables, options, &knowledge)?;
         env.facts.state.statistics.node.note_plan(&plan.choices, env.settings.derived().refreshes_statistics);
         plan.needs.check_past(&env.facts.rights, &env.facts.catalog, &env.facts.actor)?;
+        if env.settings.derived().refuses_policies {
+            plan.needs.refuse_policies(&env.facts.catalog)?;
+        }
         Ok((Work::Program(compiled(plan)?), value))
     })?;
     let plan = if let Work::Program(compiled) = &work { Some(&compiled.program.plan) } else { None };
@@ -158,7 +161,10 @@ impl Planned {
             Work::Program(compiled) => compiled.program.plan.choices.are_current(&*facts.state.statistics.node),
             _ => true,
         };
+        let is_refused = env.settings.derived().refuses_policies
+            && matches!(&self.work, Work::Program(it) if it.program.plan.needs.refuse_policies(&facts.catalog).is_err());
         is_current
+            && !is_refused
             && self.used.iter().all(|(slot, ty)| types[*slot] == *ty)
             && self.validity.holds_if(facts, is_allowed)
     }

@@ -263,7 +263,8 @@ impl<'a> Binder<'a> {
         }
     }
 
-    fn finish(mut self, bound: Bound) -> Result<BoundStatement> {
+    fn finish(mut self, guarded: security::Guarded) -> Result<BoundStatement> {
+        let bound = guarded.into_bound();
         let undecided = |(index, ty): (usize, &Option<Type>)| {
             ty.is_none() && self.deciding.get(index).is_none_or(|places| *places == 0)
         };
@@ -330,10 +331,10 @@ impl<'a> Binder<'a> {
             StatementKind::SplitAt { table, rows } => self.split_at(table, rows),
             StatementKind::ShowRanges { table } => self.show_ranges(table.as_ref()),
             StatementKind::Notify { channel, payload } => {
-self.tag = "NOTIFY";
-Ok(Bound::Body(plan::PlanBody::Notify { channel: channel.clone(), payload: payload.clone() }))
-}
-StatementKind::ShowNodes => self.show_nodes(),
+                self.tag = "NOTIFY";
+                Ok(Bound::Body(plan::PlanBody::Notify { channel: channel.clone(), payload: payload.clone() }))
+            }
+            StatementKind::ShowNodes => self.show_nodes(),
             StatementKind::LockTables { mode, tables, no_wait } => self.lock_tables(tables, *mode, *no_wait),
             StatementKind::Vacuum { tables, analyze, collects } => {
                 self.tag = if *analyze { "ANALYZE" } else { "VACUUM" };

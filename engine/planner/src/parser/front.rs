@@ -200,8 +200,8 @@ fn read(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         "move" => after(cursor, |cursor| cursor_statement::fetch(cursor, true)),
         "close" => after(cursor, cursor_statement::close),
         "listen" => after(cursor, super::notify::listen),
-"unlisten" => after(cursor, super::notify::unlisten),
-"notify" => after(cursor, super::notify::notify),
+        "unlisten" => after(cursor, super::notify::unlisten),
+        "notify" => after(cursor, super::notify::notify),
         "create" | "alter" | "drop" if super::user_type::is_about_types(cursor) => super::user_type::statement(cursor),
         "create" | "alter" | "drop" if cursor.is_word(1, "policy") => super::policy::statement(cursor),
         "create" if super::partition::is_create(cursor) => super::partition::create(cursor),
@@ -264,7 +264,6 @@ impl OrSpanOf for Error {
 /// Statements of PostgreSQL's that this release does not have.
 fn unsupported(word: &str) -> Option<Error> {
     let hint = match word {
-        
         "security" => "There are no security labels.",
         "cluster" | "checkpoint" | "load" | "import" => "Storage takes care of itself.",
 
@@ -537,8 +536,6 @@ fn lock_mode(cursor: &mut Cursor<'_>) -> Result<super::TableLock> {
     ];
     modes.into_iter().find(|(words, _)| cursor.eat(words)).map(|(_, mode)| mode).ok_or_else(|| cursor.unexpected())
 }
-
-
 
 /// `ALTER TABLE name SPLIT AT VALUES`: three tokens, then a name of one to five tokens, then SPLIT AT.
 fn is_split(cursor: &Cursor<'_>) -> bool {

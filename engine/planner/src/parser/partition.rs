@@ -158,10 +158,10 @@ fn partition_by(cursor: &mut Cursor<'_>) -> Result<(PartitionStrategy, Vec<ast::
 fn elements(
     cursor: &mut Cursor<'_>,
     place: Span,
-options: &mut Vec<(ast::Ident, Vec<ast::ColumnOptionDef>)>,
+    options: &mut Vec<(ast::Ident, Vec<ast::ColumnOptionDef>)>,
 ) -> Result<Vec<TokenWithSpan>> {
     // The cursor tells tokens apart by their places.
-let plain = |token, at| TokenWithSpan { token, span: Span::new(at, at) };
+    let plain = |token, at| TokenWithSpan { token, span: Span::new(at, at) };
     let (tokens, mut kept) = (cursor.rest(), vec![plain(Token::LParen, place.start)]);
     let opens = cursor.peek().is_some_and(|next| next.token == Token::LParen);
     let separators = separators(tokens).filter(|_| opens).unwrap_or_default();
@@ -175,7 +175,7 @@ let plain = |token, at| TokenWithSpan { token, span: Span::new(at, at) };
         element.eat("with options");
         // sqlparser reads options only behind a type, which is not looked at.
         let ty = plain(Token::make_keyword("TEXT"), name.span.end);
-let typed = [&[name, ty][..], element.rest()].concat();
+        let typed = [&[name, ty][..], element.rest()].concat();
         let mut element = cursor.over(&typed);
         let column = element.parse(|parser| parser.parse_column_def())?;
         element.expect_end()?;

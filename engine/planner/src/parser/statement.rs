@@ -210,10 +210,13 @@ pub enum StatementKind {
     Discard(Discard),
     /// CLOSE ALL and UNLISTEN: there is nothing to close; the tag to answer with.
     Nothing(&'static str),
-Listen(String),
-/// `None`: all channels.
-Unlisten(Option<String>),
-Notify { channel: String, payload: String },
+    Listen(String),
+    /// `None`: all channels.
+    Unlisten(Option<String>),
+    Notify {
+        channel: String,
+        payload: String,
+    },
 }
 
 impl StatementKind {

@@ -114,7 +114,7 @@ fn entries(plan: &Plan, options: ExplainOptions) -> Vec<Entry> {
         PlanBody::ShowNodes => text.line(0, "Show Nodes"),
         PlanBody::Analyze(_) => text.line(0, "Analyze"),
         PlanBody::Notify { .. } => text.line(0, "Notify"),
-PlanBody::Nothing => text.line(0, "Nothing"),
+        PlanBody::Nothing => text.line(0, "Nothing"),
     }
     let mut constants = Vec::new();
     for (number, init) in plan.init.iter().enumerate() {

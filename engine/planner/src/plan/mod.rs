@@ -145,7 +145,10 @@ pub enum PlanBody {
     },
     /// SHOW NODES.
     ShowNodes,
-Notify { channel: String, payload: String },
+    Notify {
+        channel: String,
+        payload: String,
+    },
     LockTables {
         mode: crate::parser::TableLock,
         /// The tables.

@@ -59,11 +59,12 @@ pub fn bind_in_routine<'a>(
         }
         let bound =
             if purpose == Purpose::Part { binder.part_assignment(statement) } else { binder.statement(statement) };
-        let (room, has_result) = (binder.views.most_room, binder.result.is_some());
-        let done = bound.and_then(|bound| {
-            let value = only_value(&bound).filter(|_| has_result && binder.cte_queries.is_empty());
-            Ok((binder.finish(bound)?, value))
+        let secured = bound.and_then(|bound| {
+            let value = only_value(&bound).filter(|_| binder.result.is_some() && binder.cte_queries.is_empty());
+            Ok((binder.secured(bound)?, value))
         });
+        let room = binder.views.most_room;
+        let done = secured.and_then(|(bound, value)| Ok((binder.finish(bound)?, value)));
         (done, room)
     })
 }

@@ -7,7 +7,7 @@
 //!   WHERE id = $1              the fence goes: the optimizer has all its indexes and joins
 //!   WHERE id = $1 AND f(a)     the fence stays, and gets a copy of `id = $1`
 //! ```
-//! A policy with a subquery or an effect is not evaluated in the scan, so its fence always stays.
+//! A policy with a subquery, a routine or an effect is not evaluated in the scan, so its fence always stays.
 
 use crate::plan::bound::Bound;
 use crate::plan::implication::keeps_values;
@@ -97,7 +97,7 @@ fn behind_fence<'r>(rel: &'r Rel, guarded: &BTreeSet<ColId>) -> Option<(BTreeSet
 
 /// Whether the optimizer evaluates a condition on a table in its scan, before any join.
 fn runs_in_scan(policy: &Expr) -> bool {
-    !policy.is_volatile() && !has_subquery(policy)
+    !policy.is_volatile() && !policy.calls_routine() && !has_subquery(policy)
 }
 
 fn has_subquery(expr: &Expr) -> bool {

@@ -40,6 +40,15 @@ pub(super) struct Security {
     open: Vec<(TableId, Option<TableId>)>,
 }
 
+/// A statement that has its policies. Only this module makes one, and only one of these becomes a plan.
+pub(super) struct Guarded(Bound);
+
+impl Guarded {
+    pub(super) fn into_bound(self) -> Bound {
+        self.0
+    }
+}
+
 /// The conditions of the policies for one command.
 struct Conditions {
     /// Those of the permissive policies, joined by OR.
@@ -50,13 +59,15 @@ struct Conditions {
 
 impl Binder<'_> {
     /// The statement with the policies of all tables that it reads.
-    pub(super) fn secured(&mut self, mut bound: Bound) -> Result<Bound> {
+    pub(super) fn secured(&mut self, mut bound: Bound) -> Result<Guarded> {
+        // No variable of a routine may stand for a name in a policy.
+        self.variables = None;
         queries_mut(&mut bound, &mut |query| self.guard_tables(&mut query.rel))?;
         self.guard_ctes(0)?;
         if !self.security.guarded.is_empty() {
             barrier::lower(&mut bound, &mut self.cte_queries, &self.security.guarded)?;
         }
-        Ok(bound)
+        Ok(Guarded(bound))
     }
 
     /// Notes the columns under which a statement names the table that it changes.

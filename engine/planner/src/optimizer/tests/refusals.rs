@@ -94,7 +94,6 @@ fn what_is_missing_is_refused() {
     let world = World::new(SCHEMA);
     for sql in [
         "select * from t tablesample system (10)",
-        
         "create index on t using gin (a)",
         "alter table t enable row level security",
     ] {
