@@ -65,3 +65,28 @@ CREATE MATERIALIZED VIEW shop.kept AS SELECT name, net FROM shop.large;
 CREATE MATERIALIZED VIEW shop.also_kept AS SELECT count(*) AS names FROM shop.kept;
 CREATE UNIQUE INDEX ON shop.kept (name);
 COMMENT ON VIEW shop.totals IS 'by customer';
+
+CREATE EXTENSION citext;
+CREATE EXTENSION pg_trgm WITH SCHEMA shop;
+CREATE EXTENSION btree_gin;
+CREATE EXTENSION "uuid-ossp";
+CREATE DOMAIN shop.surname AS text COLLATE "sv-x-icu";
+CREATE TABLE shop.article (
+    id uuid PRIMARY KEY DEFAULT uuid_generate_v4(),
+    code citext UNIQUE,
+    title varchar(80) COLLATE "de-x-icu",
+    author shop.surname,
+    tags text[],
+    facts jsonb,
+    stock integer,
+    wanted tsquery,
+    words tsvector GENERATED ALWAYS AS (setweight(to_tsvector('german', title), 'A')) STORED
+);
+CREATE INDEX ON shop.article (title, author COLLATE "C" DESC);
+CREATE INDEX ON shop.article USING gin (words);
+CREATE INDEX ON shop.article USING gin (stock, tags) WHERE stock > 0;
+CREATE INDEX ON shop.article USING gin (facts jsonb_path_ops);
+CREATE INDEX by_part ON shop.article USING gin (title shop.gin_trgm_ops);
+CREATE INDEX by_author ON shop.article USING gist (to_tsvector('simple', author));
+INSERT INTO shop.article VALUES
+    ('a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11', 'Ab-1', 'Äpfel und Birnen', 'Åberg', '{fruit}', '{"kg": 2}', 3, 'apfel:* & !kern');

@@ -76,6 +76,13 @@ pub const MUTATIONS: &[Mutation] = &[
         within: Some(200),
     },
     Mutation {
+        name: "inverted-unready-unwritten",
+        what: "writers leave out an inverted index that is being built",
+        workload: "search",
+        seed: Some(1),
+        within: Some(200),
+    },
+    Mutation {
         name: "locks-lost-at-split",
         what: "a split drops the locks of a range, and their transactions commit",
         workload: "mutex",

@@ -23,6 +23,7 @@
 //!   backup       the same beside a continuous backup  a restore to any ID equals AS OF that ID
 //!   notify       counters that notify of each value   listeners hear every value once, in order
 //!   batch        many spans in one request            they show what one scan shows, and enter the read set
+//!   search       inverted indexes that come and go    a search shows what a scan shows, and enters the read set
 //! ```
 //! A workload talks SQL to a [`Target`], simulated or real. Everything that the check needs it keeps itself.
 
@@ -43,6 +44,7 @@ mod notify;
 mod prepared;
 mod register;
 mod schema;
+mod search;
 mod sequential;
 mod set;
 mod skew;
@@ -56,7 +58,7 @@ use quorate_bench::target::{Target, TargetError};
 use std::sync::Arc;
 
 /// The names of the workloads.
-pub const NAMES: [&str; 23] = [
+pub const NAMES: [&str; 24] = [
     "bank",
     "list-append",
     "register",
@@ -80,6 +82,7 @@ pub const NAMES: [&str; 23] = [
     "batch",
     "backup",
     "notify",
+    "search",
 ];
 
 /// The operations of clients, and the invariants to check.
@@ -131,6 +134,7 @@ pub fn named(name: &str) -> Arc<dyn Workload> {
         "wide" => Arc::new(wide::Wide::default()),
         "batch" => Arc::new(batch::Batch::default()),
         "notify" => Arc::new(notify::Notify::default()),
+        "search" => Arc::new(search::Search::default()),
         "tpcc" => Arc::new(tpcc::Tpcc),
         _ => Arc::new(bank::Bank::default()),
     }

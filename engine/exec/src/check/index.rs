@@ -25,11 +25,8 @@ impl Sum {
 }
 
 /// Passes the entries that a row should have in the secondary index at `place` to `visit`.
-pub(super) fn entries(layout: &TableLayout, place: usize, row: &[Value], visit: &mut dyn FnMut(&[u8], &[u8])) {
-    let mut pair = Default::default();
-    if layout.set_pair(&mut pair, Some(place), row) {
-        visit(&pair.0, &pair.1);
-    }
+pub(super) fn entries(layout: &TableLayout, place: usize, row: &[Value], visit: &mut dyn FnMut(&[u8], &[u8])) -> Result<()> {
+    layout.each_entry(Some(place), row, visit)
 }
 
 impl Checker {
@@ -61,7 +58,7 @@ impl Checker {
                 let Ok(row) = self.decoded(context, value).await else { continue };
                 entries(&self.layout, place, &row, &mut |key, value| {
                     wanted.push((row_key, key.to_vec(), value.to_vec()))
-                });
+                })?;
             }
             for wanted in wanted.chunks(LOOKUPS) {
                 interrupt::turn(wanted.len()).await?;
@@ -87,8 +84,11 @@ impl Checker {
             let page = context.txn.scan(Scan { limit: Some(LOOKUPS as u64), ..Scan::all(span) }).await?;
             interrupt::turn(page.pairs.len()).await?;
             rest = page.resume;
-            let row_key = |entry: &[u8]| index.row_key_of(&primary, entry).unwrap_or_else(|_| primary.clone());
-            let keys = page.pairs.iter().map(|(_, entry)| row_key(entry)).collect();
+            let row_key = |key: &[u8], entry: &[u8]| match index.is_inverted() {
+                true => index.row_key_in(&primary, key),
+                false => index.row_key_of(&primary, entry),
+            };
+            let keys = page.pairs.iter().map(|(key, entry)| row_key(key, entry).unwrap_or_else(|_| primary.clone())).collect();
             for ((key, entry), stored) in page.pairs.iter().zip(context.txn.get_many(keys, None).await?) {
                 let Some(stored) = stored else {
                     self.fail(subject, key, "leads to no row");
@@ -96,7 +96,7 @@ impl Checker {
                 };
                 let Ok(row) = self.decoded(context, &stored).await else { continue };
                 let mut is_derived = false;
-                entries(&self.layout, place, &row, &mut |own, value| is_derived |= *key == *own && *entry == *value);
+                entries(&self.layout, place, &row, &mut |own, value| is_derived |= *key == *own && *entry == *value)?;
                 if !is_derived {
                     self.fail(subject, key, "leads to a row with other values");
                 }

@@ -101,7 +101,7 @@ impl Checker {
                 let Some(row) = self.row(context, key, value).await? else { continue };
                 self.check_row(context, key, &row).await?;
                 for (place, sum) in sums.iter_mut().enumerate() {
-                    index::entries(&self.layout, place, &row, &mut |key, value| sum.add(key, value));
+                    index::entries(&self.layout, place, &row, &mut |key, value| sum.add(key, value))?;
                 }
                 rows.push(row);
             }

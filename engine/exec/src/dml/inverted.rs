@@ -34,6 +34,16 @@ impl TableLayout {
     }
 }
 
+impl IndexLayout {
+    /// The key of the row that an entry of this inverted index belongs to.
+    pub fn row_key_in(&self, primary: &[u8], key: &[u8]) -> Result<Vec<u8>> {
+        let mut rest = key.get(self.prefix.len()..).unwrap_or_default();
+        row::skip_key(&mut rest, false)?;
+        row::skip_key(&mut rest, false)?;
+        Ok([primary, rest].concat())
+    }
+}
+
 fn each_key(index: &IndexLayout, primary: &IndexLayout, row: &[Value], visit: &mut dyn FnMut(&[u8])) -> Result<()> {
     if !index.holds(row) {
         return Ok(());

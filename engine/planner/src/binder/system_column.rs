@@ -1,5 +1,6 @@
 //! The columns that PostgreSQL adds to every table. Programs ask the catalogs for `tableoid` (pg_dump) and `xmin` (tools
-//! that look for changes); rows of other tables have no place or transaction that could be shown.
+//! that look for changes). In a table without a primary key, `ctid` is the hidden number of a row. Otherwise rows have no place
+//! or transaction that could be shown.
 
 use super::Binder;
 use super::scope::ScopeTable;
@@ -28,6 +29,14 @@ impl Binder<'_> {
             // Each change of the catalog makes all of it anew.
             let version = self.context.catalog.version() as u32;
             return Some(Ok(Expr::literal(Value::Oid(version), Type::Xid)));
+        }
+        if name == "ctid"
+            && !self.of_catalog
+            && let Some(number) = table.columns.iter().find(|column| column.hidden && origin(column).is_some())
+            && self.context.catalog.table(TableId(relation)).is_some_and(|it| it.view.is_none())
+        {
+            self.reads(number.col.id);
+            return Some(Ok(number.col.expr()));
         }
         let hint = "Name a row by its primary key; let the application count versions in a column of its own.";
         Some(Err(self.at(Error::unsupported(format!("the system column \"{name}\" is not supported"), hint), span)))

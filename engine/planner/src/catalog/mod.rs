@@ -30,6 +30,7 @@ mod renumber;
 pub mod rights;
 mod role;
 pub mod routine;
+pub mod search_trigger;
 pub mod stored;
 pub mod system;
 pub mod trigger;

@@ -1,7 +1,7 @@
 //! The statements that create types, sequences, tables and views, put together from `pg_catalog` with a query per kind of object.
 //!
 //! ```text
-//!   before the rows   schemas; types, sequences, tables with their keys and checks, views: each behind those that it needs
+//!   before the rows   schemas; extensions; types, sequences, tables with their keys and checks, views: each behind those that it needs
 //!   after the rows    identities, owners of sequences, indexes, foreign keys and NOT VALID checks, comments, REFRESH
 //! ```
 //! So tables may refer to each other. Objects are keyed by their names as SQL writes them.
@@ -52,7 +52,8 @@ impl Definitions {
         let sorted = dependencies.sorted(objects, |name| all.has(name));
         all.before_rows = sorted.into_iter().filter_map(|name| all.created.get(name).cloned()).collect();
         let schemas = all.schemas(shell, patterns.is_empty())?;
-        all.before_rows.splice(..0, schemas);
+        let extensions = extensions(shell, &schemas)?;
+        all.before_rows.splice(..0, schemas.into_iter().chain(extensions));
         Ok(all)
     }
 
@@ -100,8 +101,9 @@ impl Definitions {
     }
 
     fn columns(&self, shell: &mut Shell) -> Result<Bodies, SqlError> {
+        let collate = collate("a.attcollation", "a.atttypid");
         let sql = format!(
-            "SELECT c.oid::regclass, concat_ws(' ', quote_ident(a.attname), format_type(a.atttypid, a.atttypmod), \
+            "SELECT c.oid::regclass, concat_ws(' ', quote_ident(a.attname), format_type(a.atttypid, a.atttypmod), {collate}, \
                  CASE a.attgenerated WHEN 's' THEN 'GENERATED ALWAYS AS (' || pg_get_expr(d.adbin, d.adrelid) || ') STORED' \
                  ELSE 'DEFAULT ' || pg_get_expr(d.adbin, d.adrelid) END, CASE WHEN a.attnotnull THEN 'NOT NULL' END) \
              FROM {RELATIONS} JOIN pg_attribute a ON a.attrelid = c.oid \
@@ -150,11 +152,12 @@ impl Definitions {
 
     /// All types of users, or those that the chosen relations need.
     fn types(&mut self, shell: &mut Shell, dependencies: &Dependencies, all: bool) -> Result<(), SqlError> {
+        let collate = collate("t.typcollation", "t.typbasetype");
         let sql = format!(
             "SELECT format_type(t.oid, NULL), t.typtype, CASE t.typtype \
                 WHEN 'e' THEN concat('ENUM (', (SELECT string_agg(quote_literal(enumlabel), ', ' ORDER BY enumsortorder) \
                     FROM pg_enum WHERE enumtypid = t.oid), ')') \
-                WHEN 'd' THEN concat_ws(' ', format_type(t.typbasetype, t.typtypmod), 'DEFAULT ' || t.typdefault, \
+                WHEN 'd' THEN concat_ws(' ', format_type(t.typbasetype, t.typtypmod), {collate}, 'DEFAULT ' || t.typdefault, \
                     CASE WHEN t.typnotnull THEN 'NOT NULL' END, \
                     (SELECT string_agg(format('CONSTRAINT %I %s', conname, pg_get_constraintdef(oid)), ' ' ORDER BY conname) \
                     FROM pg_constraint WHERE contypid = t.oid AND convalidated)) \
@@ -242,6 +245,28 @@ impl Definitions {
         }
         Ok(())
     }
+}
+
+/// The statements that install the extensions, with those of their schemas that are not among `schemas`.
+fn extensions(shell: &mut Shell, schemas: &BTreeSet<String>) -> Result<Vec<String>, SqlError> {
+    let sql = "SELECT quote_ident(extname), quote_ident(nspname) FROM pg_extension e \
+               JOIN pg_namespace n ON n.oid = e.extnamespace WHERE extname <> 'plpgsql' ORDER BY 1";
+    let mut statements = Vec::new();
+    for [name, schema] in texts(shell, sql)? {
+        let create = format!("CREATE SCHEMA IF NOT EXISTS {schema}");
+        let is_there = schemas.contains(&create) || matches!(schema.as_str(), "public" | "pg_catalog");
+        statements.extend((!is_there).then_some(create));
+        statements.push(format!("CREATE EXTENSION IF NOT EXISTS {name} WITH SCHEMA {schema}"));
+    }
+    Ok(statements)
+}
+
+/// SQL for the COLLATE clause of a column or domain, which is NULL if it has the collation of its type.
+fn collate(collation: &str, ty: &str) -> String {
+    format!(
+        "(SELECT 'COLLATE ' || quote_ident(collname) FROM pg_collation WHERE oid = {collation} \
+         AND oid <> (SELECT typcollation FROM pg_type WHERE oid = {ty}))"
+    )
 }
 
 /// A pattern with psql's `*` and `?` or sqlite's `%`, for ILIKE.

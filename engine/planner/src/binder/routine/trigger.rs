@@ -79,7 +79,7 @@ impl Binder<'_> {
     fn bound_trigger(&mut self, table: &Arc<Table>, owner: &Table, trigger: Trigger) -> Result<BoundTrigger> {
         let routine = self.context.catalog.routine(trigger.function).cloned();
         let call = Arc::new(RoutineCall {
-            routine: routine.ok_or_else(|| Error::internal("a trigger has lost its function"))?,
+            routine: routine.map_or_else(|| trigger.built_in_routine(table).map(Arc::new), Ok)?,
             parameters: Vec::new(),
             result: Relation::Table(table.clone()).row_type().unwrap_or(Type::Record),
             tables: trigger.old_table.iter().chain(&trigger.new_table).cloned().collect(),
@@ -164,6 +164,9 @@ impl Binder<'_> {
     fn trigger_function(&self, name: &ast::ObjectName) -> Result<u32> {
         let (found, shown) = (self.routines_named(name)?, name_parts(name)?.join("."));
         let Some(routine) = found.iter().find(|routine| routine.inputs().next().is_none()) else {
+            if let Some(oid) = crate::catalog::search_trigger::named(&shown) {
+                return Ok(oid);
+            }
             let missing = self.missing_builtin(&shown, name_span(name));
             return Err(missing.unwrap_or_else(|| {
                 Error::new(SqlState::UNDEFINED_FUNCTION, format!("function {shown}() does not exist"))
