@@ -39,7 +39,9 @@ impl Workload for Search {
     async fn set_up(&self, target: &dyn Target) -> Result<(), TargetError> {
         let mut connection = target.connect(0).await?;
         connection.batch("CREATE TABLE note (id INT PRIMARY KEY, tags INT[] NOT NULL, body TEXT NOT NULL)").await?;
-        connection.batch(&format!("INSERT INTO note SELECT id, '{{}}', 'amber' FROM generate_series(0, {NOTES}, 2) id")).await?;
+        connection
+            .batch(&format!("INSERT INTO note SELECT id, '{{}}', 'amber' FROM generate_series(0, {NOTES}, 2) id"))
+            .await?;
         connection.batch(CHANGES[0]).await
     }
 
@@ -77,7 +79,9 @@ impl Workload for Search {
         let mut connection = target.connect(0).await?;
         found.extend(overfull(&connection.query(&most_tagged()).await?));
         let findings = connection.query("CHECK TABLE note").await?;
-        found.extend(findings.iter().filter(|it| it[2].text() == "failed").map(|finding| format!("CHECK TABLE: {finding:?}")));
+        found.extend(
+            findings.iter().filter(|it| it[2].text() == "failed").map(|finding| format!("CHECK TABLE: {finding:?}")),
+        );
         Ok(found)
     }
 }
@@ -114,7 +118,9 @@ async fn write(client: &mut Client) -> Result<(), TargetError> {
     let (id, one, other) = (client.rng.random_range(0..NOTES), word(client), word(client));
     let sql = match client.rng.random_range(0..5) {
         0 => format!("DELETE FROM note WHERE id = {id}"),
-        _ => format!("INSERT INTO note VALUES ({id}, '{{}}', '{one} {other}') ON CONFLICT (id) DO UPDATE SET body = excluded.body"),
+        _ => format!(
+            "INSERT INTO note VALUES ({id}, '{{}}', '{one} {other}') ON CONFLICT (id) DO UPDATE SET body = excluded.body"
+        ),
     };
     client.query(&sql).await?;
     tokio::time::sleep(Duration::from_millis(client.rng.random_range(0..20))).await;
@@ -136,7 +142,8 @@ async fn compare(client: &mut Client) -> Result<Option<String>, TargetError> {
         _ => format!("{} OR tags @> ARRAY[{tag}]", words(one.to_owned())),
     };
     let searched = ids(&client.query(&format!("SELECT id FROM note WHERE {condition} ORDER BY id")).await?);
-    let scanned = ids(&client.query(&format!("SELECT id FROM note WHERE coalesce({condition}, false) ORDER BY id")).await?);
+    let scanned =
+        ids(&client.query(&format!("SELECT id FROM note WHERE coalesce({condition}, false) ORDER BY id")).await?);
     let difference = (searched != scanned).then(|| format!("{condition}: {searched:?}, not {scanned:?}"));
     Ok(difference.or(overfull(&client.query(&most_tagged()).await?)))
 }

@@ -25,7 +25,12 @@ impl Sum {
 }
 
 /// Passes the entries that a row should have in the secondary index at `place` to `visit`.
-pub(super) fn entries(layout: &TableLayout, place: usize, row: &[Value], visit: &mut dyn FnMut(&[u8], &[u8])) -> Result<()> {
+pub(super) fn entries(
+    layout: &TableLayout,
+    place: usize,
+    row: &[Value],
+    visit: &mut dyn FnMut(&[u8], &[u8]),
+) -> Result<()> {
     layout.each_entry(Some(place), row, visit)
 }
 
@@ -88,7 +93,8 @@ impl Checker {
                 true => index.row_key_in(&primary, key),
                 false => index.row_key_of(&primary, entry),
             };
-            let keys = page.pairs.iter().map(|(key, entry)| row_key(key, entry).unwrap_or_else(|_| primary.clone())).collect();
+            let keys =
+                page.pairs.iter().map(|(key, entry)| row_key(key, entry).unwrap_or_else(|_| primary.clone())).collect();
             for ((key, entry), stored) in page.pairs.iter().zip(context.txn.get_many(keys, None).await?) {
                 let Some(stored) = stored else {
                     self.fail(subject, key, "leads to no row");

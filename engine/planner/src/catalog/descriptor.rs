@@ -266,7 +266,7 @@ pub struct Index {
 tagged! {
     struct Index {
         1 id, 2 name, 3 columns, 4 unique, 5 constraint, 6 ready, 7 nulls_equal,
-        8 expressions, 9 predicate, 10 include, 11 deferral, 12 primary_key, 13 method, 30 key_version,
+        8 expressions, 9 predicate, 10 include, 11 deferral, 12 primary_key, 13 method, 40 key_version,
         30 parent,
     }
 }
