@@ -31,3 +31,7 @@ pub mod workload;
 #[cfg(doctest)]
 #[doc = include_str!("../../docs/embedding.md")]
 pub struct Embedding;
+
+#[cfg(doctest)]
+#[doc = include_str!("../../docs/changes.md")]
+pub struct Changes;
