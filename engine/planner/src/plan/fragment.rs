@@ -250,7 +250,8 @@ pub fn is_simple(ty: &Type) -> bool {
 }
 
 fn is_constant(expr: &Expr) -> bool {
-    !expr.is_volatile() && !expr.any(&mut |part| matches!(part, Expr::Column { .. } | Expr::Shared { .. }))
+    !expr.is_volatile()
+        && !expr.any(&mut |part| matches!(part, Expr::Column { .. } | Expr::Shared { .. } | Expr::Routine { .. }))
 }
 
 /// Makes the code of the expressions of one program.

@@ -80,5 +80,5 @@ fn has_no_effects(step: &Step) -> bool {
 }
 
 fn are_pure<'e>(exprs: impl IntoIterator<Item = &'e Expr>) -> bool {
-    !exprs.into_iter().any(Expr::is_volatile)
+    !exprs.into_iter().any(|expr| expr.is_volatile() || expr.calls_routine())
 }
