@@ -18,6 +18,9 @@ async fn every_way_gives_the_same_answer() {
     let mut stage = Stage::open(None).await.unwrap();
     let mut report = Report::default();
     for seed in 0..12 {
+        if seed == 9 {
+            stage.limit_memory("1kB").await.unwrap();
+        }
         report.run(&mut stage, seed, Limits { statements: 50, shrinks: 5 }).await.unwrap();
     }
     let scripts: Vec<&str> = report.differences.values().map(|(_, script)| script.as_str()).collect();

@@ -28,6 +28,7 @@ mod monitor;
 mod pushdown;
 mod rights;
 mod sequences;
+mod spilling;
 mod timeout;
 mod two_phase;
 
