@@ -170,8 +170,14 @@ fn statements_over_many_rows_make_few_requests_to_other_nodes() {
         ("SELECT sum(c.n) FROM parent p JOIN child c ON c.parent = p.id", 5),
         ("SELECT sum(c.n) FROM parent p, LATERAL (SELECT n FROM child WHERE parent = p.id ORDER BY id LIMIT 1) c", 8),
         ("SELECT (SELECT n FROM child WHERE parent = p.id LIMIT 1) FROM parent p", 8),
-        ("SELECT (SELECT (SELECT n FROM parent WHERE id = c.n) FROM child c WHERE c.id = p.id LIMIT 1) FROM parent p", 8),
-        ("INSERT INTO child SELECT n, n - 200, 0 FROM generate_series(201, 350) n ON CONFLICT (id) DO UPDATE SET n = 1", 4),
+        (
+            "SELECT (SELECT (SELECT n FROM parent WHERE id = c.n) FROM child c WHERE c.id = p.id LIMIT 1) FROM parent p",
+            8,
+        ),
+        (
+            "INSERT INTO child SELECT n, n - 200, 0 FROM generate_series(201, 350) n ON CONFLICT (id) DO UPDATE SET n = 1",
+            4,
+        ),
         ("UPDATE parent SET id = id + 1000 WHERE id > 75", 12),
         ("DELETE FROM parent", 8),
     ];

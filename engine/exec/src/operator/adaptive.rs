@@ -14,7 +14,7 @@ use super::super::program::Tree;
 use super::BATCH;
 use super::lookup::Found;
 use super::scan::ScanOperator;
-use quorate_planner::plan::{Expr, IndexSpan, Node, NodeKind, PlanBody, Scan};
+use quorate_planner::plan::{IndexSpan, Node, NodeKind, PlanBody, Scan};
 use quorate_types::error::Result;
 use quorate_types::{Value, interrupt};
 
@@ -47,7 +47,7 @@ impl Spent {
         let index = scan.table.index(scan.index);
         is_plain
             && index.is_some_and(|index| index.is_decodable() && index.predicate.is_none())
-            && !scan.filter.as_ref().is_some_and(Expr::is_volatile)
+            && !scan.filter.as_ref().is_some_and(|filter| filter.is_volatile() || filter.calls_routine())
             && context.env.settings.derived().planning.hash_joins
             && (only_reads || context.txn.may_widen_reads(self.keys))
     }
@@ -67,7 +67,7 @@ pub async fn hash_table(
         let batch = match rows.next(context).await {
             Ok(Some(batch)) => batch,
             Ok(None) => return Ok(Some(memory)),
-            Err(error) if error.sqlstate().is_some_and(|state| matches!(&state.as_str()[..2], "22" | "P0")) => {
+            Err(error) if error.sqlstate().is_some_and(|state| state.as_str().starts_with("22")) => {
                 return Ok(None);
             }
             Err(error) => return Err(error),

@@ -27,6 +27,8 @@ pub struct Set {
     current: usize,
     /// The side whose rows are only counted, until it has been read.
     right: Option<Operator>,
+    /// The rest of the batch in which the table has passed its share: of the right side if that is still read.
+    rest: Vec<Row>,
     seen: Table<usize>,
     last: Option<Vec<Value>>,
     memory: Option<MemoryCharge>,
@@ -64,7 +66,17 @@ impl Set {
         let mut inputs: Vec<Operator> = tree.inputs.iter().map(Operator::new).collect();
         let has_right = matches!(tree.step, Step::SetOp(SetOperation::Except | SetOperation::Intersect, _));
         let right = if has_right { inputs.pop() } else { None };
-        Set { tree, inputs, current: 0, right, seen: table(), last: None, memory: None, spilled: None }
+        Set {
+            tree,
+            inputs,
+            current: 0,
+            right,
+            rest: Vec::new(),
+            seen: table(),
+            last: None,
+            memory: None,
+            spilled: None,
+        }
     }
 
     /// The next rows.
@@ -72,7 +84,7 @@ impl Set {
         let tree = self.tree.clone();
         let rule = Rule::of(&tree.step);
         loop {
-            if let Some(rule) = rule.filter(|_| self.memory.as_ref().is_some_and(MemoryCharge::must_spill)) {
+            if let Some(rule) = rule.filter(|_| !self.rest.is_empty()) {
                 self.spilled = Some(boxed(|| self.spill(rule, context)).await?);
             }
             if let Some(spilled) = &mut self.spilled {
@@ -112,6 +124,10 @@ impl Set {
 
     fn count(&mut self, batch: Vec<Row>, context: &Context<'_>) -> Result<()> {
         for row in batch {
+            if self.is_full() {
+                self.rest.push(row);
+                continue;
+            }
             match self.seen.get_mut(&row) {
                 Some(count) => *count += 1,
                 None => self.remember(row, context)?,
@@ -124,7 +140,9 @@ impl Set {
         let mut passed = Vec::new();
         for row in batch {
             let mut new = 0;
-            if rule.passes(self.seen.get_mut(&row).unwrap_or(&mut new)) {
+            if self.is_full() {
+                self.rest.push(row);
+            } else if rule.passes(self.seen.get_mut(&row).unwrap_or(&mut new)) {
                 if new > 0 {
                     self.remember(row.clone(), context)?;
                 }
@@ -132,6 +150,10 @@ impl Set {
             }
         }
         Ok(passed)
+    }
+
+    fn is_full(&self) -> bool {
+        !self.rest.is_empty() || self.memory.as_ref().is_some_and(MemoryCharge::must_spill)
     }
 
     fn remember(&mut self, row: Row, context: &Context<'_>) -> Result<()> {
@@ -149,19 +171,25 @@ impl Set {
             sorter.push(&[&row[..]], (count as u64) << 1 | COUNT, &[])?;
         }
         self.memory = None;
+        let mut next = Some(std::mem::take(&mut self.rest));
         if let Some(mut right) = self.right.take() {
-            while let Some(batch) = right.next(context).await? {
-                batch.iter().try_for_each(|row| sorter.push(&[&row[..]], 1 << 1 | COUNT, &[]))?;
-                sorter.make_room().await?;
+            while let Some(batch) = next {
+                for row in batch {
+                    sorter.push(&[&row[..]], 1 << 1 | COUNT, &[])?;
+                    sorter.make_room().await?;
+                }
+                next = right.next(context).await?;
             }
+            next = Some(Vec::new());
         }
         let mut place = 0u64;
-        while let Some(batch) = self.next_input(context).await? {
+        while let Some(batch) = next {
             for row in batch {
                 sorter.push(&[&row[..]], place << 1, &[&row[..]])?;
                 sorter.make_room().await?;
                 place += 1;
             }
+            next = self.next_input(context).await?;
         }
         let (mut sorted, mut passed) = (sorter.finish().await?, RowSorter::new(context.env, PURPOSE));
         while let Some(key) = sorted.key().map(<[u8]>::to_vec) {

@@ -11,7 +11,7 @@
 //! would not have read alone, so guards, limits and the read set stay as they are. Repeating a run costs CPU, which a read on
 //! the same node does not earn back. So runs go one by one until one of them has asked another node.
 //!
-//! Invariant: a subquery that locks or is volatile runs once for each row.
+//! Invariant: a subquery that locks, is volatile or calls a routine runs once for each row.
 
 use super::super::program::{Step, Tree};
 use super::super::{Context, MemoryCharge, Row};
@@ -214,7 +214,8 @@ fn is_repeatable(tree: &Tree) -> bool {
         Step::CteScan(_) | Step::Distinct(None) | Step::Append | Step::SetOp(..) | Step::Recursive(_) => {}
         _ => return false,
     }
-    !exprs.into_iter().any(Expr::is_volatile) && tree.inputs.iter().all(|input| stack::deeper(|| is_repeatable(input)))
+    !exprs.into_iter().any(|expr| expr.is_volatile() || expr.calls_routine())
+        && tree.inputs.iter().all(|input| stack::deeper(|| is_repeatable(input)))
 }
 
 fn of_scan(scan: &Scan) -> impl Iterator<Item = &Expr> {

@@ -22,7 +22,7 @@ const QUERIES: &[&str] = &[
     "select t.id, u.id from t full join u on t.k = u.k and t.id < u.id",
     "select t.id, u.id from t left join u on t.s = u.s and t.id + u.id < 50",
     "select id from t where not exists (select from u where u.k = t.k and u.id > t.id)",
-    "select t.id, u.id from t full join u on t.id > u.id * 9 and t.k < 5",
+    "select t.id, u.id, u.s from t full join u on t.id > u.id * 9 and t.k < 5",
     "select k, s, count(*), sum(x), string_agg(id::text, ',' order by -id) from t group by k, s",
     "select k, x, grouping(k, x), count(distinct s), max(id) filter (where id < 99) from t group by cube (k, x)",
     "select count(distinct id), sum(distinct k), avg(distinct x) from t",
@@ -61,7 +61,8 @@ async fn a_spill_that_is_cut_short_leaves_no_file() {
     let place = tempfile::tempdir().unwrap();
     let options = NodeOptions { query_memory: Some(4 << 20), ..NodeOptions::directory(place.path()) };
     let node = Node::start(options).await.unwrap();
-    let (gateway, endless) = (node.gateway(), "select a, repeat('x', 999) from generate_series(1, 1e12::int8) a order by -a");
+    let (gateway, endless) =
+        (node.gateway(), "select a, repeat('x', 999) from generate_series(1, 1e12::int8) a order by -a");
     let mut session = connect(gateway.clone(), "postgres").await.unwrap();
     let used = || gateway.memory.spill_area().used();
 
@@ -99,9 +100,15 @@ async fn explain_analyze_counts_for_each_operator() {
     let node = node().await;
     let mut session = connect(node.gateway(), "postgres").await.unwrap();
     run_all(&mut session, TABLES).await;
-    let sql = "select id, (select count(*) from t b where b.id < a.id and random() >= 0) from t a where id <= 4 order by s";
+    let sql =
+        "select id, (select count(*) from t b where b.id < a.id and random() >= 0) from t a where id <= 4 order by s";
     let text = answer(&mut session, &format!("explain (analyze, costs off, timing off, summary off) {sql}")).await;
-    for part in ["Sort (actual rows=4 loops=1)\n", "Memory: ", "Aggregate (actual rows=1 loops=4)\n", "Requests: 4  Entries Read: 6"] {
+    for part in [
+        "Sort (actual rows=4 loops=1)\n",
+        "Memory: ",
+        "Aggregate (actual rows=1 loops=4)\n",
+        "Requests: 4  Entries Read: 6",
+    ] {
         assert!(text.contains(part), "{part}: {text}");
     }
     assert!(!text.contains("ime"), "{text}");
@@ -109,7 +116,8 @@ async fn explain_analyze_counts_for_each_operator() {
     assert!(text.contains("(never executed)") && text.contains("Execution Time"), "{text}");
     let json = answer(&mut session, "explain (analyze, format json) delete from t where id < 3").await;
     let json = &json[json.find('[').unwrap()..=json.rfind(']').unwrap()];
-    let fields = "j #>> '{0,Plan,Actual Rows}', j #>> '{0,Plan,Plans,0,Requests}', j #> '{0,Plan,Actual Total Time}' > '0'";
+    let fields =
+        "j #>> '{0,Plan,Actual Rows}', j #>> '{0,Plan,Plans,0,Requests}', j #> '{0,Plan,Actual Total Time}' > '0'";
     let found = answer(&mut session, &format!("select {fields} from (select $${json}$$::jsonb j) p")).await;
     assert!(found.contains("\n2 | 1 | t\n"), "{found}: {json}");
     node.shutdown().await.unwrap();
@@ -119,7 +127,8 @@ async fn explain_analyze_counts_for_each_operator() {
 async fn a_lookup_join_that_meets_many_rows_hashes_its_table() {
     let node = node().await;
     let mut session = connect(node.gateway(), "postgres").await.unwrap();
-    let tables = ["create table t (id int primary key, x int)", "insert into t select n, n % 4 from generate_series(1, 3000) n"];
+    let tables =
+        ["create table t (id int primary key, x int)", "insert into t select n, n % 4 from generate_series(1, 3000) n"];
     run_all(&mut session, &[tables[0], tables[1], "analyze t"]).await;
     // The planner cannot know how many rows the recursion has.
     let sql = "with recursive r (n, depth) as (select generate_series(1, 60), 1 union all select n + 60, depth + 1 from r where depth < 60) \
