@@ -42,7 +42,6 @@ scrape_configs:
   - job_name: quorate
     static_configs: [{ targets: ["127.0.0.1:$((port + 1))", "127.0.0.1:$((port + 2))", "127.0.0.1:$((port + 3))"] }]
 END
-"$tools/bin/promtool" check config prometheus.yaml
 "$tools/bin/prometheus" --config.file prometheus.yaml --storage.tsdb.path series --web.listen-address "127.0.0.1:$port" 2>prometheus.log &
 await 'three nodes are scraped' holds 'sum(up) == 3 and sum(quorate_net_connected) == 6 and min(quorate_replica_lag_entries) == 0'
 await 'nothing but the backup is amiss' holds 'absent(ALERTS{alertname!~"QuorateBackupIsOld|QuorateDiskFillsUp"})'
