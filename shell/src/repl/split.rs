@@ -22,13 +22,33 @@ pub struct Cut<'a> {
     pub rest: &'a str,
 }
 
+/// The `BEGIN ATOMIC ... END` of a routine, whose semicolons end nothing.
+#[derive(Default)]
+struct Body {
+    /// The number of ENDs that are due: its own, and those of CASEs in it.
+    depth: usize,
+    is_after_begin: bool,
+}
+
+impl Body {
+    fn pass(&mut self, piece: Piece, text: &str) {
+        let is = |word: &str| piece.token == Token::Word && piece.is(text, &[word]);
+        if self.is_after_begin && is("atomic") || self.depth > 0 && is("case") {
+            self.depth += 1;
+        } else if is("end") {
+            self.depth = self.depth.saturating_sub(1);
+        }
+        self.is_after_begin = is("begin");
+    }
+}
+
 /// Cuts the first statement off; none if it does not end in this text.
 pub fn cut(text: &str) -> Option<Cut<'_>> {
-    let mut start = None;
+    let (mut start, mut body) = (None, Body::default());
     for piece in pieces(text) {
         let end = match piece.token {
             Token::Space | Token::Comment => continue,
-            Token::Semicolon => piece.end,
+            Token::Semicolon if body.depth == 0 => piece.end,
             Token::Backslash if matches!(piece.text(text), "\\g" | "\\gx" | "\\G") && start.is_some() => piece.start,
             Token::Backslash if TAKE_STATEMENT.contains(&piece.text(text)) && start.is_some() => {
                 let (skipped, (before, rest)) = (start?, text.split_at(piece.start));
@@ -36,6 +56,7 @@ pub fn cut(text: &str) -> Option<Cut<'_>> {
             }
             _ => {
                 start.get_or_insert(piece.start);
+                body.pass(piece, text);
                 continue;
             }
         };

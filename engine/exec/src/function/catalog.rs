@@ -4,6 +4,7 @@ use super::definition::{
     FunctionPart, column_name, constraint_definition, function_definition, shown_expression, type_name,
 };
 use super::index_definition::{index_definition, key_texts};
+use super::routine_definition::{parameter_default, trigger_definition};
 use super::{Call, monitor, text_value};
 use crate::monitor::call::Counter;
 use crate::system::user_views;
@@ -29,7 +30,19 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
                 updatable(call).zip(place).is_some_and(|(columns, place)| columns.get(place) == Some(&true)),
             ))
         }
-        F::GetTriggerdef => Ok(Value::Null),
+        F::GetTriggerdef => {
+            Ok(trigger_definition(call.env, oid(call, 0), call.given(1).is_some_and(Value::is_true)).into())
+        }
+        F::GetFunctionSqlbody => {
+            Ok(catalog(call).routine(oid(call, 0)).filter(|it| it.is_standard).map(|it| it.body.as_str()).into())
+        }
+        F::GetFunctionArgDefault => {
+            let routine = catalog(call).routine(oid(call, 0));
+            let parameter =
+                routine.zip(usize::try_from(call.int(1) - 1).ok()).and_then(|(it, at)| it.parameters.get(at));
+            Ok(parameter.and_then(|parameter| parameter_default(call.env, parameter)).into())
+        }
+        F::TriggerDepth => Ok(Value::Int4(call.env.nesting.triggers as i32)),
         F::GetIndexdef => Ok(get_indexdef(call)),
         F::GetConstraintdef => {
             let pretty = call.given(1).is_some_and(Value::is_true);
@@ -63,7 +76,11 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
             }
         }),
         F::TypeIsVisible => Ok(type_is_visible(call, oid(call, 0))),
-        F::FunctionIsVisible | F::ObjectIsVisible => Ok(Value::Bool(true)),
+        F::FunctionIsVisible => Ok(match catalog(call).routine(oid(call, 0)) {
+            Some(routine) => Value::Bool(catalog(call).is_routine_visible(&call.env.facts.search_path, routine)),
+            None => system::fixed_value("pg_proc", oid(call, 0), "oid").map(|_| true).into(),
+        }),
+        F::ObjectIsVisible => Ok(Value::Bool(true)),
         F::IsOtherTempSchema => {
             let schema = quorate_planner::catalog::SchemaId(u32::try_from(call.int(0)).unwrap_or(0));
             let is_temporary = catalog(call).schema(schema).is_some_and(|schema| schema.node.is_some());

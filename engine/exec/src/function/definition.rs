@@ -78,6 +78,9 @@ pub fn constraint_definition(env: &Env, oid: u32, pretty: bool) -> Option<String
         let valid = if check.validated { "" } else { " NOT VALID" };
         return Some(format!("CHECK ({}){valid}", shown_check(env, table, check, pretty)));
     }
+    if let Some(deferral) = table.triggers.iter().find(|trigger| trigger.id == oid).and_then(|it| it.deferral) {
+        return Some(format!("TRIGGER{}", deferral.clause()));
+    }
     let key = table.foreign_keys.iter().find(|key| key.id == oid)?;
     Some(foreign_key_definition(env, table, key))
 }
@@ -225,7 +228,7 @@ impl BuiltIn<'_> {
     }
 }
 
-/// What `pg_get_functiondef`, `pg_get_function_arguments` and their relatives tell of a built-in function.
+/// The parts that `pg_get_functiondef`, `pg_get_function_arguments` and their relatives tell of a function.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FunctionPart {
     /// CREATE FUNCTION.
@@ -238,8 +241,11 @@ pub enum FunctionPart {
     Result,
 }
 
-/// A part of the definition of a built-in function; `None` if there is none with this OID.
+/// A part of the definition of a function; `None` if there is none with this OID.
 pub fn function_definition(env: &Env, oid: u32, part: FunctionPart) -> Option<String> {
+    if let Some(routine) = env.facts.catalog.routine(oid) {
+        return super::routine_definition::routine_definition(env, routine, part);
+    }
     let function = BuiltIn { env, oid };
     function.fact("oid")?;
     Some(match part {

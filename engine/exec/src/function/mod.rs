@@ -10,6 +10,7 @@ mod index_definition;
 mod monitor;
 pub mod partition;
 mod privilege;
+mod routine_definition;
 mod session;
 pub mod sets;
 
@@ -26,6 +27,8 @@ pub use definition::{check_columns, description, kept_default, shown_check, show
 
 pub use index_definition::{index_definition, key_texts, key_types, shown_stored};
 pub use privilege::acl_value;
+
+pub use routine_definition::{parameter_default, trigger_action, trigger_condition};
 
 /// A call together with the session that makes it.
 pub struct Call<'a> {

@@ -46,8 +46,8 @@ impl Cursor {
         }
         .clamp(0, count + 1);
         match direction {
-            Direction::Rows(1..) => (self.position.min(count) - before).max(0) as u64,
-            Direction::Rows(..0) => (before - self.position.max(1)).max(0) as u64,
+            Direction::Rows(rows) if rows > 0 => (self.position.min(count) - before).max(0) as u64,
+            Direction::Rows(rows) if rows < 0 => (before - self.position.max(1)).max(0) as u64,
             _ => u64::from(self.current().is_some()),
         }
     }

@@ -53,6 +53,7 @@ pub fn fill(rows: &mut Rows<'_>) {
     let sequences = relations.sequences.iter().map(|sequence| sequence.id.0);
     let schemas = facts.catalog.schemas(facts.database_id);
     let others = schemas.flat_map(|schema| facts.catalog.ids_in(NameKind::Type, schema.id.0));
+    let others = others.chain(facts.catalog.routines(facts.database_id).map(|routine| routine.id));
     for id in sequences.chain(relations.tables.iter().map(|table| table.id.0)).chain(others) {
         of_descriptor(rows, &facts.catalog, id);
     }
@@ -75,6 +76,8 @@ fn address(catalog: &CatalogView, Object { id, part }: Object) -> Option<Address
         }
         _ if catalog.relation(id).is_some() => (CLASS, id, 0),
         _ if super::policies::is_policy(catalog, id) => (super::policies::PG_POLICY, id, 0),
+        _ if catalog.trigger(id).is_some() => (super::routines::PG_TRIGGER, id, 0),
+        (_, Some(Shared::Routine(_))) => (super::routines::PG_PROC, id, 0),
         (_, Some(holder)) if holder.id() != id => (CONSTRAINT, id, 0),
         _ => (TYPE, id, 0),
     })
@@ -128,6 +131,9 @@ fn of_table(rows: &mut Rows<'_>, table: &Table) {
     }
     for index in named_indexes(table).filter(|index| index.constraint) {
         depends(rows, (CLASS, index.id.0, 0), (CONSTRAINT, index.id.0, 0), 'i');
+    }
+    for trigger in &table.triggers {
+        depends(rows, (super::routines::PG_TRIGGER, trigger.id, 0), (CLASS, table.id.0, 0), 'a');
     }
     if !wants(rows, CONSTRAINT) {
         return;

@@ -163,6 +163,9 @@ fn constraints(rows: &mut Rows<'_>, table: &Table) {
         let validated = check.validated;
         constraint(rows, table, Constraint { validated, expression, ..plain(check.id, &check.name, 'c', named) });
     }
+    for (trigger, deferral) in table.triggers.iter().filter_map(|trigger| Some((trigger, trigger.deferral?))) {
+        constraint(rows, table, Constraint { deferral, ..plain(trigger.id, &trigger.name, 't', Value::Null) });
+    }
     for key in &table.foreign_keys {
         let own = columns(key.columns.iter().copied());
         let index = referenced_index(rows, key).map_or(0, |index| index.id.0);

@@ -6,13 +6,13 @@
 //!   depend.rs       pg_depend                                     types.rs     pg_type
 //!   user_types.rs   enums, domains and composite types in pg_type, pg_enum and pg_constraint
 //!   views.rs        pg_tables, pg_indexes, pg_sequences, ...      objects.rs   pg_namespace, pg_database, pg_settings, ...
-//!   statistics.rs   pg_stats
+//!   statistics.rs   pg_stats                                      routines.rs  pg_proc, pg_trigger, pg_language
 //!   user_views.rs   pg_views, pg_matviews, pg_rewrite, information_schema.views
 //!   information/    information_schema                         rights.rs    pg_authid, pg_auth_members, pg_default_acl, ...
 //!   monitor/        pg_stat_*, pg_locks, quorate.events, ...: from all nodes
 //! ```
 //! Built-in functions, operators, types and the like are facts (`catalog::system::facts`). Tables of things that do not
-//! exist here (triggers, policies, extensions, ...) are empty, as they would be in a fresh PostgreSQL database.
+//! exist here (foreign tables, publications, ...) are empty, as they would be in a fresh PostgreSQL database.
 //!
 //! Invariant: OIDs are consistent between the tables, so that joins of tools find what they expect.
 
@@ -28,6 +28,7 @@ mod objects;
 mod partitions;
 mod policies;
 mod rights;
+mod routines;
 pub mod session;
 mod statistics;
 mod types;
@@ -120,6 +121,7 @@ impl<'a> Rows<'a> {
         }
         self.fill_fixed();
         extensions::fill(self);
+        routines::fill(self);
         user_types::fill(self);
         if user_views::fill(self) {
             return;

@@ -8,6 +8,7 @@ use crate::Env;
 use quorate_planner::binder::{updatable_columns, view_text};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::stored::Source;
+use quorate_planner::catalog::trigger::Events;
 use quorate_planner::catalog::{CheckOption, Relation, Table, View};
 use quorate_types::{Array, Type, Value};
 use std::collections::BTreeSet;
@@ -129,9 +130,9 @@ fn standard(rows: &mut Rows<'_>, table: &Arc<Table>, view: &View) {
         ("check_option", text(option)),
         ("is_updatable", is_updatable),
         ("is_insertable_into", is_insertable_into),
-        ("is_trigger_updatable", yes_no(false)),
-        ("is_trigger_deletable", yes_no(false)),
-        ("is_trigger_insertable_into", yes_no(false)),
+        ("is_trigger_updatable", yes_no(table.has_instead(Events::UPDATE))),
+        ("is_trigger_deletable", yes_no(table.has_instead(Events::DELETE))),
+        ("is_trigger_insertable_into", yes_no(table.has_instead(Events::INSERT))),
     ]);
 }
 

@@ -75,7 +75,8 @@ fn tables(rows: &mut Rows<'_>) {
         table_view(rows, table.oid, [schema, table.name], false, false);
     }
     for table in relations.tables.iter().filter(|table| table.view.is_none()) {
-        let has_triggers = !table.foreign_keys.is_empty() || !table.referenced_by.is_empty();
+        let has_triggers =
+            !table.triggers.is_empty() || !table.foreign_keys.is_empty() || !table.referenced_by.is_empty();
         let has_indexes = named_indexes(table).next().is_some();
         let name = [schema_name(rows.env, table.schema), &table.name];
         table_view(rows, table.id.0, name, has_indexes, has_triggers);

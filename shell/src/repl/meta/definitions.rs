@@ -1,14 +1,16 @@
 //! The statements that create types, sequences, tables and views, put together from `pg_catalog` with a query per kind of object.
 //!
 //! ```text
-//!   before the rows   schemas; extensions; types, sequences, tables with their keys and checks, views: each behind those that it needs
-//!   after the rows    identities, owners of sequences, indexes, foreign keys and NOT VALID checks, comments, REFRESH
+//!   before the rows   schemas; extensions; types, routines, sequences, tables with their keys and checks, views: each behind those
+//!                     that it needs
+//!   after the rows    identities, owners of sequences, indexes, foreign keys and NOT VALID checks, triggers, comments, REFRESH
 //! ```
 //! So tables may refer to each other. Objects are keyed by their names as SQL writes them.
 
 use super::dependencies::Dependencies;
 use super::describe::OURS;
 use super::literal;
+use super::routines;
 use crate::client::SqlError;
 use crate::repl::shell::Shell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,6 +25,7 @@ pub(super) struct Definitions {
     pub(super) sequences: BTreeSet<String>,
     views: BTreeSet<String>,
     types: BTreeSet<String>,
+    routines: BTreeSet<String>,
     unlogged: BTreeSet<String>,
     /// The CREATE of each object.
     created: BTreeMap<String, String>,
@@ -45,15 +48,17 @@ impl Definitions {
             all.created.insert(table.clone(), format!("CREATE {kind} {table} (\n    {}\n)", lines.join(",\n    ")));
         }
         let dependencies = Dependencies::read(shell)?;
+        all.routines(shell, &dependencies, patterns.is_empty())?;
         all.types(shell, &dependencies, patterns.is_empty())?;
         all.comments(shell)?;
         all.views(shell, &dependencies)?;
-        let objects = all.types.iter().chain(&all.sequences).chain(&all.tables).chain(&all.views);
+        let objects = all.types.iter().chain(&all.routines).chain(&all.sequences).chain(&all.tables).chain(&all.views);
         let sorted = dependencies.sorted(objects, |name| all.has(name));
         all.before_rows = sorted.into_iter().filter_map(|name| all.created.get(name).cloned()).collect();
         let schemas = all.schemas(shell, patterns.is_empty())?;
         let extensions = extensions(shell, &schemas)?;
         all.before_rows.splice(..0, schemas.into_iter().chain(extensions));
+        all.before_rows.splice(..0, (!all.routines.is_empty()).then(|| routines::UNCHECKED.to_owned()));
         Ok(all)
     }
 
@@ -86,14 +91,17 @@ impl Definitions {
     }
 
     fn has(&self, relation: &str) -> bool {
-        [&self.tables, &self.sequences, &self.views, &self.types].iter().any(|chosen| chosen.contains(relation))
+        [&self.tables, &self.sequences, &self.views, &self.types, &self.routines]
+            .iter()
+            .any(|chosen| chosen.contains(relation))
     }
 
     fn schemas(&self, shell: &mut Shell, with_empty: bool) -> Result<BTreeSet<String>, SqlError> {
         let sql = format!(
             "SELECT quote_ident(n.nspname), o.name FROM pg_namespace n LEFT JOIN ( \
                  SELECT relnamespace AS id, oid::regclass::text AS name FROM pg_class \
-                 UNION ALL SELECT typnamespace, format_type(oid, NULL) FROM pg_type) o ON o.id = n.oid \
+                 UNION ALL SELECT typnamespace, format_type(oid, NULL) FROM pg_type \
+               UNION ALL SELECT pronamespace, oid::regprocedure::text FROM pg_proc WHERE oid >= 16384) o ON o.id = n.oid \
              WHERE {OURS} AND n.nspname <> 'public' AND n.nspname !~ '^pg_'"
         );
         let used = texts(shell, &sql)?.into_iter().filter(|[_, relation]| with_empty || self.has(relation));
@@ -150,6 +158,18 @@ impl Definitions {
         Ok(())
     }
 
+    /// All routines of users, or those that the chosen relations need; and the triggers.
+    fn routines(&mut self, shell: &mut Shell, dependencies: &Dependencies, all: bool) -> Result<(), SqlError> {
+        let mut created = routines::created(shell)?;
+        let fired = routines::of_triggers(shell)?;
+        let fired = fired.iter().filter(|[table, _]| self.has(table)).map(|[_, function]| function);
+        let needed =
+            dependencies.sorted(self.tables.iter().chain(&self.views).chain(fired), |name| created.contains_key(name));
+        self.routines = created.keys().filter(|name| all || needed.contains(name)).cloned().collect();
+        self.created.append(&mut created);
+        self.append(shell, routines::AFTER_ROWS)
+    }
+
     /// All types of users, or those that the chosen relations need.
     fn types(&mut self, shell: &mut Shell, dependencies: &Dependencies, all: bool) -> Result<(), SqlError> {
         let collate = collate("t.typcollation", "t.typbasetype");
@@ -172,7 +192,8 @@ impl Definitions {
             self.created.insert(name.clone(), format!("CREATE {kind} {name} AS {definition}"));
             types.insert(name);
         }
-        let needed = dependencies.sorted(self.tables.iter().chain(&self.views), |name| types.contains(name));
+        let needed = dependencies
+            .sorted(self.tables.iter().chain(&self.views).chain(&self.routines), |name| types.contains(name));
         self.types =
             if all { types } else { needed.into_iter().filter(|name| types.contains(*name)).cloned().collect() };
         let sql = "SELECT format_type(contypid, NULL), format('ALTER DOMAIN %s ADD CONSTRAINT %I %s', \
@@ -209,7 +230,7 @@ impl Definitions {
 
     fn constraints(&mut self, shell: &mut Shell, bodies: &mut Bodies) -> Result<(), SqlError> {
         let sql = "SELECT conrelid::regclass, format('CONSTRAINT %I %s', conname, pg_get_constraintdef(oid)), \
-                   contype = 'f' OR NOT convalidated FROM pg_constraint ORDER BY contype <> 'p', 2";
+                   contype = 'f' OR NOT convalidated FROM pg_constraint WHERE contype <> 't' ORDER BY contype <> 'p', 2";
         for [table, constraint, is_late] in texts(shell, sql)? {
             match bodies.get_mut(&table) {
                 Some(_) if is_late == "t" => self.after_rows.push(format!("ALTER TABLE {table} ADD {constraint}")),

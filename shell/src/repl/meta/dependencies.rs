@@ -10,7 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 const EDGES: &str = "WITH named (class, id, name) AS ( \
         SELECT 'pg_class'::regclass, oid, oid::regclass::text FROM pg_class WHERE oid >= 16384 \
         UNION ALL SELECT 'pg_type'::regclass, oid, rtrim(format_type(oid, NULL), '[]') FROM pg_type WHERE oid >= 16384 \
-        UNION ALL SELECT 'pg_rewrite'::regclass, oid, ev_class::regclass::text FROM pg_rewrite \
+        UNION ALL SELECT 'pg_proc'::regclass, oid, oid::regprocedure::text FROM pg_proc WHERE oid >= 16384 \
+UNION ALL SELECT 'pg_rewrite'::regclass, oid, ev_class::regclass::text FROM pg_rewrite \
         UNION ALL SELECT 'pg_attrdef'::regclass, oid, adrelid::regclass::text FROM pg_attrdef \
         UNION ALL SELECT 'pg_constraint'::regclass, oid, \
             CASE WHEN conrelid = 0 THEN format_type(contypid, NULL) ELSE conrelid::regclass::text END \

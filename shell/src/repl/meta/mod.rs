@@ -21,6 +21,7 @@ mod help;
 mod import;
 mod last;
 mod relation;
+mod routines;
 mod set;
 mod syntax;
 mod words;

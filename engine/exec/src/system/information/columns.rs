@@ -104,7 +104,7 @@ fn collation(rows: &Rows<'_>, ty: &Type) -> [Value; 3] {
     found.map(|collation| [catalog(rows), text(system::PG_CATALOG), text(collation.name())]).unwrap_or_default()
 }
 
-fn data_type(ty: &Type) -> Value {
+pub fn data_type(ty: &Type) -> Value {
     match ty {
         Type::Array(_) => text("ARRAY"),
         ty if Type::from_oid(ty.oid(), -1).is_none() || is_citext(ty) => text("USER-DEFINED"),
@@ -113,7 +113,7 @@ fn data_type(ty: &Type) -> Value {
 }
 
 /// Database, schema and name of a type.
-fn qualified(rows: &Rows<'_>, ty: &Type) -> [Value; 3] {
+pub fn qualified(rows: &Rows<'_>, ty: &Type) -> [Value; 3] {
     let facts = &rows.env.facts;
     let extension = facts.catalog.extension(facts.database_id, "citext").filter(|_| is_citext(ty));
     let schema = extension.map_or_else(|| facts.catalog.schema_of_type(ty), |extension| extension.schema);

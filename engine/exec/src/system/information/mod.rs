@@ -4,6 +4,7 @@
 //!   columns.rs      columns, element_types
 //!   constraints.rs  table_constraints, key_column_usage, referential_constraints, check_constraints, ...
 //!   privileges.rs   table_privileges, column_privileges, enabled_roles, ...
+//!   routines.rs     routines, parameters, triggers
 //!   this file       tables, schemata, sequences, and views of few rows
 //! ```
 
@@ -11,6 +12,7 @@ mod columns;
 mod constraints;
 mod privileges;
 
+mod routines;
 use super::rights::owner_name;
 use super::{Rows, schema_name, text, yes_no};
 use columns::numeric_facts;
@@ -23,6 +25,7 @@ pub fn fill(rows: &mut Rows<'_>) {
     match rows.name() {
         "tables" => tables(rows),
         "domains" | "user_defined_types" => columns::user_types(rows),
+        "routines" | "parameters" | "triggers" => routines::fill(rows),
         "schemata" => schemata(rows),
         "sequences" => sequences(rows),
         "information_schema_catalog_name" => rows.push([("catalog_name", text(&rows.env.facts.database))]),

@@ -80,6 +80,30 @@ impl Binder<'_> {
         Ok(Some((self.rows_of_routine(&fit, arguments, span)?, column)))
     }
 
+    /// For a call with arguments of these types: the name of the user's function that it means, and the types that they get.
+    pub(in crate::binder) fn routine_to_show(
+        &self,
+        name: &ast::ObjectName,
+        types: &[Type],
+    ) -> Result<Option<(String, Vec<Type>)>> {
+        let (candidates, catalog) = (self.routines_named(name)?, self.context.catalog);
+        if candidates.is_empty() {
+            return Ok(None);
+        }
+        let arguments =
+            Arguments { values: types.iter().cloned().map(Expr::null).collect(), names: Vec::new(), is_spread: false };
+        let Some(fit) = self.best_function(&candidates, name, &arguments)? else { return Ok(None) };
+        let parameters = fit.call(catalog)?.parameters;
+        let wanted = |place: &usize| {
+            let is_element = fit.gathers && fit.routine.parameters[*place].mode == Mode::Variadic;
+            parameters[*place].element().filter(|_| is_element).unwrap_or(&parameters[*place]).clone()
+        };
+        Ok(Some((
+            catalog.spelled_routine(Some(self.context.path), &fit.routine),
+            fit.places.iter().map(wanted).collect(),
+        )))
+    }
+
     fn routine_arguments(&mut self, trees: &[&ast::Expr], names: &[String], span: Span) -> Result<Arguments> {
         if let Some((_, twice)) = names.iter().enumerate().find(|(at, name)| names[..*at].contains(name)) {
             return self.fail(SqlState::SYNTAX_ERROR, format!("argument name \"{twice}\" used more than once"), span);

@@ -168,6 +168,9 @@ impl Binder<'_> {
         alias: Option<Alias>,
         out: &mut Layout,
     ) -> Result<()> {
+        if !self.routines_named(name)?.is_empty() {
+            return Err(without_form());
+        }
         let name = name_parts(name)?.pop().unwrap_or_default();
         if alias.as_ref().is_some_and(|alias| !alias.types.is_empty()) {
             return Err(without_form());

@@ -25,6 +25,9 @@ use crate::catalog::{CatalogView, ColumnId, SearchPath, Table};
 use quorate_types::error::Result;
 use quorate_types::{Type, TypeContext};
 
+/// The clause in which columns are shown with the name of their row.
+const TRIGGER_CONDITION: &str = "trigger WHEN conditions";
+
 /// An expression to be shown.
 #[derive(Clone, Copy, Debug)]
 pub struct ShownExpression<'a> {
@@ -44,6 +47,19 @@ impl ShownExpression<'_> {
         let mut binder = Binder::new(self.context(catalog, path));
         binder.types = types.clone();
         self.tree(&mut binder).map_or_else(|_| self.text.to_owned(), |tree| print::write(&tree, self.pretty))
+    }
+
+    /// The same for the WHEN of a trigger, which names the rows `old` and `new` of the table.
+    pub fn write_for_trigger(&self, catalog: &CatalogView, path: &SearchPath, types: &TypeContext) -> String {
+        let mut binder = Binder::new(self.context(catalog, path));
+        binder.types = types.clone();
+        let scope = self.table.map(|table| binder.trigger_scope(table)).unwrap_or_default();
+        binder.levels.push(Level::with_scope(TRIGGER_CONDITION, scope));
+        let shown = constraint::parse_expr(self.text).and_then(|parsed| binder.shown(&parsed));
+        shown.map_or_else(
+            |_| self.text.to_owned(),
+            |shown| print::write(&binder.as_type(shown, &Type::Bool), self.pretty),
+        )
     }
 
     /// The columns of the table that it names, in order, each once.

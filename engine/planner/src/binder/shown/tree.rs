@@ -157,6 +157,14 @@ impl Binder<'_> {
         let bound = self.expr(expr)?;
         let ty = bound.ty().clone();
         match bound {
+            Expr::Column { .. } if self.clause() == super::TRIGGER_CONDITION => {
+                let row = if let ast::Expr::CompoundIdentifier(names) = expr {
+                    ident(&names[0])
+                } else {
+                    return Err(without_form());
+                };
+                Ok((Tree::Word(format!("{row}.{}", quote_ident(&ident(name)))), ty))
+            }
             // The table of a domain's constraints has no name.
             Expr::Column { .. } if self.facts.values().all(|column| column.table.is_empty()) => {
                 Ok((Tree::Word("VALUE".to_owned()), ty))
@@ -432,6 +440,10 @@ impl Binder<'_> {
             }
         }
         let types: Vec<Type> = args.iter().map(|(_, ty)| ty.clone()).collect();
+        if let Some((name, wanted)) = self.routine_to_show(&function.name, &types)? {
+            let args = args.into_iter().zip(&wanted).map(|(shown, to)| self.as_type(shown, to)).collect();
+            return Ok((Tree::Call { name, args }, ty));
+        }
         if matches!(name.as_str(), "coalesce" | "greatest" | "least" | "nullif") {
             let common = common_type(&types, "COALESCE")?;
             let args = args.into_iter().map(|shown| self.as_type(shown, &common)).collect();

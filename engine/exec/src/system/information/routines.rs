@@ -1,0 +1,132 @@
+//! `routines`, `parameters` and `triggers`, of the routines that users have made.
+
+use super::super::{Rows, schema_name, text, yes_no};
+use super::columns::{data_type, qualified};
+use super::{catalog, privileges};
+use crate::function::{parameter_default, trigger_action, trigger_condition};
+use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::routine::{Language, Mode, Routine};
+use quorate_planner::catalog::trigger::{Events, Trigger};
+use quorate_planner::catalog::{Table, system};
+use quorate_planner::plan::Volatility;
+use quorate_types::Value;
+
+/// Fills one of these views.
+pub fn fill(rows: &mut Rows<'_>) {
+    if rows.name() == "triggers" {
+        return privileges::relations(rows, true).tables.iter().for_each(|table| triggers(rows, table));
+    }
+    let facts = &rows.env.facts;
+    for routine in facts.catalog.routines(facts.database_id) {
+        let is_own = facts.actor.owns(&facts.catalog, ObjectClass::Function, routine.id);
+        if is_own || !facts.actor.rights_on(&facts.catalog, ObjectClass::Function, routine.id).is_none() {
+            let push = if rows.name() == "routines" { routine_row } else { parameters };
+            push(rows, routine, is_own);
+        }
+    }
+}
+
+/// The name of a type for the standard, and its database, schema and name.
+fn described(rows: &Rows<'_>, oid: u32) -> (Value, [Value; 3]) {
+    let facts = &rows.env.facts;
+    match facts.catalog.type_by_oid(oid, -1) {
+        Some(ty) => (data_type(&ty), qualified(rows, &ty)),
+        None => {
+            let name = text(facts.catalog.declared_name(&facts.search_path, oid));
+            (name.clone(), [catalog(rows), text(system::PG_CATALOG), name])
+        }
+    }
+}
+
+fn specific_name(routine: &Routine) -> Value {
+    text(format!("{}_{}", routine.name, routine.id))
+}
+
+fn routine_row(rows: &mut Rows<'_>, routine: &Routine, is_own: bool) {
+    let (schema, is_function) = (text(schema_name(rows.env, routine.schema)), !routine.is_procedure);
+    let (ty, [database, of_type, name]) =
+        if is_function { described(rows, routine.result) } else { Default::default() };
+    rows.push([
+        ("specific_catalog", catalog(rows)),
+        ("specific_schema", schema.clone()),
+        ("specific_name", specific_name(routine)),
+        ("routine_catalog", catalog(rows)),
+        ("routine_schema", schema),
+        ("routine_name", text(&routine.name)),
+        ("routine_type", text(if is_function { "FUNCTION" } else { "PROCEDURE" })),
+        ("data_type", ty),
+        ("type_udt_catalog", database),
+        ("type_udt_schema", of_type),
+        ("type_udt_name", name),
+        ("dtd_identifier", is_function.then_some("0").into()),
+        ("routine_body", text(if routine.language == Language::Sql { "SQL" } else { "EXTERNAL" })),
+        ("routine_definition", is_own.then_some(routine.body.as_str()).into()),
+        ("external_language", text(routine.language.name().to_uppercase())),
+        ("parameter_style", text("GENERAL")),
+        ("is_deterministic", yes_no(routine.volatility == Volatility::Immutable)),
+        ("sql_data_access", text("MODIFIES")),
+        ("is_null_call", if is_function { yes_no(routine.is_strict) } else { Value::Null }),
+        ("schema_level_routine", yes_no(true)),
+        ("max_dynamic_result_sets", Value::Int4(0)),
+        ("security_type", text(if routine.is_definer { "DEFINER" } else { "INVOKER" })),
+        ("as_locator", yes_no(false)),
+        ("is_udt_dependent", yes_no(false)),
+    ]);
+}
+
+fn parameters(rows: &mut Rows<'_>, routine: &Routine, is_own: bool) {
+    for (position, parameter) in (1..).zip(&routine.parameters) {
+        let (ty, [database, schema, name]) = described(rows, parameter.ty);
+        let mode = match parameter.mode {
+            Mode::In | Mode::Variadic => "IN",
+            Mode::Out | Mode::Table => "OUT",
+            Mode::InOut => "INOUT",
+        };
+        rows.push([
+            ("specific_catalog", catalog(rows)),
+            ("specific_schema", text(schema_name(rows.env, routine.schema))),
+            ("specific_name", specific_name(routine)),
+            ("ordinal_position", Value::Int4(position)),
+            ("parameter_mode", text(mode)),
+            ("is_result", yes_no(false)),
+            ("as_locator", yes_no(false)),
+            ("parameter_name", Some(parameter.name.as_str()).filter(|name| !name.is_empty()).into()),
+            ("data_type", ty),
+            ("udt_catalog", database),
+            ("udt_schema", schema),
+            ("udt_name", name),
+            ("dtd_identifier", text(position.to_string())),
+            ("parameter_default", parameter_default(rows.env, parameter).filter(|_| is_own).into()),
+        ]);
+    }
+}
+
+/// One row for each trigger and event. The standard has no TRUNCATE.
+fn triggers(rows: &mut Rows<'_>, table: &Table) {
+    let schema = text(schema_name(rows.env, table.schema));
+    let is_own = rows.env.facts.actor.owns(&rows.env.facts.catalog, ObjectClass::Table, table.id.0);
+    for trigger in &table.triggers {
+        for (event, name) in trigger.events.each().filter(|(event, _)| *event != Events::TRUNCATE) {
+            let is_alike = |it: &&Trigger| {
+                it.events.has(event) && (it.timing, it.for_each_row) == (trigger.timing, trigger.for_each_row)
+            };
+            let order = table.triggers.iter().filter(is_alike).filter(|it| it.name <= trigger.name).count();
+            rows.push([
+                ("trigger_catalog", catalog(rows)),
+                ("trigger_schema", schema.clone()),
+                ("trigger_name", text(&trigger.name)),
+                ("event_manipulation", text(name)),
+                ("event_object_catalog", catalog(rows)),
+                ("event_object_schema", schema.clone()),
+                ("event_object_table", text(&table.name)),
+                ("action_order", Value::Int4(order as i32)),
+                ("action_condition", trigger_condition(rows.env, table, trigger, false).filter(|_| is_own).into()),
+                ("action_statement", text(trigger_action(rows.env, trigger))),
+                ("action_orientation", text(if trigger.for_each_row { "ROW" } else { "STATEMENT" })),
+                ("action_timing", text(trigger.timing.words())),
+                ("action_reference_old_table", trigger.old_table.as_deref().into()),
+                ("action_reference_new_table", trigger.new_table.as_deref().into()),
+            ]);
+        }
+    }
+}

@@ -1,0 +1,163 @@
+//! Routines and triggers of users in `pg_proc` and `pg_trigger`, and PL/pgSQL in `pg_language`.
+
+use super::super::function::{parameter_default, trigger_condition};
+use super::classes::number;
+use super::indexes::vector;
+use super::{OWNER, Rows, int2, letter, oid, rights, text};
+use quorate_planner::catalog::acl::ObjectClass;
+use quorate_planner::catalog::routine::{Language, Mode, Parameter, Routine};
+use quorate_planner::catalog::trigger::{Firing, Timing, Trigger};
+use quorate_planner::catalog::{Deferral, Table, system};
+use quorate_planner::plan::Volatility;
+use quorate_types::{Array, Type, Value};
+use std::sync::Arc;
+
+/// OIDs of catalogs.
+pub const PG_PROC: u32 = 1_255;
+pub const PG_TRIGGER: u32 = 2_620;
+const PG_LANGUAGE: u32 = 2_612;
+const PG_EXTENSION: u32 = 3_079;
+
+/// OIDs of languages.
+const SQL: u32 = 14;
+const PLPGSQL: u32 = 13_800;
+
+/// Adds the rows that these objects have in the table.
+pub fn fill(rows: &mut Rows<'_>) {
+    let facts = &rows.env.facts;
+    match rows.name() {
+        "pg_proc" => facts.catalog.routines(facts.database_id).for_each(|routine| routine_row(rows, routine)),
+        "pg_trigger" => {
+            for table in rows.asked.relations(rows.env).tables {
+                table.triggers.iter().for_each(|trigger| trigger_row(rows, &table, trigger));
+            }
+        }
+        "pg_language" => rows.push([
+            ("oid", oid(PLPGSQL)),
+            ("lanname", text(Language::Plpgsql.name())),
+            ("lanowner", oid(OWNER)),
+            ("lanispl", Value::Bool(true)),
+            ("lanpltrusted", Value::Bool(true)),
+            ("lanplcallfoid", oid(0)),
+            ("laninline", oid(0)),
+            ("lanvalidator", oid(0)),
+        ]),
+        "pg_depend" => {
+            super::depend::depends(rows, (PG_LANGUAGE, PLPGSQL, 0), (PG_EXTENSION, system::EXTENSION, 0), 'e')
+        }
+        _ => {}
+    }
+}
+
+/// An array, or NULL if its items would tell nothing.
+fn list_if(is_telling: bool, ty: Type, items: impl Iterator<Item = Value>) -> Value {
+    if is_telling { Value::Array(Arc::new(Array::new(ty, items.collect()))) } else { Value::Null }
+}
+
+fn mode(parameter: &Parameter) -> Value {
+    letter(match parameter.mode {
+        Mode::In => 'i',
+        Mode::Out => 'o',
+        Mode::InOut => 'b',
+        Mode::Variadic => 'v',
+        Mode::Table => 't',
+    })
+}
+
+/// The type of the arguments that a VARIADIC parameter gathers, or 0.
+fn gathered(rows: &Rows<'_>, routine: &Routine) -> u32 {
+    let element = |parameter: &Parameter| match rows.env.facts.catalog.declared_type(parameter.ty) {
+        Some(ty) => ty.element().map_or(0, Type::oid),
+        // `anyarray` has `anyelement`, and `anycompatiblearray` has `anycompatible`.
+        None if parameter.ty == 2_277 => 2_283,
+        None => 5_077,
+    };
+    routine.inputs().find(|input| input.mode == Mode::Variadic).map_or(0, element)
+}
+
+fn routine_row(rows: &mut Rows<'_>, routine: &Routine) {
+    if !rows.asked.admits(0, &oid(routine.id)) || !rows.asked.admits(1, &text(&routine.name)) {
+        return;
+    }
+    let all = &routine.parameters;
+    let estimate = |given: &Option<String>, usual: f32| {
+        Value::Float4(given.as_ref().and_then(|given| given.parse().ok()).unwrap_or(usual))
+    };
+    let (has_modes, has_names) = (all.iter().any(|it| it.mode != Mode::In), all.iter().any(|it| !it.name.is_empty()));
+    let defaults = rows.if_wanted("proargdefaults", || {
+        let defaults: Vec<String> = all.iter().filter_map(|it| parameter_default(rows.env, it)).collect();
+        (!defaults.is_empty()).then(|| defaults.join(", ")).into()
+    });
+    let volatility = match routine.volatility {
+        Volatility::Immutable => 'i',
+        Volatility::Stable => 's',
+        Volatility::Volatile => 'v',
+    };
+    let settings = routine.settings.iter().map(|(name, value)| text(format!("{name}={value}")));
+    rows.push([
+        ("oid", oid(routine.id)),
+        ("proname", text(&routine.name)),
+        ("pronamespace", oid(routine.schema.0)),
+        ("proowner", oid(rights::owner(rows, ObjectClass::Function, routine.id).0)),
+        ("prolang", oid(if routine.language == Language::Sql { SQL } else { PLPGSQL })),
+        ("procost", estimate(&routine.cost, 100.0)),
+        ("prorows", estimate(&routine.rows, if routine.returns_set { 1000.0 } else { 0.0 })),
+        ("provariadic", oid(gathered(rows, routine))),
+        ("prosupport", oid(0)),
+        ("prokind", letter(if routine.is_procedure { 'p' } else { 'f' })),
+        ("prosecdef", Value::Bool(routine.is_definer)),
+        ("proleakproof", Value::Bool(routine.is_leakproof)),
+        ("proisstrict", Value::Bool(routine.is_strict)),
+        ("proretset", Value::Bool(routine.returns_set)),
+        ("provolatile", letter(volatility)),
+        ("proparallel", letter(routine.parallel)),
+        ("pronargs", int2(routine.inputs().count())),
+        ("pronargdefaults", int2(all.iter().filter(|it| it.default.is_some()).count())),
+        ("prorettype", oid(routine.result)),
+        ("proargtypes", vector(Type::Oid, routine.inputs().map(|input| oid(input.ty)))),
+        ("proallargtypes", list_if(has_modes, Type::Oid, all.iter().map(|it| oid(it.ty)))),
+        ("proargmodes", list_if(has_modes, Type::InternalChar, all.iter().map(mode))),
+        ("proargnames", list_if(has_names, Type::Text, all.iter().map(|it| text(&it.name)))),
+        ("proargdefaults", defaults),
+        ("prosrc", text(if routine.is_standard { "" } else { &routine.body })),
+        ("prosqlbody", routine.is_standard.then_some(routine.body.as_str()).into()),
+        ("proconfig", list_if(!routine.settings.is_empty(), Type::Text, settings)),
+        ("proacl", rights::written(rows, ObjectClass::Function, routine.id)),
+    ]);
+}
+
+fn trigger_row(rows: &mut Rows<'_>, table: &Table, trigger: &Trigger) {
+    let timing = match trigger.timing {
+        Timing::After => 0,
+        Timing::Before => 2,
+        Timing::Instead => 64,
+    };
+    let firing = match trigger.firing {
+        Firing::Origin => 'O',
+        Firing::Disabled => 'D',
+        Firing::Replica => 'R',
+        Firing::Always => 'A',
+    };
+    let arguments: Vec<u8> = trigger.arguments.iter().flat_map(|argument| argument.bytes().chain([0])).collect();
+    rows.push([
+        ("oid", oid(trigger.id)),
+        ("tgrelid", oid(table.id.0)),
+        ("tgparentid", oid(0)),
+        ("tgname", text(&trigger.name)),
+        ("tgfoid", oid(trigger.function)),
+        ("tgtype", Value::Int2(i16::from(trigger.for_each_row) | timing | i16::from(trigger.events.0))),
+        ("tgenabled", letter(firing)),
+        ("tgisinternal", Value::Bool(false)),
+        ("tgconstrrelid", oid(0)),
+        ("tgconstrindid", oid(0)),
+        ("tgconstraint", oid(trigger.deferral.map_or(0, |_| trigger.id))),
+        ("tgdeferrable", Value::Bool(trigger.deferral.is_some_and(Deferral::is_deferrable))),
+        ("tginitdeferred", Value::Bool(trigger.deferral == Some(Deferral::Deferred))),
+        ("tgnargs", int2(trigger.arguments.len())),
+        ("tgattr", vector(Type::Int2, trigger.columns.iter().map(|id| Value::Int2(number(*id))))),
+        ("tgargs", Value::bytea(&arguments)),
+        ("tgqual", rows.if_wanted("tgqual", || trigger_condition(rows.env, table, trigger, false).into())),
+        ("tgoldtable", trigger.old_table.as_deref().into()),
+        ("tgnewtable", trigger.new_table.as_deref().into()),
+    ]);
+}

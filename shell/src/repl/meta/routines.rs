@@ -1,0 +1,36 @@
+//! Functions, procedures and triggers in a dump. Triggers come after the rows, so that loading does not fire them.
+
+use super::definitions::texts;
+use super::describe::OURS;
+use crate::client::SqlError;
+use crate::repl::shell::Shell;
+use std::collections::BTreeMap;
+
+/// A body may name tables and routines that come later.
+pub(super) const UNCHECKED: &str = "SET check_function_bodies = off";
+
+/// A query of each relation or routine with a statement that completes it.
+pub(super) const AFTER_ROWS: &str = "SELECT name, statement FROM ( \
+    SELECT 1 AS turn, tgrelid::regclass::text AS name, pg_get_triggerdef(oid, true) AS statement FROM pg_trigger WHERE NOT tgisinternal \
+    UNION ALL SELECT 2, tgrelid::regclass::text, format('ALTER TABLE %s %s TRIGGER %I', tgrelid::regclass::text, \
+      CASE tgenabled WHEN 'D' THEN 'DISABLE' WHEN 'R' THEN 'ENABLE REPLICA' ELSE 'ENABLE ALWAYS' END, tgname) \
+      FROM pg_trigger WHERE tgenabled <> 'O' \
+    UNION ALL SELECT 3, t.tgrelid::regclass::text, \
+      format('COMMENT ON TRIGGER %I ON %s IS %L', t.tgname, t.tgrelid::regclass::text, d.description) \
+      FROM pg_description d JOIN pg_trigger t ON t.oid = d.objoid WHERE d.classoid = 'pg_trigger'::regclass \
+    UNION ALL SELECT 3, objoid::regprocedure::text, format('COMMENT ON ROUTINE %s IS %L', objoid::regprocedure::text, description) \
+      FROM pg_description WHERE classoid = 'pg_proc'::regclass AND objoid >= 16384) parts ORDER BY turn, statement";
+
+/// The CREATE of each routine, by its signature.
+pub(super) fn created(shell: &mut Shell) -> Result<BTreeMap<String, String>, SqlError> {
+    let sql = format!(
+        "SELECT p.oid::regprocedure, pg_get_functiondef(p.oid) FROM pg_proc p JOIN pg_namespace n ON n.oid = p.pronamespace \
+         WHERE p.oid >= 16384 AND {OURS} AND n.nspname !~ '^pg_'"
+    );
+    Ok(texts(shell, &sql)?.into_iter().map(|[name, create]| (name, create.trim_end().to_owned())).collect())
+}
+
+/// Each table with the function of one of its triggers.
+pub(super) fn of_triggers(shell: &mut Shell) -> Result<Vec<[String; 2]>, SqlError> {
+    texts(shell, "SELECT tgrelid::regclass, tgfoid::regprocedure FROM pg_trigger WHERE NOT tgisinternal")
+}
