@@ -11,6 +11,7 @@
 
 mod check;
 mod load;
+mod procedures;
 mod random;
 mod report;
 mod run;
@@ -21,7 +22,7 @@ mod transactions;
 pub use check::{Condition, Counted, check};
 pub use load::{Progress, load};
 pub use report::{Report, TypeReport};
-pub use run::{Live, LiveType, Results, run};
+pub use run::{Live, LiveType, Results, run, run_procedures};
 pub use schema::TABLES;
 pub use transactions::Kind;
 

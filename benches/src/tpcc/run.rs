@@ -2,7 +2,7 @@
 
 use super::random::{Constants, Random};
 use super::transactions::{Done, Input, Kind, Run};
-use super::{Options, Pace};
+use super::{Options, Pace, procedures};
 use crate::target::{Connection, Target, TargetError};
 use hdrhistogram::Histogram;
 use std::collections::BTreeMap;
@@ -142,7 +142,17 @@ pub async fn run(
     wall: u64,
     live: Arc<Live>,
 ) -> Result<Results, TargetError> {
-    let start = Instant::now();
+run_terminals(target, options, wall, live, false).await
+}
+
+/// The same with each transaction as one call of a stored procedure. It creates the procedures first.
+pub async fn run_procedures(target: Arc<dyn Target>, options: &Options, wall: u64, live: Arc<Live>) -> Result<Results, TargetError> {
+procedures::create(target.connect(0).await?.as_mut()).await?;
+run_terminals(target, options, wall, live, true).await
+}
+
+async fn run_terminals(target: Arc<dyn Target>, options: &Options, wall: u64, live: Arc<Live>, calls: bool) -> Result<Results, TargetError> {
+let start = Instant::now();
     let measure = start + options.ramp;
     let end = measure + options.duration;
     let constants = Constants::run(Constants::load(options.seed), options.seed);
@@ -151,7 +161,7 @@ pub async fn run(
         let (target, live, options) = (target.clone(), live.clone(), options.clone());
         let random = Random::new(options.seed.wrapping_mul(1_000_003).wrapping_add(index as u64), constants);
         terminals.spawn(async move {
-            let connection = target.connect(index).await?;
+            let connection = connect(target.as_ref(), index, &options, calls).await?;
             let terminal = Terminal {
                 home: index as i64 % options.warehouses + 1,
                 target: target.as_ref(),
@@ -161,7 +171,7 @@ pub async fn run(
                 random,
                 results: Results::new()?,
                 live: &live,
-                deck: Vec::new(),
+                deck: Vec::new(), calls,
                 wall_base: wall.saturating_sub(EPOCH_2000) as i64,
                 start,
                 measure,
@@ -177,6 +187,15 @@ pub async fn run(
     Ok(results)
 }
 
+/// A CALL has no BEGIN before it, so its session must know the isolation level.
+async fn connect(target: &dyn Target, index: usize, options: &Options, calls: bool) -> Result<Box<dyn Connection>, TargetError> {
+let mut connection = target.connect(index).await?;
+if calls {
+connection.batch(&format!("SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL {}", options.isolation.sql())).await?;
+}
+Ok(connection)
+}
+
 struct Terminal<'a> {
     home: i64,
     target: &'a dyn Target,
@@ -187,6 +206,8 @@ struct Terminal<'a> {
     results: Results,
     live: &'a Live,
     deck: Vec<Kind>,
+/// It calls procedures.
+calls: bool,
     wall_base: i64,
     start: Instant,
     measure: Instant,
@@ -231,8 +252,12 @@ impl Terminal<'_> {
         let at = kind as usize;
         for tries in 0.. {
             let now = self.wall_base + self.start.elapsed().as_micros() as i64;
-            let mut run = Run { connection: self.connection.as_mut(), isolation: self.options.isolation, now };
-            match run.run(input).await {
+            let connection = self.connection.as_mut();
+let done = match self.calls {
+true => procedures::call(connection, input, now).await,
+false => Run { connection, isolation: self.options.isolation, now }.run(input).await,
+};
+match done {
                 Ok(done) => {
                     self.count(kind, done, began);
                     break;
@@ -287,7 +312,8 @@ impl Terminal<'_> {
     }
 
     async fn roll_back(&mut self) -> Result<(), TargetError> {
-        match self.connection.batch("ROLLBACK").await {
+        if self.calls { return Ok(()); }
+match self.connection.batch("ROLLBACK").await {
             Ok(()) => Ok(()),
             Err(_) => self.reconnect().await,
         }
@@ -297,7 +323,7 @@ impl Terminal<'_> {
     async fn reconnect(&mut self) -> Result<(), TargetError> {
         for pause in 0..120u64 {
             self.index += 1;
-            match self.target.connect(self.index).await {
+            match connect(self.target, self.index, self.options, self.calls).await {
                 Ok(connection) => {
                     self.connection = connection;
                     return Ok(());

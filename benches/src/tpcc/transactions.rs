@@ -4,6 +4,9 @@ use super::random::Random;
 use super::statements::{self as sql, stock_of};
 use crate::target::{Cell, Connection, Decimal, Isolation, Param, Row, Statement, TargetError};
 
+/// A number that no item has.
+pub const UNUSED_ITEM: i64 = 100_001;
+
 /// Which transaction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Kind {
@@ -89,10 +92,7 @@ pub enum Customer {
 /// One line of an order.
 #[derive(Debug, Clone, Copy)]
 pub struct Line {
-    item: i64,
-    supplier: i64,
-    quantity: i64,
-}
+    pub item: i64, pub supplier: i64, pub quantity: i64, }
 
 impl Input {
     /// Draws the input of a transaction for a terminal of warehouse `w`.
@@ -188,7 +188,7 @@ impl Run<'_> {
         for (at, line) in lines.iter().enumerate() {
             // An unused item number in the last line makes the transaction roll back (clause 2.4.1.5).
             let unused = rollback && at + 1 == lines.len();
-            let item = if unused { 100_001 } else { line.item };
+            let item = if unused { UNUSED_ITEM } else { line.item };
             let Some(found) = self.connection.run(&sql::ITEM, &[Int(item)]).await?.into_iter().next() else {
                 return Ok(Done::RolledBack);
             };

@@ -14,6 +14,7 @@
 //!   deferred     guests who trade seats               deferred keys and a unique partial index hold
 //!   index        an indexed column that changes       the index says what the table says
 //!   schema       indexes, checks and columns that come and go  they hold for every row
+//!   triggers     a procedure pays, triggers book      each trigger has fired once for each committed row
 //!   tpcc         a small warehouse                    TPC-C's own conditions
 //!   mutex        rows locked to guard others         one holder at a time
 //!   advisory     advisory and table locks             one holder at a time
@@ -49,6 +50,7 @@ mod sequential;
 mod set;
 mod skew;
 mod tpcc;
+mod triggers;
 mod unique;
 mod wide;
 
@@ -58,7 +60,7 @@ use quorate_bench::target::{Target, TargetError};
 use std::sync::Arc;
 
 /// The names of the workloads.
-pub const NAMES: [&str; 24] = [
+pub const NAMES: [&str; 25] = [
     "bank",
     "list-append",
     "register",
@@ -83,6 +85,7 @@ pub const NAMES: [&str; 24] = [
     "backup",
     "notify",
     "search",
+    "triggers",
 ];
 
 /// The operations of clients, and the invariants to check.
@@ -135,7 +138,8 @@ pub fn named(name: &str) -> Arc<dyn Workload> {
         "batch" => Arc::new(batch::Batch::default()),
         "notify" => Arc::new(notify::Notify::default()),
         "search" => Arc::new(search::Search::default()),
-        "tpcc" => Arc::new(tpcc::Tpcc),
+        "triggers" => Arc::new(triggers::Triggers::default()),
+"tpcc" => Arc::new(tpcc::Tpcc),
         _ => Arc::new(bank::Bank::default()),
     }
 }
