@@ -21,20 +21,27 @@ pub async fn call(connection: &mut dyn Connection, input: &Input, now: i64) -> R
             if let Some(last) = lines.last_mut().filter(|_| *rollback) {
                 last.item = UNUSED_ITEM;
             }
-            let array = |of: fn(&Line) -> i64| Text(format!("{{{}}}", lines.iter().map(|line| of(line).to_string()).collect::<Vec<_>>().join(",")));
-            let (items, suppliers, quantities) = (array(|it| it.item), array(|it| it.supplier), array(|it| it.quantity));
+            let array = |of: fn(&Line) -> i64| {
+                Text(format!("{{{}}}", lines.iter().map(|line| of(line).to_string()).collect::<Vec<_>>().join(",")))
+            };
+            let (items, suppliers, quantities) =
+                (array(|it| it.item), array(|it| it.supplier), array(|it| it.quantity));
             (&sql::CALL_NEW_ORDER, vec![Int(*w), Int(*d), Int(*c), items, suppliers, quantities, Time(now)])
         }
         Input::Payment { w, d, c_w, c_d, customer, cents } => {
             let ([id, name], amount) = (named(customer), Param::Decimal(Decimal::cents(*cents)));
             (&sql::CALL_PAYMENT, vec![Int(*w), Int(*d), Int(*c_w), Int(*c_d), id, name, amount, Time(now)])
         }
-        Input::OrderStatus { w, d, customer } => (&sql::CALL_ORDER_STATUS, [[Int(*w), Int(*d)], named(customer)].concat()),
+        Input::OrderStatus { w, d, customer } => {
+            (&sql::CALL_ORDER_STATUS, [[Int(*w), Int(*d)], named(customer)].concat())
+        }
         Input::Delivery { w, carrier } => (&sql::CALL_DELIVERY, vec![Int(*w), Int(*carrier), Time(now)]),
         Input::StockLevel { w, d, threshold } => (&sql::CALL_STOCK_LEVEL, vec![Int(*w), Int(*d), Int(*threshold)]),
     };
     match (connection.run(statement, &params).await, input) {
-        (Ok(rows), Input::Delivery { .. }) => Ok(Done::Committed { delivered: rows.first().map_or(0, |row| row[0].int() as u32) }),
+        (Ok(rows), Input::Delivery { .. }) => {
+            Ok(Done::Committed { delivered: rows.first().map_or(0, |row| row[0].int() as u32) })
+        }
         (Ok(_), _) => Ok(Done::Committed { delivered: 0 }),
         (Err(error), Input::NewOrder { rollback: true, .. }) if error.sqlstate == RAISED => Ok(Done::RolledBack),
         (Err(error), _) => Err(error),

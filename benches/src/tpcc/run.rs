@@ -142,17 +142,28 @@ pub async fn run(
     wall: u64,
     live: Arc<Live>,
 ) -> Result<Results, TargetError> {
-run_terminals(target, options, wall, live, false).await
+    run_terminals(target, options, wall, live, false).await
 }
 
 /// The same with each transaction as one call of a stored procedure. It creates the procedures first.
-pub async fn run_procedures(target: Arc<dyn Target>, options: &Options, wall: u64, live: Arc<Live>) -> Result<Results, TargetError> {
-procedures::create(target.connect(0).await?.as_mut()).await?;
-run_terminals(target, options, wall, live, true).await
+pub async fn run_procedures(
+    target: Arc<dyn Target>,
+    options: &Options,
+    wall: u64,
+    live: Arc<Live>,
+) -> Result<Results, TargetError> {
+    procedures::create(target.connect(0).await?.as_mut()).await?;
+    run_terminals(target, options, wall, live, true).await
 }
 
-async fn run_terminals(target: Arc<dyn Target>, options: &Options, wall: u64, live: Arc<Live>, calls: bool) -> Result<Results, TargetError> {
-let start = Instant::now();
+async fn run_terminals(
+    target: Arc<dyn Target>,
+    options: &Options,
+    wall: u64,
+    live: Arc<Live>,
+    calls: bool,
+) -> Result<Results, TargetError> {
+    let start = Instant::now();
     let measure = start + options.ramp;
     let end = measure + options.duration;
     let constants = Constants::run(Constants::load(options.seed), options.seed);
@@ -171,7 +182,8 @@ let start = Instant::now();
                 random,
                 results: Results::new()?,
                 live: &live,
-                deck: Vec::new(), calls,
+                deck: Vec::new(),
+                calls,
                 wall_base: wall.saturating_sub(EPOCH_2000) as i64,
                 start,
                 measure,
@@ -188,12 +200,19 @@ let start = Instant::now();
 }
 
 /// A CALL has no BEGIN before it, so its session must know the isolation level.
-async fn connect(target: &dyn Target, index: usize, options: &Options, calls: bool) -> Result<Box<dyn Connection>, TargetError> {
-let mut connection = target.connect(index).await?;
-if calls {
-connection.batch(&format!("SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL {}", options.isolation.sql())).await?;
-}
-Ok(connection)
+async fn connect(
+    target: &dyn Target,
+    index: usize,
+    options: &Options,
+    calls: bool,
+) -> Result<Box<dyn Connection>, TargetError> {
+    let mut connection = target.connect(index).await?;
+    if calls {
+        connection
+            .batch(&format!("SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL {}", options.isolation.sql()))
+            .await?;
+    }
+    Ok(connection)
 }
 
 struct Terminal<'a> {
@@ -206,8 +225,8 @@ struct Terminal<'a> {
     results: Results,
     live: &'a Live,
     deck: Vec<Kind>,
-/// It calls procedures.
-calls: bool,
+    /// It calls procedures.
+    calls: bool,
     wall_base: i64,
     start: Instant,
     measure: Instant,
@@ -253,11 +272,11 @@ impl Terminal<'_> {
         for tries in 0.. {
             let now = self.wall_base + self.start.elapsed().as_micros() as i64;
             let connection = self.connection.as_mut();
-let done = match self.calls {
-true => procedures::call(connection, input, now).await,
-false => Run { connection, isolation: self.options.isolation, now }.run(input).await,
-};
-match done {
+            let done = match self.calls {
+                true => procedures::call(connection, input, now).await,
+                false => Run { connection, isolation: self.options.isolation, now }.run(input).await,
+            };
+            match done {
                 Ok(done) => {
                     self.count(kind, done, began);
                     break;
@@ -312,8 +331,10 @@ match done {
     }
 
     async fn roll_back(&mut self) -> Result<(), TargetError> {
-        if self.calls { return Ok(()); }
-match self.connection.batch("ROLLBACK").await {
+        if self.calls {
+            return Ok(());
+        }
+        match self.connection.batch("ROLLBACK").await {
             Ok(()) => Ok(()),
             Err(_) => self.reconnect().await,
         }

@@ -92,7 +92,10 @@ pub enum Customer {
 /// One line of an order.
 #[derive(Debug, Clone, Copy)]
 pub struct Line {
-    pub item: i64, pub supplier: i64, pub quantity: i64, }
+    pub item: i64,
+    pub supplier: i64,
+    pub quantity: i64,
+}
 
 impl Input {
     /// Draws the input of a transaction for a terminal of warehouse `w`.

@@ -109,6 +109,10 @@ pub fn plan_in_routine<'a>(
     options: Options,
     knowledge: &Knowledge,
 ) -> Result<(Plan, Option<crate::plan::Expr>)> {
+    if let StatementKind::Explain { options: shown, statement } = &statement.kind {
+        let (plan, _) = plan_in_routine(statement, purpose, context, variables, options, knowledge)?;
+        return Ok((explained(plan, *shown), None));
+    }
     let (bound, value) = binder::bind_in_routine(statement, purpose, context, variables)?;
     let room = statement.room.max(context.catalog.room()).plus(bound.room);
     room.provide(|| Ok((optimize(bound, options, &[], knowledge, room)?, value)))

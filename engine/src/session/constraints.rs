@@ -2,9 +2,9 @@
 
 use super::cancel::unless_stopped;
 use super::{CommandTag, ExecuteMode, Session};
-use crate::error::{Error, SqlState};
+use crate::error::Error;
 use quorate_exec::Deferred;
-use quorate_planner::catalog::{CatalogView, Deferral, SchemaId, SearchPath};
+
 use quorate_types::error::wants_restart;
 
 /// The name of a constraint, with its schema if that is given.
@@ -40,11 +40,7 @@ impl Session {
     async fn switch_constraints(&mut self, names: &[ConstraintName], deferred: bool) -> Result<(), Error> {
         self.ensure_transaction().await?;
         let env = self.env(Vec::new())?;
-        let mut ids = Vec::new();
-        for name in names {
-            ids.extend(deferrable_named(&env.facts.catalog, &self.path, name, deferred)?);
-        }
-        let constraints = (!names.is_empty()).then_some(ids);
+        let constraints = Deferred::named(&env, names, deferred)?;
         if !deferred && self.deferred.has_checks() {
             self.check_deferred(constraints.as_deref()).await?;
         }
@@ -78,41 +74,4 @@ impl Session {
             }
         }
     }
-}
-
-/// The ids of the deferrable constraints of a name, in the first schema that has any constraint of it.
-fn deferrable_named(
-    catalog: &CatalogView,
-    path: &SearchPath,
-    (schema, name): &ConstraintName,
-    deferred: bool,
-) -> Result<Vec<u32>, Error> {
-    let schemas =
-        match schema {
-            None => catalog.path_schemas(path, true),
-            Some(schema) => vec![catalog.schema_named(path.database, schema).ok_or_else(|| {
-                Error::new(SqlState::INVALID_SCHEMA_NAME, format!("schema \"{schema}\" does not exist"))
-            })?],
-        };
-    let mut found = schemas.into_iter().map(|schema| constraints_named(catalog, schema, name));
-    let Some(found) = found.find(|found| !found.is_empty()) else {
-        return Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("constraint \"{name}\" does not exist")));
-    };
-    if deferred && !found.iter().all(|(_, deferral)| deferral.is_deferrable()) {
-        return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, format!("constraint \"{name}\" is not deferrable")));
-    }
-    Ok(found.into_iter().map(|(id, _)| id).collect())
-}
-
-fn constraints_named(catalog: &CatalogView, schema: SchemaId, name: &str) -> Vec<(u32, Deferral)> {
-    let mut found = Vec::new();
-    for table in catalog.tables().filter(|table| table.schema == schema) {
-        let keys = table.all_indexes().filter(|it| it.constraint).map(|it| (&it.name, it.id.0, it.deferral));
-        let references = table.foreign_keys.iter().map(|it| (&it.name, it.id, it.deferral));
-        let checks = table.checks.iter().map(|it| (&it.name, it.id, Deferral::Never));
-        let triggers = table.triggers.iter().filter_map(|it| Some((&it.name, it.id, it.deferral?)));
-        let named = keys.chain(references).chain(checks).chain(triggers).filter(|(known, ..)| *known == name);
-        found.extend(named.map(|(_, id, deferral)| (id, deferral)));
-    }
-    found
 }

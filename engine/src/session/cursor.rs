@@ -153,6 +153,9 @@ impl Session {
         direction: Direction,
         skip: bool,
     ) -> Result<Execution, Error> {
+        if !self.cursors.contains_key(name) {
+            return self.fetch_of_routine(name, direction, skip);
+        }
         let mut cursor = self.cursors.remove(name).ok_or_else(|| no_cursor(name))?;
         let rows = (!skip).then(|| (Vec::new(), self.memory.reserve("the rows of a FETCH")));
         let mut passed = Passed { count: 0, rows };
@@ -171,6 +174,18 @@ impl Session {
         let mut fetched = Execution::with_rows(CommandTag::counted("FETCH", passed.count), columns, rows);
         fetched.declared = declared;
         Ok(fetched.charged_to(memory))
+    }
+
+    /// The same for a cursor that a routine has opened.
+    fn fetch_of_routine(&self, name: &str, direction: Direction, skip: bool) -> Result<Execution, Error> {
+        let rows = self.state.fetch(name, direction).ok_or_else(|| no_cursor(name))?;
+        if skip {
+            return Ok(Execution::done(CommandTag::counted("MOVE", rows.len() as u64)));
+        }
+        let mut fetched =
+            Execution::with_rows(CommandTag::counted("FETCH", rows.len() as u64), self.cursor_columns(name), rows);
+        fetched.declared = self.cursor_declared(name);
+        Ok(fetched)
     }
 
     /// Takes the statement out of a cursor, with a new `statement_timeout`. That of a portal may have to begin first.
@@ -220,7 +235,9 @@ impl Session {
     /// CLOSE; `None` is ALL.
     #[crate::boxed]
     pub(crate) async fn close_cursor(&mut self, name: Option<&str>) -> Result<CommandTag, Error> {
+        let of_routine = self.state.close_cursor(name);
         let (closed, tag) = match name {
+            Some(name) if of_routine && !self.cursors.contains_key(name) => (Vec::new(), "CLOSE CURSOR"),
             Some(name) => (vec![self.cursors.remove(name).ok_or_else(|| no_cursor(name))?], "CLOSE CURSOR"),
             None => (std::mem::take(&mut self.cursors).into_values().collect(), "CLOSE CURSOR ALL"),
         };
@@ -234,12 +251,18 @@ impl Session {
 
     /// The columns of a cursor.
     pub fn cursor_columns(&self, name: &str) -> Option<Arc<[ColumnDesc]>> {
-        self.cursors.get(name)?.columns.clone()
+        match self.cursors.get(name) {
+            Some(cursor) => cursor.columns.clone(),
+            None => self.state.cursor_columns(name).as_deref().map(describe),
+        }
     }
 
     /// The declared types of a cursor's columns.
     pub(crate) fn cursor_declared(&self, name: &str) -> Declared {
-        self.cursors.get(name)?.declared.clone()
+        match self.cursors.get(name) {
+            Some(cursor) => cursor.declared.clone(),
+            None => declared(self.state.cursor_columns(name).as_deref()),
+        }
     }
 
     /// The transaction has ended: so do its cursors, but for those that a committed one holds. The listener ends the portals

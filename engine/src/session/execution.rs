@@ -201,7 +201,10 @@ impl Session {
         let alone = mode == ExecuteMode::Autocommit && self.block.is_none();
         let timeout = self.settings.derived().statement_timeout;
         let mut left = (timeout > 0).then(|| Duration::from_millis(timeout));
-        let (mut attempt, notices) = (0, self.notices.len());
+        let (mut attempt, mut notices, is_call) = (0, self.notices.len(), prepared.statement.kind.is_call());
+        if is_call {
+            self.state.reset_call(alone);
+        }
         loop {
             attempt += 1;
             // The client hears only of the attempt that counts.
@@ -212,6 +215,10 @@ impl Session {
             }
             self.state.keeper.settle().await;
             match attempted {
+                // A procedure has committed on its way.
+                _ if is_call && self.state.call_goes_on(attempted.is_ok()) => {
+                    (attempt, notices) = (0, self.notices.len())
+                }
                 Ok(execution) => return Ok(execution),
                 Err(Failed { again: true, .. }) if attempt < ATTEMPTS => self.back_off(attempt).await,
                 Err(Failed { error, again }) => {
@@ -443,36 +450,6 @@ impl Session {
             return Err(Box::pin(self.wait_for_table(table)).await);
         }
         outcome
-    }
-
-    /// Notices and settings that evaluation left behind.
-    pub(super) fn take_effects(&mut self, run: &mut Run) {
-        self.take_effects_of(run.env_mut());
-    }
-
-    pub(super) fn take_effects_of(&mut self, env: &mut quorate_exec::Env) {
-        let effects = env.effects.get_mut();
-        if effects.nested.catalog.is_some() {
-            let (view, temporary) = (effects.nested.catalog.take(), effects.nested.temporary.take());
-            self.adopt(&mut quorate_exec::CatalogChange { view, temporary, ..Default::default() });
-            if std::mem::take(&mut effects.nested.changes_rights) {
-                self.changes_rights();
-            }
-        }
-        if !effects.notices.is_empty() {
-            self.notices.append(&mut effects.notices);
-        }
-        if let (true, Some(block)) = (std::mem::take(&mut effects.has_locked), &mut self.block) {
-            block.note_grant();
-        }
-        if let Some(settings) = effects.settings.take().map(Arc::new).or(effects.nested.settings.take()) {
-            let found = std::mem::replace(&mut self.settings, settings);
-            if let Some(block) = &mut self.block {
-                block.found.get_or_insert(found);
-            }
-            env.settings = self.settings.clone();
-            self.settings_changed();
-        }
     }
 
     fn execution(

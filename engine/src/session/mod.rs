@@ -63,6 +63,7 @@ mod copy;
 mod copy_out;
 mod cursor;
 mod declared;
+mod effects;
 mod execution;
 mod gateway;
 mod identity;

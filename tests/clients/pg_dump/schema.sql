@@ -90,3 +90,27 @@ CREATE INDEX by_part ON shop.article USING gin (title shop.gin_trgm_ops);
 CREATE INDEX by_author ON shop.article USING gist (to_tsvector('simple', author));
 INSERT INTO shop.article VALUES
     ('a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11', 'Ab-1', 'Äpfel und Birnen', 'Åberg', '{fruit}', '{"kg": 2}', 3, 'apfel:* & !kern');
+
+CREATE FUNCTION shop.slug(title text, glue text DEFAULT '-') RETURNS text LANGUAGE sql IMMUTABLE STRICT AS $$ SELECT replace(lower(title), ' ', glue) $$;
+CREATE TABLE shop.note (id integer PRIMARY KEY, title text CHECK (shop.slug(title) <> ''), edits integer);
+CREATE INDEX note_slug ON shop.note (shop.slug(title));
+CREATE FUNCTION shop.notes(VARIADIC ids integer[]) RETURNS SETOF shop.note LANGUAGE sql STABLE SECURITY DEFINER SET search_path = shop, pg_temp
+    ROWS 5 AS 'SELECT * FROM note WHERE id = ANY (ids)';
+CREATE VIEW shop.slugs AS SELECT shop.slug(title) FROM shop.notes(1, 2);
+CREATE PROCEDURE shop.retitle(which integer, INOUT wanted text) LANGUAGE plpgsql AS 'BEGIN UPDATE shop.note SET title = wanted WHERE id = which; END';
+CREATE FUNCTION shop.edited() RETURNS trigger LANGUAGE plpgsql AS $body$
+BEGIN
+    NEW.edits := coalesce(OLD.edits, 0) + 1; -- $$
+    RETURN NEW;
+END $body$;
+CREATE TRIGGER created BEFORE INSERT ON shop.note FOR EACH ROW EXECUTE FUNCTION shop.edited('it''s', 2);
+CREATE TRIGGER edited BEFORE UPDATE OF title ON shop.note FOR EACH ROW WHEN (OLD.title IS DISTINCT FROM NEW.title) EXECUTE FUNCTION shop.edited();
+CREATE TRIGGER in_bulk AFTER DELETE ON shop.note REFERENCING OLD TABLE AS gone EXECUTE FUNCTION shop.edited();
+CREATE CONSTRAINT TRIGGER late AFTER UPDATE ON shop.note INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION shop.edited();
+ALTER TABLE shop.note DISABLE TRIGGER in_bulk;
+COMMENT ON FUNCTION shop.slug IS 'for links';
+COMMENT ON TRIGGER edited ON shop.note IS 'counts';
+REVOKE EXECUTE ON FUNCTION shop.notes FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION shop.notes TO clerk;
+INSERT INTO shop.note VALUES (1, 'First Note');
+CALL shop.retitle(1, 'Second Thoughts');

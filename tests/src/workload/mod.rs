@@ -139,7 +139,7 @@ pub fn named(name: &str) -> Arc<dyn Workload> {
         "notify" => Arc::new(notify::Notify::default()),
         "search" => Arc::new(search::Search::default()),
         "triggers" => Arc::new(triggers::Triggers::default()),
-"tpcc" => Arc::new(tpcc::Tpcc),
+        "tpcc" => Arc::new(tpcc::Tpcc),
         _ => Arc::new(bank::Bank::default()),
     }
 }

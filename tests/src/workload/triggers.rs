@@ -103,13 +103,15 @@ impl Workload for Triggers {
     }
 
     async fn check(&self, target: &dyn Target) -> Result<Vec<String>, TargetError> {
-        let mut connection = target.connect(0).await?; let mut found = self.found.lock().clone();
+        let mut connection = target.connect(0).await?;
+        let mut found = self.found.lock().clone();
         for (what, sql) in INVARIANTS {
             if connection.query(sql).await?[0][0].int() != 0 {
                 found.push(what.to_owned());
             }
         }
-        let stored: BTreeSet<i64> = connection.query("SELECT id FROM payment").await?.iter().map(|row| row[0].int()).collect();
+        let stored: BTreeSet<i64> =
+            connection.query("SELECT id FROM payment").await?.iter().map(|row| row[0].int()).collect();
         for (number, outcome) in self.payments.lock().iter() {
             match (outcome, stored.contains(number)) {
                 (Outcome::Committed, false) => found.push(format!("payment {number} was told and is lost")),

@@ -7,10 +7,12 @@ mod gates;
 pub mod image;
 mod relied;
 pub mod store;
+mod table_lock;
 
 pub use cache::{CatalogCache, stamp};
 pub use compare::ValueCompare;
 pub use gates::{GATE_OF_READS, GATE_OF_ROW_LOCKS, GATE_OF_WRITES, gates};
 pub use relied::{closed_table, relied_spans};
+pub use table_lock::{Locked, lock_tables};
 
 pub(crate) use relied::relied_ids;

@@ -9,7 +9,7 @@ use super::super::Env;
 use super::super::memory::{LISTED, MemoryCharge};
 use super::events::{Cause, Check, verify};
 use parking_lot::Mutex;
-use quorate_planner::catalog::{CatalogView, Deferral, Table};
+use quorate_planner::catalog::{CatalogView, Deferral, SchemaId, SearchPath, Table};
 use quorate_txn::Transaction;
 use quorate_types::error::{Error, Result, SqlState};
 use std::collections::BTreeSet;
@@ -99,6 +99,15 @@ impl Deferred {
         *self.log.lock() = Log::default();
     }
 
+    /// The constraints that SET CONSTRAINTS names, each with its schema if that is given; `None` is ALL.
+    pub fn named(env: &Env, names: &[(Option<String>, String)], deferred: bool) -> Result<Option<Vec<u32>>> {
+        let mut ids = Vec::new();
+        for name in names {
+            ids.extend(deferrable_named(&env.facts.catalog, &env.facts.search_path, name, deferred)?);
+        }
+        Ok((!names.is_empty()).then_some(ids))
+    }
+
     /// SET CONSTRAINTS; `None` is ALL. For IMMEDIATE, [`Deferred::verify`] must have succeeded.
     pub fn set(env: &Env, constraints: Option<Vec<u32>>, deferred: bool) -> Result<()> {
         let mut log = env.facts.deferred.log.lock();
@@ -183,4 +192,41 @@ impl Deferred {
         let message = format!("cannot {statement} \"{}\" because it has pending trigger events", table.name);
         Err(Error::new(SqlState::OBJECT_IN_USE, message).with_hint("Run SET CONSTRAINTS ALL IMMEDIATE first."))
     }
+}
+
+/// The ids of the deferrable constraints of a name, in the first schema that has any constraint of it.
+fn deferrable_named(
+    catalog: &CatalogView,
+    path: &SearchPath,
+    (schema, name): &(Option<String>, String),
+    deferred: bool,
+) -> Result<Vec<u32>> {
+    let schemas =
+        match schema {
+            None => catalog.path_schemas(path, true),
+            Some(schema) => vec![catalog.schema_named(path.database, schema).ok_or_else(|| {
+                Error::new(SqlState::INVALID_SCHEMA_NAME, format!("schema \"{schema}\" does not exist"))
+            })?],
+        };
+    let mut found = schemas.into_iter().map(|schema| constraints_named(catalog, schema, name));
+    let Some(found) = found.find(|found| !found.is_empty()) else {
+        return Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("constraint \"{name}\" does not exist")));
+    };
+    if deferred && !found.iter().all(|(_, deferral)| deferral.is_deferrable()) {
+        return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, format!("constraint \"{name}\" is not deferrable")));
+    }
+    Ok(found.into_iter().map(|(id, _)| id).collect())
+}
+
+fn constraints_named(catalog: &CatalogView, schema: SchemaId, name: &str) -> Vec<(u32, Deferral)> {
+    let mut found = Vec::new();
+    for table in catalog.tables().filter(|table| table.schema == schema) {
+        let keys = table.all_indexes().filter(|it| it.constraint).map(|it| (&it.name, it.id.0, it.deferral));
+        let references = table.foreign_keys.iter().map(|it| (&it.name, it.id, it.deferral));
+        let checks = table.checks.iter().map(|it| (&it.name, it.id, Deferral::Never));
+        let triggers = table.triggers.iter().filter_map(|it| Some((&it.name, it.id, it.deferral?)));
+        let named = keys.chain(references).chain(checks).chain(triggers).filter(|(known, ..)| *known == name);
+        found.extend(named.map(|(_, id, deferral)| (id, deferral)));
+    }
+    found
 }

@@ -101,12 +101,18 @@ fn waiting_parts<'e>(expr: &'e Expr, parts: &mut Vec<&'e Expr>) {
 async fn walk(context: &mut Context<'_>, expr: &Expr, row: &[Value]) -> Result<Value> {
     match expr {
         Expr::Routine { call, args, .. } => {
-            let args = if args.is_empty() { Vec::new() } else { context.evaluate(args, row).await? };
-            if call.routine.is_strict && args.iter().any(Value::is_null) {
-                return Ok(Value::Null);
-            }
+            let mut invocation = match Invocation::resumed(context.env, call)? {
+                Some(resumed) => resumed,
+                None => {
+                    let args = if args.is_empty() { Vec::new() } else { context.evaluate(args, row).await? };
+                    if call.routine.is_strict && args.iter().any(Value::is_null) {
+                        return Ok(Value::Null);
+                    }
+                    Invocation::new(context.env, call, args)?
+                }
+            };
             let txn = (!context.env.nesting.is_detached).then_some(&mut *context.txn);
-            let mut invocation = Invocation::new(context.env, call, args)?;
+
             invocation.run(Host { txn, client: context.client }, context.env).await
         }
         Expr::And(parts) | Expr::Or(parts) => {

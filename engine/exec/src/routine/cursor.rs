@@ -1,9 +1,12 @@
-//! The cursors of PL/pgSQL. They belong to the transaction, so one routine may open what another reads. OPEN reads all rows.
+//! The cursors of PL/pgSQL. They belong to the transaction, so one routine may open what another, or the client, reads.
+//! OPEN reads all rows.
 
+use super::assign::fields_of;
 use super::machine::Machine;
-use crate::{MemoryCharge, Row};
+use crate::{MemoryCharge, Row, SessionState};
 use quorate_planner::parser::Direction;
 use quorate_planner::parser::plpgsql::{Source, SqlId, Target};
+use quorate_planner::plan::OutputColumn;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value};
 use std::collections::BTreeMap;
@@ -54,6 +57,36 @@ impl Cursor {
 
     fn current(&self) -> Option<&Row> {
         self.rows.get(usize::try_from(self.position - 1).ok()?)
+    }
+}
+
+impl SessionState {
+    /// The columns of a cursor that a routine has opened.
+    pub fn cursor_columns(&self, name: &str) -> Option<Vec<OutputColumn>> {
+        let column = |(name, ty): &(String, Type)| OutputColumn { name: name.clone(), ty: ty.clone(), origin: None };
+        self.routines.cursors().open.get(name).map(|cursor| fields_of(&cursor.ty).iter().map(column).collect())
+    }
+
+    /// The client's FETCH from such a cursor.
+    pub fn fetch(&self, name: &str, direction: Direction) -> Option<Vec<Row>> {
+        let mut cursors = self.routines.cursors();
+        let cursor = cursors.open.get_mut(name)?;
+        let (before, count) = (cursor.position as usize, cursor.go(direction) as usize);
+        Some(match direction {
+            Direction::Rows(rows) if rows > 0 => cursor.rows.iter().skip(before).take(count).cloned().collect(),
+            Direction::Rows(rows) if rows < 0 => {
+                cursor.rows[..before.saturating_sub(1)].iter().rev().take(count).cloned().collect()
+            }
+            _ => cursor.current().cloned().into_iter().collect(),
+        })
+    }
+
+    /// The client's CLOSE of such a cursor, or of all; whether there was any.
+    pub fn close_cursor(&self, name: Option<&str>) -> bool {
+        let open = &mut self.routines.cursors().open;
+        let before = open.len();
+        open.retain(|known, _| name.is_some_and(|name| name != known));
+        open.len() < before
     }
 }
 

@@ -3,6 +3,7 @@
 //! A plan is made when its statement first runs. It serves until the catalog answers one of its look-ups differently, the role or
 //! the search path is another, or a `record` that it reads has other fields.
 
+use super::commit::Progress;
 use super::cursor::Cursors;
 use super::statement::{Planned, plan};
 use crate::{Env, Facts};
@@ -26,6 +27,7 @@ const MOST_OF_ONE: usize = 128;
 pub struct Routines {
     instances: Mutex<BTreeMap<u32, Vec<Arc<Instance>>>>,
     cursors: Mutex<Cursors>,
+    progress: Mutex<Progress>,
 }
 
 impl Routines {
@@ -36,6 +38,10 @@ impl Routines {
 
     pub(super) fn cursors(&self) -> MutexGuard<'_, Cursors> {
         self.cursors.lock()
+    }
+
+    pub(super) fn progress(&self) -> MutexGuard<'_, Progress> {
+        self.progress.lock()
     }
 
     pub(super) fn instance(&self, facts: &Facts, call: &Arc<RoutineCall>) -> Result<Arc<Instance>> {

@@ -1,6 +1,7 @@
 //! One call of a routine: its variables, the role and settings that it runs with, and its result.
 
 use super::awaited::{Deeper, deeper};
+use super::commit::Suspended;
 use super::instance::Instance;
 use super::machine::{Frame, Machine};
 use super::nesting::{self, Calls};
@@ -54,6 +55,25 @@ impl Invocation {
             env.nesting.definer = Some(env.facts.rights.owner(ObjectClass::Function, routine.id));
         }
         Ok(Invocation { call: call.clone(), env, tables: Vec::new(), begun: None })
+    }
+
+    /// The call of a CALL or DO that has committed on its way, if this is one.
+    pub(super) fn resumed(caller: &mut Env, call: &Arc<RoutineCall>) -> Result<Option<Invocation>> {
+        if caller.nesting.depth > 0 || !call.routine.is_called_alone() {
+            return Ok(None);
+        }
+        let Some(kept) = caller.facts.state.routines.progress().committed.clone() else { return Ok(None) };
+        if kept.instance.call.routine.id != call.routine.id {
+            return Err(Error::new(
+                SqlState::UNDEFINED_FUNCTION,
+                format!("procedure {} was dropped during its call", call.routine.name),
+            ));
+        }
+        let mut invocation = Invocation::new(caller, &kept.instance.call, kept.variables.clone())?;
+        invocation.env.params.clone_from(&kept.variables);
+        invocation.begun = Some((kept.instance.clone(), kept.frame.resumed()));
+        caller.effects.get_mut().nested.notice_bytes = kept.notice_bytes;
+        Ok(Some(invocation))
     }
 
     /// Gives a trigger function the rows of its transition tables.
@@ -144,8 +164,20 @@ impl Invocation {
                 none.insert((instance, frame))
             }
         };
-        let mut machine =
-            Machine { host, env: &mut self.env, instance: &**instance, frame, may_pause, is_paused: false };
-        machine.run().await
+        let mut machine = Machine {
+            host,
+            env: &mut self.env,
+            instance: &**instance,
+            frame: &mut *frame,
+            may_pause,
+            is_paused: false,
+        };
+        let result = machine.run().await?;
+        if frame.has_ended_transaction {
+            let (variables, notice_bytes) = (self.env.params.clone(), self.env.effects.get_mut().nested.notice_bytes);
+            let reached = Suspended { instance: instance.clone(), variables, frame: frame.resumed(), notice_bytes };
+            self.env.facts.state.routines.progress().reached = Some(Arc::new(reached));
+        }
+        Ok(result)
     }
 }

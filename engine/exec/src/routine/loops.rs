@@ -2,18 +2,20 @@
 
 use super::assign::{is_row, row_type_of};
 use super::machine::Machine;
-use crate::{MemoryCharge, Row};
+use super::statement::Done;
 use quorate_planner::parser::plpgsql::{Iteration, SqlId, Target};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
 
 /// A loop under way.
+#[derive(Clone)]
 pub(super) struct Loop {
     items: Items,
     rounds: usize,
 }
 
+#[derive(Clone)]
 enum Items {
     Range {
         next: i64,
@@ -21,9 +23,8 @@ enum Items {
         step: i64,
     },
     Rows {
-        rows: std::vec::IntoIter<Row>,
+        done: Arc<Done>,
         ty: Type,
-        _memory: MemoryCharge,
     },
     /// `slice` is the number of dimensions of each item.
     Elements {
@@ -49,7 +50,7 @@ impl Machine<'_, '_> {
             }
             Iteration::Rows(source) => {
                 let (ty, done) = self.all_rows(source).await?;
-                Items::Rows { rows: done.rows.into_iter(), ty, _memory: done.memory }
+                Items::Rows { done: Arc::new(done), ty }
             }
             Iteration::Elements(array, slice) => {
                 let (value, ty) = self.value(*array).await?;
@@ -77,8 +78,8 @@ impl Machine<'_, '_> {
                 self.env.params[targets[0].slot] = Value::Int4(*next as i32);
                 (*next, *rounds) = (*next + *step, round + 1);
             }
-            Items::Rows { rows, ty, .. } => {
-                let (row, ty) = (rows.next(), ty.clone());
+            Items::Rows { done, ty } => {
+                let (row, ty) = (done.rows.get(round).cloned(), ty.clone());
                 let goes_on = row.is_some();
                 *rounds += usize::from(goes_on);
                 // Without any row the targets become NULL; after the last they keep it.

@@ -29,16 +29,20 @@ pub(super) struct Frame {
     next: usize,
     /// The blocks with handlers that the step is in, the innermost last, each with its steps.
     guards: Vec<(Range<usize>, Guard)>,
+    /// The state that ROLLBACK returns to, if the body has one.
+    pub start: Option<Box<Savepoint>>,
+    /// The last step was COMMIT or ROLLBACK.
+    pub has_ended_transaction: bool,
 }
 
 enum Guard {
     Trying(Box<Savepoint>),
     /// A handler runs for this error.
-    Handling(Error),
+    Handling(Arc<Error>),
 }
 
 /// The state at the start of a block with handlers.
-struct Savepoint {
+pub(super) struct Savepoint {
     /// The place of its `Op::Try`.
     step: usize,
     mark: Option<Mark>,
@@ -51,7 +55,32 @@ struct Savepoint {
 impl Frame {
     pub(super) fn new(instance: &Instance) -> Frame {
         let loops = (0..instance.code.loops).map(|_| None).collect();
-        Frame { types: instance.types.clone(), loops, row_count: 0, rows: Vec::new(), next: 0, guards: Vec::new() }
+        Frame {
+            types: instance.types.clone(),
+            loops,
+            row_count: 0,
+            rows: Vec::new(),
+            next: 0,
+            guards: Vec::new(),
+            start: None,
+            has_ended_transaction: false,
+        }
+    }
+
+    /// A copy that goes on in the next transaction.
+    pub(super) fn resumed(&self) -> Frame {
+        let handling = |(steps, guard): &(Range<usize>, Guard)| match guard {
+            Guard::Handling(error) => Some((steps.clone(), Guard::Handling(error.clone()))),
+            Guard::Trying(_) => None,
+        };
+        let (types, loops, guards) =
+            (self.types.clone(), self.loops.clone(), self.guards.iter().filter_map(handling).collect());
+        Frame { types, loops, guards, rows: Vec::new(), start: None, has_ended_transaction: false, ..*self }
+    }
+
+    /// Whether the step is in a block with handlers.
+    pub(super) fn is_trying(&self) -> bool {
+        self.guards.iter().any(|(_, guard)| matches!(guard, Guard::Trying(_)))
     }
 
     /// The error that the innermost handler runs for.
@@ -59,7 +88,7 @@ impl Frame {
         self.guards
             .iter()
             .rev()
-            .find_map(|(_, guard)| if let Guard::Handling(error) = guard { Some(error) } else { None })
+            .find_map(|(_, guard)| if let Guard::Handling(error) = guard { Some(&**error) } else { None })
     }
 }
 
@@ -79,6 +108,11 @@ impl Machine<'_, '_> {
     /// Runs to the result; `None` after a pause.
     pub(super) async fn run(&mut self) -> Result<Option<Value>> {
         let instance = self.instance;
+        if instance.call.routine.is_called_alone()
+            && instance.code.steps.iter().any(|step| matches!(step.op, Op::EndTransaction(false)))
+        {
+            self.frame.start = Some(self.savepoint(0));
+        }
         while let Some(step) = instance.code.steps.get(self.frame.next) {
             let at = self.frame.next;
             self.frame.next += 1;
@@ -140,6 +174,9 @@ impl Machine<'_, '_> {
                 return self.as_result(value, &ty).map(Some);
             }
             Op::Run(source, usage) => return boxed(|| self.run_statement(source, usage)).await,
+            Op::EndTransaction(commits) => {
+                return boxed(|| self.end_transaction(*commits)).await.map(|()| Some(Value::Null));
+            }
             other => boxed(|| self.take_rare(other)).await?,
         }
         Ok(None)
@@ -158,10 +195,6 @@ impl Machine<'_, '_> {
             Op::Close(slot) => self.close_cursor(*slot),
             Op::CaseNotFound => Err(Error::new(SqlState::CASE_NOT_FOUND, "case not found")
                 .with_hint("CASE statement is missing ELSE part.")),
-            Op::EndTransaction(_) => {
-                let hint = "A call is part of one transaction. Commit between calls.";
-                Err(Error::unsupported("COMMIT and ROLLBACK are not supported in a routine", hint))
-            }
             _ => Err(Error::internal("a step of a routine is not known")),
         }
     }
@@ -203,18 +236,23 @@ impl Machine<'_, '_> {
     /// Enters a block whose first handler begins at `end`.
     fn begin_guard(&mut self, end: usize) -> Result<()> {
         self.may_go_on()?;
-        let (env, step) = (&mut *self.env, self.frame.next - 1);
+        let step = self.frame.next - 1;
+        let savepoint = self.savepoint(step);
+        self.frame.guards.push((step + 1..end, Guard::Trying(savepoint)));
+        Ok(())
+    }
+
+    fn savepoint(&mut self, step: usize) -> Box<Savepoint> {
+        let env = &mut *self.env;
         let nested = &env.effects.get_mut().nested;
-        let savepoint = Savepoint {
+        Box::new(Savepoint {
             step,
             mark: self.host.txn.as_ref().map(|txn| txn.mark()),
             claims: env.facts.state.keeper.mark(),
             checkpoint: Checkpoint::of(&env.facts),
             env: (env.facts.clone(), env.settings.clone(), env.types.clone()),
             changed: (nested.settings.clone(), nested.catalog.clone(), nested.temporary),
-        };
-        self.frame.guards.push((step + 1..end, Guard::Trying(Box::new(savepoint))));
-        Ok(())
+        })
     }
 
     /// Goes on with the handler for an error, or fails with it.
@@ -231,14 +269,14 @@ impl Machine<'_, '_> {
             self.roll_back(*savepoint).await?;
             self.env.params[*variables] = Value::text(state.as_str());
             self.env.params[*variables + 1] = Value::text(error.message());
-            self.frame.guards.push((handler.start..*end, Guard::Handling(error)));
+            self.frame.guards.push((handler.start..*end, Guard::Handling(Arc::new(error))));
             self.frame.next = handler.start;
             return Ok(());
         }
         Err(error)
     }
 
-    async fn roll_back(&mut self, savepoint: Savepoint) -> Result<()> {
+    pub(super) async fn roll_back(&mut self, savepoint: Savepoint) -> Result<()> {
         let env = &mut *self.env;
         (env.facts, env.settings, env.types) = savepoint.env;
         savepoint.checkpoint.restore(&env.facts);

@@ -105,15 +105,21 @@ pub struct Nested {
 pub(super) struct Checkpoint {
     deferred: DeferredMark,
     cursors: u64,
+    listens: usize,
 }
 
 impl Checkpoint {
     pub(super) fn of(facts: &Facts) -> Checkpoint {
-        Checkpoint { deferred: facts.deferred.mark(), cursors: facts.state.routines.cursors().mark() }
+        Checkpoint {
+            deferred: facts.deferred.mark(),
+            cursors: facts.state.routines.cursors().mark(),
+            listens: facts.state.channels.mark(),
+        }
     }
 
     pub(super) fn restore(self, facts: &Facts) {
         facts.deferred.rollback_to(self.deferred);
+        facts.state.channels.rollback_to(self.listens);
         facts.state.routines.cursors().close_since(self.cursors);
     }
 }

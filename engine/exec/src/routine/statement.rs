@@ -3,17 +3,19 @@
 use super::instance::Validity;
 use super::invocation::Host;
 use super::nesting::{self, Calls};
-use crate::catalog::{closed_table, gates, relied_spans};
+use crate::catalog::{closed_table, gates, lock_tables, relied_spans};
+use crate::notify::Listen;
 use crate::settings::{Settings, joined};
 use crate::statistics::Evaluator;
-use crate::{DdlContext, Env, MemoryCharge, Outcome, Program, Row, Run, run_ddl};
+use crate::{DdlContext, Deferred, Env, MemoryCharge, Outcome, Program, Row, Run, run_ddl};
 use quorate_net::runtime::boxed;
 use quorate_planner::binder::{BindContext, Variables};
-use quorate_planner::catalog::TableId;
+use quorate_planner::catalog::stored::quoted;
+use quorate_planner::catalog::{TableId, quote_ident};
 use quorate_planner::compile;
 use quorate_planner::parser::plpgsql::Purpose;
-use quorate_planner::parser::{Statement, StatementKind};
-use quorate_planner::plan::{Ddl, Expr, Need, Plan, PlanBody};
+use quorate_planner::parser::{self, Statement, StatementKind};
+use quorate_planner::plan::{Ddl, Expr, Need, Plan, PlanBody, explain};
 use quorate_storage::Span;
 use quorate_txn::{Client, Error as TxnError, Gate, LockWait, Transaction};
 use quorate_types::error::{Error, Result, SqlState};
@@ -46,6 +48,11 @@ pub(super) enum Work {
         local: bool,
     },
     ResetAll,
+    SetConstraints {
+        names: Vec<(Option<String>, String)>,
+        deferred: bool,
+    },
+    Listen(Listen),
 }
 
 pub(super) struct Compiled {
@@ -81,6 +88,16 @@ pub(super) fn plan(
     variables: &Variables<'_>,
     types: &[Type],
 ) -> Result<Planned> {
+    if let StatementKind::Show(Some(name)) = &statement.kind {
+        let sql = format!("SELECT pg_catalog.current_setting({}) AS {}", quoted(name), quote_ident(name));
+        return plan(
+            env,
+            &parser::parse(&sql)?.pop().unwrap_or_else(Statement::nothing),
+            (&sql, purpose),
+            variables,
+            types,
+        );
+    }
     let parameters: Vec<Option<Type>> = types.iter().cloned().map(Some).collect();
     let ((work, value), validity) = Validity::of(&env.facts, |context| {
         if let Some(work) = of_session(&statement.kind)? {
@@ -120,6 +137,12 @@ fn of_session(kind: &StatementKind) -> Result<Option<Work>> {
         },
         K::Reset(Some(name)) => Work::Set { name: name.clone(), value: None, local: false },
         K::Reset(None) => Work::ResetAll,
+        K::LockTables { .. } => return Ok(None),
+        K::Explain { options, .. } if options.analyze => return Err(only_alone("EXPLAIN ANALYZE")),
+        K::Explain { statement, .. } if matches!(statement.kind, K::Sql(_)) => return Ok(None),
+        K::SetConstraints { names, deferred } => Work::SetConstraints { names: names.clone(), deferred: *deferred },
+        K::Listen(channel) => Work::Listen(Listen::On(channel.as_str().into())),
+        K::Unlisten(channel) => Work::Listen(channel.as_deref().map_or(Listen::AllOff, |it| Listen::Off(it.into()))),
         K::Begin(_) | K::Commit { .. } | K::Rollback { .. } | K::Savepoint(_) | K::Release(_) | K::RollbackTo(_) => {
             let hint = "Use a BEGIN block with an EXCEPTION clause instead.";
             return Err(Error::unsupported("unsupported transaction command in a routine", hint));
@@ -141,7 +164,11 @@ fn compiled(plan: Plan) -> Result<Compiled> {
     let is_query = matches!(plan.body, PlanBody::Query(_));
     let has_tables = !is_query || plan.needs.iter().any(|need| matches!(need, Need::Rows { .. }));
     let program = Arc::new(Program::new(Arc::new(plan))?);
-    let writes = if is_query { program.lock().map(|_| "SELECT FOR UPDATE") } else { Some(program.plan.tag) };
+    let writes = match program.plan.body {
+        PlanBody::Query(_) => program.lock().map(|_| "SELECT FOR UPDATE"),
+        PlanBody::Explain { .. } | PlanBody::LockTables { .. } => None,
+        _ => Some(program.plan.tag),
+    };
     Ok(Compiled { gates: gates(&program), program, relied, closed, writes, has_tables })
 }
 
@@ -193,7 +220,7 @@ pub(super) async fn run(
     let mut done = Done { rows: Vec::new(), count: 0, memory: env.facts.memory.reserve("the rows of a routine") };
     let compiled = match &planned.work {
         Work::Program(compiled) => compiled,
-        other => return change_settings(env, other).map(|()| done),
+        other => return boxed(|| run_unplanned(host, env, other)).await.map(|()| done),
     };
     let mut unused = None;
     let txn = match &mut host.txn {
@@ -211,6 +238,9 @@ pub(super) async fn run(
     env.exchange(run.env_mut());
     let result = match &compiled.program.plan.body {
         PlanBody::Ddl(ddl) => boxed(|| define(&mut run, txn, host.client, ddl, &mut done)).await,
+        PlanBody::Explain { .. } | PlanBody::LockTables { .. } => {
+            boxed(|| special(&mut run, txn, host.client, most, &mut done)).await
+        }
         _ => pull(&mut run, txn, host.client, most, &mut done).await,
     };
     env.exchange(run.env_mut());
@@ -218,9 +248,18 @@ pub(super) async fn run(
     nesting::follow(env).map(|()| done)
 }
 
-fn change_settings(env: &mut Env, work: &Work) -> Result<()> {
+async fn run_unplanned(host: &mut Host<'_>, env: &mut Env, work: &Work) -> Result<()> {
     let mut settings = Settings::clone(&env.settings);
     match work {
+        Work::Listen(change) => return env.facts.state.channels.change(env.facts.database_id, change.clone()),
+        Work::SetConstraints { names, deferred } => {
+            let constraints = Deferred::named(env, names, *deferred)?;
+            if !deferred {
+                let txn = host.txn.as_deref_mut().ok_or_else(|| only_alone("SET CONSTRAINTS"))?;
+                Deferred::verify(txn, env, constraints.as_deref()).await?;
+            }
+            return Deferred::set(env, constraints, *deferred);
+        }
         Work::Set { name, value, local } => nesting::set(env, &mut settings, name, value.as_deref(), *local)?,
         _ => settings.reset_all(true)?,
     }
@@ -241,7 +280,8 @@ async fn admit(txn: &mut Transaction, env: &mut Env, compiled: &Compiled) -> Res
         effects.nested.closed = compiled.closed;
         return Err(TxnError::RestartStatement.into());
     }
-    if !env.nesting.is_beside_scan && !env.facts.read_only && std::mem::take(&mut effects.nested.is_behind) {
+    let may_move = !env.nesting.is_beside_scan && !env.facts.read_only;
+    if may_move && std::mem::take(&mut effects.nested.is_behind) {
         // The statement must see what the former holder of a lock has committed.
         let catalog = txn.catalog_id();
         txn.restart_statement().await?;
@@ -274,6 +314,28 @@ async fn pull(run: &mut Run, txn: &mut Transaction, client: &Client, most: usize
         }
     }
     done.count = if is_query && keeps > 0 { done.rows.len() as u64 } else { run.count() };
+    Ok(())
+}
+
+/// EXPLAIN and LOCK TABLE.
+async fn special(run: &mut Run, txn: &mut Transaction, client: &Client, most: usize, done: &mut Done) -> Result<()> {
+    let (plan, catalog) = (run.program().plan.clone(), run.env().facts.catalog.clone());
+    match &plan.body {
+        PlanBody::Explain { options, plan } => {
+            let lines = explain::explain(plan, *options);
+            done.count = lines.len() as u64;
+            let value = |line: String| if options.json { Value::Json(line.into()) } else { Value::Text(line.into()) };
+            done.rows = lines.into_iter().take(most).map(|line| vec![value(line)]).collect();
+        }
+        PlanBody::LockTables { mode, tables, no_wait } => {
+            let locked = lock_tables((&mut *txn, client), &catalog, tables, *mode, *no_wait).await?;
+            locked.unguarded.into_iter().for_each(|rows| txn.must_stay_valid(rows, &None));
+            let effects = run.env_mut().effects.get_mut();
+            effects.has_locked |= locked.may_have_waited;
+            effects.nested.is_behind |= locked.may_have_waited;
+        }
+        _ => {}
+    }
     Ok(())
 }
 

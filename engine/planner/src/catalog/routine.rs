@@ -166,6 +166,11 @@ impl Routine {
         self.inputs().map(|parameter| parameter.ty).collect()
     }
 
+    /// Whether a statement of its own calls it: CALL or DO.
+    pub fn is_called_alone(&self) -> bool {
+        self.is_procedure || self.id == 0
+    }
+
     /// Whether its types depend on the call.
     pub fn is_polymorphic(&self) -> bool {
         self.parameters.iter().any(|parameter| polymorphic(parameter.ty).is_some())

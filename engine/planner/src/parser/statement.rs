@@ -226,6 +226,12 @@ impl StatementKind {
         matches!(self, StatementKind::Sql(statement) if matches!(**statement, Insert(..) | Update { .. } | Delete(..)))
             || matches!(self, StatementKind::Definition(it) if matches!(**it, Definition::Routine(super::RoutineStatement::Call(_))))
     }
+
+    /// Whether it is CALL or DO.
+    pub fn is_call(&self) -> bool {
+        use super::RoutineStatement::{Call, Do};
+        matches!(self, StatementKind::Definition(it) if matches!(**it, Definition::Routine(Call(_) | Do { .. })))
+    }
 }
 
 /// Where FETCH and MOVE take a cursor.

@@ -96,9 +96,9 @@ struct TpccArgs {
     /// Add the foreign keys
     #[arg(long)]
     fks: bool,
-/// Run each transaction as one call of a PL/pgSQL procedure
-#[arg(long)]
-procedures: bool,
+    /// Run each transaction as one call of a PL/pgSQL procedure
+    #[arg(long)]
+    procedures: bool,
     /// Most retries of one transaction
     #[arg(long, default_value_t = 100)]
     retry_budget: u32,

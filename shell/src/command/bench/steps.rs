@@ -34,7 +34,12 @@ pub(super) async fn run(context: &Context, args: &TpccArgs, target: &Arc<dyn Tar
         (Some(results), checked) => {
             // What was committed before this run is not in the driver's counts.
             let known = checked.as_ref().map(|(conditions, counted)| (conditions.as_slice(), *counted));
-            let found = Report::new(target.describe() + if args.procedures { ", procedures" } else { "" }, &options, &results, known);
+            let found = Report::new(
+                target.describe() + if args.procedures { ", procedures" } else { "" },
+                &options,
+                &results,
+                known,
+            );
             if let Some(mut page) = page {
                 page.write_all(html::page(&found, &record, known.map_or(&[], |known| known.0)).as_bytes())?;
             }
@@ -68,7 +73,8 @@ async fn load(context: &Context, target: &Arc<dyn Target>, options: &Options) ->
 async fn measure(
     context: &Context,
     target: &Arc<dyn Target>,
-    (options, procedures): (&Options, bool), record: Option<&mut Record>,
+    (options, procedures): (&Options, bool),
+    record: Option<&mut Record>,
 ) -> Result<Results, Failure> {
     let live = Arc::new(Live::default());
     let shown = progress::running(context, options, live.clone());
@@ -79,7 +85,12 @@ async fn measure(
             stop.stop();
         }
     });
-    let running = async { match procedures { true => tpcc::run_procedures(target.clone(), options, wall(), live.clone()).await, false => tpcc::run(target.clone(), options, wall(), live.clone()).await, } };
+    let running = async {
+        match procedures {
+            true => tpcc::run_procedures(target.clone(), options, wall(), live.clone()).await,
+            false => tpcc::run(target.clone(), options, wall(), live.clone()).await,
+        }
+    };
     let results = match record {
         None => running.await,
         Some(record) => {

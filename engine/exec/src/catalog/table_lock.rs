@@ -1,0 +1,91 @@
+//! LOCK TABLE.
+//!
+//! ```text
+//!                                 passes gate   closes gate   locks the table's name
+//!   ACCESS SHARE, SELECT          read
+//!   ROW SHARE, SELECT FOR ...     lock rows
+//!   ROW EXCLUSIVE, INSERT, ...    write
+//!   SHARE UPDATE EXCLUSIVE                                    exclusive
+//!   SHARE                                       write         shared
+//!   SHARE ROW EXCLUSIVE                         write         exclusive
+//!   EXCLUSIVE                                   lock rows     exclusive
+//!   ACCESS EXCLUSIVE                            read          exclusive
+//! ```
+//! A statement that passes a gate passes those above it in this list too, which gives PostgreSQL's table of conflicts. Every mode
+//! also shares the lock of the descriptor, which a change of the table needs for itself.
+//!
+//! A node that does not answer cannot be kept out. Then the transaction commits only if no other has written to the table.
+
+use super::gates::{GATE_OF_READS, GATE_OF_ROW_LOCKS, GATE_OF_WRITES};
+use super::store::descriptor_key;
+use crate::need_named_locks;
+use quorate_planner::catalog::{CatalogView, TableId};
+use quorate_planner::parser::TableLock;
+use quorate_storage::Span;
+use quorate_txn::{Client, Error as TxnError, Gate, LockWait, Sharing, Transaction};
+use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::row::TableKey;
+
+/// The work that is left after tables were locked.
+#[derive(Debug, Default)]
+pub struct Locked {
+    /// The next statement must see what the former holder has committed.
+    pub may_have_waited: bool,
+    /// The rows of tables that a silent node could still write.
+    pub unguarded: Vec<Span>,
+}
+
+/// Locks tables until the transaction ends.
+pub async fn lock_tables(
+    (txn, client): (&mut Transaction, &Client),
+    catalog: &CatalogView,
+    tables: &[TableId],
+    mode: TableLock,
+    no_wait: bool,
+) -> Result<Locked> {
+    if mode > TableLock::RowExclusive {
+        need_named_locks(client, "table locks in this mode")?;
+    }
+    let (wait, mut locked) = (if no_wait { LockWait::NoWait } else { LockWait::Wait }, Locked::default());
+    for table in tables {
+        match locked.add(txn, *table, mode, wait).await {
+            Err(TxnError::LockNotAvailable { .. }) => {
+                let name = catalog.table(*table).map_or("", |table| &table.name);
+                let message = format!("could not obtain lock on relation \"{name}\"");
+                return Err(Error::new(SqlState::LOCK_NOT_AVAILABLE, message));
+            }
+            added => added?,
+        }
+    }
+    Ok(locked)
+}
+
+impl Locked {
+    async fn add(
+        &mut self,
+        txn: &mut Transaction,
+        table: TableId,
+        mode: TableLock,
+        wait: LockWait,
+    ) -> Result<(), TxnError> {
+        use TableLock as M;
+        let gate = |level| Gate { object: table.0, level };
+        let gate = match mode {
+            M::AccessShare | M::AccessExclusive => gate(GATE_OF_READS),
+            M::RowShare | M::Exclusive => gate(GATE_OF_ROW_LOCKS),
+            M::RowExclusive | M::ShareUpdateExclusive | M::Share | M::ShareRowExclusive => gate(GATE_OF_WRITES),
+        };
+        if mode <= M::RowExclusive {
+            self.may_have_waited |= txn.pass(&[gate], wait).await?;
+        } else {
+            self.may_have_waited = true;
+            let sharing = if mode == M::Share { Sharing::Shared } else { Sharing::Exclusive };
+            txn.lock_name([&b"t"[..], &table.0.to_be_bytes()].concat(), sharing, wait).await?;
+            if mode != M::ShareUpdateExclusive && !txn.close_gate(gate, sharing, wait).await? {
+                self.unguarded.push(Span::new(TableKey::prefix(table.0, 0), TableKey::prefix(table.0 + 1, 0)));
+            }
+        }
+        txn.hold_definition(&descriptor_key(table.0), wait).await?;
+        Ok(())
+    }
+}

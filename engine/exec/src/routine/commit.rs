@@ -1,0 +1,73 @@
+//! COMMIT and ROLLBACK in a procedure or DO that stands alone.
+//!
+//! The call keeps its variables and its place, and ends. The session commits, and runs the statement again; the call then goes on
+//! from what it kept. So each of its transactions is an attempt like any other, and is run again after a conflict.
+
+use super::instance::Instance;
+use super::machine::{Frame, Machine};
+use crate::SessionState;
+use quorate_types::Value;
+use quorate_types::error::{Error, Result, SqlState};
+use std::sync::Arc;
+
+/// A call between two of its transactions.
+pub(super) struct Suspended {
+    pub instance: Arc<Instance>,
+    pub variables: Vec<Value>,
+    pub frame: Frame,
+    /// The size of its notices so far.
+    pub notice_bytes: usize,
+}
+
+/// The transactions of the CALL or DO that a session runs.
+#[derive(Default)]
+pub(super) struct Progress {
+    /// The statement is its own transaction.
+    is_alone: bool,
+    /// The state at the last commit.
+    pub committed: Option<Arc<Suspended>>,
+    /// The state that the attempt under way has reached.
+    pub reached: Option<Arc<Suspended>>,
+}
+
+impl SessionState {
+    /// Forgets the last CALL or DO. The next may commit if it `is_alone`.
+    pub fn reset_call(&self, is_alone: bool) {
+        *self.routines.progress() = Progress { is_alone, ..Progress::default() };
+    }
+
+    /// After an attempt at a CALL or DO: whether it has committed on its way, and is to go on.
+    pub fn call_goes_on(&self, has_succeeded: bool) -> bool {
+        let mut progress = self.routines.progress();
+        let reached = progress.reached.take();
+        if has_succeeded {
+            progress.committed = reached;
+        }
+        has_succeeded && progress.committed.is_some()
+    }
+}
+
+impl Machine<'_, '_> {
+    /// The step of COMMIT, or else ROLLBACK: the call ends for now.
+    pub(super) async fn end_transaction(&mut self, commits: bool) -> Result<()> {
+        let (routine, state) = (&self.instance.call.routine, self.env.facts.state.clone());
+        let is_free = routine.is_called_alone() && !routine.is_definer && routine.settings.is_empty();
+        let is_alone = state.routines.progress().is_alone;
+        if !is_free || !is_alone || self.env.nesting.depth > 1 {
+            let hint =
+                "Only a procedure or DO that the client calls outside of a transaction block can end transactions.";
+            return Err(Error::new(SqlState::INVALID_TRANSACTION_TERMINATION, "invalid transaction termination")
+                .with_hint(hint));
+        }
+        if self.frame.is_trying() {
+            let message =
+                format!("cannot {} while a subtransaction is active", if commits { "commit" } else { "roll back" });
+            return Err(Error::new(SqlState::INVALID_TRANSACTION_TERMINATION, message));
+        }
+        if let Some(start) = self.frame.start.take().filter(|_| !commits) {
+            self.roll_back(*start).await?;
+        }
+        self.frame.has_ended_transaction = true;
+        Ok(())
+    }
+}
