@@ -9,7 +9,7 @@
 //!   1         0.1.0 and later       -
 //!   2         0.2.0 and later       LockGrants, Definitions
 //!   3         0.2.0 and later       Planner, Reductions, Jobs, LargeWrites
-//!   4         0.3.0 and later       TaggedDescriptors, NamedLocks, Passwords, Changes, Backups, BatchedReads
+//!   4         0.3.0 and later       TaggedDescriptors, NamedLocks, Passwords, Changes, Backups, BatchedReads, Statistics
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it (`engine/src/node/version.rs`). Here is
 //! the switch that all layers ask: one atomic number, shared by every [`crate::StoreHandle`].

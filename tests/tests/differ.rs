@@ -7,6 +7,7 @@
 use async_trait::async_trait;
 use quorate::Database;
 use quorate_tests::differ::answer::Answer;
+use quorate_tests::differ::planning::{Planning, Statistics};
 use quorate_tests::differ::run::{Limits, Report};
 use quorate_tests::differ::scene::Layout;
 use quorate_tests::differ::side::{Own, Side, WAYS};
@@ -21,6 +22,8 @@ async fn every_way_gives_the_same_answer() {
         if seed == 9 {
             stage.limit_memory("1kB").await.unwrap();
         }
+        let statistics = [Statistics::None, Statistics::Random, Statistics::True][seed as usize % 3];
+        stage.planning = Planning { statistics, rules_off: if seed % 4 == 3 { "random" } else { "" }.to_owned() };
         report.run(&mut stage, seed, Limits { statements: 50, shrinks: 5 }).await.unwrap();
     }
     let scripts: Vec<&str> = report.differences.values().map(|(_, script)| script.as_str()).collect();

@@ -55,7 +55,8 @@ impl Session {
         if let (Some(subject), StatementKind::Explain { options, .. }) = (&prepared.explains, &prepared.statement.kind)
         {
             let planned = self.plan_for(subject, values)?;
-            let shown = planned.program.plan.with_values(if subject.literals { values } else { &[] });
+            let literals = if subject.literals { values } else { &[] };
+            let shown = planned.program.plan.with_values(literals, &self.evaluator(values)?);
             return self.planned(compile::explained(shown, *options), planned.basis);
         }
         let planned = self.plan_of(prepared)?;

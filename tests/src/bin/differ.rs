@@ -4,6 +4,7 @@
 
 use clap::Parser;
 use quorate_tests::differ::answer::EXPLAINED;
+use quorate_tests::differ::planning::{Planning, Statistics};
 use quorate_tests::differ::run::{Limits, Report};
 use quorate_tests::differ::stage::Stage;
 use std::process::ExitCode;
@@ -30,6 +31,12 @@ struct Arguments {
     /// Memory of a sort, join or grouping before it spills, such as 1kB.
     #[arg(long, value_name = "SIZE")]
     operator_memory: Option<String>,
+    /// The statistics that plans are made with.
+    #[arg(long, value_enum, default_value_t)]
+    statistics: Statistics,
+    /// Rules of the optimizer that are switched off, with commas between them; `random` for other ones with each seed.
+    #[arg(long, value_name = "RULES")]
+    rules_off: Option<String>,
 }
 
 #[tokio::main]
@@ -60,6 +67,8 @@ async fn compare(arguments: &Arguments) -> Result<bool, String> {
             stage = Some(Stage::open(arguments.postgres.as_deref()).await.map_err(|error| error.to_string())?);
         }
         let Some(stage) = &mut stage else { continue };
+        let rules_off = arguments.rules_off.clone().unwrap_or_default();
+        stage.planning = Planning { statistics: arguments.statistics, rules_off };
         if let Some(size) = &arguments.operator_memory {
             stage.limit_memory(size).await.map_err(|error| error.to_string())?;
         }

@@ -6,6 +6,7 @@
 //!   grammar   expressions, as templates         tree      a statement: its forms, and how it becomes smaller
 //!   scene     tables and rows                   side      the systems: Quorate in several ways, PostgreSQL
 //!                                               answer    when two answers differ, and which differences are explained
+//!                                               planning  random statistics, and rules that are switched off
 //!   run       a seed from its scene to what was found;  stage  the checks;  shrink  the smallest case that still differs
 //! ```
 //! Quorate answers without its optimizer on plain tables, with indexes, and with tables in several ranges and constants as
@@ -25,6 +26,7 @@
 pub mod answer;
 pub mod grammar;
 mod merge;
+pub mod planning;
 pub mod query;
 mod recursion;
 mod relation;

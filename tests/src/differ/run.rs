@@ -44,6 +44,7 @@ impl Report {
     /// Its scene cannot be set up.
     pub async fn run(&mut self, stage: &mut Stage, seed: u64, limits: Limits) -> Result<()> {
         let scene = Scene::of_seed(seed);
+        stage.seed = seed;
         stage.set_up(&scene).await?;
         for number in 0..limits.statements {
             for case in cases(&scene, seed, number) {
@@ -130,7 +131,7 @@ fn script(stage: &Stage, (seed, number): (u64, u64), found: &Found) -> String {
         if name == Wire::OWN {
             let _ = writeln!(out, "{};", respelled(sql));
         }
-        let _ = writeln!(out, "-- {name} ({}): {answer}", stage.about(name));
+        let _ = writeln!(out, "-- {name} ({}): {answer}", stage.about(name, &found.scene));
     }
     out
 }

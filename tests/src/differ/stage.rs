@@ -8,6 +8,7 @@
 //! The last two need one side only. A statement that writes is committed if all agree, else undone.
 
 use super::answer::{Answer, Kind};
+use super::planning::Planning;
 use super::scene::Scene;
 use super::side::{Own, Side, WAYS, Wire};
 use super::tree::{Part, Text, Tree};
@@ -58,6 +59,10 @@ pub struct Stage {
     pub slowest: (Duration, String),
     /// How many statements all sides refused in the same way.
     pub refused: u64,
+    /// How the optimized sides plan, from the next [`Stage::set_up`] on.
+    pub planning: Planning,
+    /// The seed that `planning` draws from.
+    pub seed: u64,
 }
 
 impl Stage {
@@ -83,7 +88,8 @@ impl Stage {
 
     /// These sides; all others are compared with the first.
     pub fn of(sides: Vec<Box<dyn Side>>) -> Stage {
-        Stage { sides, focus: None, clock: Runtime::real(), slowest: Default::default(), refused: 0 }
+        let (slowest, planning) = Default::default();
+        Stage { sides, focus: None, clock: Runtime::real(), slowest, refused: 0, planning, seed: 0 }
     }
 
     /// Lets operators spill beyond `size` on the optimized sides of Quorate; the plain one stays in memory, to be compared with.
@@ -92,7 +98,6 @@ impl Stage {
     /// It is no size.
     pub async fn limit_memory(&mut self, size: &str) -> Result<()> {
         let setting = Text::of(&format!("SET operator_memory = '{}'", size.replace('\'', "''")));
-        let is_optimized = |name: &str| name == Wire::OWN || WAYS[1..].iter().any(|way| way.name == name);
         for side in &mut self.sides {
             if is_optimized(side.name())
                 && let Answer::Failed { message, .. } = side.run(&setting).await
@@ -110,8 +115,21 @@ impl Stage {
     pub async fn set_up(&mut self, scene: &Scene) -> Result<()> {
         for at in self.active() {
             self.sides[at].set_up(scene).await?;
+            for sql in self.planning_of(at, scene) {
+                if let Answer::Failed { message, .. } = self.ask(at, &sql).await {
+                    return Err(quorate::Error::new(quorate::SqlState::INVALID_PARAMETER_VALUE, message));
+                }
+            }
         }
         Ok(())
+    }
+
+    fn planning_of(&self, at: usize, scene: &Scene) -> Vec<String> {
+        if !is_optimized(self.sides[at].name()) {
+            return Vec::new();
+        }
+        let tables: Vec<&str> = scene.tables.iter().map(|table| table.name).collect();
+        self.planning.statements(self.seed, at, &tables)
     }
 
     /// The sides that take part.
@@ -121,8 +139,11 @@ impl Stage {
     }
 
     /// What tells a side from others, by its name.
-    pub fn about(&self, name: &str) -> String {
-        self.sides.iter().find(|side| side.name() == name).map(|side| side.about()).unwrap_or_default()
+    pub fn about(&self, name: &str, scene: &Scene) -> String {
+        let Some(at) = self.sides.iter().position(|side| side.name() == name) else { return String::new() };
+        let mut parts = self.planning_of(at, scene);
+        parts.push(self.sides[at].about());
+        parts.join("; ")
     }
 
     /// The scene with the rows that the first side has now.
@@ -267,6 +288,10 @@ impl Stage {
         }
         answer
     }
+}
+
+fn is_optimized(side: &str) -> bool {
+    side == Wire::OWN || WAYS[1..].iter().any(|way| way.name == side)
 }
 
 fn answered(case: &Case) -> String {

@@ -118,6 +118,7 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
             None => named(call, ObjectKind::Type),
         }),
         F::StatGet => Ok(Value::Int8(0)),
+        F::StatLive => monitor::live_rows(call),
         F::StatScans => monitor::count(call, Counter::Scans),
         F::StatInserted => monitor::count(call, Counter::Inserted),
         F::StatUpdated => monitor::count(call, Counter::Updated),

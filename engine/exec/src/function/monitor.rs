@@ -49,6 +49,10 @@ pub fn count(call: &Call<'_>, counter: Counter) -> Result<Value> {
     ask(call, MonitorCall::Count(oid(call), counter))
 }
 
+pub fn live_rows(call: &Call<'_>) -> Result<Value> {
+    ask(call, MonitorCall::LiveRows(oid(call)))
+}
+
 /// The size of a table or an index. Rows lie in the primary index, which counts as the table and has no size of its own.
 pub fn relation_size(call: &Call<'_>, function: CatalogFn) -> Result<Value> {
     let fork = call.given(1).and_then(Value::as_str).unwrap_or("main");

@@ -29,6 +29,8 @@ pub enum MonitorCall {
     Size(Vec<Span>),
     /// `pg_stat_get_numscans` and its kin, of a table or an index.
     Count(u32, Counter),
+    /// `pg_stat_get_live_tuples(table)`
+    LiveRows(u32),
     /// `pg_stat_reset()`, `pg_stat_statements_reset()`
     Reset(Word),
 }
@@ -62,6 +64,13 @@ impl MonitorCall {
             MonitorCall::Size(spans) => number(
                 ask::<u64>(context.env, Question::Size(spans.clone())).await.iter().map(|(_, bytes)| bytes).sum(),
             ),
+            MonitorCall::LiveRows(relation) => {
+                let facts = &context.env.facts;
+                let Some(Relation::Table(table)) = facts.catalog.relation(*relation) else { return Ok(number(0)) };
+                let statistics = &facts.state.statistics.node;
+                statistics.load_now(context.client, &[]).await?;
+                Value::Int8(statistics.report(&table, facts.process_id).live_rows())
+            }
             MonitorCall::Count(relation, counter) => {
                 let counts = counts_of(context.env, *relation).await;
                 number(match counter {

@@ -108,6 +108,12 @@ pub(crate) struct Report {
     pub growth: i64,
 }
 
+impl Report {
+    pub(crate) fn live_rows(&self) -> i64 {
+        (self.size.map_or(0, |(rows, _)| rows as i64) + self.growth).max(0)
+    }
+}
+
 impl Entry {
     fn statistics_of(&self, table: &Table) -> Option<&Arc<TableStatistics>> {
         self.statistics.as_ref().filter(|statistics| statistics.primary == table.primary.id)

@@ -52,6 +52,7 @@ pub enum CatalogFn {
     OidvectorTypes,
     ToRegrole,
     StatGet,
+    StatLive,
     StatScans,
     StatInserted,
     StatUpdated,
@@ -132,8 +133,9 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     catalog("pg_stat_get_tuples_inserted(oid) -> int8", Stable, F::StatInserted),
     catalog("pg_stat_get_tuples_updated(oid) -> int8", Stable, F::StatUpdated),
     catalog("pg_stat_get_tuples_deleted(oid) -> int8", Stable, F::StatDeleted),
+    catalog("pg_stat_get_live_tuples(oid) -> int8", Stable, F::StatLive),
     catalog(
-        "pg_stat_get_live_tuples(oid) -> int8; pg_stat_get_dead_tuples(oid) -> int8; \
+        "pg_stat_get_dead_tuples(oid) -> int8; \
          pg_stat_get_blocks_fetched(oid) -> int8; pg_stat_get_blocks_hit(oid) -> int8",
         Stable,
         F::StatGet,

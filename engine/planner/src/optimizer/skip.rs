@@ -83,7 +83,10 @@ fn set_skip(node: &mut Node, slots: Vec<usize>, rows: Expr) -> Option<()> {
             set_skip(input, slots.iter().map(|slot| slot_of(&exprs[*slot])).collect::<Option<_>>()?, rows)
         }
         NodeKind::Scan(scan) if scan.ordered && scan.filter.is_none() && scan.lock.is_none() && !scan.is_point => {
-            let index = scan.table.index(scan.index).filter(|index| index.is_decodable() && scan.limit.is_none())?;
+            let index = scan.table.index(scan.index).filter(|index| index.is_decodable())?;
+            if scan.limit.is_some() || scan.search.is_some() {
+                return None;
+            }
             let places = scan.table.key_places(index);
             let ends = slots.iter().map(|slot| places.iter().position(|place| *place == scan.columns[*slot]));
             let columns = ends.collect::<Option<Vec<usize>>>()?.into_iter().max()? + 1;

@@ -1,6 +1,7 @@
 //! Walks over the operators of a plan and their expressions.
 
 use super::{Bound, Expr, Node, NodeKind, Plan, PlanBody, Scan};
+use crate::statistics::{Evaluate, constant};
 use quorate_types::Value;
 use std::sync::Arc;
 
@@ -59,7 +60,7 @@ impl Node {
         }
     }
 
-    fn put_values(&mut self, values: &[Value]) {
+    fn put_values(&mut self, values: &[Value], evaluator: &dyn Evaluate) {
         let put = |expr: &mut Expr| {
             expr.transform(&mut |part| {
                 if let Expr::Parameter { index, ty } = part
@@ -75,7 +76,17 @@ impl Node {
             NodeKind::Values { rows } => rows.iter_mut().flatten().for_each(put),
             _ => {}
         }
-        self.inputs_mut().into_iter().for_each(|input| input.put_values(values));
+        if let NodeKind::Scan(scan) = &mut self.kind {
+            for count in
+                scan.limit.iter_mut().chain(&mut scan.first).chain(scan.skip.iter_mut().map(|skip| &mut skip.rows))
+            {
+                let is_known = !count.any(&mut |part| matches!(part, Expr::Parameter { .. }));
+                if let Some(value) = constant(count, Some(evaluator)).filter(|_| is_known) {
+                    *count = Expr::literal(value, count.ty().clone());
+                }
+            }
+        }
+        self.inputs_mut().into_iter().for_each(|input| input.put_values(values, evaluator));
     }
 }
 
@@ -96,21 +107,21 @@ impl Scan {
 
 impl Plan {
     /// The same operators with values where EXPLAIN would show parameters. It still needs the values to run.
-    pub fn with_values(&self, values: &[Value]) -> Plan {
+    pub fn with_values(&self, values: &[Value], evaluator: &dyn Evaluate) -> Plan {
         self.room.provide(|| {
             let mut plan = self.clone();
             match &mut plan.body {
-                PlanBody::Query(node) => node.put_values(values),
-                PlanBody::Insert(insert) => insert.source.put_values(values),
-                PlanBody::Update(update) => update.source.put_values(values),
-                PlanBody::Delete(delete) => delete.source.put_values(values),
+                PlanBody::Query(node) => node.put_values(values, evaluator),
+                PlanBody::Insert(insert) => insert.source.put_values(values, evaluator),
+                PlanBody::Update(update) => update.source.put_values(values, evaluator),
+                PlanBody::Delete(delete) => delete.source.put_values(values, evaluator),
                 PlanBody::With(parts) => {
-                    parts.iter_mut().for_each(|part| part.plan = Arc::new(part.plan.with_values(values)));
+                    parts.iter_mut().for_each(|part| part.plan = Arc::new(part.plan.with_values(values, evaluator)));
                 }
                 _ => {}
             }
             let beside = plan.init.iter_mut().map(|init| &mut init.node).chain(&mut plan.ctes);
-            beside.for_each(|node| node.put_values(values));
+            beside.for_each(|node| node.put_values(values, evaluator));
             plan
         })
     }

@@ -74,9 +74,10 @@ pub fn tables(rows: &mut Rows<'_>, tally: Tally) {
     for table in rows.asked.relations(rows.env).tables.iter().filter(|table| table.plain_view().is_none()) {
         let whole = tally.of(table.id.0, None);
         let report = crate::system::statistics::report(rows.env, table);
-        let (manual, automatic) = report.header.map(|header| (header.manual, header.automatic)).unwrap_or_default();
+        let (manual, automatic) =
+            report.header.as_ref().map(|header| (header.manual, header.automatic)).unwrap_or_default();
         let last = |(count, time): (u64, i64)| if count > 0 { Value::Timestamptz(time) } else { Value::Null };
-        let live = report.size.map_or(0, |(rows, _)| rows as i64) + report.growth;
+        let live = report.live_rows();
         let indexed = named_indexes(table).map(|index| tally.of(table.id.0, Some(index.id.0))).reduce(TableCounts::and);
         rows.push([
             ("relid", oid(table.id.0)),
@@ -89,7 +90,7 @@ pub fn tables(rows: &mut Rows<'_>, tally: Tally) {
             ("n_tup_ins", number(whole.inserted)),
             ("n_tup_upd", number(whole.updated)),
             ("n_tup_del", number(whole.deleted)),
-            ("n_live_tup", Value::Int8(live.max(0))),
+            ("n_live_tup", Value::Int8(live)),
             ("n_mod_since_analyze", number(report.changed)),
             ("last_analyze", last(manual)),
             ("last_autoanalyze", last(automatic)),
