@@ -10,12 +10,15 @@ use super::{Client, Outcome, Workload};
 use parking_lot::Mutex;
 use quorate_bench::target::{Isolation, Row, Target, TargetError};
 use rand::RngExt;
+use std::time::Duration;
 
-const LEAGUES: i64 = 3;
+const LEAGUES: i64 = 2;
 const TEAMS: i64 = 3 * LEAGUES;
 const SEATS: i64 = 8;
 /// Members of a league at most.
-const CAPACITY: i64 = 9;
+const CAPACITY: i64 = 7;
+/// Longest pause between a count and the write that depends on it, so that others count meanwhile.
+const PAUSE: Duration = Duration::from_millis(200);
 
 /// All members, in a way that reads one span.
 const PLAIN: &str = "SELECT team, seat, points FROM member ORDER BY team, seat";
@@ -55,7 +58,7 @@ impl Workload for Batch {
         for sql in statements {
             connection.batch(&sql).await?;
         }
-        self.split(target, 0, 36).await;
+        self.split(target, 0, 4 * SEATS as u64 + 4).await;
         Ok(())
     }
 
@@ -64,7 +67,7 @@ impl Workload for Batch {
         let mut seen = None;
         let done = match client.begin(Isolation::Serializable).await {
             Ok(()) => match kind {
-                0..=4 => admit(client).await,
+                0..=4 => admit(client).await.map(|excess| seen = excess),
                 5 | 6 => score(client).await,
                 7 => dissolve(client).await,
                 _ => compare(client).await.map(|difference| seen = difference),
@@ -112,16 +115,18 @@ fn overfull(members: &[[i64; 3]]) -> Option<String> {
     Some(format!("league {league} has {} members", count(league)))
 }
 
-/// Adds a member to a league that has room, and otherwise takes one out.
-async fn admit(client: &mut Client) -> Result<(), TargetError> {
+/// Adds a member to a league that has room, and otherwise takes one out; describes a league that is too large.
+async fn admit(client: &mut Client) -> Result<Option<String>, TargetError> {
     let (team, seat) = (client.rng.random_range(0..TEAMS), client.rng.random_range(0..SEATS));
     let league = list(team / 3 * 3..team / 3 * 3 + 3);
-    let members = client.query(&format!("SELECT team, seat FROM member WHERE team IN ({league})")).await?;
-    let sql = match members.get(seat as usize).filter(|_| members.len() as i64 >= CAPACITY) {
+    let members = client.query(&format!("SELECT team, seat, points FROM member WHERE team IN ({league})")).await?;
+    tokio::time::sleep(client.rng.random_range(Duration::ZERO..PAUSE)).await;
+    let sql = match members.get((seat % CAPACITY) as usize).filter(|_| members.len() as i64 >= CAPACITY) {
         Some(row) => format!("DELETE FROM member WHERE team = {} AND seat = {}", row[0].int(), row[1].int()),
         None => format!("INSERT INTO member VALUES ({team}, {seat}, {team}, 0) ON CONFLICT DO NOTHING"),
     };
-    client.query(&sql).await.map(drop)
+    client.query(&sql).await?;
+    Ok(overfull(&numbers(&members)))
 }
 
 /// Gives a point to each member of two teams, by an upsert.
