@@ -9,6 +9,7 @@ use quorate_exec::{Outcome, Program, Run, cluster};
 use quorate_planner::catalog::Table;
 use quorate_planner::parser::ExplainOptions;
 use quorate_planner::plan::{Plan, actual, explain};
+use quorate_planner::statistics::Evaluate;
 use std::sync::Arc;
 
 impl Session {
@@ -61,7 +62,9 @@ impl Session {
                 measured.push(("Commit", "with the transaction; ask SHOW COMMIT TRACE after it".to_owned()));
             }
         }
-        let lines = explain::explain_run(plan, options, actuals.as_ref(), &measured);
+        let evaluator = self.evaluator(params)?;
+let is_false = |gate: &quorate_planner::plan::Expr| Evaluate::value(&evaluator, gate).is_some_and(|value| !value.is_true());
+let lines = explain::explain_run(plan, options, actuals.as_ref(), &measured, &is_false);
         let rows: Vec<Row> = lines
             .into_iter()
             .map(|line| vec![if options.json { Value::Json(line.into()) } else { Value::Text(line.into()) }])

@@ -38,17 +38,18 @@ pub(super) struct Entry {
 
 /// The lines of EXPLAIN for a plan.
 pub fn explain(plan: &Plan, options: ExplainOptions) -> Vec<String> {
-    explain_run(plan, options, None, &[])
+    explain_run(plan, options, None, &[], &|_| false)
 }
 
-/// The same, with what was measured while it ran.
+/// The same, with what was measured while it ran. `is_false` evaluates the gates of partitions, so that pruned ones are left out.
 pub fn explain_run(
     plan: &Plan,
     options: ExplainOptions,
     actuals: Option<&Actuals>,
     measured: &[(&'static str, String)],
+is_false: &dyn Fn(&Expr) -> bool,
 ) -> Vec<String> {
-    let mut entries = plan.room.provide(|| entries(plan, options));
+    let mut entries = plan.room.provide(|| entries(plan, options, is_false));
     for (place, entry) in entries.iter_mut().enumerate() {
         let origin = entry.origin.or((place == 0).then_some(actual::STATEMENT));
         entry.actual = actuals.zip(origin).map(|(actuals, origin)| {
@@ -85,8 +86,8 @@ pub fn explain_run(
     lines
 }
 
-fn entries(plan: &Plan, options: ExplainOptions) -> Vec<Entry> {
-    let mut text = Text { entries: Vec::new(), options };
+fn entries(plan: &Plan, options: ExplainOptions, is_false: &dyn Fn(&Expr) -> bool) -> Vec<Entry> {
+    let mut text = Text { entries: Vec::new(), options, is_false };
     match &plan.body {
         PlanBody::Query(node) => text.node(node, 0, &[]),
         PlanBody::Insert(insert) => text.insert(insert),
@@ -101,14 +102,14 @@ fn entries(plan: &Plan, options: ExplainOptions) -> Vec<Entry> {
             for part in main.into_iter().chain(others) {
                 part.cte.iter().for_each(|cte| text.line(0, format!("CTE {}", cte.0 + 1)));
                 let below = |entry: Entry| Entry { depth: entry.depth + usize::from(part.cte.is_some()), ..entry };
-                text.entries.extend(entries(&part.plan, options).into_iter().map(below));
+                text.entries.extend(entries(&part.plan, options, is_false).into_iter().map(below));
             }
         }
         PlanBody::Ddl(ddl) => text.line(0, ddl_name(ddl)),
         PlanBody::CopyFrom(copy) => text.line(0, format!("Copy from stdin into {}", copy.insert.table.name)),
         PlanBody::CopyTo(copy) => text.node(&copy.source, 0, &[]),
-        PlanBody::Explain { plan, .. } => return entries(plan, options),
-        PlanBody::Declare(cursor) => return entries(&cursor.plan, options),
+        PlanBody::Explain { plan, .. } => return entries(plan, options, is_false),
+        PlanBody::Declare(cursor) => return entries(&cursor.plan, options, is_false),
         PlanBody::LockTables { .. } => text.line(0, "Lock Table"),
         PlanBody::ShowRanges { .. } => text.line(0, "Show Ranges"),
         PlanBody::ShowNodes => text.line(0, "Show Nodes"),
@@ -143,12 +144,13 @@ fn ddl_name(ddl: &Ddl) -> &'static str {
     }
 }
 
-struct Text {
-    entries: Vec<Entry>,
+struct Text<'t> {
+is_false: &'t dyn Fn(&Expr) -> bool,
+entries: Vec<Entry>,
     options: ExplainOptions,
 }
 
-impl Text {
+impl Text<'_> {
     fn line(&mut self, depth: usize, name: impl Into<String>) {
         let name = name.into();
         let parts = vec![("Node Type", name.clone())];
@@ -303,8 +305,19 @@ impl Text {
             }
             _ => {}
         }
-        for input in node.inputs() {
-            match (&node.kind, &input.kind) {
+        let is_pruned = |input: &&Node| match (&node.kind, &input.kind) {
+(NodeKind::Append { .. }, NodeKind::Filter { predicate, .. }) => {
+let reads = &mut |part: &Expr| matches!(part, Expr::Column { .. } | Expr::Outer { .. } | Expr::Init { .. });
+!predicate.any(reads) && !predicate.is_volatile() && (self.is_false)(predicate)
+}
+_ => false,
+};
+let (pruned, inputs): (Vec<&Node>, Vec<&Node>) = node.inputs().into_iter().partition(is_pruned);
+if !pruned.is_empty() {
+self.fact("Subplans Removed", pruned.len().to_string());
+}
+for input in inputs {
+match (&node.kind, &input.kind) {
                 (NodeKind::Aggregate { groups, aggregates, sets, .. }, NodeKind::Scan(scan)) if sets.is_empty() => {
                     self.scan(scan, Some((groups, aggregates)), input, depth + 1, outer);
                 }
