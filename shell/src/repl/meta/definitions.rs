@@ -27,6 +27,8 @@ pub(super) struct Definitions {
     types: BTreeSet<String>,
     routines: BTreeSet<String>,
     unlogged: BTreeSet<String>,
+/// PARTITION BY, for the tables that have no rows of their own.
+pub(super) partitioned: BTreeMap<String, String>,
     /// The CREATE of each object.
     created: BTreeMap<String, String>,
 }
@@ -39,19 +41,23 @@ impl Definitions {
     pub(super) fn read(shell: &mut Shell, patterns: &[&str]) -> Result<Definitions, SqlError> {
         let mut all = Definitions::default();
         all.choose(shell, patterns)?;
+let attached = all.partitions(shell)?;
         let mut bodies = all.columns(shell)?;
         all.sequences(shell, &bodies)?;
         all.indexes(shell)?;
+all.after_rows.extend(attached);
         all.constraints(shell, &mut bodies)?;
         for (table, lines) in &bodies {
             let kind = if all.unlogged.contains(table) { "UNLOGGED TABLE" } else { "TABLE" };
-            all.created.insert(table.clone(), format!("CREATE {kind} {table} (\n    {}\n)", lines.join(",\n    ")));
+            let (lines, key) = (lines.join(",\n    "), all.partitioned.get(table).map_or("", String::as_str));
+all.created.insert(table.clone(), format!("CREATE {kind} {table} (\n    {lines}\n){key}"));
         }
         let dependencies = Dependencies::read(shell)?;
         all.routines(shell, &dependencies, patterns.is_empty())?;
         all.types(shell, &dependencies, patterns.is_empty())?;
         all.comments(shell)?;
         all.views(shell, &dependencies)?;
+all.append(shell, super::partitions::POLICIES)?;
         let objects = all.types.iter().chain(&all.routines).chain(&all.sequences).chain(&all.tables).chain(&all.views);
         let sorted = dependencies.sorted(objects, |name| all.has(name));
         all.before_rows = sorted.into_iter().filter_map(|name| all.created.get(name).cloned()).collect();
@@ -67,7 +73,7 @@ impl Definitions {
             let (exact, like) = (literal(pattern), literal(&like(pattern)));
             let sql = format!(
                 "SELECT c.oid::regclass, c.relkind, c.relpersistence FROM {RELATIONS} \
-                 WHERE c.relkind IN ('r', 'S', 'v', 'm') AND c.relpersistence <> 't' AND {OURS} AND \
+                 WHERE c.relkind IN ('r', 'p', 'S', 'v', 'm') AND c.relpersistence <> 't' AND {OURS} AND \
                  (c.relname ILIKE {like} OR n.nspname || '.' || c.relname ILIKE {like} AND strpos({exact}, '.') > 0)"
             );
             let found = texts(shell, &sql)?;
@@ -81,7 +87,7 @@ impl Definitions {
                     self.unlogged.insert(name.clone());
                 }
                 match kind.as_str() {
-                    "r" => self.tables.insert(name),
+                    "r" | "p" => self.tables.insert(name),
                     "S" => self.sequences.insert(name),
                     _ => self.views.insert(name),
                 };
@@ -90,7 +96,23 @@ impl Definitions {
         Ok(())
     }
 
-    fn has(&self, relation: &str) -> bool {
+    /// Chooses the partitions of the chosen tables too, and returns the statements that attach them.
+fn partitions(&mut self, shell: &mut Shell) -> Result<Vec<String>, SqlError> {
+self.partitioned = texts(shell, super::partitions::KEYS)?.into_iter().map(|[table, key]| (table, key)).collect();
+let (mut open, mut statements) = (texts::<3>(shell, super::partitions::ATTACHED)?, Vec::new());
+loop {
+let chosen: Vec<_> = open.extract_if(.., |[parent, ..]| self.tables.contains(parent)).collect();
+if chosen.is_empty() {
+return Ok(statements);
+}
+for [_, partition, attach] in chosen {
+self.tables.insert(partition);
+statements.push(attach);
+}
+}
+}
+
+fn has(&self, relation: &str) -> bool {
         [&self.tables, &self.sequences, &self.views, &self.types, &self.routines]
             .iter()
             .any(|chosen| chosen.contains(relation))
@@ -116,7 +138,7 @@ impl Definitions {
                  ELSE 'DEFAULT ' || pg_get_expr(d.adbin, d.adrelid) END, CASE WHEN a.attnotnull THEN 'NOT NULL' END) \
              FROM {RELATIONS} JOIN pg_attribute a ON a.attrelid = c.oid \
              LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum \
-             WHERE c.relkind = 'r' AND {OURS} AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum"
+             WHERE c.relkind IN ('r', 'p') AND {OURS} AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum"
         );
         let mut bodies: Bodies = self.tables.iter().map(|table| (table.clone(), Vec::new())).collect();
         for [table, column] in texts(shell, &sql)? {
@@ -230,9 +252,12 @@ impl Definitions {
 
     fn constraints(&mut self, shell: &mut Shell, bodies: &mut Bodies) -> Result<(), SqlError> {
         let sql = "SELECT conrelid::regclass, format('CONSTRAINT %I %s', conname, pg_get_constraintdef(oid)), \
-                   contype = 'f' OR NOT convalidated FROM pg_constraint WHERE contype <> 't' ORDER BY contype <> 'p', 2";
-        for [table, constraint, is_late] in texts(shell, sql)? {
-            match bodies.get_mut(&table) {
+                   contype = 'f' OR NOT convalidated, (SELECT inhparent::regclass::text FROM pg_inherits WHERE inhrelid = conrelid AND NOT conislocal) \
+                   FROM pg_constraint WHERE contype <> 't' ORDER BY contype <> 'p', 2";
+        for [table, constraint, is_late, parent] in texts(shell, sql)? {
+ match bodies.get_mut(&table) {
+ // The statement for the parent adds it to the partition.
+ Some(_) if is_late == "t" && self.tables.contains(&parent) => {}
                 Some(_) if is_late == "t" => self.after_rows.push(format!("ALTER TABLE {table} ADD {constraint}")),
                 Some(lines) => lines.push(constraint),
                 None => {}
@@ -243,7 +268,7 @@ impl Definitions {
 
     fn comments(&mut self, shell: &mut Shell) -> Result<(), SqlError> {
         let sql = "SELECT coalesce(i.indrelid, c.oid)::regclass::text, format('COMMENT ON %s %s%s IS %L', \
-                CASE WHEN d.objsubid > 0 THEN 'COLUMN' WHEN c.relkind = 'i' THEN 'INDEX' WHEN c.relkind = 'S' THEN 'SEQUENCE' \
+                CASE WHEN d.objsubid > 0 THEN 'COLUMN' WHEN c.relkind IN ('i', 'I') THEN 'INDEX' WHEN c.relkind = 'S' THEN 'SEQUENCE' \
                 WHEN c.relkind = 'v' THEN 'VIEW' WHEN c.relkind = 'm' THEN 'MATERIALIZED VIEW' \
                 ELSE 'TABLE' END, c.oid::regclass::text, '.' || quote_ident(a.attname), d.description) \
             FROM pg_description d JOIN pg_class c ON c.oid = d.objoid LEFT JOIN pg_index i ON i.indexrelid = c.oid \

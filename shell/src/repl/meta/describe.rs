@@ -59,7 +59,7 @@ pub(super) fn rights(shell: &mut Shell, pattern: Option<&str>) -> Result<(), Sql
                                FROM pg_catalog.pg_attribute a WHERE a.attrelid = c.oid AND a.attacl IS NOT NULL), E'\\n') \
          AS columns \
          FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace \
-         WHERE c.relkind IN ('r', 'S') AND {OURS}{} ORDER BY 1, 2",
+         WHERE c.relkind IN ('r', 'p', 'S') AND {OURS}{} ORDER BY 1, 2",
         filter(pattern, "c.relname"),
     );
     shell.show(&sql, false)

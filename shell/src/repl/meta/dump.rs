@@ -25,7 +25,7 @@ pub(super) fn dump(shell: &mut Shell, patterns: &[&str]) -> Result<(), SqlError>
         let definitions = Definitions::read(shell, patterns)?;
         shell.say(&format!("SET client_encoding = 'UTF8';\nBEGIN;\n{SETTINGS}"))?;
         write(shell, &definitions.before_rows)?;
-        for table in &definitions.tables {
+        for table in definitions.tables.iter().filter(|table| !definitions.partitioned.contains_key(*table)) {
             shell.say(&format!("COPY {table} FROM stdin;"))?;
             shell.execute(&format!("COPY {table} TO STDOUT"), false, &mut CopyData::new(Origin::StandardInput))?;
             shell.say("\\.")?;
@@ -51,7 +51,9 @@ fn in_snapshot<T>(shell: &mut Shell, work: impl FnOnce(&mut Shell) -> Result<T, 
         Status::Idle | Status::Unknown => ("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", "ROLLBACK"),
     };
     shell.rows(begin)?;
-    let set = shell.rows(&format!("{SETTINGS} SET LOCAL DateStyle = ISO; SET LOCAL extra_float_digits = 3"));
+    // With `row_security` off, a table whose policies would hide rows is an error.
+let more = "SET LOCAL DateStyle = ISO; SET LOCAL extra_float_digits = 3; SET LOCAL row_security = off";
+let set = shell.rows(&format!("{SETTINGS} {more}"));
     let done = set.and_then(|_| work(shell));
     let ended = shell.rows(end);
     done.and_then(|value| ended.map(|_| value))

@@ -20,6 +20,7 @@ mod dump;
 mod help;
 mod import;
 mod last;
+mod partitions;
 mod relation;
 mod routines;
 mod set;
