@@ -23,10 +23,13 @@ cache=${CLIENT_CACHE:-$work/cache}/${here##*/}
 mkdir -p "$cache"
 export PGHOST=127.0.0.1 PGSSLMODE=disable PGTZ=UTC PYTHONDONTWRITEBYTECODE=1 DO_NOT_TRACK=1
 
+others=()
+
 as_postgres() { (cd / && su postgres -c "$*"); }
 
 finish() {
   local status=$?
+  for other in "${others[@]}"; do kill "$other" 2>/dev/null && wait "$other"; done || true
   if [ -n "${node:-}" ]; then kill "$node" && wait "$node"; fi || true
   if [ -f "$work/pg/postmaster.pid" ]; then as_postgres "$pg/pg_ctl -D $work/pg -m immediate stop" >/dev/null; fi
   if [ "$status" = 0 ]; then rm -rf "$work"; else echo "failed; the logs are in $work" >&2; fi
@@ -47,6 +50,37 @@ start_servers() {
   done
   echo 'Quorate does not answer' >&2
   exit 1
+}
+
+# Two more nodes, on the ports PORT+3 to PORT+6. Scenarios get the three addresses in DATABASE_URLS, and in VICTIM the process
+# of the last node, to kill it. On PostgreSQL all three are its one address, and VICTIM is empty.
+start_cluster() {
+  start_servers
+  local port
+  for port in $((quorate_port + 2)) $((quorate_port + 4)); do
+    "$quorate" start "$work/quorate$port" --sql-addr "127.0.0.1:$port" --node-addr "127.0.0.1:$((port + 1))" --http-addr off \
+      --join "$("$quorate" cluster token create "$work/quorate")" >"$work/quorate$port.log" 2>&1 &
+    others+=($!)
+  done
+  for _ in $(seq 600); do
+    if [ "$(on quorate postgres psql -XqAtc 'SELECT min(cardinality(replicas)) FROM quorate.ranges')" = 3 ]; then return; fi
+    sleep 0.2
+  done
+  echo 'the ranges do not get three replicas' >&2
+  exit 1
+}
+
+on_cluster() { # COMMAND..., inside a scenario
+  local step=0 victim='' urls=()
+  if [ "$SERVER" = quorate ]; then step=2 victim=${others[1]}; fi
+  for port in "$PGPORT" $((PGPORT + step)) $((PGPORT + 2 * step)); do urls+=("postgresql://root@127.0.0.1:$port/$PGDATABASE"); done
+  DATABASE_URLS=${urls[*]} VICTIM=$victim "$@"
+}
+
+node_client() { # PACKAGE...: installs into $cache, beside a copy of app.mjs, and goes there
+  cp "$here/app.mjs" "$cache"
+  cd "$cache"
+  [ -d node_modules ] || npm install --prefix . --silent --ignore-scripts --no-audit --no-fund "$@"
 }
 
 debian_client() { # PACKAGE...

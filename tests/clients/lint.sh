@@ -20,16 +20,17 @@ for client in tests/clients/*/ benches/queries/; do
   "$tools/venv/bin/mypy" --cache-dir "$tools/mypy" --disallow-untyped-defs --ignore-missing-imports --no-error-summary "$client"
 done
 
-# Prisma generates the types of its client from the schema, so here its modules have none.
-cp tests/clients/prisma/app.mjs "$tools"
+# The clients are not installed, so here their modules have no types.
+for client in prisma pg-boss sequelize; do cp "tests/clients/$client/app.mjs" "$tools/$client.mjs"; done
 mkdir -p "$tools/console"
 cp tests/console/*.mjs engine/src/http/console/console.js "$tools/console"
 cd "$tools"
 npm install --prefix . --silent --ignore-scripts --no-audit --no-fund eslint@9 @eslint/js@9 typescript@5 @types/node@20 globals@16 playwright-core@1
 echo 'import js from "@eslint/js"; export default [js.configs.recommended];' >eslint.config.mjs
-echo 'declare module "@prisma/*";' >prisma.d.ts
-node_modules/.bin/eslint app.mjs
-node_modules/.bin/tsc --noEmit --allowJs --checkJs --strictNullChecks --skipLibCheck --module nodenext --target es2022 app.mjs prisma.d.ts
+printf 'declare module "%s";\n' '@prisma/*' pg-boss sequelize >clients.d.ts
+node_modules/.bin/eslint {prisma,pg-boss,sequelize}.mjs
+node_modules/.bin/tsc --noEmit --allowJs --checkJs --strictNullChecks --skipLibCheck --module nodenext --target es2022 \
+  {prisma,pg-boss,sequelize}.mjs clients.d.ts
 echo 'import js from "@eslint/js"; import globals from "globals";
   export default [js.configs.recommended, { files: ["**/*.js"], languageOptions: { globals: globals.browser } }];' >console/eslint.config.mjs
 (cd console && ../node_modules/.bin/eslint .)

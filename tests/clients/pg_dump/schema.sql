@@ -114,3 +114,30 @@ REVOKE EXECUTE ON FUNCTION shop.notes FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION shop.notes TO clerk;
 INSERT INTO shop.note VALUES (1, 'First Note');
 CALL shop.retitle(1, 'Second Thoughts');
+
+CREATE TABLE shop.branch (name text PRIMARY KEY);
+CREATE TABLE shop.visit (
+    id bigserial,
+    day date NOT NULL,
+    branch text NOT NULL REFERENCES shop.branch,
+    minutes integer CHECK (minutes > 0),
+    PRIMARY KEY (day, branch, id)
+) PARTITION BY RANGE (day);
+CREATE INDEX ON shop.visit (minutes) WHERE minutes > 60;
+CREATE TABLE shop.visit_old PARTITION OF shop.visit FOR VALUES FROM (MINVALUE) TO ('2026-01-01');
+CREATE TABLE shop.visit_new PARTITION OF shop.visit (minutes DEFAULT 5) DEFAULT PARTITION BY LIST (branch);
+CREATE TABLE shop.visit_north PARTITION OF shop.visit_new FOR VALUES IN ('Oslo', 'Bodø');
+CREATE TABLE shop.visit_rest PARTITION OF shop.visit_new DEFAULT;
+CREATE TABLE shop.rating (day date, branch text, visit bigint, FOREIGN KEY (day, branch, visit) REFERENCES shop.visit)
+    PARTITION BY HASH (lower(branch), visit);
+CREATE TABLE shop.rating_0 PARTITION OF shop.rating FOR VALUES WITH (MODULUS 2, REMAINDER 0);
+CREATE TABLE shop.rating_1 PARTITION OF shop.rating FOR VALUES WITH (MODULUS 2, REMAINDER 1);
+INSERT INTO shop.branch VALUES ('Oslo'), ('Rome');
+INSERT INTO shop.visit (day, branch, minutes) VALUES ('2025-05-05', 'Rome', 9), ('2026-02-02', 'Oslo', 70), ('2026-03-03', 'Rome', 1);
+INSERT INTO shop.rating SELECT day, branch, id FROM shop.visit ORDER BY id;
+CREATE FUNCTION shop.keep_visit() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
+CREATE TRIGGER kept BEFORE UPDATE ON shop.visit FOR EACH ROW EXECUTE FUNCTION shop.keep_visit();
+ALTER TABLE shop.visit ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
+CREATE POLICY own_branch ON shop.visit TO clerk USING (branch = current_setting('shop.branch'));
+CREATE POLICY short ON shop.visit AS RESTRICTIVE FOR UPDATE USING (true) WITH CHECK (minutes < 600);
+COMMENT ON POLICY short ON shop.visit IS 'ten hours at most';

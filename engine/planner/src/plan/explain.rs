@@ -47,7 +47,7 @@ pub fn explain_run(
     options: ExplainOptions,
     actuals: Option<&Actuals>,
     measured: &[(&'static str, String)],
-is_false: &dyn Fn(&Expr) -> bool,
+    is_false: &dyn Fn(&Expr) -> bool,
 ) -> Vec<String> {
     let mut entries = plan.room.provide(|| entries(plan, options, is_false));
     for (place, entry) in entries.iter_mut().enumerate() {
@@ -145,8 +145,8 @@ fn ddl_name(ddl: &Ddl) -> &'static str {
 }
 
 struct Text<'t> {
-is_false: &'t dyn Fn(&Expr) -> bool,
-entries: Vec<Entry>,
+    is_false: &'t dyn Fn(&Expr) -> bool,
+    entries: Vec<Entry>,
     options: ExplainOptions,
 }
 
@@ -306,18 +306,19 @@ impl Text<'_> {
             _ => {}
         }
         let is_pruned = |input: &&Node| match (&node.kind, &input.kind) {
-(NodeKind::Append { .. }, NodeKind::Filter { predicate, .. }) => {
-let reads = &mut |part: &Expr| matches!(part, Expr::Column { .. } | Expr::Outer { .. } | Expr::Init { .. });
-!predicate.any(reads) && !predicate.is_volatile() && (self.is_false)(predicate)
-}
-_ => false,
-};
-let (pruned, inputs): (Vec<&Node>, Vec<&Node>) = node.inputs().into_iter().partition(is_pruned);
-if !pruned.is_empty() {
-self.fact("Subplans Removed", pruned.len().to_string());
-}
-for input in inputs {
-match (&node.kind, &input.kind) {
+            (NodeKind::Append { .. }, NodeKind::Filter { predicate, .. }) => {
+                let reads =
+                    &mut |part: &Expr| matches!(part, Expr::Column { .. } | Expr::Outer { .. } | Expr::Init { .. });
+                !predicate.any(reads) && !predicate.is_volatile() && (self.is_false)(predicate)
+            }
+            _ => false,
+        };
+        let (pruned, inputs): (Vec<&Node>, Vec<&Node>) = node.inputs().into_iter().partition(is_pruned);
+        if !pruned.is_empty() {
+            self.fact("Subplans Removed", pruned.len().to_string());
+        }
+        for input in inputs {
+            match (&node.kind, &input.kind) {
                 (NodeKind::Aggregate { groups, aggregates, sets, .. }, NodeKind::Scan(scan)) if sets.is_empty() => {
                     self.scan(scan, Some((groups, aggregates)), input, depth + 1, outer);
                 }

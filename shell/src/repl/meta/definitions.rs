@@ -27,8 +27,8 @@ pub(super) struct Definitions {
     types: BTreeSet<String>,
     routines: BTreeSet<String>,
     unlogged: BTreeSet<String>,
-/// PARTITION BY, for the tables that have no rows of their own.
-pub(super) partitioned: BTreeMap<String, String>,
+    /// PARTITION BY, for the tables that have no rows of their own.
+    pub(super) partitioned: BTreeMap<String, String>,
     /// The CREATE of each object.
     created: BTreeMap<String, String>,
 }
@@ -41,23 +41,23 @@ impl Definitions {
     pub(super) fn read(shell: &mut Shell, patterns: &[&str]) -> Result<Definitions, SqlError> {
         let mut all = Definitions::default();
         all.choose(shell, patterns)?;
-let attached = all.partitions(shell)?;
+        let attached = all.partitions(shell)?;
         let mut bodies = all.columns(shell)?;
         all.sequences(shell, &bodies)?;
         all.indexes(shell)?;
-all.after_rows.extend(attached);
+        all.after_rows.extend(attached);
         all.constraints(shell, &mut bodies)?;
         for (table, lines) in &bodies {
             let kind = if all.unlogged.contains(table) { "UNLOGGED TABLE" } else { "TABLE" };
             let (lines, key) = (lines.join(",\n    "), all.partitioned.get(table).map_or("", String::as_str));
-all.created.insert(table.clone(), format!("CREATE {kind} {table} (\n    {lines}\n){key}"));
+            all.created.insert(table.clone(), format!("CREATE {kind} {table} (\n    {lines}\n){key}"));
         }
         let dependencies = Dependencies::read(shell)?;
         all.routines(shell, &dependencies, patterns.is_empty())?;
         all.types(shell, &dependencies, patterns.is_empty())?;
         all.comments(shell)?;
         all.views(shell, &dependencies)?;
-all.append(shell, super::partitions::POLICIES)?;
+        all.append(shell, super::partitions::POLICIES)?;
         let objects = all.types.iter().chain(&all.routines).chain(&all.sequences).chain(&all.tables).chain(&all.views);
         let sorted = dependencies.sorted(objects, |name| all.has(name));
         all.before_rows = sorted.into_iter().filter_map(|name| all.created.get(name).cloned()).collect();
@@ -97,22 +97,23 @@ all.append(shell, super::partitions::POLICIES)?;
     }
 
     /// Chooses the partitions of the chosen tables too, and returns the statements that attach them.
-fn partitions(&mut self, shell: &mut Shell) -> Result<Vec<String>, SqlError> {
-self.partitioned = texts(shell, super::partitions::KEYS)?.into_iter().map(|[table, key]| (table, key)).collect();
-let (mut open, mut statements) = (texts::<3>(shell, super::partitions::ATTACHED)?, Vec::new());
-loop {
-let chosen: Vec<_> = open.extract_if(.., |[parent, ..]| self.tables.contains(parent)).collect();
-if chosen.is_empty() {
-return Ok(statements);
-}
-for [_, partition, attach] in chosen {
-self.tables.insert(partition);
-statements.push(attach);
-}
-}
-}
+    fn partitions(&mut self, shell: &mut Shell) -> Result<Vec<String>, SqlError> {
+        self.partitioned =
+            texts(shell, super::partitions::KEYS)?.into_iter().map(|[table, key]| (table, key)).collect();
+        let (mut open, mut statements) = (texts::<3>(shell, super::partitions::ATTACHED)?, Vec::new());
+        loop {
+            let chosen: Vec<_> = open.extract_if(.., |[parent, ..]| self.tables.contains(parent)).collect();
+            if chosen.is_empty() {
+                return Ok(statements);
+            }
+            for [_, partition, attach] in chosen {
+                self.tables.insert(partition);
+                statements.push(attach);
+            }
+        }
+    }
 
-fn has(&self, relation: &str) -> bool {
+    fn has(&self, relation: &str) -> bool {
         [&self.tables, &self.sequences, &self.views, &self.types, &self.routines]
             .iter()
             .any(|chosen| chosen.contains(relation))
@@ -255,9 +256,9 @@ fn has(&self, relation: &str) -> bool {
                    contype = 'f' OR NOT convalidated, (SELECT inhparent::regclass::text FROM pg_inherits WHERE inhrelid = conrelid AND NOT conislocal) \
                    FROM pg_constraint WHERE contype <> 't' ORDER BY contype <> 'p', 2";
         for [table, constraint, is_late, parent] in texts(shell, sql)? {
- match bodies.get_mut(&table) {
- // The statement for the parent adds it to the partition.
- Some(_) if is_late == "t" && self.tables.contains(&parent) => {}
+            match bodies.get_mut(&table) {
+                // The statement for the parent adds it to the partition.
+                Some(_) if is_late == "t" && self.tables.contains(&parent) => {}
                 Some(_) if is_late == "t" => self.after_rows.push(format!("ALTER TABLE {table} ADD {constraint}")),
                 Some(lines) => lines.push(constraint),
                 None => {}

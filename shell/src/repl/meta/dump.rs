@@ -52,8 +52,8 @@ fn in_snapshot<T>(shell: &mut Shell, work: impl FnOnce(&mut Shell) -> Result<T, 
     };
     shell.rows(begin)?;
     // With `row_security` off, a table whose policies would hide rows is an error.
-let more = "SET LOCAL DateStyle = ISO; SET LOCAL extra_float_digits = 3; SET LOCAL row_security = off";
-let set = shell.rows(&format!("{SETTINGS} {more}"));
+    let more = "SET LOCAL DateStyle = ISO; SET LOCAL extra_float_digits = 3; SET LOCAL row_security = off";
+    let set = shell.rows(&format!("{SETTINGS} {more}"));
     let done = set.and_then(|_| work(shell));
     let ended = shell.rows(end);
     done.and_then(|value| ended.map(|_| value))

@@ -42,9 +42,20 @@ pub(super) const POLICIES: &str = concat!(
 pub(super) fn described(oid: &str) -> [(&'static str, String); 5] {
     let bound = "|| ' ' || pg_get_expr(c.relpartbound, c.oid) FROM pg_inherits JOIN pg_class c ON c.oid = inhrelid";
     [
-        ("Partition of:", format!("SELECT inhparent::regclass::text {bound} WHERE inhrelid = {oid}::oid AND relkind IN ('r', 'p')")),
-        ("Partition key:", format!("SELECT pg_get_partkeydef(partrelid) FROM pg_partitioned_table WHERE partrelid = {oid}::oid")),
-        ("Partitions:", format!("SELECT inhrelid::regclass::text {bound} WHERE inhparent = {oid}::oid AND relkind IN ('r', 'p') ORDER BY 1")),
+        (
+            "Partition of:",
+            format!("SELECT inhparent::regclass::text {bound} WHERE inhrelid = {oid}::oid AND relkind IN ('r', 'p')"),
+        ),
+        (
+            "Partition key:",
+            format!("SELECT pg_get_partkeydef(partrelid) FROM pg_partitioned_table WHERE partrelid = {oid}::oid"),
+        ),
+        (
+            "Partitions:",
+            format!(
+                "SELECT inhrelid::regclass::text {bound} WHERE inhparent = {oid}::oid AND relkind IN ('r', 'p') ORDER BY 1"
+            ),
+        ),
         (
             "Row security:",
             format!(
@@ -54,7 +65,10 @@ pub(super) fn described(oid: &str) -> [(&'static str, String); 5] {
         ),
         (
             "Policies:",
-            format!("SELECT quote_ident(polname) || {} FROM pg_policy p WHERE polrelid = {oid}::oid ORDER BY 1", policy_clauses!()),
+            format!(
+                "SELECT quote_ident(polname) || {} FROM pg_policy p WHERE polrelid = {oid}::oid ORDER BY 1",
+                policy_clauses!()
+            ),
         ),
     ]
 }
