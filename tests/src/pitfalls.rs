@@ -31,7 +31,7 @@ mod tests {
     #[test]
     fn every_bug_has_its_line() {
         let numbers: Vec<usize> = rows().iter().map(|cells| cells[0].parse().unwrap()).collect();
-        assert_eq!(numbers, (1..=79).collect::<Vec<_>>());
+        assert_eq!(numbers, (1..=86).collect::<Vec<_>>());
         assert!(rows().iter().all(|cells| cells.len() == 4 && !cells[3].is_empty()));
     }
 

@@ -10,6 +10,7 @@ use crate::exit::{Exit, Failure};
 use clap::Args;
 use std::io::{self, Write as _};
 use std::time::Duration;
+use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::Instant;
 
 const EXAMPLES: &str = "\
@@ -124,11 +125,13 @@ async fn serve(context: &Context, args: &ChangesArgs, connector: &dyn Connector)
     if !args.once {
         context.note(&format!("following the changes after transaction {position}; Ctrl-C ends it"));
     }
+    let mut terminate = signal(SignalKind::terminate()).map_err(|error| SqlError::cannot("catch", "SIGTERM", &error))?;
     let lines = Lines { position, ..Lines::default() };
     let mut feed = Feed { args, lines, stored: position, advanced: Instant::now() };
     let done = tokio::select! {
         done = feed.follow(context, connector, connection) => done,
         Ok(()) = tokio::signal::ctrl_c() => Ok(()),
+        _ = terminate.recv() => Ok(()),
     };
     if done.is_ok() && args.cursor.is_some() && feed.lines.position > feed.stored {
         let advance = async { feed.advance(connect(connector).await?.as_mut()).await };

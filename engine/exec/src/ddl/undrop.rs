@@ -199,10 +199,10 @@ async fn check(writer: &mut Writer<'_, '_>, dropped: &Dropped, table: &Table) ->
         };
         table.is_some_and(|table| then.ancestors(table).chain([table]).any(|above| above.id == dropped.table.id))
     };
-    for edge in table.uses(then).into_iter().filter(|edge| writer.view.holder(edge.used.id).is_none()) {
-        if let Some(used) = then.holder(edge.used.id).filter(|used| !comes_back(used)) {
-            return Err(refused(format!("It needs {} \"{}\", which is gone.", used.noun(), used.name().text)));
-        }
+    let is_gone = |id: &u32| writer.view.holder(*id).is_none() && then.holder(*id).is_some_and(|used| !comes_back(used));
+    let gone = table.uses(then).into_iter().map(|edge| edge.used.id).find(is_gone);
+    if let Some(gone) = gone {
+        return Err(refused(format!("It needs {}, which is gone.", describe_then(writer, then, gone))));
     }
     // The dropping transaction may have written rows under a definition that was never committed.
     let spans = vec![TableKey::table_span(table.id.0)];
@@ -316,11 +316,16 @@ fn tell_lost_users(writer: &mut Writer<'_, '_>, then: &Arc<CatalogView>, table: 
         then.users_of(Object::whole(table.id.0)).filter(|edge| edge.tie == Tie::Normal).map(|edge| edge.user.id);
     let is_own = |id: u32| then.holder(id).is_some_and(|holder| holder.id() == table.id.0);
     let lost: BTreeSet<u32> = users.filter(|id| !is_own(*id) && writer.view.holder(*id).is_none()).collect();
-    // Descriptions are made from the catalog in which the objects exist.
-    let now = std::mem::replace(&mut writer.view, then.clone());
-    let lost: Vec<String> = lost.into_iter().map(|id| writer.describe_object(Object::whole(id))).collect();
-    writer.view = now;
-    for object in lost {
-        writer.context.env.notice(Notice::new(format!("{object} was dropped with the table and is not restored")));
+    for id in lost {
+        let message = format!("{} was dropped with the table and is not restored", describe_then(writer, then, id));
+        writer.context.env.notice(Notice::new(message));
     }
+}
+
+/// The kind and name of an object that exists in `then` only.
+fn describe_then(writer: &mut Writer<'_, '_>, then: &Arc<CatalogView>, id: u32) -> String {
+    let now = std::mem::replace(&mut writer.view, then.clone());
+    let description = writer.describe_object(Object::whole(id));
+    writer.view = now;
+    description
 }
