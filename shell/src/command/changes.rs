@@ -125,7 +125,8 @@ async fn serve(context: &Context, args: &ChangesArgs, connector: &dyn Connector)
     if !args.once {
         context.note(&format!("following the changes after transaction {position}; Ctrl-C ends it"));
     }
-    let mut terminate = signal(SignalKind::terminate()).map_err(|error| SqlError::cannot("catch", "SIGTERM", &error))?;
+    let mut terminate =
+        signal(SignalKind::terminate()).map_err(|error| SqlError::cannot("catch", "SIGTERM", &error))?;
     let lines = Lines { position, ..Lines::default() };
     let mut feed = Feed { args, lines, stored: position, advanced: Instant::now() };
     let done = tokio::select! {

@@ -90,8 +90,12 @@ pub async fn list(txn: &mut Transaction) -> Result<Vec<Hold>> {
 /// Raises the horizon towards `wanted`, up to the oldest hold that is not below `expired`; returns it. `txn` is serializable.
 pub(super) async fn raise(txn: &mut Transaction, wanted: TxnId, expired: TxnId) -> Result<TxnId> {
     let before = horizon(txn).await?;
-    let holds = list(txn).await?.into_iter().filter(|hold| !hold.lost && hold.id >= expired);
-    let allowed = holds.filter(|_| !planted("hold-ignored")).map(|hold| hold.id).fold(wanted, TxnId::min);
+    let (kept, passed): (Vec<Hold>, Vec<Hold>) =
+        list(txn).await?.into_iter().filter(|hold| !hold.lost).partition(|hold| hold.id >= expired);
+    let allowed = kept.iter().filter(|_| !planted("hold-ignored")).map(|hold| hold.id).fold(wanted, TxnId::min);
+    for Hold { name, id, .. } in passed.iter().filter(|hold| hold.id < allowed) {
+        tracing::warn!(name, %id, "a hold is older than hold_limit, and its history is given up");
+    }
     if allowed > before {
         txn.put(HORIZON.to_vec(), allowed.0.to_be_bytes().to_vec());
     }

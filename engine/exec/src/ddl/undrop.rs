@@ -199,7 +199,8 @@ async fn check(writer: &mut Writer<'_, '_>, dropped: &Dropped, table: &Table) ->
         };
         table.is_some_and(|table| then.ancestors(table).chain([table]).any(|above| above.id == dropped.table.id))
     };
-    let is_gone = |id: &u32| writer.view.holder(*id).is_none() && then.holder(*id).is_some_and(|used| !comes_back(used));
+    let is_gone =
+        |id: &u32| writer.view.holder(*id).is_none() && then.holder(*id).is_some_and(|used| !comes_back(used));
     let gone = table.uses(then).into_iter().map(|edge| edge.used.id).find(is_gone);
     if let Some(gone) = gone {
         return Err(refused(format!("It needs {}, which is gone.", describe_then(writer, then, gone))));
