@@ -4,7 +4,7 @@
 use super::machine::Machine;
 use crate::Row;
 use crate::memory::LISTED;
-use quorate_planner::catalog::routine::TRIGGER;
+use quorate_planner::catalog::routine::{Language, TRIGGER};
 use quorate_planner::parser::plpgsql::{SqlId, Target, VariableType};
 use quorate_types::budget::text_of;
 use quorate_types::error::{Error, Result, SqlState};
@@ -174,7 +174,8 @@ impl Machine<'_, '_> {
             _ if call.routine.returns_set => {
                 Value::Array(Arc::new(Array::new(Type::Unknown, std::mem::take(&mut self.frame.rows))))
             }
-            Type::Void => Value::text(""),
+            Type::Void if call.routine.language == Language::Sql => Value::Null,
+Type::Void => Value::text(""),
             _ => self.outputs(),
         })
     }

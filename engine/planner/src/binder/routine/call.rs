@@ -76,7 +76,8 @@ impl Binder<'_> {
         }
         let arguments = self.in_function(|binder| binder.routine_arguments(trees, names, span))?;
         let Some(fit) = self.best_function(&candidates, name, &arguments)? else { return Ok(None) };
-        let column = fit.routine.outputs().next().map(|output| output.name.clone()).filter(|name| !name.is_empty());
+        let only = fit.routine.outputs().next().filter(|_| fit.routine.outputs().count() == 1);
+let column = only.map(|output| output.name.clone()).filter(|name| !name.is_empty());
         Ok(Some((self.rows_of_routine(&fit, arguments, span)?, column)))
     }
 

@@ -14,7 +14,7 @@ use super::super::column_name::name_of;
 use super::super::scope::ident;
 use super::super::{BindContext, Binder};
 use super::{with_query, with_room};
-use crate::catalog::names::spelled_name;
+use crate::catalog::names::{parse_qualified, spelled_name};
 use crate::catalog::stored::{Name, Source, quoted};
 use crate::catalog::{CatalogView, ColumnId, Relation, SearchPath, Table, View, quote_ident};
 use crate::parser::{Outline, room_of};
@@ -112,7 +112,13 @@ impl Text<'_> {
             self.edits.extend(name.map(|name| (place.bytes.clone(), name)));
         }
         for place in view.query.places() {
-            if let Name::Field(number, id) = &place.name
+            if let Name::Routine(id) = place.name
+&& let Some(old) = parse_qualified(&view.query.written()[place.bytes.clone()]).and_then(|mut parts| parts.pop())
+&& self.catalog.routine(id).is_some_and(|routine| routine.name != old)
+{
+self.renamed.insert(place.bytes.start, old);
+}
+if let Name::Field(number, id) = &place.name
                 && let Some((source, now)) = columns.get(*number)
                 && let (Some(old), Some(new)) = (name_in(&source.columns, *id), name_in(now, *id))
                 && old != new
