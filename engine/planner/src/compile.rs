@@ -16,7 +16,7 @@ pub fn plan(statement: &Statement, context: BindContext<'_>, options: Options) -
 }
 
 /// The plan that shows another one.
-pub fn explained(mut plan: Plan, options: ExplainOptions) -> Plan {
+pub fn explained(plan: Plan, options: ExplainOptions) -> Plan {
     let ty = if options.json { Type::Json } else { Type::Text };
     Plan {
         room: plan.room,
@@ -28,7 +28,7 @@ pub fn explained(mut plan: Plan, options: ExplainOptions) -> Plan {
         parameters: plan.parameters.clone(),
         tag: "EXPLAIN",
         notices: plan.notices.clone(),
-        needs: std::mem::take(&mut plan.needs),
+        needs: plan.needs.clone(),
         body: PlanBody::Explain { options, plan: Arc::new(plan) },
     }
 }
@@ -47,11 +47,11 @@ pub fn plan_with(
     if let StatementKind::Declare { name, hold, scroll, statement } = &statement.kind {
         let mut bound = binder::bind(statement, context)?;
         let room = statement.room.max(context.catalog.room()).plus(bound.room);
-        let (mut plan, keys) = room.provide(|| {
+        let (plan, keys) = room.provide(|| {
             let keys = if let Bound::Query(query) = &mut bound.bound { binder::add_keys(query) } else { Vec::new() };
             optimize(bound, options, values, knowledge, room).map(|plan| (plan, keys))
         })?;
-        let needs = std::mem::take(&mut plan.needs);
+        let needs = plan.needs.clone();
         if !matches!(plan.body, PlanBody::Query(_)) {
             return Err(Error::new(SqlState::INVALID_CURSOR_DEFINITION, "DECLARE CURSOR takes a query"));
         }

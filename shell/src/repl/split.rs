@@ -146,6 +146,18 @@ mod tests {
     }
 
     #[test]
+    fn the_body_of_a_routine_is_not_cut() {
+        for body in
+            ["AS $f$ BEGIN RETURN $$;$$; END $f$", "BEGIN ATOMIC SELECT CASE WHEN true THEN 1 END; SELECT 'end'; END"]
+        {
+            let sql = format!("CREATE FUNCTION f() RETURNS text {body};");
+            assert_eq!(cut(&format!("{sql} BEGIN; END;")).unwrap().sql, sql);
+        }
+        assert_eq!(cut("BEGIN; SELECT 1; END;").unwrap().sql, "BEGIN;");
+        assert!(!is_complete("CREATE PROCEDURE p() BEGIN ATOMIC SELECT 1;"));
+    }
+
+    #[test]
     fn statements_end_at_semicolons_outside_of_strings() {
         assert_eq!(all("select ';'; -- ;\n/*;*/ select 2 ; select 3"), vec!["select ';';", "select 2 ;"]);
         assert_eq!(all(";;"), vec![";", ";"]);

@@ -9,6 +9,7 @@ use quorate_planner::catalog::{ForeignKey, Reference, Table, TableId};
 use quorate_planner::plan::ddl::{NewCheck, NewForeignKey};
 use quorate_planner::plan::{Expr, ForeignKeyLink};
 use quorate_storage::Feature;
+use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
@@ -65,7 +66,10 @@ async fn validate_check(writer: &mut Writer<'_, '_>, table: TableId, name: &str,
     let mut rows = Rows::new(writer, &layout);
     while let Some(page) = rows.next(writer).await? {
         for row in &page {
-            must_hold(writer.context.env, &table, name, condition, row)?;
+            // A routine in it may have to wait.
+            if writer.context.evaluate(std::slice::from_ref(condition), row).await? == [Value::Bool(false)] {
+                return Err(violated(&table, name));
+            }
         }
     }
     Ok(())
@@ -96,11 +100,12 @@ pub async fn validate(writer: &mut Writer<'_, '_>, id: TableId, name: &str, cond
 
 /// Fails if a row that exists does not satisfy the condition of a CHECK constraint.
 pub fn must_hold(env: &Env, table: &Table, name: &str, condition: &Expr, row: &Row) -> Result<()> {
-    if env.eval(condition, row)?.as_bool() != Some(false) {
-        return Ok(());
-    }
+    if env.eval(condition, row)?.as_bool() == Some(false) { Err(violated(table, name)) } else { Ok(()) }
+}
+
+fn violated(table: &Table, name: &str) -> Error {
     let message = format!("check constraint \"{name}\" of relation \"{}\" is violated by some row", table.name);
-    Err(Error::new(SqlState::CHECK_VIOLATION, message).with_table(table.name.clone()).with_constraint(name))
+    Error::new(SqlState::CHECK_VIOLATION, message).with_table(table.name.clone()).with_constraint(name)
 }
 
 /// Takes a foreign key from its table and from its parent.

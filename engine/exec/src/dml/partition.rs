@@ -98,50 +98,64 @@ pub(super) async fn apply(
     routing: &Routing,
     changes: &mut [Change],
 ) -> Result<()> {
-let has_updates = changes.iter().any(|change| matches!(change, Change::Update { .. }));
-if has_updates && routing.leaves.iter().any(|leaf| leaf.rules.has_triggers_before()) {
-for (place, change) in changes.iter_mut().enumerate() {
-writer.place = place;
-if !Box::pin(write_after_triggers(context, writer.layout.clone(), routing, change)).await? {
-writer.skipped.push(place);
-}
-}
-} else {
-write_batches(context, writer, routing, changes).await?;
-}
-Box::pin(writer.fill_transition_tables(context, changes)).await?;
-finish(context, writer, changes).await
+    let has_updates = changes.iter().any(|change| matches!(change, Change::Update { .. }));
+    if has_updates && routing.leaves.iter().any(|leaf| leaf.rules.has_triggers_before()) {
+        for (place, change) in changes.iter_mut().enumerate() {
+            writer.place = place;
+            if !Box::pin(write_after_triggers(context, writer.layout.clone(), routing, change)).await? {
+                writer.skipped.push(place);
+            }
+        }
+    } else {
+        write_batches(context, writer, routing, changes).await?;
+    }
+    Box::pin(writer.fill_transition_tables(context, changes)).await?;
+    finish(context, writer, changes).await
 }
 
 /// Writes one change; false if a trigger skips it. The BEFORE UPDATE triggers of the old partition fire first, since they may
 /// decide the new one.
-async fn write_after_triggers(context: &mut Context<'_>, layout: Arc<TableLayout>, routing: &Routing, change: &mut Change) -> Result<bool> {
-let writer_of = |place: usize| TableWriter::new(layout.leaves.get(routing, place), &routing.leaves[place].rules);
-if let Change::Update { old, new } = change {
-let place = leaf_of(context.env, routing, old)?;
-let (leaf, mut below) = (&routing.leaves[place], writer_of(place));
-let mut own = Change::Update { old: into_leaf(leaf, old), new: into_leaf(leaf, new) };
-if !below.before_row(context, &mut own).await? { return Ok(false); }
-*new = from_leaf(leaf, &layout.table, own.row().clone());
-if leaf_of(context.env, routing, new)? == place {
-below.apply_plainly(context, std::slice::from_mut(&mut own)).await?;
-*new = from_leaf(leaf, &layout.table, own.into_row());
-return Ok(true);
-}
-}
-for (place, mut own) in routed(context.env, routing, change)?.into_iter().flatten() {
-let mut below = writer_of(place);
-Box::pin(below.apply_here(context, std::slice::from_mut(&mut own))).await?;
-if !below.skipped.is_empty() { return Ok(false); }
-if let (Change::Insert(row) | Change::Update { new: row, .. }, Some(_)) = (&mut *change, own.after()) {
-*row = from_leaf(&routing.leaves[place], &layout.table, own.into_row());
-}
-}
-Ok(true)
+async fn write_after_triggers(
+    context: &mut Context<'_>,
+    layout: Arc<TableLayout>,
+    routing: &Routing,
+    change: &mut Change,
+) -> Result<bool> {
+    let writer_of = |place: usize| TableWriter::new(layout.leaves.get(routing, place), &routing.leaves[place].rules);
+    if let Change::Update { old, new } = change {
+        let place = leaf_of(context.env, routing, old)?;
+        let (leaf, mut below) = (&routing.leaves[place], writer_of(place));
+        let mut own = Change::Update { old: into_leaf(leaf, old), new: into_leaf(leaf, new) };
+        if !below.before_row(context, &mut own).await? {
+            return Ok(false);
+        }
+        *new = from_leaf(leaf, &layout.table, own.row().clone());
+        if leaf_of(context.env, routing, new)? == place {
+            below.apply_plainly(context, std::slice::from_mut(&mut own)).await?;
+            *new = from_leaf(leaf, &layout.table, own.into_row());
+            return Ok(true);
+        }
+    }
+    for (place, mut own) in routed(context.env, routing, change)?.into_iter().flatten() {
+        let mut below = writer_of(place);
+        Box::pin(below.apply_here(context, std::slice::from_mut(&mut own))).await?;
+        if !below.skipped.is_empty() {
+            return Ok(false);
+        }
+        if let (Change::Insert(row) | Change::Update { new: row, .. }, Some(_)) = (&mut *change, own.after()) {
+            *row = from_leaf(&routing.leaves[place], &layout.table, own.into_row());
+        }
+    }
+    Ok(true)
 }
 
-async fn write_batches(context: &mut Context<'_>, writer: &mut TableWriter<'_>, routing: &Routing, changes: &mut [Change]) -> Result<()> {
-let mut batches = BTreeMap::<usize, Batch>::new();
+async fn write_batches(
+    context: &mut Context<'_>,
+    writer: &mut TableWriter<'_>,
+    routing: &Routing,
+    changes: &mut [Change],
+) -> Result<()> {
+    let mut batches = BTreeMap::<usize, Batch>::new();
     for (place, change) in changes.iter().enumerate() {
         interrupt::turn(1).await?;
         writer.place = place;
@@ -167,7 +181,7 @@ let mut batches = BTreeMap::<usize, Batch>::new();
         }
     }
     writer.skipped.sort_unstable();
-Ok(())
+    Ok(())
 }
 
 /// The one or two changes of partitions that a change of the named table is.

@@ -114,6 +114,7 @@ pub fn trigger_condition(env: &Env, table: &Table, trigger: &Trigger, pretty: bo
 pub fn trigger_action(env: &Env, trigger: &Trigger) -> String {
     let catalog = &env.facts.catalog;
     let name = catalog.routine(trigger.function).map(|it| catalog.spelled_routine(Some(&*env.facts.search_path), it));
+    let name = name.or_else(|| trigger.built_in_name().map(str::to_owned));
     let arguments: Vec<String> = trigger.arguments.iter().map(|argument| quoted(argument)).collect();
     format!("EXECUTE FUNCTION {}({})", name.unwrap_or_default(), arguments.join(", "))
 }

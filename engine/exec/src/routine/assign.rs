@@ -175,7 +175,7 @@ impl Machine<'_, '_> {
                 Value::Array(Arc::new(Array::new(Type::Unknown, std::mem::take(&mut self.frame.rows))))
             }
             Type::Void if call.routine.language == Language::Sql => Value::Null,
-Type::Void => Value::text(""),
+            Type::Void => Value::text(""),
             _ => self.outputs(),
         })
     }

@@ -84,6 +84,9 @@ fn statement_row(rows: &mut Rows<'_>, statement: &ListedStatement) {
 
 /// One column of the primary key of the row of `table` that a cursor is on.
 pub fn current_key(env: &Env, name: &str, table: TableId, place: usize) -> Result<Value> {
+    if env.nesting.depth > 0 {
+        return Err(Error::unsupported("WHERE CURRENT OF is not supported in a routine", "Name the row by its key."));
+    }
     let mut cursors = env.facts.lists.iter().flat_map(|lists| &lists.cursors);
     let cursor = cursors.find(|cursor| cursor.name == name);
     let cursor =

@@ -9,7 +9,11 @@ use quorate_types::search::Configuration;
 
 const BY_NAME: u32 = 3_752;
 const SUPPRESS: u32 = 1_291;
-const FUNCTIONS: [(u32, &str); 3] = [(SUPPRESS, "suppress_redundant_updates_trigger"), (BY_NAME, "tsvector_update_trigger"), (3_753, "tsvector_update_trigger_column")];
+const FUNCTIONS: [(u32, &str); 3] = [
+    (SUPPRESS, "suppress_redundant_updates_trigger"),
+    (BY_NAME, "tsvector_update_trigger"),
+    (3_753, "tsvector_update_trigger_column"),
+];
 
 /// The OID of such a function.
 pub fn named(name: &str) -> Option<u32> {
@@ -27,16 +31,23 @@ impl Trigger {
     pub fn built_in_routine(&self, table: &Table) -> Result<Routine> {
         let name = self.built_in_name().ok_or_else(|| Error::internal("a trigger has lost its function"))?;
         let invalid = |message: &str| Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("{name}: {message}"));
-        let with_body = |body: String| Routine { id: self.id, result: TRIGGER, ..Routine::new(system::PG_CATALOG_ID, name.to_owned(), Language::Plpgsql, body) };
-if self.function == SUPPRESS {
-if !self.for_each_row || self.timing != Timing::Before || self.events != Events::UPDATE {
-return Err(invalid("must be fired BEFORE UPDATE, for each row"));
-}
-// The text tells apart what `=` does not, such as 1.0 and 1.00.
-let body = "BEGIN IF NEW::text = OLD::text THEN RETURN NULL; END IF; RETURN NEW; END";
-return Ok(Routine { settings: vec![("extra_float_digits".to_owned(), "1".to_owned())], ..with_body(body.to_owned()) });
-}
-if !self.for_each_row || self.timing != Timing::Before || self.events.has(Events::DELETE) {
+        let with_body = |body: String| Routine {
+            id: self.id,
+            result: TRIGGER,
+            ..Routine::new(system::PG_CATALOG_ID, name.to_owned(), Language::Plpgsql, body)
+        };
+        if self.function == SUPPRESS {
+            if !self.for_each_row || self.timing != Timing::Before || self.events != Events::UPDATE {
+                return Err(invalid("must be fired BEFORE UPDATE, for each row"));
+            }
+            // The text tells apart what `=` does not, such as 1.0 and 1.00.
+            let body = "BEGIN IF NEW::text = OLD::text THEN RETURN NULL; END IF; RETURN NEW; END";
+            return Ok(Routine {
+                settings: vec![("extra_float_digits".to_owned(), "1".to_owned())],
+                ..with_body(body.to_owned())
+            });
+        }
+        if !self.for_each_row || self.timing != Timing::Before || self.events.has(Events::DELETE) {
             return Err(invalid("must be fired BEFORE INSERT or UPDATE, for each row"));
         }
         let [vector, configuration, texts @ ..] = self.arguments.as_slice() else {

@@ -41,27 +41,33 @@ pub(super) fn respell(tokens: &mut Vec<TokenWithSpan>) {
     named_operators(tokens);
     super::targets::respell(tokens);
     rows_from(tokens);
-nameless_aliases(tokens); }
+    nameless_aliases(tokens);
+}
 
 /// The columns of a function in FROM without a name before them: that of the function stands in.
 fn nameless_aliases(tokens: &mut [TokenWithSpan]) {
-const VERBS: [&str; 8] = ["select", "values", "with", "table", "insert", "update", "delete", "merge"];
-let mut callers: Vec<usize> = Vec::new();
-let places = places(tokens);
-for at in 1..places.len() {
-let token = |at: usize| places.get(at).map(|place| &tokens[*place].token);
-let caller = match token(at) {
-Some(Token::LParen) => { callers.push(at - 1); continue; }
-Some(Token::RParen) => callers.pop().and_then(token),
-_ => continue,
-};
-let is_column = |word: &Token| matches!(word, Token::Word(_)) && !VERBS.iter().any(|verb| is_word(word, verb));
-if token(at + 1).is_some_and(|word| is_word(word, "as")) && token(at + 2) == Some(&Token::LParen)
-&& token(at + 3).is_some_and(is_column) && let Some(name @ Token::Word(_)) = caller.cloned()
-{
-tokens[places[at + 1]].token = name;
-}
-}
+    const VERBS: [&str; 8] = ["select", "values", "with", "table", "insert", "update", "delete", "merge"];
+    let mut callers: Vec<usize> = Vec::new();
+    let places = places(tokens);
+    for at in 1..places.len() {
+        let token = |at: usize| places.get(at).map(|place| &tokens[*place].token);
+        let caller = match token(at) {
+            Some(Token::LParen) => {
+                callers.push(at - 1);
+                continue;
+            }
+            Some(Token::RParen) => callers.pop().and_then(token),
+            _ => continue,
+        };
+        let is_column = |word: &Token| matches!(word, Token::Word(_)) && !VERBS.iter().any(|verb| is_word(word, verb));
+        if token(at + 1).is_some_and(|word| is_word(word, "as"))
+            && token(at + 2) == Some(&Token::LParen)
+            && token(at + 3).is_some_and(is_column)
+            && let Some(name @ Token::Word(_)) = caller.cloned()
+        {
+            tokens[places[at + 1]].token = name;
+        }
+    }
 }
 
 /// A whole row before `::`, in parentheses.

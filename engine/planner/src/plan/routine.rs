@@ -19,6 +19,8 @@ pub struct RoutineCall {
     pub result: Type,
     /// The names of the transition tables that it sees.
     pub tables: Vec<String>,
+    /// It is declared immutable, and its body names a table all the same.
+    pub names_table: bool,
 }
 
 impl RoutineCall {
@@ -62,7 +64,7 @@ impl RoutineCall {
     /// Whether two calls with equal arguments must both be made. A stable function counts, so that no step of a plan that
     /// cannot wait evaluates it.
     pub fn is_volatile(&self) -> bool {
-        self.routine.volatility != Volatility::Immutable
+        self.routine.volatility != Volatility::Immutable || self.names_table
     }
 }
 

@@ -3,11 +3,12 @@
 use super::super::call::Call;
 use super::super::from_function::Rows;
 use super::super::scope::{Level, name_parts, name_span};
-use super::super::{Binder, functions};
+use super::super::{BindContext, Binder, functions};
 use super::choose::{Arguments, Fit, choose};
 use crate::catalog::SchemaId;
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::routine::{Language, Mode, Routine, TRIGGER};
+use crate::parser::Outline;
 use crate::plan::bound::Bound;
 use crate::plan::logical::{Col, Query, Rel, Subquery, SubqueryKind};
 use crate::plan::{AggregateCall, Expr, Need, RoutineCall, TableFunction, Volatility};
@@ -77,7 +78,7 @@ impl Binder<'_> {
         let arguments = self.in_function(|binder| binder.routine_arguments(trees, names, span))?;
         let Some(fit) = self.best_function(&candidates, name, &arguments)? else { return Ok(None) };
         let only = fit.routine.outputs().next().filter(|_| fit.routine.outputs().count() == 1);
-let column = only.map(|output| output.name.clone()).filter(|name| !name.is_empty());
+        let column = only.map(|output| output.name.clone()).filter(|name| !name.is_empty());
         Ok(Some((self.rows_of_routine(&fit, arguments, span)?, column)))
     }
 
@@ -215,11 +216,21 @@ let column = only.map(|output| output.name.clone()).filter(|name| !name.is_empty
     }
 
     /// The expression of a call. A function that returns rows gives them as an array.
-    fn calling(&self, call: RoutineCall, args: Vec<Expr>) -> Expr {
+    fn calling(&self, mut call: RoutineCall, args: Vec<Expr>) -> Expr {
+        call.names_table = call.routine.volatility == Volatility::Immutable && self.names_table(&call.routine.body);
         let is_volatile = call.routine.volatility == Volatility::Volatile;
         self.needs.borrow_mut().add(Need::Call { is_volatile });
         let ty = if call.routine.returns_set { Type::array_of(call.result.clone()) } else { call.result.clone() };
         Expr::Routine { call: Arc::new(call), args, ty }
+    }
+
+    /// Whether a body has the name of a relation after FROM or JOIN.
+    fn names_table(&self, body: &str) -> bool {
+        let (outline, BindContext { catalog, path, .. }) = (Outline::of(body), self.context);
+        (0..outline.pieces.len()).filter(|at| outline.is(*at, "from") || outline.is(*at, "join")).any(|at| {
+            let (schema, name) = if outline.is(at + 2, ".") { (outline.name(at + 1), at + 3) } else { (None, at + 1) };
+            outline.name(name).is_some_and(|name| catalog.resolve(path, schema.as_deref(), &name).is_some())
+        })
     }
 
     /// One value for each input: given, gathered into an array, or the default.
@@ -343,8 +354,13 @@ let column = only.map(|output| output.name.clone()).filter(|name| !name.is_empty
         }
         let routine =
             Routine::new(SchemaId::default(), "inline_code_block".to_owned(), Language::Plpgsql, body.to_owned());
-        let call =
-            RoutineCall { routine: Arc::new(routine), parameters: Vec::new(), result: Type::Void, tables: Vec::new() };
+        let call = RoutineCall {
+            routine: Arc::new(routine),
+            parameters: Vec::new(),
+            result: Type::Void,
+            tables: Vec::new(),
+            names_table: false,
+        };
         Ok(self.query_of_call(vec![self.calling(call, Vec::new())], &Type::Void))
     }
 

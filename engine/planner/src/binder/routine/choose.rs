@@ -66,7 +66,7 @@ pub(super) fn typed(catalog: &CatalogView, routine: &Arc<Routine>, elements: &[T
         true => Type::Row(Arc::new(RowType { table: None, oids: None, fields })),
         false => resolve(routine.result)?,
     };
-    Ok(RoutineCall { routine: routine.clone(), parameters, result, tables: Vec::new() })
+    Ok(RoutineCall { routine: routine.clone(), parameters, result, tables: Vec::new(), names_table: false })
 }
 
 /// The routines that fit best; several if the call is ambiguous.

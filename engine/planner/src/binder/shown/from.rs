@@ -168,12 +168,22 @@ impl Binder<'_> {
         alias: Option<Alias>,
         out: &mut Layout,
     ) -> Result<()> {
-        let own = self.routines_named(name)?.first().map(|it| self.context.catalog.spelled_routine(Some(self.context.path), it));
+        let own = self
+            .routines_named(name)?
+            .first()
+            .map(|it| self.context.catalog.spelled_routine(Some(self.context.path), it));
         let name = name_parts(name)?.pop().unwrap_or_default();
-        if name == crate::parser::ROWS_FROM || alias.as_ref().is_some_and(|alias| !alias.types.is_empty()) { return Err(without_form()); } let seen = self.seen.len();
+        if name == crate::parser::ROWS_FROM || alias.as_ref().is_some_and(|alias| !alias.types.is_empty()) {
+            return Err(without_form());
+        }
+        let seen = self.seen.len();
         let mut call = Layout::default();
         self.shown_arguments(args, false, &mut call)?;
-        out.text(format!("{}{}(", if self.seen.len() > seen { "LATERAL " } else { "" }, own.unwrap_or_else(|| quote_ident(&name))));
+        out.text(format!(
+            "{}{}(",
+            if self.seen.len() > seen { "LATERAL " } else { "" },
+            own.unwrap_or_else(|| quote_ident(&name))
+        ));
         out.0.extend(call.0);
         let alias = alias.map_or(name, |alias| alias.name);
         out.text(if ordinality { ") WITH ORDINALITY " } else { ") " });

@@ -94,11 +94,15 @@ impl Binder<'_> {
         match expr {
             E::Nested(inner) => self.shown(inner),
             E::Identifier(_) | E::QualifiedWildcard(..) if self.clause() == super::TRIGGER_CONDITION => {
-let row = expr.to_string().trim_end_matches(".*").replace('"', "").to_lowercase();
-let ty = self.expr(expr)?.ty().clone();
-if matches!(row.as_str(), "old" | "new") { Ok((Tree::Word(row + ".*"), ty)) } else { Err(without_form()) }
-}
-E::Identifier(name) => self.shown_name(expr, name),
+                let row = expr.to_string().trim_end_matches(".*").replace('"', "").to_lowercase();
+                let ty = self.expr(expr)?.ty().clone();
+                if matches!(row.as_str(), "old" | "new") {
+                    Ok((Tree::Word(row + ".*"), ty))
+                } else {
+                    Err(without_form())
+                }
+            }
+            E::Identifier(name) => self.shown_name(expr, name),
             E::CompoundIdentifier(names) => match names.last() {
                 Some(name) => self.shown_name(expr, name),
                 None => Err(without_form()),

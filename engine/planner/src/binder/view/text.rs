@@ -113,12 +113,13 @@ impl Text<'_> {
         }
         for place in view.query.places() {
             if let Name::Routine(id) = place.name
-&& let Some(old) = parse_qualified(&view.query.written()[place.bytes.clone()]).and_then(|mut parts| parts.pop())
-&& self.catalog.routine(id).is_some_and(|routine| routine.name != old)
-{
-self.renamed.insert(place.bytes.start, old);
-}
-if let Name::Field(number, id) = &place.name
+                && let Some(old) =
+                    parse_qualified(&view.query.written()[place.bytes.clone()]).and_then(|mut parts| parts.pop())
+                && self.catalog.routine(id).is_some_and(|routine| routine.name != old)
+            {
+                self.renamed.insert(place.bytes.start, old);
+            }
+            if let Name::Field(number, id) = &place.name
                 && let Some((source, now)) = columns.get(*number)
                 && let (Some(old), Some(new)) = (name_in(&source.columns, *id), name_in(now, *id))
                 && old != new
