@@ -9,15 +9,15 @@ use super::super::keys::IndexLayout;
 use super::super::run::Context;
 use super::events::{Cause, Check, check_later};
 use super::layout::TableLayout;
-use super::unique::waits;
+use super::unique::{first_entries, waits};
 use super::writer::Change;
 use super::{Row, violation};
 use quorate_planner::catalog::{Index, Table};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
 use quorate_txn::{LockMode, LockWait, Scan, Transaction};
+use quorate_types::Value;
 use quorate_types::error::Result;
-use quorate_types::{Value, interrupt};
 
 /// Queues a check for each new key of the index at `place`; of many keys, for those that are duplicates by now.
 pub(super) async fn entries_written(
@@ -29,13 +29,22 @@ pub(super) async fn entries_written(
     let (index, entries) = (&layout.table.indexes[place], &layout.secondary[place]);
     let places: Vec<usize> = entries.columns.iter().map(|column| column.place).collect();
     let all_wait = context.env.events.has_room(changes.len()) && context.env.facts.deferred.has_room(changes.len());
+    let mut keys = Vec::new();
     for row in changes.iter().filter(|change| !change.keeps(&places)).filter_map(Change::after) {
         let values: Row = places.iter().map(|place| row[*place].clone()).collect();
-        let may_collide = index.nulls_equal || !values.iter().any(Value::is_null);
-        if may_collide && (all_wait || is_duplicate(context.txn, entries, &values).await?) {
-            let (table, constraint, deferral) = (layout.table.id, index.id.0, index.deferral);
-            check_later(context.env, Check { table, constraint, deferral, values, cause: Cause::Entry })?;
+        if index.nulls_equal || !values.iter().any(Value::is_null) {
+            keys.push(values);
         }
+    }
+    let queued = if all_wait {
+        vec![true; keys.len()]
+    } else {
+        let prefixes = keys.iter().map(|values| entries.prefix_key(values)).collect();
+        are_duplicates(context.txn, prefixes).await?
+    };
+    for (values, _) in keys.into_iter().zip(queued).filter(|(_, is_queued)| *is_queued) {
+        let (table, constraint, deferral) = (layout.table.id, index.id.0, index.deferral);
+        check_later(context.env, Check { table, constraint, deferral, values, cause: Cause::Entry })?;
     }
     Ok(())
 }
@@ -48,25 +57,27 @@ pub(super) async fn verify(
     checks: &[&Check],
 ) -> Result<()> {
     let entries = IndexLayout::new(table, index);
-    for check in checks {
-        if is_duplicate(txn, &entries, &check.values).await? {
-            return Err(violation::unique(env, table, index, &check.values));
-        }
+    let prefixes = checks.iter().map(|check| entries.prefix_key(&check.values)).collect();
+    match are_duplicates(txn, prefixes).await?.into_iter().position(|is_duplicate| is_duplicate) {
+        Some(at) => Err(violation::unique(env, table, index, &checks[at].values)),
+        None => Ok(()),
     }
-    Ok(())
 }
 
-async fn is_duplicate(txn: &mut Transaction, entries: &IndexLayout, values: &[Value]) -> Result<bool> {
-    interrupt::turn(32).await?;
-    let (key, waits) = (entries.prefix_key(values), waits(txn));
+/// Whether several entries begin with each of the keys.
+async fn are_duplicates(txn: &mut Transaction, keys: Vec<Vec<u8>>) -> Result<Vec<bool>> {
+    let (waits, looks_only) = (waits(txn), planted("deferred-key-unread"));
     if waits {
         // No entry has this very key. Its lock makes the later of two writers wait, and then see the other's entry.
-        txn.get(&key, Some((LockMode::NoKeyUpdate, LockWait::Wait))).await?;
-    }
-    let (span, looks_only) = (Span::prefix(&key), planted("deferred-key-unread"));
-    if !looks_only {
-        txn.must_stay_valid(span.clone(), &None);
+        txn.get_many_columns(&keys, Some((LockMode::NoKeyUpdate, LockWait::Wait)), &None).await?;
     }
     let lock = waits.then_some((LockMode::KeyShare, LockWait::Wait));
-    Ok(txn.scan(Scan { limit: Some(2), lock, looks_only, ..Scan::all(span) }).await?.pairs.len() > 1)
+    let mut scans = Vec::with_capacity(keys.len());
+    for key in keys {
+        if !looks_only {
+            txn.must_stay_valid(Span::prefix(&key), &None);
+        }
+        scans.push(Scan { limit: Some(2), lock, looks_only, ..Scan::all(Span::prefix(&key)) });
+    }
+    Ok(first_entries(txn, scans).await?.iter().map(|entries| entries.len() > 1).collect())
 }

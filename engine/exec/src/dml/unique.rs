@@ -5,9 +5,12 @@ use super::Row;
 use quorate_storage::Span;
 use quorate_txn::{Isolation, LockMode, LockWait, Scan, Transaction};
 use quorate_types::error::Result;
+use quorate_types::interrupt;
 
 /// Keys for which it pays to look whether there is anything between them.
 pub const MANY: usize = 64;
+/// Spans that are read at a time.
+const AT_ONCE: usize = 1_024;
 
 /// Below SERIALIZABLE, reads that constraints depend on must be said to matter.
 pub fn depend_on(txn: &mut Transaction, key: &[u8]) {
@@ -60,29 +63,37 @@ pub async fn find_keys(
     match keys {
         [] => Ok(Vec::new()),
         keys if keys.iter().any(|unique| unique.is_prefix) => {
-            let mut found = Vec::with_capacity(keys.len());
-            for unique in keys {
-                found.push(if unique.is_prefix {
-                    first_entry(txn, Span::prefix(&unique.key), lock).await?
-                } else {
-                    txn.get(&unique.key, lock).await?
-                });
-            }
-            Ok(found)
+            let (prefixes, whole): (Vec<&UniqueKey>, Vec<&UniqueKey>) =
+                keys.iter().partition(|unique| unique.is_prefix);
+            let spans: Vec<Span> = prefixes.iter().map(|unique| Span::prefix(&unique.key)).collect();
+            spans.iter().for_each(|span| txn.must_stay_valid(span.clone(), &None));
+            let scans = spans.into_iter().map(|span| Scan { limit: Some(1), lock, ..Scan::all(span) }).collect();
+            let mut entries = first_entries(txn, scans).await?.into_iter();
+            let whole = whole.into_iter().map(|unique| unique.key.clone()).collect();
+            let mut values = txn.get_many(whole, lock).await?.into_iter();
+            Ok(keys
+                .iter()
+                .map(|unique| if unique.is_prefix { entries.next()?.pop() } else { values.next()? })
+                .collect())
         }
         [unique] => Ok(vec![txn.get(&unique.key, lock).await?]),
         keys => Ok(txn.get_many(keys.iter().map(|unique| unique.key.clone()).collect(), lock).await?),
     }
 }
 
-async fn first_entry(
-    txn: &mut Transaction,
-    span: Span,
-    lock: Option<(LockMode, LockWait)>,
-) -> Result<Option<bytes::Bytes>> {
-    if txn.isolation() != Isolation::Serializable {
-        txn.must_stay_valid(span.clone(), &None);
+/// The values of the entries of each scan, up to its limit, with few requests.
+pub async fn first_entries(txn: &mut Transaction, scans: Vec<Scan>) -> Result<Vec<Vec<bytes::Bytes>>> {
+    let mut found = vec![Vec::new(); scans.len()];
+    let mut open: Vec<(usize, Scan)> = scans.into_iter().enumerate().rev().collect();
+    while !open.is_empty() {
+        let (places, scans): (Vec<usize>, Vec<Scan>) = open.drain(open.len().saturating_sub(AT_ONCE)..).rev().unzip();
+        interrupt::turn(32 * scans.len()).await?;
+        let pages = txn.scan_many(&scans, &None).await?;
+        for ((place, scan), page) in places.into_iter().zip(scans).zip(pages).rev() {
+            let limit = scan.limit.map(|limit| limit.saturating_sub(page.pairs.len() as u64));
+            found[place].extend(page.pairs.into_iter().map(|(_, value)| value));
+            open.extend(page.resume.filter(|_| limit != Some(0)).map(|span| (place, Scan { span, limit, ..scan })));
+        }
     }
-    let page = txn.scan(Scan { limit: Some(1), lock, ..Scan::all(span) }).await?;
-    Ok(page.pairs.into_iter().next().map(|(_, value)| value))
+    Ok(found)
 }

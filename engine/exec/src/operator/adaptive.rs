@@ -46,6 +46,7 @@ impl Spent {
         let is_plain = scan.lock.is_none() && scan.limit.is_none() && scan.skip.is_none() && !scan.ordered;
         let index = scan.table.index(scan.index);
         is_plain
+            && scan.search.is_none()
             && index.is_some_and(|index| index.is_decodable() && index.predicate.is_none())
             && !scan.filter.as_ref().is_some_and(|filter| filter.is_volatile() || filter.calls_routine())
             && context.env.settings.derived().planning.hash_joins

@@ -18,7 +18,7 @@ use super::super::{Context, MemoryCharge, Row};
 use super::batching::Batching;
 use super::{BATCH, Operator};
 use quorate_net::runtime::boxed;
-use quorate_planner::plan::{AggregateCall, ApplyKind, Expr, IndexSpan, Scan, SortKey};
+use quorate_planner::plan::{AggregateCall, ApplyKind, Expr, IndexSpan, Scan, SortKey, TableFunction};
 use quorate_types::error::Result;
 use quorate_types::stack;
 use std::sync::Arc;
@@ -198,6 +198,8 @@ fn is_repeatable(tree: &Tree) -> bool {
         Step::LookupJoin { scan, filter, .. } if scan.lock.is_none() => exprs.extend(of_scan(scan).chain(filter)),
         Step::Filter(expr) | Step::Gate(expr) | Step::WorkTableScan(expr) => exprs.push(expr),
         Step::Project(list) | Step::Distinct(Some(list)) => exprs.extend(list),
+        Step::FunctionScan { function, args, .. } if *function != TableFunction::Changes => exprs.extend(args),
+        Step::ProjectSet(functions) => exprs.extend(functions.iter().flat_map(|(_, args)| args)),
         Step::Values(rows) => exprs.extend(rows.iter().flatten()),
         Step::HashJoin { left_keys, right_keys, filter, .. } => {
             exprs.extend(left_keys.iter().chain(right_keys).chain(filter));
