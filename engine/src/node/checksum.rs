@@ -187,3 +187,40 @@ fn judge(range: &RangeDescriptor, digests: &BTreeMap<NodeId, Reply>) -> Vec<Find
     let verdicts = range.replicas.iter().filter_map(|replica| of_replica(replica.node));
     verdicts.map(|(verdict, detail)| finding(format!("range {}", range.id.0), verdict, detail)).collect()
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::node::{MemoryStorage, Network, Node, NodeOptions, Storage};
+    use quorate_storage::keys::USER_PREFIX;
+    use quorate_storage::{Engine, Keyspace, Op, Span};
+    use std::sync::Arc;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn the_replica_that_lost_a_row_is_named() {
+        let (disks, mut nodes) = ([(); 3].map(|()| Arc::new(MemoryStorage::default())), Vec::<Node>::new());
+        for disk in &disks {
+            let held = NodeOptions { storage: Storage::Held(disk.clone()), ..NodeOptions::memory() };
+            let mut options = held.with_network(Network::loopback());
+            if let Some(first) = nodes.first() {
+                options = options.joining(first.create_join_token().await.unwrap());
+            }
+            nodes.push(Node::start(options).await.unwrap());
+        }
+        nodes[0].wait_for_replicas(3).await.unwrap();
+        let db = nodes[0].db();
+        db.batch("CREATE TABLE t (a int PRIMARY KEY)").await.unwrap();
+        db.batch("INSERT INTO t VALUES (1), (2)").await.unwrap();
+        let failures = async || {
+            let findings: Vec<(String, String, String, String)> = db.query_all("CHECK CLUSTER", ()).await.unwrap();
+            Vec::from_iter(findings.into_iter().filter(|it| it.1 == "replicas" && it.2 != "ok").map(|it| it.3))
+        };
+        assert!(failures().await.is_empty());
+
+        let engine = disks[2].parts().0;
+        let key = engine.scan(Keyspace::Data, &Span::new([USER_PREFIX], [0xff])).next().unwrap().unwrap().0.to_vec();
+        engine.write(vec![Op::Delete { keyspace: Keyspace::Data, key }]).unwrap();
+        let found = failures().await;
+        let named = format!("the replica on node {} differs in keyspace data", nodes[2].id());
+        assert!(found.len() == 1 && found[0].starts_with(&named), "{found:?}");
+    }
+}

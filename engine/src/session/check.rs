@@ -4,7 +4,7 @@ use super::cancel::unless_stopped;
 use super::jobs::Stop;
 use super::{Row, Session};
 use crate::error::{Error, Result, SqlState};
-use quorate_exec::check::{Finding, Verdict, check_table};
+use quorate_exec::check::{Finding, Verdict, check_table, full_name};
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{Actor, CatalogView, Relation, Table};
 use quorate_planner::parser::maintenance::TableName;
@@ -41,11 +41,11 @@ impl Session {
         for name in names {
             tables.extend(view.leaves_of(&self.owned_table(&view, name)?));
         }
-        let mut spans: Vec<Span> = tables.iter().map(|table| TableKey::table_span(table.id.0)).collect();
+        let mut spans = Vec::from_iter(tables.iter().map(|it| (full_name(&view, it), TableKey::table_span(it.id.0))));
         if names.is_empty() {
             tables
                 .extend(view.tables().filter(|it| it.plain_view().is_none() && !view.is_temporary(it.schema)).cloned());
-            spans.push(Span::new([DIRECTORY_PREFIX], [END_PREFIX]));
+            spans.push(("cluster".to_owned(), Span::new([DIRECTORY_PREFIX], [END_PREFIX])));
         }
         tables.retain(|table| table.partitioning.is_none());
         let (gateway, mut findings, mut run) = (self.gateway.clone(), Vec::new(), self.bare_run()?);
@@ -54,8 +54,11 @@ impl Session {
         for table in &tables {
             findings.extend(check_table(&mut context, table).await?);
         }
-        for span in &spans {
-            findings.extend(gateway.cluster.check_replicas(span).await?);
+        for (object, span) in spans {
+            for finding in gateway.cluster.check_replicas(&span).await? {
+                let object = if finding.verdict == Verdict::Passed { object.clone() } else { finding.object };
+                findings.push(Finding { object, ..finding });
+            }
         }
         Ok(findings)
     }

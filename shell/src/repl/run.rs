@@ -237,7 +237,7 @@ impl Shell {
 
     fn note_change(&mut self, sql: &str) {
         let [verb] = first_words::<1>(sql);
-        if matches!(verb.as_str(), "CREATE" | "ALTER" | "DROP" | "UNDROP" | "ROLLBACK" | "COMMIT" | "SET") {
+        if matches!(verb.as_str(), "CREATE" | "ALTER" | "DROP" | "UNDROP" | "RESTORE" | "ROLLBACK" | "COMMIT" | "SET") {
             self.schema().stale = true;
         }
     }

@@ -66,18 +66,23 @@ pub async fn check_table(context: &mut Context<'_>, table: &Table) -> Result<Vec
     findings
 }
 
+/// A table as findings name it, with its database and schema.
+pub fn full_name(catalog: &CatalogView, table: &Table) -> String {
+    let database = catalog.schema(table.schema).and_then(|schema| catalog.database(schema.database));
+    let schema = catalog.schema_name(table.schema).unwrap_or_default();
+    format!("{}.{schema}.{}", database.map_or("", |it| it.name.as_str()), table.name)
+}
+
 impl Checker {
     fn new(catalog: &Arc<CatalogView>, table: &Table) -> Result<Checker> {
         let mut table = table.clone();
         table.indexes.retain(|index| index.ready);
         let table = Arc::new(table);
-        let database = catalog.schema(table.schema).and_then(|schema| catalog.database(schema.database));
-        let schema = catalog.schema_name(table.schema).unwrap_or_default();
         let (checks, generated) = bind_row_rules(catalog, &table)?;
         let keys = table.foreign_keys.iter().filter(|key| key.validated);
         Ok(Checker {
             catalog: catalog.clone(),
-            object: format!("{}.{schema}.{}", database.map_or("", |it| it.name.as_str()), table.name),
+            object: full_name(catalog, &table),
             bound: bind_indexes(catalog, &table)?,
             checks,
             generated,

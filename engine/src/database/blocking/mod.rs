@@ -13,6 +13,7 @@
 //! [`crate::Database`]: in a single-threaded runtime these calls fail with [`crate::ErrorKind::Config`], and in a
 //! `LocalSet` tokio panics.
 
+mod backup;
 mod changes;
 mod driver;
 

@@ -11,6 +11,7 @@
 //! ```
 //! `UPDATE_GOLDEN=1` writes the answers into the scripts; review is reading the difference.
 
+mod backup;
 mod beside;
 mod catalog_changes;
 mod catalogs;

@@ -11,9 +11,18 @@ const STATEMENTS: &[(&str, &str)] = &[
          { PRIMARY KEY | UNIQUE | FOREIGN KEY | CHECK } ...\nALTER TABLE name SPLIT AT VALUES ( value [, ...] ) [, ...]",
     ),
     (
+        "BACKUP",
+        "BACKUP [ DATABASE name ] INTO { store | 'url' } [ FULL ] [ AS OF SYSTEM TIME time ] [ EVERY 'time' [ KEEP 'time' ] ]\n\
+         CREATE BACKUP STORE store URL 'url' [ SHARED ] [ KEY PASSWORD 'key' ]\n  \
+         [ ENDPOINT 'url' ] [ REGION 'name' ] [ USER 'key id' PASSWORD 'secret' | INSTANCE CREDENTIALS ]\n\
+         SHOW BACKUPS [ IN store ]\nVERIFY BACKUPS IN store\nEXPIRE BACKUPS IN store KEEP 'time'",
+    ),
+    (
         "BEGIN",
         "BEGIN [ ISOLATION LEVEL { SERIALIZABLE | REPEATABLE READ | READ COMMITTED } ] [ READ ONLY | READ WRITE ]",
     ),
+    ("CANCEL JOB", "CANCEL JOB number     SHOW JOBS lists them"),
+    ("CHECK", "CHECK { TABLE name [, ...] | CLUSTER }"),
     ("COMMIT", "{ COMMIT | END } [ WORK | TRANSACTION ]"),
     ("COMMIT PREPARED", "COMMIT PREPARED 'name'"),
     (
@@ -47,6 +56,10 @@ const STATEMENTS: &[(&str, &str)] = &[
          | WHEN NOT MATCHED [ AND condition ] THEN { INSERT [ ( column [, ...] ) ] VALUES ( value [, ...] ) | DO NOTHING } } [...]",
     ),
     ("PREPARE TRANSACTION", "PREPARE TRANSACTION 'name'     instead of COMMIT; listed in pg_prepared_xacts"),
+    (
+        "RESTORE",
+        "RESTORE { CLUSTER | DATABASE name | TABLE name } [ FROM { store | 'url' } ] [ AS OF SYSTEM TIME time ] [ AS new_name ]",
+    ),
     ("ROLLBACK", "ROLLBACK [ WORK | TRANSACTION ] [ TO [ SAVEPOINT ] name ]"),
     ("ROLLBACK PREPARED", "ROLLBACK PREPARED 'name'"),
     ("SAVEPOINT", "SAVEPOINT name\nRELEASE [ SAVEPOINT ] name"),

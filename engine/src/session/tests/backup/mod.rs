@@ -1,0 +1,219 @@
+//! BACKUP, RESTORE and CHECK. The simulator's workload `backup` has them under faults.
+
+use super::{answer, connect, node, run_all};
+use crate::node::Node;
+use crate::session::Session;
+use quorate_planner::catalog::{CatalogView, Shared};
+use quorate_storage::Span;
+use quorate_txn::{Scan, TxnOptions};
+use quorate_types::row::TableKey;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+const OBJECTS: &str = include_str!("objects.sql");
+
+/// Uses each object of `objects.sql`, and changes none.
+const USE: &str = "BEGIN; INSERT INTO shop.orders (customer, total) VALUES (2, 1);
+    SELECT (SELECT count(*) FROM shop.log_new) AS logged, (SELECT count(DISTINCT ticket) FROM shop.orders) AS tickets,
+      (SELECT sum(total) FROM shop.sales) AS sales, (SELECT sum(total) FROM shop.best) AS best, shop.twice(mood), home, level,
+      obj_description('shop.orders'::regclass), has_table_privilege('ann', 'shop.orders', 'SELECT') AS reads,
+      (SELECT roles FROM pg_policies) AS policy
+    FROM shop.customers WHERE email = 'ann@EXAMPLE.com' AND tags @> '{\"vip\": true}' AND words @@ to_tsquery('english', 'run');
+    ROLLBACK";
+const USED: &str = "3 | 4 | 30.50 | 29.50 | finefine | (\"High Street\",sad) | sad | All orders | t | {staff}\n";
+
+/// A node in memory with a session.
+struct Site {
+    session: Session,
+    node: Node,
+}
+
+impl Site {
+    async fn with(sql: &str) -> Site {
+        let node = node().await;
+        let mut site = Site { session: connect(node.gateway(), "postgres").await.unwrap(), node };
+        site.run(sql).await;
+        site
+    }
+
+    async fn run(&mut self, sql: &str) {
+        run_all(&mut self.session, &[sql]).await;
+    }
+
+    async fn ask(&mut self, sql: &str) -> String {
+        answer(&mut self.session, sql).await
+    }
+
+    async fn value(&mut self, sql: &str) -> String {
+        let answer = self.ask(sql).await;
+        assert!(!answer.starts_with("ERROR"), "{sql}: {answer}");
+        answer.lines().nth(1).unwrap().to_owned()
+    }
+
+    async fn catalog(&self) -> Arc<CatalogView> {
+        let gateway = self.node.gateway();
+        gateway.catalog.at(&gateway.client.begin(TxnOptions::default()).await.unwrap()).await.unwrap()
+    }
+
+    async fn assert_usable(&self, database: &str) {
+        let mut session = connect(self.node.gateway(), database).await.unwrap();
+        let used = answer(&mut session, USE).await;
+        assert!(used.contains(USED), "{used}");
+        let checked = answer(&mut session, "CHECK CLUSTER").await;
+        assert!(checked.contains("| ok |") && !checked.contains("failed"), "{checked}");
+        session.end().await;
+    }
+}
+
+/// The tag and name of each object below `parent`, at any depth.
+fn objects_in(catalog: &CatalogView, parent: u32) -> Vec<(u8, String)> {
+    let mut objects = Vec::new();
+    for object in catalog.descriptors().filter(|it| it.name().parent == parent) {
+        objects.push((object.tag(), object.name().shown().to_owned()));
+        objects.extend(objects_in(catalog, object.id()));
+    }
+    objects.sort();
+    objects
+}
+
+fn files(store: &Path, folder: &str) -> Vec<PathBuf> {
+    let entries = |path: &Path| Vec::from_iter(std::fs::read_dir(path).unwrap().map(|entry| entry.unwrap().path()));
+    let mut files = entries(&entries(store).into_iter().find(|path| path.is_dir()).unwrap().join(folder));
+    files.sort();
+    files
+}
+
+#[tokio::test]
+async fn every_kind_of_object_comes_back() {
+    let (folder, mut old) = (tempfile::tempdir().unwrap(), Site::with(OBJECTS).await);
+    if cfg!(feature = "icu") {
+        old.run("CREATE INDEX ON shop.customers (name COLLATE \"en-x-icu\")").await;
+    }
+    let (store, before) = (folder.path().display(), old.catalog().await);
+    let kinds: BTreeSet<u8> = before.descriptors().map(Shared::tag).collect();
+    assert_eq!(kinds, Shared::TAGS.iter().copied().collect(), "objects.sql needs an object of the new kind");
+    old.run(&format!("BACKUP INTO '{store}'")).await;
+
+    let mut new = Site::with(&format!("RESTORE CLUSTER FROM '{store}'")).await;
+    let all = |catalog: &CatalogView| Vec::from_iter(catalog.descriptors().map(Shared::to_descriptor));
+    assert_eq!(all(&*new.catalog().await), all(&before));
+    new.assert_usable("postgres").await;
+
+    // The copy has other ids. Any that still leads to the original is dangling now.
+    new.run(&format!("RESTORE DATABASE postgres FROM '{store}' AS copy")).await;
+    new.run("DROP SCHEMA shop CASCADE; DROP EXTENSION citext; DROP EXTENSION pg_trgm").await;
+    let after = new.catalog().await;
+    let contents = |catalog: &CatalogView, name| objects_in(catalog, catalog.database_named(name).unwrap().id.0);
+    assert_eq!(contents(&after, "copy"), contents(&before, "postgres"));
+    new.assert_usable("copy").await;
+}
+
+#[tokio::test]
+async fn a_backup_of_format_1_is_restored() {
+    let store = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/released/backup1");
+    let site = Site::with(&format!("RESTORE CLUSTER FROM '{}' KEY PASSWORD 'released'", store.display())).await;
+    site.assert_usable("postgres").await;
+}
+
+#[tokio::test]
+async fn a_table_is_restored_as_of_each_commit_from_a_store_and_from_history() {
+    let (folder, mut site) = (tempfile::tempdir().unwrap(), Site::with("CREATE TABLE t (a int PRIMARY KEY, b int)").await);
+    site.run(&format!("CREATE BACKUP STORE s URL '{}'", folder.path().display())).await;
+    site.run("BACKUP INTO s").await;
+    let rows = |table: &str| format!("SELECT array_agg(x::text ORDER BY a) FROM {table} x");
+    let mut states = Vec::new();
+    for change in [
+        "INSERT INTO t VALUES (1, 1), (2, 2), (3, 3)",
+        "UPDATE t SET b = -b WHERE a > 1; CREATE UNIQUE INDEX ON t (b)",
+        "DELETE FROM t WHERE a = 2",
+        "ALTER TABLE t ALTER b TYPE text",
+        "TRUNCATE t; INSERT INTO t VALUES (4, 'four')",
+    ] {
+        site.run(change).await;
+        states.push((site.value("SELECT quorate.last_commit_id()").await, site.value(&rows("t")).await));
+    }
+    site.run("DROP TABLE t").await;
+    assert!(site.value("BACKUP INTO s").await.starts_with("incremental"));
+    for (id, state) in &states {
+        for source in ["FROM s", ""] {
+            site.run(&format!("RESTORE TABLE t {source} AS OF SYSTEM TIME {id} AS old")).await;
+            assert_eq!(site.value(&rows("old")).await, *state, "{source} as of {id}");
+            assert!(site.value("CHECK TABLE old").await.contains("| ok |"));
+            site.run("DROP TABLE old").await;
+        }
+    }
+}
+
+#[tokio::test]
+async fn damage_is_named_and_nothing_is_half_restored() {
+    let (folder, mut old) = (tempfile::tempdir().unwrap(), Site::with("CREATE TABLE t AS SELECT 1 AS a").await);
+    let store = folder.path().display();
+    for sql in [&format!("BACKUP INTO '{store}'"), "INSERT INTO t VALUES (2)", &format!("BACKUP INTO '{store}'")] {
+        old.run(sql).await;
+    }
+    let (mut new, restore) = (Site::with("").await, format!("RESTORE CLUSTER FROM '{store}'"));
+    for path in [&files(folder.path(), "pieces")[1], &files(folder.path(), "manifests")[0]] {
+        let whole = std::fs::read(path).unwrap();
+        let mut flipped = whole.clone();
+        flipped[20] ^= 1;
+        for (bytes, reason) in [(Some(&flipped[..]), "is damaged"), (Some(&whole[..30]), "is cut off"), (None, "is missing")] {
+            bytes.map_or_else(|| std::fs::remove_file(path), |bytes| std::fs::write(path, bytes)).unwrap();
+            let refused = new.ask(&restore).await;
+            assert!(refused.starts_with("ERROR XX001") && refused.contains(reason), "{refused}");
+            assert!(new.ask(&format!("VERIFY BACKUPS IN '{store}'")).await.contains(reason));
+            assert!(new.ask("TABLE t").await.starts_with("ERROR 42P01"));
+        }
+        std::fs::write(path, whole).unwrap();
+    }
+    assert!(new.ask(&format!("{restore} KEY PASSWORD 'any'")).await.contains("are not encrypted"));
+    new.run(&restore).await;
+    assert_eq!(new.value("SELECT sum(a) FROM t").await, "3");
+    assert!(new.ask(&restore).await.contains("only into an empty one"));
+}
+
+#[tokio::test]
+async fn a_continuous_backup_is_a_job_of_superusers_until_it_is_cancelled() {
+    let (folder, mut site) = (tempfile::tempdir().unwrap(), Site::with("CREATE TABLE t (a int); CREATE ROLE ann").await);
+    site.run(&format!("CREATE BACKUP STORE s URL '{}'", folder.path().display())).await;
+    site.run("BACKUP INTO s EVERY '100ms'").await;
+    site.run("INSERT INTO t VALUES (1)").await;
+    let id = site.value("SELECT quorate.last_commit_id()").await;
+    while site.value(&format!("SELECT restorable_id >= {id} FROM quorate.backups")).await != "t" {
+        tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+    }
+    let cancel = format!("CANCEL JOB {}", site.value("SELECT max(job_id) FROM quorate.jobs").await);
+    site.run("SET ROLE ann").await;
+    for sql in [&cancel, "BACKUP INTO s", "RESTORE TABLE t FROM s AS u", "DROP BACKUP STORE s", "CHECK TABLE t", "CHECK CLUSTER"] {
+        assert!(site.ask(sql).await.starts_with("ERROR 42501"), "{sql}");
+    }
+    site.run("RESET ROLE").await;
+    site.run(&cancel).await;
+    assert_eq!(site.value("SELECT count(*) FROM quorate.holds").await, "0");
+    assert!(site.value("RESTORE TABLE t FROM s AS u").await.ends_with("| 1 | 1"));
+}
+
+#[tokio::test]
+async fn check_names_the_rows_that_disagree_with_an_index_or_a_constraint() {
+    let mut site = Site::with(
+        "CREATE TABLE p (a int PRIMARY KEY); CREATE TABLE t (a int PRIMARY KEY, b int REFERENCES p); CREATE INDEX i ON t (b);
+         INSERT INTO p VALUES (10), (20), (30); INSERT INTO t VALUES (1, 10), (2, 20), (3, 30)",
+    )
+    .await;
+    let (catalog, client) = (site.catalog().await, site.node.gateway().client.clone());
+    let table = |name: &str| catalog.tables().find(|table| table.name == name).unwrap().clone();
+    let (p, t) = (table("p"), table("t"));
+    let mut txn = client.begin(TxnOptions::default()).await.unwrap();
+    for (table, index, place) in [(&t, &t.indexes[0], 0), (&t, &t.primary, 1), (&p, &p.primary, 2)] {
+        let page = txn.scan(Scan::all(Span::prefix(&TableKey::prefix(table.id.0, index.id.0)))).await.unwrap();
+        txn.delete(page.pairs[place].0.to_vec());
+    }
+    txn.commit().await.unwrap();
+    let found = site.ask("CHECK TABLE t").await;
+    let failed: Vec<&str> = found.lines().filter(|line| line.contains("| failed |")).collect();
+    let expected = [("t_b_fkey", "has no parent in table p"), ("index i", "has no entry"), ("index i", "leads to no row")];
+    assert_eq!(failed.len(), expected.len(), "{found}");
+    for (line, (subject, failure)) in failed.iter().zip(expected) {
+        assert!(line.contains(subject) && line.ends_with(failure), "{found}");
+    }
+}
