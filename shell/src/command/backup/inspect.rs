@@ -3,12 +3,13 @@
 use super::super::cluster::{Answer, print_rows};
 use super::super::sql::Opened;
 use super::super::{Context, runtime, units};
+use super::counted;
 use super::statement::{Statement, bar};
 use super::store::StoreFlags;
 use crate::client::{Address, Column, Kind, Rows, SqlError};
 use crate::exit::{Exit, Failure};
 use clap::Args;
-use indicatif::{HumanBytes, HumanCount};
+use indicatif::HumanBytes;
 use quorate::IntoValue as _;
 use quorate::backup::{RestoreOptions, Store, Window};
 use quorate::sql::types::TypeContext;
@@ -95,8 +96,8 @@ pub(super) fn verify(context: &Context, args: &VerifyArgs) -> Result<(), Failure
         return Err(Failure::new(Exit::CheckFailed, found.problems.join("\n"))
             .with_hint("The moments that need these objects cannot be restored. Take a new backup with --full."));
     }
-    let (rows, bytes) = (HumanCount(found.rows), HumanBytes(found.bytes));
-    context.note(&format!("Sound: {} manifests, {} pieces, {rows} rows, {bytes}.", found.manifests, found.pieces));
+    let (backups, rows) = (counted(found.manifests, "backup"), counted(found.rows, "row"));
+    context.note(&format!("Sound: {backups}, {rows}, {}.", HumanBytes(found.bytes)));
     if args.deep {
         let windows = runtime.block_on(store.list()).map_err(failure)?;
         for source in windows.into_iter().map(|window| window.source).collect::<BTreeSet<_>>() {

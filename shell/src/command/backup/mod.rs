@@ -115,8 +115,8 @@ pub fn run(context: &Context, args: &BackupArgs) -> Result<(), Failure> {
     }
     let kind = if cell(&rows, "kind") == "full" { "Full" } else { "Incremental" };
     let (id, time, seconds) = (cell(&rows, "id"), cell(&rows, "time"), began.elapsed().as_secs_f64());
-    let (written, bytes) = (HumanCount(count(&rows, "rows")), HumanBytes(count(&rows, "bytes")));
-    context.note(&format!("{kind} backup as of {time} (ID {id}): {written} rows, {bytes}, {seconds:.1} s."));
+    let (written, bytes) = (counted(count(&rows, "rows"), "row"), HumanBytes(count(&rows, "bytes")));
+    context.note(&format!("{kind} backup as of {time} (ID {id}): {written}, {bytes}, {seconds:.1} s."));
     if let Some(every) = args.every {
         let job = cell(&rows, "job_id");
         context.note(&format!(
@@ -124,6 +124,11 @@ pub fn run(context: &Context, args: &BackupArgs) -> Result<(), Failure> {
         ));
     }
     Ok(())
+}
+
+/// A number with its noun, such as `1 row` or `2,000 rows`.
+fn counted(number: u64, noun: &str) -> String {
+    format!("{} {noun}{}", HumanCount(number), if number == 1 { "" } else { "s" })
 }
 
 /// A target that is read: a directory is not created for it.

@@ -1,12 +1,12 @@
 //! `quorate restore`: into a new directory, a directory that exists, or a running cluster.
 
 use super::super::Context;
+use super::counted;
 use super::statement::{Statement, cell, count};
 use super::store::{self, StoreFlags};
 use crate::client::Address;
 use crate::exit::{Exit, Failure};
 use clap::Args;
-use indicatif::HumanCount;
 use quorate::backup::RestoreOptions;
 use std::time::Instant;
 
@@ -72,10 +72,9 @@ pub fn run(context: &Context, args: &RestoreArgs) -> Result<(), Failure> {
         }
     })?;
     let time = Some(cell(&rows, "time")).filter(|time| !time.is_empty()).map(|time| format!("{time} "));
-    let (id, tables, loaded) = (cell(&rows, "id"), count(&rows, "tables"), HumanCount(count(&rows, "rows")));
-    let (plural, seconds) = (if tables == 1 { "" } else { "s" }, began.elapsed().as_secs_f64());
-    let time = time.unwrap_or_default();
-    context.note(&format!("Restored {tables} table{plural} as of {time}(ID {id}): {loaded} rows, {seconds:.1} s."));
+    let (tables, loaded) = (counted(count(&rows, "tables"), "table"), counted(count(&rows, "rows"), "row"));
+    let (id, time, seconds) = (cell(&rows, "id"), time.unwrap_or_default(), began.elapsed().as_secs_f64());
+    context.note(&format!("Restored {tables} as of {time}(ID {id}): {loaded}, {seconds:.1} s."));
     Ok(())
 }
 

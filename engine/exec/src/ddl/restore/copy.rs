@@ -191,7 +191,7 @@ impl Copier<'_> {
                 self.restoration.ownerships.push((class, copy.id(), ownership));
             }
             if self.choice.needed.contains(&id) {
-                let message = format!("{} \"{}\" was missing, and is restored too", copy.noun(), copy.name().text);
+                let message = format!("{} \"{}\" was missing, and is restored too", copy.noun(), copy.name().shown());
                 self.restoration.notices.push(Notice::new(message));
             }
             if target.descriptor(copy.id()).is_none_or(|here| here.to_descriptor() != copy) {

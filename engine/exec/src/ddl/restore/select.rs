@@ -31,6 +31,8 @@ pub struct Choice<'a> {
     pub replaced: Option<TableId>,
     /// The descriptors of the image by their parent.
     children: BTreeMap<u32, Vec<u32>>,
+    /// Pairs of a descriptor and an extension that it uses, which it does not state itself.
+    extensions: BTreeSet<(u32, u32)>,
 }
 
 impl<'a> Choice<'a> {
@@ -46,6 +48,9 @@ impl<'a> Choice<'a> {
         for descriptor in image.catalog.descriptors().filter(|it| !is_temporary(it)) {
             children.entry(descriptor.name().parent).or_default().push(descriptor.id());
         }
+        let extensions = image.catalog.descriptors().filter(|it| matches!(it, Shared::Extension(_)));
+        let edges = extensions.flat_map(|it| image.catalog.dependents(Object::whole(it.id()), |_| false));
+        let extensions = edges.filter_map(|edge| Some((image.catalog.holder(edge.user.id)?.id(), edge.used.id)));
         let role_here = |name: &str| Some(target.role_named(name)?.id.0);
         let roles = image.catalog.roles().filter_map(|role| {
             let same = (image.is_own && target.role(role.id).is_some()).then_some(role.id.0);
@@ -61,6 +66,7 @@ impl<'a> Choice<'a> {
             needed: Vec::new(),
             replaced: None,
             children,
+            extensions: extensions.collect(),
         };
         match selection {
             Selection::Cluster => choice.cluster()?,
@@ -83,7 +89,7 @@ impl<'a> Choice<'a> {
         if let Some(first) = own.find(|it| it.schema().is_none_or(|schema| !self.target.is_temporary(schema))) {
             let message = "a whole cluster can be restored only into an empty one";
             return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
-                .with_detail(format!("This one has {} \"{}\".", first.noun(), first.name().text))
+                .with_detail(format!("This one has {} \"{}\".", first.noun(), first.name().shown()))
                 .with_hint("Start a new cluster, or restore a database or a table under another name."));
         }
         self.take(0);
@@ -211,6 +217,7 @@ impl<'a> Choice<'a> {
         }
         let (image, mut ids) = (self.image, descriptor.mentioned_ids()?);
         ids.insert(user.name().parent);
+        ids.extend(self.extensions.range((user.id(), 0)..=(user.id(), u32::MAX)).map(|(_, extension)| *extension));
         ids.extend(descriptor.uses(&image.catalog).iter().map(|edge| edge.used.id));
         Ok(ids.into_iter().filter_map(|id| image.catalog.holder(id)).filter(|it| it.id() != user.id()).collect())
     }
@@ -322,7 +329,7 @@ fn is_temporary(descriptor: &Shared) -> bool {
 }
 
 fn differs(used: &Shared) -> Error {
-    let message = format!("{} \"{}\" is defined differently here", used.noun(), used.name().text);
+    let message = format!("{} \"{}\" is defined differently here", used.noun(), used.name().shown());
     Error::new(SqlState::DATATYPE_MISMATCH, message)
         .with_detail("An object that is restored uses it.")
         .with_hint("Restore the whole database under another name, and copy the rows from there.")

@@ -107,6 +107,11 @@ async fn every_kind_of_object_comes_back() {
     let contents = |catalog: &CatalogView, name| objects_in(catalog, catalog.database_named(name).unwrap().id.0);
     assert_eq!(contents(&after, "copy"), contents(&before, "postgres"));
     new.assert_usable("copy").await;
+
+    let alone = new.ask(&format!("RESTORE TABLE postgres.shop.customers FROM '{store}'")).await;
+    for needed in ["schema \"shop\"", "type \"mood\"", "function \"twice\"", "extension \"citext\""] {
+        assert!(alone.contains(&format!("{needed} was missing")), "{alone}");
+    }
 }
 
 #[tokio::test]
@@ -118,7 +123,8 @@ async fn a_backup_of_format_1_is_restored() {
 
 #[tokio::test]
 async fn a_table_is_restored_as_of_each_commit_from_a_store_and_from_history() {
-    let (folder, mut site) = (tempfile::tempdir().unwrap(), Site::with("CREATE TABLE t (a int PRIMARY KEY, b int)").await);
+    let (folder, mut site) =
+        (tempfile::tempdir().unwrap(), Site::with("CREATE TABLE t (a int PRIMARY KEY, b int)").await);
     site.run(&format!("CREATE BACKUP STORE s URL '{}'", folder.path().display())).await;
     site.run("BACKUP INTO s").await;
     let rows = |table: &str| format!("SELECT array_agg(x::text ORDER BY a) FROM {table} x");
@@ -157,7 +163,9 @@ async fn damage_is_named_and_nothing_is_half_restored() {
         let whole = std::fs::read(path).unwrap();
         let mut flipped = whole.clone();
         flipped[20] ^= 1;
-        for (bytes, reason) in [(Some(&flipped[..]), "is damaged"), (Some(&whole[..30]), "is cut off"), (None, "is missing")] {
+        for (bytes, reason) in
+            [(Some(&flipped[..]), "is damaged"), (Some(&whole[..30]), "is cut off"), (None, "is missing")]
+        {
             bytes.map_or_else(|| std::fs::remove_file(path), |bytes| std::fs::write(path, bytes)).unwrap();
             let refused = new.ask(&restore).await;
             assert!(refused.starts_with("ERROR XX001") && refused.contains(reason), "{refused}");
@@ -174,7 +182,8 @@ async fn damage_is_named_and_nothing_is_half_restored() {
 
 #[tokio::test]
 async fn a_continuous_backup_is_a_job_of_superusers_until_it_is_cancelled() {
-    let (folder, mut site) = (tempfile::tempdir().unwrap(), Site::with("CREATE TABLE t (a int); CREATE ROLE ann").await);
+    let (folder, mut site) =
+        (tempfile::tempdir().unwrap(), Site::with("CREATE TABLE t (a int); CREATE ROLE ann").await);
     site.run(&format!("CREATE BACKUP STORE s URL '{}'", folder.path().display())).await;
     site.run("BACKUP INTO s EVERY '100ms'").await;
     site.run("INSERT INTO t VALUES (1)").await;
@@ -184,7 +193,14 @@ async fn a_continuous_backup_is_a_job_of_superusers_until_it_is_cancelled() {
     }
     let cancel = format!("CANCEL JOB {}", site.value("SELECT max(job_id) FROM quorate.jobs").await);
     site.run("SET ROLE ann").await;
-    for sql in [&cancel, "BACKUP INTO s", "RESTORE TABLE t FROM s AS u", "DROP BACKUP STORE s", "CHECK TABLE t", "CHECK CLUSTER"] {
+    for sql in [
+        &cancel,
+        "BACKUP INTO s",
+        "RESTORE TABLE t FROM s AS u",
+        "DROP BACKUP STORE s",
+        "CHECK TABLE t",
+        "CHECK CLUSTER",
+    ] {
         assert!(site.ask(sql).await.starts_with("ERROR 42501"), "{sql}");
     }
     site.run("RESET ROLE").await;
@@ -211,7 +227,8 @@ async fn check_names_the_rows_that_disagree_with_an_index_or_a_constraint() {
     txn.commit().await.unwrap();
     let found = site.ask("CHECK TABLE t").await;
     let failed: Vec<&str> = found.lines().filter(|line| line.contains("| failed |")).collect();
-    let expected = [("t_b_fkey", "has no parent in table p"), ("index i", "has no entry"), ("index i", "leads to no row")];
+    let expected =
+        [("t_b_fkey", "has no parent in table p"), ("index i", "has no entry"), ("index i", "leads to no row")];
     assert_eq!(failed.len(), expected.len(), "{found}");
     for (line, (subject, failure)) in failed.iter().zip(expected) {
         assert!(line.contains(subject) && line.ends_with(failure), "{found}");
