@@ -94,7 +94,12 @@ pub static JSONB_ASSIGN: Builtin =
 pub static SORT_KEY: Builtin = builtin("sort_key(any, oid) -> bytea", Immutable, |c| {
     let collation = u32::try_from(c.int(1)).ok().and_then(quorate_types::Collation::from_oid);
     let _budget = quorate_types::budget::Budget::of(4 * c.text(0).len())?;
-    Ok(collation.map_or(Value::Null, |collation| collation.key(c.arg(0))))
+    Ok(match collation.map_or(Value::Null, |collation| collation.key(c.arg(0))) {
+        Value::Record(keys) => {
+            Value::Array(quorate_types::Array::new(quorate_types::Type::Bytea, keys.to_vec()).into())
+        }
+        key => key,
+    })
 });
 
 /// The string that a sort key was made of.

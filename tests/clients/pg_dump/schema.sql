@@ -87,7 +87,7 @@ CREATE INDEX ON shop.article USING gin (words);
 CREATE INDEX ON shop.article USING gin (stock, tags) WHERE stock > 0;
 CREATE INDEX ON shop.article USING gin (facts jsonb_path_ops);
 CREATE INDEX by_part ON shop.article USING gin (title shop.gin_trgm_ops);
-CREATE INDEX by_author ON shop.article USING gist (to_tsvector('simple', author));
+CREATE INDEX by_title ON shop.article USING gist (to_tsvector('simple', title));
 INSERT INTO shop.article VALUES
     ('a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11', 'Ab-1', 'Äpfel und Birnen', 'Åberg', '{fruit}', '{"kg": 2}', 3, 'apfel:* & !kern');
 

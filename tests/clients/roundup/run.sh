@@ -7,12 +7,12 @@ python_client 'roundup==2.6.*' 'psycopg2-binary==2.9.*'
 
 scenario() {
   local tracker=$work/tracker.$SERVER
-  local options=rdbms_host=$PGHOST,rdbms_port=$PGPORT,rdbms_user=$PGUSER,rdbms_name=tracker,main_indexer=native-fts
+  local options=rdbms_host=$PGHOST,rdbms_port=$PGPORT,rdbms_user=$PGUSER,rdbms_name=tracker,indexer=native-fts
   options+=,tracker_web=http://127.0.0.1/,mail_domain=example.invalid,mail_host=127.0.0.1,mail_debug=$work/mail
-  roundup-admin -i "$tracker" install classic postgresql "$options" >&2
-  roundup-admin -i "$tracker" initialise secret >&2
+  roundup-admin -i "$tracker" install classic postgresql "$options" >>"$work/roundup.log"
+  roundup-admin -i "$tracker" initialise secret >>"$work/roundup.log"
   python "$here/app.py" "$tracker"
-  roundup-admin -i "$tracker" reindex >&2
+  roundup-admin -i "$tracker" reindex >>"$work/roundup.log"
   python "$here/app.py" "$tracker"
 }
 compare scenario

@@ -1,6 +1,7 @@
 """Registers two users, who talk in a room and search it, through the client API of a server on loopback."""
 
 import json
+import os
 import sys
 import time
 import urllib.error
@@ -26,7 +27,7 @@ def call(method: str, path: str, token: str = "", body: object = None) -> Any:
 def wait_until(is_done: Callable[[], bool], what: str) -> None:
     deadline = time.monotonic() + 240
     while not is_done():
-        if time.monotonic() > deadline:
+        if time.monotonic() > deadline or not os.path.exists(f"/proc/{sys.argv[2]}"):
             sys.exit(f"Synapse has not {what}")
         time.sleep(0.5)
 
@@ -74,7 +75,7 @@ timeline = call("GET", "/v3/sync", bob)["rooms"]["join"][room]["timeline"]["even
 print([(event["sender"], event["content"].get("body", event["type"])) for event in timeline])
 print([event["content"].get("body") for event in call("GET", f"/v3/rooms/{room}/messages?dir=b&limit=3", ann)["chunk"]])
 search(bob, "ferry", "rank")
-search(ann, "island -more", "recent")
+search(ann, "island -goes", "recent")
 search(ann, '"bring sandwiches" or nine', "recent")
 wait_until(lambda: bool(colleagues(ann)), "filled its directory of users")
 print(colleagues(ann))

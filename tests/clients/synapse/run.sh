@@ -17,7 +17,7 @@ listeners:
   - {port: $port, bind_addresses: [127.0.0.1], type: http, tls: false, resources: [{names: [client]}]}
 database:
   name: psycopg2
-  args: {host: $PGHOST, port: $PGPORT, user: $PGUSER, dbname: $PGDATABASE, cp_min: 2, cp_max: 5}
+  args: {host: $PGHOST, port: $PGPORT, user: $PGUSER, dbname: synapse, cp_min: 2, cp_max: 5}
 report_stats: false
 trusted_key_servers: []
 federation_domain_whitelist: []
@@ -37,11 +37,12 @@ END
 scenario() {
   local home=$work/synapse.$SERVER status=0
   mkdir "$home"
+  psql -Xq -c "CREATE DATABASE synapse ENCODING 'UTF8' LOCALE 'C' TEMPLATE template0"
   configuration "$home" >"$home/homeserver.yaml"
   generate_signing_key -o "$home/signing.key"
   (cd "$home" && exec python -m synapse.app.homeserver -c homeserver.yaml >log 2>&1) &
   local server=$!
-  python "$here/app.py" "$port" || status=$?
+  PGDATABASE=synapse python "$here/app.py" "$port" "$server" || status=$?
   kill "$server" && wait "$server" || true
   if grep -E ' - (ERROR|CRITICAL) - ' "$home/log" >&2; then status=1; fi
   return "$status"

@@ -11,6 +11,7 @@ use quorate_types::search::Configuration;
 use quorate_types::{Collation, Type, Value};
 
 /// OIDs of catalogs.
+const CONFIGURATION: u32 = 3_602;
 const EXTENSION: u32 = 3_079;
 const NAMESPACE: u32 = system::NAMESPACE_CLASS;
 const OPERATOR_CLASS: u32 = 2_616;
@@ -91,6 +92,14 @@ fn available(rows: &mut Rows<'_>) {
 }
 
 fn comments(rows: &mut Rows<'_>) {
+    for config in Configuration::all() {
+        let about = match config {
+            Configuration::SIMPLE => "simple configuration".to_owned(),
+            language => format!("configuration for {} language", language.name()),
+        };
+        let (id, class) = (oid(config.oid()), oid(CONFIGURATION));
+        rows.push([("objoid", id), ("classoid", class), ("objsubid", Value::Int4(0)), ("description", text(&about))]);
+    }
     for Installed { id, name, .. } in installed(rows) {
         let own = rows.env.facts.catalog.comment(id, 0).or(extension::named(name).map(|known| known.comment));
         let description = Value::from(own);

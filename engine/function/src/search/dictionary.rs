@@ -5,7 +5,6 @@
 use super::configured;
 use super::parser::{self, KINDS, Kind};
 use crate::Call;
-use frostem::Stemmer;
 use quorate_types::budget::ListBuilder;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::search::{Configuration, MAX_WORD};
@@ -16,6 +15,37 @@ use std::sync::LazyLock;
 
 /// Longer words are no words of a language, and are not stemmed.
 const MAX_STEMMED: usize = 1_000;
+
+/// The algorithm of a language, in the version that PostgreSQL 15 has.
+enum Stemmer {
+    Current(frostem::Stemmer),
+    Earlier(rust_stemmers::Stemmer),
+}
+
+impl Stemmer {
+    fn of(language: &str) -> Option<Stemmer> {
+        use rust_stemmers::Algorithm;
+        let earlier = match language {
+            "english" => Algorithm::English,
+            "finnish" => Algorithm::Finnish,
+            "french" => Algorithm::French,
+            "german" => Algorithm::German,
+            "romanian" => Algorithm::Romanian,
+            "swedish" => Algorithm::Swedish,
+            "turkish" => Algorithm::Turkish,
+            "dutch" => return Stemmer::of("dutch_porter"),
+            other => return frostem::Stemmer::try_from_name(other).ok().map(Stemmer::Current),
+        };
+        Some(Stemmer::Earlier(rust_stemmers::Stemmer::create(earlier)))
+    }
+
+    fn stem<'w>(&self, word: &'w str) -> Cow<'w, str> {
+        match self {
+            Stemmer::Current(stemmer) => stemmer.stem(word),
+            Stemmer::Earlier(stemmer) => stemmer.stem(word),
+        }
+    }
+}
 
 struct Dictionary {
     stemmer: Option<Stemmer>,
@@ -28,10 +58,8 @@ static DICTIONARIES: LazyLock<Vec<Dictionary>> = LazyLock::new(|| {
         let mut lists = include_str!("stop_words.txt").split('[').filter_map(|list| list.split_once(']'));
         let list = lists.find(|(language, _)| *language == config.name()).map_or("", |(_, list)| list);
         let stop_words: BTreeSet<&str> = list.split_ascii_whitespace().collect();
-        // Snowball has since given the name `dutch` to another algorithm.
-        let algorithm = if config.name() == "dutch" { "dutch_porter" } else { config.name() };
         let longest_stop_word = stop_words.iter().map(|word| word.len()).max().unwrap_or(0);
-        Dictionary { stemmer: Stemmer::try_from_name(algorithm).ok(), stop_words, longest_stop_word }
+        Dictionary { stemmer: Stemmer::of(config.name()), stop_words, longest_stop_word }
     };
     Configuration::all().map(dictionary).collect()
 });
@@ -71,7 +99,7 @@ fn normal_form(dictionary: Configuration, word: &str) -> Option<Text> {
     if lower.is_empty() || lower.len() <= *longest_stop_word && stop_words.contains(&*lower) {
         return None;
     }
-    let stem = stemmer.filter(|_| lower.len() <= MAX_STEMMED).map(|stemmer| stemmer.stem(&lower));
+    let stem = stemmer.as_ref().filter(|_| lower.len() <= MAX_STEMMED).map(|stemmer| stemmer.stem(&lower));
     let form = stem.as_deref().filter(|stem| !stem.is_empty()).unwrap_or(&lower);
     Some(Text::new(&form[..form.floor_char_boundary(MAX_WORD)]))
 }
@@ -104,15 +132,17 @@ pub(super) fn lexize(call: &Call<'_>) -> Result<Value> {
     array(normal_form(configuration(call.arg(0))?, call.text(1)).map(Value::Text), Type::Text)
 }
 
-fn default_parser(name: &str) -> Result<()> {
-    if name.strip_prefix("pg_catalog.").unwrap_or(name) == "default" {
+fn default_parser(parser: &Value) -> Result<()> {
+    let name =
+        if let Value::Oid(oid) = parser { oid.to_string() } else { parser.as_str().unwrap_or_default().to_owned() };
+    if matches!(name.as_str(), "default" | "pg_catalog.default" | "3722") {
         return Ok(());
     }
     Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("text search parser \"{name}\" does not exist")))
 }
 
 pub(super) fn tokens(call: &Call<'_>) -> Result<Value> {
-    default_parser(call.text(0))?;
+    default_parser(call.arg(0))?;
     let mut rows = ListBuilder::default();
     parser::parse(call.text(1), &mut |kind, text| {
         rows.push(Value::Record([Value::Int4(kind as i32), text.into()].into()))
@@ -121,7 +151,7 @@ pub(super) fn tokens(call: &Call<'_>) -> Result<Value> {
 }
 
 pub(super) fn kinds(call: &Call<'_>) -> Result<Value> {
-    default_parser(call.text(0))?;
+    default_parser(call.arg(0))?;
     let row = |((alias, about), id): ((&str, &str), i32)| Value::Record([id.into(), alias.into(), about.into()].into());
     array(KINDS.into_iter().zip(1..).map(row), Type::Record)
 }

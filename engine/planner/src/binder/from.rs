@@ -26,7 +26,8 @@ impl Binder<'_> {
                     let right = self.joined(item, Some(&left.1))?;
                     let may_reach =
                         reaches_left(&item.relation) || item.joins.iter().any(|join| reaches_left(&join.relation));
-                    let lateral = is_lateral(&item.relation) || may_reach && depends_on(&right, &left);
+                    let lateral =
+                        is_lateral(&item.relation) && !is_one_value(&right) || may_reach && depends_on(&right, &left);
                     self.unique_aliases(&left.1, &right.1, item.relation.span())?;
                     self.join_rels(left, right, JoinKind::Inner, Expr::bool(true), lateral)
                 }
@@ -101,7 +102,8 @@ impl Binder<'_> {
         let right = self.factor(relation, Some(to_the_left.as_ref().unwrap_or(&left.1)))?;
         let can_be_lateral = matches!(kind, JoinKind::Inner | JoinKind::Left);
         // A function reads the left side without the word LATERAL, but need not.
-        let lateral = is_lateral(relation) && can_be_lateral || may_reach && depends_on(&right, &left);
+        let lateral =
+            is_lateral(relation) && can_be_lateral && !is_one_value(&right) || may_reach && depends_on(&right, &left);
         if lateral && !can_be_lateral {
             let message = "The combining JOIN type must be INNER or LEFT for a LATERAL reference.";
             let error = Error::new(SqlState::INVALID_COLUMN_REFERENCE, "invalid reference to FROM-clause entry");
@@ -445,6 +447,12 @@ fn settings_view(span: Span) -> (ast::ObjectName, Alias) {
 /// Whether something in an item may see those to its left.
 fn reaches_left(factor: &TableFactor) -> bool {
     is_lateral(factor) || matches!(factor, TableFactor::NestedJoin { table_with_joins: _, alias: _ })
+}
+
+/// Whether an item is the call of a scalar function. It may be joined first, as in `FROM note, to_tsquery($1) q WHERE words @@ q`.
+fn is_one_value(item: &Source) -> bool {
+    use crate::plan::TableFunction::Scalar;
+    matches!(item.0, Rel::Function { function: Scalar { fields: _ }, args: _, ordinality: _, columns: _ })
 }
 
 /// Whether an item reads columns of another one to its left.

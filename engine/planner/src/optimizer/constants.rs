@@ -7,6 +7,8 @@ use crate::plan::choices::Rule;
 use crate::plan::{ApplyKind, Expr, InitPlan, Node, NodeKind};
 use crate::statistics::is_harmless;
 use quorate_function::{Body, syntax};
+use quorate_types::named::base::search::REGCONFIG;
+use std::borrow::Cow;
 
 /// Fewer rows compute their constants themselves.
 const MANY_ROWS: f64 = 64.0;
@@ -20,7 +22,7 @@ impl Planner {
             return;
         }
         let sees_many = match &node.kind {
-            NodeKind::Scan(scan) => !scan.is_point && scan.cost > MANY_ROWS * 100.0,
+            NodeKind::Scan(scan) => !scan.is_point && scan.cost > MANY_ROWS * 100.0 || scan.search.is_some(),
             _ => node.inputs().iter().any(|input| input.rows > MANY_ROWS),
         };
         if sees_many {
@@ -41,8 +43,8 @@ impl Planner {
         };
         // Names of objects are looked up in the catalog, whose errors do not wait until the value is read.
         let is_bound = |part: &Expr| matches!(part, Expr::Column { .. } | Expr::Shared { .. }) || part.ty().is_oid();
-        if !is_work || self.init.len() >= MOST_INIT_PLANS || expr.any(&mut |part| is_bound(part)) || !is_harmless(expr)
-        {
+        let is_constant = |expr: &Expr| !expr.any(&mut |part| is_bound(part)) && is_harmless(expr);
+        if !is_work || self.init.len() >= MOST_INIT_PLANS || !is_constant(&without_options(expr)) {
             return expr.children_mut(&mut |child| self.take_constants(child));
         }
         self.fire(Rule::ConstantsOnce);
@@ -51,4 +53,25 @@ impl Planner {
         let node = Node { kind: NodeKind::Values { rows: vec![vec![value]] }, types: vec![ty.clone()], rows: 1.0 };
         self.init.push(InitPlan { kind: ApplyKind::Scalar, node, ty });
     }
+}
+
+/// The expression without the settings, configurations and collations that its functions take: these cannot be missing.
+fn without_options(expr: &Expr) -> Cow<'_, Expr> {
+    let takes_setting = |part: &Expr| matches!(part, Expr::Call { function, .. } if function.setting().is_some());
+    let is_option = |arg: &Expr| {
+        let given = if let Expr::Cast { input, .. } = arg { &**input } else { arg };
+        matches!(given, Expr::Literal { .. } | Expr::Parameter { .. }) && arg.ty().base_type() == Some(&REGCONFIG)
+    };
+    if !expr.any(&mut |part| takes_setting(part) || part.is_sort_key() || is_option(part)) {
+        return Cow::Borrowed(expr);
+    }
+    let mut expr = expr.clone();
+    expr.transform(&mut |part| {
+        let drops_last = takes_setting(part) || part.is_sort_key();
+        if let Expr::Call { args, .. } = part {
+            args.truncate(args.len() - usize::from(drops_last));
+            args.retain(|arg| !is_option(arg));
+        }
+    });
+    Cow::Owned(expr)
 }

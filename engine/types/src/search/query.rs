@@ -1,8 +1,10 @@
 //! `tsquery`: a tree of words and operators. It is kept flat in postfix order, so that a subtree is a slice.
 //!
 //! ```text
-//!   stored, from the last item to the first:   count (i32)   { 01 weights prefix word 00  |  02 operator [distance (u16)] } ...
+//!   count (i32)   bytes of the words (i32)   { 01 weights prefix word 00  |  02 operator [distance (u16)] } ...
 //! ```
+//! Items are stored from the last to the first. The binary form of the protocol is the same without the second number, which
+//! makes queries of different sizes sort as in PostgreSQL.
 
 use super::{MAX_WORD, take, take_word, write_word};
 use crate::binary::malformed;
@@ -173,11 +175,24 @@ impl Query {
 
     /// The query in a stored value.
     pub fn of(value: &Value) -> Result<Query> {
-        if let Value::Bytea(bytes) = value { Query::decode(bytes) } else { Err(malformed()) }
+        let Value::Bytea(bytes) = value else { return Err(malformed()) };
+        Query::decode(bytes, bytes.get(8..).ok_or_else(malformed)?)
     }
 
-    pub(crate) fn decode(mut rest: &[u8]) -> Result<Query> {
-        let count = u32::from_be_bytes(take(&mut rest).ok_or_else(malformed)?);
+    /// The query in the binary form of the protocol.
+    pub(crate) fn receive(bytes: &[u8]) -> Result<Query> {
+        Query::decode(bytes, bytes.get(4..).ok_or_else(malformed)?)
+    }
+
+    /// Appends the binary form of a stored value.
+    pub(crate) fn send(value: &Value, out: &mut Vec<u8>) {
+        if let Value::Bytea(bytes) = value {
+            out.extend(bytes.iter().take(4).chain(bytes.iter().skip(8)));
+        }
+    }
+
+    fn decode(mut head: &[u8], mut rest: &[u8]) -> Result<Query> {
+        let count = u32::from_be_bytes(take(&mut head).ok_or_else(malformed)?);
         let items: Option<Vec<Item>> = (0..count).map(|_| take_item(&mut rest)).collect();
         let mut items = items.filter(|_| rest.is_empty()).ok_or_else(malformed)?;
         items.reverse();
@@ -200,6 +215,7 @@ impl Query {
     /// The stored value.
     pub fn value(&self) -> Value {
         let mut bytes = (self.0.len() as u32).to_be_bytes().to_vec();
+        bytes.extend((self.terms().map(|term| term.text.len() + 1).sum::<usize>() as u32).to_be_bytes());
         for item in self.0.iter().rev() {
             match item {
                 Item::Term(term) => {

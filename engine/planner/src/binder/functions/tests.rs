@@ -21,6 +21,7 @@ fn list() -> String {
     for (heading, table) in FAMILIES {
         for Signature { name, text, .. } in table.iter().flat_map(Builtin::signatures) {
             let form = format!("`{}`", text[name.len()..].replace("->", "→"));
+            let name = name.split_once('.').filter(|(prefix, _)| *prefix != "quorate").map_or(name, |(_, bare)| bare);
             sections.entry(heading).or_default().entry(name).or_default().push(form);
         }
     }

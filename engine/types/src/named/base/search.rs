@@ -1,4 +1,4 @@
-//! The types of full text search. Vectors and queries sort by their stored bytes, which is not PostgreSQL's order.
+//! The types of full text search. Vectors, and queries of one size, sort by their stored bytes, which is not PostgreSQL's order.
 
 use super::BaseType;
 use crate::error::{Error, Result, SqlState};
@@ -39,8 +39,8 @@ pub static TSQUERY: BaseType = BaseType {
     stored: Type::Bytea,
     parse: |text, _| Ok(parse_query(text, &mut |term| Ok(Query::term(term)?.into()))?.value()),
     write: |value, _, out| Query::of(value).unwrap_or_default().write(out),
-    send: |value, out| binary::encode(value, &Type::Bytea, out),
-    receive: |bytes| Ok(Query::decode(bytes)?.value()),
+    send: Query::send,
+    receive: |bytes| Ok(Query::receive(bytes)?.value()),
     modifier: None,
     casts: &[],
 };
