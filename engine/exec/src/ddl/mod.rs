@@ -77,6 +77,11 @@ pub struct CatalogChange {
 
 /// Runs a DDL statement.
 pub async fn run_ddl(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogChange> {
+    if let Ddl::Refresh { table, .. } = ddl {
+        // The owner chose the functions, so they must not get the rights of whoever refreshes.
+        let env = &mut *ddl_context.context.env;
+        env.nesting.call_as(env.facts.rights.owner(ObjectClass::Table, table.id.0));
+    }
     let with_triggers = routine::truncated_with_triggers(&ddl_context.context.env.facts.catalog, ddl);
     let changed = match with_triggers.is_empty() {
         true => run_plainly(ddl_context, ddl).await,

@@ -134,7 +134,7 @@ impl Invocation {
     #[expect(clippy::type_complexity, reason = "the three go from here to the end of the call, and nowhere else")]
     fn enter(&mut self) -> Result<Option<(Arc<Settings>, Arc<Settings>, Option<Arc<Settings>>)>> {
         let (routine, env) = (&self.call.routine, &mut self.env);
-        if routine.is_definer && env.nesting.definer != Some(env.facts.actor.role) {
+        if env.nesting.definer.is_some_and(|role| role != env.facts.actor.role) {
             nesting::derive(env, None);
         }
         if routine.settings.is_empty() {

@@ -75,6 +75,11 @@ impl Nesting {
         self.awaited.iter().find(|(known, _)| *known == address).map(|(_, value)| value)
     }
 
+    /// The routines that it calls have the rights of this role, like those inside a SECURITY DEFINER routine.
+    pub fn call_as(&mut self, role: RoleId) {
+        self.definer = Some(role);
+    }
+
     /// Whether this is the outermost statement, and it has called a routine.
     pub fn has_called(&self) -> bool {
         self.start.is_some()

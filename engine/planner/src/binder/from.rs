@@ -36,7 +36,18 @@ impl Binder<'_> {
         Ok(whole.unwrap_or_else(|| (Rel::Values { rows: vec![Vec::new()], columns: Vec::new() }, Scope::default())))
     }
 
-    fn join_rels(&self, mut left: Source, mut right: Source, kind: JoinKind, on: Expr, lateral: bool) -> Source {
+    fn join_rels(
+        &mut self,
+        mut left: Source,
+        mut right: Source,
+        kind: JoinKind,
+        mut on: Expr,
+        lateral: bool,
+    ) -> Source {
+        if !lateral && on.calls_routine() {
+            left.0 = self.routine_keys(left.0, &mut on);
+            right.0 = self.routine_keys(right.0, &mut on);
+        }
         let optional =
             |scope: &mut Scope| scope.optional = scope.tables.iter().map(|table| table.alias.clone()).collect();
         if matches!(kind, JoinKind::Right | JoinKind::Full) {

@@ -362,7 +362,7 @@ impl Planner {
         }
         let used = Want::columns(want.columns.clone()).and_exprs(&here).columns;
         // What is volatile runs even if its value is not read.
-        let is_needed = |(col, expr): &(Col, Expr)| used.contains(&col.id) || expr.is_volatile();
+        let is_needed = |(col, expr): &(Col, Expr)| used.contains(&col.id) || expr.has_effects();
         let columns: Vec<(Col, Expr)> = columns.into_iter().filter(is_needed).collect();
         let mut below = Want {
             columns: used.iter().filter(|id| !own.contains(id)).copied().collect(),

@@ -69,6 +69,11 @@ impl RoutineCall {
 }
 
 impl Expr {
+    /// Whether it must be evaluated even if its value is not read. Unlike [`Expr::is_volatile`], this leaves out stable routines.
+    pub fn has_effects(&self) -> bool {
+        self.is_volatile() && self.volatility() == Volatility::Volatile
+    }
+
     /// Whether any part is the call of a routine, which may have to wait. Subqueries are not entered.
     pub fn calls_routine(&self) -> bool {
         self.any(&mut |part| matches!(part, Expr::Routine { .. }))

@@ -253,3 +253,13 @@ ALTER TABLE batch ADD CHECK (price_of(id) < 3)
 
 CREATE FUNCTION pair() RETURNS record LANGUAGE sql AS 'SELECT 1, 2'; CREATE VIEW paired AS SELECT * FROM pair() AS (a int, b int); TABLE paired
 ----
+
+-- The functions of a materialized view run as its owner.
+CREATE ROLE clerk; CREATE FUNCTION who() RETURNS name LANGUAGE plpgsql AS 'BEGIN RETURN current_user; END';
+CREATE MATERIALIZED VIEW seen AS SELECT who() WITH NO DATA; ALTER MATERIALIZED VIEW seen OWNER TO clerk; REFRESH MATERIALIZED VIEW seen; TABLE seen
+----
+
+-- A stable function in a join is called once for each row of its side.
+CREATE FUNCTION told(it int) RETURNS int STABLE LANGUAGE plpgsql AS 'BEGIN RAISE NOTICE ''%'', it; RETURN it; END';
+SELECT count(*) FROM item a JOIN item b ON b.price = told(a.id) WHERE a.id < 3
+----

@@ -72,7 +72,7 @@ pub(super) fn databases(shell: &mut Shell) -> Result<(), SqlError> {
 }
 
 /// A condition for psql's patterns: `*` any characters, `?` one.
-fn filter(pattern: Option<&str>, column: &str) -> String {
+pub(super) fn filter(pattern: Option<&str>, column: &str) -> String {
     let Some(pattern) = pattern else { return String::new() };
     let mut like = String::new();
     for c in pattern.to_lowercase().chars() {

@@ -34,6 +34,7 @@ pub(super) fn describe(shell: &mut Shell, name: &str) -> Result<(), SqlError> {
         |row: &Row| format!("\"{}\" {}", row[0].clone().unwrap_or_default(), row[1].clone().unwrap_or_default());
     list(shell, "Check constraints:", &constraints(&found.oid, "c"), constraint)?;
     list(shell, "Foreign-key constraints:", &constraints(&found.oid, "f"), constraint)?;
+    list(shell, "Triggers:", &super::routines::triggers(&found.oid), |row| row[0].clone().unwrap_or_default())?;
     let mut more = super::partitions::described(&literal(&found.oid)).into_iter();
     more.try_for_each(|(title, sql)| list(shell, title, &sql, |row| row[0].clone().unwrap_or_default()))
 }

@@ -1,7 +1,8 @@
-//! Functions, procedures and triggers in a dump. Triggers come after the rows, so that loading does not fire them.
+//! Functions, procedures and triggers in lists and dumps. A dump has triggers after the rows, so that loading does not fire them.
 
 use super::definitions::texts;
-use super::describe::OURS;
+use super::describe::{OURS, filter};
+use super::literal;
 use crate::client::SqlError;
 use crate::repl::shell::Shell;
 use std::collections::BTreeMap;
@@ -33,4 +34,32 @@ pub(super) fn created(shell: &mut Shell) -> Result<BTreeMap<String, String>, Sql
 /// Each table with the function of one of its triggers.
 pub(super) fn of_triggers(shell: &mut Shell) -> Result<Vec<[String; 2]>, SqlError> {
     texts(shell, "SELECT tgrelid::regclass, tgfoid::regprocedure FROM pg_trigger WHERE NOT tgisinternal")
+}
+
+/// `\df`: the routines whose names fit.
+pub(super) fn list(shell: &mut Shell, pattern: Option<&str>) -> Result<(), SqlError> {
+    let sql = format!(
+        "SELECT n.nspname AS schema, p.proname AS name, pg_get_function_arguments(p.oid) AS arguments, \
+                pg_get_function_result(p.oid) AS result, CASE p.prokind WHEN 'p' THEN 'procedure' ELSE 'function' END AS kind \
+         FROM pg_catalog.pg_proc p JOIN pg_catalog.pg_namespace n ON n.oid = p.pronamespace WHERE {OURS}{} ORDER BY 1, 2, 3",
+        filter(pattern, "p.proname"),
+    );
+    shell.show(&sql, false)
+}
+
+/// `\sf`: the CREATE of one routine.
+pub(super) fn show(shell: &mut Shell, name: &str) -> Result<(), SqlError> {
+    let ty = if name.contains('(') { "regprocedure" } else { "regproc" };
+    let found = texts(shell, &format!("SELECT pg_get_functiondef({}::{ty})", literal(name)))?;
+    found.iter().try_for_each(|[create]| shell.say(create.trim_end()))
+}
+
+/// The query of a line for each trigger of a relation.
+pub(super) fn triggers(oid: &str) -> String {
+    format!(
+        "SELECT regexp_replace(pg_get_triggerdef(oid, true), '^CREATE (CONSTRAINT )?TRIGGER ', '') || \
+                CASE tgenabled WHEN 'D' THEN ' (disabled)' WHEN 'R' THEN ' (on replicas)' WHEN 'A' THEN ' (always)' ELSE '' END \
+         FROM pg_catalog.pg_trigger WHERE tgrelid = {}::oid AND NOT tgisinternal ORDER BY tgname",
+        literal(oid)
+    )
 }

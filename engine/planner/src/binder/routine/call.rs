@@ -10,8 +10,8 @@ use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::routine::{Language, Mode, Routine, TRIGGER};
 use crate::parser::Outline;
 use crate::plan::bound::Bound;
-use crate::plan::logical::{Col, Query, Rel, Subquery, SubqueryKind};
-use crate::plan::{AggregateCall, Expr, Need, RoutineCall, TableFunction, Volatility};
+use crate::plan::logical::{Col, Query, Rel, Subquery, SubqueryKind, columns_of};
+use crate::plan::{AggregateCall, CompareOp, Expr, Need, RoutineCall, TableFunction, Volatility};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type};
 use sqlparser::ast;
@@ -285,6 +285,27 @@ impl Binder<'_> {
         let query =
             Query { rel: Rel::Values { rows: vec![vec![value]], columns: vec![col.clone()] }, columns: vec![col] };
         Expr::Subquery(Box::new(Subquery { kind: SubqueryKind::Scalar, query, ty }))
+    }
+
+    /// Computes in one side of a join those of its keys that call stable routines. The join cannot wait for a key, and would
+    /// otherwise make the call for each pair of rows.
+    pub(in crate::binder) fn routine_keys(&mut self, side: Rel, on: &mut Expr) -> Rel {
+        let (own, mut keys) = (side.visible(), Vec::new());
+        let conjuncts = match on {
+            Expr::And(parts) => parts.as_mut_slice(),
+            other => std::slice::from_mut(other),
+        };
+        for conjunct in conjuncts {
+            let Expr::Compare { op: CompareOp::Eq, left, right } = conjunct else { continue };
+            let [on_left, on_right] = [&**left, &**right].map(columns_of);
+            for (key, used, other) in [(left, &on_left, &on_right), (right, &on_right, &on_left)] {
+                let is_key = !used.is_empty() && used.is_subset(&own) && !other.is_empty() && other.is_disjoint(&own);
+                if is_key && key.is_volatile() && !key.has_effects() {
+                    **key = self.computed(Expr::clone(key), &mut keys).expr();
+                }
+            }
+        }
+        super::super::select::extended(side, keys)
     }
 
     /// Computes the keys and arguments that call routines below an aggregation, which cannot wait for them.

@@ -46,7 +46,7 @@ fn take(rel: &mut Rel, read: &mut BTreeSet<ColId>, is_nullable: bool, layers: &m
             let below = input.visible();
             let moves = |(col, expr): &(Col, Expr)| match expr {
                 Expr::Column { slot, ty } => below.contains(slot) && *ty == col.ty,
-                _ => !is_nullable && !read.contains(&col.id) && !expr.is_volatile() && !has_subquery(expr),
+                _ => !is_nullable && !read.contains(&col.id) && !expr.has_effects() && !has_subquery(expr),
             };
             if !columns.iter().all(moves) {
                 return;
