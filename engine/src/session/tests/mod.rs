@@ -30,6 +30,7 @@ mod pushdown;
 mod rights;
 mod sequences;
 mod spilling;
+mod statistics;
 mod timeout;
 mod two_phase;
 
