@@ -6,6 +6,7 @@
 use super::batch::Columns;
 use super::vector::Vector;
 use bincode::{Decode, Encode};
+use quorate_types::row::{Field, locate_fields};
 
 /// Bits of a filter at most, which is sent for each piece of a scan: 256 KiB.
 const MOST_BITS: u64 = 1 << 21;
@@ -60,6 +61,20 @@ impl KeyFilter {
         ((distance / 8) as usize & (self.bits.len() - 1), 1 << (distance % 8))
     }
 
+    #[inline]
+    fn may_contain(&self, word: i64) -> bool {
+        let (byte, bit) = self.place(word);
+        (self.least..=self.greatest).contains(&word) & (self.bits[byte] & bit != 0)
+    }
+
+    /// Whether a stored row has an integer in the column `id` that is no key. Only the fields before that one are passed.
+    #[inline]
+    pub fn excludes(&self, row: &[u8], id: u32) -> bool {
+        let mut field = [Field::ABSENT];
+        let word = locate_fields(row, 0, &[id], &mut field).and_then(|_| field[0].integer(row));
+        word.is_some_and(|word| !self.may_contain(word))
+    }
+
     /// Those of `rows` whose value in `slot` may be a key.
     pub fn select(&self, columns: &dyn Columns, slot: usize, mut rows: Vec<u32>) -> Option<Vec<u32>> {
         let column = columns.column(slot, &rows)?;
@@ -69,10 +84,8 @@ impl KeyFilter {
         }
         let mut kept = 0;
         for (at, word) in values.words.iter().enumerate() {
-            let (byte, bit) = self.place(*word);
-            let is_within = (self.least..=self.greatest).contains(word) & !values.nulls.contains(at);
             rows[kept] = rows[at];
-            kept += usize::from(is_within & (self.bits[byte] & bit != 0));
+            kept += usize::from(self.may_contain(*word) & !values.nulls.contains(at));
         }
         rows.truncate(kept);
         Some(rows)

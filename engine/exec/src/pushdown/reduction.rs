@@ -37,6 +37,8 @@ struct RowReduction {
     /// Bytes of the pairs in the batch.
     bytes: usize,
     batch_rows: usize,
+    /// Key filters by column id, which drop a row before it enters a batch; and the others, by slot.
+    row_filters: Vec<(u32, KeyFilter)>,
     key_filters: Vec<(u16, KeyFilter)>,
     conditions: Vec<Kernel>,
     output: Output,
@@ -48,7 +50,8 @@ impl RowReduction {
         let conditions = reader.optional(fragment.filter.as_deref())?.into_iter().collect();
         let output = Output::of_rows(fragment.grouping, &mut reader)?;
         let pairs = stored_pairs(source, &reader.slots, &[])?;
-        Some(RowReduction { pairs, bytes: 0, batch_rows: BATCH_ROWS, key_filters: Vec::new(), conditions, output })
+        let (row_filters, key_filters) = Default::default();
+        Some(RowReduction { pairs, bytes: 0, batch_rows: BATCH_ROWS, row_filters, key_filters, conditions, output })
     }
 
     fn of_columns(wire: Wire) -> Option<RowReduction> {
@@ -59,9 +62,10 @@ impl RowReduction {
         let mut reader = KernelReader::new(decode_values(&constants)?);
         let output = Output::of_columns(output, batch_rows, &mut reader)?;
         let conditions = conditions.iter().map(|condition| reader.read(condition)).collect::<Option<_>>()?;
+        let (row_filters, key_filters) = divide_filters(key_filters, &source);
         reader.slots.extend(key_filters.iter().map(|(slot, _)| usize::from(*slot)));
         let pairs = stored_pairs(source, &reader.slots, &decode_values(&defaults)?)?;
-        Some(RowReduction { pairs, bytes: 0, batch_rows, key_filters, conditions, output })
+        Some(RowReduction { pairs, bytes: 0, batch_rows, row_filters, key_filters, conditions, output })
     }
 
     fn end_batch(&mut self) -> Option<()> {
@@ -81,6 +85,9 @@ impl RowReduction {
 
 impl Reduction for RowReduction {
     fn add(&mut self, key: &[u8], value: &[u8]) -> Option<()> {
+        if self.row_filters.iter().any(|(id, filter)| filter.excludes(value, *id)) {
+            return Some(());
+        }
         self.pairs.push(key, value)?;
         self.output.keep_pair(key, value);
         self.bytes += key.len() + value.len();
@@ -95,6 +102,21 @@ impl Reduction for RowReduction {
         self.end_batch()?;
         self.output.finish()
     }
+}
+
+/// The filters on integer columns of rows, by ascending id since the first columns are found soonest, and the others.
+fn divide_filters(filters: Vec<(u16, KeyFilter)>, source: &Source) -> (Vec<(u32, KeyFilter)>, Vec<(u16, KeyFilter)>) {
+    let Source::Row(columns) = source else { return (Vec::new(), filters) };
+    let (mut of_rows, mut others) = (Vec::new(), Vec::new());
+    for (slot, filter) in filters {
+        let column = columns.iter().find(|(_, own, _)| *own == usize::from(slot));
+        match column.filter(|(.., ty)| type_of(*ty).is_some_and(|ty| ty.is_integer())) {
+            Some((id, ..)) => of_rows.push((*id, filter)),
+            None => others.push((slot, filter)),
+        }
+    }
+    of_rows.sort_by_key(|(id, _)| *id);
+    (of_rows, others)
 }
 
 /// An empty batch of a [`Source`], narrowed to the slots that are read.

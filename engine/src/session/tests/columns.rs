@@ -64,6 +64,8 @@ const QUERIES: &[&str] = &[
     "select t.id, r.id from t right join r on t.s = r.s and t.id > 120 + r.n",
     "select t.id, r.id from t full join r on t.s = r.s and t.id = r.id",
     "select t.id, r.id from t left join (select * from r where id % 2 = 2) r on t.s = r.s",
+    "select r.id, t.id from r left join t on t.h = r.n * 200 where r.late = 7 and r.s = 'name 1' and r.n < 5",
+    "select id from r where late = 7 and s = 'name 2' and not exists (select from t where t.h = r.n * 200 + 0 * r.late)",
     "select id from t where exists (select from r where r.s = t.s and r.id > t.id + 50)",
     "select id from t where not exists (select from r where r.x = t.x and r.n > t.n)",
 ];

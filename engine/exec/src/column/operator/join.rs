@@ -4,6 +4,9 @@
 //!   table    key ─► its number       first    number ─► right row       following    right row ─► the next of its key
 //! ```
 //! A left batch becomes a list of pairs of row numbers, from which the needed columns are gathered.
+//!
+//! The keys of the side that is read first filter the scan of the other. That is the right side, unless the left one is expected
+//! to be far shorter: semi, anti and outer joins cannot choose which side is hashed.
 
 use super::super::super::program::{Step, Tree};
 use super::super::super::{Context, MemoryCharge};
@@ -14,14 +17,21 @@ use super::{ColumnOperator, batch_rows, fits, key_slot};
 use quorate_planner::plan::{Expr, JoinKind};
 use quorate_types::error::Result;
 use quorate_types::interrupt;
+use std::collections::VecDeque;
 
 /// Bytes of a right row besides its values: its places in the chains, and whether it has a partner.
 const CHAINED: usize = 2 * size_of::<u32>() + 1;
+/// The left side is read first if the right one is expected to have so many times its rows.
+const FAR_LONGER: f64 = 4.0;
+/// Left rows that are read ahead at most.
+const MOST_AHEAD: usize = 1 << 17;
 
 /// State of a hash join.
 pub(super) struct Join {
     pub(super) left: ColumnOperator,
     right: ColumnOperator,
+    /// Left rows that were read before the right side.
+    ahead: VecDeque<Batch>,
     left_keys: Vec<Formula>,
     filter: Option<Formula>,
     /// The slots of a pair that the filter reads.
@@ -99,6 +109,7 @@ impl Join {
         Join {
             left: ColumnOperator::for_columns(&tree.inputs[0], left),
             right: ColumnOperator::for_columns(&tree.inputs[1], right),
+            ahead: VecDeque::new(),
             left_keys: Vec::new(),
             filter: None,
             filter_reads,
@@ -122,7 +133,12 @@ impl Join {
     pub(super) async fn build(&mut self, tree: &Tree, context: &mut Context<'_>) -> Result<bool> {
         let plan = Plan::of(tree);
         let (formulas, mut memory) = (formulas_of(plan.right_keys, context), context.reserve("a hash join"));
-        let (hashed, mut bytes) = (&mut self.hashed, 0);
+        self.left_keys = formulas_of(plan.left_keys, context);
+        let [left, right] = [0, 1].map(|side| tree.inputs[side].suitability);
+        if !plan.keeps_right() && right.runs_in_columns() && right.rows() > FAR_LONGER * left.rows() {
+            self.read_ahead(&plan, &mut memory, context).await?;
+        }
+        let (hashed, mut bytes) = (&mut self.hashed, memory.bytes());
         while let Some(batch) = self.right.next_batch(context).await? {
             let rows = all_rows(batch.count);
             let keys = values_of(&formulas, plan.right_keys, &batch, &rows, context).await?;
@@ -136,15 +152,9 @@ impl Join {
         }
         hashed.link();
         hashed.matched.resize(if plan.keeps_right() { hashed.rows.count } else { 0 }, false);
-        for (key, values) in plan.left_keys.iter().zip(hashed.table.keys()) {
-            if !plan.keeps_left()
-                && let Some(slot) = key_slot(key)
-                && let Some(filter) = KeyFilter::of(values)
-            {
-                self.left.restrict(slot, filter);
-            }
+        if !plan.keeps_left() {
+            restrict_by(&mut self.left, plan.left_keys, hashed.table.keys());
         }
-        self.left_keys = formulas_of(plan.left_keys, context);
         self.filter = plan.filter.map(|filter| Formula::new(filter, context));
         self._memory = Some(memory);
         Ok(true)
@@ -179,8 +189,34 @@ impl Join {
         }
     }
 
+    /// Reads the left side, and if that is short, has the right one filtered by its keys.
+    async fn read_ahead(
+        &mut self,
+        plan: &Plan<'_>,
+        memory: &mut MemoryCharge,
+        context: &mut Context<'_>,
+    ) -> Result<()> {
+        let (mut keys, mut count, mut bytes) = (vec![Vector::default(); plan.left_keys.len()], 0, 0);
+        while let Some(batch) = self.left.next_batch(context).await? {
+            let rows = all_rows(batch.count);
+            let values = values_of(&self.left_keys, plan.left_keys, &batch, &rows, context).await?;
+            keys.iter_mut().zip(values).for_each(|(all, values)| all.extend_from(&values, &rows));
+            (count, bytes) = (count + batch.count, bytes + 2 * batch.size());
+            self.ahead.push_back(batch);
+            if !fits(memory, bytes, count) || count > MOST_AHEAD || bytes > memory.share() / 4 {
+                return Ok(());
+            }
+        }
+        restrict_by(&mut self.right, plan.right_keys, &keys);
+        Ok(())
+    }
+
     async fn take_left(&mut self, plan: &Plan<'_>, context: &mut Context<'_>) -> Result<()> {
-        let Some(rows) = self.left.next_batch(context).await? else {
+        let rows = match self.ahead.pop_front() {
+            None => self.left.next_batch(context).await?,
+            ahead => ahead,
+        };
+        let Some(rows) = rows else {
             let lonely = (0..).zip(&self.hashed.matched).filter(|(_, is_matched)| !**is_matched).map(|(row, _)| row);
             self.lonely = Some(lonely.collect::<Vec<u32>>().into_iter());
             return Ok(());
@@ -264,6 +300,17 @@ impl Join {
         let mut pairs = self.probe.rows.gather(of_left, lefts);
         pairs.columns.extend(self.hashed.rows.gather(of_right, rights).columns);
         pairs
+    }
+}
+
+/// Lets `side` leave out rows whose `keys` are not among the `values` of the other side.
+fn restrict_by(side: &mut ColumnOperator, keys: &[Expr], values: &[Vector]) {
+    for (key, values) in keys.iter().zip(values) {
+        if let Some(slot) = key_slot(key)
+            && let Some(filter) = KeyFilter::of(values)
+        {
+            side.restrict(slot, filter);
+        }
     }
 }
 

@@ -203,7 +203,7 @@ impl ColumnOperator {
         Ok(fits)
     }
 
-    /// Tells an operator that has not begun that rows may be missing whose value in `slot` does not pass `filter`.
+    /// Tells an operator that rows may be missing whose value in `slot` does not pass `filter`. Scans under way ignore it.
     fn restrict(&mut self, slot: usize, filter: KeyFilter) {
         let tree = &*self.tree;
         let below = match (&mut self.state, &tree.step) {

@@ -14,7 +14,8 @@ pub struct Suitability {
     /// It has no effects, so that it may run a second time.
     is_repeatable: bool,
     runs_in_columns: bool,
-    has_many_rows: bool,
+    /// The planner's estimate.
+    rows: f64,
 }
 
 impl Suitability {
@@ -23,7 +24,7 @@ impl Suitability {
         let all = |test: fn(&Suitability) -> bool| inputs.iter().all(|input| test(&input.suitability));
         let is_repeatable = all(|input| input.is_repeatable) && has_no_effects(step);
         let takes_columns = all(|input| input.runs_in_columns);
-        let takes_many = !all(|input| !input.runs_in_columns && !input.has_many_rows);
+        let takes_many = !all(|input| !input.runs_in_columns && input.rows < MANY_ROWS);
         let runs_in_columns = is_repeatable
             && match step {
                 Step::Scan(scan, layout) => {
@@ -40,7 +41,11 @@ impl Suitability {
                 Step::Sort(..) => takes_many,
                 _ => false,
             };
-        Suitability { is_repeatable, runs_in_columns, has_many_rows: rows >= MANY_ROWS }
+        Suitability { is_repeatable, runs_in_columns, rows }
+    }
+
+    pub(super) fn rows(self) -> f64 {
+        self.rows
     }
 
     pub fn runs_in_columns(self) -> bool {
