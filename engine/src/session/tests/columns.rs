@@ -20,6 +20,11 @@ const TABLES: &[&str] = &[
     "create table r (id bigint primary key, n int, x numeric, s text)",
     "insert into r select 3 * i, nullif(i % 9, 1), (array[1.00, 2.5, null])[i % 3 + 1], 'name ' || i % 4 \
      from generate_series(1, 50) i",
+    "create table p (id int, k int, s text, primary key (k, id)) partition by range (k)",
+    "create table low partition of p for values from (0) to (2)",
+    "create table high (s text, id int not null, k int not null)",
+    "alter table p attach partition high for values from (2) to (9)",
+    "insert into p select id, id % 5, s from t",
     "alter table r add column late int default 7, add column word text default 'old'",
     "update r set late = nullif(id, 30), word = null where id % 5 = 0",
 ];
@@ -66,6 +71,11 @@ const QUERIES: &[&str] = &[
     "select t.id, r.id from t left join (select * from r where id % 2 = 2) r on t.s = r.s",
     "select r.id, t.id from r left join t on t.h = r.n * 200 where r.late = 7 and r.s = 'name 1' and r.n < 5",
     "select id from r where late = 7 and s = 'name 2' and not exists (select from t where t.h = r.n * 200 + 0 * r.late)",
+    "select k, count(*), min(s) from p where k > (select 1) group by k",
+    "select s, sum(id) from p group by s",
+    "select id from p order by s desc, id limit 4",
+    "select p.s, r.id from p join r on p.id + 0 = r.n",
+    "select n, count(*), sum(x) from (select n, x from t union all select 1, 2.5 union all select n, x from r) u group by n",
     "select id from t where exists (select from r where r.s = t.s and r.id > t.id + 50)",
     "select id from t where not exists (select from r where r.x = t.x and r.n > t.n)",
 ];

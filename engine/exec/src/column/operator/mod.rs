@@ -4,6 +4,7 @@
 //!   suitability.rs   the nodes of a program that run here
 //!   scan.rs          the first page in rows, the rest in columns from the leaseholders
 //!   rowwise.rs       filter and projection
+//!   append.rs        UNION ALL, and the partitions of a table with their gates
 //!   join.rs          hash join; its keys filter the scan of the other side
 //!   aggregate.rs     GROUP BY and DISTINCT
 //!   sort.rs          ORDER BY and top N
@@ -13,6 +14,7 @@
 //! of the same node, which spills, runs from the beginning.
 
 mod aggregate;
+mod append;
 mod join;
 mod rowwise;
 mod scan;
@@ -70,6 +72,7 @@ pub struct ColumnOperator {
 enum State {
     Scan(Box<scan::ColumnScan>),
     Rowwise(Box<rowwise::Rowwise>),
+    Append(Box<append::Append>),
     Join(Box<join::Join>),
     Aggregate(Box<aggregate::Aggregate>),
     Sort(Box<sort::Sort>),
@@ -97,6 +100,7 @@ impl ColumnOperator {
             _ if !tree.suitability.runs_in_columns() => State::Rows(Operator::by_rows(tree)),
             Step::Scan(..) => State::Scan(Box::new(scan::ColumnScan::new(tree))),
             Step::Filter(_) | Step::Project(_) => State::Rowwise(Box::new(rowwise::Rowwise::new(tree, &needed))),
+            Step::Append | Step::Gate(_) => State::Append(Box::default()),
             Step::HashJoin { .. } => State::Join(Box::new(join::Join::new(tree, &needed))),
             Step::Sort(..) => State::Sort(Box::new(sort::Sort::new(tree, &needed))),
             Step::Aggregate { .. } | Step::Distinct(_) => State::Aggregate(Box::new(aggregate::Aggregate::new(tree))),
@@ -111,6 +115,7 @@ impl ColumnOperator {
         stack::deeper(|| match &mut self.state {
             State::Scan(scan) => scan.expect(rows),
             State::Rowwise(rowwise) => rowwise.input.expect(rows),
+            State::Append(append) => append.expected = Some(rows),
             State::Join(join) => join.left.expect(rows),
             State::Rows(operator) => operator.expect(rows),
             // The row operator gives each row when it meets it.
@@ -162,6 +167,7 @@ impl ColumnOperator {
         let chunk = match &mut self.state {
             State::Scan(scan) => boxed(|| scan.next(tree, needed, demand, context)).await?,
             State::Rowwise(rowwise) => boxed(|| rowwise.next(tree, needed, demand, context)).await?,
+            State::Append(append) => boxed(|| append.next(tree, needed, demand, context)).await?,
             State::Join(join) => boxed(|| join.next(tree, needed, context)).await?.map(Chunk::Columns),
             State::Aggregate(aggregate) => aggregate.next(tree, needed, context)?.map(Chunk::Columns),
             State::Sort(sort) => sort.next(needed, context).map(Chunk::Columns),
@@ -208,6 +214,7 @@ impl ColumnOperator {
         let tree = &*self.tree;
         let below = match (&mut self.state, &tree.step) {
             (State::Scan(scan), _) => return scan.restrict(slot, filter),
+            (State::Append(append), _) => return append.key_filters.push((slot, filter)),
             (State::Rowwise(rowwise), Step::Project(exprs)) => (&mut rowwise.input, exprs.get(slot).and_then(key_slot)),
             (State::Rowwise(rowwise), _) => (&mut rowwise.input, Some(slot)),
             (State::Aggregate(aggregate), Step::Aggregate { groups, .. }) => {

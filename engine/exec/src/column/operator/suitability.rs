@@ -23,14 +23,16 @@ impl Suitability {
     pub fn of(step: &Step, inputs: &[Arc<Tree>], rows: f64) -> Suitability {
         let all = |test: fn(&Suitability) -> bool| inputs.iter().all(|input| test(&input.suitability));
         let is_repeatable = all(|input| input.is_repeatable) && has_no_effects(step);
-        let takes_columns = all(|input| input.runs_in_columns);
+        let takes_columns = !all(|input| !input.runs_in_columns);
         let takes_many = !all(|input| !input.runs_in_columns && input.rows < MANY_ROWS);
         let runs_in_columns = is_repeatable
             && match step {
                 Step::Scan(scan, layout) => {
                     scan.suits_columns(rows) && (layout.is_primary || layout.covering.is_some())
                 }
-                Step::Filter(_) | Step::Project(_) | Step::Distinct(None) => takes_columns,
+                Step::Filter(_) | Step::Gate(_) | Step::Project(_) | Step::Distinct(None) | Step::Append => {
+                    takes_columns
+                }
                 // Every field is named: a new one may change which rows come out.
                 Step::HashJoin { kind, left_keys: _, right_keys: _, filter: _, reuse } => {
                     takes_many && !reuse && JOINS.contains(kind)
