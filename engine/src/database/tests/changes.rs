@@ -48,7 +48,8 @@ async fn a_feed_waits_behind_a_prepared_transaction() {
     assert_eq!(feed.try_next().await.unwrap(), None);
     assert_eq!(db.query_one::<String>("SELECT blocked_by FROM quorate.holds", ()).await.unwrap(), "p");
     session.batch("COMMIT PREPARED 'p'").await.unwrap();
-    for key in [r#"{"a": 3}"#, r#"{"a": 2}"#] {
+    // It drew its ID when it was prepared.
+    for key in [r#"{"a": 2}"#, r#"{"a": 3}"#] {
         assert_eq!(ops(&feed.next().await.unwrap())[0].1, key);
     }
 }
