@@ -1,18 +1,19 @@
 //! CHECK TABLE: the rows of a table against its indexes and constraints, all at the ID of one transaction.
 //!
 //! ```text
-//!   rows ──► decodable, under the right key, NOT NULL, CHECK, generated columns, foreign keys, deferrable keys
+//!   rows ──► decodable, under the right key, NOT NULL, CHECK, domains, generated columns, partition bound, keys
 //!        └─► a sum of the hashes of each index's entries  ═?═  the same sum over the stored entries        (index.rs)
 //! ```
 //! Invariant: damage is a finding, never an error; nothing is written.
 
 mod index;
 
-use crate::dml::{TableLayout, check_children};
+use crate::dml::{TableLayout, belongs, check_children};
 use crate::{Context, Row, ddl};
 use index::Sum;
-use quorate_planner::binder::{bind_indexes, bind_row_rules};
+use quorate_planner::binder::{bind_indexes, bind_row_rules, splits_above};
 use quorate_planner::catalog::{CatalogView, Table};
+use quorate_planner::plan::partition::Split;
 use quorate_planner::plan::{BoundIndex, Expr, ForeignKeyLink, TableCheck};
 use quorate_storage::Span;
 use quorate_txn::Scan;
@@ -52,6 +53,7 @@ struct Checker {
     checks: Vec<TableCheck>,
     generated: Vec<(usize, Expr)>,
     links: Vec<ForeignKeyLink>,
+    above: Vec<Split>,
     findings: Vec<Finding>,
     /// The number of failures by subject.
     counts: BTreeMap<String, u64>,
@@ -86,6 +88,7 @@ impl Checker {
             bound: bind_indexes(catalog, &table)?,
             checks,
             generated,
+            above: splits_above(catalog, &table)?,
             links: keys.map(|key| ForeignKeyLink::of_child(catalog, &table, key)).collect::<Result<_>>()?,
             layout: TableLayout::new(table),
             findings: Vec::new(),
@@ -145,6 +148,9 @@ impl Checker {
         }
         for (column, _) in table.columns.iter().zip(row).filter(|(column, value)| !column.nullable && value.is_null()) {
             failures.push((format!("column {}", column.name), "is NULL there".to_owned()));
+        }
+        if !belongs(context.env, table.id, &self.above, row).or_else(|error| finding_of(error).map(|_| false))? {
+            failures.push(("partition bound".to_owned(), "lies outside of it".to_owned()));
         }
         for check in &self.checks {
             let failure = match value_of(context, &check.condition, row).await? {
@@ -224,7 +230,7 @@ impl Checker {
 async fn value_of(context: &mut Context<'_>, expr: &Expr, row: &Row) -> Result<Result<Value, String>> {
     match context.evaluate(std::slice::from_ref(expr), row).await {
         Ok(mut values) => Ok(Ok(values.pop().unwrap_or_default())),
-        Err(error) => Ok(Err(format!("cannot be checked: {}", finding_of(error)?))),
+        Err(error) => Ok(Err(format!("raises an error: {}", finding_of(error)?))),
     }
 }
 

@@ -25,6 +25,19 @@ impl Binder<'_> {
         Ok(Expr::Checked { input: Box::new(input), rules: rules.into(), ty: ty.clone() })
     }
 
+    /// As [`Binder::checked`], without the constraints that are NOT VALID.
+    pub(super) fn checked_as_stored(&mut self, input: Expr, ty: &Type) -> Result<Expr> {
+        let catalog = self.context.catalog;
+        let rules = rules_within(ty, &mut |oid| {
+            let mut rules = self.domain_rules(oid)?;
+            for check in catalog.user_type(oid).iter().flat_map(|it| &it.checks).filter(|it| !it.validated) {
+                rules.retain(|rule| !matches!(rule, ValueRule::Check { name, .. } if *name == check.name));
+            }
+            Ok(rules)
+        })?;
+        Ok(Expr::Checked { input: Box::new(input), rules: rules.into(), ty: ty.clone() })
+    }
+
     /// The constraints of the domain with this OID, without those of the domains below it.
     fn domain_rules(&mut self, oid: u32) -> Result<Vec<ValueRule>> {
         let Some(domain) = self.context.catalog.user_type(oid).cloned() else { return Ok(Vec::new()) };

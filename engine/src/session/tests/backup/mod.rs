@@ -234,3 +234,26 @@ async fn check_names_the_rows_that_disagree_with_an_index_or_a_constraint() {
         assert!(line.contains(subject) && line.ends_with(failure), "{found}");
     }
 }
+
+#[tokio::test]
+async fn check_names_the_rows_outside_of_their_domain_or_partition() {
+    let mut site = Site::with(
+        "CREATE DOMAIN small AS int CHECK (VALUE < 5); CREATE TABLE t (a int PRIMARY KEY, b small) PARTITION BY LIST (a);
+         CREATE TABLE one PARTITION OF t FOR VALUES IN (1); INSERT INTO t VALUES (1, 1);
+         CREATE TABLE free (a int PRIMARY KEY, b int); INSERT INTO free VALUES (2, 9)",
+    )
+    .await;
+    site.run("ALTER DOMAIN small ADD CHECK (VALUE > 1) NOT VALID").await;
+    assert!(!site.ask("CHECK TABLE t").await.contains("failed"));
+    let (catalog, client) = (site.catalog().await, site.node.gateway().client.clone());
+    let [free, one] = ["free", "one"].map(|name| {
+        let table = catalog.tables().find(|table| table.name == name).unwrap();
+        TableKey::prefix(table.id.0, table.primary.id.0)
+    });
+    let mut txn = client.begin(TxnOptions::default()).await.unwrap();
+    let (key, row) = txn.scan(Scan::all(Span::prefix(&free))).await.unwrap().pairs[0].clone();
+    txn.put([&one[..], &key[free.len()..]].concat(), row.to_vec());
+    txn.commit().await.unwrap();
+    let found = site.ask("CHECK TABLE t").await;
+    assert!(found.contains("column b | failed") && found.contains("partition bound | failed"), "{found}");
+}
