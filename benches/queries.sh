@@ -3,6 +3,7 @@
 #
 #   benches/queries.sh web tpch [--scale 1] [--nodes 3] [--query-memory 64MiB] [--only NAME,NAME]
 #   benches/queries.sh sort --query-memory 256MiB
+#   benches/queries.sh search --timeout 300
 #
 # Needs Debian's postgresql, root (PostgreSQL runs as the user postgres), Python 3.11, and for tpch `pip install tpchgen-cli`.
 # Everything it starts, it stops; everything is below one temporary directory. To keep the loaded data between runs, call

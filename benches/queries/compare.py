@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Loads the same rows into PostgreSQL and Quorate, runs the same queries, and compares answers and the servers' CPU time.
 
-Suites: web (a shop), tpch (needs `pip install tpchgen-cli`), sort (ten million rows). `benches/queries.sh` starts a
-PostgreSQL and calls this. Data that an earlier run has left in --dir and in PostgreSQL is used again.
+Suites: web (a shop), tpch (needs `pip install tpchgen-cli`), sort (ten million rows), search (inverted indexes).
+`benches/queries.sh` starts a PostgreSQL and calls this. Data that an earlier run has left in --dir and in PostgreSQL is used again.
 
 A time is the median of up to 15 runs after one that warms up; a statement that writes or takes long runs once. CPU time is
 that of all threads of all nodes, and of PostgreSQL's backend alone, which has no parallel workers, no JIT and 64 MB of
@@ -141,7 +141,7 @@ def compare(name: str, servers: tuple[Quorate, Postgres], options: argparse.Name
 
 def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("suites", nargs="+", choices=["web", "tpch", "sort"])
+    parser.add_argument("suites", nargs="+", choices=["web", "tpch", "sort", "search"])
     parser.add_argument("--postgres", type=int, required=True, metavar="PORT", help="of a PostgreSQL on 127.0.0.1 that trusts postgres")
     parser.add_argument("--quorate", default="target/release/quorate", metavar="BINARY")
     parser.add_argument("--dir", type=Path, required=True, help="for the generated rows and the data of the nodes")

@@ -4,6 +4,7 @@ import bisect
 import datetime
 import itertools
 import random
+import string
 import subprocess
 from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
@@ -110,6 +111,20 @@ def sort_tables() -> Tables:
     yield "big", ((n, n * 2_654_435_761 % 4_294_967_291, f"name of row {n}") for n in upto(SORTED_ROWS))
 
 
+def search_tables() -> Tables:
+    """A million notes, each with six of 50,000 words by Zipf's law, an object of two members and a name of eight letters."""
+    rng = random.Random(1)
+    words, sums = [f"w{rank}" for rank in upto(50_000)], list(itertools.accumulate(1 / rank for rank in upto(50_000)))
+
+    def note(n: int) -> tuple[object, ...]:
+        vector = " ".join(f"{word}:{place}" for place, word in enumerate(rng.choices(words, cum_weights=sums, k=6), 1))
+        state = rng.choice(["open", "done"])
+        facts = f'{{"owner": {rng.randrange(10_000)}, "state": "{state}"}}'
+        return n, vector, facts, "".join(rng.choices(string.ascii_lowercase, k=8))
+
+    yield "note", map(note, upto(1_000_000))
+
+
 def write_tables(tables: Tables, folder: Path) -> None:
     for table, rows in tables:
         with (folder / f"{table}.tsv").open("w") as file:
@@ -133,5 +148,5 @@ def generate(suite: str, scale: str, folder: Path) -> None:
     if suite == "tpch":
         write_tpch(scale, folder)
     else:
-        write_tables(web_tables() if suite == "web" else sort_tables(), folder)
+        write_tables({"web": web_tables, "sort": sort_tables, "search": search_tables}[suite](), folder)
     done.touch()
