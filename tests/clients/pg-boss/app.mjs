@@ -9,6 +9,10 @@ const urls = (process.env.DATABASE_URLS ?? "").split(" ");
 const bosses = urls.map((connectionString) => new PgBoss({ connectionString, max: 4, maintenanceIntervalSeconds: 1 }));
 const [boss] = bosses;
 let hasKilled = false;
+// pg-boss does not wait for the statement that completes a job, which fails on the killed node.
+process.on("unhandledRejection", (error) => {
+  if (!hasKilled) throw error;
+});
 
 for (const each of bosses) {
   each.on("error", (/** @type {Error} */ error) => hasKilled || console.error(error));

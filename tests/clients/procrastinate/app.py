@@ -4,12 +4,15 @@ With a number as its argument it is the worker of that node.
 """
 
 import asyncio
+import logging
 import os
 import signal
 import subprocess
 import sys
 
 import procrastinate
+
+logging.getLogger("procrastinate.blueprints").setLevel(logging.ERROR)
 
 JOBS = 90
 URLS = os.environ["DATABASE_URLS"].split()

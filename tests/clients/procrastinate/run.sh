@@ -5,4 +5,6 @@
 
 python_client 'procrastinate==3.10.*' 'psycopg[binary,pool]'
 start_cluster
+# It does not retry a serialization failure.
+on quorate postgres psql -Xqc "ALTER ROLE root SET default_transaction_isolation = 'read committed'"
 compare on_cluster python "$here/app.py"

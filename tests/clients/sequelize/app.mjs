@@ -25,7 +25,9 @@ await sequelize.sync({ force: true });
 const User = defineUser(["reader", "editor", "admin"]);
 const Post = sequelize.define("post", { title: DataTypes.TEXT, likes: { type: DataTypes.INTEGER, defaultValue: 0 } });
 User.hasMany(Post, { onDelete: "CASCADE" });
-await sequelize.sync({ alter: true });
+// Adds the new label and the new table. With `alter`, Sequelize fails at an array of enums on either server.
+await sequelize.sync();
+await Post.sync({ alter: true });
 show("roles", (await sequelize.getQueryInterface().describeTable("users")).role);
 
 const ann = { where: { email: "ann@example.com" }, defaults: { role: "editor", moods: ["calm"], profile: { city: "Oslo" } } };
