@@ -55,7 +55,9 @@ impl Binder<'_> {
             let own = own.collect::<Result<Vec<_>>>()?;
             let parts = [catalog.schema_name(below.schema).unwrap_or_default(), below.name.as_str()];
             let name = ast::ObjectName::from(parts.map(|part| ast::Ident::with_quote('"', part)).to_vec());
-            if let Ddl::AlterTable { table, actions } = self.alter_table("TABLE", &name, false, &own)? {
+            if let Ddl::AlterTable { table, mut actions } = self.alter_table("TABLE", &name, false, &own)? {
+ // A drop is bound only so that the other actions see its name as free.
+ actions.retain(|action| !matches!(action, AlterAction::DropColumn { .. }));
                 steps.push((table, actions));
             }
         }
@@ -152,7 +154,8 @@ fn for_partition(table: &Table, action: &TableAction) -> Result<Option<TableActi
             Op::AlterColumn { column_name: _, op: _ } | Op::RenameColumn { old_column_name: _, new_column_name: _ } => {
                 true
             }
-            Op::RenameConstraint { old_name: name, new_name: _ } | Op::ValidateConstraint { name } => {
+            Op::DropColumn { has_column_keyword: _, column_names: _, if_exists: _, drop_behavior: _ } => true,
+Op::RenameConstraint { old_name: name, new_name: _ } | Op::ValidateConstraint { name } => {
                 is_inherited(name)
             }
             _ => false,
