@@ -28,7 +28,9 @@ User.hasMany(Post, { onDelete: "CASCADE" });
 // Adds the new label and the new table. With `alter`, Sequelize fails at an array of enums on either server.
 await sequelize.sync();
 await Post.sync({ alter: true });
-show("roles", (await sequelize.getQueryInterface().describeTable("users")).role);
+const { role } = await sequelize.getQueryInterface().describeTable("users");
+// Sequelize asks for the labels in no order.
+show("roles", { ...role, special: [...role.special].sort() });
 
 const ann = { where: { email: "ann@example.com" }, defaults: { role: "editor", moods: ["calm"], profile: { city: "Oslo" } } };
 show("created", await User.findOrCreate(ann));

@@ -26,6 +26,7 @@ mod large;
 mod locks;
 mod memory;
 mod monitor;
+mod notifications;
 mod pushdown;
 mod rights;
 mod sequences;

@@ -56,8 +56,8 @@ impl Binder<'_> {
             let parts = [catalog.schema_name(below.schema).unwrap_or_default(), below.name.as_str()];
             let name = ast::ObjectName::from(parts.map(|part| ast::Ident::with_quote('"', part)).to_vec());
             if let Ddl::AlterTable { table, mut actions } = self.alter_table("TABLE", &name, false, &own)? {
- // A drop is bound only so that the other actions see its name as free.
- actions.retain(|action| !matches!(action, AlterAction::DropColumn { .. }));
+                // A drop is bound only so that the other actions see its name as free.
+                actions.retain(|action| !matches!(action, AlterAction::DropColumn { .. }));
                 steps.push((table, actions));
             }
         }
@@ -155,7 +155,7 @@ fn for_partition(table: &Table, action: &TableAction) -> Result<Option<TableActi
                 true
             }
             Op::DropColumn { has_column_keyword: _, column_names: _, if_exists: _, drop_behavior: _ } => true,
-Op::RenameConstraint { old_name: name, new_name: _ } | Op::ValidateConstraint { name } => {
+            Op::RenameConstraint { old_name: name, new_name: _ } | Op::ValidateConstraint { name } => {
                 is_inherited(name)
             }
             _ => false,
