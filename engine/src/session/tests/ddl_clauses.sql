@@ -200,13 +200,13 @@ ERROR 0A000: tablespace "fast" is not supported
 POSITION: 14
 HINT: There is one place for data: leave TABLESPACE out.
 
-CREATE TABLE no (a text COLLATE "de_DE")
+CREATE TABLE no (a text COLLATE "xx_YY")
 ----
 ERROR 0A000: collation "de_DE" is not supported
 POSITION: 18
 HINT: Strings are ordered by their bytes: use "C".
 
-CREATE INDEX ON made USING gin (x)
+CREATE INDEX ON made USING spgist (x)
 ----
 ERROR 0A000: USING gin is not supported
 POSITION: 17

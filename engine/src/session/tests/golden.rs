@@ -122,6 +122,7 @@ fn scripts() -> Vec<PathBuf> {
         .unwrap()
         .map(|entry| entry.unwrap().path())
         .filter(|path| path.extension().is_some_and(|extension| extension == "sql"))
+        .filter(|path| cfg!(feature = "icu") || !path.ends_with("collations.sql"))
         .filter(|path| path.to_string_lossy().contains(&pick))
         .collect();
     paths.sort();

@@ -23,6 +23,8 @@ mod golden;
 mod index_builds;
 mod jobs;
 mod large;
+#[cfg(feature = "icu")]
+mod locale;
 mod locks;
 mod memory;
 mod monitor;

@@ -58,6 +58,13 @@ impl World {
         plan(&statements[0], context, Options::default())
     }
 
+    pub(super) fn change_tables(&mut self, change: fn(&mut Table)) {
+        for mut table in self.view.tables_of(DatabaseId(5)).map(|table| Table::clone(table)).collect::<Vec<_>>() {
+            change(&mut table);
+            self.view = self.view.with(Descriptor::Table(table));
+        }
+    }
+
     fn id(&mut self) -> u32 {
         self.next += 1;
         self.next

@@ -92,11 +92,7 @@ fn grouping() {
 #[test]
 fn what_is_missing_is_refused() {
     let world = World::new(SCHEMA);
-    for sql in [
-        "select * from t tablesample system (10)",
-        "create index on t using gin (a)",
-        "alter table t enable row level security",
-    ] {
+    for sql in ["select * from t tablesample system (10)", "create index on t using spgist (a)"] {
         let error = world.plan(sql, &[]).expect_err(sql);
         assert_eq!(error.sqlstate().map(|state| state.to_string()).as_deref(), Some("0A000"), "{sql}: {error:?}");
         assert!(error.hint().is_some(), "{sql}");
@@ -159,4 +155,21 @@ fn ddl_leaves_out_what_exists() {
         notices("drop table if exists a, t, b"),
         ["table \"a\" does not exist, skipping", "table \"b\" does not exist, skipping"]
     );
+}
+
+#[test]
+fn an_index_with_keys_of_another_version_is_neither_read_nor_written() {
+    let mut world =
+        World::new("create table n (id int primary key, tags int[]); create index by_tag on n using gin (tags)");
+    let uses_index = |world: &World| {
+        let plan = world.plan("select id from n where tags @> '{1}'", &[]).unwrap();
+        crate::plan::explain::explain(&plan, Default::default()).concat().contains("by_tag")
+    };
+    assert!(uses_index(&world));
+    world.change_tables(|table| table.indexes[0].key_version += 1);
+    assert!(!uses_index(&world));
+    for sql in ["insert into n values (1)", "update n set tags = null", "delete from n"] {
+        assert_eq!(world.plan(sql, &[]).expect_err(sql).hint(), Some("REINDEX it, or drop it."));
+    }
+    assert!(world.plan("reindex table n", &[]).is_ok() && world.plan("drop index by_tag", &[]).is_ok());
 }
