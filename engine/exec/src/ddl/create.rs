@@ -171,7 +171,7 @@ pub async fn fill(writer: &mut Writer<'_, '_>, id: TableId) -> Result<u64> {
     let rules = WriteRules { indexes: bind_indexes(&writer.view, &table)?, ..WriteRules::of_plain(table.clone()) };
     let (mut table_writer, mut count) = (TableWriter::new(Arc::new(TableLayout::new(table.clone())), &rules), 0);
     let mut operator = Operator::new(&tree);
-    while let Some(mut rows) = operator.next(writer.context).await? {
+    while let Some(mut rows) = writer.context.pull(&mut operator).await? {
         for row in &mut rows {
             row.resize(table.columns.len(), quorate_types::Value::Null);
         }

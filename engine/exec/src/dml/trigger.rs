@@ -335,7 +335,7 @@ impl TableWriter<'_> {
         changes: &mut [Change],
         part: Range<usize>,
     ) -> Result<()> {
-        if part.is_empty() || self.layout.table.view.is_some() {
+        if part.is_empty() || self.layout.table.plain_view().is_some() {
             return Ok(());
         }
         let (first, changes) = (part.start, &mut changes[part]);
