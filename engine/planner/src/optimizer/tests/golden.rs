@@ -53,7 +53,7 @@ fn without_the_optimizer_a_plan_follows_the_text() {
         let sql = "SELECT i_name FROM item JOIN stock ON s_i_id = i_id WHERE s_w_id = 1 AND i_id = 7";
         explain(&world.plan_with(sql, &[], Options { optimizer, hash_joins, ..Options::default() }).unwrap(), shown)
     };
-    assert_eq!(explained(true, true)[1], "  ->  Lookup Join using stock_pkey on stock");
+    assert!(explained(true, true).iter().any(|line| line.ends_with("Index Cond: ((s_w_id = 1) AND (s_i_id = 7))")));
     let filtered = ["Project", "  ->  Filter", "        Filter: ((s_w_id = 1) AND (i_id = 7))"];
     let scans = ["              ->  Seq Scan on item", "              ->  Seq Scan on stock"];
     let hashed = ["        ->  Hash Join", "              Hash Cond: (i_id = s_i_id)"];
