@@ -17,8 +17,8 @@ EXPLAIN (COSTS OFF) SELECT name FROM cell WHERE (a, b) IN ((1, 2), (3, 4))
 QUERY PLAN
 Project
   ->  Index Scan using cell_pkey on cell
-        Index Cond: (((a = 1) AND (b = 2)) OR ((a = 1) AND (b = 4)) OR ((a = 3) AND (b = 2)) OR ((a = 3) AND (b = 4)))
-        Filter: (((a = 1) AND (b = 2)) OR ((a = 3) AND (b = 4)))
+        Index Cond: (((a = 1) AND (b = 2)) OR ((a = 3) AND (b = 4)))
+        Filter: ((a IN (1, 3)) AND (b IN (2, 4)))
 EXPLAIN
 
 SELECT count(*) FROM cell x, cell y WHERE (x.a = y.b AND x.b = 1) OR (x.a = y.b AND y.a = 2)
