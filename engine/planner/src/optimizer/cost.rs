@@ -45,6 +45,14 @@ const VIRTUAL_ROW: f64 = 2_000.0;
 /// Keys that the read set of a transaction keeps apart.
 const KEYS_KEPT_APART: f64 = 16_384.0;
 
+/// The share of its price that a row costs which the keys of a hash join's other side drop in the scan.
+const DROPPED: f64 = 0.35;
+
+/// The share of its price that a scan costs, of whose rows a hash join with integer keys needs only `share`.
+pub fn filtered_by_keys(share: f64) -> f64 {
+    DROPPED + (1.0 - DROPPED) * share.min(1.0)
+}
+
 /// The prices of reading one table.
 #[derive(Clone, Copy)]
 pub struct Prices {

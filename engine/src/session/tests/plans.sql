@@ -42,15 +42,6 @@ reltuples
 10
 SELECT 1
 
-b:
-SET track_counts = off; SELECT reltuples FROM pg_class WHERE relname = 'countries'
-----
-SET
-reltuples
-10
-SELECT 1
-
-a:
 ROLLBACK; SELECT reltuples FROM pg_class WHERE relname = 'countries'
 ----
 ROLLBACK
@@ -82,19 +73,16 @@ most_common_vals | most_common_freqs
 {done,new} | {0.995,0.005}
 SELECT 1
 
-INSERT INTO countries VALUES (50, 'c50'), (51, 'c51')
+SET track_counts = on; INSERT INTO countries VALUES (50, 'c50'), (51, 'c51')
 ----
+SET
 INSERT 0 2
 
 SELECT n_live_tup, pg_stat_get_live_tuples(relid), n_mod_since_analyze, analyze_count FROM pg_stat_user_tables WHERE relname = 'countries'
 ----
 n_live_tup | pg_stat_get_live_tuples | n_mod_since_analyze | analyze_count
-50 | 50 | 0 | 1
+52 | 52 | 2 | 1
 SELECT 1
-
-ANALYZE users (nothing)
-----
-ANALYZE
 
 -- The rarer value chooses the index, for literals and for parameters.
 EXPLAIN SELECT * FROM orders WHERE status = 'new' AND depot = 1

@@ -9,10 +9,13 @@ use crate::optimizer::access;
 use crate::optimizer::build::{Planner, Want};
 use crate::optimizer::cost::{self, Cost};
 use crate::plan::choices::Rule;
-use crate::plan::{JoinKind, Node, NodeKind};
+use crate::plan::{Expr, JoinKind, Node, NodeKind, Scan};
 use quorate_types::error::{Error, Result};
 use quorate_types::interrupt;
 use std::collections::HashMap;
+
+/// The left side of a hash join filters the scan of the right one if it has so few rows, and a quarter of the right ones at most.
+const MOST_READ_AHEAD: f64 = 131_072.0;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Method {
@@ -182,7 +185,7 @@ impl Search<'_> {
             let rows = graph.joined_rows((left, outer.rows), (right, inner.rows));
             Entry { rows, cheapest: None, streaming: None }
         });
-        let (whole, indexed) = self.methods(left, right, left_rows, &inner);
+        let (whole, indexed) = self.methods((left, outer), (right, inner), left_rows, entry.rows);
         if only_hashes && whole.0 != Method::Hash {
             return;
         }
@@ -207,13 +210,21 @@ impl Search<'_> {
     }
 
     /// The method that reads the whole right side, and the one that uses an index of it, each with its cost.
-    fn methods(&mut self, left: Set, right: Set, rows: f64, inner: &Entry) -> ((Method, Cost), Option<(Method, Cost)>) {
+    fn methods(
+        &mut self,
+        (left, outer): (Set, Entry),
+        (right, inner): (Set, Entry),
+        rows: f64,
+        joined: f64,
+    ) -> ((Method, Cost), Option<(Method, Cost)>) {
         let graph = self.graph;
         let is_dependent = graph.dependent(left).or(graph.dependent(right)).is_some();
-        let (mut has_keys, mut edges) = (false, 0_u64);
+        let (mut has_keys, mut has_integers, mut edges) = (false, false, 0_u64);
         for (at, edge) in graph.between(left, right).filter(|(_, edge)| edge.owner.is_some() == is_dependent) {
             let is_within = |one: Set, other: Set| one & !left == 0 && other & !right == 0;
-            has_keys |= edge.sides.is_some_and(|(one, other)| is_within(one, other) || is_within(other, one));
+            let is_key = edge.sides.is_some_and(|(one, other)| is_within(one, other) || is_within(other, one));
+            has_keys |= is_key;
+            has_integers |= is_key && matches!(&edge.condition, Expr::Compare { left, .. } if left.ty().is_integer());
             edges = (edges ^ (at as u64 + 1)).wrapping_mul(0x100_0000_01b3);
         }
         let node = single(right).and_then(|at| graph.leaves[at].plain.as_ref()).map(|access| &access.built.node);
@@ -224,7 +235,20 @@ impl Search<'_> {
             if node.is_some_and(is_system_table) {
                 read *= (rows / right_rows).min(1.0) / 2.0;
             }
-            (Method::Hash, Cost::default().before(read + right_rows * cost::BUILD).along(rows * cost::PROBE))
+            let (mut build, mut probe) = (read + right_rows * cost::BUILD, rows * cost::PROBE);
+            // The integer keys of the side that is read first drop rows of the other side in its scan.
+            let is_filtered = |set: Set| {
+                let is_plain = |scan: &Scan| scan.table_rows.is_some() && !scan.fetch;
+                has_integers && !self.planner.options.may_write && scan_of(graph, set).is_some_and(is_plain)
+            };
+            if rows < MOST_READ_AHEAD.min(right_rows / 4.0) && is_filtered(right) && graph.dependent(left).is_none() {
+                let share = if is_dependent { self.partners(left, right, rows) } else { joined / right_rows };
+                build = read * cost::filtered_by_keys(share) + right_rows * share.min(1.0) * cost::BUILD;
+            } else if is_filtered(left) && graph.dependent(right).is_none_or(|leaf| leaf.kind == JoinKind::Semi) {
+                let (share, scanned) = (joined / rows, outer.cheapest.map_or(0.0, |step| step.cost.all));
+                probe = probe * share.min(1.0) - scanned * (1.0 - cost::filtered_by_keys(share));
+            }
+            (Method::Hash, Cost::default().before(build).along(probe))
         } else {
             (Method::Loop, Cost::default().before(read).along(rows * right_rows * cost::PAIR))
         };
@@ -232,7 +256,19 @@ impl Search<'_> {
             let planner = self.planner;
             *self.indexed.entry((at, edges)).or_insert_with(|| planner.indexed_method(graph, left, at))
         });
-        (whole, indexed.map(|(method, each)| (method, Cost::default().along(rows * each))))
+        // Guesses cannot tell how many rows of a span the keys of a shorter side find, but it is not more than all of them.
+        let is_narrowed = |each: f64| {
+            let is_span = |scan: &Scan| scan.table_rows.is_none() && scan.spans.iter().all(|it| !it.equal.is_empty());
+            each < read && rows <= right_rows && scan_of(graph, right).is_some_and(is_span)
+        };
+        let all = |each: f64| if is_narrowed(each) { read.min(rows * each) } else { rows * each };
+        (whole, indexed.map(|(method, each)| (method, Cost::default().along(all(each)))))
+    }
+
+    /// The share of the right side's rows that have a partner among `rows` left ones.
+    fn partners(&self, left: Set, right: Set, rows: f64) -> f64 {
+        let keys = self.graph.between(left, right).filter(|(_, edge)| edge.sides.is_some());
+        rows * keys.map(|(_, edge)| edge.share).fold(1.0, f64::min)
     }
 
     fn shape(&self, set: Set, streams: bool) -> Option<Shape> {
@@ -252,6 +288,18 @@ fn keep_cheaper(best: &mut Option<Step>, new: Option<Step>, fraction: f64) {
     let cost = |step: Step| step.cost.of_fraction(fraction);
     if new.is_some_and(|new| best.is_none_or(|best| cost(new) < cost(best) * (1.0 - 1e-9))) {
         *best = new;
+    }
+}
+
+/// The scan that gives all rows of a set, if that is one table which is not locked.
+fn scan_of(graph: &Graph, set: Set) -> Option<&Scan> {
+    let mut node = &graph.leaves[single(set)?].plain.as_ref()?.built.node;
+    while let NodeKind::Project { input, .. } = &node.kind {
+        node = input;
+    }
+    match &node.kind {
+        NodeKind::Scan(scan) if scan.lock.is_none() => Some(scan),
+        _ => None,
     }
 }
 
