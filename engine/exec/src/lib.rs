@@ -8,6 +8,7 @@
 //!                        │
 //!                        ├─► dml    rows to keys and values, constraints, foreign keys
 //!                        ├─► ddl    descriptors, index builds, verifiers of passwords (password.rs)
+//!                        ├─► routine  functions and procedures, whose statements are runs of their own
 //!                        └─► copy   bytes to rows and back
 //! ```
 //! Operators are pulled: `next` gives a batch of rows or the end. A batch is what one page of a scan gives, so that the
@@ -16,7 +17,7 @@
 //! (`spill`). `profile` measures operators for EXPLAIN ANALYZE.
 //!
 //! Invariant: nothing in here knows a client or its protocol.
-//! Invariant: evaluating an expression never waits and never reads the map.
+//! Invariant: `Env::eval` never waits and never reads the map; `Context::evaluate` calls the routines of an expression first.
 //! Invariant: an execution owns everything that it needs besides the transaction, so that a portal can be suspended.
 
 mod aggregate;

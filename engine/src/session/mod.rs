@@ -18,6 +18,7 @@
 //!                  activity.rs (its row of pg_stat_activity, and the counting of statements)
 //!   a statement    simple.rs (a text of several)   prepared.rs (plans and their cache)   named.rs (by name)
 //!                  execution.rs (attempts, rows)   stream.rs (unfetched rows)   closed.rs (waiting for DDL)
+//!                  effects.rs (notices, settings and the catalog that evaluation leaves)
 //!                  special.rs (DDL, and other plans without operators)
 //!                  plans.rs (which plan of a statement runs; EXPLAIN of it)
 //!                  declared.rs (parameters and rows of named types)

@@ -78,7 +78,7 @@ pub struct CatalogChange {
 /// Runs a DDL statement.
 pub async fn run_ddl(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogChange> {
     if let Ddl::Refresh { table, .. } = ddl {
-        // The owner chose the functions, so they must not get the rights of whoever refreshes.
+        // The owner chose the functions, so they must not get the rights of the role that refreshes.
         let env = &mut *ddl_context.context.env;
         env.nesting.call_as(env.facts.rights.owner(ObjectClass::Table, table.id.0));
     }

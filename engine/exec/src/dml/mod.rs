@@ -7,6 +7,7 @@
 //! ```
 //! * Rows go in batches, one index after the other. UPDATE and DELETE read their whole source first where their writes could disturb
 //!   it (`changed_rows.rs`); INSERT does if it reads what it writes.
+//! * Triggers fire before each row is written and after the events (`trigger.rs`).
 //! * Reads that a constraint depends on are validated at commit at every isolation level: by the write of the same key, or as promises.
 //!
 //! Invariant: an error leaves the session to undo the statement's writes; nothing is undone here.

@@ -10,6 +10,7 @@
 //!     with, recursion   WITH queries;  set_calls  set-returning functions in the select list
 //!     insert, update, merge, conflict, changes   rows to change;  ddl  changes of the catalog (see there)
 //!     view     views, bound as their queries;  stored  the SQL that the catalog keeps
+//!     routine  functions, procedures and triggers: their definitions, their calls, and the variables of a body
 //!     partition  partitioned tables: their keys, the routing of rows, their DDL
 //!     security   policies of row security, put on the tables of the bound statement
 //!     collation   sort keys wherever strings are ordered;  extension  the names that extensions bring

@@ -7,6 +7,8 @@
 //!                 ├► rows: the many rows of a bulk INSERT, put into sqlparser's tree
 //!                 └► fingerprint: the token stream with literals lifted out, key of the plan cache
 //! ```
+//! `plpgsql` reads the bodies of routines, and leaves the SQL in them to this parser.
+//!
 //! sqlparser's errors are strings; the place of a syntax error and the word that is to blame come from the tokens.
 //!
 //! Invariant: nesting is bounded, and so are chains of operators; every walk of a tree has enough stack.

@@ -93,7 +93,7 @@ impl Binder<'_> {
         }
         match expr {
             E::Nested(inner) => self.shown(inner),
-            E::Identifier(_) | E::QualifiedWildcard(..) if self.clause() == super::TRIGGER_CONDITION => {
+            E::Identifier(_) | E::QualifiedWildcard(_, _) if self.clause() == super::TRIGGER_CONDITION => {
                 let row = expr.to_string().trim_end_matches(".*").replace('"', "").to_lowercase();
                 let ty = self.expr(expr)?.ty().clone();
                 if matches!(row.as_str(), "old" | "new") {
