@@ -267,8 +267,17 @@ fn refuse_viewed(writer: &Writer<'_, '_>, id: TableId, types: &[(ColumnId, Type)
     let mut edges = types.iter().flat_map(|(column, _)| writer.view.users_of(Object::column(id.0, *column)));
     let is_policy = |user: Object| super::policy::describe(writer, user.id).is_some();
     let is_view = |user: Object| user.part == Part::Whole && writer.view.table(TableId(user.id)).is_some();
-    let Some(edge) = edges.find(|edge| is_view(edge.user) || is_policy(edge.user)) else { return Ok(()) };
+    let is_trigger = |user: Object| writer.view.trigger(user.id).is_some();
+    let Some(edge) = edges.find(|edge| is_view(edge.user) || is_policy(edge.user) || is_trigger(edge.user)) else {
+        return Ok(());
+    };
     let detail = format!("{} depends on {}", writer.describe_object(edge.user), writer.describe_object(edge.used));
+    if is_trigger(edge.user) {
+        let message = "cannot alter type of a column used in a trigger definition";
+        return Err(
+            Error::unsupported(message, "Drop the trigger, and create it again afterwards.").with_detail(detail)
+        );
+    }
     if is_policy(edge.user) {
         let message = "cannot alter type of a column used in a policy definition";
         return Err(Error::unsupported(message, "Drop the policy, and create it again afterwards.").with_detail(detail));

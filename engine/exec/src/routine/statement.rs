@@ -160,6 +160,12 @@ fn compiled(plan: Plan) -> Result<Compiled> {
     {
         return Err(Error::new(SqlState::ACTIVE_SQL_TRANSACTION, only_alone(plan.tag).message().to_owned()));
     }
+    if matches!(&plan.body, PlanBody::Ddl(ddl) if matches!(**ddl, Ddl::CreateIndex { concurrently: true, .. })) {
+        return Err(Error::new(
+            SqlState::ACTIVE_SQL_TRANSACTION,
+            only_alone("CREATE INDEX CONCURRENTLY").message().to_owned(),
+        ));
+    }
     let (relied, closed) = (relied_spans(&plan), closed_table(&plan.body));
     let is_query = matches!(plan.body, PlanBody::Query(_));
     let has_tables = !is_query || plan.needs.iter().any(|need| matches!(need, Need::Rows { .. }));

@@ -402,6 +402,9 @@ fn plain_name(kind: &NodeKind) -> String {
         NodeKind::VirtualScan { table, .. } => format!("Virtual Scan on {}", table.name),
         NodeKind::WorkTableScan { name, .. } => format!("WorkTable Scan on {name}"),
         NodeKind::CteScan { name, .. } => format!("CTE Scan on {name}"),
+        NodeKind::FunctionScan { args, .. } if let [Expr::Routine { call, .. }] = args.as_slice() => {
+            format!("Function Scan on {}", call.routine.name)
+        }
         NodeKind::FunctionScan { function, .. } => format!("Function Scan on {}", function.name()),
         NodeKind::Values { rows } if rows.len() == 1 => "Result".into(),
         NodeKind::Values { .. } => "Values Scan".into(),
