@@ -366,7 +366,8 @@ pub fn elementwise<'s>(spans: &'s [IndexSpan], env: &Env) -> Result<Cow<'s, [Ind
         for element in array.values().iter().filter(|element| !element.is_null()) {
             let element = Expr::literal(element.clone(), array.element_type().into());
             let equal = before.iter().cloned().chain([element]).chain(after.iter().cloned()).collect();
-            out.push(IndexSpan { equal, any: None, lower: span.lower.clone(), upper: span.upper.clone() });
+            let (lower, upper) = (span.lower.clone(), span.upper.clone());
+            out.push(IndexSpan { equal, any: None, nulls: span.nulls.clone(), lower, upper });
         }
     }
     Ok(Cow::Owned(out))
@@ -408,9 +409,9 @@ fn merge(mut spans: Vec<Span>) -> Vec<Span> {
 fn key_span(layout: &IndexLayout, span: &IndexSpan, env: &Env) -> Result<Option<Span>> {
     let mut key = Vec::with_capacity(layout.prefix.len() + 10 * layout.columns.len());
     key.extend_from_slice(&layout.prefix);
-    for (expr, column) in span.equal.iter().zip(&layout.columns) {
+    for (place, (expr, column)) in span.equal.iter().zip(&layout.columns).enumerate() {
         let value = env.look(expr, &[])?;
-        if value.is_null() {
+        if value.is_null() && !span.nulls.contains(&place) {
             return Ok(None);
         }
         column.encode(&mut key, &value);

@@ -98,6 +98,8 @@ enum Serves {
     Any(Expr),
     /// Begins with this text, and has to be looked at further.
     Prefix(String),
+    /// Is the NULL of this type.
+    Null(Type),
 }
 
 /// The cheapest way.
@@ -183,6 +185,12 @@ fn serves(wish: &Wish<'_>, conjunct: &Expr) -> Option<(usize, Serves)> {
             let prefix = pattern.as_str()?.split(['%', '_', '\\']).next().filter(|prefix| !prefix.is_empty())?;
             Some((place, Serves::Prefix(prefix.to_owned())))
         }
+        // Often most rows are NULL, so statistics must tell. A row of NULLs is NULL, too, but has another key.
+        Expr::IsNull { input, negated: false }
+            if wish.profile.statistics.is_some() && !matches!(input.ty().base(), Type::Record | Type::Row(_)) =>
+        {
+            Some((plain_column(wish.columns, input)?, Serves::Null(input.ty().clone())))
+        }
         // A boolean column by itself.
         Expr::Column { ty: Type::Bool, .. } => {
             Some((key_column(wish, conjunct)?, Serves::Compare(CompareOp::Eq, Expr::bool(true))))
@@ -200,7 +208,7 @@ fn serves_or(wish: &Wish<'_>, parts: &[Expr]) -> Option<(usize, Serves)> {
         match serves {
             Serves::Compare(CompareOp::Eq, value) => values.push(value),
             Serves::In(list) => values.extend(list),
-            Serves::Compare(..) | Serves::Any(_) | Serves::Prefix(_) => return None,
+            Serves::Compare(..) | Serves::Any(_) | Serves::Prefix(_) | Serves::Null(_) => return None,
         }
         if *column.get_or_insert(place) != place {
             return None;
@@ -300,6 +308,16 @@ fn parts(wish: &Wish<'_>, index: &Index, usable: &Usable, served: &[Option<(usiz
             }
             used.push(at);
             elements = Some(count);
+        } else if !wish.equal_only
+            && index.id != wish.table.primary.id
+            && let Some((at, ty)) = find_null(served, *place)
+        {
+            for span in &mut spans {
+                span.nulls.push(span.equal.len());
+                span.equal.push(Expr::null(ty.clone()));
+            }
+            used.push(at);
+            fixed += usize::from(fixed == equal);
         } else {
             break;
         }
@@ -315,7 +333,7 @@ fn parts(wish: &Wish<'_>, index: &Index, usable: &Usable, served: &[Option<(usiz
     let seeks = spans.len() as f64 * elements.unwrap_or(1.0);
     let all = wish.profile.rows;
     let rows = match &wish.profile.statistics {
-        _ if index.unique && equal == places.len() && fixed == equal => 1.0,
+        _ if index.unique && equal == places.len() && fixed == equal && !has_nulls(&spans) => 1.0,
         None if wish.equal_only => cost::lookup_rows(all, index, equal) * usable.share,
         None => cost::list_rows((cost::index_rows(all, index, equal, bounds) * usable.share).max(1.0), seeks),
         Some(_) => {
@@ -373,7 +391,7 @@ fn finish(wish: &Wish<'_>, index: &Index, usable: &Usable, parts: Parts) -> Path
     let covers = |(place, col): (usize, &Col)| !needed.contains(&col.id) || held.contains(&place);
     let decodes = index.is_decodable() && decodes_exactly(wish, &needed, &held);
     let fetch = !(is_primary || decodes && wish.columns.iter().enumerate().all(covers));
-    let is_point = index.is_always_unique() && fixed == places.len() && spans.len() == 1;
+    let is_point = index.is_always_unique() && fixed == places.len() && spans.len() == 1 && !has_nulls(&spans);
     let (order, reverse) = provided_order(wish, index, places, fixed);
     let unused = wish.conjuncts.iter().enumerate().filter(|(at, _)| !used.contains(at)).map(|(_, conjunct)| conjunct);
     let unused: Vec<&Expr> = unused.collect();
@@ -450,6 +468,17 @@ fn find_equal(served: &[Option<(usize, Serves)>], place: usize) -> Option<(usize
         Some((column, Serves::Compare(CompareOp::Eq, value))) if *column == place => Some((at, value.clone())),
         _ => None,
     })
+}
+
+fn find_null(served: &[Option<(usize, Serves)>], place: usize) -> Option<(usize, &Type)> {
+    served.iter().enumerate().find_map(|(at, serves)| match serves {
+        Some((column, Serves::Null(ty))) if *column == place => Some((at, ty)),
+        _ => None,
+    })
+}
+
+fn has_nulls(spans: &[IndexSpan]) -> bool {
+    spans.iter().any(|span| !span.nulls.is_empty())
 }
 
 fn find_in(served: &[Option<(usize, Serves)>], place: usize) -> Option<(usize, &[Expr])> {

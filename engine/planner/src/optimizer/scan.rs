@@ -143,6 +143,7 @@ impl Planner {
         for span in path.spans {
             spans.push(IndexSpan {
                 any: span.any,
+                nulls: span.nulls,
                 equal: self.all_slots(span.equal, known)?,
                 lower: self.bound_slots(span.lower, known)?,
                 upper: self.bound_slots(span.upper, known)?,

@@ -355,6 +355,8 @@ pub struct IndexSpan {
     pub equal: Vec<Expr>,
     /// The place in `equal` of an array: the column equals one of its elements, each of which makes a span of its own.
     pub any: Option<usize>,
+    /// The places in `equal` that stand for `IS NULL`; any other NULL makes the span empty. Only in scans of secondary indexes.
+    pub nulls: Vec<usize>,
     /// Lower bound of the next key column (the smaller value, whether or not the column is descending).
     pub lower: Bound,
     /// Upper bound of the next key column.

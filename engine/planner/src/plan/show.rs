@@ -111,6 +111,9 @@ pub(super) fn show_index_condition(scan: &Scan, known: &Names, outer: &[Names]) 
 
 fn show_span(span: &IndexSpan, names: &[String], known: &Names, outer: &[Names]) -> String {
     let equal = span.equal.iter().zip(names).enumerate().map(|(place, (value, name))| {
+        if span.nulls.contains(&place) {
+            return format!("({name} IS NULL)");
+        }
         let value = show(value, known, outer);
         if span.any == Some(place) { format!("({name} = ANY ({value}))") } else { format!("({name} = {value})") }
     });

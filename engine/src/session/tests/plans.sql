@@ -371,6 +371,16 @@ count
 1000
 SELECT 1
 
+-- NULLs are found in an index, and a unique one has many of them.
+UPDATE orders SET depot = NULL WHERE id IN (7, 8); UPDATE users SET email = NULL WHERE id IN (7, 8); ANALYZE orders, users
+----
+
+EXPLAIN SELECT total FROM orders WHERE depot IS NULL ORDER BY id DESC LIMIT 1
+----
+
+SELECT total FROM orders WHERE depot IS NULL ORDER BY id DESC LIMIT 1; SELECT id FROM users WHERE email IS NULL ORDER BY id DESC
+----
+
 -- A rule can be switched off.
 SET optimizer_rules_off = 'index_union, keyset'
 ----
