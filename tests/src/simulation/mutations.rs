@@ -137,8 +137,8 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "notify-skips",
         what: "a node goes on from the newest commit that it has heard of, not from the end of the notifications that it has read",
         workload: "notify",
-        seed: Some(0),
-        within: None,
+        seed: Some(1),
+        within: Some(10),
     },
     // Found by `a_change_of_a_table_keeps_the_one_that_it_waited_for`.
     Mutation {
