@@ -63,8 +63,8 @@ step "refusals"
 refused "certificate" backup list "$store" --endpoint "https://127.0.0.1:$((port + 24))"
 refused "no key was given" backup "$dir/n1" "$store"
 refused "there is no backup" restore s3://backups/elsewhere "$dir/n1"
-AWS_SECRET_ACCESS_KEY=wrong refused 403 backup list "$store"
-AWS_ACCESS_KEY_ID=reader refused 403 backup "$dir/n1" "$store" --key-file "$dir/key" --full
+AWS_SECRET_ACCESS_KEY=wrong refused SignatureDoesNotMatch backup list "$store"
+AWS_ACCESS_KEY_ID=reader refused AccessDenied backup "$dir/n1" "$store" --key-file "$dir/key" --full
 
 step "a continuous backup outlasts an outage of the service, and a restart"
 "$quorate" backup "$dir/n1" "$store" --key-file "$dir/key" --every 1s

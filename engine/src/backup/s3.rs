@@ -115,6 +115,7 @@ fn complaint(text: &str) -> String {
     let field = |name: &str| Some(text.split_once(&format!("<{name}>"))?.1.split_once('<')?.0);
     let said =
         field("Code").map(|code| format!("the service answered {code}: {}", field("Message").unwrap_or_default()));
+    let said = said.or_else(|| Some(format!("the service cannot be reached: {}", text.split_once("HTTP error: ")?.1)));
     said.as_deref().unwrap_or(text).chars().take(MOST_COMPLAINT).collect()
 }
 
