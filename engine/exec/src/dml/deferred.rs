@@ -224,6 +224,17 @@ fn constraints_named(catalog: &CatalogView, schema: SchemaId, name: &str) -> Vec
         let keys = table.all_indexes().filter(|it| it.constraint).map(|it| (&it.name, it.id.0, it.deferral));
         let references = table.foreign_keys.iter().map(|it| (&it.name, it.id, it.deferral));
         let checks = table.checks.iter().map(|it| (&it.name, it.id, Deferral::Never));
+        // The parts of a key in partitions have names of their own, and the partitions may be in other schemas.
+        let keys_named = table.all_indexes().filter(|it| it.constraint && it.name == name).map(|it| it.id);
+        let mut whole = Vec::from_iter(keys_named);
+        for below in catalog.partition_tree(table).iter().skip(1) {
+            let parts = below.all_indexes().filter(|it| it.parent.is_some_and(|parent| whole.contains(&parent)));
+            let parts = Vec::from_iter(parts);
+            whole.extend(parts.iter().map(|it| it.id));
+            found.extend(parts.iter().map(|it| (it.id.0, it.deferral)));
+            let inherited = below.foreign_keys.iter().filter(|it| it.name == name);
+            found.extend(inherited.map(|it| (it.id, it.deferral)));
+        }
         let triggers = table.triggers.iter().filter_map(|it| Some((&it.name, it.id, it.deferral?)));
         let named = keys.chain(references).chain(checks).chain(triggers).filter(|(known, ..)| *known == name);
         found.extend(named.map(|(_, id, deferral)| (id, deferral)));

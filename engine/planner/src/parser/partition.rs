@@ -121,15 +121,43 @@ pub(super) fn create(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
         let end = tokens.len() - clause.left();
         tokens = [&tokens[..start], &constraints[..], &tokens[end..]].concat();
     }
-    let (create, mut likes) = match table_with_like(&cursor.over(&tokens))? {
+    let (mut create, mut likes) = match table_with_like(&cursor.over(&tokens))? {
         Some(Definition::CreateTable { create, likes }) => (*create, likes),
         _ => match statement(cursor, &tokens)? {
             ast::Statement::CreateTable(create) => (create, Vec::new()),
             _ => return Err(cursor.unexpected()),
         },
     };
+    for (column, options) in &mut options {
+        create.constraints.extend(take_keys(column, options));
+    }
     likes.extend(of.iter().map(|(parent, _)| Like::of_parent(parent.clone())));
     Ok(definition(PartitionStatement::Create(Box::new(CreatePartitioned { create, likes, by, of, options }))))
+}
+
+/// Takes the keys out of the options of an inherited column, as constraints of the table.
+fn take_keys(column: &ast::Ident, options: &mut Vec<ast::ColumnOptionDef>) -> Vec<ast::TableConstraint> {
+    let mut keys = Vec::new();
+    options.retain(|ast::ColumnOptionDef { name, option }| {
+        let name = name.clone();
+        keys.push(match option.clone() {
+            ast::ColumnOption::PrimaryKey(mut key) => {
+                (key.name, key.columns) = (name, vec![column.clone().into()]);
+                ast::TableConstraint::PrimaryKey(key)
+            }
+            ast::ColumnOption::Unique(mut key) => {
+                (key.name, key.columns) = (name, vec![column.clone().into()]);
+                ast::TableConstraint::Unique(key)
+            }
+            ast::ColumnOption::ForeignKey(mut key) => {
+                (key.name, key.columns) = (name, vec![column.clone()]);
+                ast::TableConstraint::ForeignKey(key)
+            }
+            _ => return true,
+        });
+        false
+    });
+    keys
 }
 
 fn partition_by(cursor: &mut Cursor<'_>) -> Result<(PartitionStrategy, Vec<ast::Expr>)> {

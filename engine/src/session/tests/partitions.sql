@@ -563,3 +563,21 @@ INSERT 0 1
 a | b
 1 | new
 SELECT 1
+
+-- SET CONSTRAINTS reaches the parts of a key.
+CREATE TABLE seat (n int UNIQUE DEFERRABLE, guest int) PARTITION BY RANGE (n);
+CREATE TABLE seat_all PARTITION OF seat (guest UNIQUE) DEFAULT;
+SET CONSTRAINTS seat_n_key DEFERRED;
+INSERT INTO seat VALUES (1, 1), (1, 2);
+DELETE FROM seat WHERE guest = 2
+----
+CREATE TABLE
+CREATE TABLE
+SET CONSTRAINTS
+INSERT 0 2
+DELETE 1
+
+INSERT INTO seat VALUES (2, 1)
+----
+ERROR 23505: duplicate key value violates unique constraint "seat_all_guest_key"
+DETAIL: Key (guest)=(1) already exists.

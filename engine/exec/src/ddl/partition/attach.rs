@@ -6,8 +6,11 @@ use super::super::writer::Writer;
 use super::{indexes_mut, inherit};
 use crate::Env;
 use crate::dml::{TableLayout, belongs};
+use crate::function::shown_stored;
 use quorate_planner::binder::splits_above;
-use quorate_planner::catalog::{Datum, IndexId, Object, Partition, PartitionBound, Partitioning, Table, TableId};
+use quorate_planner::catalog::{
+    Column, Datum, IndexId, Object, Partition, PartitionBound, Partitioning, Table, TableId,
+};
 use quorate_planner::plan::partition::{NewBound, NewDatum};
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
@@ -32,7 +35,7 @@ pub async fn attach(
     let (parent, child) = (writer.table(parent)?, writer.table(child)?);
     let partitioning = parent.partitioning.clone().ok_or_else(|| Error::internal("a table has lost its key"))?;
     refuse_place(writer, &parent, &child)?;
-    refuse_columns(&parent, &child, is_new)?;
+    refuse_columns(writer.context.env, &parent, &child, is_new)?;
     let bound = computed(writer.context.env, bound)?;
     refuse_bound(writer, &partitioning, &child, &bound)?;
     let partitions = partitioning.partitions().iter().cloned().chain([Partition { table: child.id, bound }]).collect();
@@ -79,7 +82,7 @@ fn refuse_place(writer: &Writer<'_, '_>, parent: &Arc<Table>, child: &Arc<Table>
 }
 
 /// A partition has the columns of its parent, in any order, and its checks.
-fn refuse_columns(parent: &Table, child: &Table, is_new: bool) -> Result<()> {
+fn refuse_columns(env: &Env, parent: &Table, child: &Table, is_new: bool) -> Result<()> {
     let mismatch = |message| fail(SqlState::DATATYPE_MISMATCH, message);
     if let Some((_, extra)) = child.visible_columns().find(|(_, column)| parent.place_of_name(&column.name).is_none()) {
         let (own, above) = (&child.name, &parent.name);
@@ -98,6 +101,10 @@ fn refuse_columns(parent: &Table, child: &Table, is_new: bool) -> Result<()> {
         }
         if above.generated && !own.generated {
             return mismatch(format!("column \"{name}\" in child table must be a generated column"));
+        }
+        let shown = |table, column: &Column| column.default.as_ref().map(|it| shown_stored(env, table, it, false));
+        if above.generated && !is_new && shown(child, own) != shown(parent, above) {
+            return mismatch(format!("column \"{name}\" in child table has a conflicting generation expression"));
         }
     }
     match parent.checks.iter().find(|check| !is_new && child.checks.iter().all(|own| own.name != check.name)) {

@@ -129,7 +129,7 @@ impl Binder<'_> {
                     made.checks.push(self.new_check(table, given.as_ref(), check, &mut taken)?);
                 }
                 other => {
-                    let hint = "Write it as a constraint of the table.";
+                    let hint = "A partition has this from its parent.";
                     self.refuse(true, &format!("{other} on a column of a partition"), hint, name.span)?;
                 }
             }
