@@ -202,15 +202,14 @@ HINT: There is one place for data: leave TABLESPACE out.
 
 CREATE TABLE no (a text COLLATE "xx_YY")
 ----
-ERROR 0A000: collation "de_DE" is not supported
-POSITION: 18
-HINT: Strings are ordered by their bytes: use "C".
+ERROR 42704: collation "xx_YY" for encoding "UTF8" does not exist
+POSITION: 33
 
 CREATE INDEX ON made USING spgist (x)
 ----
-ERROR 0A000: USING gin is not supported
+ERROR 0A000: USING spgist is not supported
 POSITION: 17
-HINT: Indexes are ordered: use btree, hash or brin.
+HINT: Use btree, hash, brin, gin or gist.
 
 ALTER TABLE made OWNER TO nobody
 ----
