@@ -28,7 +28,6 @@ impl Stemmer {
         let earlier = match language {
             "english" => Algorithm::English,
             "finnish" => Algorithm::Finnish,
-            "french" => Algorithm::French,
             "german" => Algorithm::German,
             "romanian" => Algorithm::Romanian,
             "swedish" => Algorithm::Swedish,

@@ -139,6 +139,9 @@ impl Binder<'_> {
             if let Some(cast) = self.cast_call(name, &args, span)? {
                 return Ok(cast);
             }
+            if let Some(value) = self.undeclared_in_extension(name, &args, span)? {
+                return Ok(value);
+            }
             return Err(self.no_function(name, &types, span));
         };
         let (mut ty, chooses) = (choice.result, matches!(name, "greatest" | "least"));

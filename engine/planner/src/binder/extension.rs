@@ -10,8 +10,8 @@ use crate::catalog::{Extension, system};
 use crate::parser::ExtensionStatement;
 use crate::plan::{Ddl, Expr, Need, Operator};
 use quorate_function::extension::{self, AVAILABLE, Available};
-use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{CastKind, Type};
 use sqlparser::ast;
 use sqlparser::tokenizer::Span;
 
@@ -134,6 +134,24 @@ impl Binder<'_> {
             .then_some(declared)
     }
 
+    /// The call of a function that an installed extension has in PostgreSQL, and that has no declaration here.
+    pub(super) fn undeclared_in_extension(&mut self, name: &str, args: &[Expr], span: Span) -> Result<Option<Expr>> {
+        match (name.rsplit('.').next().unwrap_or(name), args) {
+            ("set_limit", [limit]) if self.has_extension("pg_trgm") => {
+                let limit = self.coerce(limit.clone(), &Type::Float4, CastKind::Implicit, span)?;
+                let limit = self.coerce(limit, &Type::Text, CastKind::Explicit, span)?;
+                let setting = Expr::literal("pg_trgm.similarity_threshold".into(), Type::Text);
+                let set = self.call("set_config", vec![setting, limit, Expr::bool(false)], span)?;
+                self.coerce(set, &Type::Float4, CastKind::Explicit, span).map(Some)
+            }
+            (bare, _) if is_cipher(bare) && self.has_extension("pgcrypto") => {
+                let hint = "pgcrypto has digest, hmac and gen_random_bytes here. Hash passwords and encrypt in the application.";
+                Err(self.at(Error::unsupported(format!("function {bare} is not supported"), hint), span))
+            }
+            _ => Ok(None),
+        }
+    }
+
     /// Whether a function is built in, or belongs to an installed extension.
     pub(super) fn has_function(&self, declared: &str) -> bool {
         declared.split_once('.').is_none_or(|(extension, _)| self.has_extension(extension))
@@ -164,6 +182,12 @@ impl Binder<'_> {
         }
         Ok(name)
     }
+}
+
+/// Whether a name is that of one of pgcrypto's functions for passwords and encryption.
+fn is_cipher(name: &str) -> bool {
+    name.starts_with("pgp_")
+        || matches!(name.trim_end_matches("_iv"), "crypt" | "gen_salt" | "encrypt" | "decrypt" | "armor" | "dearmor")
 }
 
 /// The place of the flags of a function of regular expressions that `citext` changes.

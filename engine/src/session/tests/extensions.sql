@@ -56,6 +56,21 @@ unaccent | digest | hmac | length | uuid_generate_v5
 Hotel AEss | \x86f7e437faa5a7fce15d1ddcb9eaeaea377667b8 | \xddcf3d210049e7135f61affae73731cd | 5 | 4cd605e7-afa2-5360-b5b9-c5e9fb5c76f4
 SELECT 1
 
+SELECT set_limit(0.9); SELECT show_limit(), 'word' % 'words'
+----
+set_limit
+0.9
+SELECT 1
+show_limit | ?column?
+0.9 | f
+SELECT 1
+
+SELECT gen_salt('bf')
+----
+ERROR 0A000: function gen_salt is not supported
+POSITION: 8
+HINT: pgcrypto has digest, hmac and gen_random_bytes here. Hash passwords and encrypt in the application.
+
 CREATE TABLE person (mail citext PRIMARY KEY); INSERT INTO person VALUES ('Ann@X.org'), ('bob@x.org'), ('Zed')
 ----
 CREATE TABLE
