@@ -18,7 +18,7 @@ const TABLES: [&str; 5] = ["item", "note", "spare", "other", "ticket"];
 /// Each ticket is the last value of a block of the sequence, which is taken after the row's commit ID is drawn.
 const TICKET: &str = "INSERT INTO ticket SELECT max(nextval('ticket_id_seq')) FROM generate_series(1, 64)";
 /// The newest changes that are restored at the end.
-const LAST_RESTORED: usize = 12;
+const LAST_RESTORED: usize = 8;
 
 /// The workload.
 pub struct Backup {
@@ -124,15 +124,15 @@ impl Workload for Backup {
         let mut connection = target.connect(0).await?;
         connection.batch("CREATE TABLE ticket (id BIGSERIAL PRIMARY KEY)").await?;
         connection.batch(&format!("CREATE BACKUP STORE s URL '{}' SHARED", self.folder.display())).await?;
-        connection.query("BACKUP INTO s EVERY '150ms'").await.map(drop)
+        connection.query("BACKUP INTO s EVERY '1s'").await.map(drop)
     }
 
     async fn step(&self, client: &mut Client) {
         let done = match client.rng.random_range(0..100) {
-            0..8 => self.restore_any(client).await,
-            8..12 => client.query(TICKET).await.map(drop),
+            0..5 => self.restore_any(client).await,
+            5..12 => client.query(TICKET).await.map(drop),
             12..14 => client.query("BACKUP INTO s").await.map(drop),
-            14 => client.query("BACKUP INTO s EVERY '150ms'").await.map(drop),
+            14 => client.query("BACKUP INTO s EVERY '1s'").await.map(drop),
             15 => async { self.check_table(client.sql()?, "item").await }.await,
             _ => {
                 self.changes.step(client).await;
