@@ -41,7 +41,7 @@ fn a_flipped_byte_is_damage_or_does_no_harm() {
             continue;
         }
         let bytes = std::fs::read(&file).unwrap();
-        for at in (0..bytes.len()).step_by(bytes.len() / 40) {
+        for at in (0..bytes.len()).step_by((bytes.len() / 40).max(1)) {
             let mut flipped = bytes.clone();
             flipped[at] ^= 0x10;
             std::fs::write(&file, flipped).unwrap();
@@ -192,7 +192,8 @@ fn a_few_deletions_of_large_values_bring_their_space_back() {
     drop(reader);
     assert!(engine.has_garbage(), "the file that the reader has kept");
     engine.settled().unwrap();
-    assert_eq!(std::fs::read_dir(dir.path().join("state")).unwrap().count(), 2, "the lock and the manifest");
+    let files = std::fs::read_dir(dir.path().join("state")).unwrap();
+    assert_eq!(files.count(), 3, "the lock, the manifest and the hints");
     assert_eq!(engine.size(), 0);
 }
 
