@@ -14,6 +14,8 @@ use std::time::Duration;
 
 const LEAGUES: i64 = 2;
 const TEAMS: i64 = 3 * LEAGUES;
+/// The distance between the ids of teams: the spans of neighbouring ids would be joined into one.
+const STEP: i64 = 2;
 const SEATS: i64 = 8;
 /// Members of a league at most.
 const CAPACITY: i64 = 7;
@@ -52,7 +54,7 @@ impl Workload for Batch {
              points INT NOT NULL, PRIMARY KEY (team, seat))"
                 .to_owned(),
             "CREATE INDEX member_coach ON member (coach)".to_owned(),
-            format!("INSERT INTO team SELECT generate_series(0, {TEAMS} - 1)"),
+            format!("INSERT INTO team SELECT {STEP} * generate_series(0, {TEAMS} - 1)"),
             format!("INSERT INTO member SELECT id, seat, id, 0 FROM team, unnest(ARRAY[0, {SEATS} - 1]) seat"),
         ];
         for sql in statements {
@@ -82,7 +84,7 @@ impl Workload for Batch {
     async fn split(&self, target: &dyn Target, node: usize, at: u64) {
         let place = i64::try_from(at).unwrap_or(0) % (TEAMS * SEATS);
         if let Ok(mut connection) = target.connect(node).await {
-            let sql = format!("ALTER TABLE member SPLIT AT VALUES ({}, {})", place / SEATS, place % SEATS);
+            let sql = format!("ALTER TABLE member SPLIT AT VALUES ({}, {})", place / SEATS * STEP, place % SEATS);
             drop(connection.batch(&sql).await);
         }
     }
@@ -102,7 +104,7 @@ impl Workload for Batch {
 }
 
 fn list(teams: std::ops::Range<i64>) -> String {
-    teams.map(|team| team.to_string()).collect::<Vec<_>>().join(", ")
+    teams.map(|team| (team * STEP).to_string()).collect::<Vec<_>>().join(", ")
 }
 
 fn numbers(rows: &[Row]) -> Vec<[i64; 3]> {
@@ -110,7 +112,7 @@ fn numbers(rows: &[Row]) -> Vec<[i64; 3]> {
 }
 
 fn overfull(members: &[[i64; 3]]) -> Option<String> {
-    let count = |league: i64| members.iter().filter(|[team, ..]| team / 3 == league).count() as i64;
+    let count = |league: i64| members.iter().filter(|[team, ..]| team / STEP / 3 == league).count() as i64;
     let league = (0..LEAGUES).find(|league| count(*league) > CAPACITY)?;
     Some(format!("league {league} has {} members", count(league)))
 }
@@ -123,7 +125,7 @@ async fn admit(client: &mut Client) -> Result<Option<String>, TargetError> {
     tokio::time::sleep(client.rng.random_range(Duration::ZERO..PAUSE)).await;
     let sql = match members.get((seat % CAPACITY) as usize).filter(|_| members.len() as i64 >= CAPACITY) {
         Some(row) => format!("DELETE FROM member WHERE team = {} AND seat = {}", row[0].int(), row[1].int()),
-        None => format!("INSERT INTO member VALUES ({team}, {seat}, {team}, 0) ON CONFLICT DO NOTHING"),
+        None => format!("INSERT INTO member VALUES ({0}, {seat}, {0}, 0) ON CONFLICT DO NOTHING", team * STEP),
     };
     client.query(&sql).await?;
     Ok(overfull(&numbers(&members)))
