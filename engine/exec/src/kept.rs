@@ -27,6 +27,14 @@ pub struct Kept {
     pub too_large_for_columns: std::collections::BTreeSet<usize>,
 }
 
+impl Kept {
+    /// Whether nothing is kept.
+    pub fn is_empty(&self) -> bool {
+        let has_no_sets = self.members.borrow().is_empty() && self.relations.borrow().is_empty();
+        has_no_sets && self.hashed.is_empty() && self.too_large_for_columns.is_empty()
+    }
+}
+
 type Uses<T> = RefCell<BTreeMap<usize, Use<T>>>;
 
 enum Use<T> {

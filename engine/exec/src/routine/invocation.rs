@@ -171,6 +171,7 @@ impl Invocation {
             frame: &mut *frame,
             may_pause,
             is_paused: false,
+            looped: Default::default(),
         };
         let result = machine.run().await?;
         if frame.has_ended_transaction {

@@ -4,6 +4,7 @@ use super::instance::Instance;
 use super::invocation::Host;
 use super::loops::Loop;
 use super::nesting::{self, Checkpoint};
+use super::query::Looped;
 use crate::settings::Settings;
 use crate::{Env, Facts};
 use quorate_net::runtime::boxed;
@@ -102,6 +103,7 @@ pub(super) struct Machine<'a, 'h> {
     /// It is to stop before the first step that may look at tables; that step is taken again later.
     pub may_pause: bool,
     pub is_paused: bool,
+    pub looped: Looped,
 }
 
 impl Machine<'_, '_> {
@@ -207,6 +209,9 @@ impl Machine<'_, '_> {
 
     fn jump(&mut self, to: usize) {
         while self.frame.guards.pop_if(|(steps, _)| !steps.contains(&to)).is_some() {}
+        if to < self.frame.next {
+            self.looped.begin(self.instance.code.sql.len());
+        }
         self.frame.next = to;
     }
 

@@ -6,7 +6,7 @@ use super::machine::Machine;
 use super::nesting;
 use super::statement::{self, Done, Planned, Work};
 use crate::kept::Kept;
-use crate::{Context, Row};
+use crate::{Context, Env, Facts, Row};
 use quorate_net::runtime::boxed;
 use quorate_planner::binder::Variables;
 use quorate_planner::catalog::routine::Language;
@@ -17,17 +17,55 @@ use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value};
 use std::sync::Arc;
 
+/// The plans of expressions that a call with a loop has at hand, without the locks of its instance.
+#[derive(Default)]
+pub(super) struct Looped {
+    /// By `SqlId`; empty before the second round.
+    plans: Vec<Option<Arc<Planned>>>,
+    /// The catalog, role and path for which they hold.
+    facts: Option<Arc<Facts>>,
+}
+
+impl Looped {
+    /// Begins to keep the plans of a body with so many.
+    pub(super) fn begin(&mut self, count: usize) {
+        if self.plans.is_empty() {
+            self.plans.resize(count, None);
+        }
+    }
+
+    fn holds(&self, facts: &Arc<Facts>) -> bool {
+        self.facts.as_ref().is_some_and(|own| Arc::ptr_eq(own, facts))
+    }
+
+    fn get(&self, id: SqlId, facts: &Arc<Facts>) -> Option<&Planned> {
+        self.plans.get(id)?.as_deref().filter(|_| self.holds(facts))
+    }
+
+    fn keep(&mut self, id: SqlId, facts: &Arc<Facts>, planned: Arc<Planned>) {
+        if self.plans.is_empty() {
+            return;
+        }
+        if !self.holds(facts) {
+            self.plans.fill(None);
+            self.facts = Some(facts.clone());
+        }
+        self.plans[id] = Some(planned);
+    }
+}
+
 impl Machine<'_, '_> {
     /// The value of an expression, and its type.
     pub(super) async fn value(&mut self, id: SqlId) -> Result<(Value, Type)> {
+        if let Some(planned) = self.looped.get(id, &self.env.facts).filter(|it| it.suits(&self.frame.types))
+            && let Some(value) = computed(self.env, planned)
+        {
+            return value;
+        }
         let planned = self.planned(id)?;
-        // Its sets are known by their addresses, and were made of other values of the variables.
-        self.env.kept = Kept::default();
-        if let Some(expr) = planned.value.as_ref().filter(|_| planned.is_plain) {
-            match self.env.eval(expr, &[]) {
-                Err(_) if self.env.effects.get_mut().wanted_call.take().is_some() => {}
-                value => return value.map(|value| (value, expr.declared_ty().clone())),
-            }
+        if let Some(value) = computed(self.env, &planned) {
+            self.looped.keep(id, &self.env.facts, planned);
+            return value;
         }
         boxed(|| self.awaited_value(id, &planned)).await
     }
@@ -255,6 +293,19 @@ impl Machine<'_, '_> {
             self.add_row(value)?;
         }
         if call.routine.returns_set { self.result() } else { Ok(Value::Null) }
+    }
+}
+
+/// The value of an expression, if it needs no wait.
+fn computed(env: &mut Env, planned: &Planned) -> Option<Result<(Value, Type)>> {
+    // Its sets are known by their addresses, and were made of other values of the variables.
+    if !env.kept.is_empty() {
+        env.kept = Kept::default();
+    }
+    let expr = planned.value.as_ref().filter(|_| planned.is_plain)?;
+    match env.eval(expr, &[]) {
+        Err(_) if env.effects.get_mut().wanted_call.take().is_some() => None,
+        value => Some(value.map(|value| (value, expr.declared_ty().clone()))),
     }
 }
 

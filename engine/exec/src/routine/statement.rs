@@ -196,10 +196,12 @@ impl Planned {
         };
         let is_refused = env.settings.derived().refuses_policies
             && matches!(&self.work, Work::Program(it) if it.program.plan.needs.refuse_policies(&facts.catalog).is_err());
-        is_current
-            && !is_refused
-            && self.used.iter().all(|(slot, ty)| types[*slot] == *ty)
-            && self.validity.holds_if(facts, is_allowed)
+        is_current && !is_refused && self.suits(types) && self.validity.holds_if(facts, is_allowed)
+    }
+
+    /// Whether the variables that it reads still have their types.
+    pub(super) fn suits(&self, types: &[Type]) -> bool {
+        self.used.iter().all(|(slot, ty)| types[*slot] == *ty)
     }
 
     /// The name of the statement, if it changes anything.
