@@ -72,7 +72,7 @@ start_cluster() {
 
 on_cluster() { # COMMAND..., inside a scenario
   local step=0 victim='' urls=()
-  if [ "$SERVER" = quorate ]; then step=2 victim=${others[1]}; fi
+  if [ "$PGPORT" = "$quorate_port" ]; then step=2 victim=${others[1]}; fi
   for port in "$PGPORT" $((PGPORT + step)) $((PGPORT + 2 * step)); do urls+=("postgresql://root@127.0.0.1:$port/$PGDATABASE"); done
   DATABASE_URLS=${urls[*]} VICTIM=$victim "$@"
 }
