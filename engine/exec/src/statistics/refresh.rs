@@ -73,8 +73,8 @@ impl Refresher {
             return self.forget_dropped(client, catalogs).await;
         }
         let due: Vec<(TableId, Due)> = statistics.state.lock().due.iter().map(|(id, due)| (*id, *due)).collect();
-        let seen: Vec<Written> = due.iter().map(|(id, _)| statistics.written(*id)).collect();
         let read_id = client.oracle().read_id().await?.read_id;
+        let seen: Vec<Written> = due.iter().map(|(id, _)| statistics.written(*id)).collect();
         self.runtime.sleep(AGE).await;
         statistics.load(client).await?;
         let mut txn = client.begin_as_of(read_id).await?;
@@ -92,6 +92,8 @@ impl Refresher {
                 statistics.state.lock().due.insert(id, due);
             }
             analyzed?;
+            // The changes behind the state that was read may call for another analysis.
+            statistics.count(id, Written { primary: statistics.written(id).primary, ..Written::default() });
         }
         txn.rollback().await;
         self.forget_dropped(client, catalogs).await

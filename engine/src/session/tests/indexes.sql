@@ -304,7 +304,8 @@ EXPLAIN (COSTS OFF) SELECT sum(amount) FROM orders, line WHERE line.w = orders.w
 QUERY PLAN
 Aggregate
   ->  Lookup Join using line_pkey on line
-        Index Cond: ((w = w) AND (d = d) AND (o = o))
+        Index Cond: ((w = 1) AND (d = 2) AND (o = o))
+        Join Filter: ((w = w) AND (d = d))
         ->  Index Only Scan using orders_customer on orders
               Index Cond: ((w = 1) AND (d = 2) AND (customer = 3))
 EXPLAIN

@@ -374,12 +374,29 @@ SELECT 1
 -- NULLs are found in an index, and a unique one has many of them.
 UPDATE orders SET depot = NULL WHERE id IN (7, 8); UPDATE users SET email = NULL WHERE id IN (7, 8); ANALYZE orders, users
 ----
+UPDATE 2
+UPDATE 2
+ANALYZE
 
 EXPLAIN SELECT total FROM orders WHERE depot IS NULL ORDER BY id DESC LIMIT 1
 ----
+QUERY PLAN
+Project  (rows=1)
+  ->  Limit  (rows=1)
+        ->  Index Scan Backward using orders_depot_idx on orders  (rows=2)
+              Index Cond: (depot IS NULL)
+              Limit: 1
+EXPLAIN
 
 SELECT total FROM orders WHERE depot IS NULL ORDER BY id DESC LIMIT 1; SELECT id FROM users WHERE email IS NULL ORDER BY id DESC
 ----
+total
+8
+SELECT 1
+id
+8
+7
+SELECT 2
 
 -- A rule can be switched off.
 SET optimizer_rules_off = 'index_union, keyset'
