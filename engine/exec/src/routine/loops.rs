@@ -66,18 +66,25 @@ impl Machine<'_, '_> {
         self.value_as(id, &Type::Int4).await?.as_i64().ok_or_else(null)
     }
 
+    /// Assigns the next number of a loop over integers: false after the last, and `None` for another kind of loop.
+    pub(super) fn next_number(&mut self, number: usize, targets: &[Target]) -> Option<bool> {
+        let Some(Loop { items: Items::Range { next, last, step }, rounds }) = &mut self.frame.loops[number] else {
+            return None;
+        };
+        if (*last - *next) * step.signum() < 0 {
+            return Some(false);
+        }
+        self.env.params[targets[0].slot] = Value::Int4(*next as i32);
+        (*next, *rounds) = (*next + *step, *rounds + 1);
+        Some(true)
+    }
+
     /// Assigns the next item; false after the last.
     pub(super) fn next_item(&mut self, number: usize, targets: &[Target]) -> Result<bool> {
         let Some(Loop { items, rounds }) = &mut self.frame.loops[number] else { return Ok(false) };
         let round = *rounds;
         match items {
-            Items::Range { next, last, step } => {
-                if (*last - *next) * step.signum() < 0 {
-                    return Ok(false);
-                }
-                self.env.params[targets[0].slot] = Value::Int4(*next as i32);
-                (*next, *rounds) = (*next + *step, round + 1);
-            }
+            Items::Range { .. } => return Ok(self.next_number(number, targets) == Some(true)),
             Items::Rows { done, ty } => {
                 let (row, ty) = (done.rows.get(round).cloned(), ty.clone());
                 let goes_on = row.is_some();

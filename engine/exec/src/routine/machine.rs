@@ -27,7 +27,7 @@ pub(super) struct Frame {
     /// The rows of RETURN NEXT and RETURN QUERY.
     pub rows: Vec<Value>,
     /// The next step.
-    next: usize,
+    pub next: usize,
     /// The blocks with handlers that the step is in, the innermost last, each with its steps.
     guards: Vec<(Range<usize>, Guard)>,
     /// The state that ROLLBACK returns to, if the body has one.
@@ -115,10 +115,12 @@ impl Machine<'_, '_> {
         {
             self.frame.start = Some(self.savepoint(0));
         }
-        while let Some(step) = instance.code.steps.get(self.frame.next) {
+        loop {
+            let fast = if self.looped.has_begun() { self.take_integer_steps() } else { 0 };
+            let Some(step) = instance.code.steps.get(self.frame.next) else { break };
             let at = self.frame.next;
             self.frame.next += 1;
-            let taken = match interrupt::turn(4).await {
+            let taken = match interrupt::turn(4 + fast).await {
                 Ok(()) => self.take(&step.op).await,
                 Err(error) => Err(error),
             };
@@ -207,7 +209,7 @@ impl Machine<'_, '_> {
         if self.is_paused { Err(Error::internal("the call is paused")) } else { Ok(()) }
     }
 
-    fn jump(&mut self, to: usize) {
+    pub(super) fn jump(&mut self, to: usize) {
         while self.frame.guards.pop_if(|(steps, _)| !steps.contains(&to)).is_some() {}
         if to < self.frame.next {
             self.looped.begin(self.instance.code.sql.len());

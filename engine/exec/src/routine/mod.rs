@@ -5,7 +5,7 @@
 //!   instance    a body with its plans, kept by a session  machine     its steps, and EXCEPTION
 //!   statement   a statement inside another               assign, query, loops, report, cursor   the kinds of steps
 //!   nesting     what a call inherits, and what it hands back: settings, notices, a changed catalog
-//!   commit      COMMIT and ROLLBACK in a procedure
+//!   commit      COMMIT and ROLLBACK in a procedure        integer     the fast path of loops
 //! ```
 //! A call gets an `Env` of its own, whose parameters are its variables. An expression without subqueries is evaluated over
 //! these directly; any other SQL is a `Run`.
@@ -19,6 +19,7 @@ mod check;
 mod commit;
 mod cursor;
 mod instance;
+mod integer;
 mod invocation;
 mod loops;
 mod machine;

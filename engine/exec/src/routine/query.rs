@@ -34,11 +34,15 @@ impl Looped {
         }
     }
 
+    pub(super) fn has_begun(&self) -> bool {
+        !self.plans.is_empty()
+    }
+
     fn holds(&self, facts: &Arc<Facts>) -> bool {
         self.facts.as_ref().is_some_and(|own| Arc::ptr_eq(own, facts))
     }
 
-    fn get(&self, id: SqlId, facts: &Arc<Facts>) -> Option<&Planned> {
+    pub(super) fn get(&self, id: SqlId, facts: &Arc<Facts>) -> Option<&Planned> {
         self.plans.get(id)?.as_deref().filter(|_| self.holds(facts))
     }
 

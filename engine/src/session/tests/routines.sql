@@ -525,3 +525,12 @@ SELECT id FROM item WHERE price_of(id) NOT IN (SELECT id FROM item) ORDER BY id
 id
 2
 SELECT 1
+
+-- Loops over integers have a fast path, which leaves overflows and NULLs to the general one.
+DO $$ DECLARE n int := 1; sum bigint := 0; gap int := 0; BEGIN
+    FOR i IN 1..1000 LOOP IF i % 3 = 0 THEN sum := sum + i / 2; END IF; gap := gap + 1; IF i = 500 THEN gap := NULL; END IF; END LOOP;
+    WHILE n > 0 LOOP n := n * 2; END LOOP;
+EXCEPTION WHEN numeric_value_out_of_range THEN RAISE NOTICE '% % %', n, sum, gap; END $$
+----
+NOTICE: 1073741824 83333 <NULL>
+DO

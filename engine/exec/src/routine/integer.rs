@@ -1,0 +1,96 @@
+//! The steps of loops that only count, add and compare integers, without the general evaluator.
+//!
+//! Invariant: a step that meets anything else (another type, NULL, an overflow) changes nothing, and is taken in the general way.
+
+use super::machine::Machine;
+use quorate_planner::parser::plpgsql::{Op, SqlId, Target};
+use quorate_planner::plan::{Expr, Operator};
+use quorate_types::{Type, Value};
+
+/// Steps between two looks at the cancel request.
+const MOST_STEPS: usize = 256;
+/// Levels of an expression; deeper ones need the care for the stack that the general evaluator takes.
+const MOST_LEVELS: u32 = 16;
+
+fn number(value: &Value) -> Option<i64> {
+    match value {
+        Value::Int2(number) => Some(i64::from(*number)),
+        Value::Int4(number) => Some(i64::from(*number)),
+        Value::Int8(number) => Some(*number),
+        _ => None,
+    }
+}
+
+/// Whether a type is one of integers, and has this one.
+fn fits(number: i64, ty: &Type) -> bool {
+    match ty {
+        Type::Int2 => i16::try_from(number).is_ok(),
+        Type::Int4 => i32::try_from(number).is_ok(),
+        Type::Int8 => true,
+        _ => false,
+    }
+}
+
+fn integer(expr: &Expr, variables: &[Value], levels: u32) -> Option<i64> {
+    let (found, ty) = match expr {
+        Expr::Literal { value, ty } => (number(value)?, ty),
+        Expr::Parameter { index, ty } => (number(variables.get(*index)?)?, ty),
+        Expr::Cast { input, to, .. } => (integer(input, variables, levels.checked_sub(1)?)?, to),
+        Expr::Binary { op, left, right, ty } => {
+            let levels = levels.checked_sub(1)?;
+            let (left, right) = (integer(left, variables, levels)?, integer(right, variables, levels)?);
+            let found = match op {
+                Operator::Add => left.checked_add(right),
+                Operator::Sub => left.checked_sub(right),
+                Operator::Mul => left.checked_mul(right),
+                Operator::Div => left.checked_div(right),
+                Operator::Rem => left.checked_rem(right),
+                _ => None,
+            };
+            (found?, ty)
+        }
+        _ => return None,
+    };
+    fits(found, ty).then_some(found)
+}
+
+impl Machine<'_, '_> {
+    /// Takes such steps for a while; returns how many.
+    pub(super) fn take_integer_steps(&mut self) -> usize {
+        (0..MOST_STEPS).take_while(|_| self.take_integer_step().is_some()).count()
+    }
+
+    fn looped_expr(&self, id: SqlId) -> Option<&Expr> {
+        self.looped.get(id, &self.env.facts)?.value.as_ref()
+    }
+
+    fn take_integer_step(&mut self) -> Option<()> {
+        let (instance, at) = (self.instance, self.frame.next);
+        let next = match &instance.code.steps.get(at)?.op {
+            Op::Jump(to) => *to,
+            Op::Next { number, targets, .. } => {
+                self.next_number(*number, targets).filter(|goes_on| *goes_on).map(|_| at + 1)?
+            }
+            Op::JumpUnless(condition, to) => {
+                let Expr::Compare { op, left, right } = self.looped_expr(*condition)? else { return None };
+                let [left, right] = [left, right].map(|side| integer(side, &self.env.params, MOST_LEVELS));
+                if op.holds(left?.cmp(&right?)) { at + 1 } else { *to }
+            }
+            Op::Assign(Target { slot, field: None }, value) => {
+                let found = integer(self.looped_expr(*value)?, &self.env.params, MOST_LEVELS)?;
+                self.env.params[*slot] = match instance.types[*slot] {
+                    Type::Int4 => Value::Int4(found.try_into().ok()?),
+                    Type::Int8 => Value::Int8(found),
+                    _ => return None,
+                };
+                at + 1
+            }
+            _ => return None,
+        };
+        self.frame.next = at + 1;
+        if next != at + 1 {
+            self.jump(next);
+        }
+        Some(())
+    }
+}
