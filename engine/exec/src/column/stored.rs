@@ -1,4 +1,4 @@
-//! Stored pairs as columns. A row's fields are only located when it is added; a column is decoded when a kernel asks for it,
+//! Stored pairs as columns. The fields of a batch are first only located; a column is decoded when a kernel asks for it,
 //! and only in the rows that have passed the conditions so far.
 
 use super::super::keys::{KeyPart, decode_parts};
@@ -6,9 +6,12 @@ use super::batch::{Batch, Columns};
 use super::texts::Texts;
 use super::vector::{Kind, Vector, Words};
 use quorate_types::json_text::{plain_member, plain_string};
-use quorate_types::row::{Field, TableKey, locate_fields};
+use quorate_types::row::{Field, TableKey, locate_fields, locate_in_rows};
 use quorate_types::{Type, Value};
 use std::borrow::Cow;
+
+/// Of longer rows only the bytes up to the last wanted field are copied.
+const SHORT_ROW: usize = 320;
 
 /// A column of stored rows.
 pub struct StoredColumn {
@@ -35,9 +38,9 @@ pub enum StoredPairs {
 pub struct StoredRows {
     columns: Vec<StoredColumn>,
     ids: Vec<u32>,
-    count: usize,
-    /// Of each row, the bytes up to its last wanted field.
+    /// The rows, and where each ends.
     bytes: Vec<u8>,
+    ends: Vec<u32>,
     /// Row after row, one for each of `columns`.
     fields: Vec<Field>,
 }
@@ -46,7 +49,7 @@ impl StoredPairs {
     /// For rows with these columns, whose ids ascend.
     pub fn of_rows(columns: Vec<StoredColumn>) -> StoredPairs {
         let ids = columns.iter().map(|column| column.id).collect();
-        StoredPairs::Rows(StoredRows { columns, ids, count: 0, bytes: Vec::new(), fields: Vec::new() })
+        StoredPairs::Rows(StoredRows { columns, ids, bytes: Vec::new(), ends: Vec::new(), fields: Vec::new() })
     }
 
     /// For index entries, of whose parts the first `in_key` are in the key; their slots are below `width`.
@@ -59,11 +62,13 @@ impl StoredPairs {
     pub fn push(&mut self, key: &[u8], value: &[u8]) -> Option<()> {
         match self {
             StoredPairs::Rows(rows) => {
-                let start = rows.fields.len();
-                rows.fields.resize(start + rows.ids.len(), Field::ABSENT);
-                let used = locate_fields(value, rows.bytes.len(), &rows.ids, &mut rows.fields[start..])?;
+                let mut used = value.len();
+                if used > SHORT_ROW || rows.ids.is_empty() {
+                    let last = rows.ids.last_chunk::<1>().map_or(&[][..], |last| &last[..]);
+                    used = locate_fields(value, 0, last, &mut [Field::ABSENT])?;
+                }
                 rows.bytes.extend_from_slice(&value[..used]);
-                rows.count += 1;
+                rows.ends.push(u32::try_from(rows.bytes.len()).ok()?);
             }
             StoredPairs::Entries { in_key, parts, row, batch } => {
                 decode_parts(parts, *in_key, (TableKey::parse(key)?.2, value), row).ok()?;
@@ -74,10 +79,17 @@ impl StoredPairs {
         Some(())
     }
 
+    /// Ends the batch, whose columns can be asked for then. `None` if a row is damaged.
+    pub fn seal(&mut self) -> Option<()> {
+        let StoredPairs::Rows(rows) = self else { return Some(()) };
+        rows.fields.resize(rows.ends.len() * rows.ids.len(), Field::ABSENT);
+        locate_in_rows(&rows.bytes, &rows.ends, &rows.ids, &mut rows.fields)
+    }
+
     pub fn clear(&mut self) {
         match self {
             StoredPairs::Rows(rows) => {
-                rows.count = 0;
+                rows.ends.clear();
                 rows.bytes.clear();
                 rows.fields.clear();
             }
@@ -90,7 +102,7 @@ impl Columns for StoredPairs {
     #[inline]
     fn count(&self) -> usize {
         match self {
-            StoredPairs::Rows(rows) => rows.count,
+            StoredPairs::Rows(rows) => rows.ends.len(),
             StoredPairs::Entries { batch, .. } => batch.count,
         }
     }

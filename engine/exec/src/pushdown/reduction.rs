@@ -69,6 +69,7 @@ impl RowReduction {
     }
 
     fn end_batch(&mut self) -> Option<()> {
+        self.pairs.seal()?;
         let mut rows = all_rows(self.pairs.count());
         for (slot, filter) in &self.key_filters {
             rows = filter.select(&self.pairs, usize::from(*slot), rows)?;

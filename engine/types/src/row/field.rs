@@ -35,15 +35,82 @@ pub fn locate_fields(row: &[u8], base: usize, ids: &[u32], fields: &mut [Field])
         at = if class == INT {
             skip_varint(row, payload)?
         } else if class == NUMBER {
-            skip_varint(row, short_varint(row, payload)?.1)?
+            skip_number(row, payload)?
         } else if class == BYTES {
-            let (length, start) = short_varint(row, payload)?;
-            start.checked_add(usize::try_from(length).ok()?)?
+            skip_bytes(row, payload)?
         } else {
             payload + fixed_size(class)?
         };
     }
     (at <= row.len()).then_some(at)
+}
+
+/// The place of a row that does not follow the others.
+const IRREGULAR: u32 = u32::MAX;
+
+/// As [`locate_fields`] for all rows of a buffer, which end at `ends`; `fields` has those of one row after the other, all absent.
+///
+/// Within a row, each place waits for the length before it. So the rows are passed together, field by field, as long as they have
+/// the same columns, and the processor works on many at once. The others are passed one by one afterwards.
+pub fn locate_in_rows(rows: &[u8], ends: &[u32], ids: &[u32], fields: &mut [Field]) -> Option<()> {
+    if ids.is_empty() {
+        return Some(());
+    }
+    if rows.len() >> (u32::BITS - CLASS_BITS) > 0 {
+        return None;
+    }
+    let starts = || std::iter::once(0).chain(ends.iter().copied()).take(ends.len());
+    let behind_version = |start: u32| if rows.get(start as usize) == Some(&VERSION) { start + 1 } else { IRREGULAR };
+    let mut places: Vec<u32> = starts().map(behind_version).collect();
+    let (mut next, mut wanted) = (0, 0);
+    while wanted < ids.len()
+        && let Some((first, _)) = places.iter().zip(ends).find(|(place, end)| place < end)
+        && let Some(head) = rows.get(*first as usize).copied().filter(|head| *head < 0x80)
+    {
+        let (id, class) = (next + u32::from(head >> CLASS_BITS), head & 7);
+        next = id + 1;
+        wanted += ids[wanted..].iter().take_while(|want| **want < id).count();
+        if ids.get(wanted) == Some(&id) {
+            for (of_row, place) in fields.chunks_exact_mut(ids.len()).zip(&places) {
+                of_row[wanted] = Field(place.wrapping_add(1) << CLASS_BITS | u32::from(class));
+            }
+            wanted += 1;
+        }
+        match class {
+            INT => pass_field(rows, ends, head, &mut places, |at| skip_varint(rows, at)),
+            NUMBER => pass_field(rows, ends, head, &mut places, |at| skip_number(rows, at)),
+            BYTES => pass_field(rows, ends, head, &mut places, |at| skip_bytes(rows, at)),
+            _ => pass_field(rows, ends, head, &mut places, |at| Some(at + fixed_size(class)?)),
+        }
+    }
+    for (((start, end), place), of_row) in starts().zip(ends).zip(places).zip(fields.chunks_exact_mut(ids.len())) {
+        if place > *end || (place < *end && wanted < ids.len()) {
+            of_row.fill(Field::ABSENT);
+            locate_fields(rows.get(start as usize..*end as usize)?, start as usize, ids, of_row)?;
+        }
+    }
+    Some(())
+}
+
+/// Moves each place behind the field there, if that begins with `head`.
+#[inline]
+fn pass_field(rows: &[u8], ends: &[u32], head: u8, places: &mut [u32], skip: impl Fn(usize) -> Option<usize>) {
+    for (place, end) in places.iter_mut().zip(ends) {
+        let is_regular = *place < *end && rows.get(*place as usize) == Some(&head);
+        let behind = if is_regular { skip(*place as usize + 1) } else { None };
+        *place = behind.and_then(|behind| u32::try_from(behind).ok()).unwrap_or(IRREGULAR);
+    }
+}
+
+#[inline]
+fn skip_number(bytes: &[u8], at: usize) -> Option<usize> {
+    skip_varint(bytes, short_varint(bytes, at)?.1)
+}
+
+#[inline]
+fn skip_bytes(bytes: &[u8], at: usize) -> Option<usize> {
+    let (length, start) = short_varint(bytes, at)?;
+    start.checked_add(usize::try_from(length).ok()?)
 }
 
 #[inline]
@@ -170,6 +237,31 @@ mod tests {
     use proptest::prelude::*;
 
     proptest! {
+        #[test]
+        fn rows_together_have_the_fields_of_each_alone(
+            table in proptest::collection::vec(proptest::collection::vec(-1..9_i64, 5), 0..9),
+            ids in proptest::sample::subsequence(vec![0_u32, 1, 2, 3, 4, 40, 41], 0..=7),
+        ) {
+            let (mut rows, mut ends, mut alone) = (Vec::new(), Vec::new(), Vec::new());
+            for row in &table {
+                let value = |(column, number): (usize, &i64)| match column % 3 {
+                    _ if *number < 0 => Value::Null,
+                    0 => Value::Int8(1 << (7 * number)),
+                    1 => Value::text("x".repeat(30 * *number as usize)),
+                    _ => Value::Numeric(Numeric::new(1 << (14 * number), 2)),
+                };
+                let (values, start) = (row.iter().enumerate().map(value).collect::<Vec<_>>(), rows.len());
+                encode_row([0, 1, 3, 4, 40].into_iter().zip(&values), &mut rows);
+                let mut fields = vec![Field::ABSENT; ids.len()];
+                locate_fields(&rows[start..], start, &ids, &mut fields).unwrap();
+                alone.extend(fields);
+                ends.push(rows.len() as u32);
+            }
+            let mut together = vec![Field::ABSENT; alone.len()];
+            locate_in_rows(&rows, &ends, &ids, &mut together).unwrap();
+            prop_assert_eq!(together, alone);
+        }
+
         #[test]
         fn fields_read_what_was_written_and_damage_never_panics(
             (number, shift) in (any::<i64>(), 0..64),

@@ -22,7 +22,7 @@ mod table_key;
 
 pub use codec::{RowWriter, decode_row, encode_row, is_readable_as, same_columns};
 pub use compare::RowCompare;
-pub use field::{Field, locate_fields};
+pub use field::{Field, locate_fields, locate_in_rows};
 pub use key::{decode_key, encode_key, is_exact_in_key, skip_key};
 pub use table_key::TableKey;
 
