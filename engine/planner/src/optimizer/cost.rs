@@ -42,11 +42,13 @@ pub const PAIR: f64 = 60.0;
 pub const RERUN: f64 = 1_500.0;
 /// Making a row of a system table.
 const VIRTUAL_ROW: f64 = 2_000.0;
+/// Rows up to which look-ups have their lowest price; at ten times as many they have their highest.
+const SMALL_TABLE: f64 = 10_000.0;
 /// Keys that the read set of a transaction keeps apart.
 const KEYS_KEPT_APART: f64 = 16_384.0;
 
 /// The share of its price that a row costs which the keys of a hash join's other side drop in the scan.
-const DROPPED: f64 = 0.35;
+const DROPPED: f64 = 0.7;
 
 /// The share of its price that a scan costs, of whose rows a hash join with integer keys needs only `share`.
 pub fn filtered_by_keys(share: f64) -> f64 {
@@ -70,9 +72,10 @@ impl Prices {
     /// Without statistics a key counts as cheap, so that any condition that an index serves wins over a scan.
     pub const GUESSED: Prices = Prices { row: 100.0, entry: 100.0, key: 180.0, seek: 150.0 };
 
-    /// For rows of `width` bytes.
-    pub fn measured(width: f64) -> Prices {
-        Prices { row: 55.0 + width / 8.0, entry: 55.0, key: 900.0, seek: 1_500.0 }
+    /// For `rows` rows of `width` bytes. A large table lies in several levels of the store, each of which a seek must search.
+    pub fn measured(rows: f64, width: f64) -> Prices {
+        let large = ((rows / SMALL_TABLE).max(1.0).log10()).min(1.0);
+        Prices { row: 55.0 + width / 8.0, entry: 55.0, key: 900.0 + 400.0 * large, seek: 1_500.0 + 3_000.0 * large }
     }
 
     /// The surcharge on reading `rows` in a transaction that may write: any change of them can abort it. So keys give way to

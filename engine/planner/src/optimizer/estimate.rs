@@ -32,7 +32,9 @@ pub(super) struct Profile {
 
 impl Profile {
     pub(super) fn prices(&self) -> Prices {
-        self.statistics.as_ref().map_or(Prices::GUESSED, |statistics| Prices::measured(statistics.width))
+        self.statistics
+            .as_ref()
+            .map_or(Prices::GUESSED, |statistics| Prices::measured(statistics.rows, statistics.width))
     }
 
     /// The number of distinct values of the first `count` columns of an index.
