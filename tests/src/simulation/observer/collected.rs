@@ -124,13 +124,19 @@ impl Collected {
         None
     }
 
+    /// Whether a batch only deletes versions of indexes that the catalog no longer has.
+    pub(super) fn is_discard(&self, node: u64, ops: &[Op], replicas: &Replicas) -> bool {
+        ops.iter().all(|op| match op {
+            Op::Delete { keyspace: keyspace @ (Keyspace::Data | Keyspace::History), key } => {
+                in_index(node, *keyspace, key, replicas).is_some_and(|(_, index, floor)| !self.is_listed(index, floor))
+            }
+            _ => false,
+        })
+    }
+
     /// Whether a key belongs to an index that may be freed; if so, its versions count as gone.
     fn is_freed(&mut self, node: u64, keyspace: Keyspace, engine_key: &[u8], replicas: &Replicas) -> bool {
-        let older = unescape_terminated(engine_key).filter(|_| keyspace == Keyspace::History);
-        let key = older.map_or_else(|| engine_key.to_vec(), |(key, _)| key);
-        let (Some((table, index, _)), Some((floor, _))) = (TableKey::parse(&key), replicas.floors(node, &key)) else {
-            return false;
-        };
+        let Some((key, (table, index), floor)) = in_index(node, keyspace, engine_key, replicas) else { return false };
         // An index that is being built has only versions above the floor, and an undo of one is no freeing.
         let versions = self.versions.get(&key).into_iter().flat_map(BTreeMap::keys).copied().collect::<Vec<TxnId>>();
         if versions.last().is_none_or(|newest| *newest > floor) || self.is_listed((table, index), floor) {
@@ -182,6 +188,20 @@ impl Collected {
         (outcome.is_some() && !registers.are_all_decided(attempt, key, is_passed))
             .then(|| format!("forgets attempt {attempt}, which was committed, before all know it"))
     }
+}
+
+/// The user key of a version, with its table and index, and the history floor of its range on `node`.
+fn in_index(
+    node: u64,
+    keyspace: Keyspace,
+    engine_key: &[u8],
+    replicas: &Replicas,
+) -> Option<(Vec<u8>, (u32, u32), TxnId)> {
+    let older = unescape_terminated(engine_key).filter(|_| keyspace == Keyspace::History);
+    let key = older.map_or_else(|| engine_key.to_vec(), |(key, _)| key);
+    let (table, index, _) = TableKey::parse(&key)?;
+    let (floor, _) = replicas.floors(node, &key)?;
+    Some((key, (table, index), floor))
 }
 
 /// Whether a key of Data is one of the transactional map's.

@@ -51,7 +51,10 @@ impl ClusterObserver {
             self.trace.note(|| format!("n{node}        register {change}"));
         }
         let mut replicas = self.replicas.lock();
-        replicas.writes(node, ops);
+        // A discard comes ahead of its applied position, and is repeated after a crash.
+        if !self.collected.lock().is_discard(node, ops, &replicas) {
+            replicas.writes(node, ops);
+        }
         self.collected.lock().writes(node, ops, &replicas, &self.registers.lock());
     }
 
