@@ -38,5 +38,5 @@ rm -r "$dir/n1"
 start 1
 measure "restore" sql 1 "RESTORE CLUSTER FROM '$dir/store'"
 holds 1 "SELECT count(*) = $rows FROM account"
-(cd "$dir" && du -sk dump store/*/pieces/*) | awk '{ print $1 " KiB  " $2 }' | sed -n '1p;$p'
-du -sk "$dir/store" | awk '{ print $1 " KiB  the whole store" }'
+cd "$dir"
+du -k dump store/*/pieces/*

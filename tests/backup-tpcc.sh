@@ -35,7 +35,7 @@ three_nodes() {
 
 step "three nodes; loading"
 three_nodes
-"$quorate" bench tpcc init --url "$(url 1)" -w "$warehouses" >/dev/null
+"$quorate" bench tpcc init --quiet --url "$(url 1)" -w "$warehouses" >/dev/null
 sql 1 'CREATE TABLE tick AS SELECT 0 AS n'
 "$quorate" backup "$dir/n1" "$store" --shared --every "${every}s"
 begin_tpcc run 1 2 3
