@@ -65,15 +65,15 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "batch-unnoted",
         what: "of the spans that one request reads, only the first enters the read set",
         workload: "batch",
-        seed: Some(1),
-        within: Some(200),
+        seed: None,
+        within: None,
     },
     Mutation {
         name: "batch-ends-at-border",
         what: "a span that is read with others ends where its first range does",
         workload: "batch",
         seed: Some(1),
-        within: Some(200),
+        within: None,
     },
     Mutation {
         name: "inverted-unready-unwritten",
