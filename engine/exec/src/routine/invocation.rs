@@ -131,7 +131,6 @@ impl Invocation {
 
     /// Takes on the role and the settings of the routine. If it has any settings: those before, those now, and those that the
     /// effects held.
-    #[expect(clippy::type_complexity, reason = "the three go from here to the end of the call, and nowhere else")]
     fn enter(&mut self) -> Result<Option<(Arc<Settings>, Arc<Settings>, Option<Arc<Settings>>)>> {
         let (routine, env) = (&self.call.routine, &mut self.env);
         if env.nesting.definer.is_some_and(|role| role != env.facts.actor.role) {
