@@ -48,7 +48,8 @@ fn a_flipped_byte_is_damage_or_does_no_harm() {
             match read() {
                 Ok(pairs) => {
                     assert!(pairs == expected, "{}: byte {at} changed the data", file.display());
-                    harmless += 1;
+                    // Damaged hints are ignored.
+                    harmless += usize::from(!file.ends_with("newest"));
                 }
                 Err(Error::Damaged(_)) => damaged += 1,
                 Err(error) => panic!("{} byte {at}: {error}", file.display()),
