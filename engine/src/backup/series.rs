@@ -69,6 +69,16 @@ impl Series<'_> {
     /// Adds a layer if its history is still there, and else a base.
     #[crate::boxed]
     pub(crate) async fn back_up(&self, full: bool, even_empty: bool) -> Result<Taken> {
+        loop {
+            if let Some(taken) = self.attempt(full, even_empty).await? {
+                return Ok(taken);
+            }
+        }
+    }
+
+    /// `None` if another job has gone on meanwhile, and has let go of the history that this one began at.
+    #[crate::boxed]
+    async fn attempt(&self, full: bool, even_empty: bool) -> Result<Option<Taken>> {
         self.archive.confirm().await?;
         let (series, chain) = self.own_series().await?;
         let (upto, time) = self.end().await?;
@@ -78,13 +88,23 @@ impl Series<'_> {
         }
         if let Some(tip) = tip.filter(|tip| !full && (upto == tip.upto || upto < tip.upto && self.work.as_of.is_none()))
         {
-            return Ok(Taken { is_full: tip.is_base(), id: tip.upto, time: tip.time, rows: 0, bytes: 0 });
+            // It may replace a job, whose hold goes then.
+            if self.work.every.is_some() {
+                let tenure = self.job.tenure;
+                retry(&self.job.client, |txn| Box::pin(hold_from(txn, tenure, TxnId(tip.upto), false))).await?;
+            }
+            return Ok(Some(Taken { is_full: tip.is_base(), id: tip.upto, time: tip.time, rows: 0, bytes: 0 }));
         }
         let same_point = tip.filter(|tip| tip.upto == upto).map(|tip| tip.mark);
         let base = Link { upto, time, mark: same_point.unwrap_or(self.job.runtime.random_u64()), ..Link::default() };
         if let Some(tip) = tip.filter(|tip| !full && tip.upto < upto) {
             let layer = Link { after: tip.upto, parent: tip.mark, time: time.max(tip.time), ..base };
-            match self.add(&series, layer, even_empty || time.saturating_sub(tip.time) >= IDLE_LAYERS).await {
+            let added = self.add(&series, layer, even_empty || time.saturating_sub(tip.time) >= IDLE_LAYERS).await;
+            let is_too_old = added.as_ref().is_err_and(|error| error.is(SqlState::SNAPSHOT_TOO_OLD));
+            if is_too_old && self.archive.chain(&source(&series)).await?.tip().is_some_and(|it| it.upto > tip.upto) {
+                return Ok(None);
+            }
+            match added {
                 Err(error) if error.is(SqlState::SNAPSHOT_TOO_OLD) && self.work.every.is_some() => {
                     let gap =
                         format!("the history after ID {} is gone, so the backup has a gap up to ID {upto}", tip.upto);
@@ -93,10 +113,10 @@ impl Series<'_> {
                 Err(error) if error.is(SqlState::SNAPSHOT_TOO_OLD) => {
                     self.job.tell(Notice::new("the last backup is older than the retention; a full backup is taken"));
                 }
-                other => return other,
+                other => return other.map(Some),
             }
         }
-        self.add(&series, base, true).await
+        self.add(&series, base, true).await.map(Some)
     }
 
     /// The series of this cluster in the store; a new one if a copy of the cluster has written into the old one.
@@ -191,8 +211,9 @@ impl Series<'_> {
         let (tenure, suffix) = (self.job.tenure, series.suffix());
         retry(&self.job.client, |txn| Box::pin(announce(txn, tenure, suffix.clone(), link))).await?;
         let written = self.taking(&source(series)).take(link, even_empty).await?;
+        let announced = link.mark;
         let link = written.as_ref().map_or(Link { upto: link.after, mark: link.parent, ..link }, |it| it.link);
-        retry(&self.job.client, |txn| Box::pin(record(txn, series.clone(), link))).await?;
+        retry(&self.job.client, |txn| Box::pin(record(txn, series.clone(), link, announced))).await?;
         let rows = written.iter().flat_map(|manifest| &manifest.pieces).map(|piece| piece.versions).sum();
         Ok(Taken { is_full: link.is_base(), id: link.upto, time: link.time, rows, bytes: link.bytes })
     }
@@ -275,33 +296,38 @@ async fn database_name(txn: &mut Transaction, id: u32) -> Result<String> {
     }
 }
 
-/// Holds the history that `link` needs, and notes its mark before the store can have it.
-async fn announce(txn: &mut Transaction, tenure: Tenure, suffix: Vec<u8>, link: Link) -> Result<()> {
+/// Makes sure of the history from an ID on. A hold below it stays there, unless it is `moved`.
+async fn hold_from(txn: &mut Transaction, tenure: Tenure, from: TxnId, moved: bool) -> Result<()> {
     tenure.fence(txn).await?;
-    let from = TxnId(if link.is_base() { link.upto } else { link.after });
     let held = holds::get(txn, &tenure.hold()).await?.filter(|hold| !hold.lost && hold.id <= from);
-    if held.is_none() || link.is_base() {
+    if held.is_none() || moved {
         holds::set(txn, &tenure.hold(), from).await?;
     }
+    Ok(())
+}
+
+/// Holds the history that `link` needs, and notes its mark before the store can have it.
+async fn announce(txn: &mut Transaction, tenure: Tenure, suffix: Vec<u8>, link: Link) -> Result<()> {
+    hold_from(txn, tenure, TxnId(if link.is_base() { link.upto } else { link.after }), link.is_base()).await?;
     let Some(mut series) = backups::get::<Newest>(txn, &suffix).await? else {
         return Err(TxnError::Retry(quorate_txn::RetryReason::ReadConflict).into());
     };
-    // The first mark is that of the newest backup.
+    // The first mark is that of the newest backup. The parent may be another, if two jobs have ended at the same ID.
     if series.marks.len() >= MOST_MARKS {
-        series.marks.remove(1);
+        series.marks.remove(if series.marks[1] == link.parent { 2 } else { 1 });
     }
     series.marks.push(link.mark);
     txn.put(Newest::key(&suffix), series.to_bytes());
     Ok(())
 }
 
-/// Notes that the store reaches up to `link`.
-async fn record(txn: &mut Transaction, series: Newest, link: Link) -> Result<()> {
+/// Notes that the store reaches up to `link`. The `announced` mark of an empty layer goes, so that it displaces no other.
+async fn record(txn: &mut Transaction, series: Newest, link: Link, announced: u64) -> Result<()> {
     let stored = backups::get::<Newest>(txn, &series.suffix()).await?;
     let Some(mut known) = stored.filter(|known| known.writer == series.writer && known.id <= link.upto) else {
         return Ok(());
     };
-    known.marks.retain(|mark| *mark != link.mark);
+    known.marks.retain(|mark| ![link.mark, announced].contains(mark));
     known.marks.insert(0, link.mark);
     let newest = Newest { id: link.upto, time: link.time.max(known.time), store: series.store, ..known };
     txn.put(Newest::key(&newest.suffix()), newest.to_bytes());

@@ -171,7 +171,8 @@ impl Workload for Backup {
         let mut connection = target.connect(0).await?;
         let windows = Backup::windows(connection.as_mut()).await?;
         if windows.windows(2).any(|pair| pair[0].1 < pair[1].0) {
-            self.found(format!("the continuous backup has a gap: {windows:?}"));
+            let listed = connection.query("SHOW BACKUPS IN s").await?;
+            self.found(format!("the continuous backup has a gap: {listed:?}"));
         }
         connection.query("VERIFY BACKUPS IN s").await?;
         for (id, table) in self.changed(&windows).into_iter().rev().take(LAST_RESTORED) {
