@@ -9,7 +9,8 @@
 //!   1         0.1.0 and later       -
 //!   2         0.2.0 and later       LockGrants, Definitions
 //!   3         0.2.0 and later       Planner, Reductions, Jobs, LargeWrites
-//!   4         0.3.0 and later       TaggedDescriptors, NamedLocks, Passwords, Changes, Backups, BatchedReads, Statistics
+//!   4         0.3.0 and later       TaggedDescriptors, NamedLocks, Passwords, Changes, Backups, BatchedReads,
+//!                                   ColumnScans, Statistics, Monitoring
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it (`engine/src/node/version.rs`). Here is
 //! the switch that all layers ask: one atomic number, shared by every [`crate::StoreHandle`].
@@ -68,12 +69,17 @@ impl Feature {
     #[must_use]
     pub const fn since(self) -> u16 {
         match self {
-            Feature::ColumnScans => 4,
             Feature::LockGrants | Feature::Definitions => 2,
             Feature::Planner | Feature::Reductions | Feature::Jobs | Feature::LargeWrites => 3,
-            Feature::Backups => 4,
-            Feature::Changes | Feature::NamedLocks | Feature::TaggedDescriptors | Feature::Passwords => 4,
-            Feature::BatchedReads | Feature::Statistics | Feature::Monitoring => 4,
+            Feature::TaggedDescriptors
+            | Feature::NamedLocks
+            | Feature::Passwords
+            | Feature::Changes
+            | Feature::Backups
+            | Feature::BatchedReads
+            | Feature::ColumnScans
+            | Feature::Statistics
+            | Feature::Monitoring => 4,
         }
     }
 }
