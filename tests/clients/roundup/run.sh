@@ -6,7 +6,7 @@
 python_client 'roundup==2.6.*' 'psycopg2-binary==2.9.*'
 
 scenario() {
-  local tracker=$work/tracker.$SERVER
+  local tracker=$work/tracker.${SERVER:?}
   local options=rdbms_host=$PGHOST,rdbms_port=$PGPORT,rdbms_user=$PGUSER,rdbms_name=tracker,indexer=native-fts
   options+=,tracker_web=http://127.0.0.1/,mail_domain=example.invalid,mail_host=127.0.0.1,mail_debug=$work/mail
   roundup-admin -i "$tracker" install classic postgresql "$options" >>"$work/roundup.log"

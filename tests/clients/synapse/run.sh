@@ -35,7 +35,7 @@ END
 }
 
 scenario() {
-  local home=$work/synapse.$SERVER status=0
+  local home=$work/synapse.${SERVER:?} status=0
   mkdir "$home"
   psql -Xq -c "CREATE DATABASE synapse ENCODING 'UTF8' LOCALE 'C' TEMPLATE template0"
   configuration "$home" >"$home/homeserver.yaml"
@@ -43,7 +43,7 @@ scenario() {
   (cd "$home" && exec python -m synapse.app.homeserver -c homeserver.yaml >log 2>&1) &
   local server=$!
   PGDATABASE=synapse python "$here/app.py" "$port" "$server" || status=$?
-  kill "$server" && wait "$server" || true
+  if kill "$server"; then wait "$server" || true; fi
   if grep -E ' - (ERROR|CRITICAL) - ' "$home/log" >&2; then status=1; fi
   return "$status"
 }
