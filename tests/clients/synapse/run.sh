@@ -5,7 +5,7 @@
 . "$(dirname "$0")/../lib.sh"
 
 python_client 'matrix-synapse==1.163.*' 'psycopg2-binary==2.9.*'
-port=$((postgres_port + 3))
+http_port=$((postgres_port + 3))
 
 configuration() { # DIRECTORY
   cat <<END
@@ -14,7 +14,7 @@ signing_key_path: $1/signing.key
 media_store_path: $1/media
 macaroon_secret_key: only-for-this-test
 listeners:
-  - {port: $port, bind_addresses: [127.0.0.1], type: http, tls: false, resources: [{names: [client]}]}
+  - {port: $http_port, bind_addresses: [127.0.0.1], type: http, tls: false, resources: [{names: [client]}]}
 database:
   name: psycopg2
   args: {host: $PGHOST, port: $PGPORT, user: $PGUSER, dbname: synapse, cp_min: 2, cp_max: 5}
@@ -42,7 +42,7 @@ scenario() {
   generate_signing_key -o "$home/signing.key"
   (cd "$home" && exec python -m synapse.app.homeserver -c homeserver.yaml >log 2>&1) &
   local server=$!
-  PGDATABASE=synapse python "$here/app.py" "$port" "$server" || status=$?
+  PGDATABASE=synapse python "$here/app.py" "$http_port" "$server" || status=$?
   if kill "$server"; then wait "$server" || true; fi
   if grep -E ' - (ERROR|CRITICAL) - ' "$home/log" >&2; then status=1; fi
   return "$status"
