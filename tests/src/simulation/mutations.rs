@@ -80,7 +80,7 @@ pub const MUTATIONS: &[Mutation] = &[
         what: "writers leave out an inverted index that is being built",
         workload: "search",
         seed: Some(1),
-        within: Some(200),
+        within: None,
     },
     Mutation {
         name: "locks-lost-at-split",

@@ -174,6 +174,6 @@ mod tests {
             assert_eq!(text_of_key(&key), "Åchß ñЖ字");
             sum = key.iter().fold(sum, |sum, byte| sum.wrapping_mul(31).wrapping_add(u64::from(*byte)));
         }
-        assert_eq!((KEY_VERSION, sum), (1, 0));
+        assert_eq!((KEY_VERSION, sum), (1, 6_092_496_386_891_115_958));
     }
 }
