@@ -166,7 +166,7 @@ impl Invocation {
         let mut machine = Machine {
             host,
             env: &mut self.env,
-            instance: &**instance,
+            instance,
             frame: &mut *frame,
             may_pause,
             is_paused: false,
