@@ -26,7 +26,7 @@
 //!                  constraints.rs (deferred checks)
 //!                  rights.rs (those of the newest catalog)   snapshot.rs (another state than that of its begin)   token.rs
 //!   without a plan command.rs (dispatch)   settings.rs   cursor.rs, scroll.rs   table_lock.rs   standalone.rs (VACUUM and its like)
-//!                  cluster.rs (SHOW NODES, SHOW RANGES)   commit_trace.rs
+//!                  cluster.rs (SHOW NODES, SHOW RANGES)   commit_trace.rs   listen.rs
 //!   backups        maintenance.rs (statements)   restore.rs   jobs.rs (the runner of durable jobs)   check.rs
 //!   COPY           copy.rs (in)   copy_out.rs
 //! ```

@@ -19,10 +19,11 @@ pub async fn put(writer: &mut Writer<'_, '_>, id: TableId, policy: &Policy, role
     if let Some(specs) = roles {
         policy.roles = role_ids(writer, specs).await?;
     }
-    for text in [&mut policy.using, &mut policy.check] {
-        if let Some(kept) = text {
-            *kept = definition::settled(writer, kept).await?;
-        }
+    if let Some(using) = &mut policy.using {
+        *using = definition::settled(writer, using).await?;
+    }
+    if let Some(check) = &mut policy.check {
+        *check = definition::settled(writer, check).await?;
     }
     let mut table = writer.table(id)?.as_ref().clone();
     let policies = &mut table.security.policies;

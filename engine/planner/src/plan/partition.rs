@@ -50,7 +50,7 @@ pub struct Leaf {
 pub enum PartitionDdl {
     /// CREATE TABLE with PARTITION BY or PARTITION OF.
     Create {
-        table: CreateTable,
+        table: Box<CreateTable>,
         of: Option<(Arc<Table>, NewBound)>,
     },
     Attach {

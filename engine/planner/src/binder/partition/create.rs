@@ -105,7 +105,7 @@ impl Binder<'_> {
             Some((parent, (_, bound))) => Some((parent.clone(), self.new_bound(&parent, bound)?)),
             None => None,
         };
-        Ok(Ddl::Partition(Box::new(PartitionDdl::Create { table: *made, of })))
+        Ok(Ddl::Partition(Box::new(PartitionDdl::Create { table: made, of })))
     }
 
     /// The options of a column that a new partition has from its parent.

@@ -29,7 +29,7 @@ impl Binder<'_> {
         if command == Update { self.add_policy_checks(rules, PolicyEvent::Update, &commands) } else { Ok(()) }
     }
 
-    /// INSERT.
+    /// New rows pass SELECT's policies too if the statement reads them, and those of UPDATE for ON CONFLICT DO UPDATE.
     pub(in crate::binder) fn secure_insert(
         &mut self,
         rules: &mut Arc<WriteRules>,
