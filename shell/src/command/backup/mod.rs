@@ -16,8 +16,9 @@ use clap::{Args, Subcommand};
 use indicatif::{HumanBytes, HumanCount};
 use quorate::backup::BackupOptions;
 use statement::{Statement, cell, count};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use store::StoreFlags;
+use tokio::time::Instant;
 
 const EXAMPLES: &str = "\
 Examples:

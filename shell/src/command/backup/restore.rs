@@ -8,7 +8,7 @@ use crate::client::Address;
 use crate::exit::{Exit, Failure};
 use clap::Args;
 use quorate::backup::RestoreOptions;
-use std::time::Instant;
+use tokio::time::Instant;
 
 const EXAMPLES: &str = "\
 Examples:
