@@ -356,7 +356,7 @@ impl Binder<'_> {
             over: _,
         } = function;
         let span = scope::name_span(name);
-        let name = self.function_name(name, span)?;
+        let name = self.function_name(name)?;
         let refused = |what: &'static str, hint: &'static str| Err(self.at(Error::unsupported(what, hint), span));
         const CLAUSE: &str = "this clause is not supported in a function call";
         if null_treatment.is_some() || *parameters != ast::FunctionArguments::None {
@@ -415,8 +415,8 @@ impl Binder<'_> {
         Ok(call)
     }
 
-    /// The name of a function, with its schema if that is `quorate`.
-    fn function_name(&self, name: &ast::ObjectName, span: Span) -> Result<String> {
+    /// The name of a function, with its schema unless that is one of PostgreSQL's own.
+    fn function_name(&self, name: &ast::ObjectName) -> Result<String> {
         let mut parts = scope::name_parts(name)?;
         let name = parts.pop().unwrap_or_default();
         match parts.pop().as_deref() {

@@ -14,7 +14,7 @@ const COLOURS: usize = 6;
 /// The unit of a number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Unit {
-    /// None.
+    /// Shown without a unit.
     Count,
     /// Shown in the unit of time that fits.
     Milliseconds,

@@ -30,7 +30,7 @@ impl Kernel {
             Kernel::Cast(input, from, to) => cast_values(input.values(columns, rows)?, from, to, rows)?,
             Kernel::Case(branches, otherwise) => case(branches, otherwise, columns, rows)?,
             Kernel::Coalesce(args) => coalesce(args, columns, rows)?,
-            Kernel::Call(function, args, ty) => call(*function, args, ty, columns, rows)?,
+            Kernel::Call(function, args, ty) => call(function, args, ty, columns, rows)?,
             Kernel::JsonText(document, step) => {
                 if let (Kernel::Column(slot), Kernel::Constant(Value::Text(key))) = (&**document, &**step)
                     && let Some(members) = columns.json_member(*slot, key, rows)
