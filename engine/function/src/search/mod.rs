@@ -123,17 +123,10 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("numnode(tsquery) -> int4", Immutable, |c| Ok(Value::Int4(Query::of(c.arg(0))?.size() as i32))),
     builtin("querytree(tsquery) -> text", Immutable, edit::indexable_part),
     builtin("ts_lexize(regdictionary, text) -> text[]", Immutable, dictionary::lexize),
-    builtin(
-        "ts_parse(text, text) -> setof (tokid int4, token text); ts_parse(oid, text) -> setof (tokid int4, token text)",
-        Immutable,
-        dictionary::tokens,
-    ),
-    builtin(
-        "ts_token_type(text) -> setof (tokid int4, alias text, description text); \
-         ts_token_type(oid) -> setof (tokid int4, alias text, description text)",
-        Immutable,
-        dictionary::kinds,
-    ),
+    builtin("ts_parse(text, text) -> setof (tokid int4, token text)", Stable, dictionary::tokens),
+    builtin("ts_parse(oid, text) -> setof (tokid int4, token text)", Immutable, dictionary::tokens),
+    builtin("ts_token_type(text) -> setof (tokid int4, alias text, description text)", Stable, dictionary::kinds),
+    builtin("ts_token_type(oid) -> setof (tokid int4, alias text, description text)", Immutable, dictionary::kinds),
     builtin(
         "ts_debug(regconfig, text) -> setof (alias text, description text, token text, \
          dictionaries regdictionary[], dictionary regdictionary, lexemes text[])",

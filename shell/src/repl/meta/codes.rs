@@ -20,6 +20,19 @@ const PAGES: &[(&str, &str, &str)] = &[
     ),
     ("0A", "PostgreSQL has this, this release has not.", "Read the hint: it says what to use instead."),
     ("0L", "A right cannot be granted so.", "Read the message: it names the rights that there are."),
+    ("0Z", "GET STACKED DIAGNOSTICS or a bare RAISE ran without an error.", "Move it into an EXCEPTION clause."),
+    ("20", "No branch of a CASE statement matched.", "Add an ELSE."),
+    ("27", "A trigger changed the row that its statement was about to change.", "Use an AFTER trigger."),
+    (
+        "2F",
+        "A function ended or acted as its declaration does not allow.",
+        "Read the CONTEXT; a RETURN may be missing.",
+    ),
+    (
+        "P0",
+        "A routine raised an error, or a STRICT query or an ASSERT in it failed.",
+        "Read the CONTEXT: it names the line.",
+    ),
     ("0P", "There is no role of that name.", "\\du lists roles."),
     (
         "21",

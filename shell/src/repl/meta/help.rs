@@ -2,11 +2,11 @@
 
 use super::COMMANDS;
 
-/// The list, one line each.
+/// The list, one line each. A command without a description is named in that of a neighbour, so that all fit a screen.
 pub(super) fn list() -> String {
     let width = COMMANDS.iter().map(|meta| meta.name.len() + meta.args.len() + 1).max().unwrap_or(0);
     let mut text = String::new();
-    for meta in COMMANDS {
+    for meta in COMMANDS.iter().filter(|meta| !meta.help.is_empty()) {
         let call = format!("{} {}", meta.name, meta.args);
         text.push_str(&format!("  {call:width$}   {}\n", meta.help));
     }

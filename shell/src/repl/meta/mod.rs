@@ -58,8 +58,8 @@ pub(super) const COMMANDS: &[Meta] = &[
     meta("\\dt", "[PATTERN]", "tables"),
     meta("\\di", "[PATTERN]", "indexes"),
     meta("\\ds", "[PATTERN]", "sequences"),
-    meta("\\df", "[PATTERN]", "functions and procedures"),
-    meta("\\sf", "NAME[(TYPES)]", "the definition of one"),
+    meta("\\df", "[PATTERN]", "functions and procedures; \\sf NAME[(TYPES)] shows the definition of one"),
+    meta("\\sf", "NAME[(TYPES)]", ""),
     meta("\\dn", "", "schemas"),
     meta("\\du", "", "roles"),
     meta("\\dp", "[PATTERN]", "rights on tables and sequences"),
@@ -87,11 +87,14 @@ pub(super) const COMMANDS: &[Meta] = &[
     meta("\\echo", "TEXT", "write a line"),
     meta("\\h", "[NAME]", "syntax of a statement"),
     meta("\\err", "CODE", "what an SQLSTATE means and what to do"),
-    meta("\\demo", "ls|kill N|stop N|start N", "break the nodes of `quorate demo`"),
+    meta(
+        "\\demo",
+        "ls|kill N|stop N|start N",
+        "break the nodes of `quorate demo`; \\demo console logs in to its console",
+    ),
     meta("\\demo", "pause pre-commit|resume", "hold a commit between two ranges; then try \\demo kill coordinator"),
-    meta("\\demo", "console", "an address that logs in to the console, once"),
-    meta("\\?", "", "this list (or help)"),
-    meta("\\q", "", "leave (or exit, quit)"),
+    meta("\\?", "", ""),
+    meta("\\q", "", "leave (or exit, quit); \\? or help shows this list"),
 ];
 
 /// The dot commands and what they stand for.

@@ -85,6 +85,8 @@ fn declarations_agree_with_pg_proc() {
             };
             // These wait for the oracle, which only a volatile call may do.
             let volatility = if signature.name.starts_with("txid_current") { Volatility::Volatile } else { volatility };
+            // This one reads the catalog, which an immutable call cannot.
+            let volatility = if signature.name == "pg_partition_root" { Volatility::Stable } else { volatility };
             let result = fact("prorettype").as_i64();
             if signature.function.volatility() != volatility
                 || signature.returns_rows != fact("proretset").is_true()
