@@ -120,4 +120,4 @@ SELECT '1'::money
 ----
 ERROR 0A000: type money is not supported
 POSITION: 13
-HINT: Supported are smallint, integer, bigint, numeric, real, double precision, boolean, text, varchar, char, bytea, date, time, timestamp, timestamptz, interval, uuid, json, jsonb, inet, cidr, bit, enums, domains, composite types, and arrays of these.
+HINT: Supported are smallint, integer, bigint, numeric, real, double precision, boolean, text, varchar, char, bytea, date, time, timestamp, timestamptz, interval, uuid, json, jsonb, inet, cidr, bit, tsvector, tsquery, enums, domains, composite types, and arrays of these.

@@ -59,6 +59,7 @@ QUERY PLAN
 Project
   ->  Seq Scan on member
         Filter: ((state IN ('open'::character varying, 'gone'::character varying)) AND (lower(mail) = 'ann@x'::text))
+        At Leaseholders: filter (if the scan is long)
 EXPLAIN
 
 EXPLAIN (COSTS OFF) SELECT id FROM member WHERE state = 'open' ORDER BY lower(mail) LIMIT 1

@@ -39,7 +39,7 @@ CREATE EXTENSION postgis
 ----
 ERROR 0A000: extension "postgis" is not supported
 POSITION: 18
-HINT: What it adds is not available.
+HINT: These extensions are built in: btree_gin, citext, pg_stat_statements, pg_trgm, pgcrypto, plpgsql, unaccent, uuid-ossp.
 
 -- Plans as JSON, and of prepared statements.
 EXPLAIN (VERBOSE, FORMAT JSON) SELECT 1
