@@ -65,7 +65,7 @@ pub const MUTATIONS: &[Mutation] = &[
         name: "batch-unnoted",
         what: "of the spans that one request reads, only the first enters the read set",
         workload: "batch",
-        seed: None,
+        seed: Some(1),
         within: None,
     },
     Mutation {

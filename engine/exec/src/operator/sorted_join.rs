@@ -58,8 +58,7 @@ pub async fn merge(
     let keeps_right = pairing.keeps_right();
     let (mut joined, mut group) = (RowSorter::new(context.env, PURPOSE), RowBuffer::new(context.env, PURPOSE));
     let (mut key, mut made) = (Vec::new(), Vec::new());
-    loop {
-        let Some(least) = [lefts.key(), rights.key()].into_iter().flatten().min() else { break };
+    while let Some(least) = [lefts.key(), rights.key()].into_iter().flatten().min() {
         least.clone_into(&mut key);
         if lefts.key() != Some(&key[..]) {
             while keeps_right && let Some((place, row)) = rights.take(&key).await? {
