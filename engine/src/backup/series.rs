@@ -312,11 +312,14 @@ async fn announce(txn: &mut Transaction, tenure: Tenure, suffix: Vec<u8>, link: 
     let Some(mut series) = backups::get::<Newest>(txn, &suffix).await? else {
         return Err(TxnError::Retry(quorate_txn::RetryReason::ReadConflict).into());
     };
-    // The first mark is that of the newest backup. The parent may be another, if two jobs have ended at the same ID.
-    if series.marks.len() >= MOST_MARKS {
-        series.marks.remove(if series.marks[1] == link.parent { 2 } else { 1 });
+    // The first mark is that of the newest backup. The others go by their last use, since jobs beside this one may rely on them.
+    for mark in [link.mark].into_iter().chain((!link.is_base()).then_some(link.parent)) {
+        if series.marks.first() != Some(&mark) {
+            series.marks.retain(|known| *known != mark);
+            series.marks.insert(series.marks.len().min(1), mark);
+        }
     }
-    series.marks.push(link.mark);
+    series.marks.truncate(MOST_MARKS);
     txn.put(Newest::key(&suffix), series.to_bytes());
     Ok(())
 }
