@@ -48,11 +48,17 @@ fn a_seed_decides_everything_that_happens() {
 
 #[test]
 fn nothing_is_violated_first_half() {
-    check_all(0..100);
+    check_all(0..50);
 }
 
 #[test]
 fn nothing_is_violated_second_half() {
+    check_all(50..100);
+}
+
+#[test]
+#[ignore = "slow: .ci/nightly runs it"]
+fn nothing_is_violated_with_further_seeds() {
     check_all(100..200);
 }
 
