@@ -106,6 +106,12 @@ fn a_late_lock_request_locks_nothing_for_ever() {
     check(&Plan::of(2, "counter", 5, 300, &Kind::FIRST));
 }
 
+/// The large rows of a rewrite filled a batch without giving an event, and the empty batch was taken for the end of the interval.
+#[test]
+fn the_feed_goes_on_behind_large_changes_that_it_passes_over() {
+    check(&Plan::of(1001, "backup", 5, 300, &Kind::ALL));
+}
+
 /// The store's apply loop had failed, and the node did not notice.
 #[test]
 fn a_failed_applier_stops_its_node() {

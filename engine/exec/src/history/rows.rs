@@ -114,7 +114,8 @@ impl ChangeRows {
     /// The next rows; none at the end.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Vec<Row>> {
         let (mut events, mut bytes) = (Vec::new(), 0);
-        while events.len() < BATCH.0 && bytes < BATCH.1 {
+        // Changes that are passed over count too, but must not end a batch that is still empty: that would end the call.
+        while events.is_empty() || events.len() < BATCH.0 && bytes < BATCH.1 {
             interrupt::turn(8).await?;
             if let Some((id, table, span)) = self.loads.pop_front() {
                 bytes += self.load(context, (id, table, span), &mut events).await?;
