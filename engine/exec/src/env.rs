@@ -113,7 +113,7 @@ pub struct Env {
     pub settings: Arc<Settings>,
     /// Volatile expressions are evaluated for one row at a time, so that rows which are never asked for have no effects.
     pub row_by_row: bool,
-    /// Its place among routines that call each other.
+    /// The statement's place among routines that call each other.
     pub(crate) nesting: super::routine::Nesting,
     /// The statement is a transaction of its own.
     pub is_alone: bool,

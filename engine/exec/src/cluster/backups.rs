@@ -40,7 +40,7 @@ pub trait Stored: Encode + Decode<()> {
         [[CATALOG_PREFIX, SPACE, Self::LETTER].as_slice(), suffix].concat()
     }
 
-    /// Its stored value.
+    /// The record as it is stored.
     fn to_bytes(&self) -> Vec<u8>
     where
         Self: Sized,
@@ -67,7 +67,7 @@ pub async fn all<T: Stored>(txn: &mut Transaction) -> Result<Vec<T>> {
 /// A store as statements and jobs use it.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct NamedStore {
-    /// Its URL, if no CREATE BACKUP STORE has named it.
+    /// The store's name, or its URL if no CREATE BACKUP STORE has named it.
     pub name: String,
     pub spec: StoreSpec,
     /// The number in its header, by which a node knows that it sees the right place; `None` until it is opened.

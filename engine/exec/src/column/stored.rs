@@ -18,7 +18,7 @@ pub struct StoredColumn {
     pub id: u32,
     pub slot: usize,
     pub ty: Type,
-    /// Its value in rows that were written before it was added.
+    /// The column's value in rows that were written before the column was added.
     pub default: Value,
 }
 

@@ -60,7 +60,7 @@ pub struct SlowStatement {
     pub lock_wait: Duration,
     pub sqlstate: Option<String>,
     pub query_id: i64,
-    /// Its shape.
+    /// The statement's text, with parameters in place of its values.
     pub query: String,
     /// The ID and the trace of the commit that it ended with.
     pub commit: Option<(u64, String)>,
@@ -83,7 +83,7 @@ pub struct CommitSample {
 /// One step of a commit.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct CommitStep {
-    /// Its begin, after that of the commit.
+    /// When the step began, counted from the begin of the commit.
     pub at: Duration,
     pub took: Duration,
     pub event: String,

@@ -96,7 +96,7 @@ impl Frame {
 /// A call while it runs.
 pub(super) struct Machine<'a, 'h> {
     pub host: Host<'h>,
-    /// Its parameters are the variables.
+    /// The environment, whose parameters are the routine's variables.
     pub env: &'a mut Env,
     pub instance: &'a Instance,
     pub frame: &'a mut Frame,

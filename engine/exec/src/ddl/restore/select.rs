@@ -232,7 +232,7 @@ impl<'a> Choice<'a> {
             return Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("role \"{}\" does not exist", role.name))
                 .with_hint("An object that is restored names it. Create the role first."));
         }
-        // Its name is made of ids too: of its parent, and of the types of a routine's arguments.
+        // An object's name is made of ids too: of its parent, and of the types of a routine's arguments.
         for inner in self.named_by(used)?.into_iter().filter(|it| !matches!(it, Shared::Table(_) | Shared::Role(_))) {
             if inner.id() == used.name().parent || !matches!(used, Shared::Table(_)) {
                 added.extend(self.resolve(inner, seen)?);
