@@ -10,6 +10,7 @@
 //!     workload          what clients do, and what must hold
 //!     checker           what judges a run; `simulation` itself watches every register of every replica
 //!   bin/simulate.rs     the same as a command: any seeds, workloads and faults; `.ci/nightly` runs it for an hour
+//!   tests/costs/        allocations and instructions of typical statements, against recorded numbers
 //!   tests/differ.rs     random statements that must have the same answer in every way that there is to find it
 //!     differ            generates, runs and compares them; `bin/differ.rs` runs any seeds, and against PostgreSQL
 //! ```

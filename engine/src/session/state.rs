@@ -19,6 +19,7 @@ use quorate_exec::statistics::SessionStatistics;
 use quorate_exec::{Env, Facts, SessionLists, SessionMemory, SessionSequences, SessionState, wall_to_pg};
 use quorate_planner::catalog::names::CatalogNames;
 use quorate_planner::catalog::{CatalogView, DatabaseId, SearchPath};
+use quorate_storage::mutation::planted;
 use quorate_txn::jobs::Job;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -281,6 +282,7 @@ impl Session {
 
     /// A statement begins in the open transaction.
     pub(super) fn begin_job(&mut self, statement: Arc<str>) {
+        let statement = if planted("statement-text-copied") { Arc::from(&*statement) } else { statement };
         self.job = Job::new(self.process_id, self.user.clone(), statement, self.gateway.runtime.now());
         if let Some(txn) = self.block.as_mut().and_then(|block| block.txn.as_mut()) {
             txn.works_on(self.job.clone());

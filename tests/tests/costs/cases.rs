@@ -1,0 +1,164 @@
+//! The statements whose cost is counted.
+
+use crate::cluster::Cluster;
+use crate::wire::Wire;
+use quorate::Database;
+use std::fmt::Write as _;
+use std::ops::Range;
+use std::time::Duration;
+use tokio::time::sleep;
+
+/// Rows of `item`; ten share a value of `n`.
+const ROWS: i64 = 500;
+/// Time for the ranges to resolve the intents of a commit.
+const RESOLUTION: Duration = Duration::from_millis(20);
+
+const SCHEMA: &str = "
+    CREATE TABLE item (id bigint PRIMARY KEY, n bigint NOT NULL, note text NOT NULL);
+    CREATE INDEX ON item (n);
+    CREATE TABLE account (id bigint PRIMARY KEY, balance bigint NOT NULL);
+    INSERT INTO account SELECT id, 0 FROM generate_series(0, 63) id";
+const READ: &str = "SELECT note FROM item WHERE id = $1";
+const READ_BY_INDEX: &str = "SELECT id, note FROM item WHERE n = $1";
+const INSERT: &str = "INSERT INTO item VALUES ($1, $2, 'a new note')";
+const UPDATE: &str = "UPDATE item SET note = 'another note' WHERE id = $1";
+const PAY: &str = "UPDATE account SET balance = balance + 1 WHERE id = $1";
+
+/// A kind of work on a cluster of so many nodes.
+pub struct Case {
+    pub name: &'static str,
+    pub nodes: u64,
+    work: Work,
+}
+
+enum Work {
+    /// A prepared statement over the wire, with the values of a run, of which it takes the first ones, and the number of its rows.
+    Prepared(&'static str, fn(i64) -> [i64; 2], usize),
+    /// A point read over the wire, with the key in its text.
+    Text,
+    /// BEGIN, an update in each of two ranges, and COMMIT, over the wire.
+    Transfer,
+    EmbeddedRead,
+    EmbeddedScan,
+    /// All runs in one transaction, with its commit.
+    EmbeddedInserts,
+    EmbeddedUpdates,
+}
+
+const fn case(name: &'static str, work: Work) -> Case {
+    Case { name, nodes: 1, work }
+}
+
+pub const CASES: &[Case] = &[
+    case("select_constant", Work::Prepared("SELECT 1", |_| [0; 2], 1)),
+    case("point_read", Work::Prepared(READ, |run| [scattered(run), 0], 1)),
+    case("point_read_as_text", Work::Text),
+    case("ten_rows_by_index", Work::Prepared(READ_BY_INDEX, |run| [run, 0], 10)),
+    case("embedded_point_read", Work::EmbeddedRead),
+    case("embedded_500_rows", Work::EmbeddedScan),
+    case("insert", Work::Prepared(INSERT, |run| [ROWS + run, scattered(run)], 0)),
+    case("update", Work::Prepared(UPDATE, |run| [scattered(run), 0], 0)),
+    case("embedded_insert_in_transaction", Work::EmbeddedInserts),
+    case("embedded_update_in_transaction", Work::EmbeddedUpdates),
+    case("two_ranges", Work::Transfer),
+    Case { name: "two_ranges_on_three_nodes", nodes: 3, work: Work::Transfer },
+];
+
+/// A key of `item`.
+const fn scattered(run: i64) -> i64 {
+    run * 7919 % ROWS
+}
+
+/// The clients of the first node.
+pub struct Clients {
+    db: Database,
+    wire: Wire,
+    text: String,
+    /// The number of parameters of the statement that was prepared last.
+    parameters: usize,
+}
+
+impl Clients {
+    /// Connects, and fills the tables.
+    pub async fn of(cluster: &Cluster) -> Clients {
+        let db = cluster.nodes[0].db();
+        db.batch(SCHEMA).await.unwrap();
+        if cluster.nodes.len() == 1 {
+            let fill = "INSERT INTO item SELECT id, id % ($1::bigint / 10), repeat('x', 60) FROM generate_series(0, $1::bigint - 1) id";
+            db.execute(fill, (ROWS,)).await.unwrap();
+        }
+        db.batch("ANALYZE").await.unwrap();
+        Clients { db, wire: Wire::connect(cluster.listener.local_addr()).await, text: String::new(), parameters: 0 }
+    }
+
+    /// Does what a case needs once.
+    pub async fn prepare(&mut self, case: &Case) {
+        match case.work {
+            Work::Prepared(sql, ..) => {
+                self.parameters = sql.matches('$').count();
+                self.wire.prepare(case.name, sql).await;
+            }
+            Work::Transfer => {
+                self.db.batch("ALTER TABLE account SPLIT AT VALUES (32)").await.unwrap();
+                for (name, sql) in [("begin", "BEGIN"), ("pay", PAY), ("commit", "COMMIT")] {
+                    self.wire.prepare(name, sql).await;
+                }
+            }
+            _ => {}
+        }
+        sleep(RESOLUTION).await;
+    }
+
+    /// Runs a case once for each number, from which its keys follow.
+    pub async fn run(&mut self, case: &Case, runs: Range<i64>) {
+        match case.work {
+            Work::EmbeddedInserts | Work::EmbeddedUpdates => {
+                let transaction = self.db.begin().await.unwrap();
+                for run in runs {
+                    let changed = match case.work {
+                        Work::EmbeddedInserts => transaction.execute(INSERT, (2 * ROWS + run, scattered(run))).await,
+                        _ => transaction.execute(UPDATE, (scattered(run) + 1,)).await,
+                    };
+                    assert_eq!(changed.unwrap(), 1);
+                }
+                transaction.commit().await.unwrap();
+            }
+            Work::Transfer => {
+                for run in runs {
+                    self.wire.execute("begin", &[]).await;
+                    self.wire.execute("pay", &[run]).await;
+                    self.wire.execute("pay", &[32 + run]).await;
+                    self.wire.execute("commit", &[]).await;
+                }
+                sleep(RESOLUTION).await;
+            }
+            _ => {
+                for run in runs {
+                    self.run_alone(case, run).await;
+                }
+            }
+        }
+    }
+
+    /// Runs a case that is a single statement.
+    async fn run_alone(&mut self, case: &Case, run: i64) {
+        match case.work {
+            Work::Prepared(_, values, rows) => {
+                assert_eq!(self.wire.execute(case.name, &values(run)[..self.parameters]).await, rows);
+            }
+            Work::Text => {
+                self.text.clear();
+                write!(self.text, "SELECT note FROM item WHERE id = {}", scattered(run) + 1).unwrap();
+                assert_eq!(self.wire.query(&self.text).await, 1);
+            }
+            Work::EmbeddedRead => {
+                assert_eq!(self.db.query_one::<String>(READ, (scattered(run) + 2,)).await.unwrap().len(), 60);
+            }
+            Work::EmbeddedScan => {
+                let rows: Vec<(i64, i64, String)> = self.db.query_all("SELECT * FROM item", ()).await.unwrap();
+                assert_eq!(rows.len() as i64, ROWS);
+            }
+            Work::Transfer | Work::EmbeddedInserts | Work::EmbeddedUpdates => unreachable!("several statements"),
+        }
+    }
+}
