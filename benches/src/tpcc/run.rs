@@ -232,15 +232,22 @@ struct Terminal<'a> {
     measure: Instant,
 }
 
+/// Sleeps, but not for no time: a timer of zero fires only with the next millisecond.
+async fn pause(time: Duration) {
+    if !time.is_zero() {
+        tokio::time::sleep(time).await;
+    }
+}
+
 impl Terminal<'_> {
     async fn until(mut self, end: Instant) -> Result<Results, TargetError> {
         while Instant::now() < end && !self.live.stop.load(Ordering::Relaxed) {
             let kind = self.next_kind();
             let (keying, think) = self.pace(kind);
-            tokio::time::sleep(keying).await;
+            pause(keying).await;
             let input = Input::draw(kind, self.home, self.options.warehouses, &mut self.random);
             self.execute(kind, &input).await?;
-            tokio::time::sleep(think).await;
+            pause(think).await;
         }
         Ok(self.results)
     }
@@ -342,14 +349,14 @@ impl Terminal<'_> {
 
     /// Connects anew, to another node if there are several; gives up after half a minute.
     async fn reconnect(&mut self) -> Result<(), TargetError> {
-        for pause in 0..120u64 {
+        for tries in 0..120u64 {
             self.index += 1;
             match connect(self.target, self.index, self.options, self.calls).await {
                 Ok(connection) => {
                     self.connection = connection;
                     return Ok(());
                 }
-                Err(error) if pause == 119 => return Err(error),
+                Err(error) if tries == 119 => return Err(error),
                 Err(_) => tokio::time::sleep(Duration::from_millis(250)).await,
             }
         }
