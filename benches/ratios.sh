@@ -1,40 +1,63 @@
 #!/usr/bin/env bash
 # Measures Quorate against PostgreSQL on this machine, in one run, with the same driver, and prints the ratios.
 #
-#   benches/ratios.sh [--warehouses 10] [--clients 8] [--seconds 15] [--runs 3] [--only single|repl|points|logins|ddl|idle]
+#   benches/ratios.sh [--warehouses 10] [--scale 10] [--clients 8] [--seconds 15] [--ramp 15] [--runs 3] [--only ROW,...]
 #   benches/ratios.sh --against QUORATE [...]
 #
+#   single, repl              TPC-C on one node, and on three; as text and prepared
+#   spread                    TPC-C with clients on all three nodes, against clients on one
+#   simple-update, tpcb-like  pgbench, prepared, each table in ranges of its own
+#   one-client, points        tpcb-like with one client; pgbench's reads by key
+#   throughput                all of the above
+#   logins, ddl, idle         connections a second; transactions beside DDL; CPU of three nodes at rest
+#
+# Each database is loaded once. --runs counts the pairs of turns, and --ramp is the warm-up of a turn, in seconds.
+# The servers listen on the 30 ports above $PORTS (7500).
 # With --against, TPC-C is run by the nodes of another binary of Quorate, such as the last release, in place of PostgreSQL.
 # Needs Debian's postgresql and postgresql-contrib (pgbench), and root (PostgreSQL runs as the user postgres). Starts
 # one durable PostgreSQL, or a primary with two synchronous standbys (ANY 1), and one Quorate node or three processes;
-# never two systems at once. TPC-C takes turns (PostgreSQL, Quorate, PostgreSQL, ...), so that a machine whose speed
+# never two systems at once. They take turns (PostgreSQL, Quorate, PostgreSQL, ...), so that a machine whose speed
 # changes within the hour changes both; the ratio printed is the median of the turns' ratios. Everything it starts, it
 # stops; everything is below one temporary directory.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-warehouses=10 clients=8 seconds=15 runs=3 only=all against=
+warehouses=10 scale=10 clients=8 seconds=15 ramp=15 runs=3 only=all against=
 while [ $# -gt 0 ]; do
   case $1 in
-    --warehouses) warehouses=$2 ;; --clients) clients=$2 ;; --seconds) seconds=$2 ;; --runs) runs=$2 ;; --only) only=$2 ;; --against) against=$2 ;;
+    --warehouses) warehouses=$2 ;; --clients) clients=$2 ;; --seconds) seconds=$2 ;; --runs) runs=$2 ;;
+    --scale) scale=$2 ;; --ramp) ramp=$2 ;; --only) only=$2 ;; --against) against=$2 ;;
     *) echo "unknown option $1" >&2; exit 2 ;;
   esac
   shift 2
 done
 
+throughput=single,repl,spread,simple-update,tpcb-like,one-client,points
+only=${only/throughput/$throughput}
+if [ "$only" = all ]; then only=$throughput,logins,ddl,idle; fi
+for row in ${only//,/ }; do
+  [[ ,$throughput,logins,ddl,idle, == *,$row,* ]] || { echo "unknown row $row" >&2; exit 2; }
+done
+wanted() { # ROW...: whether any of them is
+  local row
+  for row in "$@"; do [[ ,$only, == *,$row,* ]] && return; done
+  return 1
+}
+
+# shellcheck source=benches/servers.sh
 source benches/servers.sh
 
-pg_url=postgres://postgres@127.0.0.1:6432/postgres
-pg_repl_url=postgres://postgres@127.0.0.1:6440/postgres
-q_url=postgres://root@127.0.0.1:7501/postgres
+pg_port=$((ports + 20)) q_port=$((ports + 1))
+pg_url=postgres://postgres@127.0.0.1:$pg_port/postgres
+q_url=postgres://root@127.0.0.1:$q_port/postgres
+q_urls=$q_url,${q_url/$q_port/$((ports + 2))},${q_url/$q_port/$((ports + 3))}
 
-start_postgres_single() { pg_primary pg-a 6432; }
+start_postgres_single() { pg_primary pg-a "$pg_port"; }
 start_postgres_repl() {
-  pg_primary pg-p 6440
-  pg_standby pg-s1 6441 6440
-  pg_standby pg-s2 6442 6440
-  psql -h 127.0.0.1 -p 6440 -U postgres -qc "alter system set synchronous_standby_names='ANY 1 (\"pg-s1\",\"pg-s2\")'" \
-    -c 'select pg_reload_conf()' postgres >/dev/null
+  pg_primary pg-p "$pg_port"
+  pg_standby pg-s1 $((pg_port + 1)) "$pg_port"
+  pg_standby pg-s2 $((pg_port + 2)) "$pg_port"
+  psql -qc "alter system set synchronous_standby_names='ANY 1 (\"pg-s1\",\"pg-s2\")'" -c 'select pg_reload_conf()' "$pg_url" >/dev/null
 }
 start_quorate_single() {
   quorate_node 1
@@ -58,34 +81,77 @@ start_quorate_repl() {
   exit 1
 }
 
+report() { # LABEL NAME FILE NAME FILE: the medians of two series, and that of their ratios, the second to the first
+  paste "$5" "$3" | awk '{ printf "%.2f\n", $1 / $2 }' >"$dir/ratios"
+  printf '%-23s %-10s %9.1f   %-9s %9.1f   ratio %s   turns %s\n' "$1" "$2" "$(median <"$3")" "$4" "$(median <"$5")" \
+    "$(median <"$dir/ratios")" "$(paste -sd ' ' "$dir/ratios")"
+}
 turn() { # SYSTEM KIND SEED URL: appends a NOPM for each protocol
   "start_$1_$2"
   # The long ramp warms the caches after the start, and lets the leaders of ranges move to where they are used.
-  tpcc "$4" simple "$3" 15 >>"$dir/$1-$2.simple"
-  tpcc "$4" prepared "$3" 3 >>"$dir/$1-$2.prepared"
+  local warming=$ramp
+  if wanted "$2"; then
+    tpcc "$4" simple "$3" "$warming" >>"$dir/$1-$2.simple"
+    warming=$((ramp / 5))
+  fi
+  tpcc "$4" prepared "$3" "$warming" >>"$dir/$1-$2.prepared"
 }
-compare() { # KIND PG_URL
-  "start_postgres_$1"
-  load "$2"
-  psql -qc 'vacuum analyze' "$2"
-  stop_all
+compare() { # KIND
+  if wanted "$1"; then
+    "start_postgres_$1"
+    load "$pg_url"
+    psql -qc 'vacuum analyze' "$pg_url"
+    stop_all
+  fi
   "start_quorate_$1"
   load "$q_url"
   echo "$1: resident after the load: $(resident "${pids[0]}")"
   stop_all
   for run in $(seq "$runs"); do
-    turn postgres "$1" "$run" "$2"
+    if wanted "$1"; then turn postgres "$1" "$run" "$pg_url"; fi
     stop_all
     turn quorate "$1" "$run" "$q_url"
+    if [ "$1" = repl ] && wanted spread; then tpcc "$q_urls" prepared "$run" "$ramp" >>"$dir/spread"; fi
     if [ "$run" = "$runs" ]; then check "$q_url"; fi
     stop_all
   done
   for protocol in simple prepared; do
-    local postgres=$dir/postgres-$1.$protocol quorate=$dir/quorate-$1.$protocol
-    paste "$quorate" "$postgres" | awk '{ printf "%.2f\n", $1 / $2 }' >"$dir/ratios"
-    printf '%-8s %-9s PostgreSQL %10.1f   Quorate %10.1f   ratio %s   turns %s\n' "$1" "$protocol" \
-      "$(median <"$postgres")" "$(median <"$quorate")" "$(median <"$dir/ratios")" "$(paste -sd ' ' "$dir/ratios")"
+    if wanted "$1"; then report "$1 $protocol" PostgreSQL "$dir/postgres-$1.$protocol" Quorate "$dir/quorate-$1.$protocol"; fi
   done
+  if [ "$1" = repl ] && wanted spread; then report "spread prepared" "one node" "$dir/quorate-repl.prepared" "all nodes" "$dir/spread"; fi
+  rm -rf "$dir"/pg-* "$dir"/q?
+}
+
+pgbench_tps() { # URL ROW SECONDS
+  local script=$2 count=$clients
+  case $2 in one-client) script=tpcb-like count=1 ;; points) script=select-only ;; esac
+  pgbench -n -b "$script" -M prepared -c "$count" -j $((count > 1 ? 2 : 1)) -T "$3" --max-tries 100 "$1" | awk '/^tps/ { print $3 }'
+}
+pgbench_turn() { # SYSTEM URL ROW...
+  local system=$1 url=$2 row
+  shift 2
+  "start_${system}_single"
+  pgbench_tps "$url" "$1" $((ramp / 5 + 1)) >/dev/null
+  for row in "$@"; do pgbench_tps "$url" "$row" "$seconds" >>"$dir/$system.$row"; done
+  stop_all
+}
+compare_pgbench() {
+  local rows=() row
+  for row in points simple-update tpcb-like one-client; do
+    if wanted "$row"; then rows+=("$row"); fi
+  done
+  start_postgres_single
+  pgbench -i -q -s "$scale" "$pg_url" 2>"$dir/init.err" || { cat "$dir/init.err" >&2; exit 1; }
+  stop_all
+  start_quorate_single
+  pgbench -i -q -s "$scale" "$q_url" 2>"$dir/init.err" || { cat "$dir/init.err" >&2; exit 1; }
+  split_pgbench "$q_url"
+  stop_all
+  for _ in $(seq "$runs"); do
+    pgbench_turn postgres "$pg_url" "${rows[@]}"
+    pgbench_turn quorate "$q_url" "${rows[@]}"
+  done
+  for row in "${rows[@]}"; do report "$row prepared" PostgreSQL "$dir/postgres.$row" Quorate "$dir/quorate.$row"; done
   rm -rf "$dir"/pg-* "$dir"/q?
 }
 
@@ -103,46 +169,29 @@ if [ -n "$against" ]; then
       for nodes in old new; do
         of "$nodes"
         "start_quorate_$1"
-        tpcc "$q_url" prepared "$run" 10 >>"$dir/$1.$nodes"
+        tpcc "$q_url" prepared "$run" "$ramp" >>"$dir/$1.$nodes"
         stop_all
       done
     done
-    paste "$dir/$1.new" "$dir/$1.old" | awk '{ printf "%.2f\n", $1 / $2 }' >"$dir/ratios"
-    printf '%-8s prepared  old %10.1f   new %10.1f   ratio %s   turns %s\n' "$1" "$(median <"$dir/$1.old")" \
-      "$(median <"$dir/$1.new")" "$(median <"$dir/ratios")" "$(paste -sd ' ' "$dir/ratios")"
+    report "$1 prepared" old "$dir/$1.old" new "$dir/$1.new"
     rm -rf "$dir"/old? "$dir"/new?
   }
   for kind in single repl; do
-    if [ "$only" = all ] || [ "$only" = "$kind" ]; then releases "$kind"; fi
+    if wanted "$kind"; then releases "$kind"; fi
   done
   exit
 fi
-if [ "$only" = all ] || [ "$only" = single ]; then compare single "$pg_url"; fi
-if [ "$only" = all ] || [ "$only" = repl ]; then compare repl "$pg_repl_url"; fi
-if [ "$only" = all ] || [ "$only" = points ]; then
-  points() { # PORT USER
-    pgbench -i -q -s 1 -h 127.0.0.1 -p "$1" -U "$2" postgres >/dev/null 2>&1
-    for _ in $(seq "$runs"); do
-      pgbench -S -M prepared -c 8 -j 2 -T "$seconds" -h 127.0.0.1 -p "$1" -U "$2" postgres 2>/dev/null | awk '/^tps/ { print $3 }'
-    done | median
-  }
-  pg_primary pg-b 6432
-  pg_points=$(points 6432 postgres)
-  stop_all
-  start_quorate_single
-  q_points=$(points 7501 root)
-  stop_all
-  printf 'points   prepared  PostgreSQL %10.1f   Quorate %10.1f   ratio %s\n' "$pg_points" "$q_points" "$(ratio "$q_points" "$pg_points")"
-  rm -rf "$dir"/pg-* "$dir"/q?
-fi
-if [ "$only" = all ] || [ "$only" = logins ]; then
+if wanted single; then compare single; fi
+if wanted repl spread; then compare repl; fi
+if wanted points simple-update tpcb-like one-client; then compare_pgbench; fi
+if wanted logins; then
   # Connections per second, each with a password (SCRAM-SHA-256) and one statement; both systems run, and take turns.
   logins() { # PORT SSLMODE
     PGPASSWORD=secret PGSSLMODE=$2 pgbench -n -C -f "$dir/one.sql" -c 4 -j 2 -T "$seconds" -h 127.0.0.1 -p "$1" -U app postgres \
       2>/dev/null | awk '/^tps/ { print $3 }'
   }
   echo 'select 1' >"$dir/one.sql"
-  pg_primary pg-c 6432
+  pg_primary pg-c "$pg_port"
   stop_all
   openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=localhost -days 9 \
     -keyout "$dir/pg-c/server.key" -out "$dir/pg-c/server.crt" 2>/dev/null
@@ -152,12 +201,12 @@ if [ "$only" = all ] || [ "$only" = logins ]; then
   pg_start pg-c
   psql -qc "create role app login password 'secret'" "$pg_url"
   quorate_node 1 --require-password
-  for _ in $(seq 100); do grep -q '  data ' "$dir/q1.log" && break || sleep 0.2; done
+  for _ in $(seq 100); do grep -q '  data ' "$dir/q1.log" && break; sleep 0.2; done
   PGPASSWORD=$(awk '$1 == "password" { print $2 }' "$dir/q1.log") psql -qc "create role app login password 'secret'" "$q_url"
   for mode in disable require; do
     for _ in $(seq "$runs"); do
-      logins 6432 "$mode" >>"$dir/postgres.$mode"
-      logins 7501 "$mode" >>"$dir/quorate.$mode"
+      logins "$pg_port" "$mode" >>"$dir/postgres.$mode"
+      logins "$q_port" "$mode" >>"$dir/quorate.$mode"
     done
     p=$(median <"$dir/postgres.$mode") q=$(median <"$dir/quorate.$mode")
     printf 'logins   TLS %-8s PostgreSQL %8.1f   Quorate %10.1f   ratio %s\n' "$mode" "$p" "$q" "$(ratio "$q" "$p")"
@@ -165,7 +214,7 @@ if [ "$only" = all ] || [ "$only" = logins ]; then
   stop_all
   rm -rf "$dir"/pg-* "$dir"/q?
 fi
-if [ "$only" = all ] || [ "$only" = ddl ]; then
+if wanted ddl; then
   # Transactions that write twice, with a pause, while another session changes other tables all the time: how many commit.
   printf '%s\n' '\set id random(1, 100)' 'begin;' 'update account set n = n + 1 where id = :id;' '\sleep 5 ms' \
     'update account set n = n - 1 where id = :id;' 'commit;' >"$dir/twice.sql"
@@ -180,7 +229,7 @@ if [ "$only" = all ] || [ "$only" = ddl ]; then
       END { printf "%d of %d transactions committed, ", done, done + failed[1] }' "$dir/twice"
     awk '/^latency average/ { printf "%.1f ms for each of five changes\n", $4 / 5 }' "$dir/ddl"
   }
-  pg_primary pg-d 6432
+  pg_primary pg-d "$pg_port"
   printf 'ddl      PostgreSQL %s\n' "$(beside "$pg_url")"
   stop_all
   start_quorate_single
@@ -188,7 +237,7 @@ if [ "$only" = all ] || [ "$only" = ddl ]; then
   stop_all
   rm -rf "$dir"/pg-* "$dir"/q?
 fi
-if [ "$only" = all ] || [ "$only" = idle ]; then
+if wanted idle; then
   start_quorate_repl
   sleep 5
   before=$(cpu_ticks)

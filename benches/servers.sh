@@ -11,6 +11,8 @@ dir=$(mktemp -d /var/tmp/ratios.XXXXXX)
 chmod 755 "$dir"
 chown postgres "$dir" # its sockets lie here
 pids=()
+# Node N listens on this port plus N for clients, and plus 10 + N for other nodes.
+ports=${PORTS:-7500}
 # Quorate always offers TLS, which libpq takes if it can.
 export PGSSLMODE=disable
 
@@ -57,13 +59,14 @@ quorate_node() { # NUMBER [--join TOKEN]
   local n=$1
   shift
   # As much memory for what was read as PostgreSQL's shared_buffers above.
-  "$server" start "$dir/$nodes$n" --cache 1GiB --sql-addr "127.0.0.1:750$n" --node-addr "127.0.0.1:751$n" "$@" >"$dir/$nodes$n.log" 2>&1 &
+  "$server" start "$dir/$nodes$n" --cache 1GiB --sql-addr "127.0.0.1:$((ports + n))" --node-addr "127.0.0.1:$((ports + 10 + n))" \
+    "$@" >"$dir/$nodes$n.log" 2>&1 &
   pids+=($!)
 }
 answers() { # NUMBER: waits for the node that was started last
   for _ in $(seq 100); do
     kill -0 "${pids[-1]}" 2>/dev/null || break
-    psql -qAt -h 127.0.0.1 -p "750$1" -U root postgres -c 'select 1' >/dev/null 2>&1 && return
+    psql -qAt -h 127.0.0.1 -p "$((ports + $1))" -U root postgres -c 'select 1' >/dev/null 2>&1 && return
     sleep 0.2
   done
   echo "node $1 does not answer:" >&2
@@ -81,6 +84,11 @@ tpcc() { # URL PROTOCOL SEED RAMP -> NOPM
 }
 load() { "$quorate" bench tpcc init --url "$1" -w "$warehouses" >/dev/null; }
 check() { "$quorate" bench tpcc check --url "$1" -w "$warehouses"; }
+# Gives each of pgbench's tables ranges of its own, as they have in a database of some size.
+split_pgbench() { # URL
+  local table
+  for table in accounts branches history tellers; do psql -q -v ON_ERROR_STOP=1 -c "alter table pgbench_$table split at values (0)" "$1"; done
+}
 ratio() { awk -v a="$1" -v b="$2" 'BEGIN { printf "%.2f", a / b }'; }
 resident() { awk '/VmRSS/ { printf "%.0f MiB\n", $2 / 1024 }' "/proc/$1/status"; }
 peak() { awk '/VmHWM/ { printf "%.0f MiB\n", $2 / 1024 }' "/proc/$1/status"; }
