@@ -31,6 +31,9 @@ use std::time::Duration;
 /// Memory for the writes of open transactions, in bytes, unless the node says otherwise.
 pub const WRITE_MEMORY: u64 = 2 << 30;
 
+/// The size of ranges in bytes, until the node has said another.
+const RANGE_SIZE: u64 = 64 << 20;
+
 /// How much earlier than the retention says a node may collect because its clock is ahead.
 const MOST_SKEW: Duration = Duration::from_secs(5);
 
@@ -77,6 +80,8 @@ pub(super) struct Shared {
     open: Arc<Open>,
     pub(super) links: Links,
     write_memory: Arc<WriteMemory>,
+    /// See [`Client::split_above`].
+    pub(super) range_size: AtomicU64,
     scratch: Option<Arc<Scratch>>,
     observer: Option<Arc<dyn Observer>>,
 }
@@ -147,6 +152,7 @@ impl Client {
             open,
             links: Links::default(),
             write_memory: Arc::new(WriteMemory::new(WRITE_MEMORY)),
+            range_size: AtomicU64::new(RANGE_SIZE),
             scratch: scratch.map(Arc::new),
             observer,
         });

@@ -9,6 +9,7 @@
 //! in between. Rows of the tables that it creates are *private*: no other transaction can name them before the commit, so they
 //! are written first, under an ID of their own. Its other rows go as intents, as do all in a cluster with older nodes.
 
+use super::client::Client;
 use super::cut::{Part, WRITE_OVERHEAD};
 use super::handle::Transaction;
 use super::overlay::WriteRef;
@@ -26,6 +27,7 @@ use quorate_storage::Span;
 use quorate_storage::range::NewVersions;
 use quorate_storage::sorted::{Block, BlockBuilder, KeyBounds};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 /// Size at which a chunk of intents or a block of rows is full.
 const CHUNK_BYTES: usize = 512 << 10;
@@ -33,11 +35,21 @@ const CHUNK_BYTES: usize = 512 << 10;
 const BLOCK_ROWS: usize = 8192;
 /// Blocks on their way at once: enough to be applied while an fsync of the log waits behind a flush.
 const IN_FLIGHT: usize = 6;
-/// A range that would get more than this is split first, into parts that leave room to grow.
-const MOST_RANGE_BYTES: usize = 64 << 20;
-const PART_BYTES: usize = 48 << 20;
+/// Parts that a range is split into at most, however small ranges shall be: a commit has a limited number of participants.
+const MOST_PIECES: usize = 2048;
 /// Row locks travel in the entry of a split. With more than these, splitting is left until after the commit.
 const MOST_MOVED_LOCKS: usize = 16 << 10;
+
+impl Client {
+    /// The size in bytes beyond which a large commit splits a range before it writes there.
+    pub fn split_above(&self, range_size: u64) {
+        self.shared.range_size.store(range_size, Ordering::Relaxed);
+    }
+
+    fn range_size(&self) -> usize {
+        usize::try_from(self.shared.range_size.load(Ordering::Relaxed)).unwrap_or(usize::MAX)
+    }
+}
 
 impl Transaction {
     /// Declares that no other transaction reads or writes in `span` before this one has committed its change of the catalog.
@@ -80,7 +92,7 @@ impl Transaction {
         while let Some((first, _)) = rest.first() {
             let route = router.locate(first).await?;
             let (inside, behind) = rest.split_at(rest.partition_point(|(key, _)| route.descriptor.span.contains(key)));
-            keys.extend(split_keys(inside));
+            keys.extend(split_keys(inside, self.client.range_size()));
             rest = behind;
         }
         // From the right, so that each split goes to the leader that is there already.
@@ -274,13 +286,15 @@ fn extent(blocks: &[Block]) -> Option<Span> {
     Some(Span { start: blocks.first()?.span().start, end: blocks.last()?.span().end })
 }
 
-/// Where to split a range that gets blocks with these first keys and sizes, so that its parts are equal.
-fn split_keys<'a>(blocks: &[(&'a [u8], usize)]) -> Vec<&'a [u8]> {
+/// Where to split a range that gets blocks with these first keys and sizes, if they exceed `range_size`: into equal parts that leave
+/// room to grow.
+fn split_keys<'a>(blocks: &[(&'a [u8], usize)], range_size: usize) -> Vec<&'a [u8]> {
     let total: usize = blocks.iter().map(|(_, bytes)| bytes).sum();
-    if total <= MOST_RANGE_BYTES {
+    if total <= range_size {
         return Vec::new();
     }
-    let (part, mut before, mut keys) = (total.div_ceil(total.div_ceil(PART_BYTES)), 0, Vec::new());
+    let pieces = total.div_ceil((range_size / 4 * 3).max(1)).min(MOST_PIECES);
+    let (part, mut before, mut keys) = (total.div_ceil(pieces), 0, Vec::new());
     for (key, bytes) in blocks {
         if before >= part * (keys.len() + 1) {
             keys.push(*key);
@@ -319,8 +333,10 @@ mod tests {
     fn a_range_that_gets_too_much_is_split_evenly() {
         let keys: Vec<[u8; 1]> = (0..120).map(|key| [key]).collect();
         let blocks: Vec<(&[u8], usize)> = keys.iter().map(|key| (key.as_slice(), 1 << 20)).collect();
-        assert_eq!(split_keys(&blocks), [[40], [80]]);
-        assert!(split_keys(&blocks[..64]).is_empty());
+        assert_eq!(split_keys(&blocks, 64 << 20), [[40], [80]]);
+        assert!(split_keys(&blocks[..64], 64 << 20).is_empty());
+        assert!(split_keys(&blocks, 512 << 20).is_empty());
+        assert_eq!(split_keys(&blocks[..12], 4 << 20), [[3], [6], [9]]);
     }
 
     #[test]
