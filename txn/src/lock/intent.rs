@@ -8,9 +8,10 @@
 //!   large      holder -> keys  holders of many: a lookup each, and nothing is done key by key when one of them changes
 //! ```
 //! What is undecided blocks readers and writers. What is decided blocks writers alone, until its key is resolved; readers
-//! apply the decision themselves ([`crate::mvcc::Unresolved`]).
+//! apply the decision themselves ([`crate::mvcc::Unresolved`]). A holder that is committed *early* blocks neither: one entry that
+//! resolves all its keys is ahead of any writer's. Such holders are many and short-lived, so only readers of their keys hear of them.
 
-use super::{Keys, Own};
+use super::{KeyRange, Keys, Own};
 use crate::api::{RecordKey, RegisterState};
 use crate::commit::Core;
 use crate::mvcc::Unresolved;
@@ -33,7 +34,7 @@ pub struct Holder {
     pub record: RecordKey,
     /// Its age.
     pub start: StartId,
-    /// State of its register as applied.
+    /// State of its register as applied, or the outcome that is on its way there.
     pub state: RegisterState,
     /// Lower bound of its commit ID.
     pub min_commit_id: TxnId,
@@ -41,6 +42,8 @@ pub struct Holder {
     pub commit_id: Option<TxnId>,
     /// Whether it may stay prepared for as long as its client likes.
     pub detached: bool,
+    /// It is committed, though its register does not say so yet; see [`Intents::commit_early`].
+    pub is_early: bool,
     /// Its vote was one of these.
     pub siblings: Option<Siblings>,
     /// Its keys in this range.
@@ -54,7 +57,8 @@ impl Holder {
     pub fn new(record: RecordKey, header: &Header, keys: Keys) -> Holder {
         let Core { state, min_commit_id, commit_id, .. } = header.core;
         let (start, commit_id) = (header.start, (commit_id > TxnId(0)).then_some(commit_id));
-        Holder { record, start, state, min_commit_id, commit_id, detached: false, siblings: None, keys, fill_id: None }
+        let (detached, is_early, siblings, fill_id) = Default::default();
+        Holder { record, start, state, min_commit_id, commit_id, detached, is_early, siblings, keys, fill_id }
     }
 
     /// The ID of rows that have to be undone.
@@ -156,15 +160,15 @@ impl Intents {
         }
         let known = self.holders.remove(&id).map(|known| known.keys).unwrap_or_default();
         let news = std::mem::replace(&mut holder.keys, known);
-        if !self.large.contains(&id) {
-            if holder.keys.len() + news.len() > FEW || !news.blocks().is_empty() {
-                for key in holder.keys.iter() {
-                    self.by_key.remove(key);
-                }
-                self.large.push(id);
-            } else {
-                self.by_key.extend(news.iter().map(|key| (key.to_vec(), id)));
-            }
+        if !self.large.contains(&id) && (holder.keys.len() + news.len() > FEW || !news.blocks().is_empty()) {
+            unlist(&mut self.by_key, id, holder.keys.iter());
+            self.large.push(id);
+        }
+        // A key may still be listed for an early holder, whose entry was applied before this one.
+        if self.large.contains(&id) {
+            self.by_key.retain(|key, _| !news.contains(key));
+        } else {
+            self.by_key.extend(news.iter().map(|key| (key.to_vec(), id)));
         }
         holder.keys.add(news);
         let decided = holder.state.is_decided();
@@ -179,16 +183,22 @@ impl Intents {
         self.holders.get(self.by_record.get(record)?)
     }
 
-    /// Notes the register's new state.
+    /// Notes the register's new state. An outcome that is known stays, whatever a terminator's ballot does to the register.
     pub fn update(&mut self, record: &RecordKey, state: RegisterState, commit_id: Option<TxnId>) {
         let holder = self.by_record.get(record).and_then(|id| self.holders.get_mut(id));
-        if let Some(holder) = holder {
-            holder.state = state;
-            holder.commit_id = commit_id;
+        if let Some(holder) = holder.filter(|holder| state.is_decided() || !holder.is_early) {
+            (holder.state, holder.commit_id, holder.is_early) = (state, commit_id, false);
             if state.is_decided() {
                 self.tell_readers();
             }
         }
+    }
+
+    /// Notes that a holder of few keys is committed, and that the entry which resolves all of them is queued for the log.
+    pub fn commit_early(&mut self, record: &RecordKey, commit_id: TxnId) -> Option<&Holder> {
+        let holder = self.holders.get_mut(self.by_record.get(record)?)?;
+        (holder.state, holder.commit_id, holder.is_early) = (RegisterState::Committed, Some(commit_id), true);
+        Some(holder)
     }
 
     /// Notes the ID of the rows that a holder writes in place; `false` if it is not prepared for that.
@@ -226,12 +236,10 @@ impl Intents {
         if self.large.contains(&id) {
             self.large.retain(|large| *large != id);
         } else {
-            for key in holder.keys.iter() {
-                self.by_key.remove(key);
-            }
+            unlist(&mut self.by_key, id, holder.keys.iter());
         }
         self.wanted.remove(&id);
-        if holder.state.is_decided() {
+        if holder.state.is_decided() && !holder.is_early {
             self.tell_readers();
         }
         Some(holder)
@@ -243,9 +251,7 @@ impl Intents {
         let Some(holder) = self.holders.get_mut(id) else { return };
         holder.keys.remove(keys);
         if !self.large.contains(id) {
-            for key in keys {
-                self.by_key.remove(key);
-            }
+            unlist(&mut self.by_key, *id, keys.iter().map(Vec::as_slice));
         }
         if let Some(wanted) = self.wanted.get_mut(id) {
             wanted.retain(|key| holder.keys.contains(key));
@@ -275,24 +281,46 @@ impl Intents {
         (next, all)
     }
 
-    /// What is committed and not resolved: intents that readers take for versions.
-    pub fn unresolved(&self) -> Option<Arc<Unresolved>> {
-        self.unresolved.clone()
+    /// What is committed and not resolved, for a reader of these keys: intents that it takes for versions.
+    pub fn unresolved<'a>(&self, read: impl Iterator<Item = KeyRange<'a>>) -> Option<Arc<Unresolved>> {
+        if self.by_key.is_empty() || planted("early-commit-unseen") {
+            return self.unresolved.clone();
+        }
+        let early = read.flat_map(|keys| self.by_key.range::<[u8], _>(keys)).filter_map(|(key, id)| {
+            let holder = self.holders.get(id).filter(|holder| holder.is_early)?;
+            Some((holder.record.attempt, holder.commit_id?, Span::point(key)))
+        });
+        let mut early = early.peekable();
+        if early.peek().is_none() { self.unresolved.clone() } else { self.decided_and(early) }
     }
 
     fn tell_readers(&mut self) {
-        let committed = self.holders.values().filter(|holder| holder.state == RegisterState::Committed);
+        self.unresolved = self.decided_and(std::iter::empty());
+    }
+
+    /// The holders whose registers are decided, and these early ones.
+    fn decided_and(&self, early: impl Iterator<Item = (Attempt, TxnId, Span)>) -> Option<Arc<Unresolved>> {
+        let committed = self.holders().filter(|holder| holder.state == RegisterState::Committed && !holder.is_early);
         let spans = committed.filter_map(|holder| {
             let span = Span::new(holder.keys.single().next()?, Span::point(holder.keys.single().next_back()?).end);
             Some((holder.record.attempt, holder.commit_id?, span))
         });
         let aborted = self.holders().filter_map(Holder::aborted_id).collect();
-        self.unresolved = Unresolved::with_aborted(Unresolved::new(spans), aborted).map(Arc::new);
+        Unresolved::with_aborted(Unresolved::new(spans.chain(early)), aborted).map(Arc::new)
     }
 
     /// All holders.
     pub fn holders(&self) -> impl Iterator<Item = &Holder> {
         self.holders.values()
+    }
+}
+
+/// Takes keys out of the index, except those that a later holder has taken over.
+fn unlist<'a>(by_key: &mut BTreeMap<Vec<u8>, HolderId>, id: HolderId, keys: impl Iterator<Item = &'a [u8]>) {
+    for key in keys {
+        if let Some((key, later)) = by_key.remove_entry(key).filter(|(_, listed)| *listed != id) {
+            by_key.insert(key, later);
+        }
     }
 }
 
@@ -309,6 +337,7 @@ mod tests {
             min_commit_id: TxnId(10),
             commit_id: None,
             detached: false,
+            is_early: false,
             siblings: None,
             fill_id: None,
             keys: keys.map(|key| key.to_be_bytes().to_vec()).collect::<Vec<_>>().into(),
@@ -331,11 +360,11 @@ mod tests {
         );
         let blocks = |intents: &Intents, at| intents.blocks_span(&Span::new(key(1), key(7)), TxnId(at), own).count();
         assert_eq!((blocks(&intents, 9), blocks(&intents, 10)), (0, 5));
-        assert!(intents.unresolved().is_none());
+        assert!(intents.unresolved(std::iter::empty()).is_none());
 
         intents.update(&record, RegisterState::Committed, Some(TxnId(20)));
         assert_eq!(blocks(&intents, 30), 2, "readers apply the decision themselves");
-        assert!(intents.unresolved().is_some() && who(&intents, 2) == Some(1), "writers do not");
+        assert!(intents.unresolved(std::iter::empty()).is_some() && who(&intents, 2) == Some(1), "writers do not");
         intents.want(&[key(8), key(9)]);
         assert_eq!(intents.next(&record, 3), (vec![key(8)], false));
         intents.free(&record, &[key(8)]);
@@ -344,7 +373,25 @@ mod tests {
         assert_eq!((who(&intents, 8), who(&intents, 0), who(&intents, 2)), (None, None, Some(1)));
         let (rest, all) = intents.next(&record, usize::MAX);
         assert_eq!((rest.len(), all), (2 * FEW - 2, true));
-        assert!(intents.remove(&record).is_some() && intents.unresolved().is_none());
+        assert!(intents.remove(&record).is_some() && intents.unresolved(std::iter::empty()).is_none());
         assert_eq!(who(&intents, 5), Some(2));
+    }
+
+    #[test]
+    fn an_early_holder_is_told_to_its_readers_and_leaves_its_keys_to_the_next_holder() {
+        let key = |key: u32| key.to_be_bytes();
+        for next_keys in [2, 2 * FEW as u32] {
+            let (mut intents, early) = (Intents::default(), holder(1, RegisterState::Prepared, [1, 9].into_iter()));
+            let record = early.record.clone();
+            intents.hold(early);
+            intents.commit_early(&record, TxnId(20));
+            intents.update(&record, RegisterState::PreCommit, Some(TxnId(20)));
+            let told = |at| intents.unresolved([crate::lock::point(&key(at))].into_iter()).is_some();
+            assert!(told(1) && !told(5) && !intents.blocks_key(&key(1), TxnId(30), Attempt::default()));
+            intents.hold(holder(2, RegisterState::Prepared, 0..next_keys));
+            assert!(intents.blocks_key(&key(1), TxnId(30), Attempt::default()));
+            intents.remove(&record);
+            assert!(intents.blocks_key(&key(1), TxnId(30), Attempt::default()));
+        }
     }
 }

@@ -39,8 +39,16 @@ pub use recent::{Change, Recent};
 pub use vacant::{Vacancy, Vacant};
 pub use volatile::{Grant, LockTable, Owner, Travelling, Wake};
 
-/// The bounds of `span` for a map by key; an inverted span is empty.
-fn bounds(span: &Span) -> (Bound<&[u8]>, Bound<&[u8]>) {
+/// Bounds for a map by key.
+pub type KeyRange<'a> = (Bound<&'a [u8]>, Bound<&'a [u8]>);
+
+/// The bounds of one key.
+pub fn point(key: &[u8]) -> KeyRange<'_> {
+    (Bound::Included(key), Bound::Included(key))
+}
+
+/// The bounds of `span`; an inverted span is empty.
+pub fn bounds(span: &Span) -> KeyRange<'_> {
     let (start, end) = (span.start.as_slice(), span.end.as_slice());
     (Bound::Included(start), Bound::Excluded(end.max(start)))
 }

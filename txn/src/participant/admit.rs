@@ -2,8 +2,8 @@
 
 use super::registers::superseded_latch;
 use super::state::{RAISING, State, WHOLE_RANGE};
-use crate::api::{Base, Prepare, Read, TxnMeta};
-use crate::lock::{Change, Holder, Latch, Own};
+use crate::api::{Base, Prepare, Read, TxnMeta, Write};
+use crate::lock::{self, Change, Holder, Latch, Own};
 use crate::mvcc::Unresolved;
 use crate::{Attempt, ReadSpan, TxnId};
 use quorate_storage::Span;
@@ -34,6 +34,16 @@ pub(super) enum Block {
     Locked(Vec<u8>),
 }
 
+impl Block {
+    /// Whether an entry that is still queued may be in the way: it resolves intents, under the latch of their record.
+    pub fn may_await_resolution(&self) -> bool {
+        match self {
+            Block::Busy(key) => key.first().is_none_or(|first| *first == 0),
+            other => matches!(other, Block::Unresolved(_)),
+        }
+    }
+}
+
 /// For whose intents a request may wait. Among attempts that hold intents somewhere, waiting goes one way only, so that
 /// they never wait for each other: FAST for smaller commit IDs, three-phase commit for older attempts and for all that
 /// have a commit ID. A FAST attempt never waits for one that has no commit ID yet, so no circle leads over both.
@@ -51,9 +61,11 @@ enum Patience<'a> {
 /// What a write is evaluated over.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Over {
-    /// The engine. Only what that refuses is refused for ever.
+    /// The engine alone, so that no guard can fail.
     Applied,
-    /// What is proposed; then the engine.
+    /// The engine, and intents that are committed early. Only what these refuse is refused for ever.
+    Committed,
+    /// What is proposed; then what is committed.
     Proposed,
 }
 
@@ -88,7 +100,11 @@ impl State {
                 Read::Scan { span, .. } => self.cache.promise_span(span, reading.at, reading.attempt),
             }
         }
-        Ok(self.intents.unresolved().filter(|_| !planted("committed-unseen")))
+        let keys = reading.reads.iter().map(|read| match read {
+            Read::Get { key } => lock::point(key),
+            Read::Scan { span, .. } => lock::bounds(span),
+        });
+        Ok(self.intents.unresolved(keys).filter(|_| !planted("committed-unseen")))
     }
 
     fn key_settled(&self, reading: &Reading<'_>, key: &[u8]) -> Result<(), Block> {
@@ -161,7 +177,7 @@ impl State {
 
     /// The same for a vote on path FAST.
     pub fn admit_fast(&mut self, prepare: &Prepare, record: &[u8]) -> Result<Vec<Change>, Block> {
-        self.admit_at(prepare, record, Patience::Below(prepare.commit_id), Over::Applied)
+        self.admit_at(prepare, record, Patience::Below(prepare.commit_id), Over::Committed)
     }
 
     fn admit_at(
@@ -219,7 +235,7 @@ impl State {
     /// Readers of what was handed out up to now pass, and the ID of the next attempt will be above them; later ones wait.
     /// Without it these would be promised what that attempt breaks, again. Returns the keys.
     pub fn claim(&mut self, prepare: &Prepare, record: &[u8]) -> Option<Vec<Vec<u8>>> {
-        self.keys_free(prepare, record, Patience::Below(prepare.commit_id), Over::Applied).ok()?;
+        self.keys_free(prepare, record, Patience::Below(prepare.commit_id), Over::Committed).ok()?;
         let above = self.max_seen.max(self.floor).max(self.raising.history);
         let latch = Latch { attempt: prepare.meta.attempt, at: TxnId(above.0 + 1), claim: true };
         let keys: Vec<Vec<u8>> = prepare.writes.iter().map(|write| write.key.clone()).collect();
@@ -242,7 +258,7 @@ impl State {
     /// Latches a prepare. Returns the lower bound of its commit ID: greater than every ID that a request here has
     /// carried, since the ID is drawn after the vote. That of an arbiter, which writes nothing, may be drawn before.
     pub fn admit_prepare(&mut self, prepare: &Prepare, record: &[u8]) -> Result<TxnId, Block> {
-        self.keys_free(prepare, record, Patience::Older(&prepare.meta), Over::Applied)?;
+        self.keys_free(prepare, record, Patience::Older(&prepare.meta), Over::Committed)?;
         self.saw(prepare.meta.read_id);
         let min_commit_id = TxnId(self.max_seen.max(self.floor).0 + 1);
         self.latch(prepare, record, min_commit_id);
@@ -271,7 +287,7 @@ impl State {
             if busy {
                 return Err(Block::Busy(write.key.clone()));
             }
-            self.not_held(&write.key, prepare, patience, &mut unresolved)?;
+            self.not_held(&write.key, prepare, patience, over, &mut unresolved)?;
         }
         if unresolved.is_empty() { Ok(()) } else { Err(Block::Unresolved(unresolved)) }
     }
@@ -282,9 +298,10 @@ impl State {
         key: &[u8],
         prepare: &Prepare,
         patience: Patience<'_>,
+        over: Over,
         unresolved: &mut Vec<Vec<u8>>,
     ) -> Result<(), Block> {
-        match self.intents.foreign(key, prepare.own()) {
+        match self.intents.foreign(key, prepare.own()).filter(|holder| over == Over::Applied || !holder.is_early) {
             Some(holder) if holder.state.is_decided() => unresolved.push(key.to_vec()),
             Some(holder) => return Err(intent_block(key, holder, patience)),
             // A vote takes the place of the lock, so that another one may have been granted it meanwhile.
@@ -294,6 +311,11 @@ impl State {
             None => {}
         }
         Ok(())
+    }
+
+    /// The committed intents that stand for the versions which `writes` replace.
+    pub fn committed_under(&self, writes: &[Write]) -> Option<Arc<Unresolved>> {
+        self.intents.unresolved(writes.iter().map(|write| lock::point(&write.key)))
     }
 
     /// Latches a block of keys that is to be reserved; otherwise as [`State::admit_prepare`].
@@ -314,7 +336,9 @@ impl State {
         }
         if self.intents.foreign_within(&span, prepare.own()) || self.locks.foreign_within(&span, meta.start) {
             let mut unresolved = Vec::new();
-            keys.keys().try_for_each(|key| self.not_held(key, prepare, Patience::Older(meta), &mut unresolved))?;
+            keys.keys().try_for_each(|key| {
+                self.not_held(key, prepare, Patience::Older(meta), Over::Applied, &mut unresolved)
+            })?;
             if !unresolved.is_empty() {
                 return Err(Block::Unresolved(unresolved));
             }

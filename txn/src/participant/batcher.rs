@@ -5,9 +5,10 @@
 //!   DoCommit ─► join ─────────────────┤            what waited, then the entry itself: one batch of the store
 //!   any other entry of this node ─► propose
 //!     while a commit gathers its proposals here ─► once it is all there
-//!   a request waits for an intent, or nothing came for a while ─► flush
+//!   a request waits for such an entry, or nothing came for a while ─► flush
 //! ```
-//! Only entries that no request waits for are delayed: the outcome has been answered, and the intents block nothing.
+//! Only entries that no request waits for are delayed: the outcome has been answered, and the intents block nothing
+//! (`resolve.rs`).
 //! Without this the entry that turns the intents of one transaction into versions delays the votes of the next.
 //!
 //! The votes of a one-round commit over ranges that are led here are gathered for the same reason: they are written, sent
@@ -18,14 +19,14 @@
 
 use parking_lot::Mutex;
 use quorate_net::Runtime;
-use quorate_storage::store::{Proposal, Siblings};
-use quorate_storage::{Command, Outcome, RangeId, StoreHandle};
+use quorate_storage::store::Proposal;
+use quorate_storage::{Outcome, StoreHandle};
 use std::task::Context;
 use std::time::Duration;
-use tokio::sync::oneshot::{self, Receiver};
+use tokio::sync::oneshot::Receiver;
 
-/// How long an entry waits for another.
-const LINGER: Duration = Duration::from_millis(5);
+/// How long an entry waits for another. A node with fewer commits than one in this time has fsyncs to spare.
+const LINGER: Duration = Duration::from_millis(20);
 /// A queue of this length is proposed at once.
 const FULL: usize = 64;
 
@@ -40,6 +41,8 @@ pub(super) struct ProposalBatcher {
 #[derive(Debug, Default)]
 struct Waiting {
     entries: Vec<Proposal>,
+    /// Whether a request waits for one of them.
+    is_due: bool,
     /// How many commits are being gathered.
     gathering: usize,
 }
@@ -49,8 +52,9 @@ struct Gathering<'a>(&'a ProposalBatcher);
 
 impl Drop for Gathering<'_> {
     fn drop(&mut self) {
-        self.0.waiting.lock().gathering -= 1;
-        self.0.flush();
+        let mut waiting = self.0.waiting.lock();
+        waiting.gathering -= 1;
+        self.0.send_if_due(&mut waiting);
     }
 }
 
@@ -59,19 +63,26 @@ impl ProposalBatcher {
         ProposalBatcher { store, waiting: Mutex::default() }
     }
 
-    /// Proposes the queued entries, unless a commit is gathering.
+    /// Proposes the queued entries; while a commit is gathering, once it is all there.
     pub fn flush(&self) {
         let mut waiting = self.waiting.lock();
-        if waiting.gathering == 0 && !waiting.entries.is_empty() {
+        waiting.is_due = !waiting.entries.is_empty();
+        self.send_if_due(&mut waiting);
+    }
+
+    fn send_if_due(&self, waiting: &mut Waiting) {
+        if waiting.gathering == 0 && std::mem::take(&mut waiting.is_due) {
             self.store.propose_all(std::mem::take(&mut waiting.entries));
         }
     }
 
-    /// Proposes an entry, and what waits with it. Whatever is proposed after this call comes behind it in the log.
-    pub fn propose(&self, range: RangeId, command: Command, siblings: Option<Siblings>) -> Receiver<Outcome> {
-        let answer = self.join(range, command, siblings);
-        self.flush();
-        answer
+    /// Queues an entry: whatever is proposed to its range after this call comes behind it in the log. An `urgent` one leaves at
+    /// once, with those that wait.
+    pub fn propose(&self, proposal: Proposal, urgent: bool) {
+        let mut waiting = self.waiting.lock();
+        waiting.entries.push(proposal);
+        waiting.is_due |= urgent || waiting.entries.len() >= FULL;
+        self.send_if_due(&mut waiting);
     }
 
     /// Runs `future`; what it proposes in one poll leaves together.
@@ -85,9 +96,8 @@ impl ProposalBatcher {
         std::future::poll_fn(polled).await
     }
 
-    /// Proposes an entry together with the next one of this node, or a moment later.
-    pub async fn propose_lazily(&self, range: RangeId, command: Command, runtime: &Runtime) -> Outcome {
-        let mut answer = self.join(range, command, None);
+    /// The outcome of an entry that is not urgent; it is proposed after a moment, if no other has taken it along.
+    pub async fn linger(&self, mut answer: Receiver<Outcome>, runtime: &Runtime) -> Outcome {
         let outcome = match runtime.timeout(LINGER, &mut answer).await {
             Some(outcome) => outcome,
             None => {
@@ -96,17 +106,5 @@ impl ProposalBatcher {
             }
         };
         outcome.unwrap_or(Outcome::Stopped)
-    }
-
-    fn join(&self, range: RangeId, command: Command, siblings: Option<Siblings>) -> Receiver<Outcome> {
-        let (reply, answer) = oneshot::channel();
-        let mut waiting = self.waiting.lock();
-        waiting.entries.push(Proposal { range, command, siblings, reply });
-        let full = waiting.entries.len() >= FULL;
-        drop(waiting);
-        if full {
-            self.flush();
-        }
-        answer
     }
 }

@@ -26,13 +26,13 @@ use super::admit::Over;
 use super::propose::{Applied, Entry, Latched};
 use super::registers::{latch_key, outcome_of};
 use super::service::{Halt, Participant};
-use crate::TxnId;
 use crate::api::{Base, Holding, Prepare, RecordKey, RegisterState, Reply, Write};
 use crate::commit::Core;
 use crate::lock::Change;
 use crate::mvcc::{self, Batch};
 use crate::oracle::CommitIds;
 use crate::record::{self, Header};
+use crate::{Attempt, TxnId};
 use bytes::Bytes;
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
@@ -75,8 +75,9 @@ impl Participant {
         }
         let commit_id = prepare.commit_id;
         self.unchanged(&prepare.reads, changes, (prepare.meta.read_id, commit_id))?;
-        let batch = self.versions(record, prepare, commit_id)?;
-        let attempt = record.attempt;
+        let (mut batch, attempt) = (Batch::with_capacity(prepare.writes.len()), record.attempt);
+        self.mark(&mut batch, record, &prepare)?;
+        self.versions(&mut batch, prepare.writes, attempt, commit_id)?;
         let open = self.draw_ahead(attempt, commit_id).then(|| (attempt, batch.newest()));
         let (latched, wrote) = (Some(latched), Some(commit_id));
         let entry = Entry { latched, wrote, open, ..Entry::new(view.descriptor.generation, batch) };
@@ -104,7 +105,7 @@ impl Participant {
         loop {
             match self.admit(view, record.attempt, |state| state.admit_commit(prepare, &latch, over)).await {
                 Ok(changes) => return Ok((self.latched(latch, prepare), changes)),
-                Err(halt) if over == Over::Applied || !matches!(*halt, Reply::NeedHigherId { .. }) => {
+                Err(halt) if over == Over::Committed || !matches!(*halt, Reply::NeedHigherId { .. }) => {
                     return Err(ended_durably(halt));
                 }
                 Err(_) => {}
@@ -112,7 +113,7 @@ impl Participant {
             if let Some(admitted) = self.admit_drawn(view, record, prepare).await? {
                 return Ok(admitted);
             }
-            over = Over::Applied;
+            over = Over::Committed;
         }
     }
 
@@ -143,7 +144,7 @@ impl Participant {
         }
     }
 
-    fn latched(self: &Arc<Self>, latch: Vec<u8>, prepare: &Prepare) -> Latched {
+    pub(super) fn latched(self: &Arc<Self>, latch: Vec<u8>, prepare: &Prepare) -> Latched {
         Latched::new(self, latch, prepare.writes.iter().map(|write| write.key.clone()).collect())
     }
 
@@ -154,20 +155,39 @@ impl Participant {
         (drawn.commit_id > above).then_some(drawn)
     }
 
-    /// The marker and the versions, guarded by the absence of a marker and by what was validated.
-    fn versions(&self, record: &RecordKey, prepare: Prepare, commit_id: TxnId) -> Result<Batch, Halt> {
-        let mut batch = Batch::with_capacity(prepare.writes.len());
+    /// Adds the marker, guarded by its absence.
+    pub(super) fn mark(&self, batch: &mut Batch, record: &RecordKey, prepare: &Prepare) -> Result<(), Halt> {
         let marker = record::header_key(record);
         batch.guard(Keyspace::Record, marker.clone(), Expect::Absent);
-        self.name_newest(&mut batch, &prepare)?;
-        // What has left this table meanwhile is in the engine, or will never be.
-        let mut proposed = self.state.lock().latches.proposed_under(&prepare.writes);
+        let core = Core { state: RegisterState::Committed, commit_id: prepare.commit_id, ..Core::default() };
+        batch.put(Keyspace::Record, marker, Header::decided(1, core).encode());
+        self.name_newest(batch, prepare)
+    }
+
+    /// Adds the versions, guarded by what was validated.
+    pub(super) fn versions(
+        &self,
+        batch: &mut Batch,
+        writes: Vec<Write>,
+        attempt: Attempt,
+        commit_id: TxnId,
+    ) -> Result<(), Halt> {
+        // What has left these tables meanwhile is in the engine, or will never be.
+        let (mut proposed, committed) = {
+            let state = self.state.lock();
+            (state.latches.proposed_under(&writes), state.committed_under(&writes))
+        };
         let mut moved = 0;
-        for Write { key, value, base } in prepare.writes {
+        for Write { key, value, base } in writes {
             let stored = match proposed.remove(&key) {
-                None => self.engine.get(Keyspace::Data, &key).map_err(|error| self.failed(error))?,
+                None => self.replaced(&key, committed.as_deref())?,
                 proposed => proposed,
             };
+            // An intent that deletes an absent key leaves no version that a guard could ask for.
+            let may_be_held = committed.as_ref().is_some_and(|committed| committed.span().contains(&key));
+            if may_be_held && !planted("early-commit-unguarded") {
+                batch.guard(Keyspace::Lock, key.clone(), Expect::Absent);
+            }
             let newest = self.validate(&key, base, stored.as_ref())?;
             if newest >= commit_id {
                 return Err(Box::new(Reply::NeedHigherId { above: newest }));
@@ -177,13 +197,11 @@ impl Participant {
                 return Err(Box::new(Reply::TooMuch));
             }
             if value.is_none() && stored.is_none() {
-                self.deletes_nothing(&key, commit_id, record.attempt);
+                self.deletes_nothing(&key, commit_id, attempt);
             }
             batch.version(key, commit_id, value.as_deref(), stored.as_ref()).map_err(|error| self.failed(error))?;
         }
-        let core = Core { state: RegisterState::Committed, commit_id, ..Core::default() };
-        batch.put(Keyspace::Record, marker, Header::decided(1, core).encode());
-        Ok(batch)
+        Ok(())
     }
 
     /// A refusal is answered with the outcome if there is one. ABORTED is what others read, so it is made so before it is

@@ -156,8 +156,6 @@ impl Participant {
             Waiting::new(self, (ticket, state.expect(ticket)))
         };
         locker.waited = true;
-        // What frees the lock may be on its way.
-        self.batcher.flush();
         self.seams.waiting.notify_one();
         waiting.woken().await?;
         self.current(view.descriptor.generation)?;

@@ -202,7 +202,7 @@ impl Participant {
         let now = self.runtime.now();
         self.propose(entry, move |state| {
             if let Some(record) = superseded {
-                state.resolved(&record, None);
+                state.resolved(&record);
             }
             if holder.state == RegisterState::Prepared {
                 for keys in holder.keys.slices() {
@@ -231,13 +231,15 @@ impl Participant {
             self.supersede(&mut batch, &record)?;
         }
         if header.core.state == RegisterState::Prepared {
-            batch.put(Keyspace::Record, record::plan_key(record), plan_of(prepare).encode());
+            batch.put(Keyspace::Record, record::plan_key(record), plan_of(prepare, header).encode());
         }
+        // Asked first: an intent that it does not name is in Data by then.
+        let committed = self.state.lock().committed_under(&prepare.writes);
         let (is_vacant, has_intents) = self.look_between(prepare)?;
         for write in &prepare.writes {
-            let stored = match is_vacant {
+            let stored = match is_vacant && committed.is_none() {
                 true => None,
-                false => self.engine.get(Keyspace::Data, &write.key).map_err(|error| self.failed(error))?,
+                false => self.replaced(&write.key, committed.as_deref())?,
             };
             let newest = self.validate(&write.key, write.base, stored.as_ref())?;
             if header.core.is_fast() && newest >= header.core.commit_id {
@@ -314,11 +316,12 @@ pub(super) fn vote(header: &Header) -> Reply {
     Reply::Register(Header::register(Some(header), Plan::default()))
 }
 
-fn plan_of(prepare: &Prepare) -> Plan {
+fn plan_of(prepare: &Prepare, header: &Header) -> Plan {
     Plan {
         participants: prepare.participants.clone(),
         acceptors: prepare.acceptors.clone(),
-        reads: prepare.reads.clone(),
+        // Recovery refreshes reads only at an ID of its own choice.
+        reads: if header.core.is_fast() { Vec::new() } else { prepare.reads.clone() },
         foreign_reads: prepare.foreign_reads,
         catalog_id: prepare.catalog_id,
         detached: prepare.detached.clone(),

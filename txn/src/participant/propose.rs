@@ -2,19 +2,20 @@
 
 use super::service::{Halt, Participant};
 use super::state::{State, WHOLE_RANGE};
-use crate::api::Reply;
+use crate::api::{RecordKey, Reply};
 use crate::mvcc::Batch;
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
 use quorate_net::runtime::boxed;
 use quorate_storage::range::Admin;
-use quorate_storage::store::Siblings;
+use quorate_storage::store::{Proposal, Siblings};
 use quorate_storage::{Command, NodeId, Outcome};
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
+use tokio::sync::oneshot;
 
 /// Latches that a request holds; dropping it releases them.
 pub(super) struct Latched {
@@ -79,6 +80,8 @@ pub(super) struct Entry {
     pub wrote: Option<TxnId>,
     /// Versions of this attempt that others may write on top of as soon as the entry is on its way into the log.
     pub open: Option<(Attempt, Vec<(Vec<u8>, Bytes)>)>,
+    /// The holder whose intents it turns into versions at this ID, all of them: requests need not wait for that.
+    pub commits: Option<(RecordKey, TxnId)>,
     /// No request waits for it, so it may be delayed to share a batch.
     pub patient: bool,
     /// What is proposed to other ranges at the same time.
@@ -88,7 +91,8 @@ pub(super) struct Entry {
 impl Entry {
     /// An entry that a request waits for, with nothing latched.
     pub fn new(generation: u64, batch: Batch) -> Entry {
-        Entry { generation, batch, admin: None, latched: None, wrote: None, open: None, patient: false, siblings: None }
+        let (admin, latched, wrote, open, commits, patient, siblings) = Default::default();
+        Entry { generation, batch, admin, latched, wrote, open, commits, patient, siblings }
     }
 }
 
@@ -99,6 +103,13 @@ pub(super) enum Applied {
     Yes(u64),
     /// The guard at this position did not hold.
     Guard(usize),
+}
+
+/// The proposer's end of a proposal.
+struct Pending {
+    answer: oneshot::Receiver<Outcome>,
+    /// The greatest ID that was known to be handed out before.
+    seen: TxnId,
 }
 
 /// A proposal under way. Dropping it leaves the rest to a task.
@@ -133,11 +144,45 @@ impl Participant {
     /// Proposes an entry; `applied` runs under the mutex once it is applied, before its latches are released.
     pub(super) async fn propose(
         self: &Arc<Self>,
-        entry: Entry,
+        mut entry: Entry,
         applied: impl FnOnce(&mut State) + Send + 'static,
     ) -> Result<Applied, Halt> {
-        let under_way = UnderWay { future: Some(boxed(|| self.clone().carry_out(entry, applied))) };
-        match under_way.await {
+        let (proposal, pending) = self.pending(&mut entry);
+        self.batcher.propose(proposal, !entry.patient);
+        // Only now may other entries be evaluated on top of this one: they come behind it in the log.
+        if let (Some(latched), Some(id), Some((attempt, versions))) =
+            (&mut entry.latched, entry.wrote, entry.open.take())
+        {
+            latched.proposed = Some(attempt);
+            self.state.lock().proposed(attempt, id, versions);
+        }
+        if let Some((record, commit_id)) = &entry.commits {
+            self.state.lock().committed_early(record, *commit_id);
+        }
+        let outcome = self.under_way(entry, pending, applied).await;
+        self.judge(outcome)
+    }
+
+    /// Takes the command out of an entry.
+    fn pending(&self, entry: &mut Entry) -> (Proposal, Pending) {
+        let Batch { guards, ops } = std::mem::take(&mut entry.batch);
+        let command = Command { generation: entry.generation, term: self.term, guards, ops, admin: entry.admin.take() };
+        let (reply, answer) = oneshot::channel();
+        let pending = Pending { answer, seen: self.state.lock().max_seen };
+        (Proposal { range: self.range, command, siblings: entry.siblings, reply }, pending)
+    }
+
+    fn under_way(
+        self: &Arc<Self>,
+        entry: Entry,
+        pending: Pending,
+        applied: impl FnOnce(&mut State) + Send + 'static,
+    ) -> UnderWay {
+        UnderWay { future: Some(boxed(|| self.clone().carry_out(entry, pending, applied))) }
+    }
+
+    fn judge(&self, outcome: Outcome) -> Result<Applied, Halt> {
+        match outcome {
             Outcome::Applied { index } => Ok(Applied::Yes(index)),
             Outcome::GuardFailed { guard } => Ok(Applied::Guard(guard)),
             Outcome::GenerationMismatch(descriptor) => {
@@ -150,20 +195,15 @@ impl Participant {
         }
     }
 
-    async fn carry_out(self: Arc<Self>, entry: Entry, applied: impl FnOnce(&mut State) + Send) -> Outcome {
-        let Entry { generation, batch: Batch { guards, ops }, admin, mut latched, wrote, open, patient, siblings } =
-            entry;
-        let command = Command { generation, term: self.term, guards, ops, admin };
-        let seen = self.state.lock().max_seen;
-        let outcome = if patient {
-            self.batcher.propose_lazily(self.range, command, &self.runtime).await
-        } else {
-            let answer = self.batcher.propose(self.range, command, siblings);
-            if let (Some(latched), Some(id), Some((attempt, versions))) = (&mut latched, wrote, open) {
-                latched.proposed = Some(attempt);
-                self.state.lock().proposed(attempt, id, versions);
-            }
-            answer.await.unwrap_or(Outcome::Stopped)
+    async fn carry_out(
+        self: Arc<Self>,
+        Entry { mut latched, wrote, patient, .. }: Entry,
+        Pending { answer, seen }: Pending,
+        applied: impl FnOnce(&mut State) + Send,
+    ) -> Outcome {
+        let outcome = match patient {
+            true => self.batcher.linger(answer, &self.runtime).await,
+            false => answer.await.unwrap_or(Outcome::Stopped),
         };
         match &outcome {
             Outcome::Applied { .. } => {

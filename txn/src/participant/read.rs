@@ -5,7 +5,7 @@ use super::service::{Halt, Participant};
 use super::state::State;
 use super::wait::Waiting;
 use crate::api::{Blob, Read, ReadResult, Reply, TxnMeta};
-use crate::lock::{Change, Vacancy};
+use crate::lock::{self, Change, Vacancy};
 use crate::mvcc::{self, Limits, Looked, Tombstones, Unresolved, Versions};
 use crate::{Attempt, ReadSpan, TxnId};
 use quorate_storage::mutation::planted;
@@ -94,8 +94,7 @@ impl Participant {
             let waiting = {
                 let mut state = self.state.lock();
                 let admitted = admission(&mut state);
-                if admitted.is_err() {
-                    // What is in the way may be an intent that has been decided.
+                if admitted.as_ref().is_err_and(Block::may_await_resolution) {
                     self.batcher.flush();
                 }
                 match admitted {
@@ -230,7 +229,8 @@ impl Participant {
         mut room: usize,
     ) -> Result<Vec<ReadSpan>, Halt> {
         // Asked for once the spans are admitted, and only if they must be looked at.
-        let unresolved = LazyCell::new(|| self.state.lock().intents.unresolved());
+        let unresolved =
+            LazyCell::new(|| self.state.lock().intents.unresolved(spans.iter().map(|read| lock::bounds(&read.span))));
         let versions = || Versions::new(self.engine.as_ref(), unresolved.as_deref());
         let looks = spans.iter().zip(changes).enumerate().filter(|_| !planted("refresh-unchecked"));
         for (at, (ReadSpan { span, columns, since }, change)) in looks {

@@ -287,6 +287,8 @@ impl Participants {
 
     /// Ends all participants: the node closes.
     pub fn close(&self) {
+        // Intents that stay would keep their readers waiting for recovery after the next start.
+        self.parts.batcher.flush();
         for participant in std::mem::take(&mut *self.map.write()).into_values() {
             participant.step_down();
         }

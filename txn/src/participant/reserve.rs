@@ -141,7 +141,7 @@ impl Participant {
         let entry = Entry::new(generation, batch);
         self.propose(
             entry,
-            move |state| if last { state.resolved(&record, None) } else { state.released(&record, &blocks) },
+            move |state| if last { state.resolved(&record) } else { state.released(&record, &blocks) },
         )
         .await?;
         Ok(last)

@@ -1,7 +1,7 @@
 //! Resolves the intents of a decided attempt: they become versions, or are removed.
 //!
 //! ```text
-//!   few keys    one entry: the decision, and the versions
+//!   few keys    one entry: the decision, and the versions; a commit counts *early*, from the moment that it is queued
 //!   many        one entry: the decision ─► readers apply it themselves, and the sender is answered
 //!                   └► a task, beside other work: versions, entry by entry; first those of keys that a writer waits for
 //!   reserved    the same, but the task only releases the keys, after an abort it undoes their rows first (`reserve.rs`)
@@ -19,13 +19,25 @@
 //! - The log says no more than it did when the leader resolved everything before it answered: a record that is decided, and
 //!   intents of it that are left. Any leader goes on from there.
 //!
+//! **An early commit** needs no fsync of its own. DoCommit is sent only when the outcome is durable in the registers, so the
+//! leader acts on it at once: locks are released, readers take the intents for versions, and writers are evaluated on top of them.
+//! The entry waits in the batcher for the next one of this node.
+//!
+//! ```text
+//!   A   vote │fsync│ DoCommit ─► queued ─────────────────────┐
+//!   B                    └─► lock granted ─► read ─► vote ───┴─► A's versions, B's intents │fsync│
+//! ```
+//! If the entry is lost, the guards of such writers fail, because the intent is still there. This leader then proposes it again;
+//! a new one learns the same outcome from the coordinator or by recovery.
+//!
 //! Invariant: an intent of a decided attempt is removed by the entry that writes its version, and by no other.
 
 use super::propose::{Applied, Entry, Latched};
 use super::registers::latch_key;
 use super::service::{Halt, Participant};
 use crate::api::{RecordKey, RegisterState, Reply};
-use crate::mvcc::Batch;
+use crate::commit::{MAX_ACCEPTORS, Message};
+use crate::mvcc::{self, Batch, Unresolved, Versions};
 use crate::record::{self, Header, Intent, Plan};
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
@@ -53,19 +65,28 @@ impl Participant {
         let (keys, all) = self.state.lock().intents.next(record, ENTRY_KEYS);
         let mut batch = decision(record, before, header);
         let whole = all && self.resolve_some(&mut batch, record, header, &keys)? == keys.len();
-        if !whole {
-            batch = decision(record, before, header);
-        } else if before.is_some() {
-            self.leave_participants(&mut batch, record, header).map_err(|error| self.failed(error))?;
-        }
         let decided = header.core.state;
+        // The outcome of a wide attempt travels in waves, each of which waits for the one before.
+        let mut is_wide = false;
+        match before {
+            _ if !whole => batch = decision(record, before, header),
+            // The plan of a vote on path FAST is no more than the names.
+            Some(before) if before.core.is_fast() && decided == RegisterState::Committed => {}
+            Some(_) => {
+                let plan = self.plan(record).map_err(|error| self.failed(error))?;
+                is_wide = plan.acceptors.len() == MAX_ACCEPTORS;
+                leave_names(&mut batch, record, header, plan);
+            }
+            None => {}
+        }
         let wrote = (decided == RegisterState::Committed).then_some(header.core.commit_id);
-        let patient = whole && wrote.is_some() && !self.is_waited_for(record);
-        let entry = Entry { patient, ..Entry::new(generation, batch) };
+        let commits = wrote.filter(|_| whole).map(|commit_id| (record.clone(), commit_id));
+        let patient = commits.is_some() && !is_wide;
+        let entry = Entry { commits, patient, ..Entry::new(generation, batch) };
         let of = record.clone();
         let applied = self.propose(entry, move |state| {
             if whole {
-                state.resolved(&of, wrote);
+                state.resolved(&of);
             } else {
                 state.decided(&of, decided, wrote);
             }
@@ -83,9 +104,13 @@ impl Participant {
 
     /// Begins to resolve what is left of a decided attempt, unless that is under way.
     pub(super) fn resolve_soon(self: &Arc<Self>, record: &RecordKey) {
-        if !self.state.lock().resolving.insert(record.clone()) {
+        let mut state = self.state.lock();
+        let is_queued = state.intents.get(record).is_some_and(|holder| holder.is_early)
+            && state.latches.is_held(&latch_key(record));
+        if is_queued || !state.resolving.insert(record.clone()) {
             return;
         }
+        drop(state);
         let (participant, record) = (self.clone(), record.clone());
         self.runtime.spawn(async move {
             if let Err(halt) = participant.resolve_rest(&record).await {
@@ -121,7 +146,19 @@ impl Participant {
         self.admit(&view, record.attempt, |state| state.admit_resolution(record.attempt, &latch)).await?;
         let latched = Latched::new(self, latch, Vec::new());
         let header = self.header(record).map_err(|error| self.failed(error))?;
-        let Some(header) = header.filter(|header| header.core.state.is_decided()) else { return Ok(true) };
+        let Some(header) = header.filter(|header| header.core.state.is_decided()) else {
+            // The entry of an early commit was lost.
+            drop(latched);
+            let early = self
+                .state
+                .lock()
+                .intents
+                .get(record)
+                .filter(|holder| holder.is_early)
+                .and_then(|holder| holder.commit_id);
+            let Some(commit_id) = early else { return Ok(true) };
+            return self.transition(&view, record, Message::DoCommit { commit_id }).await.map(|_| false);
+        };
         if self.state.lock().intents.get(record).is_some_and(|holder| !holder.keys.blocks().is_empty()) {
             return self.release_next(generation, record, &header).await;
         }
@@ -141,7 +178,7 @@ impl Participant {
         let of = record.clone();
         let applied = self.propose(entry, move |state| {
             if last {
-                state.resolved(&of, None);
+                state.resolved(&of);
             } else {
                 state.resolved_some(&of, &keys);
             }
@@ -160,8 +197,11 @@ impl Participant {
         header: &Header,
         keys: &[Vec<u8>],
     ) -> Result<usize, Halt> {
-        let (mut bytes, mut moved) = (0, 0);
+        let (mut bytes, mut moved, commits) = (0, 0, header.core.state == RegisterState::Committed);
         for (done, key) in keys.iter().enumerate() {
+            // Read before the intent: if another entry resolves that meanwhile, its version is not taken for the replaced one.
+            let replaced = if commits { self.engine.get(Keyspace::Data, key) } else { Ok(None) };
+            let replaced = replaced.map_err(|error| self.failed(error))?;
             let stored = self.engine.get(Keyspace::Lock, key).map_err(|error| self.failed(error))?;
             let size = key.len() + stored.as_ref().map_or(0, Bytes::len);
             if moved >= MOVED_BYTES || bytes > 0 && bytes + size > ENTRY_BYTES {
@@ -172,8 +212,7 @@ impl Participant {
             let Some(intent) = intent.filter(|intent| intent.attempt == record.attempt) else { continue };
             bytes += size;
             batch.delete(Keyspace::Lock, key.clone());
-            if header.core.state == RegisterState::Committed {
-                let replaced = self.engine.get(Keyspace::Data, key).map_err(|error| self.failed(error))?;
+            if commits {
                 moved += replaced.as_ref().map_or(0, Bytes::len);
                 if intent.value.is_none() && replaced.is_none() {
                     self.deletes_nothing(key, header.core.commit_id, record.attempt);
@@ -203,22 +242,37 @@ impl Participant {
         record: &RecordKey,
         header: &Header,
     ) -> Result<(), Error> {
-        let plan_key = record::plan_key(record);
-        let Plan { mut participants, acceptors, .. } = self.plan(record)?;
-        let arbiters: Vec<_> = acceptors.into_iter().filter(|acceptor| !participants.contains(acceptor)).collect();
-        participants.extend(arbiters);
-        if header.core.state == RegisterState::Committed && participants.len() > 1 {
-            batch.put(Keyspace::Record, plan_key, Plan { participants, ..Plan::default() }.encode());
-        } else {
-            batch.delete(Keyspace::Record, plan_key);
-        }
+        leave_names(batch, record, header, self.plan(record)?);
         Ok(())
+    }
+
+    /// The Data value of `key` once the intents of `committed` are resolved.
+    pub(super) fn replaced(&self, key: &[u8], committed: Option<&Unresolved>) -> Result<Option<Bytes>, Halt> {
+        let stored = if committed.is_some_and(|committed| committed.span().contains(key)) {
+            let newest = Versions::new(self.engine.as_ref(), committed).newest(key);
+            newest.map(|newest| newest.map(|newest| mvcc::encode_newest(newest.id, newest.value.as_deref()).into()))
+        } else {
+            self.engine.get(Keyspace::Data, key)
+        };
+        stored.map_err(|error| self.failed(error))
     }
 
     /// Whether a request waits until the intents of a record are gone, or its locks.
     fn is_waited_for(&self, record: &RecordKey) -> bool {
         let state = self.state.lock();
         state.locks.waiting_for(record.attempt) > 0 || !state.waited_for(record).is_empty()
+    }
+}
+
+/// See [`Participant::leave_participants`].
+fn leave_names(batch: &mut Batch, record: &RecordKey, header: &Header, Plan { mut participants, acceptors, .. }: Plan) {
+    let plan_key = record::plan_key(record);
+    let arbiters: Vec<_> = acceptors.into_iter().filter(|acceptor| !participants.contains(acceptor)).collect();
+    participants.extend(arbiters);
+    if header.core.state == RegisterState::Committed && participants.len() > 1 {
+        batch.put(Keyspace::Record, plan_key, Plan { participants, ..Plan::default() }.encode());
+    } else {
+        batch.delete(Keyspace::Record, plan_key);
     }
 }
 

@@ -145,7 +145,7 @@ impl State {
             .map(|holder| holder.record.clone())
             .collect();
         for record in moved {
-            self.resolved(&record, None);
+            self.resolved(&record);
         }
         if planted("locks-lost-at-split") {
             self.locks = LockTable::default();

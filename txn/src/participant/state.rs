@@ -263,21 +263,23 @@ impl State {
         self.intents.hold(holder);
     }
 
-    /// A holder's intents are resolved: into versions at `wrote`, or away. Without an ID, nothing is written that was not
-    /// told by [`State::decided`].
-    pub fn resolved(&mut self, record: &RecordKey, wrote: Option<TxnId>) {
+    /// A holder's intents are resolved. Its versions were noted by [`State::committed_early`] or [`State::decided`].
+    pub fn resolved(&mut self, record: &RecordKey) {
         self.wake_for(record);
         self.news.remove(record);
-        let Some(holder) = self.intents.remove(record) else {
-            return;
-        };
-        if let Some(id) = wrote {
-            for key in holder.keys.iter() {
-                self.recent.wrote(key.to_vec(), id);
-            }
-            self.saw(id);
-        }
+        self.intents.remove(record);
         self.look_again();
+    }
+
+    /// A holder is committed, and the entry that resolves it is queued: requests go on as if that were applied.
+    pub fn committed_early(&mut self, record: &RecordKey, commit_id: TxnId) {
+        let holder = self.intents.commit_early(record, commit_id).filter(|_| !planted("early-commit-unnoted"));
+        for key in holder.into_iter().flat_map(|holder| holder.keys.iter()) {
+            self.recent.wrote(key.to_vec(), commit_id);
+        }
+        self.saw(commit_id);
+        self.wake_for(record);
+        self.unlock(record.attempt);
     }
 
     /// A holder is decided, and has more intents than one entry resolves: readers apply the decision themselves from now on.

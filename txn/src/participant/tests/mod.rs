@@ -1,6 +1,7 @@
 //! Participants over real stores, in one thread under paused time.
 
 mod collect;
+mod early;
 mod fast;
 mod holding;
 mod large;

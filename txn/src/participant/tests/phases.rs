@@ -224,5 +224,5 @@ async fn what_nobody_waits_for_travels_with_the_next_entry() {
         took.push(world.runtime.now() - began);
     }
     assert!(took[0] >= Duration::from_millis(5), "alone it lingers: {took:?}");
-    assert!(took[1] < took[0] && took[2] < took[0], "with company, or when a reader waits: {took:?}");
+    assert!(took[1] < took[0] && took[2] == took[0], "it leaves with company, and no reader waits for it: {took:?}");
 }
