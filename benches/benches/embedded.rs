@@ -66,7 +66,9 @@ async fn quorate(path: &Path) -> Times {
     };
     times.step(open_and_close).await;
     let db = Database::open(path).await.unwrap();
-    db.batch(&format!("CREATE TABLE t (id bigint PRIMARY KEY, n bigint NOT NULL, v text NOT NULL); {INDEX}")).await.unwrap();
+    db.batch(&format!("CREATE TABLE t (id bigint PRIMARY KEY, n bigint NOT NULL, v text NOT NULL); {INDEX}"))
+        .await
+        .unwrap();
     let prepare = async |sql| db.prepare(sql).await.unwrap();
     let (insert, by_key, by_index, update) =
         (prepare(INSERT).await, prepare(BY_KEY).await, prepare(BY_INDEX).await, prepare(UPDATE).await);
@@ -141,7 +143,8 @@ async fn sqlite(path: &Path) -> Times {
     let open_and_close = || Connection::open_in_memory().unwrap().execute_batch(SMALL_TABLE).unwrap();
     times.step(async { (0..OPENINGS).for_each(|_| open_and_close()) }).await;
     let db = open_sqlite(path);
-    db.execute_batch(&format!("CREATE TABLE t (id integer PRIMARY KEY, n bigint NOT NULL, v text NOT NULL); {INDEX}")).unwrap();
+    db.execute_batch(&format!("CREATE TABLE t (id integer PRIMARY KEY, n bigint NOT NULL, v text NOT NULL); {INDEX}"))
+        .unwrap();
     let [mut insert, mut by_key, mut by_index, mut read_all, mut update] =
         [INSERT, BY_KEY, BY_INDEX, ALL, UPDATE].map(|sql| db.prepare(sql).unwrap());
     let load = async {
@@ -166,7 +169,11 @@ async fn sqlite(path: &Path) -> Times {
     };
     times.step(read_by_index).await;
     let mut all: Vec<(i64, i64, String)> = Vec::new();
-    times.step(async { all.extend(read_all.query_map((), |row| row.try_into()).unwrap().map(Result::<(_, _, _), _>::unwrap)) }).await;
+    times
+        .step(async {
+            all.extend(read_all.query_map((), |row| row.try_into()).unwrap().map(Result::<(_, _, _), _>::unwrap))
+        })
+        .await;
     assert_eq!(std::mem::take(&mut all).len() as i64, ROWS);
     let change = async {
         db.execute_batch("BEGIN").unwrap();
@@ -205,11 +212,21 @@ async fn main() {
     for pair in 1..=count {
         eprintln!("pair {pair} of {count}");
         let directory = tempfile::tempdir().unwrap();
-        pairs.push((quorate(&directory.path().join("quorate")).await.0, sqlite(&directory.path().join("sqlite")).await.0));
+        pairs.push((
+            quorate(&directory.path().join("quorate")).await.0,
+            sqlite(&directory.path().join("sqlite")).await.0,
+        ));
     }
-    println!("{:40}{:>12}{:>15}{:>8}", "medians, microseconds", "Quorate", format!("SQLite {}", rusqlite::version()), "ratio");
+    println!(
+        "{:40}{:>12}{:>15}{:>8}",
+        "medians, microseconds",
+        "Quorate",
+        format!("SQLite {}", rusqlite::version()),
+        "ratio"
+    );
     for (step, (name, _)) in STEPS.iter().enumerate() {
-        let (ours, theirs) = (median(pairs.iter().map(|pair| pair.0[step])), median(pairs.iter().map(|pair| pair.1[step])));
+        let (ours, theirs) =
+            (median(pairs.iter().map(|pair| pair.0[step])), median(pairs.iter().map(|pair| pair.1[step])));
         let ratio = median(pairs.iter().map(|(ours, theirs)| ours[step] / theirs[step]));
         println!("{name:40}{ours:>12.2}{theirs:>15.2}{ratio:>8.2}");
     }

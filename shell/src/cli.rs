@@ -1,6 +1,6 @@
 //! The command line: what was typed, as data; and what happens at the end.
 
-use crate::command::{self, backup, bench, changes, cluster, completions, console, demo, sql, start, version};
+use crate::command::{self, backup, bench, changes, cluster, completions, console, demo, import, sql, start, version};
 use crate::exit::{Exit, Failure};
 use crate::logging::{self, LogFormat};
 use crate::terminal::{ColorChoice, Terminal};
@@ -55,6 +55,8 @@ enum Command {
     Backup(backup::BackupArgs),
     /// Bring a cluster, a database or a table back from a backup
     Restore(backup::restore::RestoreArgs),
+    /// Move a database of SQLite in
+    Import(import::ImportArgs),
     /// Compare indexes with rows, and replicas with each other
     Check(backup::check::CheckArgs),
     /// Print an address that logs in to a node's console
@@ -109,6 +111,7 @@ pub fn run() -> ExitCode {
         Command::Cluster(args) => cluster::run(&context, args),
         Command::Backup(args) => backup::run(&context, &args),
         Command::Restore(args) => backup::restore::run(&context, &args),
+        Command::Import(args) => import::run(&context, &args),
         Command::Check(args) => backup::check::run(&context, &args),
         Command::Changes(args) => changes::run(&context, args),
         Command::Bench(args) => bench::run(&context, args),

@@ -4,6 +4,7 @@
 //!   main ──► cli ──► command ──► repl      statements and meta-commands, typed, from files or from arguments
 //!                       │          ├─► render    results and errors as text
 //!                       │          └─► client    one session: in this process, or over the wire
+//!                       ├─► import    a dump of SQLite as statements
 //!                       └─► render, client
 //! ```
 //!
@@ -19,6 +20,7 @@ pub mod client;
 pub mod command;
 mod config;
 pub mod exit;
+mod import;
 mod logging;
 pub mod render;
 pub mod repl;

@@ -4,6 +4,7 @@
 
 mod commands;
 mod files;
+mod import;
 mod manual;
 #[cfg(target_os = "linux")]
 mod prompt;

@@ -69,6 +69,11 @@ impl Place {
         TcpStream::connect_timeout(&place.sql, KNOCK).ok().map(|_| place)
     }
 
+    /// Whether a process has `directory` open, with or without a listener.
+    pub fn is_held(directory: &Path) -> bool {
+        holder(directory).is_some()
+    }
+
     fn parse(text: &str) -> Option<Place> {
         let field = |name: &str| text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
         Some(Place { sql: field("sql")?.parse().ok()?, pid: field("pid").and_then(|pid| pid.parse().ok()) })

@@ -7,6 +7,7 @@ use super::sql::Opened;
 use super::{Context, runtime};
 use crate::client::{Address, Column, Connection, Connector, ErrorKind, Notice, Place, Receive, Row, SqlError, fetch};
 use crate::exit::{Exit, Failure};
+use crate::repl::literal;
 use clap::Args;
 use std::io::{self, Write as _};
 use std::time::Duration;
@@ -78,10 +79,6 @@ pub fn run(context: &Context, args: ChangesArgs) -> Result<(), Failure> {
     let args = ChangesArgs { once: args.once || is_alone, ..args };
     let done = runtime.block_on(serve(context, &args, opened.connector.as_ref()));
     done.map_err(Failure::from).and(opened.close(&runtime))
-}
-
-fn literal(text: &str) -> String {
-    format!("'{}'", text.replace('\'', "''"))
 }
 
 impl ChangesArgs {

@@ -6,7 +6,7 @@
 //! ```
 //! The first node of a cluster makes tokens, with which the others join, as nodes on other machines would.
 
-use crate::client::GatewaySource;
+use crate::client::{Address, GatewaySource, Place};
 use quorate::error::Result;
 use quorate::node::{MemoryStorage, Network, Node, NodeOptions, Storage};
 use quorate::server::{Listener, ServerOptions};
@@ -16,6 +16,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+use std::{fs, io};
 
 /// How long sessions may finish when a node is stopped.
 const GRACE: Duration = Duration::from_secs(2);
@@ -54,6 +55,27 @@ impl GatewaySource for Alone {
     fn describe(&self) -> String {
         self.description.clone()
     }
+}
+
+/// Runs work that fills a target. If the work fails, a directory that was missing or empty is so again.
+pub fn undoing_creation<T, E>(target: &Address, work: impl FnOnce() -> Result<T, E>) -> Result<T, E> {
+    let Address::Directory(path) = target else { return work() };
+    let created: Vec<&Path> = path.ancestors().take_while(|path| !path.exists() && *path != Path::new("")).collect();
+    let is_new = !created.is_empty() || fs::read_dir(path).is_ok_and(|mut entries| entries.next().is_none());
+    work().inspect_err(|_| {
+        // Another process may have opened the directory first.
+        if !is_new || Place::is_held(path) {
+            return;
+        }
+        let remove = |entry: io::Result<fs::DirEntry>| {
+            let path = entry?.path();
+            if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) }
+        };
+        let emptied = fs::read_dir(path).and_then(|mut entries| entries.try_for_each(remove));
+        if let Err(error) = emptied.and_then(|()| created.iter().try_for_each(fs::remove_dir)) {
+            tracing::debug!(%error, "the empty database of a failed command is left");
+        }
+    })
 }
 
 /// A place of the cluster, with its node if that runs.

@@ -8,6 +8,7 @@ pub mod completions;
 pub mod console;
 pub mod demo;
 mod founding;
+pub mod import;
 mod local;
 mod playground;
 pub mod sql;
@@ -19,6 +20,7 @@ mod web;
 use crate::cli::Global;
 use crate::exit::{Exit, Failure};
 use crate::terminal::Terminal;
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use tokio::runtime::Runtime;
 
 /// What every command knows.
@@ -36,6 +38,15 @@ impl Context {
         if !self.global.quiet {
             eprintln!("{line}");
         }
+    }
+
+    /// A bar on standard error, hidden unless that is a terminal.
+    fn bar(&self, label: &str) -> ProgressBar {
+        let is_seen = self.terminal.stderr && !self.global.quiet;
+        let target = if is_seen { ProgressDrawTarget::stderr() } else { ProgressDrawTarget::hidden() };
+        let style = ProgressStyle::with_template(&format!("{label}  {{bar:30}}  {{elapsed}}  {{msg}}"));
+        ProgressBar::with_draw_target(Some(1), target)
+            .with_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()))
     }
 }
 

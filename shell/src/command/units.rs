@@ -1,5 +1,6 @@
 //! Times and sizes on the command line: a number and a unit.
 
+use indicatif::HumanCount;
 use std::time::Duration;
 
 /// Reads `500ms`, `30s`, `5m`, `1h`.
@@ -35,6 +36,11 @@ fn split(text: &str) -> (&str, &str) {
     let at = text.find(|c: char| c.is_ascii_alphabetic()).unwrap_or(text.len());
     let (number, unit) = text.split_at(at);
     (number.trim(), unit.trim())
+}
+
+/// A number with its noun: `1 row`, `2,000 rows`.
+pub fn counted(number: u64, noun: &str) -> String {
+    format!("{} {noun}{}", HumanCount(number), if number == 1 { "" } else { "s" })
 }
 
 #[cfg(test)]

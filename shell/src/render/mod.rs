@@ -23,7 +23,7 @@ mod vertical;
 pub use color::Palette;
 pub use error::{Layout, error_text, notice_text};
 pub use grid::{Lines, harmless, width};
-pub use insert::Insert;
+pub use insert::{Insert, quoted};
 
 use crate::client::{Column, Row};
 use clap::ValueEnum;

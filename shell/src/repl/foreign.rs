@@ -20,7 +20,7 @@ const NOT_TEXT: [(usize, &[u8], &str); 15] = [
     (0, b"PGDMP\x01", "it is an archive of pg_dump; load it with pg_restore"),
     (0, b"toc.dat\0", "it is a tar archive of pg_dump; load it with pg_restore"),
     (257, b"ustar", "it is a tar archive; unpack it"),
-    (0, b"SQLite format 3\0", "it is a database of SQLite; export its tables with sqlite3 -csv"),
+    (0, b"SQLite format 3\0", "it is a database of SQLite; move it in with quorate import"),
 ];
 
 /// First lines of the dumps of other databases.
@@ -59,6 +59,8 @@ pub(super) fn dumped_by(first_line: &str) -> Option<&'static str> {
 /// An error of a statement in such a dump, with its real cause.
 pub(super) fn blaming(database: &str, error: SqlError) -> SqlError {
     let message = format!("this is a dump of {database}, whose SQL is not PostgreSQL's: {}", error.message);
-    SqlError { message, ..error }
-        .with_hint("Create the tables in PostgreSQL's dialect, and load the rows as CSV with .import.")
+    SqlError { message, ..error }.with_hint(match database {
+        "SQLite" => "Move it in with `quorate import`.",
+        _ => "Create the tables in PostgreSQL's dialect, and load the rows as CSV with .import.",
+    })
 }

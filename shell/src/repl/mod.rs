@@ -48,6 +48,7 @@ pub use demo::{DemoControl, Told};
 pub use editor::history_file;
 pub use foreign::kind_of_file;
 pub use interactive::interact;
+pub use lex::literal;
 pub use run::Stop;
 pub use script::Script;
 pub use shell::{Options, Shell};

@@ -2,9 +2,9 @@
 
 use super::super::cluster::{Answer, print_rows};
 use super::super::sql::Opened;
+use super::super::units::counted;
 use super::super::{Context, runtime, units};
-use super::counted;
-use super::statement::{Statement, bar};
+use super::statement::Statement;
 use super::store::StoreFlags;
 use crate::client::{Address, Column, Kind, Rows, SqlError};
 use crate::exit::{Exit, Failure};
@@ -85,7 +85,7 @@ pub(super) fn list(context: &Context, args: &ListArgs) -> Result<(), Failure> {
 }
 
 pub(super) fn verify(context: &Context, args: &VerifyArgs) -> Result<(), Failure> {
-    let (store, runtime, bar) = (args.store.store(&args.dest, None)?, runtime()?, bar(context, "verify"));
+    let (store, runtime, bar) = (args.store.store(&args.dest, None)?, runtime()?, context.bar("verify"));
     let found = runtime.block_on(store.verify(|done, total| {
         bar.set_length(total);
         bar.set_position(done);

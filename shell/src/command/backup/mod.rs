@@ -9,11 +9,12 @@ pub mod restore;
 mod statement;
 mod store;
 
+use super::units::counted;
 use super::{Context, units};
 use crate::client::Address;
 use crate::exit::{Exit, Failure};
 use clap::{Args, Subcommand};
-use indicatif::{HumanBytes, HumanCount};
+use indicatif::HumanBytes;
 use quorate::backup::BackupOptions;
 use statement::{Statement, cell, count};
 use std::time::Duration;
@@ -128,10 +129,6 @@ pub fn run(context: &Context, args: &BackupArgs) -> Result<(), Failure> {
 }
 
 /// A number with its noun, such as `1 row` or `2,000 rows`.
-fn counted(number: u64, noun: &str) -> String {
-    format!("{} {noun}{}", HumanCount(number), if number == 1 { "" } else { "s" })
-}
-
 /// A target that is read: a directory is not created for it.
 fn existing(target: Option<&str>) -> Result<Address, Failure> {
     match Address::parse(target) {

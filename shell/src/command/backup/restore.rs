@@ -1,7 +1,7 @@
 //! `quorate restore`: into a new directory, a directory that exists, or a running cluster.
 
-use super::super::Context;
-use super::counted;
+use super::super::units::counted;
+use super::super::{Context, local};
 use super::statement::{Statement, cell, count};
 use super::store::{self, StoreFlags};
 use crate::client::Address;
@@ -64,22 +64,11 @@ pub fn run(context: &Context, args: &RestoreArgs) -> Result<(), Failure> {
     let sql = args.options().sql(&if args.shared { store.shared() } else { store });
     let sql = sql.map_err(|error| Failure::new(Exit::Usage, error.message()))?;
     let database = args.database.clone().filter(|_| args.table.is_some());
-    let created = if let Address::Directory(path) = &target { create(path) } else { None };
-    let began = Instant::now();
-    let rows = Statement { label: "restore", sql, database, relay }.run_at(context, &target).inspect_err(|_| {
-        if let Some(Err(error)) = created.map(std::fs::remove_dir_all) {
-            tracing::debug!(%error, "the empty database of a failed restore is left");
-        }
-    })?;
+    let (statement, began) = (Statement { label: "restore", sql, database, relay }, Instant::now());
+    let rows = local::undoing_creation(&target, || statement.run_at(context, &target))?;
     let time = Some(cell(&rows, "time")).filter(|time| !time.is_empty()).map(|time| format!("{time} "));
     let (tables, loaded) = (counted(count(&rows, "tables"), "table"), counted(count(&rows, "rows"), "row"));
     let (id, time, seconds) = (cell(&rows, "id"), time.unwrap_or_default(), began.elapsed().as_secs_f64());
     context.note(&format!("Restored {tables} as of {time}(ID {id}): {loaded}, {seconds:.1} s."));
     Ok(())
-}
-
-/// Creates the directory; `None` if it was there before, so that a failure must not remove it.
-fn create(path: &std::path::Path) -> Option<&std::path::Path> {
-    use std::os::unix::fs::DirBuilderExt as _;
-    std::fs::DirBuilder::new().mode(0o700).create(path).is_ok().then_some(path)
 }

@@ -5,7 +5,7 @@ use super::super::{Context, runtime};
 use crate::client::{Address, Column, Connector, ErrorKind, Notice, Receive, Row, Rows, SqlError, fetch};
 use crate::exit::Failure;
 use crate::render::harmless;
-use indicatif::{HumanCount, ProgressBar, ProgressDrawTarget, ProgressStyle};
+use indicatif::{HumanCount, ProgressBar};
 use quorate::backup::RelayClient;
 use std::convert::Infallible;
 use std::future::pending;
@@ -37,7 +37,7 @@ impl Statement {
 
     pub(super) async fn run(&self, context: &Context, connector: &dyn Connector) -> Result<Rows, SqlError> {
         let mut connection = connector.connect(self.database.as_deref()).await?;
-        let (session, canceller, bar) = (connection.process_id(), connection.canceller(), bar(context, self.label));
+        let (session, canceller, bar) = (connection.process_id(), connection.canceller(), context.bar(self.label));
         let cancel = async {
             while tokio::signal::ctrl_c().await.is_ok() {
                 canceller.cancel().await;
@@ -102,14 +102,6 @@ impl Statement {
         }
         pending().await
     }
-}
-
-/// A bar on standard error, hidden unless that is a terminal.
-pub(super) fn bar(context: &Context, label: &str) -> ProgressBar {
-    let is_seen = context.terminal.stderr && !context.global.quiet;
-    let target = if is_seen { ProgressDrawTarget::stderr() } else { ProgressDrawTarget::hidden() };
-    let style = ProgressStyle::with_template(&format!("{label}  {{bar:30}}  {{elapsed}}  {{msg}}"));
-    ProgressBar::with_draw_target(Some(1), target).with_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()))
 }
 
 /// A field of the first row.

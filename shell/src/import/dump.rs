@@ -1,0 +1,264 @@
+//! The first pass over a dump: its definitions, a survey of each column's values, and where the rows of each table stand.
+
+use super::lex::{Cursor, Lexer, Position, Statement, Token, list};
+use super::schema::{Index, Rule, Table, View, names};
+use super::types::Type;
+use super::value::Value;
+use super::{Remark, unreadable};
+use crate::client::SqlError;
+use crate::render::quoted;
+use indicatif::ProgressBar;
+use std::collections::HashMap;
+use std::fs::File;
+use std::io::{BufReader, Read as _, Seek as _, SeekFrom, Take};
+
+/// Suffixes of the tables in which full text and R-tree indexes keep their own structures.
+const SHADOWS: [&str; 10] =
+    ["data", "idx", "docsize", "config", "segments", "segdir", "stat", "node", "parent", "rowid"];
+
+/// A dump that has been read once, and found whole.
+pub struct Dump {
+    file: File,
+    pub(super) tables: Vec<Table>,
+    /// Beside `tables`.
+    pub(super) contents: Vec<Content>,
+    pub(super) indexes: Vec<Index>,
+    pub(super) views: Vec<View>,
+    pub(super) remarks: Vec<Remark>,
+    /// The place in `tables` by the name in lower case; none for a table that is left out.
+    places: HashMap<String, Option<usize>>,
+    /// The last ids of `AUTOINCREMENT`, by the name of the table in lower case.
+    sequences: HashMap<String, i64>,
+    virtual_tables: Vec<String>,
+    is_in_transaction: bool,
+}
+
+/// The rows of a table.
+#[derive(Debug, Default)]
+pub(super) struct Content {
+    pub rows: u64,
+    /// The beginnings and the end offsets of runs of `INSERT` statements.
+    pub runs: Vec<(Position, u64)>,
+}
+
+impl Dump {
+    /// Reads the whole file, and moves `bar` by its bytes.
+    pub fn read(file: File, bar: &ProgressBar) -> Result<Dump, SqlError> {
+        let (tables, contents, indexes, views, remarks, places, sequences, virtual_tables) = Default::default();
+        let is_in_transaction = false;
+        let mut dump = Dump {
+            file,
+            tables,
+            contents,
+            indexes,
+            views,
+            remarks,
+            places,
+            sequences,
+            virtual_tables,
+            is_in_transaction,
+        };
+        let mut lexer = dump.lexer(Position { offset: 0, line: 1 }, u64::MAX)?;
+        // The end of the statement before, and its line.
+        let mut last = None;
+        while let Some(statement) = lexer.statement()? {
+            dump.take_in(&statement, last.map_or(0, |(end, _)| end)..lexer.offset())?;
+            last = Some((lexer.offset(), statement.start.line));
+            bar.set_position(lexer.offset());
+        }
+        let (_, line) = last.ok_or_else(|| SqlError::usage("the dump is empty"))?;
+        if dump.is_in_transaction {
+            return Err(unreadable(line, "the text ends without COMMIT, so it has been cut off"));
+        }
+        dump.choose_types();
+        Ok(dump)
+    }
+
+    /// Each table with the columns that stand in the dump, as SQLite's names.
+    pub fn stored_columns(&self) -> impl Iterator<Item = (&str, Vec<&str>)> {
+        self.tables.iter().map(|table| (&*table.name, table.stored().map(|column| &*column.name).collect()))
+    }
+
+    /// Adds a remark on something that the text of the dump does not show.
+    pub fn remark(&mut self, line: u64, object: String, fate: &str) {
+        self.remarks.push(Remark { line, object, fate: fate.to_owned() });
+    }
+
+    /// Reads the statements from `start` up to the offset `end`. All lexers share the position in the file.
+    pub(super) fn lexer(&self, start: Position, end: u64) -> Result<Lexer<BufReader<Take<File>>>, SqlError> {
+        let file = self.file.try_clone().and_then(|mut file| file.seek(SeekFrom::Start(start.offset)).map(|_| file));
+        let file = file.map_err(|error| SqlError::cannot("read", "the dump", &error))?;
+        Ok(Lexer::new(BufReader::with_capacity(1 << 16, file.take(end - start.offset)), start))
+    }
+
+    pub(super) fn table(&self, name: &str) -> Option<&Table> {
+        self.tables.get((*self.places.get(&name.to_ascii_lowercase())?)?)
+    }
+
+    /// The greatest id that the table has given out.
+    pub(super) fn last_id(&self, table: &Table) -> Option<i64> {
+        table.identity()?.survey.greatest.max(self.sequences.get(&table.name.to_ascii_lowercase()).copied())
+    }
+
+    /// `bytes` reach from the end of the statement before to the end of this one.
+    fn take_in(&mut self, statement: &Statement, bytes: std::ops::Range<u64>) -> Result<(), SqlError> {
+        let (mut cursor, line) = (Cursor(&statement.tokens), statement.start.line);
+        if cursor.eat("insert into") {
+            return self.insert(statement, bytes);
+        } else if cursor.eat("create") {
+            return self.create(cursor, line).ok_or_else(|| unreadable(line, "this definition is not SQLite's"));
+        } else if cursor.eat("begin") {
+            self.is_in_transaction = true;
+        } else if cursor.eat_any(&["commit", "end"]).is_some() {
+            self.is_in_transaction = false;
+        } else if cursor.eat("rollback") {
+            return Err(unreadable(line, "sqlite3 could not read the whole database")
+                .with_hint("The file is damaged. `sqlite3 FILE .recover | sqlite3 NEW` saves what is left of it."));
+        } else if cursor.eat_any(&["pragma", "analyze"]).is_none() && !self.removes_nothing(cursor) {
+            return Err(unreadable(line, "a dump of SQLite has no such statement")
+                .with_hint("Run the script with sqlite3, and import the database that it makes."));
+        }
+        Ok(())
+    }
+
+    /// Whether the statement clears the way for what the dump defines later.
+    fn removes_nothing(&self, mut cursor: Cursor<'_>) -> bool {
+        let verbs = ["delete from", "drop table if exists", "drop view if exists", "drop index if exists"];
+        let name = cursor.eat_any(&verbs).and_then(|_| cursor.name());
+        name.is_some_and(|name| self.table(&name).is_none())
+    }
+
+    fn create(&mut self, mut cursor: Cursor<'_>, line: u64) -> Option<()> {
+        let kind = cursor.eat_any(&["table", "index", "unique index", "view", "trigger", "virtual table"])?;
+        cursor.eat("if not exists");
+        let name = cursor.name()?;
+        match kind {
+            "table" if self.is_internal(&name) => drop(self.places.insert(name.to_ascii_lowercase(), None)),
+            "table" => {
+                self.places.insert(name.to_ascii_lowercase(), Some(self.tables.len()));
+                self.tables.push(Table::parse(name, line, cursor)?);
+                self.contents.push(Content::default());
+            }
+            "view" => self.views.push(View::parse(name, line, cursor)?),
+            "trigger" => self.remark(line, format!("trigger {}", quoted(&name)), "left out; write it in PL/pgSQL"),
+            "virtual table" => self.virtual_table(name, line),
+            _ => self.indexes.push(Index::parse(name, line, kind == "unique index", cursor)?),
+        }
+        Some(())
+    }
+
+    fn virtual_table(&mut self, name: String, line: u64) {
+        let fate = "left out, with the tables of its index; a table of its content, if it has one, is imported";
+        self.remark(line, format!("virtual table {}", quoted(&name)), fate);
+        self.virtual_tables.push(name);
+    }
+
+    fn is_internal(&self, name: &str) -> bool {
+        let is_shadow = |(owner, suffix): (&str, &str)| {
+            SHADOWS.contains(&suffix) && self.virtual_tables.iter().any(|name| name.eq_ignore_ascii_case(owner))
+        };
+        name.to_ascii_lowercase().starts_with("sqlite_") || name.rsplit_once('_').is_some_and(is_shadow)
+    }
+
+    fn insert(&mut self, statement: &Statement, bytes: std::ops::Range<u64>) -> Result<(), SqlError> {
+        let (insert, line) = (Insert::parse(statement)?, statement.start.line);
+        let Some(Some(place)) = self.places.get(&insert.table).copied() else {
+            if !self.is_internal(&insert.table) {
+                return Err(unreadable(line, format!("there is no table {}", quoted(&insert.table))));
+            }
+            insert.rows.iter().for_each(|row| self.internal_row(&insert.table, row, line));
+            return Ok(());
+        };
+        let (table, content) = (&mut self.tables[place], &mut self.contents[place]);
+        for row in insert.rows_of(table, line)? {
+            content.rows += 1;
+            let stored = table.columns.iter_mut().filter(|column| column.generated.is_none());
+            stored.zip(&row).for_each(|(column, value)| column.survey.add(value, content.rows, line));
+        }
+        match content.runs.last_mut() {
+            Some((_, end)) if *end == bytes.start => *end = bytes.end,
+            _ => content.runs.push((statement.start, bytes.end)),
+        }
+        Ok(())
+    }
+
+    fn internal_row(&mut self, table: &str, row: &[Value], line: u64) {
+        let name = |value: &Value| value.text().unwrap_or_default().to_owned();
+        match (table, row) {
+            ("sqlite_sequence", [table, Value::Integer(id)]) => {
+                self.sequences.insert(name(table).to_ascii_lowercase(), *id);
+            }
+            // A dump defines a virtual table by a row of the schema.
+            ("sqlite_schema" | "sqlite_master", [_, table, ..]) => self.virtual_table(name(table), line),
+            _ => {}
+        }
+    }
+
+    fn choose_types(&mut self) {
+        for column in self.tables.iter_mut().flat_map(|table| &mut table.columns) {
+            column.ty = column.survey.choice().unwrap_or(Type::Text);
+        }
+        // A foreign key compares columns of one type. Each round carries the parents' types one table further.
+        for _ in 0..self.tables.len() {
+            let mut changes = Vec::new();
+            for (place, table) in self.tables.iter().enumerate() {
+                for (at, column) in table.columns.iter().enumerate() {
+                    let ty = self.parent_type(table, &column.name).filter(|ty| *ty != column.ty);
+                    changes.extend(ty.filter(|ty| column.survey.allows(*ty)).map(|ty| (place, at, ty)));
+                }
+            }
+            if changes.is_empty() {
+                return;
+            }
+            changes.into_iter().for_each(|(place, at, ty)| self.tables[place].columns[at].ty = ty);
+        }
+    }
+
+    /// The type of the column that a foreign key compares this one with.
+    fn parent_type(&self, table: &Table, column: &str) -> Option<Type> {
+        table.constraints.iter().find_map(|constraint| {
+            let Rule::ForeignKey(key) = &constraint.rule else { return None };
+            let place = key.columns.iter().position(|name| name.eq_ignore_ascii_case(column))?;
+            let parent = self.table(&key.parent)?;
+            let named = key.parent_columns.get(place).and_then(|name| parent.column(name));
+            Some(named.or_else(|| parent.key().get(place).copied())?.ty)
+        })
+    }
+}
+
+/// An `INSERT` of constants.
+pub(super) struct Insert {
+    /// In lower case.
+    table: String,
+    columns: Option<Vec<String>>,
+    rows: Vec<Vec<Value>>,
+}
+
+impl Insert {
+    pub fn parse(statement: &Statement) -> Result<Insert, SqlError> {
+        let row =
+            |tokens: &[Token]| list(Cursor(tokens).group().filter(|_| tokens.len() == 1)?).map(Value::of).collect();
+        let parse = |mut cursor: Cursor<'_>| {
+            cursor.eat("insert into");
+            let (table, columns) = (cursor.name()?.to_ascii_lowercase(), cursor.group().and_then(names));
+            cursor.eat("values").then_some(())?;
+            Some(Insert { table, columns, rows: list(cursor.0).map(row).collect::<Option<_>>()? })
+        };
+        parse(Cursor(&statement.tokens))
+            .ok_or_else(|| unreadable(statement.start.line, "these values are not constants"))
+    }
+
+    /// The rows, each with the values of the table's stored columns in their order.
+    pub fn rows_of(self, table: &Table, line: u64) -> Result<Vec<Vec<Value>>, SqlError> {
+        let width = table.stored().count();
+        let is_in_order = |names: &Vec<String>| {
+            names.len() == width
+                && table.stored().zip(names).all(|(column, name)| column.name.eq_ignore_ascii_case(name))
+        };
+        if self.columns.as_ref().is_none_or(is_in_order) && self.rows.iter().all(|row| row.len() == width) {
+            return Ok(self.rows);
+        }
+        Err(unreadable(line, format!("a row must give the {width} columns of {} in their order", quoted(&table.name)))
+            .with_hint("Run the script with sqlite3, and import the database that it makes."))
+    }
+}

@@ -1,0 +1,431 @@
+//! The second pass: creates and fills everything in the caller's transaction.
+//!
+//! Tables and rows must arrive, or the import fails. Everything else is tried behind a savepoint, and a refusal becomes a remark.
+
+use super::Remark;
+use super::dump::{Content, Dump, Insert};
+use super::schema::{Column, Constraint, ForeignKey, Index, KeyPart, Rule, Table, View};
+use super::translate::{Refusal, Relation, Scope};
+use super::value::Value;
+use crate::client::{Connection, ErrorKind, Kind, Rows, SqlError};
+use crate::render::quoted;
+use crate::repl::literal;
+use indicatif::ProgressBar;
+
+/// Bytes of rows that are handed to `COPY` at once.
+const CHUNK: usize = 256 << 10;
+
+/// The outcome of an import.
+#[derive(Debug, Default)]
+pub struct Loaded {
+    /// The names of the tables, as SQL.
+    pub tables: Vec<String>,
+    /// The rows of all tables.
+    pub rows: u64,
+    /// The indexes beside those of keys.
+    pub indexes: u64,
+    /// The views.
+    pub views: u64,
+    /// In the order of the dump.
+    pub remarks: Vec<Remark>,
+}
+
+/// Loads the dump into the open transaction of `connection`, and moves `bar` by rows.
+pub async fn load(dump: &Dump, connection: &mut dyn Connection, bar: &ProgressBar) -> Result<Loaded, SqlError> {
+    bar.set_length(dump.contents.iter().map(|content| content.rows).sum());
+    let loaded = Loaded { remarks: dump.remarks.clone(), ..Loaded::default() };
+    let mut loader = Loader { dump, connection, bar, loaded, has_citext: false };
+    loader.run("SET LOCAL timezone = 'UTC'").await?;
+    for (table, content) in dump.tables.iter().zip(&dump.contents) {
+        bar.set_message(crate::render::harmless(&table.name).to_string());
+        loader.table(table, content).await?;
+    }
+    bar.set_message("indexes and constraints");
+    for index in &dump.indexes {
+        loader.index(index).await?;
+    }
+    // A foreign key needs the unique index of its parent.
+    for is_foreign in [false, true] {
+        for table in &dump.tables {
+            for constraint in table.constraints.iter().filter(|it| matches!(it.rule, Rule::ForeignKey(_)) == is_foreign)
+            {
+                loader.constraint(table, constraint).await?;
+            }
+        }
+    }
+    loader.views().await?;
+    loader.loaded.remarks.sort_by_key(|remark| remark.line);
+    Ok(loader.loaded)
+}
+
+struct Loader<'a> {
+    dump: &'a Dump,
+    connection: &'a mut dyn Connection,
+    bar: &'a ProgressBar,
+    loaded: Loaded,
+    has_citext: bool,
+}
+
+impl Loader<'_> {
+    async fn run(&mut self, sql: &str) -> Result<Rows, SqlError> {
+        let mut rows = Rows::default();
+        self.connection.run(sql, &mut rows).await.map(|_| rows)
+    }
+
+    /// Sets the savepoint before a statement, and creates the extension if the statement needs it.
+    async fn prepare_for(&mut self, sql: &str) -> Result<(), SqlError> {
+        if !self.has_citext && sql.contains("citext") {
+            self.run("CREATE EXTENSION IF NOT EXISTS citext").await?;
+            self.has_citext = true;
+        }
+        self.run("SAVEPOINT attempt").await.map(drop)
+    }
+
+    /// Keeps the work since the savepoint, or takes it back. The outer error is one that ends the import.
+    async fn settle<T>(&mut self, done: Result<T, SqlError>) -> Result<Result<T, SqlError>, SqlError> {
+        match &done {
+            Err(error) if !is_refusal(error) => return done.map(Ok),
+            Err(_) => drop(self.run("ROLLBACK TO attempt").await?),
+            Ok(_) => {}
+        }
+        self.run("RELEASE attempt").await.map(|_| done)
+    }
+
+    async fn attempt(&mut self, sql: Result<String, Refusal>) -> Result<Result<Rows, SqlError>, SqlError> {
+        let sql = match sql {
+            Ok(sql) => sql,
+            Err(refusal) => return Ok(Err(SqlError::usage(refusal))),
+        };
+        self.prepare_for(&sql).await?;
+        let done = self.run(&sql).await;
+        self.settle(done).await
+    }
+
+    fn remark(&mut self, line: u64, object: String, fate: String) {
+        self.loaded.remarks.push(Remark { line, object, fate });
+    }
+
+    fn left_out(&mut self, line: u64, object: String, error: &SqlError) {
+        self.remark(line, object, format!("left out: {}", reason(error)));
+    }
+
+    async fn table(&mut self, table: &Table, content: &Content) -> Result<(), SqlError> {
+        let name = quoted(&table.name);
+        let mut generated = self.generated_columns(table).await?;
+        // SQLite lets NULL into a primary key; such a key becomes a unique constraint.
+        let mut has_key = !table.key().is_empty() && !has_nulls_in_key(table);
+        loop {
+            let sql = create_table(table, &generated, has_key);
+            self.prepare_for(&sql).await?;
+            self.bar.set_position(self.loaded.rows);
+            let done = self.fill(&sql, table, content).await;
+            let Err(error) = self.settle(done).await? else { break };
+            let state = error.sqlstate.as_deref().unwrap_or_default();
+            if has_key && matches!(state, "23505" | "54000" | "42704") {
+                has_key = false;
+                self.left_out(table.line, format!("primary key of {name}"), &error);
+            } else if !generated.is_empty() && state != "42P07" {
+                for (column, _) in std::mem::take(&mut generated) {
+                    self.left_out(table.line, format!("generated column {name}.{}", quoted(&column)), &error);
+                }
+            } else {
+                let place = error.context.as_ref().map(|context| format!(" ({context})")).unwrap_or_default();
+                return Err(SqlError { message: format!("table {name}: {}{place}", error.message), ..error });
+            }
+        }
+        if let (Some(column), Some(id)) = (table.identity(), self.dump.last_id(table).filter(|id| *id > 0)) {
+            let sequence = format!("pg_get_serial_sequence({}, {})", literal(&name), literal(&column.name));
+            self.run(&format!("SELECT setval({sequence}, {id})")).await?;
+        }
+        for column in table.stored() {
+            self.column(table, column).await?;
+        }
+        for clause in &table.conflict_clauses {
+            let fate = "left out: a conflict is an error, unless the INSERT has ON CONFLICT".to_owned();
+            self.remark(table.line, format!("ON CONFLICT {clause} of {name}"), fate);
+        }
+        self.loaded.rows += content.rows;
+        self.loaded.tables.push(name);
+        Ok(())
+    }
+
+    /// The names and definitions of the generated columns whose expressions have a meaning here.
+    async fn generated_columns(&mut self, table: &Table) -> Result<Vec<(String, String)>, SqlError> {
+        let inputs: Vec<String> =
+            table.stored().map(|it| format!("NULL::{} AS {}", type_of(it), quoted(&it.name))).collect();
+        let mut definitions = Vec::new();
+        for column in &table.columns {
+            let Some(tokens) = &column.generated else { continue };
+            let expression = Scope::of_table(table).sql(tokens);
+            let probe = expression.clone().map(|sql| format!("SELECT {sql} FROM (SELECT {}) AS t", inputs.join(", ")));
+            match self.attempt(probe.map(|sql| format!("SELECT pg_typeof(({sql}))"))).await? {
+                Ok(mut rows) => {
+                    let found =
+                        rows.rows.pop().and_then(|mut row| row.pop()?).filter(|_| column.survey.choice().is_none());
+                    let ty = found.unwrap_or_else(|| type_of(column).to_owned());
+                    let sql = format!("{ty} GENERATED ALWAYS AS ({}) STORED", expression.unwrap_or_default());
+                    definitions.push((column.name.clone(), sql));
+                }
+                Err(error) => self.left_out(table.line, format!("generated column {}", path(table, column)), &error),
+            }
+        }
+        Ok(definitions)
+    }
+
+    async fn fill(&mut self, create: &str, table: &Table, content: &Content) -> Result<(), SqlError> {
+        self.run(create).await?;
+        if content.rows == 0 {
+            return Ok(());
+        }
+        let columns = column_list(table.stored());
+        self.run(&format!("COPY {} ({columns}) FROM STDIN", quoted(&table.name))).await?;
+        let mut chunk = Vec::new();
+        for (start, end) in &content.runs {
+            let mut lexer = self.dump.lexer(*start, *end)?;
+            while let Some(statement) = lexer.statement()? {
+                for row in Insert::parse(&statement)?.rows_of(table, statement.start.line)? {
+                    write_row(table, row, &mut chunk);
+                    self.bar.inc(1);
+                }
+                if chunk.len() >= CHUNK {
+                    self.connection.copy_data(&std::mem::take(&mut chunk)).await?;
+                    // A session in this process may never wait, and ^C is only seen while the task does.
+                    tokio::task::yield_now().await;
+                }
+            }
+        }
+        self.connection.copy_data(&chunk).await?;
+        self.connection.copy_done(&mut Rows::default()).await.map(drop)
+    }
+
+    /// Sets the default of a column, and remarks on its type and collation.
+    async fn column(&mut self, table: &Table, column: &Column) -> Result<(), SqlError> {
+        let path = path(table, column);
+        if let Some(misfits) = &column.survey.misfits {
+            let declared = if column.declared.is_empty() { "without a type" } else { &column.declared };
+            let more =
+                if misfits.count > 1 { format!(", the first of {} such values", misfits.count) } else { String::new() };
+            let (ty, row, first) = (type_of(column), misfits.row, &misfits.first);
+            let fate = format!("declared {declared}, imported as {ty}: row {row} holds {first}{more}");
+            self.remark(misfits.line, format!("column {path}"), fate);
+        } else if column.survey.choice().is_some_and(|ty| ty != column.ty) {
+            let fate = format!("imported as {}, like the column that it refers to", type_of(column));
+            self.remark(table.line, format!("column {path}"), fate);
+        }
+        if let Some(collation) = column.collation.as_ref().filter(|_| type_of(column) == "text") {
+            self.remark(
+                table.line,
+                format!("collation {collation} of {path}"),
+                "left out: texts compare by their bytes".to_owned(),
+            );
+        }
+        let is_identity = table.identity().is_some_and(|identity| identity.name == column.name);
+        let Some(default) = column.default.as_ref().filter(|_| !is_identity) else { return Ok(()) };
+        let alter = format!("ALTER TABLE {} ALTER {} SET DEFAULT", quoted(&table.name), quoted(&column.name));
+        let sql = Scope::of_table(table).default_of(column, default).map(|sql| format!("{alter} {sql}"));
+        if let Err(error) = self.attempt(sql).await? {
+            self.left_out(table.line, format!("default of {path}"), &error);
+        }
+        Ok(())
+    }
+
+    async fn index(&mut self, index: &Index) -> Result<(), SqlError> {
+        let table = self.dump.table(&index.table).ok_or_else(|| format!("there is no table {}", quoted(&index.table)));
+        let sql = table.and_then(|table| {
+            let sql = create_index(table, Some(&index.name), index.is_unique, &index.parts)?;
+            let Some(condition) = &index.condition else { return Ok(sql) };
+            Ok(format!("{sql} WHERE {}", Scope::of_table(table).sql(condition)?))
+        });
+        match self.attempt(sql).await? {
+            Ok(_) => self.loaded.indexes += 1,
+            Err(error) => self.left_out(index.line, format!("index {}", quoted(&index.name)), &error),
+        }
+        Ok(())
+    }
+
+    async fn constraint(&mut self, table: &Table, constraint: &Constraint) -> Result<(), SqlError> {
+        let name = quoted(&table.name);
+        let named = constraint.name.as_ref().map(|name| format!("CONSTRAINT {} ", quoted(name))).unwrap_or_default();
+        let add = |rule: String| format!("ALTER TABLE {name} ADD {named}{rule}");
+        let unique = |parts: &[KeyPart]| match plain_columns(table, parts) {
+            Some(columns) => Ok(add(format!("UNIQUE ({columns})"))),
+            None => create_index(table, None, true, parts),
+        };
+        let (kind, sql) = match &constraint.rule {
+            Rule::PrimaryKey(parts) if has_nulls_in_key(table) => {
+                let fate = "imported as a unique constraint, since rows have NULL in it".to_owned();
+                self.remark(table.line, format!("primary key of {name}"), fate);
+                ("primary key".to_owned(), unique(parts))
+            }
+            Rule::PrimaryKey(parts) if plain_columns(table, parts).is_some() => return Ok(()),
+            Rule::PrimaryKey(parts) | Rule::Unique(parts) => ("unique constraint".to_owned(), unique(parts)),
+            Rule::Check(tokens) => {
+                let condition = Scope::of_table(table).sql(tokens);
+                let shown = condition.as_ref().map(|sql| format!(" ({sql})")).unwrap_or_default();
+                (format!("check{shown}"), condition.map(|sql| add(format!("CHECK ({sql})"))))
+            }
+            Rule::ForeignKey(key) => {
+                (format!("foreign key ({})", key.columns.join(", ")), self.foreign_key(table, key).map(add))
+            }
+        };
+        let own = constraint.name.as_ref().map(|name| format!(" {}", quoted(name))).unwrap_or_default();
+        let object = format!("{kind}{own} of {name}");
+        let Err(error) = self.attempt(sql.clone()).await? else { return Ok(()) };
+        // SQLite checks foreign keys only on request, so old rows may break one that new rows should obey.
+        let is_broken = matches!(error.sqlstate.as_deref(), Some("23503" | "23514"));
+        if is_broken && self.attempt(sql.map(|sql| sql + " NOT VALID")).await?.is_ok() {
+            self.remark(table.line, object, format!("imported as NOT VALID, for new rows only: {}", reason(&error)));
+        } else {
+            self.left_out(table.line, object, &error);
+        }
+        Ok(())
+    }
+
+    fn foreign_key(&self, table: &Table, key: &ForeignKey) -> Result<String, Refusal> {
+        let parent =
+            self.dump.table(&key.parent).ok_or_else(|| format!("there is no table {}", quoted(&key.parent)))?;
+        let columns = |table: &Table, names: &[String]| {
+            let find = |name: &String| table.column(name).ok_or_else(|| format!("there is no column {}", quoted(name)));
+            let found =
+                if names.is_empty() { table.key() } else { names.iter().map(find).collect::<Result<_, _>>()? };
+            Ok::<_, Refusal>(column_list(found))
+        };
+        let (own, theirs) = (columns(table, &key.columns)?, columns(parent, &key.parent_columns)?);
+        if theirs.is_empty() {
+            return Err(format!("{} has no primary key", quoted(&parent.name)));
+        }
+        Ok(format!("FOREIGN KEY ({own}) REFERENCES {} ({theirs}){}", quoted(&parent.name), key.options))
+    }
+
+    /// Creates the views. SQLite lets a view use one that is defined later, so those that fail are tried again.
+    async fn views(&mut self) -> Result<(), SqlError> {
+        let mut known: Vec<Relation> = self.dump.tables.iter().map(Relation::from).collect();
+        let mut waiting: Vec<&View> = self.dump.views.iter().collect();
+        loop {
+            let (mut failed, before) = (Vec::new(), known.len());
+            for view in waiting {
+                match self.attempt(create_view(view, &known)).await? {
+                    Ok(_) => known.push(self.relation(&view.name).await?),
+                    Err(error) => failed.push((view, error)),
+                }
+            }
+            if known.len() == before {
+                self.loaded.views = (before - self.dump.tables.len()) as u64;
+                failed
+                    .iter()
+                    .for_each(|(view, error)| self.left_out(view.line, format!("view {}", quoted(&view.name)), error));
+                return Ok(());
+            }
+            waiting = failed.into_iter().map(|(view, _)| view).collect();
+        }
+    }
+
+    async fn relation(&mut self, name: &str) -> Result<Relation, SqlError> {
+        let rows = self.run(&format!("SELECT * FROM {} LIMIT 0", quoted(name))).await?;
+        let columns = rows.columns.into_iter().map(|column| (column.name, column.kind == Kind::Bool)).collect();
+        Ok(Relation { name: name.to_owned(), columns })
+    }
+}
+
+/// Whether the statement itself was refused, so that the import can go on without it.
+fn is_refusal(error: &SqlError) -> bool {
+    let classes = ["0A", "21", "22", "23", "2B", "3F", "42", "54", "55"];
+    let is_of_statement = |state: &str| state != "42501" && classes.iter().any(|class| state.starts_with(class));
+    error.kind == ErrorKind::Statement && error.sqlstate.as_deref().is_some_and(is_of_statement)
+}
+
+fn reason(error: &SqlError) -> String {
+    error.detail.as_ref().map_or_else(|| error.message.clone(), |detail| format!("{}. {detail}", error.message))
+}
+
+fn path(table: &Table, column: &Column) -> String {
+    format!("{}.{}", quoted(&table.name), quoted(&column.name))
+}
+
+fn column_list<'c>(columns: impl IntoIterator<Item = &'c Column>) -> String {
+    columns.into_iter().map(|column| quoted(&column.name)).collect::<Vec<_>>().join(", ")
+}
+
+fn type_of(column: &Column) -> &'static str {
+    match (column.ty.sql(), column.collation.as_deref()) {
+        ("text", Some("nocase")) => "citext",
+        (ty, _) => ty,
+    }
+}
+
+fn has_nulls_in_key(table: &Table) -> bool {
+    table.key().iter().any(|column| column.survey.has_nulls)
+}
+
+/// The columns of a key as SQL, unless it has an expression or a collation of its own.
+fn plain_columns(table: &Table, parts: &[KeyPart]) -> Option<String> {
+    let column = |part: &KeyPart| {
+        table.column(&part.column()?).filter(|column| part.collation.is_none() || part.collation == column.collation)
+    };
+    parts.iter().map(column).collect::<Option<Vec<_>>>().map(column_list)
+}
+
+fn create_table(table: &Table, generated: &[(String, String)], has_key: bool) -> String {
+    let identity = table.identity().map(|column| &column.name);
+    let definition = |column: &Column| {
+        let ty = match &column.generated {
+            Some(_) => generated.iter().find(|(name, _)| *name == column.name)?.1.clone(),
+            None if identity == Some(&column.name) => "bigint GENERATED BY DEFAULT AS IDENTITY".to_owned(),
+            None => type_of(column).to_owned(),
+        };
+        Some(format!("{} {ty}{}", quoted(&column.name), if column.is_not_null { " NOT NULL" } else { "" }))
+    };
+    let key = has_key.then(|| format!("PRIMARY KEY ({})", column_list(table.key())));
+    let elements: Vec<String> = table.columns.iter().filter_map(definition).chain(key).collect();
+    format!("CREATE TABLE {} ({})", quoted(&table.name), elements.join(", "))
+}
+
+fn create_index(table: &Table, name: Option<&str>, is_unique: bool, parts: &[KeyPart]) -> Result<String, Refusal> {
+    let part = |part: &KeyPart| {
+        let column = part.column().and_then(|name| table.column(&name));
+        let sql = match column {
+            Some(column) => quoted(&column.name),
+            None => format!("({})", Scope::of_table(table).sql(&part.expression)?),
+        };
+        let sql = match part.collation.as_deref() {
+            Some("nocase") if column.is_none_or(|column| type_of(column) == "text") => format!("lower({sql})"),
+            None | Some("nocase") => sql,
+            Some(other) => return Err(format!("there is no collation {other}")),
+        };
+        Ok(if part.is_descending { sql + " DESC" } else { sql })
+    };
+    let parts = parts.iter().map(part).collect::<Result<Vec<_>, _>>()?.join(", ");
+    let (unique, name) = (if is_unique { "UNIQUE " } else { "" }, name.map(quoted).unwrap_or_default());
+    Ok(format!("CREATE {unique}INDEX {name} ON {} ({parts})", quoted(&table.name)))
+}
+
+fn create_view(view: &View, known: &[Relation]) -> Result<String, Refusal> {
+    let mut scope = Scope::default();
+    scope.add_query(&view.query, known);
+    let columns: Vec<String> = view.columns.iter().map(|name| quoted(name)).collect();
+    let columns = if columns.is_empty() { String::new() } else { format!(" ({})", columns.join(", ")) };
+    Ok(format!("CREATE VIEW {}{columns} AS {}", quoted(&view.name), scope.sql(&view.query)?))
+}
+
+/// Appends a line in the text format of `COPY`.
+fn write_row(table: &Table, row: Vec<Value>, out: &mut Vec<u8>) {
+    for (place, (column, value)) in table.stored().zip(row).enumerate() {
+        if place > 0 {
+            out.push(b'\t');
+        }
+        let Some(text) = column.ty.input(value) else {
+            out.extend_from_slice(b"\\N");
+            continue;
+        };
+        for byte in text {
+            match byte {
+                b'\\' => out.extend_from_slice(b"\\\\"),
+                b'\t' => out.extend_from_slice(b"\\t"),
+                b'\n' => out.extend_from_slice(b"\\n"),
+                b'\r' => out.extend_from_slice(b"\\r"),
+                _ => out.push(byte),
+            }
+        }
+    }
+    out.push(b'\n');
+}

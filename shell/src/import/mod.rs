@@ -1,0 +1,55 @@
+//! Moves a database of SQLite into Quorate, from the text that `sqlite3 .dump` writes.
+//!
+//! ```text
+//!   text ──► lex ──► dump ──────────► load ──► Connection
+//!                     ├─ schema        └─ translate
+//!                     └─ value, types
+//! ```
+//! | file | job |
+//! |---|---|
+//! | `lex` | cuts the text into statements, and these into trees of tokens |
+//! | `schema` | the definitions of tables, indexes and views |
+//! | `value` | the values of rows |
+//! | `types` | the type of a column, by its declaration and its values |
+//! | `dump` | the first pass: all definitions, and where the rows are |
+//! | `translate` | SQLite's expressions and queries in PostgreSQL's dialect |
+//! | `load` | the second pass: one transaction that creates and fills everything |
+//!
+//! Invariant: no text of the dump reaches the database as SQL. Names and values are quoted anew, and only listed functions are called.
+//! Invariant: whatever is left out or changed has a [`Remark`].
+
+mod dump;
+mod lex;
+mod load;
+mod schema;
+mod translate;
+mod types;
+mod value;
+
+pub use dump::Dump;
+pub use load::{Loaded, load};
+
+use crate::client::SqlError;
+use std::fmt;
+
+/// A part of the database that is left out, or arrives changed.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Remark {
+    /// The line of the dump.
+    pub line: u64,
+    /// The object, such as `trigger audit`.
+    pub object: String,
+    /// What has become of the object, and why.
+    pub fate: String,
+}
+
+impl fmt::Display for Remark {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.object, self.fate)
+    }
+}
+
+/// The error of a dump that cannot be read at this line.
+fn unreadable(line: u64, why: impl fmt::Display) -> SqlError {
+    SqlError::usage(format!("line {line} of the dump: {why}"))
+}

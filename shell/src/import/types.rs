@@ -1,0 +1,256 @@
+//! The type of a column. SQLite stores any value in any column, so the declaration only proposes a type: the column gets it if
+//! all of its values fit, and otherwise the narrowest type that loses none of them.
+
+use super::value::Value;
+use std::io::Write as _;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Type {
+    Bigint,
+    Double,
+    Numeric,
+    Text,
+    Bytea,
+    Boolean,
+    Date,
+    Time,
+    Timestamp,
+    Timestamptz,
+    Json,
+    Uuid,
+}
+
+/// The types that values alone lead to, narrowest first. Every value fits the last.
+const BY_VALUES: [Type; 5] = [Type::Bigint, Type::Double, Type::Numeric, Type::Text, Type::Bytea];
+
+/// Parts of declared types, and the types that they propose; the first that is found counts. The first eight are SQLite's own
+/// rules of affinity.
+const BY_DECLARATION: [(&str, &[Type]); 18] = [
+    ("int", &[Type::Bigint]),
+    ("char", &[Type::Text]),
+    ("clob", &[Type::Text]),
+    ("text", &[Type::Text]),
+    ("blob", &[Type::Bytea]),
+    ("real", &[Type::Double]),
+    ("floa", &[Type::Double]),
+    ("doub", &[Type::Double]),
+    ("bool", &[Type::Boolean]),
+    ("timestamptz", &[Type::Timestamptz]),
+    ("with time zone", &[Type::Timestamptz]),
+    ("timestamp", &[Type::Timestamp, Type::Timestamptz]),
+    ("datetime", &[Type::Timestamp, Type::Timestamptz]),
+    ("date", &[Type::Date, Type::Timestamp, Type::Timestamptz]),
+    ("time", &[Type::Time]),
+    ("json", &[Type::Json]),
+    ("uuid", &[Type::Uuid]),
+    ("dec", &[Type::Numeric]),
+];
+
+impl Type {
+    /// The types that a declaration in lower case proposes, best first; none if the values decide.
+    pub fn proposed(declared: &str) -> &'static [Type] {
+        match BY_DECLARATION.iter().find(|(part, _)| declared.contains(part)) {
+            Some((_, types)) => types,
+            None if ["numeric", "number", "money"].contains(&declared) => &[Type::Numeric],
+            None => &[],
+        }
+    }
+
+    pub fn sql(self) -> &'static str {
+        match self {
+            Type::Bigint => "bigint",
+            Type::Double => "double precision",
+            Type::Numeric => "numeric",
+            Type::Text => "text",
+            Type::Bytea => "bytea",
+            Type::Boolean => "boolean",
+            Type::Date => "date",
+            Type::Time => "time",
+            Type::Timestamp => "timestamp",
+            Type::Timestamptz => "timestamptz",
+            Type::Json => "json",
+            Type::Uuid => "uuid",
+        }
+    }
+
+    /// Whether the type holds the value without a loss.
+    pub fn fits(self, value: &Value) -> bool {
+        match (self, value) {
+            (_, Value::Null) | (Type::Bytea, _) => true,
+            (Type::Bigint | Type::Numeric | Type::Text | Type::Json, Value::Integer(_)) => true,
+            (Type::Double, Value::Integer(number)) => number.unsigned_abs() <= 1 << f64::MANTISSA_DIGITS,
+            (Type::Boolean, Value::Integer(number)) => matches!(number, 0 | 1),
+            (Type::Double | Type::Numeric | Type::Text, Value::Real(_)) => true,
+            (Type::Json, Value::Real(number)) => number.is_finite(),
+            (Type::Bigint | Type::Double | Type::Numeric, _) => false,
+            _ => value.text().is_some_and(|text| self.fits_text(text)),
+        }
+    }
+
+    fn fits_text(self, text: &str) -> bool {
+        match self {
+            Type::Text | Type::Bytea => true,
+            Type::Boolean => ["t", "f", "true", "false"].iter().any(|word| word.eq_ignore_ascii_case(text)),
+            Type::Date => after_date(text) == Some(""),
+            Type::Time => after_time(text) == Some(""),
+            Type::Timestamp => after_timestamp(text) == Some(""),
+            Type::Timestamptz => after_timestamp(text).is_some_and(|zone| is_zone(zone.trim_start_matches(' '))),
+            Type::Json => serde_json::from_str::<serde_json::Value>(text).is_ok(),
+            Type::Uuid => after(text, "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx") == Some(""),
+            Type::Bigint | Type::Double | Type::Numeric => false,
+        }
+    }
+
+    /// The value as the input text of this type; none for NULL.
+    pub fn input(self, value: Value) -> Option<Vec<u8>> {
+        let bytes = Some(value).filter(|value| *value != Value::Null)?.into_bytes();
+        if self != Type::Bytea {
+            return Some(bytes);
+        }
+        let mut digits = b"\\x".to_vec();
+        bytes.iter().try_for_each(|byte| write!(digits, "{byte:02x}")).ok()?;
+        Some(digits)
+    }
+}
+
+/// The rest of a text that begins like `pattern`, in which `9` is a digit and `x` a hexadecimal one in lower case.
+fn after<'t>(text: &'t str, pattern: &str) -> Option<&'t str> {
+    let (start, rest) = text.split_at_checked(pattern.len())?;
+    let matches = |(byte, wanted): (u8, u8)| match wanted {
+        b'9' => byte.is_ascii_digit(),
+        b'x' => matches!(byte, b'0'..=b'9' | b'a'..=b'f'),
+        _ => byte == wanted,
+    };
+    start.bytes().zip(pattern.bytes()).all(matches).then_some(rest)
+}
+
+fn after_date(text: &str) -> Option<&str> {
+    after(text, "9999-99-99").filter(|_| text[..10].parse().is_ok_and(|date: jiff::civil::Date| date.year() > 0))
+}
+
+fn after_time(text: &str) -> Option<&str> {
+    let rest = after(text, "99:99").filter(|_| &text[..2] < "24" && &text[3..5] < "60")?;
+    let Some(rest) = after(rest, ":99").filter(|_| &rest[1..3] < "60") else { return Some(rest) };
+    let Some(fraction) = rest.strip_prefix('.') else { return Some(rest) };
+    let rest = fraction.trim_start_matches(|c: char| c.is_ascii_digit());
+    let digits = &fraction[..fraction.len() - rest.len()];
+    // Digits beyond the microsecond would be rounded away.
+    ((1..=9).contains(&digits.len()) && digits.trim_end_matches('0').len() <= 6).then_some(rest)
+}
+
+fn after_timestamp(text: &str) -> Option<&str> {
+    let rest = after_date(text)?;
+    if rest.is_empty() { Some(rest) } else { after_time(rest.strip_prefix([' ', 'T'])?) }
+}
+
+/// A time without a zone is in UTC, as SQLite's functions take it.
+fn is_zone(text: &str) -> bool {
+    let is_offset = |offset: &str| after(offset, "99:99") == Some("") && &offset[..2] < "15" && &offset[3..] < "60";
+    matches!(text, "" | "Z") || text.strip_prefix(['+', '-']).is_some_and(is_offset)
+}
+
+/// The values of a column that do not fit its declaration.
+#[derive(Debug)]
+pub struct Misfits {
+    pub count: u64,
+    /// The first of them, in words; its row in the table, and its line in the dump.
+    pub first: String,
+    pub row: u64,
+    pub line: u64,
+}
+
+/// The summary of a column's values.
+#[derive(Debug)]
+pub struct Survey {
+    proposed: &'static [Type],
+    /// The proposed types and those of `BY_VALUES` that all values so far fit, best first.
+    possible: Vec<Type>,
+    has_values: bool,
+    pub has_nulls: bool,
+    pub greatest: Option<i64>,
+    pub misfits: Option<Misfits>,
+}
+
+impl Survey {
+    pub fn new(declared: &str) -> Survey {
+        let proposed = Type::proposed(declared);
+        let possible = proposed.iter().copied().chain(BY_VALUES).collect();
+        Survey { proposed, possible, has_values: false, has_nulls: false, greatest: None, misfits: None }
+    }
+
+    pub fn add(&mut self, value: &Value, row: u64, line: u64) {
+        if *value == Value::Null {
+            self.has_nulls = true;
+            return;
+        }
+        if let Value::Integer(number) = value {
+            self.greatest = self.greatest.max(Some(*number));
+        }
+        // Without a declaration, the first value says what kind the others should be.
+        if self.proposed.is_empty() {
+            self.proposed = match value {
+                Value::Integer(_) | Value::Real(_) => &BY_VALUES[..3],
+                Value::Text(_) => &[Type::Text],
+                Value::Blob(_) | Value::Null => &[Type::Bytea],
+            };
+        }
+        self.has_values = true;
+        self.possible.retain(|ty| ty.fits(value));
+        // A number or a text fits `text` or `bytea` only by changing its kind.
+        let is_as_proposed = |ty: &Type| match (ty, value) {
+            (Type::Text, Value::Integer(_) | Value::Real(_)) => false,
+            (Type::Bytea, _) => matches!(value, Value::Blob(_)),
+            _ => self.possible.contains(ty) || ty.fits(value),
+        };
+        if !self.proposed.iter().any(is_as_proposed) {
+            self.misfits.get_or_insert_with(|| Misfits { count: 0, first: value.describe(), row, line }).count += 1;
+        }
+    }
+
+    /// Whether the type is known to hold all values.
+    pub fn allows(&self, ty: Type) -> bool {
+        !self.has_values || self.possible.contains(&ty)
+    }
+
+    /// The best type that holds all values; none if there is neither a declaration nor a value.
+    pub fn choice(&self) -> Option<Type> {
+        self.possible.first().copied().filter(|_| !self.proposed.is_empty())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::lex::{list, tokens};
+    use super::*;
+
+    #[test]
+    fn a_column_has_the_declared_type_or_the_narrowest_that_loses_nothing() {
+        for (declared, values, ty, misfits) in [
+            ("unsigned big int", "1, NULL", Type::Bigint, 0),
+            ("integer", "1, 2.5", Type::Double, 1),
+            ("integer", "9007199254740993, 2.5", Type::Numeric, 1),
+            ("integer", "1, 'n/a', ''", Type::Text, 2),
+            ("text", "'a', x'00'", Type::Bytea, 1),
+            ("blob", "x'00', 'a'", Type::Bytea, 1),
+            ("", "1, 2.5", Type::Double, 0),
+            ("", "'a', 1", Type::Text, 1),
+            ("boolean", "0, 't'", Type::Boolean, 0),
+            ("boolean", "0, 2", Type::Bigint, 1),
+            ("datetime", "'2024-02-29', '2024-01-01T10:00:59.1230000'", Type::Timestamp, 0),
+            ("datetime", "'2024-01-01 10:00', '2024-01-01 10:00:00 +02:00'", Type::Timestamptz, 0),
+            (
+                "datetime",
+                "'2023-02-29', '2024-01-01 24:00', '2024-01-01 10:00:00.1234567', '2024-01-0é'",
+                Type::Text,
+                4,
+            ),
+            ("datetime", "1700000000", Type::Bigint, 1),
+            ("json", "'{}', 1", Type::Json, 0),
+        ] {
+            let mut survey = Survey::new(declared);
+            list(&tokens(values)).for_each(|value| survey.add(&Value::of(value).unwrap(), 1, 1));
+            let found = (survey.choice(), survey.misfits.map_or(0, |misfits| misfits.count));
+            assert_eq!(found, (Some(ty), misfits), "{declared}: {values}");
+        }
+    }
+}
