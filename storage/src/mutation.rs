@@ -1,29 +1,41 @@
 //! Deliberate bugs that the simulator must find, or it proves nothing.
 //!
 //! A line that guards something asks here whether to stop guarding. The answer is `false` at compile time unless the
-//! feature `mutations` is on, which only the whole-system tests turn on; then one bug at a time can be planted, by its
-//! name, in what the current thread simulates. The tests crate lists the bugs and how soon each must be found.
+//! feature `mutations` is on, which only tests turn on; then one bug at a time can be planted, by its
+//! name, in what the current thread simulates. The tests crate lists the bugs and what finds each.
 
-#[cfg(feature = "mutations")]
+#[cfg(any(test, feature = "mutations"))]
 std::thread_local! {
     static PLANTED: std::cell::Cell<&'static str> = const { std::cell::Cell::new("") };
 }
 
 /// Whether this bug is planted in what the current thread simulates.
-#[cfg(feature = "mutations")]
+#[cfg(any(test, feature = "mutations"))]
 pub fn planted(name: &str) -> bool {
     PLANTED.get() == name
 }
 
 /// Whether this bug is planted: never, in a build that is not for tests.
-#[cfg(not(feature = "mutations"))]
+#[cfg(not(any(test, feature = "mutations")))]
 #[inline]
 pub const fn planted(_: &str) -> bool {
     false
 }
 
 /// Plants a bug in what the current thread simulates from now on; the empty name plants none.
-#[cfg(feature = "mutations")]
+#[cfg(any(test, feature = "mutations"))]
 pub fn plant(name: &'static str) {
     PLANTED.set(name);
+}
+
+/// Runs `test`, which passes on its own, with the bug planted. A `#[tokio::test]` is such a function too, if it has one thread.
+///
+/// # Panics
+/// When the test passes all the same.
+#[cfg(any(test, feature = "mutations"))]
+pub fn assert_noticed(name: &'static str, test: fn()) {
+    plant(name);
+    let failed = std::panic::catch_unwind(test).is_err();
+    plant("");
+    assert!(failed, "the test passes although {name} is planted");
 }

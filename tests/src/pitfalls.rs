@@ -4,8 +4,8 @@
 
 #[cfg(test)]
 mod tests {
-    use crate::simulation::MUTATIONS;
     use crate::simulation::fault::Kind;
+    use crate::simulation::mutations;
     use crate::workload;
     use std::fs;
     use std::path::Path;
@@ -51,7 +51,7 @@ mod tests {
         sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join(".."), &mut text);
         for cells in rows() {
             for name in cells[3].split('`').skip(1).step_by(2) {
-                let planted = MUTATIONS.iter().any(|mutation| mutation.name == name);
+                let planted = mutations().any(|mutation| mutation.name == name);
                 assert!(planted || text.contains(&format!("fn {name}()")), "{name} proves {cells:?}, but is nowhere");
             }
         }

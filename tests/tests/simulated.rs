@@ -7,7 +7,7 @@
 use quorate::{Database, Error, Result, Transaction};
 use quorate_storage::version::{NEWEST, OLDEST};
 use quorate_tests::simulation::fault::Kind;
-use quorate_tests::simulation::{MUTATIONS, Mutation, Plan, Report, World, run, scale};
+use quorate_tests::simulation::{Finder, Plan, Report, World, mutations, run, scale};
 use quorate_tests::workload;
 use std::time::Duration;
 
@@ -74,10 +74,10 @@ fn nodes_and_replicas_come_and_go() {
 }
 
 /// The seed that is pinned found it when it was pinned; any change of the schedule may move it a little.
-fn check_planted(mutations: &[Mutation]) {
-    for mutation in mutations {
-        let Some(pinned) = mutation.seed else { continue };
-        let plan = |seed| Plan::of(seed, mutation.workload, 5, 300, &Kind::ALL);
+fn check_planted(half: usize) {
+    for mutation in mutations().skip(half).step_by(2) {
+        let Finder::Seed { workload, seed: pinned, .. } = mutation.finder else { continue };
+        let plan = |seed| Plan::of(seed, workload, 5, 300, &Kind::ALL);
         let finds = |seed: &u64| {
             let planted = Plan { mutation: mutation.name, ..plan(*seed) };
             !run(&planted).unwrap().violations.is_empty()
@@ -92,12 +92,12 @@ fn check_planted(mutations: &[Mutation]) {
 
 #[test]
 fn planted_bugs_are_found_first_half() {
-    check_planted(&MUTATIONS[..MUTATIONS.len() / 2]);
+    check_planted(0);
 }
 
 #[test]
 fn planted_bugs_are_found_second_half() {
-    check_planted(&MUTATIONS[MUTATIONS.len() / 2..]);
+    check_planted(1);
 }
 
 /// A request for locks that arrived twice locked for a transaction that was over, for ever.

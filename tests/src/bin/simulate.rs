@@ -5,7 +5,7 @@
 use clap::Parser;
 use quorate_net::runtime::{Instant, Runtime};
 use quorate_tests::simulation::fault::{Fault, Kind};
-use quorate_tests::simulation::{MUTATIONS, Mutation, Plan, Report, run, scale};
+use quorate_tests::simulation::{Finder, Mutation, Plan, Report, mutations, run, scale};
 use quorate_tests::workload;
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -137,21 +137,23 @@ fn plans(arguments: &Arguments) -> Result<Vec<Plan>, String> {
         None => number(given)?..number(given)? + 1,
     };
     let mutation = arguments.mutation.as_deref().map(mutation_named).transpose()?;
-    if let Some(mutation) = mutation {
-        seeds = match (mutation.within, mutation.seed) {
+    let mut workloads = workload::NAMES.to_vec();
+    if let Some(&Mutation { name, what, finder }) = mutation {
+        seeds = match finder {
             _ if arguments.seeds.as_ref().is_some_and(|given| given.contains("..")) => seeds,
-            (Some(within), _) => seeds.start..seeds.start + within,
-            (None, Some(seed)) => seed..seed + 1,
-            (None, None) => seeds,
+            Finder::Seed { within: Some(within), .. } => seeds.start..seeds.start + within,
+            Finder::Seed { seed, .. } => seed..seed + 1,
+            Finder::Test(_) => seeds,
         };
-        let (name, what, most) = (mutation.name, mutation.what, seeds.end - seeds.start);
+        if let Finder::Seed { workload, .. } = finder {
+            workloads = vec![workload];
+        }
+        let most = seeds.end.saturating_sub(seeds.start);
         println!("planted: {name}, {what}; to be found within {most} seeds, from {} on", seeds.start);
     }
-    let workloads: Vec<&'static str> = match (arguments.workload.as_str(), mutation) {
-        ("all", Some(mutation)) => vec![mutation.workload],
-        ("all", None) => workload::NAMES.to_vec(),
-        (names, _) => names.split(',').map(workload_named).collect::<Result<_, _>>()?,
-    };
+    if arguments.workload != "all" {
+        workloads = arguments.workload.split(',').map(workload_named).collect::<Result<_, _>>()?;
+    }
     let kinds: Vec<Kind> = match arguments.faults.as_str() {
         "all" => Kind::ALL.to_vec(),
         "lasting" => Kind::LASTING.to_vec(),
@@ -189,10 +191,11 @@ fn number(text: &str) -> Result<u64, String> {
 
 fn mutation_named(name: &str) -> Result<&'static Mutation, String> {
     if let Ok(number) = name.parse::<usize>() {
-        return Ok(&MUTATIONS[number % MUTATIONS.len()]);
+        let seeded: Vec<_> = mutations().filter(|it| matches!(it.finder, Finder::Seed { .. })).collect();
+        return Ok(seeded[number % seeded.len()]);
     }
-    let known = || MUTATIONS.iter().map(|mutation| mutation.name).collect::<Vec<_>>().join(", ");
-    let found = MUTATIONS.iter().find(|mutation| mutation.name == name);
+    let known = || mutations().map(|mutation| mutation.name).collect::<Vec<_>>().join(", ");
+    let found = mutations().find(|mutation| mutation.name == name);
     found.ok_or_else(|| format!("there is no bug \"{name}\"; there are: {}", known()))
 }
 

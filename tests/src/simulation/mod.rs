@@ -37,7 +37,7 @@ mod world;
 
 pub use client::Nodes;
 pub use disk::{Disk, Trouble};
-pub use mutations::{MUTATIONS, Mutation};
+pub use mutations::{Finder, Mutation, mutations};
 pub use network::{Network, Weather};
 pub use observer::{ClusterObserver, MessageObserver};
 pub use run::{Plan, Report, run};

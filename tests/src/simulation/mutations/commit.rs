@@ -1,0 +1,81 @@
+//! Bugs in the commit paths, recovery and the collection of records.
+
+use super::{Finder, Mutation};
+
+pub(super) const BUGS: &[Mutation] = &[
+    Mutation {
+        name: "superseded-unasked",
+        what: "an attempt on path FAST is superseded because of silence",
+        finder: Finder::Seed { workload: "bank", seed: 15, within: Some(200) },
+    },
+    Mutation {
+        name: "token-open",
+        what: "a client is told that its commit was aborted, while its gateway may try again",
+        finder: Finder::Seed { workload: "bank", seed: 43, within: Some(200) },
+    },
+    Mutation {
+        name: "decided-without-quorum",
+        what: "recovery decides without a quorum",
+        finder: Finder::Seed { workload: "index", seed: 5, within: Some(200) },
+    },
+    Mutation {
+        name: "fence-ignored",
+        what: "a register takes proposals below the ballot that it promised",
+        finder: Finder::Seed { workload: "bank", seed: 223, within: Some(1_000) },
+    },
+    Mutation {
+        name: "replay-refused",
+        what: "a commit that arrives again is refused instead of answered with its outcome",
+        finder: Finder::Seed { workload: "index", seed: 0, within: Some(4_000) },
+    },
+    Mutation {
+        name: "base-unchecked",
+        what: "a write does not ask whether its row has changed since it was read",
+        finder: Finder::Seed { workload: "unique", seed: 0, within: Some(200) },
+    },
+    Mutation {
+        name: "commit-unrefreshed",
+        what: "a commit over several ranges does not ask whether its reads still hold",
+        finder: Finder::Seed { workload: "list-append", seed: 17, within: Some(200) },
+    },
+    Mutation {
+        name: "arbiter-refuses",
+        what: "an arbiter that was not needed before refuses the attempt",
+        finder: Finder::Test("asks_an_arbiter_late_as_long_as_it_can_be_asked"),
+    },
+    Mutation {
+        name: "arbiters-unfenced",
+        what: "a commit is forgotten while its arbiter could still be asked about it",
+        finder: Finder::Seed { workload: "bank", seed: 1, within: Some(200) },
+    },
+    Mutation {
+        name: "detached-terminated",
+        what: "silence ends a transaction that was prepared under a name",
+        finder: Finder::Seed { workload: "prepared", seed: 0, within: Some(200) },
+    },
+    Mutation {
+        name: "recovery-rejuvenates",
+        what: "recovery acts under another age than the coordinator did, so that two of them wait for each other",
+        finder: Finder::Seed { workload: "list-append", seed: 0, within: Some(4_000) },
+    },
+    Mutation {
+        name: "fast-aborted-unasked",
+        what: "a coordinator of one-round commit that misses a vote aborts without asking the registers",
+        finder: Finder::Seed { workload: "bank", seed: 15, within: Some(200) },
+    },
+    Mutation {
+        name: "fast-decided-without-all",
+        what: "recovery of one-round commit decides though a participant did not answer",
+        finder: Finder::Seed { workload: "list-append", seed: 52, within: Some(1_000) },
+    },
+    Mutation {
+        name: "attempts-unfenced",
+        what: "records are made again for attempts that are forgotten",
+        finder: Finder::Seed { workload: "bank", seed: 400, within: Some(1_000) },
+    },
+    Mutation {
+        name: "records-collected-unasked",
+        what: "a commit is forgotten before all participants know it",
+        finder: Finder::Seed { workload: "bank", seed: 1262, within: Some(2_000) },
+    },
+];

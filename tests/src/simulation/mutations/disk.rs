@@ -1,0 +1,31 @@
+//! Bugs in the log, the engine and what a crash leaves of them.
+
+use super::{Finder, Mutation};
+
+pub(super) const BUGS: &[Mutation] = &[
+    Mutation {
+        name: "fsync-skipped",
+        what: "log entries are acknowledged before they are durable",
+        finder: Finder::Seed { workload: "list-append", seed: 1, within: Some(200) },
+    },
+    Mutation {
+        name: "ahead-of-fsync",
+        what: "acknowledgements leave with what leaders say while entries that belong together are waited for",
+        finder: Finder::Seed { workload: "list-append", seed: 0, within: Some(200) },
+    },
+    Mutation {
+        name: "applied-apart",
+        what: "the applied index is written before the state, not with it",
+        finder: Finder::Seed { workload: "bank", seed: 1, within: Some(200) },
+    },
+    Mutation {
+        name: "checkpoint-unpersisted",
+        what: "the log is truncated though the state is not durable",
+        finder: Finder::Seed { workload: "bank", seed: 1, within: Some(200) },
+    },
+    Mutation {
+        name: "fsync-failure-ignored",
+        what: "a failed fsync is taken for a good one",
+        finder: Finder::Seed { workload: "list-append", seed: 0, within: None },
+    },
+];

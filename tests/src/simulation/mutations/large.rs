@@ -1,0 +1,41 @@
+//! Bugs in large commits.
+
+use super::{Finder, Mutation};
+
+pub(super) const BUGS: &[Mutation] = &[
+    Mutation {
+        name: "overwritten-unguarded",
+        what: "a large transaction writes over a key that it had found free",
+        finder: Finder::Test("a_load_conflicts_with_writers_of_its_keys_only"),
+    },
+    Mutation {
+        name: "overwritten-undone",
+        what: "a large transaction forgets what it has read of the keys whose writes it has undone",
+        finder: Finder::Test("a_load_conflicts_with_writers_of_its_keys_only"),
+    },
+    Mutation {
+        name: "committed-unseen",
+        what: "reads pass what a large transaction has committed until it is resolved",
+        finder: Finder::Seed { workload: "large", seed: 0, within: Some(200) },
+    },
+    Mutation {
+        name: "aborted-rows-seen",
+        what: "reads take rows of an aborted large commit for versions until they are undone",
+        finder: Finder::Seed { workload: "large", seed: 0, within: Some(1_000) },
+    },
+    Mutation {
+        name: "fill-id-unloaded",
+        what: "a new leader does not undo the rows of an aborted large commit",
+        finder: Finder::Seed { workload: "large", seed: 70, within: Some(1_000) },
+    },
+    Mutation {
+        name: "unfilled-recovered",
+        what: "recovery commits an attempt whose rows are not all written",
+        finder: Finder::Seed { workload: "large", seed: 14, within: Some(1_000) },
+    },
+    Mutation {
+        name: "committed-unnoted",
+        what: "a refresh finds nothing changed where a large transaction was committed",
+        finder: Finder::Seed { workload: "large", seed: 7, within: Some(200) },
+    },
+];

@@ -1,0 +1,56 @@
+//! Bugs in locks, and reads under locks.
+
+use super::{Finder, Mutation};
+
+pub(super) const BUGS: &[Mutation] = &[
+    Mutation {
+        name: "locks-lost-at-hand-over",
+        what: "locks are lost when a leadership is handed over, and their transactions commit",
+        finder: Finder::Seed { workload: "mutex", seed: 1, within: Some(200) },
+    },
+    Mutation {
+        name: "locks-lost-at-split",
+        what: "a split drops the locks of a range, and their transactions commit",
+        finder: Finder::Seed { workload: "mutex", seed: 2, within: Some(200) },
+    },
+    Mutation {
+        name: "grant-unchecked",
+        what: "a lock is told that was lost while its request waited",
+        finder: Finder::Seed { workload: "mutex", seed: 608, within: None },
+    },
+    Mutation {
+        name: "named-locks-unasked",
+        what: "a commit does not ask for the advisory and table locks of its session",
+        finder: Finder::Test("a_holder_that_is_paused_past_the_takeover_cannot_commit"),
+    },
+    Mutation {
+        name: "lock-rows-unread",
+        what: "the lock of a session is granted again after its leader has crashed",
+        finder: Finder::Test("a_lock_of_a_session_outlives_the_leader_that_granted_it"),
+    },
+    Mutation {
+        name: "speculation-unchecked",
+        what: "a row that was read before it was applied is written whether it was ever applied or not",
+        finder: Finder::Seed { workload: "counter", seed: 208, within: Some(500) },
+    },
+    Mutation {
+        name: "speculation-unconfirmed",
+        what: "a statement that has changed nothing is told before what it read is applied",
+        finder: Finder::Seed { workload: "counter", seed: 0, within: None },
+    },
+    Mutation {
+        name: "waits-of-others-unseen",
+        what: "deadlocks over several nodes are not found",
+        finder: Finder::Seed { workload: "bank", seed: 80_165, within: Some(200) },
+    },
+    Mutation {
+        name: "late-locks",
+        what: "late requests lock for transactions that are over",
+        finder: Finder::Seed { workload: "list-append", seed: 38, within: Some(200) },
+    },
+    Mutation {
+        name: "lock-unrefreshed",
+        what: "a lock that is granted on a newer state moves S there, whatever was read before",
+        finder: Finder::Seed { workload: "skew", seed: 47, within: Some(200) },
+    },
+];

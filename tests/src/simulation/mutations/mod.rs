@@ -1,0 +1,62 @@
+//! The bugs that can be planted ([`quorate_storage::mutation`]), and what finds each. Every area has a file.
+//!
+//! To add a bug, ask `planted("name")` at the line that guards against it, and list the name in the file of its area.
+//! Prefer [`Finder::Test`]: a seed is lost whenever the schedule of requests changes.
+
+mod commit;
+mod disk;
+mod history;
+mod large;
+mod leases;
+mod locks;
+mod members;
+mod raft;
+mod ranges;
+mod reads;
+mod sql;
+
+const AREAS: &[&[Mutation]] = &[
+    commit::BUGS,
+    disk::BUGS,
+    history::BUGS,
+    large::BUGS,
+    leases::BUGS,
+    locks::BUGS,
+    members::BUGS,
+    raft::BUGS,
+    ranges::BUGS,
+    reads::BUGS,
+    sql::BUGS,
+];
+
+/// A bug, and what finds it.
+#[derive(Clone, Copy, Debug)]
+pub struct Mutation {
+    /// The name that the code passes to `planted`.
+    pub name: &'static str,
+    /// The wrong behaviour, in words.
+    pub what: &'static str,
+    /// The check that notices the bug.
+    pub finder: Finder,
+}
+
+/// The check that notices a planted bug.
+#[derive(Clone, Copy, Debug)]
+pub enum Finder {
+    /// A simulated run on 5 nodes, with 300 transactions and all faults.
+    Seed {
+        /// The name of the workload.
+        workload: &'static str,
+        /// A seed whose run ends with a violation.
+        seed: u64,
+        /// Any so many seeds in a row hold one that finds the bug; `None` if that has not been counted.
+        within: Option<u64>,
+    },
+    /// The test function of this name, which plants the bug and asserts that the outcome differs.
+    Test(&'static str),
+}
+
+/// Every bug that can be planted.
+pub fn mutations() -> impl Iterator<Item = &'static Mutation> {
+    AREAS.iter().copied().flatten()
+}

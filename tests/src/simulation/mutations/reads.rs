@@ -1,0 +1,71 @@
+//! Bugs in reads, promises and refreshes.
+
+use super::{Finder, Mutation};
+
+pub(super) const BUGS: &[Mutation] = &[
+    Mutation {
+        name: "reduction-unnoted",
+        what: "a scan that the leaseholders aggregate does not enter the read set",
+        finder: Finder::Seed { workload: "skew", seed: 1, within: Some(200) },
+    },
+    Mutation {
+        name: "batch-unnoted",
+        what: "of the spans that one request reads, only the first enters the read set",
+        finder: Finder::Seed { workload: "batch", seed: 1, within: None },
+    },
+    Mutation {
+        name: "batch-ends-at-border",
+        what: "a span that is read with others ends where its first range does",
+        finder: Finder::Seed { workload: "batch", seed: 1, within: None },
+    },
+    Mutation {
+        name: "deletion-unpromised",
+        what: "a deletion of what is not there lets an earlier version come after it",
+        finder: Finder::Seed { workload: "schema", seed: 300, within: Some(1_000) },
+    },
+    Mutation {
+        name: "promise-forgotten",
+        what: "reads leave no promise",
+        finder: Finder::Seed { workload: "list-append", seed: 9, within: Some(200) },
+    },
+    Mutation {
+        name: "refresh-unchecked",
+        what: "a refresh finds nothing changed",
+        finder: Finder::Seed { workload: "list-append", seed: 0, within: Some(200) },
+    },
+    Mutation {
+        name: "intents-unseen",
+        what: "reads pass prepared writes",
+        finder: Finder::Seed { workload: "list-append", seed: 0, within: Some(200) },
+    },
+    Mutation {
+        name: "columns-unseen",
+        what: "a read is held to be valid whichever columns were changed",
+        finder: Finder::Seed { workload: "list-append", seed: 1, within: Some(200) },
+    },
+    Mutation {
+        name: "latches-unseen",
+        what: "reads pass writes under way",
+        finder: Finder::Seed { workload: "counter", seed: 0, within: Some(200) },
+    },
+    Mutation {
+        name: "intents-unloaded",
+        what: "a new leader does not know the intents of its predecessor",
+        finder: Finder::Seed { workload: "bank", seed: 7, within: Some(200) },
+    },
+    Mutation {
+        name: "deletions-unseen",
+        what: "a refresh finds no rows that were deleted",
+        finder: Finder::Seed { workload: "index", seed: 1, within: Some(200) },
+    },
+    Mutation {
+        name: "vacancies-unchecked",
+        what: "scans step over deleted keys that were written again",
+        finder: Finder::Seed { workload: "index", seed: 0, within: Some(200) },
+    },
+    Mutation {
+        name: "history-unfenced",
+        what: "reads pass below what is collected",
+        finder: Finder::Seed { workload: "bank", seed: 8, within: Some(200) },
+    },
+];
