@@ -130,6 +130,7 @@ impl Store {
         }
         match event {
             Event::Propose(proposals) => proposals.into_iter().for_each(|proposal| self.propose(proposal)),
+            Event::ProposeAtomically(proposals) => self.propose_atomically(proposals),
             Event::Confirm { range, term, reply } => match self.touch(range) {
                 Some(peer) => peer.confirm(term, reply),
                 None => super::event::answer(reply, false),

@@ -17,6 +17,8 @@ use tokio::sync::oneshot::Sender;
 pub enum Event {
     /// Append each of these commands if this store leads its range in the command's term: with one fsync.
     Propose(Vec<Proposal>),
+    /// Append all of these commands, if this store is the only voter of their ranges, or none.
+    ProposeAtomically(Vec<Proposal>),
     /// Confirm with a quorum that this store still leads the range in this term.
     Confirm {
         /// The range.

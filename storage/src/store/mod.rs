@@ -10,6 +10,7 @@
 //! ```text
 //!   interface   handle.rs (in)   event.rs (events and effects)   views.rs (published state)   settings.rs
 //!   the loop    open.rs   driver.rs (threads or tasks)   core.rs (events)   process.rs (one pass)   siblings.rs
+//!               atomic.rs (proposals for several ranges, all or none)
 //!   a replica   peer.rs   replica_log.rs   lease.rs   membership.rs   images.rs   splits.rs
 //!   messages    message.rs   validate.rs
 //!   applying    applier.rs   batch.rs   lifecycle.rs (create, install, destroy)   checkpoint.rs (log truncation)
@@ -49,6 +50,7 @@
 //! Invariant: after an error of log or engine the store answers nothing but "stopped".
 
 mod applier;
+mod atomic;
 mod background;
 mod batch;
 mod checkpoint;

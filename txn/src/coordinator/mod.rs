@@ -1,6 +1,6 @@
 //! Drives commits over several range groups, and ends what other coordinators left behind.
 //!
-//! One round when nothing speaks against it (`fast`), else three-phase commit:
+//! One step where this node is the only voter (`atomic`), one round when nothing speaks against it (`fast`), else three-phase commit:
 //!
 //! ```text
 //!   coordinator        participants (each register is replicated state of its range)
@@ -36,6 +36,7 @@
 //! Invariant: a timer starts recovery or resends; it never decides.
 
 mod arbiter;
+mod atomic;
 mod detached;
 mod fast;
 mod outcome;

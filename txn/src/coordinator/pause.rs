@@ -52,9 +52,13 @@ impl CommitPause {
         }
     }
 
+    pub(super) fn is_armed(&self) -> bool {
+        *self.stage.borrow() == Stage::Armed
+    }
+
     /// A commit of `attempt` has all votes.
     async fn pass(&self, attempt: Attempt) {
-        if *self.stage.borrow() != Stage::Armed {
+        if !self.is_armed() {
             return;
         }
         let taken = self.stage.send_if_modified(|stage| {

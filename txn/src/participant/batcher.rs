@@ -19,7 +19,7 @@
 
 use parking_lot::Mutex;
 use quorate_net::Runtime;
-use quorate_storage::store::Proposal;
+use quorate_storage::store::{Event, Proposal};
 use quorate_storage::{Outcome, StoreHandle};
 use std::task::Context;
 use std::time::Duration;
@@ -83,6 +83,12 @@ impl ProposalBatcher {
         waiting.entries.push(proposal);
         waiting.is_due |= urgent || waiting.entries.len() >= FULL;
         self.send_if_due(&mut waiting);
+    }
+
+    /// Proposes entries that are raft-committed all or none. They depend on no queued entry, so they may overtake one.
+    pub fn propose_atomically(&self, proposals: Vec<Proposal>) {
+        self.flush();
+        self.store.send(Event::ProposeAtomically(proposals));
     }
 
     /// Runs `future`; what it proposes in one poll leaves together.

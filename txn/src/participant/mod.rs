@@ -17,7 +17,7 @@
 //!   reads     read.rs   locked_read.rs   confirm.rs (lease or round)   ahead.rs (commit IDs for waiters)
 //!             reduce.rs (filters and aggregates of long scans)   changes.rs (versions between two IDs)
 //!   commits   commit_one.rs (one range)   prepare.rs (votes)   registers.rs   token.rs   resolve.rs (intents to versions)
-//!             reserve.rs (large commits)
+//!             reserve.rs (large commits)   atomic.rs (several ranges with one voter)
 //!   to Raft   propose.rs   batcher.rs
 //!   upkeep    housekeeping.rs (starts recovery)   collect.rs, horizon.rs (garbage)
 //! ```
@@ -60,6 +60,7 @@
 
 mod admit;
 mod ahead;
+mod atomic;
 mod batcher;
 mod changes;
 mod collect;
@@ -85,6 +86,7 @@ mod state;
 mod token;
 mod wait;
 
+pub(crate) use atomic::{Atomic, commit_atomically};
 pub use gateways::{Alive, Gateways};
 pub use horizon::HOLD_LIMIT;
 pub use registry::Participants;

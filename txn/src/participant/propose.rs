@@ -163,6 +163,17 @@ impl Participant {
         self.judge(outcome)
     }
 
+    /// As [`Participant::propose`], for a caller that hands the proposal to the store itself.
+    pub(super) fn proposal<F: FnOnce(&mut State) + Send + 'static>(
+        self: Arc<Self>,
+        mut entry: Entry,
+        applied: F,
+    ) -> (Proposal, impl Future<Output = Result<Applied, Halt>> + use<F>) {
+        let (proposal, pending) = self.pending(&mut entry);
+        let under_way = self.under_way(entry, pending, applied);
+        (proposal, async move { self.judge(under_way.await) })
+    }
+
     /// Takes the command out of an entry.
     fn pending(&self, entry: &mut Entry) -> (Proposal, Pending) {
         let Batch { guards, ops } = std::mem::take(&mut entry.batch);

@@ -201,7 +201,8 @@ impl Participant {
         quorate_net::runtime::boxed(|| self.evaluate(request).unwrap_or_else(|halt| *halt))
     }
 
-    async fn evaluate(self: &Arc<Self>, request: RangeRequest) -> Result<Reply, Halt> {
+    /// Checks and counts a request; returns the view under which it is evaluated.
+    pub(super) fn accept(&self, request: &RangeRequest) -> Result<ReplicaView, Halt> {
         let view = self.current(request.generation)?;
         if !self.is_ready() {
             return Err(Box::new(if self.is_stopped() { *self.not_leader(false) } else { Reply::NotReady }));
@@ -218,6 +219,11 @@ impl Participant {
                 self.seams.heat.lock().add(touch);
             }
         }
+        Ok(view)
+    }
+
+    async fn evaluate(self: &Arc<Self>, request: RangeRequest) -> Result<Reply, Halt> {
+        let view = self.accept(&request)?;
         match request.request {
             Request::Read { meta, reads, lock: None, .. } => self.read(&view, meta, &reads).await,
             Request::Read { meta, reads, lock: Some(lock), speculative } => {

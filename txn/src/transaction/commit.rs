@@ -4,6 +4,7 @@
 //!   one range, one proposal    ONE          C := oracle ─► refresh reads elsewhere ─► CommitOne
 //!                                               NeedHigherId: new C, again     no answer: Settle, then it is known
 //!   several ranges             FAST         C := oracle ─► refresh reads elsewhere ─► PrepareFast to all
+//!                                               or, if this node is their only voter, one entry in each: `coordinator/atomic.rs`
 //!        pushed, moved ... ──►              NeedHigherId: a new attempt at a new C, which supersedes the votes
 //!                              THREE-PHASE  what is too large for a vote (`large`) ─► CanCommit ...
 //! ```
@@ -15,7 +16,7 @@
 use super::cut::Part;
 use super::handle::Transaction;
 use super::observer::End;
-use super::options::{Committed, Isolation};
+use super::options::{CommitProtocol, Committed, Isolation};
 use super::path::{Load, Past, Way, choose};
 use crate::api::{Holding, Prepare, RecordKey, Reply, Request, TxnMeta};
 use crate::coordinator::{Abort, Decision, Patience, Refused, unexpected};
@@ -35,6 +36,8 @@ use std::time::Duration;
 pub(super) const MOST_ATTEMPTS: usize = 8;
 /// IDs that a commit in one range is tried with.
 const MOST_IDS: usize = 8;
+/// IDs that an atomic commit is tried with. Then it votes, which keeps later readers away.
+const ATOMIC_IDS: usize = 3;
 
 /// What a transaction has done in ranges where it does not write.
 struct Outside {
@@ -287,25 +290,36 @@ impl Transaction {
         &mut self,
         mut parts: Vec<Part>,
         outside: Vec<ReadSpan>,
-        above: TxnId,
+        mut above: TxnId,
         recorder: &Recorder,
     ) -> Result<(Decision, Option<Refused>)> {
         let meta = self.meta();
-        let ids = self.commit_ids(above, recorder).await?;
         let outside = Outside { locks: self.cut_locks(&mut parts), reads: outside };
         let conflict = |reason| Ok((Decision::Aborted(Abort::Conflict(reason)), None));
-        if !self.planned_for(ids).await? {
-            return conflict(RetryReason::CatalogChanged);
-        }
-        if !self.refresh_outside(meta, &outside, ids.commit_id, recorder).await? {
-            return conflict(RetryReason::ReadConflict);
-        }
         let ranges: Vec<_> = parts.iter().map(|part| part.route.descriptor.id).collect();
         let holdings = parts.iter().filter_map(|part| Some((part.part_key(), part.holding?))).collect();
         let foreign_reads = !outside.reads.is_empty();
-        let prepares = parts.into_iter().map(|part| part.prepare(meta, ids.commit_id, foreign_reads)).collect();
-        let coordinator = self.client.coordinator();
-        let ended = coordinator.commit_fast(self.attempt, prepares, &holdings, ids.commit_id, recorder).await?;
+        let prepares: Vec<_> = parts.into_iter().map(|part| part.prepare(meta, TxnId(0), foreign_reads)).collect();
+        let mut tries = if self.protocol == CommitProtocol::Auto && self.attempt == self.first { ATOMIC_IDS } else { 0 };
+        let ended = loop {
+            let ids = self.commit_ids(above, recorder).await?;
+            if !self.planned_for(ids).await? {
+                return conflict(RetryReason::CatalogChanged);
+            }
+            if !self.refresh_outside(meta, &outside, ids.commit_id, recorder).await? {
+                return conflict(RetryReason::ReadConflict);
+            }
+            let (coordinator, attempt, commit_id) = (self.client.coordinator(), self.attempt, ids.commit_id);
+            let atomic = match tries {
+                0 => None,
+                _ => coordinator.commit_atomic(attempt, &prepares, &holdings, commit_id, recorder).await?,
+            };
+            match atomic {
+                Some(Decision::Aborted(Abort::Pushed { above: id })) => (above, tries) = (id.max(commit_id), tries - 1),
+                Some(decision) => break (decision, None),
+                None => break coordinator.commit_fast(attempt, prepares, &holdings, commit_id, recorder).await?,
+            }
+        };
         if matches!(ended.0, Decision::Committed(_)) {
             self.unlocked_by_commit(&ranges);
         }

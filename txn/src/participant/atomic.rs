@@ -1,0 +1,182 @@
+//! A commit over several ranges whose only voter is this node: their versions go into the log as one batch, without votes.
+//!
+//! ```text
+//!   latch in every range ─► validate in every range ─► one entry each, one append ─► applied ─► latches released
+//! ```
+//! The log writes a batch completely or not at all, and an entry that the only voter has written is raft-committed. With more
+//! voters an election could keep the entry of one range and drop that of another; the store refuses such a batch.
+//!
+//! Each range applies its entry alone, so no guard may fail. Therefore the writes are evaluated over the engine, never on top of
+//! an entry that is under way, and the marker is looked up under its latch. Only the anchor gets a marker: it answers for the
+//! commit token, and a call within the process is never replayed. Later attempts of a token take path FAST, since the token's
+//! record can be closed without that latch.
+//!
+//! Invariant: the commit holds no latch while it waits for one.
+//! Invariant: after a refusal nothing is written or under way, so the same attempt may go on to vote.
+
+use super::admit::{Block, Over};
+use super::propose::{Applied, Entry, Latched};
+use super::registers::latch_key;
+use super::service::{Halt, Participant};
+use super::state::State;
+use crate::api::{Holding, Prepare, RangeRequest, RecordKey, Reply, Request};
+use crate::lock::Change;
+use crate::mvcc::Batch;
+use futures::future::join_all;
+use quorate_storage::mutation::planted;
+use quorate_storage::store::ReplicaView;
+use std::sync::Arc;
+
+/// Waits for keys after which the commit is left to path FAST, whose votes keep their place in each range.
+const MOST_WAITS: usize = 4;
+
+/// How an atomic commit ended.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Atomic {
+    /// With the Raft index of each range's entry.
+    Committed(Vec<u64>),
+    /// The range at this place refused; nothing was written.
+    Refused(usize, Reply),
+    /// The anchor's marker tells the outcome.
+    InDoubt,
+    /// The entries had different effects, which the rules above exclude.
+    Torn,
+}
+
+/// The part of a commit in one range.
+struct Share {
+    participant: Arc<Participant>,
+    view: ReplicaView,
+    record: RecordKey,
+    prepare: Prepare,
+    holding: Option<Holding>,
+}
+
+type Admitted = (Latched, Vec<Change>);
+type Refusal = (usize, Halt);
+
+impl Participant {
+    /// Whether no other replica of the range can be elected.
+    pub(crate) fn votes_alone(&self) -> bool {
+        self.store.view(self.range).is_some_and(|view| view.descriptor.only_voter() == Some(self.node))
+    }
+}
+
+/// Carries out all of these requests for path ONE, or none. They are of the first attempt of one transaction, and the first is
+/// that of its anchor.
+pub(crate) async fn commit_atomically(requests: Vec<(Arc<Participant>, RangeRequest)>) -> Atomic {
+    match evaluate(requests).await {
+        Ok(entries) => propose(entries).await,
+        Err((place, halt)) => Atomic::Refused(place, *halt),
+    }
+}
+
+async fn evaluate(requests: Vec<(Arc<Participant>, RangeRequest)>) -> Result<Vec<(Share, Entry)>, Refusal> {
+    let accept = |(place, (participant, request))| Share::accept(participant, request).map_err(|halt| (place, halt));
+    let shares = requests.into_iter().enumerate().map(accept).collect::<Result<Vec<_>, _>>()?;
+    let admitted = admit_all(&shares).await?;
+    let mut entries = Vec::with_capacity(shares.len());
+    for (place, (mut share, admitted)) in shares.into_iter().zip(admitted).enumerate() {
+        let entry = share.entry(admitted, place == 0).map_err(|halt| (place, halt))?;
+        entries.push((share, entry));
+    }
+    Ok(entries)
+}
+
+/// Latches the keys of all shares.
+async fn admit_all(shares: &[Share]) -> Result<Vec<Admitted>, Refusal> {
+    for _ in 0..MOST_WAITS {
+        let admitted: Vec<Admitted> = shares.iter().map_while(Share::admit_now).collect();
+        let place = admitted.len();
+        let Some(blocked) = shares.get(place) else { return Ok(admitted) };
+        drop(admitted);
+        blocked.wait().await.map_err(|halt| (place, halt))?;
+    }
+    Err((0, Box::new(Reply::NotReady)))
+}
+
+async fn propose(entries: Vec<(Share, Entry)>) -> Atomic {
+    let Some(batcher) = entries.first().map(|(share, _)| share.participant.batcher.clone()) else {
+        return Atomic::Committed(Vec::new());
+    };
+    let (mut proposals, mut outcomes) = (Vec::with_capacity(entries.len()), Vec::with_capacity(entries.len()));
+    for (Share { participant, record: RecordKey { attempt, .. }, prepare, .. }, entry) in entries {
+        let commit_id = prepare.commit_id;
+        let (proposal, outcome) = participant.proposal(entry, move |state| {
+            state.saw(commit_id);
+            state.unlock(attempt);
+        });
+        proposals.push(proposal);
+        outcomes.push(outcome);
+    }
+    batcher.propose_atomically(proposals);
+    conclude(&join_all(outcomes).await)
+}
+
+fn conclude(outcomes: &[Result<Applied, Halt>]) -> Atomic {
+    let (mut indexes, mut unproposed) = (Vec::with_capacity(outcomes.len()), 0);
+    for outcome in outcomes {
+        match outcome.as_ref().map_err(AsRef::as_ref) {
+            Ok(Applied::Yes(index)) => indexes.push(*index),
+            Err(Reply::NotLeader { maybe_applied: false, .. }) => unproposed += 1,
+            Ok(Applied::Guard(_)) | Err(Reply::EpochMismatch { .. }) => return Atomic::Torn,
+            Err(_) => {}
+        }
+    }
+    match outcomes.len() {
+        all if all == indexes.len() => Atomic::Committed(indexes),
+        all if all == unproposed => Atomic::Refused(0, Reply::NotReady),
+        _ => Atomic::InDoubt,
+    }
+}
+
+impl Share {
+    fn accept(participant: Arc<Participant>, request: RangeRequest) -> Result<Share, Halt> {
+        let view = participant.accept(&request)?;
+        let (prepare, holding) = match request.request {
+            Request::CommitOne(prepare) if prepare.token.is_none() => (prepare, None),
+            Request::CommitOneHolding(prepare, holding) if prepare.token.is_none() => (prepare, Some(holding)),
+            _ => return Err(Box::new(Reply::Declined)),
+        };
+        let record = RecordKey { part_key: prepare.part_key.clone(), attempt: prepare.meta.attempt };
+        Ok(Share { participant, view, record, prepare, holding })
+    }
+
+    fn admission(&self, state: &mut State, latch: &[u8]) -> Result<Vec<Change>, Block> {
+        let over = if planted("atomic-on-top") { Over::Proposed } else { Over::Applied };
+        state.admit_commit(&self.prepare, latch, over)
+    }
+
+    fn admit_now(&self) -> Option<Admitted> {
+        let latch = latch_key(&self.record);
+        let changes = self.admission(&mut self.participant.state.lock(), &latch).ok()?;
+        Some((self.participant.latched(latch, &self.prepare), changes))
+    }
+
+    /// Returns when the share could be admitted, or with the reason why it never will be.
+    async fn wait(&self) -> Result<(), Halt> {
+        let latch = latch_key(&self.record);
+        self.participant.admit(&self.view, self.record.attempt, |state| self.admission(state, &latch)).await?;
+        drop(self.participant.latched(latch, &self.prepare));
+        Ok(())
+    }
+
+    /// Validates the share, and takes its writes into an entry.
+    fn entry(&mut self, (latched, changes): Admitted, is_anchor: bool) -> Result<Entry, Halt> {
+        let Share { participant, view, record, prepare, holding } = self;
+        // A split may have been applied since the request was accepted; none begins while keys are latched.
+        let generation = participant.current(view.descriptor.generation)?.descriptor.generation;
+        participant.still_has(holding.as_ref())?;
+        participant.unchanged(&prepare.reads, changes, (prepare.meta.read_id, prepare.commit_id))?;
+        let mut batch = Batch::with_capacity(prepare.writes.len());
+        if is_anchor {
+            let is_settled = participant.header(record).map_err(|error| participant.failed(error))?.is_some();
+            if is_settled && !planted("atomic-marker-unread") {
+                return Err(Box::new(Reply::Aborted));
+            }
+            participant.mark(&mut batch, record, prepare)?;
+        }
+        participant.versions(&mut batch, std::mem::take(&mut prepare.writes), record.attempt, prepare.commit_id)?;
+        Ok(Entry { latched: Some(latched), wrote: Some(prepare.commit_id), ..Entry::new(generation, batch) })
+    }
+}
