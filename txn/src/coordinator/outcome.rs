@@ -9,7 +9,7 @@ use crate::oracle::OracleClient;
 use crate::router::{Answer, Route, Router, waves};
 use crate::trace::{Phase, Recorder};
 use crate::{Attempt, ReadSpan, TxnId, TxnStatus};
-use futures::future::{join_all, try_join_all};
+use futures::future::{FutureExt, join_all, try_join_all};
 use quorate_net::{Backoff, Runtime};
 use quorate_storage::{Feature, Span};
 use std::collections::BTreeMap;
@@ -201,27 +201,22 @@ impl Coordinator {
         mut participants: Vec<Vec<u8>>,
         commit_id: Option<TxnId>,
     ) -> bool {
-        if is_wide(participants.len()) && self.router.version().has(Feature::LargeWrites) {
-            let mut replies = Box::pin(self.tell_by_node(attempt, &participants, commit_id)).await.into_iter();
+        let in_waves = is_wide(participants.len()) && self.router.version().has(Feature::LargeWrites);
+        let mut routes = Vec::with_capacity(participants.len());
+        for part_key in &participants {
+            // Of a few participants none waits until another is looked up.
+            let locating = self.router.locate(part_key);
+            let Some(Ok(route)) = (if in_waves { Some(locating.await) } else { locating.now_or_never() }) else { break };
+            routes.push(route);
+        }
+        if in_waves || self.router.share_a_call(routes.iter().map(Arc::as_ref)) {
+            let request = |part_key: &Vec<u8>| outcome(RecordKey { part_key: part_key.clone(), attempt }, commit_id);
+            let requests: Vec<_> = routes.into_iter().zip(participants.iter().map(request)).collect();
+            let mut replies = Box::pin(self.router.send_many(requests)).await.into_iter();
             participants.retain(|_| !matches!(replies.next(), Some(Some(Reply::Register(_)))));
         }
         let tell = |part_key| self.tell(RecordKey { part_key, attempt }, commit_id);
         join_all(participants.into_iter().map(tell)).await.into_iter().all(|told| told)
-    }
-
-    /// One try for all participants; their replies, as far as their ranges are known.
-    async fn tell_by_node(
-        &self,
-        attempt: Attempt,
-        participants: &[Vec<u8>],
-        commit_id: Option<TxnId>,
-    ) -> Vec<Option<Reply>> {
-        let mut requests = Vec::with_capacity(participants.len());
-        for part_key in participants {
-            let Ok(route) = self.router.locate(part_key).await else { break };
-            requests.push((route, outcome(RecordKey { part_key: part_key.clone(), attempt }, commit_id)));
-        }
-        self.router.send_many(requests).await
     }
 
     async fn tell(&self, record: RecordKey, commit_id: Option<TxnId>) -> bool {

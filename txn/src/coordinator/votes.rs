@@ -12,6 +12,7 @@ use quorate_net::runtime::Instant;
 use quorate_storage::RangeDescriptor;
 use quorate_storage::mutation::planted;
 use quorate_storage::store::Siblings;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Why there are not all votes.
@@ -35,19 +36,24 @@ impl Coordinator {
         recorder.round();
         let ranges: Vec<_> = prepares.iter().map(|(route, _)| &route.descriptor).collect();
         let siblings = prepares.first().and_then(|(_, prepare)| siblings(prepare.meta.attempt, &ranges));
+        let make = move |prepare: &Prepare| make(Prepare { siblings, ..prepare.clone() });
         let vote = |(route, prepare): &'a (Arc<Route>, Prepare)| async move {
             let at = recorder.now();
-            let delivery = self.router.send(route, || make(Prepare { siblings, ..prepare.clone() })).await;
+            let delivery = self.router.send(route, || make(prepare)).await;
             recorder.answered(at, phase, (route.descriptor.id, &prepare.part_key), &delivery);
             vote_in(delivery, prepare)
         };
+        let (began, timeout) = (self.runtime().now(), patience.timeout(false));
+        // Votes of three-phase commit are large, or go to ranges that may not answer: they travel alone.
+        if phase == Phase::PrepareFast && self.router.share_a_call(prepares.iter().map(|(route, _)| &**route)) {
+            let votes = Box::pin(self.ask_by_node(prepares, phase, make, recorder));
+            return self.greatest_bound(self.runtime().timeout(timeout, votes).await, prepares, patience, began);
+        }
         // Those that have a way to go leave first: what is evaluated here keeps none of them waiting.
         let (here, away): (Vec<_>, Vec<_>) =
             prepares.iter().partition(|(route, _)| self.router.is_local(route.descriptor.id));
-        let began = self.runtime().now();
         let votes = try_join_all(away.into_iter().chain(here).map(vote));
-        let votes = self.runtime().timeout(patience.timeout(false), votes).await;
-        self.greatest_bound(votes, prepares, patience, began)
+        self.greatest_bound(self.runtime().timeout(timeout, votes).await, prepares, patience, began)
     }
 
     /// The same for the CanCommit of a wide attempt.
@@ -58,21 +64,37 @@ impl Coordinator {
         recorder: &Recorder,
     ) -> Result<TxnId, Refusal> {
         recorder.round();
-        let (at, began) = (recorder.now(), self.runtime().now());
-        let requests = prepares.iter().map(|(route, prepare)| (Arc::clone(route), Request::CanCommit(prepare.clone())));
-        let sending = self.router.send_many(requests.collect());
-        let vote = |(place, reply): (usize, Option<Reply>)| async move {
-            let (route, prepare) = &prepares[place];
-            let delivery = match reply {
-                Some(reply) => Delivery { answer: Answer::Reply(reply), in_doubt: false, calls: 0 },
-                None => self.router.send(route, || Request::CanCommit(prepare.clone())).await,
-            };
-            recorder.answered(at, Phase::CanCommit, (route.descriptor.id, &prepare.part_key), &delivery);
-            vote_in(delivery, prepare)
-        };
-        let votes = async { try_join_all(sending.await.into_iter().enumerate().map(vote)).await };
+        let began = self.runtime().now();
+        let votes = self.ask_by_node(prepares, Phase::CanCommit, |prepare| Request::CanCommit(prepare.clone()), recorder);
         let votes = self.runtime().timeout(patience.timeout(true), votes).await;
         self.greatest_bound(votes, prepares, patience, began)
+    }
+
+    /// Asks for the votes in one call for each node; a range that is not found that way is asked alone.
+    async fn ask_by_node(
+        &self,
+        prepares: &[(Arc<Route>, Prepare)],
+        phase: Phase,
+        make: impl Fn(&Prepare) -> Request + Copy + Send + Sync,
+        recorder: &Recorder,
+    ) -> Result<Vec<TxnId>, Refusal> {
+        let at = recorder.now();
+        let mut nodes: BTreeSet<_> = prepares.iter().filter_map(|(route, _)| self.router.led_elsewhere(route)).collect();
+        let requests: Vec<_> = prepares.iter().map(|(route, prepare)| (Arc::clone(route), make(prepare))).collect();
+        let mut votes = Vec::with_capacity(prepares.len());
+        for (place, reply) in self.router.send_many(requests).await.into_iter().enumerate() {
+            let (route, prepare) = &prepares[place];
+            let calls = u32::from(self.router.led_elsewhere(route).is_some_and(|node| nodes.remove(&node)));
+            votes.push(async move {
+                let delivery = match reply {
+                    Some(reply) => Delivery { answer: Answer::Reply(reply), in_doubt: false, calls },
+                    None => self.router.send(route, || make(prepare)).await,
+                };
+                recorder.answered(at, phase, (route.descriptor.id, &prepare.part_key), &delivery);
+                vote_in(delivery, prepare)
+            });
+        }
+        try_join_all(votes).await
     }
 
     /// `votes` are `None` if their time ran out.

@@ -9,8 +9,8 @@ use crate::service::{MOST_BYTES, kind};
 use crate::timing::BATCH_CALL;
 use futures::future::{join, join_all};
 use quorate_net::{Message, PeerId, codec};
-use quorate_storage::NodeId;
-use std::collections::BTreeMap;
+use quorate_storage::{Feature, NodeId};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Size after which the requests for a node go on in another call.
@@ -48,6 +48,18 @@ impl Router {
         }
         replies.resize(count, None);
         replies
+    }
+
+    /// The other node that seems to lead a range.
+    pub(crate) fn led_elsewhere(&self, route: &Route) -> Option<NodeId> {
+        if self.is_local(route.descriptor.id) { None } else { self.target(route, 0) }
+    }
+
+    /// Whether requests to these ranges take fewer calls by [`Router::send_many`].
+    pub(crate) fn share_a_call<'a>(&self, routes: impl Iterator<Item = &'a Route>) -> bool {
+        let mut nodes = BTreeSet::new();
+        routes.filter_map(|route| self.led_elsewhere(route)).any(|node| !nodes.insert(node))
+            && self.version().has(Feature::LargeWrites)
     }
 
     async fn send_wave(&self, requests: Vec<(Arc<Route>, Request)>) -> Vec<Option<Reply>> {

@@ -3,6 +3,7 @@
 
 mod bank;
 mod catalog;
+mod costs;
 mod counters;
 mod dead;
 mod deadlock;
