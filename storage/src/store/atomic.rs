@@ -19,7 +19,9 @@ impl Store {
             command.admin.is_none() && peer.is_some_and(|peer| peer.has_room(codec::encode(command).len(), room))
         };
         if !proposals.iter().all(is_decided_here) {
-            return proposals.into_iter().for_each(|proposal| answer(proposal.reply, Outcome::NotLeader { leader: None }));
+            return proposals
+                .into_iter()
+                .for_each(|proposal| answer(proposal.reply, Outcome::NotLeader { leader: None }));
         }
         for Proposal { range, command, reply, .. } in proposals {
             if !self.touch(range).is_some_and(|peer| peer.propose(command, None, reply)) {

@@ -52,7 +52,9 @@ impl Coordinator {
                 recorder.round();
                 Ok(Some(Decision::Committed(commit_id)))
             }
-            Atomic::Refused(place, reply) => Ok(abort_for(&reply).inspect(|_| note(place, reply)).map(Decision::Aborted)),
+            Atomic::Refused(place, reply) => {
+                Ok(abort_for(&reply).inspect(|_| note(place, reply)).map(Decision::Aborted))
+            }
             Atomic::InDoubt => {
                 let settled = self.settle(RecordKey { part_key: anchor.part_key.clone(), attempt }).await?;
                 Ok(Some(settled.map_or(Decision::Aborted(Abort::Conflict(RetryReason::Aborted)), Decision::Committed)))

@@ -206,7 +206,9 @@ impl Coordinator {
         for part_key in &participants {
             // Of a few participants none waits until another is looked up.
             let locating = self.router.locate(part_key);
-            let Some(Ok(route)) = (if in_waves { Some(locating.await) } else { locating.now_or_never() }) else { break };
+            let Some(Ok(route)) = (if in_waves { Some(locating.await) } else { locating.now_or_never() }) else {
+                break;
+            };
             routes.push(route);
         }
         if in_waves || self.router.share_a_call(routes.iter().map(Arc::as_ref)) {

@@ -65,7 +65,8 @@ impl Coordinator {
     ) -> Result<TxnId, Refusal> {
         recorder.round();
         let began = self.runtime().now();
-        let votes = self.ask_by_node(prepares, Phase::CanCommit, |prepare| Request::CanCommit(prepare.clone()), recorder);
+        let votes =
+            self.ask_by_node(prepares, Phase::CanCommit, |prepare| Request::CanCommit(prepare.clone()), recorder);
         let votes = self.runtime().timeout(patience.timeout(true), votes).await;
         self.greatest_bound(votes, prepares, patience, began)
     }
@@ -79,7 +80,8 @@ impl Coordinator {
         recorder: &Recorder,
     ) -> Result<Vec<TxnId>, Refusal> {
         let at = recorder.now();
-        let mut nodes: BTreeSet<_> = prepares.iter().filter_map(|(route, _)| self.router.led_elsewhere(route)).collect();
+        let mut nodes: BTreeSet<_> =
+            prepares.iter().filter_map(|(route, _)| self.router.led_elsewhere(route)).collect();
         let requests: Vec<_> = prepares.iter().map(|(route, prepare)| (Arc::clone(route), make(prepare))).collect();
         let mut votes = Vec::with_capacity(prepares.len());
         for (place, reply) in self.router.send_many(requests).await.into_iter().enumerate() {

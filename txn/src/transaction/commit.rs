@@ -300,7 +300,8 @@ impl Transaction {
         let holdings = parts.iter().filter_map(|part| Some((part.part_key(), part.holding?))).collect();
         let foreign_reads = !outside.reads.is_empty();
         let prepares: Vec<_> = parts.into_iter().map(|part| part.prepare(meta, TxnId(0), foreign_reads)).collect();
-        let mut tries = if self.protocol == CommitProtocol::Auto && self.attempt == self.first { ATOMIC_IDS } else { 0 };
+        let mut tries =
+            if self.protocol == CommitProtocol::Auto && self.attempt == self.first { ATOMIC_IDS } else { 0 };
         let ended = loop {
             let ids = self.commit_ids(above, recorder).await?;
             if !self.planned_for(ids).await? {

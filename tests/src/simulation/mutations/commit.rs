@@ -78,4 +78,34 @@ pub(super) const BUGS: &[Mutation] = &[
         what: "a commit is forgotten before all participants know it",
         finder: Finder::Seed { workload: "bank", seed: 1262, within: Some(2_000) },
     },
+    Mutation {
+        name: "early-commit-unseen",
+        what: "a request passes the intent of an early commit without taking it for a version",
+        finder: Finder::Test("early_commits_that_readers_miss_are_noticed"),
+    },
+    Mutation {
+        name: "early-commit-unnoted",
+        what: "an early commit is missing from the recent writes",
+        finder: Finder::Test("early_commits_that_readers_miss_are_noticed"),
+    },
+    Mutation {
+        name: "early-commit-unguarded",
+        what: "a write on top of an early commit does not ask whether the intent is gone",
+        finder: Finder::Test("a_write_that_overtakes_a_resolution_is_noticed"),
+    },
+    Mutation {
+        name: "atomic-marker-unread",
+        what: "an atomic commit leaves its marker to a guard of one range",
+        finder: Finder::Test("torn_atomic_commits_are_noticed"),
+    },
+    Mutation {
+        name: "atomic-on-top",
+        what: "an atomic commit is evaluated on top of an entry that may fail",
+        finder: Finder::Test("torn_atomic_commits_are_noticed"),
+    },
+    Mutation {
+        name: "atomic-among-voters",
+        what: "the store takes an atomic proposal for ranges with other voters",
+        finder: Finder::Test("torn_atomic_commits_are_noticed"),
+    },
 ];

@@ -5,6 +5,7 @@ use crate::TxnId;
 use crate::api::{Base, LockMode, LockWait, Prepare, RangeRequest, Read, Reply, Request, TxnMeta};
 use crate::participant::{Atomic, commit_atomically};
 use quorate_storage::Keyspace;
+use quorate_storage::mutation::assert_noticed;
 use quorate_storage::store::Event;
 use tokio::task::JoinHandle;
 
@@ -121,4 +122,11 @@ async fn the_store_refuses_ranges_with_other_voters() {
     }
     assert_eq!(commit(&world, both(&world, world.begin(1), "x")).await, Atomic::Refused(0, Reply::NotReady));
     assert_values(&world, [None; 2]).await;
+}
+
+#[test]
+fn torn_atomic_commits_are_noticed() {
+    assert_noticed("atomic-marker-unread", an_attempt_that_was_settled_commits_nowhere);
+    assert_noticed("atomic-on-top", nothing_is_evaluated_on_top_of_an_entry_that_may_fail);
+    assert_noticed("atomic-among-voters", the_store_refuses_ranges_with_other_voters);
 }

@@ -3,6 +3,7 @@
 use super::world::*;
 use crate::api::{Base, LockMode, LockWait, Prepare, Read, ReadChanges, RegisterState, Reply, Request, TxnMeta};
 use crate::{ReadSpan, TxnId};
+use quorate_storage::mutation::assert_noticed;
 use quorate_storage::store::Event;
 use quorate_storage::{Keyspace, Span};
 use tokio::task::JoinHandle;
@@ -62,6 +63,13 @@ async fn readers_see_a_commit_whose_entry_is_still_queued() {
     assert!(!has_intent(&world).await);
 }
 
+#[test]
+fn early_commits_that_readers_miss_are_noticed() {
+    for bug in ["early-commit-unseen", "early-commit-unnoted"] {
+        assert_noticed(bug, readers_see_a_commit_whose_entry_is_still_queued);
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn writers_take_the_resolution_of_the_commit_before_them_along() {
     let world = World::new(1).await;
@@ -109,6 +117,11 @@ async fn a_resolution_that_the_store_refused_is_repeated_and_not_overtaken() {
     assert!(!has_intent(&world).await, "an intent is left below a newer version");
     assert_eq!(leader.header(&record(&txn)).unwrap().unwrap().core.state, RegisterState::Committed);
     assert_eq!(world.ask(LEFT, get(world.begin(3), KEY)).await, rows(Some("b"), None));
+}
+
+#[test]
+fn a_write_that_overtakes_a_resolution_is_noticed() {
+    assert_noticed("early-commit-unguarded", a_resolution_that_the_store_refused_is_repeated_and_not_overtaken);
 }
 
 #[tokio::test(start_paused = true)]

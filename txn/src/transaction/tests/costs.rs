@@ -18,7 +18,8 @@ fn phases(trace: &CommitTrace) -> Vec<Phase> {
 async fn a_single_node_commits_without_votes_and_its_token_tells() {
     let world = World::new(5, 1).await;
     let client = &world.clients[0];
-    for (protocol, phase) in [(CommitProtocol::Auto, Phase::CommitOne), (CommitProtocol::OneRound, Phase::PrepareFast)] {
+    for (protocol, phase) in [(CommitProtocol::Auto, Phase::CommitOne), (CommitProtocol::OneRound, Phase::PrepareFast)]
+    {
         let mut txn = world.begin().await;
         txn.set_commit_protocol(protocol);
         write_everywhere(&mut txn, "a");

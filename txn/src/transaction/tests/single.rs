@@ -382,6 +382,7 @@ async fn a_push_costs_another_round_and_nothing_else() {
     world.write(&[(&a, "1"), (&b, "1")]).await;
     let options = TxnOptions { first: First::OnlyWrite, ..TxnOptions::default() };
     let mut pushed = world.clients[0].begin(options).await.unwrap();
+    pushed.set_commit_protocol(crate::CommitProtocol::OneRound);
     world.write(&[(&key(2, "c"), "1")]).await;
     let reader = world.begin().await.read_id();
     // The range of `a` is asked first, and votes.
