@@ -9,6 +9,7 @@
 //!   node       small file: the node's id
 //!   cluster    small file: where the other nodes are
 //!   cluster-version   small file: which releases may open the directory
+//!   former/    state and log of an earlier node id, until the cluster has removed that id
 //!   kept/      copies of journals while the node starts
 //!   scratch/   what open transactions have written and memory does not hold; cleared when the node starts
 //! ```
@@ -29,7 +30,7 @@
 use crate::engine::{EngineSettings, LsmEngine, copy};
 use crate::kept::Kept;
 use crate::scratch::Scratch;
-use crate::{Engine, Error};
+use crate::{Engine, Error, NodeId};
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{ErrorKind, Read, Write};
 use std::path::{Component, Path, PathBuf};
@@ -44,6 +45,7 @@ const FORMAT: &str = "FORMAT";
 const STATE: &str = "state";
 const FJALL: &str = "engine";
 const LOG: &str = "log";
+const FORMER: &str = "former";
 const SCRATCH: &str = "scratch";
 const IDENTITY: &str = "identity";
 /// What a temporary file ends with; leftovers of a crash are overwritten.
@@ -128,6 +130,34 @@ impl DataDir {
         self.path.join(LOG)
     }
 
+    /// Moves state and log out of the way, as those of `node`. Killed on its way, it goes on when it is called again.
+    ///
+    /// # Errors
+    /// Input and output.
+    pub fn set_aside(&self, node: NodeId) -> Result<(), Error> {
+        let former = self.path.join(FORMER);
+        create_dir(&former)?;
+        for name in [STATE, LOG] {
+            let (from, to) = (self.path.join(name), former.join(format!("{node}-{name}")));
+            if from.exists() {
+                move_files(&from, &to)?;
+            }
+        }
+        [&former, &self.path].into_iter().try_for_each(|path| sync_dir(path))
+    }
+
+    /// Deletes all that was [set aside](DataDir::set_aside).
+    ///
+    /// # Errors
+    /// Input and output.
+    pub fn delete_former(&self) -> Result<(), Error> {
+        let former = self.path.join(FORMER);
+        if former.exists() {
+            fs::remove_dir_all(&former).map_err(|error| failed("removing", &former, error))?;
+        }
+        sync_dir(&self.path)
+    }
+
     /// Room for what need not survive this process; what an earlier one left is removed.
     ///
     /// # Errors
@@ -173,6 +203,23 @@ impl DataDir {
         let source = std::io::Error::new(ErrorKind::InvalidInput, "not a path inside the data directory");
         Err(Error::io(name.display().to_string(), source))
     }
+}
+
+/// Empties `from` into `to`, and leaves it in place: it may be a volume of its own, or a link to one.
+fn move_files(from: &Path, to: &Path) -> Result<(), Error> {
+    create_dir(to)?;
+    for file in fs::read_dir(from).map_err(|error| failed("reading", from, error))? {
+        let file = file.map_err(|error| failed("reading", from, error))?;
+        let (old, new) = (file.path(), to.join(file.file_name()));
+        let copy = || fs::copy(&old, &new).and_then(|_| File::open(&new)?.sync_all());
+        let moved = match fs::rename(&old, &new) {
+            Err(error) if error.kind() == ErrorKind::CrossesDevices && old.is_dir() => Ok(()),
+            Err(error) if error.kind() == ErrorKind::CrossesDevices => copy().and_then(|()| fs::remove_file(&old)),
+            renamed => renamed,
+        };
+        moved.map_err(|error| failed("moving", &old, error))?;
+    }
+    sync_dir(to).and_then(|()| sync_dir(from))
 }
 
 /// Makes renames and new files in `path` durable.

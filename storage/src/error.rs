@@ -43,6 +43,12 @@ pub enum Error {
     /// The cluster has begun a new epoch without this node: let its machine join with a new directory.
     #[error("the cluster was recovered without this node, whose data is of an earlier epoch")]
     Superseded,
+    /// The node lacks what it has acknowledged: start it again, and it joins its cluster under a new id.
+    #[error("this node has lost data that it had acknowledged: {0}")]
+    Forgotten(String),
+    /// The cluster has gone on without what this node knows: keep its directory.
+    #[error("the data of this node and of its cluster have diverged: {0}")]
+    Diverged(String),
     /// Bytes on disk are not what was written: restore this node from its peers.
     #[error("data on disk is damaged: {0}")]
     Damaged(String),

@@ -10,7 +10,7 @@
 //!   2         0.2.0 and later       LockGrants, Definitions
 //!   3         0.2.0 and later       Planner, Reductions, Jobs, LargeWrites
 //!   4         0.3.0 and later       TaggedDescriptors, NamedLocks, Passwords, Changes, Backups, BatchedReads,
-//!                                   ColumnScans, Statistics, Monitoring
+//!                                   ColumnScans, Statistics, Marks, Monitoring
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it (`engine/src/node/version.rs`). Here is
 //! the switch that all layers ask: one atomic number, shared by every [`crate::StoreHandle`].
@@ -62,6 +62,8 @@ pub enum Feature {
     BatchedReads,
     /// The records of the statistics of tables.
     Statistics,
+    /// Greetings and envelopes with the marks of logs, and the call that asks leaders which voters lag.
+    Marks,
 }
 
 impl Feature {
@@ -79,6 +81,7 @@ impl Feature {
             | Feature::BatchedReads
             | Feature::ColumnScans
             | Feature::Statistics
+            | Feature::Marks
             | Feature::Monitoring => 4,
         }
     }

@@ -225,3 +225,17 @@ fn changes_and_holds_need_each_of_their_rules() {
         violates(&format!("{mutant:?}"), property, steps, Changes(Some(mutant)));
     }
 }
+
+#[test]
+fn marks_need_each_of_their_rules() {
+    use quorate_tests::models::marks::{Marks, Mutant};
+    holds("marks", Marks(None));
+    for (mutant, property, steps) in [
+        (Mutant::CounterOnly, "the peer follows one history", 7),
+        (Mutant::VoteBeforeMark, "no vote lacks what the peer relies on", 7),
+        (Mutant::ToldBeforeSync, "only a node that was put back stops", 5),
+        (Mutant::LateMarkIgnored, "the peer follows one history", 9),
+    ] {
+        violates(&format!("{mutant:?}"), property, steps, Marks(Some(mutant)));
+    }
+}

@@ -1,5 +1,7 @@
 //! Dispatches incoming messages: Raft envelopes to the store, calls to the transaction layer, images.
 
+use super::gate::{GREET, Gate};
+use super::lagging::LAGGING;
 use super::members::Members;
 use super::placement::Order;
 use super::{Inner, images};
@@ -7,7 +9,6 @@ use crate::session::Backends;
 use async_trait::async_trait;
 use bytes::Bytes;
 use quorate_net::{ChunkStream, Handler, Message, PeerId, Versions};
-use quorate_storage::store::{Event, RaftMessage};
 use quorate_storage::{FIRST_USER_RANGE, NodeId, StoreHandle, codec};
 use quorate_txn::router::Server;
 use std::net::SocketAddr;
@@ -41,6 +42,7 @@ pub(crate) const CHECKSUM: u16 = 0x0150;
 pub(crate) struct Dispatch {
     pub(super) epoch: u64,
     pub(super) members: Arc<Members>,
+    pub(super) gate: Arc<Gate>,
     pub(super) draining: CancellationToken,
     pub(super) stranger: watch::Sender<Option<SocketAddr>>,
     pub(super) store: StoreHandle,
@@ -74,6 +76,7 @@ impl Dispatch {
             }
             MONITOR => node.answer(&codec::decode(&message.payload).ok()?).await?,
             CHECKSUM => codec::encode(&node.serve_checksum(codec::decode(&message.payload).ok()?).await),
+            LAGGING => codec::encode(&node.lagging().await),
             DRAIN => {
                 node.draining.cancel();
                 codec::encode(&true)
@@ -120,20 +123,8 @@ impl Handler for Dispatch {
     }
 
     fn on_message(&self, from: PeerId, message: Message) {
-        if self.refusal(from).is_some() {
-            return;
-        }
-        if message.kind != images::RAFT {
-            tracing::warn!(%from, kind = message.kind, "dropped a message of an unknown kind");
-            return;
-        }
-        match codec::decode::<Vec<RaftMessage>>(&message.payload) {
-            Ok(messages) => {
-                if !self.store.try_send(Event::Messages { from: NodeId(from.0), messages }) {
-                    tracing::trace!(%from, "dropped a Raft envelope: the store is behind");
-                }
-            }
-            Err(error) => tracing::warn!(%from, %error, "dropped a Raft envelope that cannot be read"),
+        if self.refusal(from).is_none() {
+            self.gate.receive(NodeId(from.0), &message);
         }
     }
 
@@ -141,8 +132,11 @@ impl Handler for Dispatch {
         if self.refusal(from).is_some() {
             return Bytes::new();
         }
-        if matches!(message.kind, LEADS | SURVEY | ORDERS | DRAIN | CHECKSUM | MONITOR) {
+        if matches!(message.kind, LAGGING | LEADS | SURVEY | ORDERS | DRAIN | CHECKSUM | MONITOR) {
             return Box::pin(self.serve_placement(message)).await.unwrap_or_default().into();
+        }
+        if message.kind == GREET {
+            return self.gate.answer(NodeId(from.0), &message.payload).unwrap_or_default();
         }
         if message.kind == CANCEL {
             self.cancel(&message.payload);

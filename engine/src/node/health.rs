@@ -2,6 +2,17 @@
 
 use super::placement::voters_among;
 
+/// The voters of a range, by node id.
+#[derive(Debug)]
+pub struct Voters {
+    /// All that the range has.
+    pub all: Vec<u64>,
+    /// Those that do not keep up with the leader.
+    pub lagging: Vec<u64>,
+    /// Whether one of them leads.
+    pub has_leader: bool,
+}
+
 /// The sum of the nodes and ranges of a cluster.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Health {
@@ -15,6 +26,8 @@ pub struct Health {
     pub leaderless: usize,
     /// Those with too few voters.
     pub under_replicated: usize,
+    /// Those with a voter that is live and does not keep up.
+    pub lagging: usize,
     /// Those of whose voters no majority is live.
     pub without_majority: usize,
     /// The ids of the nodes that are down.
@@ -26,26 +39,28 @@ pub struct Health {
 }
 
 impl Health {
-    /// From the id of each node and whether it is live, and from the voters of each range and whether it has a leader.
-    pub fn of(nodes: &[(u64, bool)], ranges: impl Iterator<Item = (Vec<u64>, bool)>, factor: usize) -> Health {
+    /// From the id of each node and whether it is live, and from the voters of each range.
+    pub fn of(nodes: &[(u64, bool)], ranges: impl Iterator<Item = Voters>, factor: usize) -> Health {
         let down: Vec<u64> = nodes.iter().filter(|(_, is_live)| !is_live).map(|(id, _)| *id).collect();
         let (live, voters) = (nodes.len() - down.len(), voters_among(nodes.len().min(factor)));
         let mut health = Health { nodes: nodes.len(), live, down, voters, tolerated: voters / 2, ..Health::default() };
-        for (voters, has_leader) in ranges {
-            let up = voters.iter().filter(|voter| nodes.contains(&(**voter, true))).count();
+        for Voters { all: voters, lagging, has_leader } in ranges {
+            let live = || voters.iter().filter(|voter| nodes.contains(&(**voter, true)));
+            let (up, current) = (live().count(), live().filter(|voter| !lagging.contains(voter)).count());
+            health.lagging += usize::from(current < up);
             health.ranges += 1;
             health.leaderless += usize::from(!has_leader);
             health.under_replicated += usize::from(voters.len() < health.voters);
-            health.tolerated = health.tolerated.min(up.saturating_sub(voters.len() / 2 + 1));
+            health.tolerated = health.tolerated.min(current.saturating_sub(voters.len() / 2 + 1));
             health.without_majority += usize::from(up * 2 <= voters.len());
         }
         health
     }
 
-    /// Whether all nodes are up and all ranges have their replicas.
+    /// Whether all nodes are up and all ranges have their replicas, which keep up.
     #[must_use]
     pub fn is_healthy(&self) -> bool {
-        self.live == self.nodes && self.under_replicated == 0 && self.without_majority == 0
+        self.live == self.nodes && self.under_replicated == 0 && self.lagging == 0 && self.without_majority == 0
     }
 
     /// The verdict in one sentence, and the facts in a few more.
@@ -67,6 +82,9 @@ impl Health {
         }
         if *under_replicated > 0 {
             facts += &format!(" {under_replicated} ranges have fewer than {voters} replicas.");
+        }
+        if self.lagging > 0 {
+            facts += &format!(" {} ranges have a replica that does not keep up.", self.lagging);
         }
         if self.tolerated == 0 {
             facts += " One more failure can stop the cluster.";

@@ -7,7 +7,7 @@
 
 use bytes::Bytes;
 use quorate_net::runtime::Runtime;
-use quorate_net::{ChunkSource, ChunkStream, Message, NetError, PeerId, Transport};
+use quorate_net::{ChunkSource, ChunkStream, NetError, PeerId, Transport};
 use quorate_storage::range::image::{Image, ImageError, ImageReader, ImageWriter};
 use quorate_storage::scratch::{Scratch, Spool};
 use quorate_storage::store::{Event, ImageRequest};
@@ -211,11 +211,6 @@ enum Gathered {
 
 /// Kind of a one-way message that carries an envelope of Raft messages.
 pub const RAFT: u16 = 0x0102;
-
-/// The envelope of these encoded Raft messages.
-pub(crate) fn envelope(payload: Vec<u8>) -> Message {
-    Message { kind: RAFT, payload: Bytes::from(payload) }
-}
 
 #[cfg(test)]
 mod tests {

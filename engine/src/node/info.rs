@@ -55,6 +55,8 @@ impl ClusterInfo for Inner {
                     sql_address: record.sql_address,
                     live: census.answering.contains(&record.id),
                     standing: match states.get(&record.id) {
+                        _ if self.gate.has_forgotten(record.id) => "forgotten",
+                        _ if record.id == self.id && self.gate.forgotten.is_some() => "forgotten",
                         Some(NodeState::Dead) => "dead",
                         Some(NodeState::Leaving) => "leaving",
                         _ if census.draining.contains(&record.id) => "draining",
@@ -74,6 +76,10 @@ impl ClusterInfo for Inner {
     async fn ranges(&self, span: &Span) -> Result<Vec<RangeStatus>> {
         let known = self.census().await?.ranges;
         Ok(known.into_iter().filter(|range| range.descriptor.span.overlaps(span)).map(status).collect())
+    }
+
+    async fn lagging_voters(&self) -> Vec<(u64, u64)> {
+        self.all_lagging().await.into_iter().map(|(range, node)| (range.0, node.0)).collect()
     }
 
     fn failure(&self) -> Option<Error> {

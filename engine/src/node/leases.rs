@@ -3,13 +3,13 @@
 //! The Raft thread only hands notices over; what they ask for happens in tasks. A participant that is told late of the
 //! end of its term does no harm: it compares the published term and role with its own at every request.
 
-use super::images;
 use super::late::LateTransport;
 use super::running::Tasks;
+use super::{gate, images};
 use quorate_net::runtime::Runtime;
 use quorate_net::{PeerId, Transport};
-use quorate_storage::store::{EffectSink, Notice, RaftMessage};
-use quorate_storage::{Engine, NodeId, StoreHandle, codec};
+use quorate_storage::store::{EffectSink, Marks, Notice, RaftMessage};
+use quorate_storage::{ClusterVersion, Engine, NodeId, StoreHandle};
 use quorate_txn::participant::Participants;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,21 +20,26 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 pub(super) struct Sink {
     transport: Arc<LateTransport>,
     notices: UnboundedSender<Notice>,
+    marks: Arc<Marks>,
+    version: ClusterVersion,
 }
 
 impl Sink {
-    pub(super) fn new(transport: Arc<LateTransport>) -> (Sink, UnboundedReceiver<Notice>) {
+    pub(super) fn new(transport: Arc<LateTransport>, store: &StoreHandle) -> (Sink, UnboundedReceiver<Notice>) {
         let (notices, receiver) = unbounded_channel();
-        (Sink { transport, notices }, receiver)
+        (Sink { transport, notices, marks: store.marks().clone(), version: store.version().clone() }, receiver)
     }
 }
 
 impl EffectSink for Sink {
     fn send(&mut self, to: NodeId, messages: Vec<RaftMessage>) {
-        self.transport.send(PeerId(to.0), images::envelope(codec::encode(&messages)));
+        self.transport.send(PeerId(to.0), gate::envelope(to, &messages, &self.marks, &self.version));
     }
 
     fn notice(&mut self, notice: Notice) {
+        if let Notice::Marked(mark) = notice {
+            return self.marks.publish(mark);
+        }
         // A node that is stopping has dropped the receiver, and needs no notice.
         drop(self.notices.send(notice));
     }
@@ -76,6 +81,7 @@ impl Leases {
                         turns.clone(),
                     ));
                 }
+                Notice::Marked(_) => {}
                 Notice::Removed(range) => {
                     tracing::info!(%range, "a replica was removed");
                     self.monitor.history.event("replica", format!("holds {range} no more"));

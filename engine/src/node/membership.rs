@@ -12,6 +12,7 @@
 
 use super::placement::{Locality, voters_among};
 use super::records::{self, ClusterRecord, NodeRecord, ReleaseRecord, Standing, TokenRecord, VersionRecord};
+use super::rejoin::Certificate;
 use super::settings::Values;
 use super::version;
 use crate::error::{Error, Result, SqlState};
@@ -19,7 +20,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use quorate_exec::cluster::backups::{Newest, Stored as _};
 use quorate_exec::cluster::no_authority;
-use quorate_net::identity::{ClusterAuthority, ClusterId, Identity, ServerCertificate};
+use quorate_net::identity::{ClusterAuthority, ClusterId, Identity, NodeKey, ServerCertificate};
 use quorate_net::join::{JoinHandler, JoinReply, JoinRequest};
 use quorate_net::runtime::Runtime;
 use quorate_net::token::{JoinToken, secret_hash};
@@ -366,6 +367,32 @@ impl Membership {
             txn.put(key, records::encode(&token));
             Ok(Ok(next))
         })
+    }
+
+    /// Enrols the successor of a member, once for each ticket. It gets a certificate if the cluster has an authority.
+    pub(super) async fn succeed(
+        &self,
+        node: NodeId,
+        ticket: u64,
+        addresses: &[String],
+    ) -> Result<(NodeId, Option<Certificate>)> {
+        let (now, key) = (self.runtime.wall(), records::successor_key(node, ticket));
+        let successor: Result<NodeId> = transaction!(self, |txn| {
+            if let Some(successor) = read(txn, &key, "successor").await? {
+                return Ok(successor);
+            }
+            let successor = enrol(txn, addresses.to_vec(), now).await?.ok_or_else(no_authority)?;
+            if read(txn, &records::standing_key(node), "standing").await? == Some(Standing::Leaves) {
+                txn.put(records::standing_key(successor), records::encode(&Standing::Leaves));
+            }
+            txn.put(key.clone(), records::encode(&successor));
+            Ok(successor)
+        });
+        let successor = successor?;
+        let Some(cluster) = self.cluster().await? else { return Ok((successor, None)) };
+        let (signer, key) = (authority(&cluster)?, NodeKey::generate().map_err(identity_error)?);
+        let node = key.csr_der().and_then(|request| signer.sign(&request, successor.0, now)).map_err(identity_error)?;
+        Ok((successor, Some(Certificate { node, key: key.pem(), authority: cluster.ca_certificate_pem })))
     }
 
     /// Makes a node a member for which the caller vouches, without a certificate.

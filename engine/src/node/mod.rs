@@ -16,7 +16,8 @@
 //! that starts again does not wait for others: it serves once a majority runs. How nodes of two releases live in one cluster, and when
 //! what the older one does not understand is switched on, is the chapter of `version.rs`. `placement/` moves and splits
 //! ranges, `settings.rs` and `passwords.rs` have the settings of the cluster, `aging.rs` what is due after a long time, `census.rs`,
-//! `monitor.rs` and `metrics.rs` what operators are shown, and `recover.rs` the way out of a lost quorum.
+//! `monitor.rs` and `metrics.rs` what operators are shown, and `recover.rs` the way out of a lost quorum. `gate.rs` finds a
+//! node that has lost what it had acknowledged, and `rejoin.rs` brings it back.
 //!
 //! Invariant: only this module knows all layers; it holds no protocol logic of its own.
 //! Invariant: every task and thread of a node ends before [`Node::shutdown`] returns.
@@ -25,10 +26,12 @@ mod aging;
 mod census;
 mod checksum;
 mod dispatch;
+mod gate;
 mod health;
 mod identity;
 mod images;
 mod info;
+mod lagging;
 mod late;
 mod leases;
 mod machine;
@@ -41,6 +44,7 @@ mod passwords;
 mod placement;
 mod records;
 mod recover;
+mod rejoin;
 mod running;
 mod settings;
 mod simulated;
@@ -55,7 +59,9 @@ mod version;
 
 pub use census::Outage;
 #[doc(hidden)]
-pub use health::Health;
+pub use gate::raft_messages;
+#[doc(hidden)]
+pub use health::{Health, Voters};
 pub use images::RAFT as RAFT_MESSAGE;
 pub use membership::TokenStatus;
 pub use metrics::Metrics;
@@ -113,6 +119,7 @@ pub(crate) struct Inner {
     cluster_name: Option<String>,
     founded: bool,
     pub(crate) members: Arc<Members>,
+    gate: Arc<gate::Gate>,
     /// The values that this node was started with.
     own_settings: ClusterSettings,
     /// The settings in effect. Held for a copy.
@@ -308,6 +315,14 @@ impl Node {
     /// Resolves when the node has stopped itself after a failure.
     pub async fn failed(&self) -> Error {
         storage::storage_error(self.inner.running.store.failed().await)
+    }
+
+    /// Whether the node has stopped itself in order to rejoin its cluster, because it has lost data that it had acknowledged.
+    /// Its program should then [kill](Node::kill) it and start it again with the same options. That happens up to twice, and the
+    /// node has a new id afterwards.
+    #[must_use]
+    pub fn wants_restart(&self) -> bool {
+        self.inner.note_failure().unwrap_or(false)
     }
 
     /// Hands leaderships over, makes the engine durable, and ends every task and thread of the node. Its directory can be

@@ -1,5 +1,6 @@
 //! The options of a node.
 
+use super::rejoin::{Rejoin, Stage};
 use super::settings::Values;
 use super::storage::Cluster;
 use super::version::Noted;
@@ -40,13 +41,14 @@ pub struct MemoryStorage {
 }
 
 /// What a data directory keeps in small files.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Facts {
     pub(super) node: Option<NodeId>,
     pub(super) identity: Option<Identity>,
     pub(super) cluster: Cluster,
     pub(super) noted: Option<Noted>,
     pub(super) settings: Values,
+    pub(super) rejoin: Rejoin,
 }
 
 impl Default for MemoryStorage {
@@ -69,6 +71,32 @@ impl MemoryStorage {
     pub fn crash(&self) {
         let mut parts = self.parts.lock();
         *parts = (Arc::new(parts.0.crash(0).coarse()), Arc::new(parts.1.crash()));
+    }
+
+    /// A copy of the small files, without engine and log: for simulated nodes, which are given those.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn copy_of_files(&self) -> MemoryStorage {
+        MemoryStorage { facts: Mutex::new(self.facts.lock().clone()), ..MemoryStorage::default() }
+    }
+
+    /// The other members that the node knows when it starts.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn members(&self) -> Vec<u64> {
+        self.facts.lock().cluster.members.iter().map(|(node, _)| *node).collect()
+    }
+
+    /// The id under which the node starts next, if it has enrolled a new one.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn successor(&self) -> Option<u64> {
+        if let Stage::Enrolled { successor, .. } = self.facts.lock().rejoin.stage { Some(successor.0) } else { None }
+    }
+
+    /// Drops engine and log.
+    pub(super) fn clear(&self) {
+        *self.parts.lock() = MemoryStorage::default().parts();
     }
 
     pub(super) fn parts(&self) -> (Arc<MemoryEngine>, Arc<MemoryLog>) {

@@ -11,6 +11,7 @@
 //!  03 f0 'i'                   the node id that the next joiner gets (8, BE)
 //!  03 f0 's'                   a secret of the nodes (32 bytes), made when it is first needed
 //!  03 f0 't' token id (6)      TokenRecord
+//!  03 f0 'u' node id, ticket   the id under which a node that has forgotten goes on (8 each, BE)
 //!  03 f0 'v'                   VersionRecord: the cluster's version; absent, it is 1
 //!  03 f0 'r' node id (8, BE)   ReleaseRecord: what a node knows; absent, its release is 0.1.0
 //! ```
@@ -147,6 +148,10 @@ pub(crate) fn asking_key(node: NodeId) -> Vec<u8> {
 
 pub(crate) fn asking_span() -> Span {
     Span::prefix(&[CATALOG_PREFIX, CLUSTER_SPACE, b'q'])
+}
+
+pub(crate) fn successor_key(node: NodeId, ticket: u64) -> Vec<u8> {
+    [[CATALOG_PREFIX, CLUSTER_SPACE, b'u'].as_slice(), &node.0.to_be_bytes(), &ticket.to_be_bytes()].concat()
 }
 
 pub(crate) fn secret_key() -> Vec<u8> {

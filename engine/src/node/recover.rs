@@ -13,8 +13,9 @@
 
 use super::census::has_majority;
 use super::options::{NodeOptions, Storage};
+use super::rejoin::Rejoin;
 use super::start::{self, Ground};
-use super::storage::{self, Cluster, Opened, Place, storage_error};
+use super::storage::{self, Cluster, Opened, Place, Purpose, storage_error};
 use crate::error::{Error, Result, SqlState};
 use bincode::{Decode, Encode};
 use quorate_exec::cluster::key_text;
@@ -129,7 +130,8 @@ impl Recovery {
             rebuilt.ok_or_else(|| Error::internal("the recovery panicked"))?.map_err(storage_error)?;
         let place = places.swap_remove(0);
         place.set_cluster(&Cluster { members: Vec::new(), ..place.cluster()? })?;
-        let node = start::build(Ground::new(Opened { engine, log, kept: None, place }, id, runtime), None).await?;
+        place.set_rejoin(&Rejoin::default())?;
+        let node = start::build(Ground::new(Opened::new(engine, log, place), id, runtime), None).await?;
         node.inner.membership.keep_only(id, NodeId(plan.epoch * ID_GAP + 1)).await?;
         let epoch = Epoch { number: plan.epoch, is_usable: true };
         node.inner.running.place.lock().as_ref().map_or(Ok(()), |place| place.set_epoch(epoch))?;
@@ -143,8 +145,14 @@ async fn open_survivor(path: &Path, runtime: &Runtime) -> Result<(Survivor, Plac
     if !path.join(storage::NODE_FILE).is_file() {
         return Err(no_node());
     }
-    let opened = storage::open(Storage::Directory(path.into()), NEWEST, NodeOptions::memory().cache_bytes, runtime);
-    let Opened { engine, log, kept, place } = opened.await?;
+    let opened = storage::open(
+        Storage::Directory(path.into()),
+        Purpose::Recovery,
+        NEWEST,
+        NodeOptions::memory().cache_bytes,
+        runtime,
+    );
+    let Opened { engine, log, kept, place, .. } = opened.await?;
     if let Some(kept) = kept {
         kept.forget();
     }

@@ -7,7 +7,7 @@
 //! Everything above these seams is the code that ships.
 
 use super::start::{self, Ground, Net, Profile, StoreRuns};
-use super::storage::{Cluster, Opened, Place};
+use super::storage::{Opened, Place};
 use super::version::Noted;
 use super::{ClusterSettings, Node, options::MemoryStorage};
 use crate::error::Result;
@@ -65,12 +65,14 @@ impl Node {
             simulated;
         files.facts.lock().noted.get_or_insert_with(|| Noted::founded(release));
         let place = Place::Memory(files);
+        super::rejoin::resume(&place)?;
+        let known = place.cluster()?;
         let ground = Ground {
-            opened: Opened { engine, log, kept: None, place },
+            opened: Opened::new(engine, log, place),
             id: NodeId(node),
             founds,
             known: release,
-            cluster: Cluster::default(),
+            cluster: known,
             settings,
             runtime,
             observer,

@@ -1,6 +1,7 @@
 //! Starting a node, step by step.
 
 use super::dispatch::Dispatch;
+use super::gate::Gate;
 use super::late::LateTransport;
 use super::leases::{self, Sink};
 use super::members::Members;
@@ -10,9 +11,9 @@ use super::placement::{self, Sizes};
 use super::records::NodeRecord;
 use super::recover::Epoch;
 use super::running::{Lives, Running, Tasks};
-use super::storage::{self, Cluster, Place, storage_error};
+use super::storage::{self, Cluster, Place, Purpose, storage_error};
 use super::version::{self, Noted};
-use super::{ClusterSettings, Inner, Locality, Node, aging, identity, images, threads, upkeep};
+use super::{ClusterSettings, Inner, Locality, Node, aging, identity, images, rejoin, threads, upkeep};
 use crate::error::{Error, Result, SqlState};
 use crate::session::Gateway;
 use futures::future::BoxFuture;
@@ -117,7 +118,7 @@ pub(super) async fn start_release(mut options: NodeOptions, release: u16, runtim
             .with_hint(error.hint().unwrap_or_default().to_owned())
     })?;
     let profile = Profile { settings, locality: options.locality, peers: options.peers };
-    let opened = storage::open(options.storage.clone(), release, options.cache_bytes, &runtime).await?;
+    let opened = storage::open(options.storage.clone(), Purpose::Node, release, options.cache_bytes, &runtime).await?;
     let (mut known, cluster) = (opened.place.node()?, opened.place.cluster()?);
     if known.is_none() {
         // A join that was cut short may have left an identity; so does the first node, which begins again.
@@ -171,8 +172,9 @@ pub(super) async fn start_release(mut options: NodeOptions, release: u16, runtim
 /// Puts a node together.
 #[crate::boxed]
 pub(super) async fn build(ground: Ground, net: Option<Net>) -> Result<Node> {
-    let Ground { opened, id, founds, known, cluster, mut settings, runtime, observer, retention, runs, profile } =
+    let Ground { mut opened, id, founds, known, cluster, mut settings, runtime, observer, retention, runs, profile } =
         ground;
+    let forgotten = rejoin::examine(&mut opened, founds, net.is_some())?;
     let noted = match opened.place.noted()? {
         None if founds => {
             let noted = Noted::founded(known);
@@ -188,7 +190,7 @@ pub(super) async fn build(ground: Ground, net: Option<Net>) -> Result<Node> {
         _ => None,
     };
     let scratch = opened.place.scratch()?;
-    let engine = opened.engine;
+    let (engine, life) = (opened.engine, settings.seed);
     let mut store = Store::open(id, engine.clone(), opened.log, settings).map_err(storage_error)?;
     if let Some(kept) = opened.kept {
         kept.forget();
@@ -196,14 +198,23 @@ pub(super) async fn build(ground: Ground, net: Option<Net>) -> Result<Node> {
     if founds && store.handle.all_views().is_empty() {
         store.store.bootstrap(&first_ranges(id)).map_err(storage_error)?;
     }
+    match &forgotten {
+        Some(lost) => {
+            tracing::warn!(reason = %lost.reason, "this node has lost data, and is only a gateway until it has rejoined")
+        }
+        None if net.is_some() => store.store.begin_life(life).map_err(storage_error)?,
+        None => {}
+    }
 
     let handle = store.handle.clone();
     let late = Arc::new(LateTransport::default());
     let participants = Arc::new(Participants::new(id, engine.clone(), handle.clone(), runtime.clone()));
     participants.compare_with(Arc::new(quorate_exec::catalog::ValueCompare));
     participants.reduce_with(Arc::new(quorate_exec::RowReduce));
-    let (sink, notices) = Sink::new(late.clone());
+    let (sink, notices) = Sink::new(late.clone(), &handle);
     let tasks = Tasks::new(runtime.clone(), handle.clone());
+    let awaited = cluster.members.iter().map(|(node, _)| NodeId(*node)).filter(|node| *node != id && net.is_some());
+    let gate = Gate::new(handle.clone(), late.clone(), tasks.clone(), forgotten, awaited);
     let threads = match runs {
         StoreRuns::Threads => run_threads(id, store, engine.clone(), sink, runtime.clone())?,
         StoreRuns::Tasks(pace) => run_tasks(id, store, sink, pace, &tasks),
@@ -247,7 +258,7 @@ pub(super) async fn build(ground: Ground, net: Option<Net>) -> Result<Node> {
     let running =
         Running { tasks, store: handle, participants, client, transport, network_lives, threads, place: kept };
     let running = Arc::new(running);
-    let known = Known { id, founds, cluster, identity, name, place, profile, sizes, engine, monitor };
+    let known = Known { id, founds, cluster, identity, name, place, profile, sizes, engine, monitor, gate };
     let node = connect(known, net, &late, Lives(running.clone())).await;
     if node.is_err() {
         running.stop().await;
@@ -268,11 +279,12 @@ struct Known {
     sizes: Arc<Sizes>,
     engine: Arc<dyn Engine>,
     monitor: Arc<Monitor>,
+    gate: Arc<Gate>,
 }
 
 /// Connects a node that runs with others, and with its sessions.
 async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: Lives) -> Result<Node> {
-    let Known { id, founds, mut cluster, identity, mut name, place, profile, sizes, engine, monitor } = known;
+    let Known { id, founds, mut cluster, identity, mut name, place, profile, sizes, engine, monitor, gate } = known;
     let Running { tasks, store, client, .. } = &*running.0.clone();
     let runtime = tasks.runtime();
     let is_announced = place.noted()? == Some(Noted::founded(store.version().known()));
@@ -281,6 +293,7 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
     let dispatch = Arc::new(Dispatch {
         epoch: Epoch::of(&place, id)?.number,
         members: members.clone(),
+        gate: gate.clone(),
         draining: CancellationToken::new(),
         stranger: tokio::sync::watch::Sender::new(None),
         store: store.clone(),
@@ -336,6 +349,7 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
         cluster_name: cluster.name.clone(),
         founded: founds,
         members,
+        gate,
         own_settings: profile.settings,
         settings: Mutex::default(),
         passwords: Mutex::default(),
@@ -392,6 +406,9 @@ fn start_upkeep(inner: &Arc<Inner>, cluster: Cluster) {
     }
     tasks.spawn(upkeep::address_book(node(), transport, cluster));
     tasks.spawn(upkeep::orphans(node()));
+    tasks.spawn(inner.gate.clone().run());
+    tasks.spawn(rejoin::watch(node()));
+    tasks.spawn(rejoin::run(node()));
     tasks.spawn(placement::plan(node()));
     tasks.spawn(placement::split_by_size(node()));
 }

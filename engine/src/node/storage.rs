@@ -7,10 +7,12 @@
 //!   DIR/cluster-version   [`Noted`]: what a release must know to open the directory
 //!   DIR/cluster-settings  the settings of the cluster as last read, if any are set
 //!   DIR/epoch      [`Epoch`], once a recovery has used the directory
+//!   DIR/rejoin     [`Rejoin`], once the node has lost data that it had acknowledged
 //! ```
 
 use super::options::{MemoryStorage, Storage};
 use super::recover::Epoch;
+use super::rejoin::{self, Rejoin, Stage};
 use super::settings::Values;
 use super::start::FIRST_NODE;
 use super::version::Noted;
@@ -31,6 +33,7 @@ pub(super) const NODE_FILE: &str = "node";
 const CLUSTER_FILE: &str = "cluster";
 const SETTINGS_FILE: &str = "cluster-settings";
 const EPOCH_FILE: &str = "epoch";
+const REJOIN_FILE: &str = "rejoin";
 const VERSION_FILE: &str = "cluster-version";
 
 /// How long a node may take to end after its last handle was dropped.
@@ -54,6 +57,37 @@ pub(super) struct Opened {
     /// Puts the files back as they were found, unless it is forgotten.
     pub(super) kept: Option<Kept>,
     pub(super) place: Place,
+    /// Why engine and log are empty stand-ins, if opening has found the real ones unusable.
+    pub(super) lost: Option<String>,
+}
+
+impl Opened {
+    pub(super) fn new(engine: Arc<dyn Engine>, log: Arc<dyn LogStore>, place: Place) -> Opened {
+        Opened { engine, log, kept: None, place, lost: None }
+    }
+
+    /// For a node that has to get its data from the others again.
+    pub(super) fn without_data(place: Place, reason: String) -> Opened {
+        let (engine, log) = MemoryStorage::default().parts();
+        Opened { lost: Some(reason), ..Opened::new(engine, log, place) }
+    }
+
+    /// Closes engine and log, leaves their files as they were found, and puts empty ones in memory in their place.
+    pub(super) fn close_data(&mut self) {
+        let (engine, log) = MemoryStorage::default().parts();
+        self.engine = engine;
+        self.log = log;
+        self.kept = None;
+    }
+}
+
+/// What the storage is opened for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Purpose {
+    /// A node goes on with its way back, and leaves data alone that it must not use.
+    Node,
+    /// A recovery reads whatever there is.
+    Recovery,
 }
 
 /// Where the node's own small facts are kept.
@@ -64,10 +98,19 @@ pub(super) enum Place {
 
 /// Opens the storage for a release that knows this version of clusters. A directory that this process has open may belong to a
 /// node whose last handle was dropped: that is waited for a moment.
-pub(super) async fn open(storage: Storage, known: u16, cache_bytes: u64, runtime: &Runtime) -> Result<Opened> {
+pub(super) async fn open(
+    storage: Storage,
+    purpose: Purpose,
+    known: u16,
+    cache_bytes: u64,
+    runtime: &Runtime,
+) -> Result<Opened> {
     let deadline = runtime.now() + ENDING;
     loop {
-        match open_now(storage.clone(), known, cache_bytes, runtime).await? {
+        let storage = storage.clone();
+        // Reading a large log takes time.
+        let opened = runtime.blocking(move || open_now(storage, purpose, known, cache_bytes)).await;
+        match opened.ok_or_else(|| Error::new(SqlState::INTERNAL_ERROR, "opening the data directory panicked"))?? {
             Err(quorate_storage::Error::Locked { pid, .. })
                 if (pid == 0 || pid == std::process::id()) && runtime.now() < deadline =>
             {
@@ -78,33 +121,53 @@ pub(super) async fn open(storage: Storage, known: u16, cache_bytes: u64, runtime
     }
 }
 
-/// Reading a large log takes time, so it runs on the blocking pool.
-async fn open_now(
+fn open_now(
     storage: Storage,
+    purpose: Purpose,
     known: u16,
     cache_bytes: u64,
-    runtime: &Runtime,
 ) -> Result<Result<Opened, quorate_storage::Error>> {
-    let opened = runtime.blocking(move || match storage {
-        Storage::Memory => Ok(open_memory(Arc::default())),
-        Storage::Held(memory) => Ok(open_memory(memory)),
-        Storage::Directory(path) => {
-            let mut directory = DataDir::open(&path)?;
-            if let Some(Noted { required: found, .. }) = noted(&directory)?.filter(|noted| noted.required > known) {
-                return Err(quorate_storage::Error::Outdated { found, known });
-            }
-            let settings = EngineSettings { cache_bytes, ..EngineSettings::default() };
-            if directory.is_old() {
-                convert(&mut directory, &settings)?;
-            }
-            let kept = directory.keep_tails()?;
-            let engine = Arc::new(LsmEngine::open(&directory.engine(), &settings)?);
-            let log = Arc::new(DiskLog::open(&directory.log(), &LogSettings::default())?);
-            Ok(Opened { engine, log, kept: Some(kept), place: Place::Directory(directory) })
+    let place = match open_place(storage, known) {
+        Ok(place) => place,
+        Err(error) => return Ok(Err(error)),
+    };
+    if purpose == Purpose::Node {
+        rejoin::resume(&place)?;
+        if let Stage::Forgotten { forgotten, .. } = place.rejoin()?.stage {
+            return Ok(Ok(Opened::without_data(place, forgotten.reason)));
         }
-    });
-    let panicked = || Error::new(SqlState::INTERNAL_ERROR, "opening the data directory panicked");
-    opened.await.ok_or_else(panicked)
+    }
+    Ok(open_data(place, cache_bytes))
+}
+
+fn open_place(storage: Storage, known: u16) -> Result<Place, quorate_storage::Error> {
+    let directory = match storage {
+        Storage::Memory => return Ok(Place::Memory(Arc::default())),
+        Storage::Held(memory) => return Ok(Place::Memory(memory)),
+        Storage::Directory(path) => DataDir::open(&path)?,
+    };
+    match noted(&directory)?.filter(|noted| noted.required > known) {
+        Some(Noted { required: found, .. }) => Err(quorate_storage::Error::Outdated { found, known }),
+        None => Ok(Place::Directory(directory)),
+    }
+}
+
+fn open_data(place: Place, cache_bytes: u64) -> Result<Opened, quorate_storage::Error> {
+    let mut directory = match place {
+        Place::Memory(memory) => {
+            let (engine, log) = memory.parts();
+            return Ok(Opened::new(engine, log, Place::Memory(memory)));
+        }
+        Place::Directory(directory) => directory,
+    };
+    let settings = EngineSettings { cache_bytes, ..EngineSettings::default() };
+    if directory.is_old() {
+        convert(&mut directory, &settings)?;
+    }
+    let kept = directory.keep_tails()?;
+    let engine = Arc::new(LsmEngine::open(&directory.engine(), &settings)?);
+    let log = Arc::new(DiskLog::open(&directory.log(), &LogSettings::default())?);
+    Ok(Opened { kept: Some(kept), ..Opened::new(engine, log, Place::Directory(directory)) })
 }
 
 /// Converts a directory of format 1, once its engine and its log were found to agree: one that is refused stays as it was.
@@ -126,11 +189,6 @@ fn noted(directory: &DataDir) -> Result<Option<Noted>, quorate_storage::Error> {
 
 fn load<T: Decode<()>>(directory: &DataDir, name: &str) -> Result<Option<T>> {
     directory.load(name).and_then(|bytes| bytes.map(|bytes| codec::decode(&bytes)).transpose()).map_err(storage_error)
-}
-
-fn open_memory(memory: Arc<MemoryStorage>) -> Opened {
-    let (engine, log) = memory.parts();
-    Opened { engine, log, kept: None, place: Place::Memory(memory) }
 }
 
 impl Place {
@@ -233,6 +291,38 @@ impl Place {
         directory.store(EPOCH_FILE, &codec::encode(&epoch)).map_err(storage_error)
     }
 
+    /// How far the node has come on its way back, if it had lost data.
+    pub(super) fn rejoin(&self) -> Result<Rejoin> {
+        match self {
+            Place::Memory(memory) => Ok(memory.facts.lock().rejoin.clone()),
+            Place::Directory(directory) => Ok(load(directory, REJOIN_FILE)?.unwrap_or_default()),
+        }
+    }
+
+    pub(super) fn set_rejoin(&self, rejoin: &Rejoin) -> Result<()> {
+        match self {
+            Place::Memory(memory) => memory.facts.lock().rejoin = rejoin.clone(),
+            Place::Directory(directory) => {
+                directory.store(REJOIN_FILE, &codec::encode(rejoin)).map_err(storage_error)?
+            }
+        }
+        Ok(())
+    }
+
+    /// Makes room for a new engine and log. A directory keeps those of `node` until [`Place::delete_former`].
+    pub(super) fn set_aside(&self, node: NodeId) -> Result<()> {
+        match self {
+            Place::Memory(memory) => memory.clear(),
+            Place::Directory(directory) => directory.set_aside(node).map_err(storage_error)?,
+        }
+        Ok(())
+    }
+
+    pub(super) fn delete_former(&self) -> Result<()> {
+        let Place::Directory(directory) = self else { return Ok(()) };
+        directory.delete_former().map_err(storage_error)
+    }
+
     /// The node's certificate and key, if it has them.
     pub(super) fn identity(&self) -> Result<Option<Identity>> {
         match self {
@@ -265,6 +355,11 @@ pub(super) fn storage_error(error: quorate_storage::Error) -> Error {
         Storage::Newer { .. } => Some("Use the release that wrote it, or a newer one."),
         Storage::Outdated { .. } => Some("Start the node with the release that the other nodes run, or a newer one."),
         Storage::Superseded => Some("Let this machine join with a new directory; keep this one for inspection."),
+        Storage::Forgotten(_) => Some("Start the node again: it rejoins its cluster under a new id."),
+        Storage::Diverged(_) => Some(
+            "Keep this directory: it may hold acknowledged commits that the other nodes lack. To go on from it, see \
+             quorate cluster recover --help; to give it up, let this machine join with a new directory.",
+        ),
         Storage::Damaged(_) => {
             Some("Keep the directory for inspection, and let the node join again with an empty one.")
         }
@@ -276,7 +371,9 @@ pub(super) fn storage_error(error: quorate_storage::Error) -> Error {
         Storage::Newer { .. } | Storage::Foreign { .. } | Storage::Superseded | Storage::Outdated { .. } => {
             SqlState::CONFIG_FILE_ERROR
         }
-        Storage::Damaged(_) | Storage::LogGap { .. } => SqlState::DATA_CORRUPTED,
+        Storage::Damaged(_) | Storage::LogGap { .. } | Storage::Forgotten(_) | Storage::Diverged(_) => {
+            SqlState::DATA_CORRUPTED
+        }
         Storage::DiskFull(_) => SqlState::DISK_FULL,
         _ => SqlState::IO_ERROR,
     };

@@ -129,7 +129,10 @@ impl Inner {
         let Roster { admitted, settings, .. } = self.read_roster().await?;
         let (nodes, removed): (Vec<_>, Vec<_>) =
             admitted.into_iter().partition(|(_, standing)| *standing != Standing::Removed);
-        removed.iter().for_each(|(record, _)| transport.remove_peer(PeerId(record.id.0)));
+        for (record, _) in removed {
+            transport.remove_peer(PeerId(record.id.0));
+            self.running.store.marks().remove(record.id);
+        }
         let nodes = nodes.into_iter().map(|(record, _)| record);
         let (own, others): (Vec<_>, Vec<_>) = nodes.partition(|record| record.id == self.id);
         let members = others.iter().map(|record| (record.id.0, record.socket_addresses())).collect();

@@ -6,6 +6,7 @@
 //!   SIGTERM, SIGINT ─► refuse new sessions ─► let transactions finish ─► hand leaderships over ─► exit 0
 //!        again      ─► exit 6                            the node stops itself ─► exit 7
 //! ```
+//! A node that has lost data stops and starts again within the process, until it has rejoined its cluster.
 //! `quorate cluster drain` has the effect of the first signal. SIGHUP has none.
 
 use super::cluster::outage;
@@ -285,6 +286,23 @@ fn check_ports(args: &StartArgs, options: &NodeOptions) -> Result<(), Failure> {
 
 async fn serve(context: &Context, args: &StartArgs, options: NodeOptions) -> Result<(), Failure> {
     let mut signals = Signals::listen()?;
+    while run_node(context, args, options.clone(), &mut signals).await? == End::Restart {}
+    Ok(())
+}
+
+#[derive(PartialEq, Eq)]
+enum End {
+    Drained,
+    /// See [`Node::wants_restart`].
+    Restart,
+}
+
+async fn run_node(
+    context: &Context,
+    args: &StartArgs,
+    options: NodeOptions,
+    signals: &mut Signals,
+) -> Result<End, Failure> {
     let node = tokio::select! {
         started = Node::start(options) => started.map_err(|error| Failure::of_start(&error))?,
         () = signals.next() => return Err(Failure::told(Exit::NotDrained)),
@@ -292,10 +310,7 @@ async fn serve(context: &Context, args: &StartArgs, options: NodeOptions) -> Res
 
     let (listener, http) = match listen(args, &node).await {
         Ok(listeners) => listeners,
-        Err(failure) => {
-            node.kill().await;
-            return Err(failure);
-        }
+        Err(failure) => return stop(&node, failure).await,
     };
     let sql = listener.local_addr();
     let _key = KeyFile::write(&args.dir, http.as_ref().map(HttpListener::key))?;
@@ -310,9 +325,9 @@ async fn serve(context: &Context, args: &StartArgs, options: NodeOptions) -> Res
     };
     if let Err(failure) = served {
         // Sessions are told why before the process ends.
+        drop(http);
         listener.shutdown(LAST_WORDS).await;
-        node.kill().await;
-        return Err(failure);
+        return stop(&node, failure).await;
     }
     let drained = tokio::select! {
         drained = drain(&node, listener) => drained,
@@ -322,7 +337,16 @@ async fn serve(context: &Context, args: &StartArgs, options: NodeOptions) -> Res
         }
     };
     drop(file);
-    drained
+    drained.map(|()| End::Drained)
+}
+
+/// Stops a node at once. If it has lost data, whatever has failed is a consequence of that.
+async fn stop(node: &Node, failure: Failure) -> Result<End, Failure> {
+    let reason = node.failure().filter(|_| node.wants_restart());
+    node.kill().await;
+    let reason = reason.ok_or(failure)?;
+    tracing::warn!("{}; the node starts again", reason.message());
+    Ok(End::Restart)
 }
 
 async fn listen(args: &StartArgs, node: &Node) -> Result<(Listener, Option<HttpListener>), Failure> {

@@ -8,6 +8,7 @@
 //!   member     one disk of three slow (strace), full (tmpfs), or without power (XFS shutdown), likewise
 //!   clock      wall clocks that jump, clocks that run twice or half as fast (faketime), likewise
 //!   disk       one server: a crash at every sync point, failing fsyncs; a full disk; power loss
+//!   forgotten  a directory that is put back from a copy, or loses its state
 //!   upgrade    servers of an older release replaced one by one, likewise
 //!   released   directories that an older release wrote
 //! ```
@@ -21,6 +22,7 @@
 
 mod clock;
 mod disk;
+mod forgotten;
 mod kill;
 mod member;
 mod network;

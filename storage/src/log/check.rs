@@ -11,6 +11,7 @@ const ENTRY_OVERHEAD: u64 = 32;
 /// Whether nothing but truncations is in the batch, so that it may wait for the next append.
 pub fn only_truncates(batch: &LogBatch) -> bool {
     batch.granted.is_none()
+        && batch.notes.is_empty()
         && batch.groups.iter().all(|group| group.entries.is_empty() && group.hard_state.is_none() && !group.reset)
 }
 

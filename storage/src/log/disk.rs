@@ -22,7 +22,7 @@ use super::check::{check_append, only_truncates, select};
 use super::tail::Tail;
 use super::torn::Rewritten;
 use super::zeroed::Zeroed;
-use super::{GroupAppend, LogBatch, LogStore, torn};
+use super::{GroupAppend, LogBatch, LogStore, Note, torn};
 use crate::directory::sync_dir;
 use crate::{Error, RangeId};
 use parking_lot::Mutex;
@@ -162,6 +162,9 @@ impl DiskLog {
             let put = encoded.put(STORE_GROUP, GRANTED_KEY.to_vec(), granted.to_le_bytes().to_vec());
             put.map_err(|error| map_error(error, &self.path))?;
         }
+        for (note, value) in batch.notes {
+            encoded.put(STORE_GROUP, key_of(note).to_vec(), value).map_err(|error| map_error(error, &self.path))?;
+        }
         self.engine.write(&mut encoded, true).map_err(|error| map_error(error, &self.path))?;
         let mut recent = self.recent.lock();
         recent.hidden.clear();
@@ -236,6 +239,10 @@ impl LogStore for DiskLog {
         found.try_into().map(u64::from_le_bytes).map_err(|_| damaged())
     }
 
+    fn note(&self, note: Note) -> Result<Option<Vec<u8>>, Error> {
+        Ok(self.engine.get(STORE_GROUP, key_of(note)))
+    }
+
     fn groups(&self) -> Result<Vec<RangeId>, Error> {
         let mut groups = self.engine.raft_groups();
         groups.retain(|&group| {
@@ -265,6 +272,14 @@ impl LogStore for DiskLog {
 impl std::fmt::Debug for DiskLog {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("DiskLog").field("path", &self.path).finish_non_exhaustive()
+    }
+}
+
+fn key_of(note: Note) -> &'static [u8] {
+    match note {
+        Note::Life => b"life",
+        Note::EarlierLives => b"lives",
+        Note::Peers => b"marks",
     }
 }
 

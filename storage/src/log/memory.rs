@@ -6,7 +6,7 @@
 //! Invariant: what [`LogStore`] readers see does not depend on whether a truncation has been written.
 
 use super::check::{check_append, only_truncates, select};
-use super::{GroupAppend, LogBatch, LogStore};
+use super::{GroupAppend, LogBatch, LogStore, Note};
 use crate::{Error, RangeId};
 use parking_lot::RwLock;
 use raft::eraftpb::{Entry, HardState};
@@ -68,6 +68,8 @@ pub struct MemoryLog {
     /// Guards all groups. Held for one append or one read.
     groups: RwLock<BTreeMap<RangeId, Group>>,
     granted: AtomicU64,
+    /// Locked inside `groups`, or alone.
+    notes: RwLock<BTreeMap<Note, Vec<u8>>>,
 }
 
 impl MemoryLog {
@@ -83,7 +85,8 @@ impl MemoryLog {
         for group in groups.values_mut() {
             group.hidden_below = 0;
         }
-        MemoryLog { groups: RwLock::new(groups), granted: AtomicU64::new(self.granted.load(Ordering::SeqCst)) }
+        let granted = AtomicU64::new(self.granted.load(Ordering::SeqCst));
+        MemoryLog { groups: RwLock::new(groups), granted, notes: RwLock::new(self.notes.read().clone()) }
     }
 
     fn read<T>(&self, range: RangeId, read: impl FnOnce(&Group) -> T) -> Option<T> {
@@ -113,6 +116,7 @@ impl LogStore for MemoryLog {
         if let Some(granted) = batch.granted {
             self.granted.store(granted, Ordering::SeqCst);
         }
+        self.notes.write().extend(batch.notes);
         Ok(())
     }
 
@@ -135,6 +139,10 @@ impl LogStore for MemoryLog {
 
     fn granted(&self) -> Result<u64, Error> {
         Ok(self.granted.load(Ordering::SeqCst))
+    }
+
+    fn note(&self, note: Note) -> Result<Option<Vec<u8>>, Error> {
+        Ok(self.notes.read().get(&note).cloned())
     }
 
     fn groups(&self) -> Result<Vec<RangeId>, Error> {

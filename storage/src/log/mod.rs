@@ -28,6 +28,19 @@ pub struct LogBatch {
     pub groups: Vec<GroupAppend>,
     /// The new [`LogStore::granted`], if it changed.
     pub granted: Option<u64>,
+    /// New values of the store's notes.
+    pub notes: Vec<(Note, Vec<u8>)>,
+}
+
+/// A value that belongs to the whole store, and that only the store decodes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Note {
+    /// The newest life, with its count of batches.
+    Life,
+    /// The lives before it.
+    EarlierLives,
+    /// The marks of other nodes.
+    Peers,
 }
 
 /// One group's part of a [`LogBatch`].
@@ -70,6 +83,9 @@ pub trait LogStore: Send + Sync + std::fmt::Debug + 'static {
 
     /// The greatest bound of reads that any group of this store may have acknowledged; 0 if none was appended.
     fn granted(&self) -> Result<u64, Error>;
+
+    /// The value last appended for a note.
+    fn note(&self, note: Note) -> Result<Option<Vec<u8>>, Error>;
 
     /// Every group with anything in the log.
     fn groups(&self) -> Result<Vec<RangeId>, Error>;

@@ -118,6 +118,14 @@ pub fn load_all(engine: &dyn Engine) -> Result<BTreeMap<RangeId, LocalState>, Er
     Ok(states)
 }
 
+/// Whether the engine has no replica, and no tombstone of one.
+///
+/// # Errors
+/// What the engine fails with.
+pub fn is_empty(engine: &dyn Engine) -> Result<bool, Error> {
+    Ok(engine.scan(Keyspace::Local, &Span::new(Vec::new(), vec![0xff; 9])).next().transpose()?.is_none())
+}
+
 impl LocalState {
     /// Takes in a write (`None`: a deletion) of the key with this suffix; one that is not ours changes nothing.
     ///

@@ -158,6 +158,9 @@ impl Store {
                 }
                 super::event::answer(reply, lags);
             }
+            Event::LaggingVoters { reply } => {
+                super::event::answer(reply, self.peers.values().flat_map(Peer::lagging_voters).collect());
+            }
             Event::Campaign { range } => {
                 if let Some(peer) = self.touch(range) {
                     peer.campaign();
@@ -274,6 +277,7 @@ impl Store {
         }
         match judge(peer, from, &message) {
             Verdict::Drop(reason) => tracing::debug!(%range, %from, reason, "message dropped"),
+            Verdict::Stop(proof) => self.on_proof(range, from, proof),
             Verdict::SenderGone => self.tell_gone(from, &message),
             Verdict::Step => self.step(from, message),
         }

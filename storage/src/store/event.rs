@@ -65,6 +65,11 @@ pub enum Event {
         /// The entries by node.
         reply: Sender<std::collections::BTreeMap<NodeId, u64>>,
     },
+    /// Ask which voters lack raft-committed entries, over all ranges that this store leads.
+    LaggingVoters {
+        /// One element for each such replica.
+        reply: Sender<Vec<super::Lag>>,
+    },
     /// Try to lead the range.
     Campaign {
         /// The range.
@@ -163,6 +168,8 @@ pub enum Notice {
     ImageWanted(ImageRequest),
     /// A replica of this range is gone from this store, its data too.
     Removed(RangeId),
+    /// The log is durable up to this mark: [`super::Marks::publish`] it before the next message leaves.
+    Marked(super::Mark),
 }
 
 /// A replica plays another part, in this term.
@@ -216,6 +223,7 @@ impl EffectSink for Effects {
             Notice::Role(change) => self.roles.push(change),
             Notice::ImageWanted(request) => self.images_wanted.push(request),
             Notice::Removed(range) => self.removed.push(range),
+            Notice::Marked(_) => {}
         }
     }
 }

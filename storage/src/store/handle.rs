@@ -114,6 +114,18 @@ impl StoreHandle {
         answer.await.unwrap_or_default()
     }
 
+    /// The voters that lack raft-committed entries of ranges that this store leads; none while the store is behind.
+    pub async fn lagging_voters(&self) -> Vec<super::Lag> {
+        let (reply, answer) = tokio::sync::oneshot::channel();
+        self.try_send(Event::LaggingVoters { reply });
+        answer.await.unwrap_or_default()
+    }
+
+    /// The history of this store's log, and of those of its peers.
+    pub fn marks(&self) -> &Arc<super::Marks> {
+        &self.views.marks
+    }
+
     /// How long the synced appends to the log have taken.
     pub fn syncs(&self) -> Histogram {
         self.views.syncs.lock().clone()

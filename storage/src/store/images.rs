@@ -130,7 +130,9 @@ impl Store {
         };
         let hard_state = Some(peer.node.raft.hard_state());
         let group = GroupAppend { reset: true, hard_state, ..GroupAppend::new(range) };
-        self.log.append(LogBatch { groups: vec![group], ..LogBatch::default() }, true)?;
+        let mut batch = LogBatch { groups: vec![group], ..LogBatch::default() };
+        self.views.marks.count(&mut batch, false, self.ticks);
+        self.log.append(batch, true)?;
         self.reset = true;
         peer.node.mut_store().installed(position);
         peer.set_descriptor(descriptor);

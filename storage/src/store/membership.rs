@@ -29,6 +29,19 @@ use tokio::sync::oneshot::Sender;
 /// How many entries a replica may be behind and still count as keeping up.
 const KEEPS_UP: u64 = 1000;
 
+/// A voter that lacks entries which its leader knows to be raft-committed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Lag {
+    /// The range.
+    pub range: RangeId,
+    /// The voter's node.
+    pub node: NodeId,
+    /// The newest entry that the voter has acknowledged.
+    pub matched: u64,
+    /// The leader's commit index.
+    pub committed: u64,
+}
+
 impl Peer {
     /// Proposes a membership change.
     pub(super) fn change_replicas(&mut self, change: &MemberChange, reply: Sender<ChangeOutcome>) {
@@ -135,6 +148,15 @@ impl Peer {
         members.filter(|member| member.replica != self.replica).filter_map(|member| {
             let progress = self.node.raft.prs().get(member.replica.0)?;
             Some((member.node, raft_last(&self.node).saturating_sub(progress.matched)))
+        })
+    }
+
+    pub(super) fn lagging_voters(&self) -> impl Iterator<Item = Lag> {
+        let members = self.descriptor.iter().filter(|_| self.lead.is_some()).flat_map(|range| &range.replicas);
+        members.filter(|member| member.role != ReplicaRole::Learner).filter_map(|member| {
+            let (matched, committed) =
+                (self.node.raft.prs().get(member.replica.0)?.matched, self.node.raft.raft_log.committed);
+            (matched < committed).then_some(Lag { range: self.range, node: member.node, matched, committed })
         })
     }
 

@@ -15,6 +15,7 @@
 //!   messages    message.rs   validate.rs
 //!   applying    applier.rs   batch.rs   lifecycle.rs (create, install, destroy)   checkpoint.rs (log truncation)
 //!               background.rs (the slow parts of lifecycle)   checksum.rs (views for comparing replicas)
+//!   old copies  lives.rs (the history of a log)   marks.rs (kept in the log, told to peers)
 //!   offline     salvage.rs (after a lost quorum)
 //! ```
 //!
@@ -62,6 +63,8 @@ mod handle;
 mod images;
 mod lease;
 mod lifecycle;
+mod lives;
+mod marks;
 mod membership;
 mod message;
 mod open;
@@ -88,6 +91,9 @@ pub use event::{
 };
 pub use handle::{ReplicaView, Role, StoreHandle};
 pub use lease::Lease;
+pub use lives::{Chain, Finding, Mark, Remembered};
+pub use marks::{Marks, has_lost_state};
+pub use membership::Lag;
 pub use message::{RaftBody, RaftEntry, RaftMessage};
 pub use open::Opened;
 pub use settings::StoreSettings;

@@ -8,7 +8,7 @@ use crate::log::{GroupAppend, LogBatch};
 use crate::mutation::planted;
 use crate::{Error, NodeId, RangeId, ReplicaId};
 use raft::Ready;
-use raft::eraftpb::{Entry, EntryType, Message};
+use raft::eraftpb::{Entry, EntryType, Message, MessageType};
 use std::collections::BTreeMap;
 
 /// Tasks that wait for each other, at most: an urgent one may come behind them.
@@ -20,6 +20,8 @@ pub(super) struct Pass {
     batch: LogBatch,
     /// The greatest bound that a group has granted.
     granted: u64,
+    /// Whether a group asks for a vote or gives one.
+    votes: bool,
     taken: Vec<Taken>,
     /// Work that has to wait for the fsync.
     tasks: Vec<ApplyTask>,
@@ -50,7 +52,14 @@ impl Store {
         self.gathering.end();
         if std::mem::take(&mut self.reset) {
             // What an image makes a replica say, a vote that came with it too, was said once that was durable.
-            sink.appended();
+            self.appended_for(sink);
+        }
+        if let Err(error) = self.save_marks(sink) {
+            self.poison(&error);
+            return Err(error);
+        }
+        if self.views.marks.is_held() {
+            return Ok(Vec::new());
         }
         while self.gathered.is_some() || !self.dirty.is_empty() {
             if let Err(error) = self.pass(sink) {
@@ -137,12 +146,13 @@ impl Store {
         pass.batch.granted = self.raise_granted(pass.granted);
         let granted = pass.batch.granted.unwrap_or(self.granted);
         if !pass.batch.groups.is_empty() || granted > self.granted {
+            self.views.marks.count(&mut pass.batch, pass.votes, self.ticks);
             match self.log.append(pass.batch, !planted("fsync-skipped")) {
                 Err(_) if planted("fsync-failure-ignored") => {}
                 appended => appended?,
             }
             self.appended = true;
-            sink.appended();
+            self.appended_for(sink);
         }
         self.granted = granted;
         self.tasks.extend(pass.tasks);
@@ -163,6 +173,7 @@ impl Store {
             return self.settle(range);
         }
         let mut ready = peer.node.ready();
+        pass.votes |= ready.persisted_messages().iter().any(is_vote);
         let mut messages = ready.take_messages();
         if peer.led == Some(peer.term()) {
             post(&mut self.outbox, peer, std::mem::take(&mut messages), self.granted);
@@ -241,6 +252,11 @@ pub(super) fn post(outbox: &mut BTreeMap<NodeId, Vec<RaftMessage>>, peer: &Peer,
             outbox.entry(*node).or_default().push(wire);
         }
     }
+}
+
+fn is_vote(message: &Message) -> bool {
+    matches!(message.get_msg_type(), MessageType::MsgRequestVote | MessageType::MsgRequestVoteResponse)
+        && !message.reject
 }
 
 /// The image behind a snapshot goes to the applier; the `Ready` waits until it is in the engine.

@@ -2,7 +2,8 @@
 //!
 //! Peers are authenticated but may be wrong: restored from an old backup, or of another release. raft-rs panics on a
 //! commit index beyond the log and on entries with gaps; a replica without data would apply entries that it has no
-//! state for. What fails a check here is dropped, as a network might drop it.
+//! state for. What fails a check here is dropped, as a network might drop it. A message that proves that a log has lost
+//! acknowledged entries stops the store.
 //!
 //! Invariant: a message that passes cannot make raft-rs panic.
 
@@ -26,6 +27,17 @@ pub(super) enum Verdict {
     Drop(Reason),
     /// Its sender was removed from the range: drop it, and say so if it asks for votes.
     SenderGone,
+    /// The message cannot be true if this replica's log is: drop it, and stop the store.
+    Stop(Proof),
+}
+
+/// Evidence that an acknowledgement or a vote was forgotten.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Proof {
+    /// A heartbeat commits only what its receiver has acknowledged, and this one commits beyond the log.
+    LostEntries,
+    /// The sender and this replica take different entries at this index for raft-committed.
+    OtherEntry(u64),
 }
 
 /// Judges a message for `peer`, from the replica's claimed node.
@@ -33,7 +45,30 @@ pub(super) fn judge(peer: &Peer, node: NodeId, message: &RaftMessage) -> Verdict
     match check(peer, node, message) {
         Err(reason) => Verdict::Drop(reason),
         Ok(()) if is_gone(peer, message.from) => Verdict::SenderGone,
-        Ok(()) => Verdict::Step,
+        Ok(()) => compare_logs(peer, message),
+    }
+}
+
+fn compare_logs(peer: &Peer, message: &RaftMessage) -> Verdict {
+    match &message.body {
+        RaftBody::Heartbeat { commit, .. } if *commit > raft_last(&peer.node) && peer.descriptor.is_some() => {
+            // The leader of an earlier term may remember entries that were dropped with an image that was cut short.
+            if message.term < peer.term() {
+                return Verdict::Drop("commit index beyond the log");
+            }
+            Verdict::Stop(Proof::LostEntries)
+        }
+        RaftBody::Append { index, log_term, commit, entries } => {
+            let (log, committed) = (peer.node.store(), peer.node.raft.raft_log.committed.min(*commit));
+            let differs = |(index, term): &(u64, u64)| match peer.node.raft.raft_log.term(*index) {
+                _ if *index < log.begin().index => *term > log.begin().term,
+                ours => ours.is_ok_and(|ours| ours != 0 && ours != *term),
+            };
+            let theirs = [(*index, *log_term)].into_iter().chain(entries.iter().map(|entry| (entry.index, entry.term)));
+            let other = theirs.take_while(|(index, _)| *index <= committed).find(differs);
+            other.map_or(Verdict::Step, |(index, _)| Verdict::Stop(Proof::OtherEntry(index)))
+        }
+        _ => Verdict::Step,
     }
 }
 
@@ -76,9 +111,6 @@ fn check(peer: &Peer, node: NodeId, message: &RaftMessage) -> Result<(), Reason>
             bounded(&[*index, *log_term, *commit, *commit_term])
         }
         RaftBody::VoteReply { commit, commit_term, granted, .. } => bounded(&[*commit, *commit_term, *granted]),
-        RaftBody::Heartbeat { commit, .. } if *commit > last && peer.descriptor.is_some() => {
-            Err("commit index beyond the log")
-        }
         RaftBody::Heartbeat { grant, .. } => bounded(&[*grant]),
         RaftBody::HeartbeatReply { commit, granted, .. } => bounded(&[*commit, *granted]),
         RaftBody::TimeoutNow | RaftBody::AskMembership { .. } => Ok(()),

@@ -31,6 +31,7 @@ pub struct Views {
     failure: OnceLock<Error>,
     /// Wakes tasks that wait for the failure.
     failing: Notify,
+    pub(super) marks: Arc<super::Marks>,
     pub(super) captures: super::checksum::Captures,
     /// The passes of the store loop that synced the log. Held for one addition or copy.
     pub(super) syncs: Mutex<Histogram>,

@@ -29,7 +29,7 @@ struct Arguments {
     /// Workloads, separated by commas, or all.
     #[arg(long, default_value = "all")]
     workload: String,
-    /// Kinds of faults, separated by commas; all, lasting (these, and nodes and replicas that come and go) or none.
+    /// Kinds of faults, separated by commas; all, lasting (these, and nodes and replicas that come and go), every (those, and lost or damaged data) or none.
     #[arg(long, default_value = "all")]
     faults: String,
     /// Nodes of the cluster.
@@ -157,11 +157,12 @@ fn plans(arguments: &Arguments) -> Result<Vec<Plan>, String> {
     let kinds: Vec<Kind> = match arguments.faults.as_str() {
         "all" => Kind::ALL.to_vec(),
         "lasting" => Kind::LASTING.to_vec(),
+        "every" => Kind::every(),
         "none" => Vec::new(),
         names => names
             .split(',')
             .map(|name| {
-                let known = || Kind::LASTING.map(Kind::name).join(", ");
+                let known = || Vec::from_iter(Kind::every().into_iter().map(Kind::name)).join(", ");
                 Kind::named(name).ok_or_else(|| format!("there is no fault \"{name}\"; there are: {}", known()))
             })
             .collect::<Result<_, _>>()?,

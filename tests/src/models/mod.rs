@@ -7,6 +7,7 @@
 //!   in_place      a large commit whose rows are written before the decision, a read, an undo
 //!   changes       a read of changes and a hold, beside a writer, the horizon and collection
 //!   leases        promises up to a granted ID: leaders, grants, floors, a split, a change of voters
+//!   marks         a node that crashes or is put back from a snapshot, and a peer that remembers its marks
 //! ```
 //! Simulation draws executions; a model visits all of them, within bounds that each chapter names. Nothing is a message
 //! queue: a message that was sent may arrive at any time, any number of times or never, and what has been sent follows
@@ -28,5 +29,6 @@ pub mod changes;
 pub mod fast;
 pub mod in_place;
 pub mod leases;
+pub mod marks;
 pub mod registers;
 pub mod three_phase;

@@ -20,7 +20,8 @@ use parking_lot::Mutex;
 use quorate_storage::engine::{EngineView, MemoryEngine, Op, Pairs};
 use quorate_storage::log::{Entry, LogBatch, MemoryLog};
 use quorate_storage::store::driver::Pace;
-use quorate_storage::{Engine, Error, Keyspace, LogStore, RangeId, Span};
+use quorate_storage::store::{Chain, Finding, Mark, Remembered};
+use quorate_storage::{Engine, Error, Keyspace, LogStore, NodeId, RangeId, Span};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use std::sync::Arc;
@@ -69,6 +70,24 @@ struct Shared {
     in_flight: Vec<(LogBatch, bool)>,
     trouble: Trouble,
     failed: bool,
+    was_put_back: bool,
+}
+
+/// What a disk held at one moment.
+pub(super) struct Snapshot {
+    engine: MemoryEngine,
+    log: MemoryLog,
+}
+
+impl Snapshot {
+    /// Whether the log was copied before this moment of its history.
+    pub(super) fn lacks(&self, mark: Mark) -> bool {
+        Chain::read(&self.log).is_ok_and(|chain| chain.find(mark) != Finding::Found)
+    }
+
+    pub(super) fn without_state(self) -> Snapshot {
+        Snapshot { engine: MemoryEngine::with_crashes(), ..self }
+    }
 }
 
 impl Disk {
@@ -83,6 +102,7 @@ impl Disk {
             in_flight: Vec::new(),
             trouble: Trouble::default(),
             failed: false,
+            was_put_back: false,
         };
         Disk { node, shared: Arc::new(Mutex::new(shared)), observer }
     }
@@ -113,6 +133,35 @@ impl Disk {
         shared.trouble.fsync_fails = false;
         shared.trouble.read_fails = None;
         self.observer.crashed(self.node, &shared.engine);
+    }
+
+    /// What a crash would leave, if it spared the engine.
+    pub(super) fn snapshot(&self) -> Snapshot {
+        let shared = self.shared.lock();
+        Snapshot { engine: shared.engine.crash(shared.engine.unpersisted()), log: shared.durable.crash() }
+    }
+
+    /// Replaces the content of a disk whose node is down.
+    pub(super) fn put_back(&self, snapshot: Snapshot) {
+        let mut shared = self.shared.lock();
+        (shared.seen, shared.durable) = (Arc::new(snapshot.log.crash()), Arc::new(snapshot.log));
+        (shared.engine, shared.was_put_back) = (Arc::new(snapshot.engine), true);
+        self.observer.crashed(self.node, &shared.engine);
+    }
+
+    /// Whether the disk has lost what was durable.
+    pub(super) fn was_put_back(&self) -> bool {
+        self.shared.lock().was_put_back
+    }
+
+    /// The mark of another node that a crash would leave.
+    pub(super) fn durable_mark_of(&self, node: NodeId) -> Option<Mark> {
+        Remembered::read(self.shared.lock().durable.as_ref()).ok()?.of(node)
+    }
+
+    /// Whether a crash would leave the log of any range.
+    pub(super) fn has_groups(&self) -> bool {
+        self.shared.lock().durable.groups().is_ok_and(|groups| !groups.is_empty())
     }
 
     /// The last entry of a range that a crash would leave; 0 if there is none.
@@ -312,6 +361,10 @@ impl LogStore for SimulatedLog {
 
     fn granted(&self) -> Result<u64, Error> {
         self.log.granted()
+    }
+
+    fn note(&self, note: quorate_storage::log::Note) -> Result<Option<Vec<u8>>, Error> {
+        self.log.note(note)
     }
 
     fn groups(&self) -> Result<Vec<RangeId>, Error> {

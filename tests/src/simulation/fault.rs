@@ -3,9 +3,9 @@
 //! A plan is a list of faults, each with its beginning, its length and a number of its own from which it draws its targets.
 //! Leaving one out changes nothing about the others.
 
-use super::topology;
 use super::trip::Side;
 use super::world::World;
+use super::{forgetting, topology};
 use quorate_storage::store::Event;
 use quorate_storage::{NodeId, Role};
 use rand::rngs::StdRng;
@@ -75,6 +75,10 @@ pub enum Kind {
     Move,
     /// Ranges are split in quick succession, and by size during the whole run.
     SplitStorm,
+    /// A node is put back from a snapshot of its machine.
+    OldCopy,
+    /// A node loses its engine, and keeps its log.
+    StateLost,
 }
 
 impl Kind {
@@ -116,6 +120,15 @@ impl Kind {
         lasting.copy_from_slice(&Kind::TOPOLOGY);
         kinds
     };
+
+    /// Kinds that are laid over a plan, each from a stream of its own: naming one changes nothing about the other faults.
+    pub const ADDED: [Kind; 2] = [Kind::OldCopy, Kind::StateLost];
+
+    /// [`Kind::LASTING`] and [`Kind::ADDED`].
+    #[must_use]
+    pub fn every() -> Vec<Kind> {
+        [&Kind::LASTING[..], &Kind::ADDED].concat()
+    }
 
     /// The kinds before there was collection.
     pub const SECOND: [Kind; 21] = {
@@ -176,13 +189,15 @@ impl Kind {
             Kind::Join => "join",
             Kind::Move => "move",
             Kind::SplitStorm => "split-storm",
+            Kind::OldCopy => "old-copy",
+            Kind::StateLost => "state-lost",
         }
     }
 
     /// The kind of this name.
     #[must_use]
     pub fn named(name: &str) -> Option<Kind> {
-        Kind::LASTING.into_iter().find(|kind| kind.name() == name)
+        Kind::every().into_iter().find(|kind| kind.name() == name)
     }
 }
 
@@ -209,17 +224,29 @@ impl fmt::Display for Fault {
 /// Draws a plan of faults of these kinds for a run of about this length.
 #[must_use]
 pub fn plan(seed: u64, kinds: &[Kind], length: Duration) -> Vec<Fault> {
+    let (added, others): (Vec<Kind>, Vec<Kind>) = kinds.iter().partition(|kind| Kind::ADDED.contains(kind));
+    let mut faults = draw(seed, &others, length, 1);
+    for kind in added {
+        let stream = kind.name().bytes().fold(seed, |stream, byte| stream.rotate_left(7) ^ u64::from(byte));
+        faults.extend(draw(stream, &[kind], length, 6));
+    }
+    faults.sort_by_key(|fault| fault.at);
+    faults
+}
+
+/// Faults that lie `spacing` times further apart than usual.
+fn draw(seed: u64, kinds: &[Kind], length: Duration, spacing: u32) -> Vec<Fault> {
     let mut rng = StdRng::seed_from_u64(seed ^ 0x6661_756c_7473);
     let mut faults = Vec::new();
     if kinds.is_empty() {
         return faults;
     }
-    let mut at = Duration::from_millis(rng.random_range(0..2_000));
+    let mut at = Duration::from_millis(rng.random_range(0..2_000)) * spacing;
     while at < length {
         let kind = kinds[rng.random_range(0..kinds.len())];
         let lasts = Duration::from_millis(rng.random_range(100..6_000));
         faults.push(Fault { kind, at, lasts, salt: rng.random() });
-        at += Duration::from_millis(rng.random_range(200..4_000));
+        at += Duration::from_millis(rng.random_range(200..4_000)) * spacing;
     }
     faults
 }
@@ -363,6 +390,8 @@ pub async fn inject(world: Arc<World>, fault: Fault) {
         }
         Kind::Join => topology::join(&world, at).await,
         Kind::Move => topology::keep_moving(&world, &mut rng, fault.lasts * 3).await,
+        Kind::OldCopy => forgetting::old_copy(&world, at, fault.lasts).await,
+        Kind::StateLost => forgetting::lose_state(&world, at, fault.lasts).await,
         // Carried out by the workload, which knows where its tables can be cut.
         Kind::Split | Kind::SplitStorm => {}
     }

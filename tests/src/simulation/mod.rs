@@ -8,6 +8,7 @@
 //!       trip     steps of the commit protocol on the links, for faults to strike at
 //!       client     SQL sessions inside the nodes' processes
 //!     fault      what goes wrong, planned from the seed (topology: nodes and replicas that come and go)
+//!       forgetting  old copies and lost state, and the supervisor that restarts their node
 //!     observer   what no node sees: every batch, every message
 //!     trace      what happened, as a hash and as a story (story: messages in words)
 //!     witnessed  every transaction                                    behind txn::Observer
@@ -22,6 +23,7 @@
 mod client;
 mod disk;
 pub mod fault;
+mod forgetting;
 mod mutations;
 mod network;
 mod observer;

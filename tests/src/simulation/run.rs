@@ -159,6 +159,7 @@ async fn play(
     }
     report.violations.extend(panics(&mut faults).await);
     heal(world).await;
+    report.violations.extend(super::forgetting::rejoined(world, REST).await.err());
     let ended = tokio::time::timeout(PATIENCE, panics(&mut playing)).await;
     if let Ok(found) = ended {
         report.violations.extend(found);

@@ -22,12 +22,10 @@ fn words(what: &str, message: &Message) -> Option<String> {
     use quorate_txn::service::{Answer, kind};
     let bytes = &message.payload;
     let most = bytes.len() + 1;
+    if let Some(messages) = quorate::node::raft_messages(message) {
+        return Some(messages.ok()?.iter().map(|message| format!("{message:?}")).collect::<Vec<_>>().join("; "));
+    }
     Some(match (message.kind, what) {
-        (quorate::node::RAFT_MESSAGE, _) => {
-            let messages: Vec<quorate_storage::store::RaftMessage> = quorate_storage::codec::decode(bytes).ok()?;
-            let each = messages.iter().map(|message| format!("{message:?}"));
-            each.collect::<Vec<_>>().join("; ")
-        }
         (kind::RANGE, "call") => {
             let request: quorate_txn::api::RangeRequest = quorate_net::codec::decode(bytes, most).ok()?;
             format!("{request:?}")

@@ -13,6 +13,7 @@
 use super::Plan;
 use super::disk::Disk;
 use super::fault::Kind;
+use super::forgetting::Machine;
 use super::network::Network;
 use super::observer::{ClusterObserver, MessageObserver};
 use super::state::State;
@@ -22,10 +23,10 @@ use parking_lot::Mutex;
 use quorate::node::{ClusterSettings, MemoryStorage, Node, Simulated};
 use quorate_net::process::Process;
 use quorate_net::runtime::Runtime;
-use quorate_storage::Span;
 use quorate_storage::engine::MemoryEngine;
 use quorate_storage::store::{Event, StoreSettings};
 use quorate_storage::version::NEWEST;
+use quorate_storage::{Error, Span};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -52,6 +53,10 @@ pub struct World {
     cluster: ClusterSettings,
     /// The place that is lost for good.
     given_up: OnceLock<usize>,
+    /// The place that loses its data.
+    doomed: OnceLock<usize>,
+    /// Nodes that have stopped for lost data although they had lost none.
+    false_alarms: Mutex<Vec<String>>,
 }
 
 /// What stays when a node dies.
@@ -115,6 +120,8 @@ impl World {
             dead_after: Mutex::default(),
             cluster: ClusterSettings { range_size: storms.then_some(SMALL_RANGES), ..ClusterSettings::default() },
             given_up: OnceLock::new(),
+            doomed: OnceLock::new(),
+            false_alarms: Mutex::default(),
         });
         world.clone().add(release).await?;
         for _ in 1..nodes {
@@ -139,7 +146,44 @@ impl World {
 
     /// Keeps the node at `at` from ever starting again. Refused for a second node, and where none could take its replicas.
     pub fn give_up(&self, at: usize) -> bool {
-        self.len() > REPLICATION_FACTOR && self.given_up.set(at).is_ok()
+        self.len() > REPLICATION_FACTOR && self.doom(at) && self.given_up.set(at).is_ok()
+    }
+
+    /// Lets the node at `at` be the one that loses its data. Refused for a second node, since two may be a majority.
+    pub(super) fn doom(&self, at: usize) -> bool {
+        self.doomed.set(at).is_ok()
+    }
+
+    /// The small files at `at`.
+    pub(super) fn files(&self, at: usize) -> Arc<MemoryStorage> {
+        self.places.lock()[at].files.clone()
+    }
+
+    pub(super) fn snapshot(&self, at: usize) -> Machine {
+        Machine { disk: self.disk(at).snapshot(), files: self.files(at).copy_of_files() }
+    }
+
+    /// Kills the node at `at`, and puts its machine back.
+    pub(super) async fn put_back(&self, at: usize, machine: Machine) {
+        let _turn = self.turn(at).await;
+        self.kill(at).await;
+        self.trace.event("put-back", [at as u64 + 1, 0], &[], || format!("n{}        is put back", at + 1));
+        self.disk(at).put_back(machine.disk);
+        self.places.lock()[at].files = Arc::new(machine.files);
+    }
+
+    /// Lets the machine at `at` go on at the place of the id that it has enrolled. A join may have started that place already.
+    pub(super) async fn succeed(self: &Arc<World>, at: usize, successor: u64) {
+        self.crash(at).await;
+        self.given_up.get_or_init(|| at);
+        self.grow_to(successor).await;
+        let new = successor as usize - 1;
+        let turn = self.turn(new).await;
+        self.kill(new).await;
+        let files = Arc::new(self.files(at).copy_of_files());
+        self.places.lock()[new].files = files;
+        drop(turn);
+        super::fault::restart(self, new).await;
     }
 
     /// Whether the node at `at`, counted round, is lost for good.
@@ -173,7 +217,8 @@ impl World {
         let (disk, files, release, lives) = {
             let mut places = self.places.lock();
             let place = &mut places[at];
-            if place.life.is_some() || self.given_up.get() == Some(&at) {
+            let has_moved = place.files.successor().is_some_and(|successor| successor != id);
+            if place.life.is_some() || self.given_up.get() == Some(&at) || has_moved {
                 return Ok(());
             }
             place.lives += 1;
@@ -221,7 +266,17 @@ impl World {
     /// Kills the node at `at` as a power failure does.
     pub async fn crash(&self, at: usize) {
         let _turn = self.turn(at).await;
+        self.kill(at).await;
+    }
+
+    /// The caller has the turn.
+    async fn kill(&self, at: usize) {
         let Some(life) = self.places.lock()[at].life.take() else { return };
+        if let Some(alarm @ (Error::Forgotten(_) | Error::Diverged(_))) = life.node.store().failure()
+            && self.doomed.get() != Some(&at)
+        {
+            self.false_alarms.lock().push(format!("n{} has lost nothing, and stops: {alarm}", at + 1));
+        }
         self.trace.event("crash", [at as u64 + 1, 0], &[], || format!("n{}        crashes", at + 1));
         life.process.kill();
         self.network.detach(at as u64 + 1);
@@ -342,6 +397,7 @@ impl World {
     pub fn observed(&self) -> Vec<String> {
         let mut findings = self.observer.take();
         findings.extend(self.message_observer.take());
+        findings.append(&mut self.false_alarms.lock());
         findings
     }
 

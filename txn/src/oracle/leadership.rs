@@ -45,7 +45,7 @@ impl Witness {
     /// Whether the replica is `node`'s, whose store this is, and in the term now.
     #[must_use]
     pub fn confirms(&self, node: NodeId, store: &StoreHandle) -> bool {
-        let view = store.view(ORACLE_RANGE).filter(|view| view.term == self.term);
+        let view = store.view(ORACLE_RANGE).filter(|view| view.term == self.term && store.failure().is_none());
         view.and_then(|view| view.descriptor.replica_on(node).map(|member| member.replica)) == Some(self.replica)
             || planted("witness-unasked")
     }

@@ -54,7 +54,8 @@ pub struct NodeStatus {
     pub version: String,
     /// The newest cluster version that its release knows.
     pub max_cluster_version: u16,
-    /// `member`; `draining` before it stops; `leaving` or `dead` if its replicas go to other nodes.
+    /// `member`; `draining` before it stops; `leaving` or `dead` if its replicas go to other nodes; `forgotten` if it has
+    /// lost data that it had acknowledged.
     pub standing: &'static str,
     /// Estimated bytes of its replicas, before compression.
     pub bytes: u64,
@@ -101,6 +102,11 @@ pub trait ClusterInfo: Send + Sync {
     async fn nodes(&self) -> Result<Vec<NodeStatus>>;
     /// The ranges that share a key with `span`, by key.
     async fn ranges(&self, span: &Span) -> Result<Vec<RangeStatus>>;
+    /// Range and node of each voter that does not keep up with its leader.
+    #[doc(hidden)]
+    async fn lagging_voters(&self) -> Vec<(u64, u64)> {
+        Vec::new()
+    }
     /// Why this node stopped itself, if it did.
     fn failure(&self) -> Option<Error>;
     /// Makes `key` the first key of a range. Nothing happens if it is already.
@@ -333,6 +339,9 @@ pub async fn node_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
 pub async fn range_rows(cluster: &dyn ClusterInfo, view: &CatalogView, table: Option<&Table>) -> Result<Vec<Row>> {
     let span = table.map_or_else(every_key, |table| TableKey::table_span(table.id.0));
     let layout = Layout::of("ranges");
+    let ranges = cluster.ranges(&span).await?;
+    let mut lagging: BTreeMap<u64, Vec<u64>> = BTreeMap::new();
+    cluster.lagging_voters().await.into_iter().for_each(|(range, node)| lagging.entry(range).or_default().push(node));
     let row = |range: RangeStatus| {
         layout.row([
             ("range_id", number(range.id)),
@@ -343,9 +352,10 @@ pub async fn range_rows(cluster: &dyn ClusterInfo, view: &CatalogView, table: Op
             ("replicas", numbers(range.voters)),
             ("learners", numbers(range.learners)),
             ("size_mb", range.bytes.map_or(Value::Null, |bytes| number(bytes >> 20))),
+            ("lagging", numbers(lagging.remove(&range.id).unwrap_or_default())),
         ])
     };
-    Ok(cluster.ranges(&span).await?.into_iter().map(row).collect())
+    Ok(ranges.into_iter().map(row).collect())
 }
 
 /// Rows of `quorate.locks` of one node, by range and key; `sessions` of all nodes.

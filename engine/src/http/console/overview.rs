@@ -63,8 +63,12 @@ fn verdict(nodes: &Query, ranges: &Query, factor: i64) -> (&'static str, String)
             format!("{up} of {} nodes are up. Your role sees no more of the cluster's health.", members.len()),
         );
     }
-    let voters = |row: Row<'_>| row.ints("replicas").into_iter().map(i64::unsigned_abs).collect();
-    let placed = ranges.rows().map(|row| (voters(row), !row.value("lease_holder").is_null()));
+    let ids = |row: Row<'_>, name| row.ints(name).into_iter().map(i64::unsigned_abs).collect();
+    let placed = ranges.rows().map(|row| crate::node::Voters {
+        all: ids(row, "replicas"),
+        lagging: ids(row, "lagging"),
+        has_leader: !row.value("lease_holder").is_null(),
+    });
     let health = Health::of(&members, placed, usize::try_from(factor).unwrap_or(3));
     let state = if health.is_healthy() {
         "ok"

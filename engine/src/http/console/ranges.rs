@@ -6,7 +6,7 @@ use super::query::{Page, Query, Row};
 use super::{Kind, nodes};
 use maud::{Markup, html};
 
-pub(super) const PLACES: &str = "SELECT range_id, lease_holder, replicas, learners FROM quorate.ranges";
+pub(super) const PLACES: &str = "SELECT range_id, lease_holder, replicas, learners, lagging FROM quorate.ranges";
 const RANGES: &str = "SELECT * FROM quorate.ranges";
 /// Columns of the grid; with more ranges, each stands for several.
 const GRID: usize = 120;

@@ -21,7 +21,7 @@ impl Inner {
         self.running.store.all_views().into_iter().filter(|view| view.role == Role::Leader).collect()
     }
 
-    /// What this node leads; `None` if its store has failed.
+    /// What this node leads; `None` if its store has failed, or if it has forgotten: others must not count on it.
     pub(crate) async fn report(&self) -> Option<Report> {
         let led = self.led_views();
         self.measure(led.iter().filter(|view| !self.sizes.knows(view)).cloned().collect()).await?;
@@ -44,7 +44,7 @@ impl Inner {
             }
         });
         let report = Report { draining: self.draining.is_cancelled(), ranges: ranges.collect() };
-        self.running.store.failure().is_none().then_some(report)
+        (self.running.store.failure().is_none() && self.gate.forgotten.is_none()).then_some(report)
     }
 
     /// Carries the orders out in a task, so that a caller that gives up leaves no hand-over half done. Orders that arrive

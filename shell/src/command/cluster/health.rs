@@ -5,7 +5,7 @@ use crate::client::{Connection, Rows};
 use crate::exit::Failure;
 use crate::render::harmless;
 use indicatif::HumanDuration;
-use quorate::node::Health;
+use quorate::node::{Health, Voters};
 use serde_json::json;
 use std::io::{self, Write};
 use std::time::Duration;
@@ -22,6 +22,11 @@ pub(super) async fn status(connection: &mut dyn Connection, format: Answer) -> R
             format!("{} Being upgraded: {newer} of {} nodes run a newer release.", health.sentence(), health.nodes)
         }
     };
+    for row in nodes.rows.iter().filter(|row| field(&nodes, row, "standing") == Some("forgotten")) {
+        let node = field(&nodes, row, "node_id").unwrap_or_default();
+        text +=
+            &format!(" Node {node} has lost data; it rejoins by itself once every range has a majority without it.");
+    }
     let passwords = "SELECT 1 FROM quorate.cluster_settings WHERE name = 'require_password' AND value = 'mixed'";
     if number(connection, passwords).await.is_some() {
         text += " Warning: only some nodes ask for passwords, and any node opens the whole cluster. To close all: \
@@ -43,6 +48,7 @@ pub(super) async fn status(connection: &mut dyn Connection, format: Answer) -> R
                 "ranges": health.ranges,
                 "leaderless_ranges": health.leaderless,
                 "under_replicated_ranges": health.under_replicated,
+                "lagging_ranges": health.lagging,
                 "ranges_without_majority": health.without_majority,
                 "tolerated_failures": health.tolerated,
                 "cluster_version": version,
@@ -94,10 +100,15 @@ pub(super) fn health_of(nodes: &Rows, ranges: &Rows, factor: usize) -> Health {
         let id = field(nodes, row, "node_id").and_then(|id| id.parse().ok());
         (id.unwrap_or_default(), field(nodes, row, "status") == Some("live"))
     };
-    let range = |row| {
-        // `{1,2,3}`: those that vote.
-        let voters = field(ranges, row, "replicas").unwrap_or_default().trim_matches(['{', '}']).split(',');
-        (voters.filter_map(|voter| voter.parse().ok()).collect(), field(ranges, row, "lease_holder").is_some())
+    // Arrays like `{1,2,3}`. Older servers have no column `lagging`.
+    let ids = |row, name| {
+        let ids = field(ranges, row, name).unwrap_or_default().trim_matches(['{', '}']).split(',');
+        ids.filter_map(|id| id.parse().ok()).collect()
+    };
+    let range = |row| Voters {
+        all: ids(row, "replicas"),
+        lagging: ids(row, "lagging"),
+        has_leader: field(ranges, row, "lease_holder").is_some(),
     };
     Health::of(&nodes.rows.iter().map(member).collect::<Vec<_>>(), ranges.rows.iter().map(range), factor)
 }
@@ -136,6 +147,7 @@ mod tests {
             ranges: 3,
             leaderless: 1,
             under_replicated: 2,
+            lagging: 0,
             without_majority: 1,
             down: vec![3],
             voters: 3,
@@ -159,6 +171,18 @@ mod tests {
             let said = health_of(&nodes, &rows(&["replicas"], &[&[replicas]]), 3).sentence();
             assert!(said.contains("Down: node 3;") && said.contains("One more failure") == warns, "{said}");
         }
+    }
+
+    #[test]
+    fn a_replica_that_does_not_keep_up_does_not_count() {
+        let nodes = rows(&["node_id", "status"], &[&["1", "live"], &["2", "live"], &["3", "live"]]);
+        let ranges =
+            rows(&["lease_holder", "replicas", "lagging"], &[&["1", "{1,2,3}", "{3}"], &["1", "{1,2,3}", "{}"]]);
+        assert_eq!(
+            health_of(&nodes, &ranges, 3).sentence(),
+            "Degraded, still available. 3 of 3 nodes are up, 2 ranges. 1 ranges have a replica that does not keep up. \
+             One more failure can stop the cluster."
+        );
     }
 
     #[test]

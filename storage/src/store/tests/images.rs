@@ -96,6 +96,10 @@ impl LogStore for FullLog {
         self.0.granted()
     }
 
+    fn note(&self, note: crate::log::Note) -> Result<Option<Vec<u8>>, Error> {
+        self.0.note(note)
+    }
+
     fn groups(&self) -> Result<Vec<RangeId>, Error> {
         self.0.groups()
     }

@@ -7,6 +7,7 @@ mod groups;
 mod hostile;
 mod images;
 mod leases;
+mod marks;
 mod members;
 mod siblings;
 mod threads;

@@ -123,6 +123,10 @@ impl LogStore for FailingLog {
         self.log.granted()
     }
 
+    fn note(&self, note: crate::log::Note) -> Result<Option<Vec<u8>>, Error> {
+        self.log.note(note)
+    }
+
     fn groups(&self) -> Result<Vec<RangeId>, Error> {
         self.log.groups()
     }

@@ -9,6 +9,7 @@ mod history;
 mod large;
 mod leases;
 mod locks;
+mod marks;
 mod members;
 mod raft;
 mod ranges;
@@ -22,6 +23,7 @@ const AREAS: &[&[Mutation]] = &[
     large::BUGS,
     leases::BUGS,
     locks::BUGS,
+    marks::BUGS,
     members::BUGS,
     raft::BUGS,
     ranges::BUGS,

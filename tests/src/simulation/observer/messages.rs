@@ -6,6 +6,7 @@
 //!   Vote, VoteReply (granted)  the sender does not say in public that it is in an earlier term
 //!   HeartbeatReply{granted}    the bound is durable on the sender's disk
 //!   Append, Heartbeat{commit}  the entry is durable on a quorum of the voters
+//!   votes, AppendReply         the sender's disk was not put back to an earlier state
 //!   anything of a replica      the sender has not removed that replica
 //!   an oracle's answer         its commit IDs were never given out before
 //! ```
@@ -66,11 +67,9 @@ impl MessageObserver {
 
     /// A message is about to leave.
     pub fn says(&self, from: PeerId, message: &Message) {
-        if message.kind != quorate::node::RAFT_MESSAGE {
-            return;
-        }
+        let Some(messages) = quorate::node::raft_messages(message) else { return };
         let mut state = self.state.lock();
-        match quorate_storage::codec::decode::<Vec<RaftMessage>>(&message.payload) {
+        match messages {
             Ok(messages) => messages.iter().for_each(|message| state.raft(&self.observer, from.0, message)),
             Err(error) => state.found(format!("n{from} sends Raft messages that nobody can read: {error}")),
         }
@@ -114,6 +113,10 @@ impl State {
             message.body,
             RaftBody::Vote { pre: false, .. } | RaftBody::VoteReply { pre: false, reject: false, .. }
         );
+        let acknowledges = matches!(message.body, RaftBody::AppendReply { reject: None, .. });
+        if (votes || acknowledges) && self.disk(from).is_some_and(Disk::was_put_back) {
+            self.found(format!("n{from} has lost data, and takes part in {range}: {message:?}"));
+        }
         let public = self.stores.get(&from).and_then(|store| store.view(range)).map_or(0, |view| view.term);
         // Without a term in public it confirms none.
         if votes && public > 0 && public < term {
@@ -140,10 +143,11 @@ impl State {
         self.disks.get(usize::try_from(node).ok()?.checked_sub(1)?)
     }
 
-    /// Whether a node would still have an entry after a crash. What lies before a range's first entry is no entry.
+    /// Whether a node would still have an entry after a crash. What lies before a range's first entry is no entry. A disk that was put
+    /// back may have had any.
     fn holds(&self, observer: &ClusterObserver, node: u64, range: RangeId, index: u64) -> bool {
         index <= FIRST_INDEX
-            || self.disk(node).is_some_and(|disk| disk.durable_last(range) >= index)
+            || self.disk(node).is_some_and(|disk| disk.durable_last(range) >= index || disk.was_put_back())
             || observer.applied(node, range) >= index
     }
 

@@ -1,0 +1,216 @@
+//! Faults by which a node loses what it has acknowledged, and the supervisor that restarts it until it has a new id.
+//!
+//! An old copy can only be found by a peer with a newer mark. So the fault waits until a member has stored one, and the
+//! supervisor kills the copy before its wait for that member is over. Other members may lag, and other faults go on.
+
+use super::disk::Snapshot;
+use super::fault::restart;
+use super::world::World;
+use quorate::node::MemoryStorage;
+use quorate_storage::NodeId;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::{sleep, timeout};
+
+/// How often the supervisor looks at its node.
+const LOOK: Duration = Duration::from_millis(50);
+/// How long an old copy runs at a time until it is found, by its own clock: less than it waits for members.
+const SPELL: Duration = Duration::from_millis(2_800);
+
+/// A snapshot of a node's machine.
+pub(super) struct Machine {
+    pub(super) disk: Snapshot,
+    pub(super) files: MemoryStorage,
+}
+
+/// Takes a snapshot of the node's machine, and puts it back after twice `lasts`.
+pub(super) async fn old_copy(world: &Arc<World>, at: usize, lasts: Duration) {
+    let machine = world.snapshot(at);
+    sleep(lasts * 2).await;
+    let knows_better = |member: &u64| {
+        let disk = usize::try_from(*member).ok().filter(|id| *id <= world.len()).map(|id| world.disk(id - 1));
+        disk.and_then(|disk| disk.durable_mark_of(NodeId(at as u64 + 1))).is_some_and(|mark| machine.disk.lacks(mark))
+    };
+    if machine.files.members().iter().any(knows_better) && world.doom(at) {
+        world.put_back(at, machine).await;
+        drop(tokio::spawn(supervise(world.clone(), at)));
+    }
+}
+
+/// The node loses its engine, and keeps its log. Only one node of a run loses data, so this waits as an old copy does.
+pub(super) async fn lose_state(world: &Arc<World>, at: usize, lasts: Duration) {
+    sleep(lasts * 2).await;
+    world.crash(at).await;
+    let machine = world.snapshot(at);
+    if !machine.files.members().is_empty() && world.disk(at).has_groups() && world.doom(at) {
+        world.put_back(at, Machine { disk: machine.disk.without_state(), ..machine }).await;
+        drop(tokio::spawn(supervise(world.clone(), at)));
+    } else {
+        restart(world, at).await;
+    }
+}
+
+/// Does for the node what `quorate start` does, until its successor runs.
+pub(super) async fn supervise(world: Arc<World>, at: usize) {
+    loop {
+        if let Some(successor) = world.files(at).successor() {
+            return world.succeed(at, successor).await;
+        }
+        restart(&world, at).await;
+        let Some((node, runtime)) = world.running(at) else {
+            sleep(LOOK).await;
+            continue;
+        };
+        let (store, clock) = (node.store().clone(), runtime.clone());
+        let is_gateway = store.marks().chain().mark().is_none();
+        // The task ends with the process, too.
+        drop(
+            runtime
+                .spawn(async move { clock.timeout(if is_gateway { LOOK } else { SPELL }, store.failed()).await })
+                .await,
+        );
+        if node.wants_restart() || !is_gateway {
+            world.crash(at).await;
+            sleep(LOOK).await;
+        }
+    }
+}
+
+/// Waits until a node that has forgotten has its successor, and the cluster has removed its id.
+pub(super) async fn rejoined(world: &World, patience: Duration) -> Result<(), String> {
+    let Some(at) = (0..world.len()).find(|at| world.disk(*at).was_put_back()) else { return Ok(()) };
+    let is_removed = async || {
+        let Some((node, runtime)) = (0..world.len()).rev().find_map(|at| world.running(at)) else { return false };
+        let members = runtime.spawn(async move { node.gateway().cluster.nodes().await }).await;
+        matches!(members, Ok(Ok(members)) if members.iter().all(|member| member.id != at as u64 + 1))
+    };
+    let removed = async {
+        while !is_removed().await {
+            sleep(LOOK * 10).await;
+        }
+    };
+    timeout(patience, removed).await.map_err(|_| format!("n{} has lost data, and was not replaced", at + 1))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::simulation::fault::Kind;
+    use crate::simulation::{Nodes, Plan, run};
+    use quorate_bench::target::Target;
+    use quorate_storage::Error;
+    use quorate_storage::mutation::assert_noticed;
+
+    const MINUTE: Duration = Duration::from_secs(60);
+    /// The node that is put back, the one that knows better, and the one that lags.
+    const COPY: usize = 0;
+    const WITNESS: usize = 1;
+    const LAGGARD: usize = 2;
+
+    async fn ask(world: &Arc<World>, at: usize, sql: &str) -> Vec<quorate_bench::target::Row> {
+        Nodes::new(world.clone()).connect(at).await.unwrap().query(sql).await.unwrap()
+    }
+
+    /// Three nodes that are down. The first two have acknowledged rows; the first was then put back to before them.
+    async fn scene(rows: usize) -> Arc<World> {
+        let world = World::form(&Plan::of(1, "counter", 3, 0, &[])).await.unwrap();
+        ask(&world, WITNESS, "CREATE TABLE t (id int PRIMARY KEY)").await;
+        sleep(Duration::from_secs(3)).await;
+        world.crash(LAGGARD).await;
+        sleep(Duration::from_secs(3)).await;
+        let machine = world.snapshot(COPY);
+        for id in 0..rows {
+            ask(&world, WITNESS, &format!("INSERT INTO t VALUES ({id})")).await;
+        }
+        sleep(Duration::from_secs(2)).await;
+        world.crash(WITNESS).await;
+        assert!(world.doom(COPY));
+        world.put_back(COPY, machine).await;
+        world
+    }
+
+    async fn heals(world: Arc<World>, rows: i64) {
+        assert!(world.running(COPY).unwrap().0.wants_restart(), "the copy was not found");
+        drop(tokio::spawn(supervise(world.clone(), COPY)));
+        rejoined(&world, MINUTE).await.unwrap();
+        assert_eq!(ask(&world, 3, "SELECT count(*) FROM t").await[0][0].int(), rows);
+        sleep(MINUTE / 4).await;
+        let whole = "SELECT bool_and(replicas = '{2,3,4}' AND lagging = '{}')::int FROM quorate.ranges";
+        assert_eq!(ask(&world, 3, whole).await[0][0].int(), 1);
+        assert_eq!(world.observed(), Vec::<String>::new());
+        world.end().await;
+    }
+
+    #[test]
+    fn nodes_forget_beside_other_faults() {
+        for (seed, kind) in [(0, Kind::OldCopy), (1, Kind::StateLost), (2, Kind::OldCopy)] {
+            let kinds = [&Kind::ALL[..], &[kind]].concat();
+            let report = run(&Plan { tells: true, ..Plan::of(seed, "set", 3, 200, &kinds) }).unwrap();
+            assert_eq!(report.violations, Vec::<String>::new(), "seed {seed}");
+            assert!(report.story.iter().any(|line| line.ends_with("is put back")), "seed {seed}");
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_copy_that_meets_the_laggard_first_is_found_before_it_votes() {
+        let world = scene(20).await;
+        world.start(COPY).await.unwrap();
+        world.start(LAGGARD).await.unwrap();
+        sleep(SPELL).await;
+        world.start(WITNESS).await.unwrap();
+        sleep(LOOK * 2).await;
+        heals(world, 20).await;
+    }
+
+    #[test]
+    fn a_vote_before_the_marks_is_noticed() {
+        assert_noticed("vote-before-mark", a_copy_that_meets_the_laggard_first_is_found_before_it_votes);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_copy_that_has_counted_further_than_its_original_is_found() {
+        let world = scene(1).await;
+        let remembered = world.disk(WITNESS).durable_mark_of(NodeId(1)).unwrap();
+        loop {
+            world.start(COPY).await.unwrap();
+            sleep(LOOK).await;
+            if world.running(COPY).unwrap().0.store().marks().own().unwrap().count > remembered.count {
+                break;
+            }
+            world.crash(COPY).await;
+        }
+        world.start(WITNESS).await.unwrap();
+        world.start(LAGGARD).await.unwrap();
+        sleep(LOOK * 2).await;
+        heals(world, 1).await;
+    }
+
+    #[test]
+    fn a_plain_counter_is_noticed() {
+        assert_noticed("counter-only", a_copy_that_has_counted_further_than_its_original_is_found);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_witness_that_returns_after_the_copy_has_voted_stops() {
+        let world = scene(20).await;
+        world.start(COPY).await.unwrap();
+        world.start(LAGGARD).await.unwrap();
+        sleep(MINUTE / 6).await;
+        assert_eq!(ask(&world, LAGGARD, "SELECT count(*) FROM t").await[0][0].int(), 0, "no node that runs can know");
+        // An entry of the laggard would give the loss away too, but an image would not.
+        world.network().set(LAGGARD as u64 + 1, WITNESS as u64 + 1, |weather| weather.cut = true);
+        world.start(WITNESS).await.unwrap();
+        sleep(MINUTE / 6).await;
+        let failure = |at| world.running(at).unwrap().0.store().failure();
+        assert!(matches!(failure(COPY), Some(Error::Forgotten(_))), "{:?}", failure(COPY));
+        assert!(matches!(failure(WITNESS), Some(Error::Diverged(_))), "{:?}", failure(WITNESS));
+        world.crash(WITNESS).await;
+        assert!(world.start(WITNESS).await.unwrap_err().contains("diverged"));
+        world.end().await;
+    }
+
+    #[test]
+    fn a_witness_that_goes_on_is_noticed() {
+        assert_noticed("witness-overwritten", a_witness_that_returns_after_the_copy_has_voted_stops);
+    }
+}
