@@ -10,7 +10,7 @@
 //!   2         0.2.0 and later       LockGrants, Definitions
 //!   3         0.2.0 and later       Planner, Reductions, Jobs, LargeWrites
 //!   4         0.3.0 and later       TaggedDescriptors, NamedLocks, Passwords, Changes, Backups, BatchedReads,
-//!                                   ColumnScans, Statistics, Marks, Monitoring
+//!                                   ColumnScans, Statistics, Marks, Monitoring, Sleep
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it (`engine/src/node/version.rs`). Here is
 //! the switch that all layers ask: one atomic number, shared by every [`crate::StoreHandle`].
@@ -64,6 +64,8 @@ pub enum Feature {
     Statistics,
     /// Greetings and envelopes with the marks of logs, and the call that asks leaders which voters lag.
     Marks,
+    /// Heartbeats between nodes, and the messages by which idle ranges stop their own.
+    Sleep,
 }
 
 impl Feature {
@@ -82,6 +84,7 @@ impl Feature {
             | Feature::ColumnScans
             | Feature::Statistics
             | Feature::Marks
+            | Feature::Sleep
             | Feature::Monitoring => 4,
         }
     }

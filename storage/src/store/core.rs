@@ -1,15 +1,17 @@
 //! The store: all replicas of one node, and what each event does to them.
 //!
 //! Events only change memory; [`Store::process`] then makes it durable and lets effects out. A group that an event
-//! touched is in `dirty`; nothing ever scans all groups but a tick.
+//! touched is in `dirty`; a tick visits the groups that are awake.
 
 use super::checkpoint::Schedule;
 use super::event::{ApplyResult, ApplyTask, EffectSink, Event, Notice, Proposal, RangeChange, Results, RoleChange};
 use super::lease::Said;
 use super::message::{RaftBody, RaftMessage, from_wire, in_envelopes};
+use super::neighbours::Neighbours;
 use super::peer::Peer;
 use super::process::Pass;
 use super::siblings::Gathering;
+use super::sleep::{Alarms, Rest, Signal};
 use super::validate::{MAX_NUMBER, Verdict, judge};
 use super::{ChangeOutcome, StoreSettings, Views};
 use crate::range::local::Position;
@@ -59,6 +61,8 @@ pub struct Store {
     stopped: bool,
     serial: u64,
     pub(super) ticks: u64,
+    pub(super) neighbours: Neighbours,
+    pub(super) alarms: Alarms,
     pub(super) checkpoints: Schedule,
     /// G: no bound above it is acknowledged.
     pub(super) granted: u64,
@@ -105,6 +109,8 @@ impl Store {
             stopped: false,
             serial: 0,
             ticks: 0,
+            neighbours: Neighbours::default(),
+            alarms: Alarms::default(),
             checkpoints,
             granted: 0,
             restored: 0,
@@ -166,6 +172,7 @@ impl Store {
                     peer.campaign();
                 }
             }
+            Event::Sought { range } => self.on_sought(range),
             Event::ImageOffered { header, reply } => self.on_image_offered(&header, reply),
             Event::ImageArrived { image, reply } => self.on_image(image, reply),
             Event::ImageSent { range, to, ok } => self.on_image_sent(range, to, ok),
@@ -189,9 +196,11 @@ impl Store {
         }
     }
 
-    /// The peer of a range, marked as dirty; `None` if there is none, or while it takes an image in.
+    /// The peer of a range, woken and marked as dirty; `None` if there is none, or while it takes an image in.
     pub(super) fn touch(&mut self, range: RangeId) -> Option<&mut Peer> {
+        self.wake(range, None);
         let peer = self.peers.get_mut(&range).filter(|peer| !peer.is_installing())?;
+        peer.rest = Rest::BUSY;
         self.dirty.insert(range);
         Some(peer)
     }
@@ -227,9 +236,15 @@ impl Store {
         self.checkpoints.tick(self.ticks, || self.engine.has_garbage());
         self.catch_up();
         let (ticks, budget) = (self.ticks, self.settings.follower_budget);
-        for (range, peer) in &mut self.peers {
+        self.tick_neighbours();
+        self.ring_alarms();
+        for range in self.views.awake() {
+            if self.doze(range) {
+                continue;
+            }
+            let Some(peer) = self.peers.get_mut(&range) else { continue };
             if peer.tick() {
-                self.dirty.insert(*range);
+                self.dirty.insert(range);
             }
             if peer.hears_no_peer() {
                 ask_membership(&mut self.outbox, peer, self.node);
@@ -253,8 +268,11 @@ impl Store {
         }
     }
 
-    pub(super) fn on_message(&mut self, from: NodeId, message: RaftMessage) {
-        let range = message.range;
+    pub(super) fn on_message(&mut self, from: NodeId, mut message: RaftMessage) {
+        if let RaftBody::Pulse { incarnation } = message.body {
+            return self.on_pulse(from, incarnation);
+        }
+        let (range, signal) = (message.range, Signal::take(&mut message.body));
         if self.removing.contains_key(&range) {
             return;
         }
@@ -279,15 +297,15 @@ impl Store {
             Verdict::Drop(reason) => tracing::debug!(%range, %from, reason, "message dropped"),
             Verdict::Stop(proof) => self.on_proof(range, from, proof),
             Verdict::SenderGone => self.tell_gone(from, &message),
-            Verdict::Step => self.step(from, message),
+            Verdict::Step => self.step(from, message, signal),
         }
     }
 
-    fn step(&mut self, from: NodeId, mut message: RaftMessage) {
+    fn step(&mut self, from: NodeId, mut message: RaftMessage, signal: Signal) {
         if let RaftBody::Append { entries, .. } = &message.body {
             entries.iter().filter_map(|entry| entry.siblings).for_each(|siblings| self.gathering.came(siblings));
         }
-        let Some(peer) = self.touch(message.range) else { return };
+        let Some(peer) = self.touch_by(&message, signal) else { return };
         if peer.addresses.len() < MAX_ADDRESSES {
             // The sender may be a member since a change that this replica has not applied yet.
             peer.addresses.entry(message.from).or_insert(from);
@@ -299,6 +317,7 @@ impl Store {
             }
         }
         let (term, said) = (message.term, Said::by(message.from, &message.body));
+        let (range, sender) = (message.range, message.from);
         let Some(raft) = from_wire(message) else { return };
         peer.before_step(term, &said);
         if let Err(error) = peer.node.step(raft) {
@@ -306,6 +325,7 @@ impl Store {
         }
         peer.observe();
         peer.after_step(term, &said);
+        self.on_signal(range, sender, term, signal);
     }
 
     /// Tells a removed replica that it is one, if it asks for votes or for this. Only a leader can be sure of it;

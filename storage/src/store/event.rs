@@ -75,6 +75,11 @@ pub enum Event {
         /// The range.
         range: RangeId,
     },
+    /// A request waits for a leader of the range, whose last one is silent.
+    Sought {
+        /// The range.
+        range: RangeId,
+    },
     /// The first chunk of an image was received.
     ImageOffered {
         /// What it is of.

@@ -173,6 +173,29 @@ impl StoreHandle {
         self.views.all()
     }
 
+    /// The ranges whose replicas here do not sleep, ascending. A range stays awake for a while after each of its entries.
+    pub fn awake(&self) -> Vec<RangeId> {
+        self.views.awake()
+    }
+
+    /// Whether this store has a replica of the range that sleeps.
+    pub fn is_asleep(&self, range: RangeId) -> bool {
+        self.views.get(range).is_some() && !self.views.awake.read().contains(&range)
+    }
+
+    /// Whether the heartbeats of a node have stopped. A node that has never shared an idle range with this one sends none.
+    pub fn is_silent(&self, node: NodeId) -> bool {
+        self.views.silent.read().contains(&node)
+    }
+
+    /// Starts the election of a range at once, if its replica here sleeps under a leader that is silent.
+    pub fn seek_leader(&self, range: RangeId) {
+        let is_lost = |view: ReplicaView| matches!(view.role, Role::Follower(Some(leader)) if self.is_silent(leader));
+        if self.view(range).is_some_and(is_lost) && self.is_asleep(range) {
+            self.try_send(Event::Sought { range });
+        }
+    }
+
     /// What the store grants to this leadership of a range, if it lasts.
     pub fn lease(&self, range: RangeId, term: u64) -> Option<Arc<Lease>> {
         self.views.lease(range, term)

@@ -24,7 +24,8 @@
 //! have granted G: floors get too high by that, and the oracle skips some IDs.
 //!
 //! A leader asks in its heartbeats, for what the reads of a few of them are likely to need, and only if it is read. A lone
-//! voter asks for nothing: no other replica can be elected.
+//! voter asks for nothing: no other replica can be elected. A range that is read again and again without being written, as by
+//! a feed of changes, asks far ahead: it can then [sleep](super::sleep) while it serves those reads.
 //!
 //! Invariant: a bound that was acknowledged is told with every later vote of this replica.
 //! Invariant: there is no bound while a split or a change of members is proposed and not applied.
@@ -109,6 +110,10 @@ pub(super) struct Grants {
     /// Index of the newest split or change of members that was proposed in this term.
     changing: u64,
     pace: Pace,
+    /// The end of the log, and the heartbeats with reads at new IDs since it ends there.
+    only_read: (u64, u64),
+    /// After so many of them the bound is as far ahead as it may be. The heartbeats of the other half of the idle time carry it.
+    only_read_beats: u64,
     heartbeat_ticks: usize,
     /// Whether bounds are asked for.
     asks: bool,
@@ -163,6 +168,8 @@ impl Grants {
             said: BTreeMap::new(),
             changing: 0,
             pace: Pace::default(),
+            only_read: (0, 0),
+            only_read_beats: settings.sleep_ticks / settings.heartbeat_ticks.max(1) as u64 / 2,
             heartbeat_ticks: settings.heartbeat_ticks,
             asks: settings.leases,
             promises,
@@ -250,6 +257,7 @@ impl Peer {
             RaftBody::VoteReply { granted, .. } => *granted = grants.granted,
             _ => {}
         }
+        self.speak_of_sleep(body);
     }
 
     /// A tick of a leader.
@@ -261,6 +269,8 @@ impl Peer {
         self.grants.pace.ticks = 0;
         let seen = self.grants.lease.seen.load(Ordering::Relaxed);
         if self.grants.pace.beat(seen) {
+            let (last, (written, beats)) = (raft_last(&self.node), self.grants.only_read);
+            self.grants.only_read = (last, if written == last { beats + 1 } else { 0 });
             self.ask_for_bound();
         }
     }
@@ -273,7 +283,10 @@ impl Peer {
             return;
         }
         let grants = &mut self.grants;
-        grants.ask = grants.ask.max(seen.saturating_add(grants.pace.ahead())).min(MAX_NUMBER - 1);
+        let (written, beats) = grants.only_read;
+        let is_only_read = written == raft_last(&self.node) && beats >= grants.only_read_beats;
+        let ahead = if is_only_read { MOST_AHEAD } else { grants.pace.ahead() };
+        grants.ask = grants.ask.max(seen.saturating_add(ahead)).min(MAX_NUMBER - 1);
         grants.granted = grants.granted.max(grants.ask);
     }
 

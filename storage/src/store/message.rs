@@ -120,6 +120,21 @@ pub enum RaftBody {
         /// A descriptor that the sender has applied.
         descriptor: RangeDescriptor,
     },
+    /// The heartbeat of an idle leader: no more need follow. Since [`crate::Feature::Sleep`], like the next two.
+    Sleep {
+        /// The end of the leader's log, which is raft-committed.
+        commit: u64,
+    },
+    /// Answers [`RaftBody::Sleep`]: the follower relies on pulses from now on.
+    Asleep {
+        /// The follower's commit index.
+        commit: u64,
+    },
+    /// The sending store lives. The message is of no range: its ids and its term are 0.
+    Pulse {
+        /// Changes when the receiver has to check the ranges that both stores hold.
+        incarnation: u64,
+    },
 }
 
 /// One log entry on the wire.
@@ -308,6 +323,7 @@ pub(super) fn from_wire(wire: RaftMessage) -> Option<Message> {
         }
         RaftBody::TimeoutNow => message.set_msg_type(MessageType::MsgTimeoutNow),
         RaftBody::AskMembership { .. } | RaftBody::Gone { .. } => return None,
+        RaftBody::Sleep { .. } | RaftBody::Asleep { .. } | RaftBody::Pulse { .. } => return None,
     }
     Some(message)
 }

@@ -12,6 +12,7 @@
 //!   the loop    open.rs   driver.rs (threads or tasks)   core.rs (events)   process.rs (one pass)   siblings.rs
 //!               atomic.rs (proposals for several ranges, all or none)
 //!   a replica   peer.rs   replica_log.rs   lease.rs   membership.rs   images.rs   splits.rs
+//!   idleness    sleep.rs (of ranges)   neighbours.rs (heartbeats of nodes)
 //!   messages    message.rs   validate.rs
 //!   applying    applier.rs   batch.rs   lifecycle.rs (create, install, destroy)   checkpoint.rs (log truncation)
 //!               background.rs (the slow parts of lifecycle)   checksum.rs (views for comparing replicas)
@@ -67,6 +68,7 @@ mod lives;
 mod marks;
 mod membership;
 mod message;
+mod neighbours;
 mod open;
 mod peer;
 mod process;
@@ -74,6 +76,7 @@ mod replica_log;
 pub mod salvage;
 mod settings;
 mod siblings;
+mod sleep;
 mod splits;
 mod validate;
 mod views;

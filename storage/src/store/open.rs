@@ -199,6 +199,7 @@ impl Store {
             peer.campaign();
         }
         self.peers.insert(range, peer);
+        self.views.awake.write().insert(range);
         self.dirty.insert(range);
         Ok(())
     }

@@ -17,6 +17,7 @@ use super::message::{round_from, round_to};
 use super::replica_log::ReplicaLog;
 use super::settings::StoreSettings;
 use super::siblings::Siblings;
+use super::sleep::Rest;
 use crate::range::image::Image;
 use crate::range::local::Position;
 use crate::range::{Admin, MAX_COMMAND_BYTES};
@@ -93,6 +94,7 @@ pub(super) struct Peer {
     /// The commit index that this life of the replica began with.
     replay_to: u64,
     pub(super) grants: Grants,
+    pub(super) rest: Rest,
     waiting: VecDeque<(Position, Waiting)>,
     confirms: Confirms,
     seed: u64,
@@ -135,6 +137,7 @@ impl Peer {
             conf_index: 0,
             replay_to,
             grants: Grants::new(start.range, granted, settings),
+            rest: Rest::BUSY,
             waiting: VecDeque::new(),
             confirms: Confirms::default(),
             seed: settings.seed ^ start.range.0.rotate_left(32) ^ start.replica.0,
@@ -322,6 +325,10 @@ impl Peer {
         }
     }
 
+    pub(super) fn is_confirming(&self) -> bool {
+        !self.confirms.queued.is_empty() || !self.confirms.rounds.is_empty()
+    }
+
     /// Begins one read round for all queued confirmations, if raft-rs would not drop it.
     pub(super) fn begin_confirm(&mut self) {
         if self.confirms.queued.is_empty() || self.role() != Role::Leader {
@@ -414,7 +421,7 @@ fn hard_state(log: &dyn LogStore, range: RangeId, applied: Position, begin: Posi
 }
 
 /// The finalizer of splitmix64.
-fn mix(mut bits: u64) -> u64 {
+pub(super) fn mix(mut bits: u64) -> u64 {
     bits = bits.wrapping_add(0x9e37_79b9_7f4a_7c15);
     bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     bits = (bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);

@@ -127,6 +127,11 @@ impl ReplicaLog {
         }
     }
 
+    /// Frees the cache of a replica that has applied all of it.
+    pub(super) fn release_cache(&mut self) {
+        (self.cache, self.cache_bytes) = (VecDeque::new(), 0);
+    }
+
     /// An image replaced the log.
     pub(super) fn installed(&mut self, position: Position) {
         self.begin = position;

@@ -5,12 +5,16 @@ use crate::ClusterVersion;
 /// Settings of a [`super::Store`]. A tick is whatever the node makes it.
 #[derive(Clone, Debug)]
 pub struct StoreSettings {
-    /// Decides the election timeouts, so that a run can be replayed.
+    /// Decides election timeouts and incarnations, so that a run can be replayed. Each start needs another.
     pub seed: u64,
     /// Ticks between two heartbeats of a leader.
     pub heartbeat_ticks: usize,
     /// Ticks without a leader before an election; each timeout lies in `[election_ticks, 2 * election_ticks)`.
     pub election_ticks: usize,
+    /// Ticks without work after which a range sleeps.
+    pub sleep_ticks: u64,
+    /// Ticks after which a sleeping leader makes sure of its followers.
+    pub longest_sleep_ticks: u64,
     /// Bytes of entries that are read at once for a follower.
     pub max_message_bytes: u64,
     /// How many such reads may be under way to one follower. All at once, they must not be more than the network queues.
@@ -38,6 +42,8 @@ impl Default for StoreSettings {
             seed: 0,
             heartbeat_ticks: 3,
             election_ticks: StoreSettings::ELECTION_TICKS,
+            sleep_ticks: 30,
+            longest_sleep_ticks: 6000,
             max_message_bytes: 256 << 10,
             max_inflight: 64,
             max_uncommitted_bytes: 64 << 20,

@@ -114,7 +114,9 @@ fn check(peer: &Peer, node: NodeId, message: &RaftMessage) -> Result<(), Reason>
         RaftBody::Heartbeat { grant, .. } => bounded(&[*grant]),
         RaftBody::HeartbeatReply { commit, granted, .. } => bounded(&[*commit, *granted]),
         RaftBody::TimeoutNow | RaftBody::AskMembership { .. } => Ok(()),
-        RaftBody::Gone { .. } => Err("not a Raft message"),
+        RaftBody::Gone { .. } | RaftBody::Sleep { .. } | RaftBody::Asleep { .. } | RaftBody::Pulse { .. } => {
+            Err("not a Raft message")
+        }
     }
 }
 

@@ -9,9 +9,9 @@
 
 use super::Lease;
 use super::handle::{ReplicaView, Role};
-use crate::{Error, Histogram, RangeDescriptor, RangeId};
+use crate::{Error, Histogram, NodeId, RangeDescriptor, RangeId};
 use parking_lot::{Mutex, RwLock};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -27,6 +27,10 @@ pub struct Views {
     revision: AtomicU64,
     /// Of the replicas that lead. Held as `map` is.
     leases: RwLock<BTreeMap<RangeId, Arc<Lease>>>,
+    /// The replicas that get ticks. Written by the store loop alone; held for one change, lookup or copy.
+    pub(super) awake: RwLock<BTreeSet<RangeId>>,
+    /// The nodes whose pulses have stopped. Held as `awake` is.
+    pub(super) silent: RwLock<BTreeSet<NodeId>>,
     /// What stopped the store.
     failure: OnceLock<Error>,
     /// Wakes tasks that wait for the failure.
@@ -61,6 +65,10 @@ impl Views {
     /// All views, by range id.
     pub fn all(&self) -> Vec<ReplicaView> {
         self.map.read().values().cloned().collect()
+    }
+
+    pub(super) fn awake(&self) -> Vec<RangeId> {
+        self.awake.read().iter().copied().collect()
     }
 
     /// What is granted to this leadership, if it lasts.

@@ -10,5 +10,6 @@ mod leases;
 mod marks;
 mod members;
 mod siblings;
+mod sleep;
 mod threads;
 mod world;

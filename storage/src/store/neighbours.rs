@@ -1,0 +1,139 @@
+//! Heartbeats between nodes, which stand in for those of sleeping ranges ([`super::sleep`]).
+//!
+//! ```text
+//!   n1 ── Pulse{incarnation: 7} ──► n2      the same number: what n2 was told of n1's ranges still holds
+//!   n1 ── Pulse{incarnation: 9} ──► n2      another number: n1 has restarted, or has missed n2 for a while
+//!   n1 ──         nothing       ──► n2      n1 is silent
+//! ```
+//! A store that restarts leads nothing, however short its silence was. A store that has missed a neighbour may have changed
+//! members without it, and a neighbour that was paused has noticed no silence of its own. The incarnation tells of both.
+//!
+//! Pulses leave from the loop that writes the log, so a node whose disk stalls falls silent. A store sends them to the nodes
+//! of its idle ranges and to every node from which it gets any.
+//!
+//! Invariant: a pulse only delays or starts elections; no read or write depends on it.
+
+use super::Store;
+use super::message::{RaftBody, RaftMessage};
+use super::peer::mix;
+use crate::mutation::planted;
+use crate::{NodeId, RangeId, ReplicaId};
+use std::collections::BTreeMap;
+
+/// Ticks beyond the election timeout after which a node is silent. By then the other voters, whose ticks are not aligned
+/// with ours, have missed it for long enough to vote.
+const MARGIN: u64 = 2;
+
+/// The nodes with which this store exchanges pulses.
+#[derive(Default)]
+pub(super) struct Neighbours {
+    nodes: BTreeMap<NodeId, Neighbour>,
+    /// How many incarnations this process has drawn.
+    drawn: u64,
+}
+
+struct Neighbour {
+    /// The incarnation that this store tells the neighbour.
+    ours: u64,
+    hearing: Hearing,
+    /// The tick of the neighbour's last pulse, or at which it was first expected.
+    heard: u64,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Hearing {
+    Expected,
+    Incarnation(u64),
+    Silent,
+}
+
+impl Neighbours {
+    /// The incarnation of a node that is heard.
+    pub(super) fn incarnation(&self, node: NodeId) -> Option<u64> {
+        match self.nodes.get(&node)?.hearing {
+            Hearing::Incarnation(incarnation) => Some(incarnation),
+            Hearing::Expected | Hearing::Silent => None,
+        }
+    }
+
+    pub(super) fn is_silent(&self, node: NodeId) -> bool {
+        self.nodes.get(&node).is_some_and(|neighbour| neighbour.hearing == Hearing::Silent)
+    }
+
+    /// The tick of a node's last pulse.
+    pub(super) fn heard(&self, node: NodeId) -> u64 {
+        self.nodes.get(&node).map_or(0, |neighbour| neighbour.heard)
+    }
+}
+
+impl Store {
+    /// Begins to exchange pulses with a node.
+    pub(super) fn meet(&mut self, node: NodeId) {
+        if node != self.node && !self.neighbours.nodes.contains_key(&node) {
+            self.neighbours.nodes.insert(node, Neighbour { ours: 0, hearing: Hearing::Expected, heard: self.ticks });
+            self.renew_incarnation(node);
+            self.pulse(node);
+        }
+    }
+
+    /// Makes a neighbour wake the ranges that it shares with this store.
+    pub(super) fn renew_incarnation(&mut self, node: NodeId) {
+        self.neighbours.drawn += 1;
+        if let Some(neighbour) = self.neighbours.nodes.get_mut(&node) {
+            neighbour.ours = mix(self.settings.seed).wrapping_add(self.neighbours.drawn);
+        }
+    }
+
+    /// Makes all neighbours wake the ranges that they share with this store: for when a sleeping replica stops taking part.
+    pub fn renew_incarnations(&mut self) {
+        let nodes: Vec<NodeId> = self.neighbours.nodes.keys().copied().collect();
+        nodes.into_iter().for_each(|node| self.renew_incarnation(node));
+    }
+
+    fn pulse(&mut self, node: NodeId) {
+        let Some(neighbour) = self.neighbours.nodes.get(&node) else { return };
+        let body = RaftBody::Pulse { incarnation: neighbour.ours };
+        let message = RaftMessage { range: RangeId(0), to: ReplicaId(0), from: ReplicaId(0), term: 0, body };
+        self.outbox.entry(node).or_default().push(message);
+    }
+
+    pub(super) fn on_pulse(&mut self, from: NodeId, incarnation: u64) {
+        self.meet(from);
+        let Some(neighbour) = self.neighbours.nodes.get_mut(&from) else { return };
+        let incarnation = if planted("incarnation-ignored") { 0 } else { incarnation };
+        neighbour.heard = self.ticks;
+        if std::mem::replace(&mut neighbour.hearing, Hearing::Incarnation(incarnation)) != neighbour.hearing {
+            self.views.silent.write().remove(&from);
+            self.on_neighbour_changed(from);
+        }
+    }
+
+    /// Sends the pulses that are due, and finds the nodes that have fallen silent.
+    pub(super) fn tick_neighbours(&mut self) {
+        let beats = self.ticks.is_multiple_of(self.settings.heartbeat_ticks as u64);
+        let nodes: Vec<NodeId> = self.neighbours.nodes.keys().copied().collect();
+        for node in nodes {
+            let Some(neighbour) = self.neighbours.nodes.get_mut(&node) else { continue };
+            let silence = self.ticks - neighbour.heard;
+            if neighbour.hearing != Hearing::Silent && silence >= self.settings.election_ticks as u64 + MARGIN {
+                neighbour.hearing = Hearing::Silent;
+                self.views.silent.write().insert(node);
+                self.renew_incarnation(node);
+                self.on_neighbour_changed(node);
+            } else if self.is_sweep_due()
+                && silence > self.settings.longest_sleep_ticks
+                && !self.shares_range_with(node)
+            {
+                self.neighbours.nodes.remove(&node);
+                self.views.silent.write().remove(&node);
+            }
+            if beats {
+                self.pulse(node);
+            }
+        }
+    }
+
+    fn shares_range_with(&self, node: NodeId) -> bool {
+        self.peers.values().any(|peer| peer.addresses.values().any(|at| *at == node))
+    }
+}

@@ -1,0 +1,346 @@
+//! Idle ranges sleep: their replicas get no ticks and send no heartbeats.
+//!
+//! ```text
+//!   leader     awake ──idle──► drowsy: heartbeats say Sleep ──every follower has answered or is silent──► asleep
+//!   follower   awake ──Sleep, with the whole log applied: the reply says Asleep─────────────────────────► asleep
+//! ```
+//! For raft-rs, Sleep is a heartbeat and Asleep is its reply. The pulses of the nodes ([`super::neighbours`]) then stand in
+//! for both. A sleeping leader still leads, and serves reads up to the bound of its lease, which no clock ends.
+//!
+//! | cause | who wakes | when |
+//! |---|---|---|
+//! | any event or message for the range | the replica, and through it the leader | at once |
+//! | a node falls silent | its followers, which elect; leaders left without a majority, which step down | paced |
+//! | a node has another incarnation | its followers, which elect; leaders with a replica there, which bring it up to date | paced |
+//! | a request for a range whose leader is lost | the follower that is asked | at once |
+//! | the longest sleep is over | the leader; a follower after twice that time, since it may have been removed | paced |
+//!
+//! A lost or late message leaves one replica awake among sleepers. A leader then goes on with heartbeats and a follower asks
+//! for votes, and either wakes the others. The directory, the oracle and the catalog never sleep.
+//!
+//! Invariant: a replica is in `Views::awake` unless it is asleep.
+//! Invariant: `recent_active` of a sleeping leader is set only for followers that fell asleep with it and are still heard.
+
+use super::Store;
+use super::handle::Role;
+use super::message::{RaftBody, RaftMessage};
+use super::neighbours::Neighbours;
+use super::peer::{Peer, raft_last};
+use crate::mutation::planted;
+use crate::{FIRST_USER_RANGE, Feature, NodeId, RangeId, ReplicaDescriptor, ReplicaId, ReplicaRole};
+use std::collections::BTreeSet;
+
+/// Replicas that one tick wakes without a request: thousands of elections at once would delay those that clients wait for.
+pub(super) const WAKES_PER_TICK: usize = 50;
+/// How often, within the longest sleep, the store looks for replicas that have slept for so long.
+const SWEEPS: u64 = 10;
+
+/// Whether a replica sleeps.
+pub(super) enum Rest {
+    /// For a leader, with the ticks since it had anything to do.
+    Awake { idle: u64 },
+    /// A leader, with the followers that have fallen asleep.
+    Drowsy(BTreeSet<ReplicaId>),
+    /// Since a tick; for a follower, with the incarnation of its leader's node.
+    Asleep { since: u64, under: Option<u64> },
+}
+
+impl Rest {
+    pub(super) const BUSY: Rest = Rest::Awake { idle: 0 };
+}
+
+/// Replicas that wait for their turn to wake.
+#[derive(Default)]
+pub(super) struct Alarms {
+    /// Leaders, and followers that campaign.
+    urgent: BTreeSet<RangeId>,
+    /// Each with the tick before which it sleeps on: followers that leave the election to another, and replicas at the end
+    /// of the longest sleep.
+    patient: BTreeSet<(u64, RangeId)>,
+}
+
+impl Alarms {
+    /// The replica whose turn it is, and whether it is urgent.
+    fn next(&mut self, now: u64) -> Option<(RangeId, bool)> {
+        if let Some(range) = self.urgent.pop_first() {
+            return Some((range, true));
+        }
+        self.patient.first().filter(|(due, _)| *due <= now)?;
+        self.patient.pop_first().map(|(_, range)| (range, false))
+    }
+}
+
+/// What a message says about sleep.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Signal {
+    /// The sender leads, and its log ends at this committed index.
+    Sleep(u64),
+    Asleep,
+    /// The plain reply to a heartbeat.
+    Awake,
+    Work,
+}
+
+impl Signal {
+    /// Leaves a plain heartbeat or reply in the place of one that speaks of sleep.
+    pub(super) fn take(body: &mut RaftBody) -> Signal {
+        match *body {
+            RaftBody::Sleep { commit } => {
+                *body = RaftBody::Heartbeat { commit, round: None, grant: 0 };
+                Signal::Sleep(commit)
+            }
+            RaftBody::Asleep { commit } => {
+                *body = RaftBody::HeartbeatReply { commit, round: None, granted: 0 };
+                Signal::Asleep
+            }
+            RaftBody::HeartbeatReply { .. } => Signal::Awake,
+            _ => Signal::Work,
+        }
+    }
+}
+
+impl Peer {
+    pub(super) fn is_asleep(&self) -> bool {
+        matches!(self.rest, Rest::Asleep { .. })
+    }
+
+    /// Lets a heartbeat of a drowsy leader, or the reply of a sleeping follower, say so.
+    pub(super) fn speak_of_sleep(&self, body: &mut RaftBody) {
+        match (&self.rest, &*body) {
+            (Rest::Drowsy(_), &RaftBody::Heartbeat { commit, round: None, .. }) if commit == raft_last(&self.node) => {
+                *body = RaftBody::Sleep { commit };
+            }
+            (Rest::Asleep { .. }, &RaftBody::HeartbeatReply { commit, round: None, .. }) => {
+                *body = RaftBody::Asleep { commit };
+            }
+            _ => {}
+        }
+    }
+
+    fn has_applied_all(&self) -> bool {
+        self.applied() == raft_last(&self.node) && self.descriptor.as_ref().is_some_and(|range| !range.is_joint())
+    }
+
+    /// Whether this replica leads and waits for nothing.
+    fn is_idle(&self) -> bool {
+        self.role() == Role::Leader
+            && self.has_applied_all()
+            && !self.is_confirming()
+            && self.images.is_empty()
+            && self.node.raft.lead_transferee.is_none()
+    }
+
+    fn members(&self) -> impl Iterator<Item = &ReplicaDescriptor> {
+        self.descriptor.iter().flat_map(|range| &range.replicas)
+    }
+
+    fn voters(&self) -> impl Iterator<Item = &ReplicaDescriptor> {
+        self.members().filter(|member| member.role != ReplicaRole::Learner)
+    }
+
+    /// Whether this leader and its recently active followers are a majority.
+    fn has_active_majority(&self) -> bool {
+        let is_active = |id: ReplicaId| self.node.raft.prs().get(id.0).is_some_and(|progress| progress.recent_active);
+        let active = self.voters().filter(|voter| voter.replica == self.replica || is_active(voter.replica));
+        active.count() * 2 > self.voters().count()
+    }
+
+    fn set_active(&mut self, replica: ReplicaId, is_active: bool) {
+        if let Some(progress) = self.node.raft.mut_prs().get_mut(replica.0) {
+            progress.recent_active = is_active;
+        }
+    }
+
+    /// Whether this follower sleeps under a leader whose node has fallen silent or has another incarnation.
+    fn has_lost_leader(&self, neighbours: &Neighbours) -> bool {
+        let Rest::Asleep { under: Some(incarnation), .. } = self.rest else { return false };
+        self.leader().and_then(|node| neighbours.incarnation(node)) != Some(incarnation)
+    }
+
+    /// Whether this follower is the one to campaign. All followers lose their leader together and would split the vote.
+    fn is_heir(&self, neighbours: &Neighbours) -> bool {
+        let leader = self.leader();
+        let heirs = || self.voters().filter(|voter| Some(voter.node) != leader && !neighbours.is_silent(voter.node));
+        let place = self.range.0.checked_rem(heirs().count() as u64);
+        place.and_then(|place| heirs().nth(place as usize)).is_some_and(|heir| heir.replica == self.replica)
+    }
+
+    fn has_overslept(&self, now: u64, longest: u64) -> bool {
+        let limit = if self.lead.is_some() { longest } else { longest.saturating_mul(2) };
+        matches!(self.rest, Rest::Asleep { since, .. } if now - since >= limit)
+    }
+}
+
+impl Store {
+    /// Counts a tick of an awake replica; whether the replica needs no ticks any more.
+    pub(super) fn doze(&mut self, range: RangeId) -> bool {
+        let may_sleep = range >= FIRST_USER_RANGE && self.settings.version.has(Feature::Sleep);
+        let Some(peer) = self.peers.get_mut(&range) else {
+            self.views.awake.write().remove(&range);
+            return true;
+        };
+        if !may_sleep || !peer.is_idle() {
+            peer.rest = Rest::BUSY;
+            return false;
+        }
+        match &mut peer.rest {
+            Rest::Awake { idle } if *idle < self.settings.sleep_ticks => *idle += 1,
+            Rest::Awake { .. } => {
+                peer.rest = Rest::Drowsy(BTreeSet::new());
+                let nodes: Vec<NodeId> = peer.members().map(|member| member.node).collect();
+                nodes.into_iter().for_each(|node| self.meet(node));
+            }
+            Rest::Drowsy(_) => return self.follow_followers(range),
+            Rest::Asleep { .. } => return true,
+        }
+        false
+    }
+
+    /// Lets a drowsy leader sleep, if a majority does and only silent nodes are missing.
+    fn follow_followers(&mut self, range: RangeId) -> bool {
+        let Some(peer) = self.peers.get_mut(&range) else { return false };
+        let Rest::Drowsy(asleep) = &peer.rest else { return false };
+        let is_silent = |member: &ReplicaDescriptor| self.neighbours.is_silent(member.node);
+        let sleeps = |member: &ReplicaDescriptor| {
+            member.replica == peer.replica || asleep.contains(&member.replica) && !is_silent(member)
+        };
+        let has_majority = peer.voters().filter(|voter| sleeps(voter)).count() * 2 > peer.voters().count();
+        if !has_majority || !peer.members().all(|member| sleeps(member) || is_silent(member)) {
+            return false;
+        }
+        let members: Vec<_> = peer.members().map(|member| (member.replica, sleeps(member))).collect();
+        members.into_iter().for_each(|(replica, sleeps)| peer.set_active(replica, sleeps));
+        self.fall_asleep(range, None);
+        true
+    }
+
+    fn fall_asleep(&mut self, range: RangeId, under: Option<u64>) {
+        let Some(peer) = self.peers.get_mut(&range) else { return };
+        peer.rest = Rest::Asleep { since: self.ticks, under };
+        peer.node.mut_store().release_cache();
+        peer.node.raft.maybe_free_inflight_buffers();
+        self.views.awake.write().remove(&range);
+    }
+
+    /// Wakes a replica that sleeps. A follower tells its leader unless the leader's own message is the cause.
+    pub(super) fn wake(&mut self, range: RangeId, cause: Option<ReplicaId>) {
+        let Some(peer) = self.peers.get_mut(&range).filter(|peer| peer.is_asleep()) else { return };
+        let is_lost = peer.has_lost_leader(&self.neighbours);
+        // Unless work follows, the leader only makes sure of its followers.
+        peer.rest = Rest::Awake { idle: self.settings.sleep_ticks };
+        self.views.awake.write().insert(range);
+        let Some(node) = peer.leader().filter(|_| peer.lead.is_none()) else {
+            peer.node.raft.election_elapsed = 0;
+            return;
+        };
+        // raft-rs ignores requests for votes until it has counted an election timeout without its leader.
+        let silence = if is_lost { peer.election_ticks } else { self.ticks - self.neighbours.heard(node) };
+        if !planted("silence-uncounted") {
+            peer.node.raft.election_elapsed = silence.min(peer.election_ticks) as usize;
+        }
+        let to = ReplicaId(peer.node.raft.leader_id);
+        if cause != Some(to) && !self.neighbours.is_silent(node) {
+            let body = RaftBody::HeartbeatReply { commit: peer.node.raft.raft_log.committed, round: None, granted: 0 };
+            let message = RaftMessage { range, to, from: peer.replica, term: peer.term(), body };
+            self.outbox.entry(node).or_default().push(message);
+        }
+    }
+
+    /// The replica that a message is for, marked as dirty, and woken unless the message confirms its sleep.
+    pub(super) fn touch_by(&mut self, message: &RaftMessage, signal: Signal) -> Option<&mut Peer> {
+        let peer = self.peers.get_mut(&message.range).filter(|peer| !peer.is_installing())?;
+        let confirms = message.term == peer.term() && matches!(signal, Signal::Sleep(_) | Signal::Asleep);
+        if peer.is_asleep() && !confirms {
+            self.wake(message.range, Some(message.from));
+        }
+        self.dirty.insert(message.range);
+        let peer = self.peers.get_mut(&message.range)?;
+        if signal == Signal::Work {
+            peer.rest = Rest::BUSY;
+        }
+        Some(peer)
+    }
+
+    /// Acts on a signal of `term`, whose message raft-rs has taken in.
+    pub(super) fn on_signal(&mut self, range: RangeId, from: ReplicaId, term: u64, signal: Signal) {
+        if signal == Signal::Work {
+            return;
+        }
+        let Some(peer) = self.peers.get_mut(&range).filter(|peer| peer.term() == term) else { return };
+        match (signal, &mut peer.rest) {
+            (Signal::Asleep, Rest::Drowsy(asleep)) => asleep.extend([from]),
+            (Signal::Awake, Rest::Drowsy(asleep)) => asleep.retain(|follower| *follower != from),
+            (Signal::Sleep(commit), _) => {
+                let agrees = peer.node.raft.leader_id == from.0 && peer.applied() == commit && peer.has_applied_all();
+                match peer.leader().and_then(|node| self.neighbours.incarnation(node)).filter(|_| agrees) {
+                    Some(incarnation) => self.fall_asleep(range, Some(incarnation)),
+                    None => self.wake(range, Some(from)),
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// A node has fallen silent or has another incarnation: finds the sleepers that depend on it.
+    pub(super) fn on_neighbour_changed(&mut self, node: NodeId) {
+        let is_silent = self.neighbours.is_silent(node);
+        let mut patient = Vec::new();
+        for (range, peer) in self.peers.iter_mut().filter(|(_, peer)| peer.is_asleep()) {
+            if peer.lead.is_none() {
+                match peer.has_lost_leader(&self.neighbours) {
+                    true if peer.is_heir(&self.neighbours) => self.alarms.urgent.extend([*range]),
+                    true => patient.push(*range),
+                    false => {}
+                }
+                continue;
+            }
+            let Some(replica) = peer.members().find(|member| member.node == node).map(|member| member.replica) else {
+                continue;
+            };
+            peer.set_active(replica, false);
+            if !is_silent || !peer.has_active_majority() {
+                self.alarms.urgent.insert(*range);
+            }
+        }
+        // By then the heirs have had their turns, and have woken these followers by asking for their votes.
+        let due = self.ticks + (self.settings.heartbeat_ticks + patient.len() / WAKES_PER_TICK) as u64;
+        self.alarms.patient.extend(patient.into_iter().map(|range| (due, range)));
+    }
+
+    /// A request waits for a leader of the range: the election does not wait for its turn.
+    pub(super) fn on_sought(&mut self, range: RangeId) {
+        if self.peers.get(&range).is_some_and(|peer| peer.has_lost_leader(&self.neighbours))
+            && let Some(peer) = self.touch(range).filter(|peer| peer.node.raft.promotable())
+        {
+            peer.campaign();
+        }
+    }
+
+    pub(super) fn is_sweep_due(&self) -> bool {
+        self.ticks.is_multiple_of(self.settings.longest_sleep_ticks.div_ceil(SWEEPS))
+    }
+
+    /// Wakes the replicas whose turn it is.
+    pub(super) fn ring_alarms(&mut self) {
+        let (now, longest) = (self.ticks, self.settings.longest_sleep_ticks);
+        if self.is_sweep_due() {
+            let due = self.peers.iter().filter(|(_, peer)| peer.has_overslept(now, longest));
+            self.alarms.patient.extend(due.map(|(range, _)| (now, *range)));
+        }
+        let mut left = WAKES_PER_TICK;
+        while left > 0
+            && let Some((range, is_urgent)) = self.alarms.next(now)
+        {
+            let Some(peer) = self.peers.get(&range).filter(|peer| peer.is_asleep()) else { continue };
+            let is_lost = peer.has_lost_leader(&self.neighbours);
+            if is_lost && is_urgent {
+                self.on_sought(range);
+            } else if is_lost || peer.lead.is_some() || peer.has_overslept(now, longest) {
+                self.wake(range, None);
+            } else {
+                continue;
+            }
+            left -= 1;
+        }
+    }
+}
