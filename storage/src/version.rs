@@ -10,7 +10,7 @@
 //!   2         0.2.0 and later       LockGrants, Definitions
 //!   3         0.2.0 and later       Planner, Reductions, Jobs, LargeWrites
 //!   4         0.3.0 and later       TaggedDescriptors, NamedLocks, Passwords, Changes, Backups, BatchedReads,
-//!                                   ColumnScans, Statistics, Marks, Monitoring, Sleep
+//!                                   ColumnScans, Statistics, Marks, Merges, Monitoring, Sleep
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it (`engine/src/node/version.rs`). Here is
 //! the switch that all layers ask: one atomic number, shared by every [`crate::StoreHandle`].
@@ -66,6 +66,8 @@ pub enum Feature {
     Marks,
     /// Heartbeats between nodes, and the messages by which idle ranges stop their own.
     Sleep,
+    /// The entries, requests and floors by which ranges merge, and pinned boundaries.
+    Merges,
 }
 
 impl Feature {
@@ -85,6 +87,7 @@ impl Feature {
             | Feature::Statistics
             | Feature::Marks
             | Feature::Sleep
+            | Feature::Merges
             | Feature::Monitoring => 4,
         }
     }

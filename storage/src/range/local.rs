@@ -3,7 +3,7 @@
 //! ```text
 //!  suffix        value                              written
 //!  replica       replica id                         when the replica is created, even before it has data
-//!  descriptor    RangeDescriptor                    by splits, membership changes and images
+//!  descriptor    RangeDescriptor                    by splits, merges, membership changes and images
 //!  applied       index (8, BE) | term (8, BE)       with every engine batch of the range
 //!  initial       index (8, BE) | term (8, BE)       the position that the replica's log begins after
 //!  floor/...     owned by the transaction layer     copied to the right side of a split, carried by images

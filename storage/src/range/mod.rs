@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 pub mod image;
 pub mod local;
 mod membership;
+pub mod merge;
 mod span_data;
 mod split;
 mod versions;
@@ -30,7 +31,7 @@ pub struct RangeDescriptor {
     pub id: RangeId,
     /// Its keys.
     pub span: Span,
-    /// Raised by every split (and merge).
+    /// Raised by every split, seal and absorption.
     pub generation: u64,
     /// Raised by every membership change.
     pub conf_ver: u64,
@@ -173,6 +174,12 @@ pub enum Admin {
     /// Changes nothing; a store that expects this token keeps a view of the replica. Known since
     /// [`Feature::Backups`](crate::Feature::Backups).
     Checksum(u64),
+    /// Ends all changes of the range's keys, so that its left neighbour can absorb them. Known since
+    /// [`Feature::Merges`](crate::Feature::Merges).
+    Seal,
+    /// Extends the range over its sealed neighbour, whose [content](merge::content) is in the command's ops. The command has no
+    /// guards. Known since [`Feature::Merges`](crate::Feature::Merges).
+    Absorb(merge::Sealed),
 }
 
 /// What applying a proposal did.
@@ -231,10 +238,13 @@ mod tests {
         ];
         let mut rows = BlockBuilder::default();
         rows.push(b"r", &[b"w"]);
+        let sealed = merge::Sealed { id: RangeId(5), span: Span::new("m", "z"), generation: 3, next: RangeId(8) };
         let versions = Admin::Versions(NewVersions { id: 6, rows: rows.finish().unwrap() });
         for (admin, end) in [
             (None, vec![vec![0]]),
             (Some(Admin::Split { key: b"m".into(), right: RangeId(5) }), vec![vec![1], u32(0), text(b"m"), u64(5)]),
+            (Some(Admin::Seal), vec![vec![1], u32(4)]),
+            (Some(Admin::Absorb(sealed)), vec![vec![1], u32(5), u64(5), text(b"m"), text(b"z"), u64(3), u64(8)]),
             (Some(versions), vec![vec![1], u32(1), u64(6), u64(14), b"rw".into(), u32(1), u32(2), u32(1)]),
         ] {
             let command = Command { generation: 7, term: 9, guards: guards.clone(), ops: ops.clone(), admin };

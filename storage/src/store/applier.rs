@@ -9,6 +9,8 @@
 //! before a guard is compared with a key that the batch (or another key of the same hash) has touched. That decides
 //! only where batches end, never what an entry does.
 //!
+//! An entry that absorbs another range parks its own range until the store has made room (`merges.rs`).
+//!
 //! Invariant: an entry's ops and the applied position that covers it are in one engine batch.
 //! Invariant: applying never fails for a logical reason; an entry that does not decode means damage.
 
@@ -18,11 +20,13 @@ use super::batch::Batch;
 use super::event::{ApplyEntry, ApplyResult, ApplyTask, ChangeOutcome, RangeChange, Waiting, answer};
 use crate::mutation::planted;
 use crate::range::local::{self, Position};
+use crate::range::merge::{self, Sealed};
 use crate::range::{self, Admin, MemberChange, create_right, raft_change};
 use crate::{Command, Engine, Error, LogStore, NodeId, Op, Outcome, RangeDescriptor, RangeId, codec};
 use raft::eraftpb::ConfChangeV2;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use tokio::sync::oneshot::Sender;
 
 /// Writes after which a batch is closed, and the bytes of their values.
 const BATCH_OPS: usize = 4096;
@@ -33,6 +37,14 @@ const BATCH_BYTES: usize = 16 << 20;
 pub(super) struct RangeState {
     pub(super) descriptor: Arc<RangeDescriptor>,
     pub(super) applied: Position,
+    is_sealed: bool,
+}
+
+/// The entries of a range from one that waits for [`ApplyTask::Resume`] on.
+#[derive(Debug)]
+struct Parked {
+    serial: u64,
+    entries: Vec<ApplyEntry>,
 }
 
 /// Applies what the store has raft-committed. See the module.
@@ -44,6 +56,7 @@ pub struct Applier {
     pub(super) ranges: BTreeMap<RangeId, RangeState>,
     pub(super) jobs: Vec<Job>,
     batch: Batch,
+    parked: BTreeMap<RangeId, Parked>,
 }
 
 impl std::fmt::Debug for Applier {
@@ -54,7 +67,8 @@ impl std::fmt::Debug for Applier {
 
 impl Applier {
     pub(super) fn new(node: NodeId, engine: Arc<dyn Engine>, log: Arc<dyn LogStore>, views: Arc<Views>) -> Applier {
-        Applier { node, engine, log, views, ranges: BTreeMap::new(), jobs: Vec::new(), batch: Batch::default() }
+        let (ranges, jobs, batch, parked) = Default::default();
+        Applier { node, engine, log, views, ranges, jobs, batch, parked }
     }
 
     /// Carries out `tasks` in order; entries are in the engine, published and answered when it returns. Slow work
@@ -67,8 +81,17 @@ impl Applier {
         for task in tasks {
             match task {
                 ApplyTask::Entries { range, serial, entries, awaited } => {
-                    let (applied, changes) = self.entries(range, entries)?;
+                    if let Some(parked) = self.parked.get_mut(&range) {
+                        parked.entries.extend(entries);
+                        continue;
+                    }
+                    let (applied, changes) = self.entries(range, serial, entries, false)?;
                     results.push(ApplyResult::Entries { range, serial, applied, changes, awaited });
+                }
+                ApplyTask::Resume { range } => {
+                    let Some(Parked { serial, entries }) = self.parked.remove(&range) else { continue };
+                    let (applied, changes) = self.entries(range, serial, entries, true)?;
+                    results.push(ApplyResult::Entries { range, serial, applied, changes, awaited: true });
                 }
                 ApplyTask::Create { range, replica } => results.extend(self.create(range, replica)?),
                 ApplyTask::Install { range, serial, image } => self.install(range, serial, image)?,
@@ -95,28 +118,54 @@ impl Applier {
             let Some(descriptor) = found.descriptor else {
                 return Err(Error::Damaged(format!("{range} has entries to apply but no descriptor")));
             };
-            let state = RangeState { descriptor: Arc::new(descriptor), applied: found.applied };
+            let is_sealed = merge::is_marked(self.engine.as_ref(), range, merge::SEALED)?;
+            let state = RangeState { descriptor: Arc::new(descriptor), applied: found.applied, is_sealed };
             self.ranges.insert(range, state);
         }
         self.ranges.get_mut(&range).ok_or_else(|| Error::Damaged(format!("{range} is not here")))
     }
 
-    fn entries(&mut self, range: RangeId, entries: Vec<ApplyEntry>) -> Result<(Position, Vec<RangeChange>), Error> {
+    /// Forgets a replica whose state is about to be replaced or deleted.
+    pub(super) fn forget(&mut self, range: RangeId) {
+        self.ranges.remove(&range);
+        let entries = self.parked.remove(&range).into_iter().flat_map(|parked| parked.entries);
+        entries.filter_map(|entry| entry.waiting).for_each(Waiting::ambiguous);
+    }
+
+    /// `has_room`: the store has made room for what the first entry absorbs.
+    fn entries(
+        &mut self,
+        range: RangeId,
+        serial: u64,
+        entries: Vec<ApplyEntry>,
+        mut has_room: bool,
+    ) -> Result<(Position, Vec<RangeChange>), Error> {
         let mut changes = Vec::new();
         let mut applied = self.state(range)?.applied;
-        for entry in entries {
+        let mut entries = entries.into_iter();
+        while let Some(mut entry) = entries.next() {
             if entry.position.index != applied.index + 1 {
                 let at = entry.position.index;
                 return Err(Error::Damaged(format!("{range}: entry {at} follows applied index {}", applied.index)));
             }
-            applied = entry.position;
+            let position = entry.position;
             if entry.change {
                 changes.extend(self.change(range, entry)?);
             } else if !entry.data.is_empty() {
-                changes.extend(self.command(range, entry)?);
+                let (command, reply) = decode(&mut entry)?;
+                if !has_room && let Some(absorbing) = self.absorbing(range, position, &command)? {
+                    entry.waiting = reply.map(|reply| Waiting::Command(command, reply));
+                    self.parked.insert(range, Parked { serial, entries: [entry].into_iter().chain(entries).collect() });
+                    changes.push(absorbing);
+                    break;
+                }
+                let (outcome, change) = self.evaluate(range, position, command)?;
+                self.batch.replies.extend(reply.map(|reply| (reply, outcome)));
+                changes.extend(change);
             } else if let Some(waiting) = entry.waiting {
                 waiting.ambiguous();
             }
+            (applied, has_room) = (position, false);
             self.state(range)?.applied = applied;
             self.batch.ranges.insert(range, applied);
             if self.batch.ops.len() >= BATCH_OPS || self.batch.bytes >= BATCH_BYTES || !self.batch.blocks.is_empty() {
@@ -126,20 +175,40 @@ impl Applier {
         Ok((applied, changes))
     }
 
-    fn command(&mut self, range: RangeId, entry: ApplyEntry) -> Result<Option<RangeChange>, Error> {
-        let (command, reply) = match entry.waiting {
-            Some(Waiting::Command(command, reply)) => (command, Some(reply)),
-            Some(Waiting::Change(reply)) => {
-                answer(reply, ChangeOutcome::Ambiguous);
-                (codec::decode(&entry.data)?, None)
-            }
-            None => (codec::decode(&entry.data)?, None),
-        };
-        let (outcome, change) = self.evaluate(range, entry.position, command)?;
-        if let Some(reply) = reply {
-            self.batch.replies.push((reply, outcome));
+    /// The request for room, if the command is going to absorb a range.
+    fn absorbing(&mut self, range: RangeId, position: Position, command: &Command) -> Result<Option<RangeChange>, Error> {
+        let Some(Admin::Absorb(right)) = &command.admin else { return Ok(None) };
+        if self.refusal(range, position, command)?.is_some() {
+            return Ok(None);
         }
-        Ok(change)
+        let merged = Arc::new(self.state(range)?.descriptor.absorb(right));
+        Ok(Some(RangeChange::Absorbing { merged, right: right.id }))
+    }
+
+    /// Why a command has no effect, apart from its guards.
+    fn refusal(&mut self, range: RangeId, position: Position, command: &Command) -> Result<Option<Outcome>, Error> {
+        if command.term != position.term {
+            return Ok(Some(Outcome::Ambiguous));
+        }
+        let state = self.state(range)?;
+        let is_outdated = command.generation != state.descriptor.generation && !planted("generation-unchecked");
+        if is_outdated || state.is_sealed {
+            return Ok(Some(Outcome::GenerationMismatch(Box::new(state.descriptor.as_ref().clone()))));
+        }
+        let is_allowed = match &command.admin {
+            Some(Admin::Split { .. } | Admin::Seal) => {
+                self.flush()?;
+                !merge::is_marked(self.engine.as_ref(), range, merge::UNFLUSHED)? || planted("split-before-flush")
+            }
+            Some(Admin::Absorb(right)) => {
+                let left = state.descriptor.clone();
+                self.flush()?;
+                // A guard could fail after the store has destroyed the replicas of the sealed range.
+                command.guards.is_empty() && right.follows(self.engine.as_ref(), &left)?
+            }
+            _ => true,
+        };
+        Ok((!is_allowed).then_some(Outcome::GuardFailed { guard: command.guards.len() }))
     }
 
     fn evaluate(
@@ -148,13 +217,10 @@ impl Applier {
         position: Position,
         command: Command,
     ) -> Result<(Outcome, Option<RangeChange>), Error> {
+        if let Some(refusal) = self.refusal(range, position, &command)? {
+            return Ok((refusal, None));
+        }
         let descriptor = self.state(range)?.descriptor.clone();
-        if command.term != position.term {
-            return Ok((Outcome::Ambiguous, None));
-        }
-        if command.generation != descriptor.generation && !planted("generation-unchecked") {
-            return Ok((Outcome::GenerationMismatch(Box::new(descriptor.as_ref().clone())), None));
-        }
         if self.batch.has_touched(&command.guards) || matches!(command.admin, Some(Admin::Versions(_))) {
             self.flush()?;
         }
@@ -178,36 +244,62 @@ impl Applier {
             self.flush()?;
             self.views.captures.reach(*token, &descriptor.span, self.engine.as_ref());
         }
-        let applied = Outcome::Applied { index: position.index };
-        let Some(Admin::Split { key, right }) = command.admin else {
-            self.batch.extend(ops);
-            return Ok((applied, None));
+        let change = match command.admin {
+            Some(Admin::Split { key, right }) => {
+                let Some((left, right)) = descriptor.split(&key, right) else {
+                    return Ok((Outcome::GenerationMismatch(Box::new(descriptor.as_ref().clone())), None));
+                };
+                Some(self.split(ops, left, right)?)
+            }
+            Some(Admin::Seal) => Some(self.seal(ops, &descriptor)?),
+            Some(Admin::Absorb(right)) => Some(self.absorb(ops, &descriptor, &right)?),
+            _ => {
+                self.batch.extend(ops);
+                None
+            }
         };
-        let Some((left, right)) = descriptor.split(&key, right) else {
-            return Ok((Outcome::GenerationMismatch(Box::new(descriptor.as_ref().clone())), None));
-        };
-        let change = self.split(ops, left, right)?;
-        Ok((applied, Some(change)))
+        Ok((Outcome::Applied { index: position.index }, change))
+    }
+
+    fn seal(&mut self, mut ops: Vec<Op>, before: &RangeDescriptor) -> Result<RangeChange, Error> {
+        ops.push(local::put_floor(before.id, merge::SEALED, Vec::new()));
+        self.batch.extend(ops);
+        self.state(before.id)?.is_sealed = true;
+        let sealed = RangeDescriptor { generation: before.generation + 1, ..before.clone() };
+        self.describe(sealed).map(RangeChange::Reshaped)
+    }
+
+    fn absorb(&mut self, mut ops: Vec<Op>, before: &RangeDescriptor, right: &Sealed) -> Result<RangeChange, Error> {
+        ops.extend(merge::absorbing(before.id, right));
+        self.batch.extend(ops);
+        self.describe(before.absorb(right)).map(RangeChange::Reshaped)
+    }
+
+    /// Gives a range a new descriptor, with this batch.
+    fn describe(&mut self, descriptor: RangeDescriptor) -> Result<Arc<RangeDescriptor>, Error> {
+        let descriptor = Arc::new(descriptor);
+        self.batch.extend(vec![local::put_descriptor(&descriptor)]);
+        self.batch.descriptors.push(descriptor.clone());
+        self.state(descriptor.id)?.descriptor = descriptor.clone();
+        Ok(descriptor)
     }
 
     /// The command's own ops and both sides of the cut, in one batch. The right side is left out, and its data
     /// deleted, if this store has removed a replica of it already or knows a newer one. One with data cannot be here: no
     /// image is taken of keys that another replica holds.
     fn split(&mut self, ops: Vec<Op>, left: RangeDescriptor, right: RangeDescriptor) -> Result<RangeChange, Error> {
-        self.flush()?;
         let known = local::load(self.engine.as_ref(), right.id)?;
         let here = right.replica_on(self.node).map(|member| member.replica);
         if known.descriptor.is_some() {
             return Err(Error::Damaged(format!("{} has data here before it is split off {}", right.id, left.id)));
         }
         let allowed = here.filter(|id| known.allows(*id) && known.replica.is_none_or(|found| found <= *id));
-        let (left, right) = (Arc::new(left), Arc::new(right));
-        self.batch.extend(vec![local::put_descriptor(&left)]);
-        self.state(left.id)?.descriptor = left.clone();
-        self.batch.descriptors.push(left.clone());
+        let (left, right) = (self.describe(left)?, Arc::new(right));
+        self.batch.extend(merge::splitting(self.engine.as_ref(), left.id, right.id)?.into_iter().collect());
         let change = if let Some(replica) = allowed {
             self.batch.extend(create_right(self.engine.as_ref(), &ops, left.id, &right, replica)?);
-            self.ranges.insert(right.id, RangeState { descriptor: right.clone(), applied: Position::FIRST });
+            let state = RangeState { descriptor: right.clone(), applied: Position::FIRST, is_sealed: false };
+            self.ranges.insert(right.id, state);
             self.batch.descriptors.push(right.clone());
             self.batch.ranges.insert(right.id, Position::FIRST);
 
@@ -231,10 +323,7 @@ impl Applier {
         let (outcome, change) = match entered {
             Err(refusal) => (ChangeOutcome::Refused(refusal), None),
             Ok((raft, after)) => {
-                let descriptor = Arc::new(after);
-                self.batch.extend(vec![local::put_descriptor(&descriptor)]);
-                self.batch.descriptors.push(descriptor.clone());
-                self.state(range)?.descriptor = descriptor.clone();
+                let descriptor = self.describe(after)?;
                 let index = entry.position.index;
                 let change = RangeChange::Members { index, raft, descriptor: descriptor.clone() };
                 (ChangeOutcome::Applied(descriptor), Some(change))
@@ -272,4 +361,14 @@ impl Applier {
         }
         batch.discards.into_iter().try_for_each(|(range, span)| self.background().discard(range, &span))
     }
+}
+
+/// The command of an ordinary entry, and its proposer if that waits here.
+fn decode(entry: &mut ApplyEntry) -> Result<(Command, Option<Sender<Outcome>>), Error> {
+    match entry.waiting.take() {
+        Some(Waiting::Command(command, reply)) => return Ok((command, Some(reply))),
+        Some(other) => other.ambiguous(),
+        None => {}
+    }
+    Ok((codec::decode(&entry.data)?, None))
 }

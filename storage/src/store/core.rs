@@ -40,6 +40,8 @@ pub struct Store {
     creating: BTreeMap<RangeId, (ReplicaId, Vec<(NodeId, RaftMessage)>)>,
     /// Replicas that the applier is deleting, when it has applied what came before.
     pub(super) removing: BTreeMap<RangeId, Peer>,
+    /// Replicas that are parked before an absorption.
+    pub(super) claims: BTreeMap<RangeId, super::merges::Claim>,
     pub(super) tasks: Vec<ApplyTask>,
     /// Handed out after the entries of the same pass: a split among those may create the replica at less cost.
     pub(super) creations: Vec<ApplyTask>,
@@ -97,6 +99,7 @@ impl Store {
             dirty: BTreeSet::new(),
             creating: BTreeMap::new(),
             removing: BTreeMap::new(),
+            claims: BTreeMap::new(),
             tasks: Vec::new(),
             creations: Vec::new(),
             patient: Vec::new(),
@@ -180,6 +183,7 @@ impl Store {
             Event::Applied => {}
             Event::Unreachable { node } => self.on_unreachable(node),
             Event::Removed { descriptor } => self.ask_members(&descriptor),
+            Event::Absorbed { range } => self.destroy_absorbed(range),
             Event::Failed(cause) => self.poison(&cause),
             Event::Shutdown => self.stop(),
         }
@@ -235,6 +239,7 @@ impl Store {
         self.ticks += 1;
         self.checkpoints.tick(self.ticks, || self.engine.has_garbage());
         self.catch_up();
+        self.pursue_claims();
         let (ticks, budget) = (self.ticks, self.settings.follower_budget);
         self.tick_neighbours();
         self.ring_alarms();
@@ -435,10 +440,12 @@ impl Store {
                 RangeChange::Members { index, raft, descriptor } if current => {
                     self.on_members(range, index, &raft, descriptor)?;
                 }
-                RangeChange::Members { .. } => {}
+                RangeChange::Absorbing { merged, right } if current => self.on_absorbing(merged, right),
+                RangeChange::Reshaped(descriptor) if current => _ = self.on_reshaped(range, descriptor),
+                RangeChange::Members { .. } | RangeChange::Absorbing { .. } | RangeChange::Reshaped(_) => {}
                 RangeChange::Split { left, right } => {
                     self.log_split(range, applied.index)?;
-                    let leads = current && self.on_shrunk(range, left);
+                    let leads = current && self.on_reshaped(range, left);
                     self.on_split_off(right, leads)?;
                 }
             }
@@ -491,6 +498,8 @@ impl Store {
     fn on_destroyed(&mut self, range: RangeId) -> Result<(), Error> {
         self.reset_log(range)?;
         self.removing.remove(&range);
+        self.claims.remove(&range);
+        self.pursue_claims();
         self.notices.push(Notice::Removed(range));
         Ok(())
     }

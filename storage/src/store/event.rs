@@ -117,6 +117,11 @@ pub enum Event {
         /// The descriptor.
         descriptor: RangeDescriptor,
     },
+    /// Another range is known to have absorbed this one: its replica goes for good.
+    Absorbed {
+        /// The range.
+        range: RangeId,
+    },
     /// The applier, or a reader of the engine, failed: stop.
     Failed(Error),
     /// Stop the loop.
@@ -284,6 +289,11 @@ pub enum ApplyTask {
         /// Whether the replica waits for them to be applied.
         awaited: bool,
     },
+    /// Go on with a range that was parked by [`RangeChange::Absorbing`].
+    Resume {
+        /// The range.
+        range: RangeId,
+    },
     /// Remember an uninitialized replica, if nothing forbids it.
     Create {
         /// The range.
@@ -406,6 +416,15 @@ pub enum RangeChange {
         /// The new descriptor.
         descriptor: Arc<RangeDescriptor>,
     },
+    /// The next entry absorbs a range. The applier has parked the replica until the store has made room.
+    Absorbing {
+        /// The range after that entry.
+        merged: Arc<RangeDescriptor>,
+        /// The range that it absorbs.
+        right: RangeId,
+    },
+    /// The range was sealed, or has absorbed another.
+    Reshaped(Arc<RangeDescriptor>),
     /// The range was cut.
     Split {
         /// What is left.

@@ -70,7 +70,8 @@ impl Store {
     /// otherwise would never learn where the log can go on: the replica may have been empty when the leader asked, and
     /// come to its data by a split since.
     fn wants(&mut self, header: &ImageHeader) -> bool {
-        match self.check_image(header) {
+        let checked = self.check_image(header).and_then(|offer| self.make_room_for(&header.descriptor).map(|()| offer));
+        match checked {
             Ok(Offer::New) => true,
             Ok(Offer::Known) => {
                 if let Some(peer) = self.touch(header.descriptor.id).filter(|_| !planted("known-image-unanswered")) {
@@ -107,17 +108,27 @@ impl Store {
         if !header.floors.iter().all(|(suffix, _)| is_floor(suffix)) {
             return Err("local state other than floors");
         }
+        if header.index > peer.node.raft.raft_log.committed {
+            return Ok(Offer::New);
+        }
+        let ours = peer.node.store().term_at(header.index);
+        if ours.is_none_or(|term| term == header.entry_term) { Ok(Offer::Known) } else { Err("contradicts the log") }
+    }
+
+    /// Checks that no other replica has keys of an image. Those of absorbed ranges are destroyed, so that the next image fits.
+    fn make_room_for(&mut self, descriptor: &RangeDescriptor) -> Result<(), &'static str> {
+        self.destroy_superseded(descriptor);
         // The applier may yet have to split this range off a replica that it will delete then.
         let others = self.peers.values().chain(self.removing.values());
         let mut others = others.filter(|other| other.range != descriptor.id);
         if others.any(|other| other.holds(&descriptor.span)) {
             return Err("another replica here holds keys of it");
         }
-        if header.index > peer.node.raft.raft_log.committed {
-            return Ok(Offer::New);
+        let mut claimed = self.claims.values().map(|claim| &claim.merged);
+        if claimed.any(|merged| merged.id != descriptor.id && merged.span.overlaps(&descriptor.span)) {
+            return Err("another replica here is about to absorb keys of it");
         }
-        let ours = peer.node.store().term_at(header.index);
-        if ours.is_none_or(|term| term == header.entry_term) { Ok(Offer::Known) } else { Err("contradicts the log") }
+        Ok(())
     }
 
     /// The image is in the engine: forget the log that it replaces, then let the held `Ready` go on.
@@ -134,6 +145,7 @@ impl Store {
         self.views.marks.count(&mut batch, false, self.ticks);
         self.log.append(batch, true)?;
         self.reset = true;
+        self.claims.remove(&range);
         peer.node.mut_store().installed(position);
         peer.set_descriptor(descriptor);
         // The applier has published the replica as one that just began.

@@ -308,7 +308,7 @@ impl Peer {
         self.grants.lease.bound.fetch_max(bound, Ordering::SeqCst);
     }
 
-    /// The entry that was appended last splits the range.
+    /// The entry that was appended last splits the range, or is a step of a merge.
     pub(super) fn splits(&mut self) {
         if planted("lease-kept-over-split") {
             return;

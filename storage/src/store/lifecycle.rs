@@ -49,7 +49,7 @@ impl Applier {
         let mut ops = vec![local::put_unfinished(range, &span)];
         ops.extend(local::delete_state(self.engine.as_ref(), range)?);
         self.engine.write(ops)?;
-        self.ranges.remove(&range);
+        self.forget(range);
         self.jobs.push(Job(Work::Install { serial, span, image }));
         Ok(())
     }
@@ -64,7 +64,7 @@ impl Applier {
         ops.extend(local::delete_state(self.engine.as_ref(), range)?);
         ops.extend(span.as_ref().map(|span| local::put_unfinished(range, span)));
         self.engine.write(ops)?;
-        self.ranges.remove(&range);
+        self.forget(range);
         self.views.remove(range);
         self.jobs.push(Job(Work::Destroy { range, span }));
         Ok(())
@@ -89,7 +89,7 @@ impl Applier {
     }
 }
 
-/// The smallest span that holds both. The spans of one range overlap: it only ever shrinks.
+/// The smallest span that holds both. The spans of one range overlap: its first key never changes.
 fn hull(old: &Span, new: &Span) -> Span {
     Span::new(old.start.clone().min(new.start.clone()), old.end.clone().max(new.end.clone()))
 }

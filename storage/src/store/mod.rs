@@ -11,7 +11,7 @@
 //!   interface   handle.rs (in)   event.rs (events and effects)   views.rs (published state)   settings.rs
 //!   the loop    open.rs   driver.rs (threads or tasks)   core.rs (events)   process.rs (one pass)   siblings.rs
 //!               atomic.rs (proposals for several ranges, all or none)
-//!   a replica   peer.rs   replica_log.rs   lease.rs   membership.rs   images.rs   splits.rs
+//!   a replica   peer.rs   replica_log.rs   lease.rs   membership.rs   images.rs   splits.rs   merges.rs
 //!   idleness    sleep.rs (of ranges)   neighbours.rs (heartbeats of nodes)
 //!   messages    message.rs   validate.rs
 //!   applying    applier.rs   batch.rs   lifecycle.rs (create, install, destroy)   checkpoint.rs (log truncation)
@@ -67,6 +67,7 @@ mod lifecycle;
 mod lives;
 mod marks;
 mod membership;
+mod merges;
 mod message;
 mod neighbours;
 mod open;

@@ -92,7 +92,7 @@ pub(super) struct Peer {
     /// Index of the newest membership change that this life of the replica has applied.
     pub(super) conf_index: u64,
     /// The commit index that this life of the replica began with.
-    replay_to: u64,
+    pub(super) replay_to: u64,
     pub(super) grants: Grants,
     pub(super) rest: Rest,
     waiting: VecDeque<(Position, Waiting)>,
@@ -295,7 +295,7 @@ impl Peer {
             answer(reply, Outcome::TooLarge);
             return false;
         }
-        let splits = matches!(command.admin, Some(Admin::Split { .. }));
+        let splits = matches!(command.admin, Some(Admin::Split { .. } | Admin::Seal | Admin::Absorb(_)));
         if splits {
             self.node.skip_bcast_commit(false);
         }

@@ -10,11 +10,12 @@
 //! Invariant: the replicas of the target change in one batch, at the end, so an interrupted run can be repeated.
 
 use super::Applier;
-use super::event::ApplyTask;
+use super::event::{ApplyResult, ApplyTask, RangeChange};
+use super::merges::FOR_GOOD;
 use super::peer::apply_entry;
 use crate::log::{GroupAppend, LogBatch};
 use crate::range::delete_data;
-use crate::range::local::{self, Position};
+use crate::range::local;
 use crate::{Engine, Error, Keyspace, LogStore, NodeId, Op, RangeDescriptor, RangeId, Span};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -67,6 +68,21 @@ pub fn pieces(survivors: &[Survivor], cuts: &[&[u8]]) -> Result<Vec<Piece>, Erro
     Ok(pieces.map(|((start, source), end)| Piece { span: Span::new(*start, *end), source: source.clone() }).collect())
 }
 
+/// One pass over the logs of a survivor.
+struct Replay<'a> {
+    applier: Applier,
+    /// The last index to apply in each range.
+    limit: &'a dyn Fn(RangeId) -> Result<u64, Error>,
+    done: BTreeSet<RangeId>,
+}
+
+/// The range that a replica becomes by the entry before which the applier has parked it, if it has.
+fn absorbing(mut results: Vec<ApplyResult>) -> Option<Arc<RangeDescriptor>> {
+    let ApplyResult::Entries { mut changes, .. } = results.pop()? else { return None };
+    let RangeChange::Absorbing { merged, .. } = changes.pop()? else { return None };
+    Some(merged)
+}
+
 impl Survivor {
     /// Applies what the log knows to be committed, as a start would. After a crash the engine may be far behind that.
     ///
@@ -85,22 +101,24 @@ impl Survivor {
     }
 
     fn apply_up_to(&self, limit: impl Fn(RangeId) -> Result<u64, Error>) -> Result<(), Error> {
-        let mut applier = Applier::new(self.node, self.engine.clone(), self.log.clone(), Arc::default());
-        let mut done = BTreeSet::new();
+        let applier = Applier::new(self.node, self.engine.clone(), self.log.clone(), Arc::default());
+        let mut replay = Replay { applier, limit: &limit, done: BTreeSet::new() };
         // Splits among the entries add ranges, which have logs of their own.
         loop {
             let mut states = local::load_all(self.engine.as_ref())?;
-            states.retain(|range, state| state.descriptor.is_some() && done.insert(*range));
+            states.retain(|range, state| state.descriptor.is_some() && !replay.done.contains(range));
             if states.is_empty() {
-                return applier.persist();
+                return replay.applier.persist();
             }
-            for (range, state) in states {
-                self.replay(&mut applier, range, state.applied, limit(range)?)?;
-            }
+            states.into_keys().try_for_each(|range| self.replay(&mut replay, range))?;
         }
     }
 
-    fn replay(&self, applier: &mut Applier, range: RangeId, applied: Position, limit: u64) -> Result<(), Error> {
+    fn replay(&self, replay: &mut Replay<'_>, range: RangeId) -> Result<(), Error> {
+        if !replay.done.insert(range) {
+            return Ok(());
+        }
+        let (applied, limit) = (local::load(self.engine.as_ref(), range)?.applied, (replay.limit)(range)?);
         let Some((first, last)) = self.log.bounds(range)? else { return Ok(()) };
         if (first..=last).contains(&applied.index) {
             let entry = self.log.entries(range, applied.index, applied.index + 1, u64::MAX)?;
@@ -114,9 +132,33 @@ impl Survivor {
             let entries = self.log.entries(range, next, last + 1, REPLAY_BYTES)?;
             next += entries.len() as u64;
             let entries = entries.into_iter().map(|entry| apply_entry(entry, None)).collect();
-            applier.apply(vec![ApplyTask::Entries { range, serial: 0, entries, awaited: false }])?;
+            let mut task = ApplyTask::Entries { range, serial: 0, entries, awaited: false };
+            while let Some(merged) = absorbing(replay.applier.apply(vec![task])?) {
+                if !self.make_room(replay, &merged)? {
+                    return Ok(());
+                }
+                task = ApplyTask::Resume { range };
+            }
         }
         Ok(())
+    }
+
+    /// Destroys the replicas whose keys `merged` absorbs, as a running store does; `false` if one of them is newer.
+    fn make_room(&self, replay: &mut Replay<'_>, merged: &RangeDescriptor) -> Result<bool, Error> {
+        loop {
+            let mut held = local::load_all(self.engine.as_ref())?.into_values().filter_map(|state| state.descriptor);
+            match held.find(|held| held.id != merged.id && held.span.overlaps(&merged.span)) {
+                None => return Ok(true),
+                Some(held) if !merged.supersedes(&held) => return Ok(false),
+                // Its log may split off ranges that are not absorbed.
+                Some(held) if !replay.done.contains(&held.id) => self.replay(replay, held.id)?,
+                Some(held) => {
+                    replay.applier.apply(vec![ApplyTask::Destroy { range: held.id, smallest: FOR_GOOD }])?;
+                    let jobs = replay.applier.take_jobs();
+                    replay.applier.background().run(jobs)?;
+                }
+            }
+        }
     }
 
     /// Replaces the data of `span` by that of another survivor, or by nothing.

@@ -31,11 +31,12 @@ impl Store {
         self.log.append(LogBatch { groups: vec![group], ..LogBatch::default() }, false)
     }
 
-    /// Gives the left side its new descriptor; returns whether this replica leads it.
-    pub(super) fn on_shrunk(&mut self, range: RangeId, left: Arc<RangeDescriptor>) -> bool {
+    /// Gives a range its descriptor after a split or a step of a merge; returns whether this replica leads it.
+    pub(super) fn on_reshaped(&mut self, range: RangeId, descriptor: Arc<RangeDescriptor>) -> bool {
+        self.claims.remove(&range);
         let Some(peer) = self.touch(range) else { return false };
         peer.node.skip_bcast_commit(true);
-        peer.set_descriptor(left);
+        peer.set_descriptor(descriptor);
         peer.lead.is_some()
     }
 

@@ -9,6 +9,7 @@ mod images;
 mod leases;
 mod marks;
 mod members;
+mod merges;
 mod siblings;
 mod sleep;
 mod threads;
