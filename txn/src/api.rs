@@ -10,9 +10,11 @@
 mod blob;
 mod changes;
 mod locks;
+mod merge;
 pub use blob::Blob;
 pub use changes::{ChangedVersion, ChangesResume, ReadChanges};
 pub use locks::{Holding, LockMode, LockWait};
+pub use merge::{MergeOffer, MergeProposal};
 
 use crate::lock::{Grant, Own};
 use crate::oracle::CommitIds;
@@ -225,6 +227,15 @@ pub enum Request {
     /// Raises both floors and deletes all versions of the span, which may be empty. Answered by [`Reply::Ok`], or by [`Reply::Declined`] while a
     /// transaction needs them.
     Discard { span: Span, floor: TxnId },
+    // From here on: known since `Feature::Merges`.
+    /// As [`Request::Split`], and no merge removes the boundary.
+    Pin { key: Vec<u8>, right: RangeId },
+    /// Lets merges remove the boundary at `key`, if there is one.
+    Unpin { key: Vec<u8> },
+    /// Whether the range would absorb its right neighbour: [`Reply::Ok`], [`Reply::Busy`], or [`Reply::Declined`] if it is too large.
+    MayAbsorb(MergeProposal),
+    /// Absorbs the sealed right neighbour. [`Reply::Ok`] also if that was done before.
+    Absorb(MergeOffer),
 }
 
 /// Names a participant record: the smallest key of the attempt in the range when it was prepared, and the attempt.
@@ -461,6 +472,8 @@ pub enum Reply {
     Changes { versions: Vec<ChangedVersion>, resume: Option<ChangesResume> },
     /// See [`crate::history::Frontier`].
     Frontier { reached: TxnId, prepared: Option<Attempt> },
+    /// Answer to a [`Request::MayAbsorb`], or to a [`Request::Split`] soon after a merge: not now. Known since `Feature::Merges`.
+    Busy,
 }
 
 /// The answer to one [`Read`].

@@ -46,6 +46,8 @@ pub mod kind {
     pub const POST: u16 = 0x0218;
     /// Asks the oracle for the times of IDs. Known since `Feature::Changes`.
     pub const MARKS: u16 = 0x0220;
+    /// Asks a node to make its replica durable if that has reached a generation; answered by a `bool`. Known since `Feature::Merges`.
+    pub const FLUSH: u16 = 0x0228;
 }
 
 /// Largest payload of a request or a reply that is decoded.

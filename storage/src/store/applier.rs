@@ -176,7 +176,12 @@ impl Applier {
     }
 
     /// The request for room, if the command is going to absorb a range.
-    fn absorbing(&mut self, range: RangeId, position: Position, command: &Command) -> Result<Option<RangeChange>, Error> {
+    fn absorbing(
+        &mut self,
+        range: RangeId,
+        position: Position,
+        command: &Command,
+    ) -> Result<Option<RangeChange>, Error> {
         let Some(Admin::Absorb(right)) = &command.admin else { return Ok(None) };
         if self.refusal(range, position, command)?.is_some() {
             return Ok(None);

@@ -143,14 +143,16 @@ impl Coordinator {
             async move {
                 while span.start < span.end {
                     let make = || Request::Holds { key: span.start.clone(), holding };
-                    match self.router.send_to_key(&span.start, make).await? {
-                        Reply::Ok => {}
-                        Reply::LocksLost => return Err(Error::Retry(RetryReason::LocksLost)),
-                        other => return Err(unexpected(&other)),
-                    }
-                    // Where the range was cut in two, the other half has some of them.
                     let route = self.router.locate(&span.start).await?;
-                    span.start.clone_from(&route.descriptor.span.end);
+                    match self.router.send(&route, make).await.answer {
+                        // Where the range was cut in two, the other half has some of them. The answer covers the keys of this
+                        // route only, whatever the range has absorbed since.
+                        Answer::Reply(Reply::Ok) => span.start.clone_from(&route.descriptor.span.end),
+                        Answer::Reply(Reply::LocksLost) => return Err(Error::Retry(RetryReason::LocksLost)),
+                        Answer::Reply(other) => return Err(unexpected(&other)),
+                        Answer::Moved => {}
+                        Answer::Unavailable => return Err(Error::Unavailable(Some(route.descriptor.id))),
+                    }
                 }
                 Ok(())
             }

@@ -101,6 +101,8 @@ pub struct LockTable {
     waiting: BTreeMap<Ticket, Vec<u8>>,
     /// The name given last.
     last: Grant,
+    /// The number of the last name that was given before a split.
+    cut_at: u64,
 }
 
 impl LockTable {
@@ -256,6 +258,7 @@ impl LockTable {
     /// The keys from `from` on belong to another range now. Waiting requests are sent again.
     pub fn cut(&mut self, from: &[u8]) {
         drop(self.keys.split_off(from));
+        self.cut_at = self.last.number;
         self.waiting.clear();
         for entry in self.keys.values_mut() {
             entry.queue.clear();
@@ -338,6 +341,14 @@ impl LockTable {
     /// Attempts that hold or wait for locks.
     pub fn attempts(&self) -> impl Iterator<Item = Attempt> {
         self.attempts.keys().copied()
+    }
+
+    /// Attempts whose grant another range may know too. After a merge this table could not tell whether that range had lost it.
+    pub fn shared_attempts(&self) -> impl Iterator<Item = Attempt> {
+        let is_own = |grant: Grant| (grant.range, grant.term) == (self.last.range, self.last.term);
+        let shared =
+            self.attempts.values().filter(move |known| !is_own(known.grant) || known.grant.number <= self.cut_at);
+        shared.map(|known| known.owner.attempt)
     }
 
     /// Whether there are no locks and no waits.

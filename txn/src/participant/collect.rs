@@ -179,7 +179,7 @@ impl Participant {
         Ok(Reply::Ended(ended))
     }
 
-    fn serving(&self) -> Option<ReplicaView> {
+    pub(super) fn serving(&self) -> Option<ReplicaView> {
         let view = self.store.view(self.range).filter(|_| self.is_ready())?;
         self.current(view.descriptor.generation).ok()
     }

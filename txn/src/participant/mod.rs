@@ -13,6 +13,7 @@
 //!
 //! ```text
 //!   life      registry.rs (one per led range)   start.rs   service.rs (dispatch)   split.rs   holding.rs (locks at hand-over)
+//!   merges    seal.rs (the right side)   absorb.rs (the left side)   pins.rs (boundaries that stay)
 //!   memory    state.rs (behind the mutex)   admit.rs (go, wait or refuse)   wait.rs   gateways.rs (liveness)
 //!   reads     read.rs   locked_read.rs   confirm.rs (lease or round)   ahead.rs (commit IDs for waiters)
 //!             reduce.rs (filters and aggregates of long scans)   changes.rs (versions between two IDs)
@@ -58,6 +59,7 @@
 //! stopped serving.
 //! Invariant: a refused CanCommit has left an ABORTED register behind.
 
+mod absorb;
 mod admit;
 mod ahead;
 mod atomic;
@@ -71,6 +73,7 @@ mod holding;
 mod horizon;
 mod housekeeping;
 mod locked_read;
+mod pins;
 mod prepare;
 mod propose;
 mod read;
@@ -79,6 +82,7 @@ mod registers;
 mod registry;
 mod reserve;
 mod resolve;
+mod seal;
 mod service;
 mod split;
 mod start;
@@ -86,10 +90,12 @@ mod state;
 mod token;
 mod wait;
 
+pub(crate) use absorb::Neighbours;
 pub(crate) use atomic::{Atomic, commit_atomically};
 pub use gateways::{Alive, Gateways};
 pub use horizon::HOLD_LIMIT;
 pub use registry::Participants;
+pub use seal::{MergeRule, Merged};
 pub use service::{Ended, Ids, Participant, Resolver};
 pub use start::{ATTEMPT_FLOOR, FLOOR, HISTORY_FLOOR};
 

@@ -21,7 +21,7 @@ use std::time::Duration;
 /// The participants of a node.
 #[derive(Debug, quorate_derive::SendSync)]
 pub struct Participants {
-    parts: Parts,
+    pub(super) parts: Parts,
     /// Held for one lookup or one assignment.
     map: RwLock<BTreeMap<RangeId, Arc<Participant>>>,
     /// Held for one change or lookup.

@@ -1,5 +1,6 @@
 //! The participant itself: what it is made of, and the way of a request to its evaluation.
 
+use super::absorb::Neighbours;
 use super::batcher::ProposalBatcher;
 use super::gateways::Gateways;
 use super::holding::Locking;
@@ -66,6 +67,7 @@ pub trait Ids: Send + Sync {
 pub(super) struct Seams {
     pub resolver: OnceLock<Weak<dyn Resolver>>,
     pub ids: OnceLock<Weak<dyn Ids>>,
+    pub neighbours: OnceLock<Weak<dyn Neighbours>>,
     pub compare: OnceLock<Arc<dyn Compare>>,
     pub reduce: OnceLock<Arc<dyn Reduce>>,
     /// Told when a request begins to wait for a lock.
@@ -186,8 +188,8 @@ impl Participant {
         self.stopped.load(Ordering::Acquire)
     }
 
-    pub(super) fn set_ready(&self) {
-        self.ready.store(true, Ordering::Release);
+    pub(super) fn set_ready(&self, is_ready: bool) {
+        self.ready.store(is_ready, Ordering::Release);
     }
 
     /// The term is over: nothing is answered any more, and waiting requests fail.
@@ -256,7 +258,12 @@ impl Participant {
             Request::Spill(prepare) => boxed(|| self.spill(&view, prepare)).await,
             Request::Reserve(prepare, keys) => boxed(|| self.reserve(&view, prepare, keys)).await,
             Request::Fill(record, versions) => boxed(|| self.fill(&view, record, versions)).await,
-            Request::Split { key, right } => boxed(|| self.split(&view, key, right)).await,
+            Request::Split { key, right } => boxed(|| self.split(&view, key, right, false)).await,
+            Request::Pin { key, right } => boxed(|| self.split(&view, key, right, true)).await,
+            Request::Unpin { key } if key == view.descriptor.span.start => boxed(|| self.set_pin(&view, false)).await,
+            Request::Unpin { .. } => Ok(Reply::Ok),
+            Request::MayAbsorb(proposal) => boxed(|| self.may_absorb(&view, proposal)).await,
+            Request::Absorb(offer) => boxed(|| self.absorb(&view, offer)).await,
             Request::Changes(read) => boxed(|| self.changes(&view, read)).await,
             Request::Frontier { spans, upto } => Ok(self.frontier(&spans, upto)),
             Request::Discard { span, floor } => boxed(|| self.discard(&view, span, floor)).await,
@@ -376,6 +383,9 @@ fn is_well_formed(request: &Request) -> bool {
         | Request::CloseToken { record, .. } => fits(&record.part_key),
         Request::Ended { records } => records.iter().all(|record| fits(&record.part_key)),
         Request::Split { key, .. } | Request::Holds { key, .. } => fits(key),
+        Request::Pin { key, .. } | Request::Unpin { key } => fits(key),
+        Request::MayAbsorb(proposal) => fits(&proposal.key),
+        Request::Absorb(offer) => span_ok(&offer.sealed.span) && offer.is_well_formed(),
         Request::Unlock { .. } | Request::UnlockSince { .. } => true,
     }
 }
@@ -413,6 +423,9 @@ fn covers(view: &ReplicaView, request: &Request) -> bool {
         | Request::Settle { record }
         | Request::CloseToken { record, .. } => range.contains(&record.part_key),
         Request::Split { key, .. } | Request::Holds { key, .. } => range.contains(key),
+        Request::Pin { key, .. } | Request::Unpin { key } => range.contains(key),
+        Request::MayAbsorb(proposal) => range.start < proposal.key && proposal.key <= range.end,
+        Request::Absorb(offer) => range.start < offer.sealed.span.start && offer.sealed.span.start <= range.end,
         Request::Reserve(prepare, keys) => range.contains(&prepare.part_key) && range.covers(&keys.span()),
         Request::Fill(record, versions) => range.contains(&record.part_key) && range.covers(&versions.rows.span()),
         Request::Ended { records } => records.iter().all(|record| range.contains(&record.part_key)),

@@ -13,10 +13,11 @@ use super::wait::Waiting;
 use crate::api::{RecordKey, RegisterState, Reply};
 use crate::lock::{Holder, LockTable};
 use crate::timing::SPLIT_WAIT;
-use quorate_storage::RangeId;
 use quorate_storage::mutation::planted;
 use quorate_storage::range::Admin;
+use quorate_storage::range::merge::UNFLUSHED;
 use quorate_storage::store::ReplicaView;
+use quorate_storage::{Feature, RangeId};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -41,16 +42,21 @@ impl Participant {
     }
 
     /// Splits the range at `key`, once no attempt is prepared on both sides, so that a record and its intents never part.
-    /// It is refused for one that its client holds, and for one that does not end soon.
+    /// It is refused for one that its client holds, and for one that does not end soon. `pins`: no merge shall undo it.
     pub(super) async fn split(
         self: &Arc<Self>,
         view: &ReplicaView,
         key: Vec<u8>,
         right: RangeId,
+        pins: bool,
     ) -> Result<Reply, Halt> {
         if key == view.descriptor.span.start {
             // Another request split here, or this is a second try after an answer that was lost.
-            return Ok(Reply::Ok);
+            return if pins { self.set_pin(view, true).await } else { Ok(Reply::Ok) };
+        }
+        if self.is_marked(UNFLUSHED)? && !planted("split-before-flush") {
+            // A user waits for the members. A split for size is left for later: a large commit must not depend on a node that is down.
+            return Err(Box::new(if pins { Reply::NotReady } else { Reply::Busy }));
         }
         if let Some(key) = self.state.lock().detached_astride(&key) {
             return Err(Box::new(Reply::LockNotAvailable { key }));
@@ -59,11 +65,14 @@ impl Participant {
             let astride = self.state.lock().astride(&key).next().map(|holder| holder.record.part_key.clone());
             return Err(Box::new(astride.map_or(Reply::NotReady, |key| Reply::LockNotAvailable { key })));
         };
-        let locks = self.pack_locks(right, &key, "locks-lost-at-split");
+        let mut batch = self.pack_locks(right, &key, "locks-lost-at-split").unwrap_or_default();
+        if self.store.version().has(Feature::Merges) {
+            self.divide_pins(view, pins.then_some(&key), &mut batch)?;
+        }
         let entry = Entry {
             admin: Some(Admin::Split { key: key.clone(), right }),
             latched: Some(latched),
-            ..Entry::new(view.descriptor.generation, locks.unwrap_or_default())
+            ..Entry::new(view.descriptor.generation, batch)
         };
         match self.propose(entry, move |state| state.forget_from(&key)).await? {
             Applied::Yes(_) => Ok(Reply::Ok),
@@ -72,7 +81,7 @@ impl Participant {
     }
 
     /// Latches the whole range when no write is under way, and no attempt is prepared on both sides of `key`.
-    async fn stand_still(self: &Arc<Self>, key: &[u8]) -> Result<Latched, Halt> {
+    pub(super) async fn stand_still(self: &Arc<Self>, key: &[u8]) -> Result<Latched, Halt> {
         loop {
             self.outlast(key).await?;
             let latched = {

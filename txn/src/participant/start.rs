@@ -15,6 +15,7 @@ use crate::{Attempt, TxnId};
 use bytes::Bytes;
 use quorate_storage::keys::ARBITER_PREFIX;
 use quorate_storage::mutation::planted;
+use quorate_storage::range::merge::{SEALED, UNFLUSHED};
 use quorate_storage::sorted::Block;
 use quorate_storage::{Error, Keyspace, Span, keys};
 use std::collections::BTreeMap;
@@ -32,7 +33,7 @@ pub const HISTORY_FLOOR: &[u8] = b"floor/history";
 pub const ATTEMPT_FLOOR: &[u8] = b"floor/attempts";
 
 impl Participant {
-    /// Makes the participant ready, if the leadership lasts. The term's first entry has been applied.
+    /// Makes the participant ready, if the leadership lasts and the range is not sealed. The term's first entry has been applied.
     pub(super) async fn start(self: Arc<Self>) {
         while !self.is_stopped() {
             match self.try_start().await {
@@ -55,6 +56,12 @@ impl Participant {
             return Ok(false);
         };
         self.current(view.descriptor.generation)?;
+        if self.is_marked(SEALED)? {
+            // The leader that sealed the range has logged the floor, and no later one promises anything.
+            self.lease.keep_floor();
+            self.runtime.spawn(self.clone().offer());
+            return Ok(true);
+        }
         let stored = self.stored_floor(FLOOR).map_err(|error| self.failed(error))?;
         let voted = if planted("grant-ignored") { 0 } else { self.lease.voted() };
         let floor = fresh.max(stored).max(TxnId(voted));
@@ -72,7 +79,10 @@ impl Participant {
         let floors = self.stored_floors().map_err(|error| self.failed(error))?;
         self.collected.store(floors.history.0, Ordering::Release);
         self.install(floor, floors, holders, locks.unwrap_or_default());
-        self.set_ready();
+        if self.is_marked(UNFLUSHED)? {
+            self.runtime.spawn(self.clone().await_flush(view.descriptor.generation));
+        }
+        self.set_ready(true);
         tracing::debug!(range = %self.range, term = self.term, %floor, "ready");
         Ok(true)
     }

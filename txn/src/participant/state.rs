@@ -59,8 +59,12 @@ pub(super) struct State {
     pub raising: Floors,
     /// Records are collected elsewhere once the floor of attempts has passed them here: a range at rest would not raise it.
     pub floor_awaited: bool,
-    /// A split is under way.
+    /// A split, a merge or a hand-over is under way.
     pub frozen: bool,
+    /// The range is trying to merge into its left neighbour.
+    pub leaving: bool,
+    /// The range has agreed to absorb its right neighbour, whose offer is awaited until then.
+    pub expects_until: Option<Instant>,
     /// The term is over: requests fail instead of waiting.
     pub stopped: bool,
     pub cache: ReadCache,
@@ -93,6 +97,8 @@ impl State {
             raising: Floors::default(),
             floor_awaited: false,
             frozen: false,
+            leaving: false,
+            expects_until: None,
             stopped: false,
             cache: ReadCache::default(),
             recent: Recent::new(TxnId(u64::MAX)),

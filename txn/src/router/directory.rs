@@ -7,7 +7,7 @@
 //! Descriptors are keyed by end, so that the range of a key is one seek: the first entry behind the key. They are hints; a
 //! node that meets a newer descriptor writes it here, compared by (generation, conf_ver), so an entry never goes back.
 //! After a split the parent's entry stays until the right half overwrites it; until then a lookup may lead to the parent,
-//! which knows better.
+//! which knows better. The descriptor of a merged range removes the older entries that end inside it, and keeps them out.
 //!
 //! Invariant: a range id is given out once.
 
@@ -24,6 +24,8 @@ const DESCRIPTORS: [u8; 2] = [DIRECTORY_PREFIX, b'd'];
 const LAST_ID: [u8; 2] = [DIRECTORY_PREFIX, b'n'];
 /// Descriptors in one answer to [`DirectoryRequest::List`].
 const MOST_LISTED: usize = 1_000;
+/// Entries of absorbed ranges that one write removes: they fit into a proposal even with the longest keys.
+const MOST_REMOVED: usize = 64;
 
 /// What is asked of the directory.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -125,7 +127,7 @@ impl DirectoryService {
     /// Writes what is newer; whether everything is noted now.
     async fn update(&self, descriptors: &[RangeDescriptor]) -> Result<bool, Error> {
         let _turn = self.writing.lock().await;
-        let (mut guards, mut ops) = (Vec::new(), Vec::new());
+        let (mut guards, mut ops, mut removed) = (Vec::new(), Vec::new(), 0);
         for descriptor in descriptors {
             let key = entry_key(&descriptor.span.end);
             let known = self.engine.get(Keyspace::Data, &key)?;
@@ -133,6 +135,25 @@ impl DirectoryService {
                 && !codec::decode::<RangeDescriptor>(bytes).is_ok_and(|known| descriptor.is_newer_than(&known))
             {
                 continue;
+            }
+            let behind = self.from(&Span::point(&descriptor.span.end).end)?.next().transpose()?;
+            if behind.is_some_and(|behind| outdates(&behind, descriptor)) {
+                continue;
+            }
+            for inside in self.from(&Span::point(&descriptor.span.start).end)? {
+                let inside = inside?;
+                if inside.span.end >= descriptor.span.end {
+                    break;
+                }
+                if removed == MOST_REMOVED {
+                    // The caller asks again.
+                    self.write(guards, ops).await;
+                    return Ok(false);
+                }
+                if outdates(descriptor, &inside) {
+                    ops.push(Op::Delete { keyspace: Keyspace::Data, key: entry_key(&inside.span.end) });
+                    removed += 1;
+                }
             }
             guards.push(guard(&key, known.as_deref()));
             ops.push(Op::Put { keyspace: Keyspace::Data, key, value: codec::encode(descriptor) });
@@ -159,6 +180,11 @@ impl DirectoryService {
         let command = Command { generation: view.descriptor.generation, term: view.term, guards, ops, admin: None };
         matches!(self.store.propose(DIRECTORY_RANGE, command).await, Outcome::Applied { .. })
     }
+}
+
+/// Whether a merge has removed the boundary at which `older` ends.
+fn outdates(newer: &RangeDescriptor, older: &RangeDescriptor) -> bool {
+    newer.generation > older.generation && newer.span.start < older.span.end && older.span.end < newer.span.end
 }
 
 fn entry_key(end: &[u8]) -> Vec<u8> {

@@ -19,6 +19,7 @@ mod cache;
 mod directory;
 mod health;
 mod many;
+mod merges;
 mod send;
 mod server;
 

@@ -200,7 +200,7 @@ impl Router {
         self.directory.ask(request).await
     }
 
-    /// Sends a request that is addressed by a key (a record's, say) and follows the key over splits.
+    /// Sends a request that is addressed by a key (a record's, say) and follows the key over splits and merges.
     ///
     /// # Errors
     /// [`Error::Unavailable`] when no leaseholder answers, or none keeps the key for [`UNAVAILABLE_AFTER`].
@@ -253,6 +253,7 @@ impl Router {
             }
             let answer = match self.judge(route, &mut tries, reply) {
                 Some(answer) => Some(answer),
+                None if self.was_absorbed_here(route) => Some(Answer::Moved),
                 None if tries.count.is_multiple_of(MOST_REFUSALS) && Box::pin(self.is_outdated(route)).await => {
                     Some(Answer::Moved)
                 }
@@ -292,6 +293,14 @@ impl Router {
             }
         }
         None
+    }
+
+    /// Whether a replica of this node shows that the range was merged into another. No replica of its own may be left to say so.
+    fn was_absorbed_here(&self, route: &Route) -> bool {
+        let holder = self.peers.store.view_holding(&route.descriptor.span.start);
+        let Some(view) = holder.filter(|view| view.descriptor.supersedes(&route.descriptor)) else { return false };
+        self.learn([RangeDescriptor::clone(&view.descriptor)]);
+        true
     }
 
     /// Whether this node or the directory has newer information on a range that seems to have no leader.

@@ -58,6 +58,10 @@ impl Server {
             kind::POST => {
                 Some(Bytes::from(codec::encode(&self.bulletin.read(&codec::decode(payload, MOST_BYTES).ok()?))))
             }
+            kind::FLUSH => {
+                let (range, generation) = codec::decode(payload, MOST_BYTES).ok()?;
+                Some(Bytes::from(codec::encode(&self.participants.flush(range, generation).await)))
+            }
             kind::JOBS => Some(Bytes::from(codec::encode(&self.open.jobs()))),
             kind::INSPECT => Some(Bytes::from(codec::encode(&self.inspect()))),
             _ => None,

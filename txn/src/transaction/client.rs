@@ -121,6 +121,7 @@ impl Client {
         let oracle = OracleClient::new(node, oracle, peers.clone());
         let directory = DirectoryService::new(store.clone(), engine);
         let router = Arc::new(Router::new(node, peers.clone(), Arc::clone(&participants), directory));
+        participants.route_by(Arc::<Router>::downgrade(&router));
         let detector = Arc::new(Detector::new(store.clone(), peers.runtime.clone()));
         let commits = Arc::new(Commits::default());
         let open = Arc::new(Open::new(peers.runtime.clone()));

@@ -227,7 +227,8 @@ fn a_stopped_store_replays_an_absorption() {
     let command = Command { admin: Some(Admin::Absorb(sealed)), ..world.command(NodeId(1), R, content) };
     drop(world.start(NodeId(1), R, command));
     let node = world.node(1);
-    let survivor = Survivor { node: NodeId(1), engine: Arc::new(node.engine.crash(0)), log: Arc::new(node.log.crash()) };
+    let survivor =
+        Survivor { node: NodeId(1), engine: Arc::new(node.engine.crash(0)), log: Arc::new(node.log.crash()) };
     survivor.apply_whole_log().unwrap();
     let held = local::load_all(survivor.engine.as_ref()).unwrap().into_values().filter_map(|state| state.descriptor);
     assert_eq!(held.map(|held| held.span).collect::<Vec<_>>(), [Span::new([0x10], [0xff])]);

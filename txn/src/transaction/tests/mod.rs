@@ -9,6 +9,7 @@ mod dead;
 mod deadlock;
 mod detached;
 mod history;
+mod merges;
 mod oracle;
 mod past;
 mod ranges;

@@ -146,6 +146,17 @@ impl World {
         self.receivers[at].store.send(Event::TransferLeader { range, to });
     }
 
+    /// Seals a range behind the back of its participant, and lets the next node lead it.
+    pub async fn seal(&self, range: RangeId) {
+        let at = self.receivers.iter().position(|node| node.participants.get(range).is_some()).unwrap();
+        let store = &self.receivers[at].store;
+        let (view, admin) = (store.view(range).unwrap(), Some(quorate_storage::range::Admin::Seal));
+        let (generation, term) = (view.descriptor.generation, view.term);
+        store.propose(range, quorate_storage::Command { generation, term, guards: vec![], ops: vec![], admin }).await;
+        store.send(Event::TransferLeader { range, to: NodeId(((at + 1) % self.receivers.len() + 1) as u64) });
+        self.runtime.sleep(Duration::from_secs(1)).await;
+    }
+
     /// Cuts a node off from all others.
     pub fn cut_off(&self, node: u64) {
         for other in (1..=self.clients.len() as u64).filter(|other| *other != node) {

@@ -1,0 +1,35 @@
+//! What a range tells its left neighbour in order to be merged into it.
+
+use crate::TxnId;
+use bincode::{Decode, Encode};
+use quorate_storage::Op;
+use quorate_storage::range::merge::Sealed;
+
+/// Asked before a range is sealed.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct MergeProposal {
+    /// The first key of the range that asks.
+    pub key: Vec<u8>,
+    /// The most bytes that the left range may have; `None` for any number.
+    pub room: Option<u64>,
+    /// The floor of the history, which the left range must reach.
+    pub history: TxnId,
+    /// The same for the floor of attempts.
+    pub attempts: TxnId,
+}
+
+/// A sealed range with all that it holds.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct MergeOffer {
+    /// The range.
+    pub sealed: Sealed,
+    /// Its versions and records.
+    pub content: Vec<Op>,
+}
+
+impl MergeOffer {
+    /// Whether the content only puts keys of the sealed range.
+    pub(crate) fn is_well_formed(&self) -> bool {
+        quorate_storage::range::merge::is_content(&self.content, &self.sealed.span)
+    }
+}

@@ -1,0 +1,63 @@
+//! Pinned boundaries: a range whose first key is pinned is not merged into its left neighbour.
+//!
+//! The floor [`PINS`] lists pinned keys. The right half of a split inherits floors, so each split writes the list for both halves,
+//! and each half looks for its own first key. A range without the list was made by a release that did not tell splits by hand from
+//! splits by size, and counts as pinned.
+
+use super::propose::{Applied, Entry};
+use super::service::{Halt, Participant};
+use crate::api::Reply;
+use crate::mvcc::Batch;
+use bytes::Bytes;
+use quorate_storage::store::ReplicaView;
+use quorate_storage::{Expect, Keyspace, RangeId, codec, keys};
+use std::sync::Arc;
+
+const PINS: &[u8] = b"floor/pins";
+
+/// The list as it was read.
+pub(super) struct Pins(Option<(Bytes, Vec<Vec<u8>>)>);
+
+impl Pins {
+    pub fn holds(&self, start: &[u8]) -> bool {
+        self.0.as_ref().is_none_or(|(_, keys)| keys.iter().any(|key| key == start))
+    }
+
+    /// Makes `batch` depend on the list being unchanged.
+    pub fn guard(&self, range: RangeId, batch: &mut Batch) {
+        let expect = self.0.as_ref().map_or(Expect::Absent, |(stored, _)| Expect::Equals(stored.to_vec()));
+        batch.guard(Keyspace::Local, keys::local_key(range, PINS), expect);
+    }
+}
+
+impl Participant {
+    pub(super) fn pins(&self) -> Result<Pins, Halt> {
+        let stored = self.engine.get(Keyspace::Local, &keys::local_key(self.range, PINS));
+        let decode = |stored: Bytes| codec::decode(&stored).map(|keys| (stored, keys));
+        stored.and_then(|stored| stored.map(decode).transpose()).map(Pins).map_err(|error| self.failed(error))
+    }
+
+    /// Adds to the entry of a split the list for both halves; `pinned` is the first key of the right half, if that is pinned.
+    pub(super) fn divide_pins(&self, view: &ReplicaView, pinned: Option<&[u8]>, batch: &mut Batch) -> Result<(), Halt> {
+        let (pins, start) = (self.pins()?, view.descriptor.span.start.as_slice());
+        pins.guard(self.range, batch);
+        self.put_pins(pins.holds(start).then_some(start).into_iter().chain(pinned), batch);
+        Ok(())
+    }
+
+    /// Pins or unpins the first key of the range.
+    pub(super) async fn set_pin(self: &Arc<Self>, view: &ReplicaView, is_pinned: bool) -> Result<Reply, Halt> {
+        // Written even if the list says so already: a deposed leader may not know of a seal or a later list.
+        let mut batch = Batch::default();
+        self.put_pins(is_pinned.then_some(view.descriptor.span.start.as_slice()), &mut batch);
+        match self.propose(Entry::new(view.descriptor.generation, batch), |_| {}).await? {
+            Applied::Yes(_) => Ok(Reply::Ok),
+            Applied::Guard(_) => Err(Box::new(Reply::NotReady)),
+        }
+    }
+
+    fn put_pins<'a>(&self, pinned: impl IntoIterator<Item = &'a [u8]>, batch: &mut Batch) {
+        let pinned: Vec<Vec<u8>> = pinned.into_iter().map(<[u8]>::to_vec).collect();
+        batch.put(Keyspace::Local, keys::local_key(self.range, PINS), codec::encode(&pinned));
+    }
+}

@@ -1,0 +1,184 @@
+//! The right side of a merge: the range is sealed, then offered to its left neighbour (`absorb.rs`) until that has taken it.
+//!
+//! ```text
+//!   right   small, not pinned ─► asks ─────────────► stands still: no locks, no intents ─► Seal ─► offers ─────────► destroyed
+//!   left                          raises its floors, and is not sealed for a while                  fresh ID, Absorb
+//! ```
+//! Nothing is lost if the left side does not keep its word: the range that holds the keys before a sealed one absorbs it sooner or
+//! later, and inherits floors that are high enough. Every leader of a sealed range offers it, and serves nothing else. Its keys are
+//! unavailable from the seal to the absorption.
+//!
+//! Invariant: a sealed range has no intents, and no floor of collection above that of its left neighbour.
+
+use super::pins::Pins;
+use super::propose::{Applied, Entry};
+use super::service::{Halt, Participant};
+use super::state::Floors;
+use crate::api::{MergeOffer, MergeProposal, Reply, Request};
+use crate::mvcc::Batch;
+use quorate_storage::keys::USER_PREFIX;
+use quorate_storage::range::Admin;
+use quorate_storage::range::merge::{self, MOST_CONTENT_BYTES, Sealed, UNFLUSHED};
+use quorate_storage::store::{Event, ReplicaView};
+use quorate_storage::{Engine, Error, Feature, Keyspace, Op};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// How long the left neighbour may take to agree, and this range to stand still.
+const PATIENCE: Duration = Duration::from_secs(1);
+/// The pause before a sealed range is offered again.
+const AGAIN: Duration = Duration::from_millis(100);
+
+/// When a range may be merged into its left neighbour.
+#[derive(Clone, Copy, Debug)]
+pub struct MergeRule {
+    /// The size at which ranges are split. A range that is not empty is merged only if the result has at most half of it.
+    pub range_size: u64,
+    /// Whether a pinned boundary may be removed.
+    pub overrides_pin: bool,
+}
+
+/// What came of a try to merge a range.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Merged {
+    /// The range is sealed. It was absorbed too, unless this leadership has ended.
+    Yes,
+    /// One of the two ranges is busy.
+    Later,
+    /// The range is small enough, but its first key is pinned.
+    Pinned,
+    /// Not as long as both ranges stay as they are.
+    No,
+}
+
+impl Participant {
+    /// Merges this range into its left neighbour. The work goes on if the caller goes away.
+    pub async fn merge(self: &Arc<Self>, rule: MergeRule) -> Merged {
+        if std::mem::replace(&mut self.state.lock().leaving, true) {
+            return Merged::Later;
+        }
+        let this = self.clone();
+        let merging = async move {
+            let merged = this.try_merge(rule).await;
+            this.state.lock().leaving = false;
+            merged.unwrap_or(Merged::Later)
+        };
+        self.runtime.spawn(merging).await.unwrap_or(Merged::Later)
+    }
+
+    async fn try_merge(self: &Arc<Self>, rule: MergeRule) -> Result<Merged, Halt> {
+        let Some(view) = self.serving().filter(|_| self.store.version().has(Feature::Merges)) else {
+            return Ok(Merged::Later);
+        };
+        let key = view.descriptor.span.start.clone();
+        if key.as_slice() <= [USER_PREFIX].as_slice() {
+            return Ok(Merged::No);
+        }
+        if !self.may_leave()? {
+            return Ok(Merged::Later);
+        }
+        let Some(bytes) = self.weigh(&view, rule).await? else { return Ok(Merged::No) };
+        let pins = self.pins()?;
+        if pins.holds(&key) && !rule.overrides_pin {
+            return Ok(Merged::Pinned);
+        }
+        let floors = self.state.lock().floors;
+        let room = (bytes > 0).then(|| (rule.range_size / 2).saturating_sub(bytes));
+        let proposal = MergeProposal { key: key.clone(), room, history: floors.history, attempts: floors.attempts };
+        match self.runtime.timeout(PATIENCE, self.ask_left(&key, &Request::MayAbsorb(proposal))).await {
+            Some(Some(Reply::Ok)) => {}
+            Some(Some(Reply::Declined)) => return Ok(Merged::No),
+            _ => return Ok(Merged::Later),
+        }
+        if !self.seal(&view, rule, &pins, floors).await? {
+            return Ok(Merged::Later);
+        }
+        self.clone().offer().await;
+        Ok(Merged::Yes)
+    }
+
+    /// Whether no transaction holds anything here, and no merge with the right neighbour is under way.
+    fn may_leave(&self) -> Result<bool, Halt> {
+        let (is_unflushed, now) = (self.is_marked(UNFLUSHED)?, self.runtime.now());
+        let state = self.state.lock();
+        let is_expecting = state.expects_until.is_some_and(|until| now < until);
+        Ok(!is_unflushed && !is_expecting && state.intents.is_empty() && state.locks.is_empty())
+    }
+
+    /// The bytes of the range's versions; `None` if it holds too much to be merged.
+    async fn weigh(&self, view: &ReplicaView, rule: MergeRule) -> Result<Option<u64>, Halt> {
+        let span = view.descriptor.span.clone();
+        let content = self.read_apart(move |engine| merge::content(engine.view().as_ref(), &span, MOST_CONTENT_BYTES));
+        let size = |op: &Op| match op {
+            Op::Put { keyspace: Keyspace::Data | Keyspace::History, key, value } => (key.len() + value.len()) as u64,
+            _ => 0,
+        };
+        let bytes = content.await?.map(|content| content.iter().map(size).sum());
+        Ok(bytes.filter(|bytes| *bytes <= rule.range_size / 4))
+    }
+
+    /// Seals the range, if it is still as it was when the left neighbour agreed to `floors`.
+    async fn seal(
+        self: &Arc<Self>,
+        view: &ReplicaView,
+        rule: MergeRule,
+        pins: &Pins,
+        floors: Floors,
+    ) -> Result<bool, Halt> {
+        let still = self.runtime.timeout(PATIENCE, self.stand_still(&view.descriptor.span.end)).await;
+        let Some(latched) = still.transpose()? else { return Ok(false) };
+        if self.state.lock().raising != floors || !self.may_leave()? || self.weigh(view, rule).await?.is_none() {
+            return Ok(false);
+        }
+        let mut batch = Batch::default();
+        pins.guard(self.range, &mut batch);
+        let entry = Entry::new(view.descriptor.generation, batch);
+        // Before the proposal: the new generation is published before this task learns of it.
+        self.set_ready(false);
+        let applied = self.propose(Entry { admin: Some(Admin::Seal), latched: Some(latched), ..entry }, |_| {}).await;
+        // After an unknown outcome the participant has stopped.
+        let is_sealed = matches!(applied, Ok(Applied::Yes(_)));
+        self.set_ready(!is_sealed);
+        Ok(is_sealed)
+    }
+
+    /// Offers the sealed range until it is absorbed, or this leadership ends.
+    pub(super) async fn offer(self: Arc<Self>) {
+        let range = self.range;
+        let read = move |engine: &dyn Engine| {
+            let view = engine.view();
+            let Some(sealed) = Sealed::read(view.as_ref(), range)? else { return Ok(None) };
+            let content = merge::content(view.as_ref(), &sealed.span, usize::MAX)?;
+            Ok(content.map(|content| MergeOffer { sealed, content }))
+        };
+        let Ok(Some(offer)) = self.read_apart(read).await else { return };
+        let (key, request) = (offer.sealed.span.start.clone(), Request::Absorb(offer));
+        while !self.is_stopped() {
+            let reply = self.ask_left(&key, &request).await;
+            if reply == Some(Reply::Ok) && self.store.try_send(Event::Absorbed { range }) {
+                return;
+            }
+            tracing::debug!(%range, ?reply, "a sealed range will be offered again");
+            self.runtime.sleep(AGAIN).await;
+        }
+    }
+
+    async fn ask_left(&self, key: &[u8], request: &Request) -> Option<Reply> {
+        self.neighbours()?.ask_below(key, request).await
+    }
+
+    /// Runs a long read of the engine beside the tasks.
+    pub(super) async fn read_apart<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&dyn Engine) -> Result<T, Error> + Send + 'static,
+    ) -> Result<T, Halt> {
+        let engine = self.engine.clone();
+        let read = self.runtime.blocking(move || read(engine.as_ref())).await;
+        read.ok_or_else(|| Box::new(Reply::NotReady))?.map_err(|error| self.failed(error))
+    }
+
+    /// Whether the range has one of the floors of [`merge`].
+    pub(super) fn is_marked(&self, suffix: &[u8]) -> Result<bool, Halt> {
+        merge::is_marked(self.engine.as_ref(), self.range, suffix).map_err(|error| self.failed(error))
+    }
+}

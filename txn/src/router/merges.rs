@@ -1,0 +1,38 @@
+//! Carries the requests of merging ranges to their left neighbours and to their members.
+
+use super::{Answer, Router};
+use crate::api::{Reply, Request};
+use crate::participant::Neighbours;
+use crate::service::{MOST_BYTES, kind};
+use crate::timing::RANGE_CALL;
+use async_trait::async_trait;
+use quorate_net::{Message, PeerId, codec};
+use quorate_storage::{NodeId, RangeId};
+
+/// How often a request follows a range that has changed, before its sender is left to ask again.
+const MOST_MOVES: usize = 8;
+
+#[async_trait]
+impl Neighbours for Router {
+    async fn ask_below(&self, key: &[u8], request: &Request) -> Option<Reply> {
+        for _ in 0..MOST_MOVES {
+            let route = self.locate_below(key).await.ok()?;
+            match self.send(&route, || request.clone()).await.answer {
+                Answer::Reply(reply) => return Some(reply),
+                Answer::Moved => {}
+                Answer::Unavailable => break,
+            }
+        }
+        None
+    }
+
+    async fn has_flushed(&self, node: NodeId, range: RangeId, generation: u64) -> bool {
+        if node == self.node() {
+            return self.participants.flush(range, generation).await;
+        }
+        let Some(transport) = self.transport() else { return false };
+        let message = Message { kind: kind::FLUSH, payload: codec::encode(&(range, generation)).into() };
+        let answer = transport.call(PeerId(node.0), message, RANGE_CALL).await;
+        answer.is_ok_and(|bytes| codec::decode(&bytes, MOST_BYTES).unwrap_or(false))
+    }
+}
