@@ -18,7 +18,7 @@ use crate::{Attempt, StartId};
 use bincode::{Decode, Encode};
 use quorate_storage::{RangeId, Span};
 use smallvec::SmallVec;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, btree_map};
 
 /// Bytes of a packed lock besides its key.
 const PACKED_OVERHEAD: usize = 16;
@@ -113,12 +113,7 @@ impl LockTable {
 
     /// Locks `key`, or queues under `ticket`. Returns whether the lock is held now.
     pub fn request(&mut self, key: &[u8], owner: Owner, mode: LockMode, order: u32, ticket: Ticket) -> bool {
-        if !self.keys.contains_key(key) {
-            self.keys.insert(key.to_vec(), Entry::default());
-        }
-        let Some(entry) = self.keys.get_mut(key) else {
-            return false;
-        };
+        let entry = self.keys.entry(key.to_vec()).or_default();
         if entry.holds(owner.attempt, mode) {
             // A lock of order 0 is never given back alone, so it must outlast the stronger one that covers it now.
             if order == 0 && !entry.holders.iter().any(|hold| hold.owner.attempt == owner.attempt && hold.order == 0) {
@@ -133,6 +128,10 @@ impl LockTable {
                 Known { owner, grant: *last, keys: Vec::new() }
             });
             known.keys.push(key.to_vec());
+        }
+        if entry.queue.is_empty() && entry.admits(owner.attempt, mode) {
+            entry.holders.push(Hold { owner, mode, order });
+            return true;
         }
         let place = entry.queue.partition_point(|waiter| waiter.owner.start <= owner.start);
         entry.queue.insert(place, Waiter { ticket, owner, mode, order });
@@ -281,7 +280,8 @@ impl LockTable {
     fn free(&mut self, attempt: Attempt, keys: Vec<Vec<u8>>) -> Vec<Wake> {
         let mut wakes = Vec::new();
         for key in keys {
-            let Some(entry) = self.keys.get_mut(&key) else { continue };
+            let btree_map::Entry::Occupied(mut place) = self.keys.entry(key) else { continue };
+            let entry = place.get_mut();
             entry.holders.retain(|hold| hold.owner.attempt != attempt);
             entry.queue.retain(|waiter| {
                 let stays = waiter.owner.attempt != attempt;
@@ -291,7 +291,9 @@ impl LockTable {
                 }
                 stays
             });
-            self.settle(&key, &mut wakes);
+            if entry.settle(&mut self.waiting, &mut wakes) {
+                place.remove();
+            }
         }
         wakes
     }
@@ -358,15 +360,7 @@ impl LockTable {
 
     /// Grants what can be granted at `key` and forgets it if no holder or waiter is left.
     fn settle(&mut self, key: &[u8], wakes: &mut Vec<Wake>) {
-        let Some(entry) = self.keys.get_mut(key) else { return };
-        let first = wakes.len();
-        entry.grant(wakes);
-        for wake in &wakes[first..] {
-            if let Wake::Granted(ticket) = wake {
-                self.waiting.remove(ticket);
-            }
-        }
-        if entry.holders.is_empty() && entry.queue.is_empty() {
+        if self.keys.get_mut(key).is_some_and(|entry| entry.settle(&mut self.waiting, wakes)) {
             self.keys.remove(key);
         }
     }
@@ -390,6 +384,18 @@ impl Entry {
 
     fn admits(&self, attempt: Attempt, mode: LockMode) -> bool {
         !self.holders.iter().any(|hold| hold.conflicts(attempt, mode))
+    }
+
+    /// Grants what can be granted, which ends those waits; whether no holder or waiter is left.
+    fn settle(&mut self, waiting: &mut BTreeMap<Ticket, Vec<u8>>, wakes: &mut Vec<Wake>) -> bool {
+        let first = wakes.len();
+        self.grant(wakes);
+        for wake in &wakes[first..] {
+            if let Wake::Granted(ticket) = wake {
+                waiting.remove(ticket);
+            }
+        }
+        self.holders.is_empty() && self.queue.is_empty()
     }
 
     fn grant(&mut self, wakes: &mut Vec<Wake>) {
