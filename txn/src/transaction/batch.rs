@@ -30,6 +30,19 @@ impl WriteBatch {
         self.writes.push((start..start + key.len(), value.map(|_| self.bytes.len())));
     }
 
+    /// Makes room for so many more bytes of keys and values.
+    pub(super) fn reserve(&mut self, bytes: usize) {
+        self.bytes.reserve(bytes);
+    }
+
+    /// Drops all but the first `kept` writes.
+    pub(super) fn truncate(&mut self, kept: usize) {
+        if let Some((key, _)) = self.writes.get(kept) {
+            self.bytes.truncate(key.start);
+            self.writes.truncate(kept);
+        }
+    }
+
     /// The number of writes.
     pub fn count(&self) -> usize {
         self.writes.len()
@@ -57,7 +70,7 @@ impl WriteBatch {
         }
         // Most comparisons are decided by the eight bytes behind the common prefix, without a look at the keys.
         let (first, _) = self.get(0);
-        let common = |most, key: &[u8]| key.iter().zip(&first[..most]).take_while(|(one, other)| one == other).count();
+        let common = |most, key: &[u8]| common_prefix(key, &first[..most]);
         let prefix = self.keys().fold(first.len(), common);
         let abbreviated =
             |key: &[u8]| u64::from_be_bytes(std::array::from_fn(|at| *key.get(prefix + at).unwrap_or(&0)));
@@ -70,6 +83,11 @@ impl WriteBatch {
     }
 }
 
+/// The number of leading bytes that two keys share.
+pub(super) fn common_prefix(one: &[u8], other: &[u8]) -> usize {
+    one.iter().zip(other).take_while(|(one, other)| one == other).count()
+}
+
 impl Transaction {
     /// Buffers the writes of `batch`, as [`Transaction::put`] and [`Transaction::delete`] do, and empties it.
     ///
@@ -78,10 +96,8 @@ impl Transaction {
     pub async fn write_all(&mut self, batch: &mut WriteBatch) -> Result<()> {
         if batch.count() < MANY {
             for place in 0..batch.count() {
-                match batch.get(place) {
-                    (key, Some(value)) => self.put(key.to_vec(), value.to_vec()),
-                    (key, None) => self.delete(key.to_vec()),
-                }
+                let (key, value) = batch.get(place);
+                self.write(key, value);
             }
         } else {
             self.write_sorted(batch, self.base());
@@ -89,8 +105,7 @@ impl Transaction {
                 self.reads.written(batch, self.overlay.mark());
             }
         }
-        batch.bytes.clear();
-        batch.writes.clear();
+        batch.truncate(0);
         self.make_room().await
     }
 

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 /// A longer journal is turned into blocks, which copies share.
 const MOST_COPIED: u64 = 256;
+const MOST_COPIED_BYTES: usize = 64 << 10;
 
 /// The writes of a transaction at one moment. It holds until they are rolled back.
 #[derive(Clone, Debug)]
@@ -18,7 +19,7 @@ impl Transaction {
     /// The writes so far.
     pub fn freeze(&mut self) -> Frozen {
         let [in_journal, _] = self.overlay.writes();
-        if in_journal > MOST_COPIED {
+        if in_journal > MOST_COPIED || self.overlay.journal_bytes() > MOST_COPIED_BYTES {
             self.overlay.spill();
             self.memory.sorted(self.overlay.spilled.resident());
         }

@@ -11,6 +11,7 @@ use super::overlay::Overlay;
 use super::progress::Progress;
 use super::reads::{MOST_BYTES, MOST_SPANS, ReadSet};
 use super::speculation::Speculated;
+use super::vacant::Vacant;
 use crate::api::{Base, Holding, Request, TxnMeta};
 use crate::error::{Error, Result, RetryReason};
 use crate::jobs::Job;
@@ -18,7 +19,6 @@ use crate::lock::Grant;
 use crate::oracle::{CommitIds, Reading};
 use crate::router::Router;
 use crate::{Attempt, Columns, CommitToken, ReadSpan, StartId, TxnId};
-use bytes::Bytes;
 use futures::future::BoxFuture;
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, RangeId, Span};
@@ -67,6 +67,7 @@ pub struct Transaction {
     pub(super) memory: Used,
     /// Rows that came from their ranges.
     pub(super) known: Known,
+    pub(super) vacant: Vacant,
     pub(super) requests: super::scan_many::RequestCounter,
     /// A row that was read before it was applied.
     pub(super) speculated: Option<Speculated>,
@@ -125,6 +126,7 @@ impl Transaction {
             overlay: Overlay::default(),
             frozen: None,
             known: Known::default(),
+            vacant: Vacant::default(),
             requests: Default::default(),
             speculated: None,
             reads: ReadSet::default(),
@@ -166,10 +168,12 @@ impl Transaction {
     /// By what the outcome of its commit can be found out ([`Client::status`]), from anywhere; `None` if it writes nothing.
     /// Ask for it when all writes are done, right before the commit.
     pub fn token(&self) -> Option<CommitToken> {
-        let first = self.overlay.iter(&Span::all(), false).next().filter(|_| !self.options.read_only)?;
+        if self.options.read_only || self.overlay.is_empty() {
+            return None;
+        }
         // Writes on disk that cannot be read cannot be committed either.
-        let (anchor, _) = first.ok()?;
-        Some(CommitToken { first: self.first, anchor: anchor.to_vec() })
+        let anchor = self.overlay.iter(&Span::all(), false).advance().ok()??.key.to_vec();
+        Some(CommitToken { first: self.first, anchor })
     }
 
     /// Isolation level.
@@ -221,28 +225,32 @@ impl Transaction {
     /// ([`Client::limit_writes`]), what follows is refused with [`Error::OutOfMemory`] until it is undone; a caller that
     /// writes much without reading calls [`Transaction::make_room`].
     pub fn put(&mut self, key: Vec<u8>, value: Vec<u8>) {
-        let base = self.base();
-        self.memory.write(key.len(), value.len());
-        self.overlay.write(key, Some(Bytes::from(value)), base);
+        self.write(&key, Some(&value));
     }
 
     /// As [`Transaction::put`], whatever others have written there since S.
     pub fn put_any(&mut self, key: Vec<u8>, value: Vec<u8>) {
-        self.memory.write(key.len(), value.len());
-        self.overlay.write(key, Some(Bytes::from(value)), Base::Any);
+        self.write_over(Base::Any, &key, Some(&value));
     }
 
     /// Buffers a deletion.
     pub fn delete(&mut self, key: Vec<u8>) {
-        let base = self.base();
-        self.memory.write(key.len(), 0);
-        self.overlay.write(key, None, base);
+        self.write(&key, None);
     }
 
     /// As [`Transaction::delete`], whatever others have written there since S.
     pub fn delete_any(&mut self, key: Vec<u8>) {
-        self.memory.write(key.len(), 0);
-        self.overlay.write(key, None, Base::Any);
+        self.write_over(Base::Any, &key, None);
+    }
+
+    /// As [`Transaction::put`] with a value, and [`Transaction::delete`] without one.
+    pub fn write(&mut self, key: &[u8], value: Option<&[u8]>) {
+        self.write_over(self.base(), key, value);
+    }
+
+    fn write_over(&mut self, base: Base, key: &[u8], value: Option<&[u8]>) {
+        self.memory.write(key.len(), value.map_or(0, <[u8]>::len));
+        self.overlay.write(key, value, base);
     }
 
     /// What a write assumes of the version that it replaces. At SERIALIZABLE the read set tells at commit.
@@ -266,7 +274,7 @@ impl Transaction {
     /// written, if they ever will be.
     pub(super) fn bound_reads(&mut self) {
         // Without an answer of the disk a read stays in the set, which is safe.
-        self.reads.bound(|key| matches!(self.overlay.get(key), Ok(Some(_))), self.overlay.mark());
+        self.reads.bound(|key| self.overlay.has(key), self.overlay.mark());
     }
 
     /// As [`Transaction::must_stay_valid`], of a row that is locked so that others stay away from it (`FOR UPDATE` and its kin).

@@ -6,10 +6,13 @@
 //! Invariant: what is given out is the row at S. A row read at another S is forgotten, for others may have changed columns
 //! that the transaction had not used then.
 
+use super::reads::Key;
 use crate::TxnId;
 use crate::api::LockMode;
-use ahash::AHashMap;
+use ahash::AHasher;
 use bytes::Bytes;
+use std::collections::HashMap;
+use std::hash::BuildHasherDefault;
 
 /// Rows kept; one more, and they start anew. With the longest rows that is 4 MiB for an open transaction.
 const MOST_ROWS: usize = 256;
@@ -20,7 +23,9 @@ const LONGEST: usize = 16 << 10;
 #[derive(Debug, Default)]
 pub(super) struct Known {
     read_id: TxnId,
-    rows: AHashMap<Vec<u8>, Row>,
+    /// The row that was read last: a transaction of one row needs no map.
+    last: Option<(Key, Row)>,
+    rows: HashMap<Key, Row, BuildHasherDefault<AHasher>>,
     /// Rows that are kept beyond [`MOST_ROWS`], until all start anew.
     extra: usize,
 }
@@ -34,27 +39,33 @@ struct Row {
 impl Known {
     /// The row of `key` at `read_id` (an inner `None`: there is none), if it is known and locked at least like this.
     pub fn get(&self, key: &[u8], read_id: TxnId, lock: Option<LockMode>) -> Option<Option<Bytes>> {
-        let rows = (self.read_id == read_id).then_some(&self.rows)?;
-        rows.get(key).filter(|row| row.lock >= lock).map(|row| row.value.clone())
+        if self.read_id != read_id {
+            return None;
+        }
+        let last = self.last.as_ref().filter(|(last, _)| **last == *key).map(|(_, row)| row);
+        last.or_else(|| self.rows.get(key)).filter(|row| row.lock >= lock).map(|row| row.value.clone())
     }
 
     /// Forgets all rows, and makes room for `extra` more than usual.
     pub fn start_anew(&mut self, extra: usize) {
         self.rows.clear();
+        self.last = None;
         self.extra = extra;
     }
 
     /// Keeps what a range has answered.
     pub fn add(&mut self, key: &[u8], value: Option<&Bytes>, read_id: TxnId, lock: Option<LockMode>) {
-        if self.rows.len() >= MOST_ROWS + self.extra {
+        if self.rows.len() + 1 >= MOST_ROWS + self.extra {
             self.start_anew(0);
         }
         if self.read_id != read_id {
-            self.rows.clear();
+            self.start_anew(self.extra);
             self.read_id = read_id;
         }
-        if value.is_none_or(|value| value.len() <= LONGEST) {
-            self.rows.insert(key.to_vec(), Row { value: value.cloned(), lock });
+        if value.is_none_or(|value| value.len() <= LONGEST)
+            && let Some((key, row)) = self.last.replace((Key::from_slice(key), Row { value: value.cloned(), lock }))
+        {
+            self.rows.insert(key, row);
         }
     }
 }

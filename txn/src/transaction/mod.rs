@@ -3,10 +3,10 @@
 //! ```text
 //!   begin       S := oracle                                      attempt := (gateway, incarnation, counter)
 //!   get, scan   stored state at S, under the overlay of buffered writes; noted in the read set; a row that was read alone
-//!               is not asked for again at the same S
+//!               is not asked for again at the same S, nor is the absent neighbour of inserted keys (`vacant`)
 //!   lock        granted on a version newer than S: earlier reads are refreshed and S moves up (SERIALIZABLE),
 //!               or the transaction gives up (snapshot), or the statement starts again (READ COMMITTED)
-//!   put         into the overlay; many at once (`batch`) into sorted blocks (`spilled`), which go to disk if they are much
+//!   put         into the overlay (`journal`); many at once (`batch`) into sorted blocks (`spilled`), which go to disk if they are much
 //!   commit      nothing written: done.   one range: C := oracle, CommitOne.   several: PrepareFast at C, or three-phase
 //!               commit (by ranges: `cut`; which way and why: `path`; much in one range: `large`, `progress`)
 //! ```
@@ -45,6 +45,7 @@ mod cut;
 mod detached;
 mod frozen;
 mod handle;
+mod journal;
 mod known;
 mod large;
 mod memory;
@@ -61,6 +62,7 @@ mod scan_many;
 mod snapshot;
 mod speculation;
 mod spilled;
+mod vacant;
 
 pub use batch::WriteBatch;
 pub use client::{Client, Setup, WRITE_MEMORY};

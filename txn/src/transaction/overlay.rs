@@ -4,21 +4,20 @@
 //!  stored    a=1        c=3   d=4              pairs that the ranges return
 //!  overlay         b=2  c=9   d=deleted        newest write per key, with the base that it assumes
 //!  seen      a=1   b=2  c=9                    in scan order, either direction
-//!  journal   (b, none) (c, none) (d, d=5)      what each write replaced: a mark is a position in it
+//!  journal   b=2  d=5  c=9  d=deleted          all writes in their order: a mark is a position in it
 //! ```
 //! Of a large transaction, older writes lie in sorted blocks ([`super::spilled`]), and the journal begins where they end.
 //!
 //! Invariant: undoing to a mark restores exactly the writes that were there when the mark was taken.
 
 use super::batch::WriteBatch;
+use super::journal::{Journal, Ordered};
 use super::spilled::{Spilled, SpilledCursor};
 use crate::api::{Base, Blob};
 use crate::error::Result;
 use bytes::Bytes;
 use quorate_storage::Span;
 use std::cmp::Ordering;
-use std::collections::{BTreeMap, btree_map};
-use std::ops::Bound;
 
 /// Own writes that one page of a scan shows at most, in bytes: what is stored may be little beside them.
 const PAGE_BYTES: usize = 1 << 20;
@@ -43,21 +42,20 @@ pub struct WriteRef<'a> {
 /// Buffered writes by key, with an undo journal.
 #[derive(Clone, Debug, Default)]
 pub struct Overlay {
-    writes: BTreeMap<Bytes, Buffered>,
-    journal: Vec<(Bytes, Option<Buffered>)>,
+    journal: Journal,
     pub(super) spilled: Spilled,
 }
 
 impl Overlay {
     /// Whether nothing is written.
     pub fn is_empty(&self) -> bool {
-        self.writes.is_empty() && self.spilled.is_empty()
+        self.journal.is_empty() && self.spilled.is_empty()
     }
 
     /// The writes in `span`, ascending by key or descending.
     pub fn iter(&self, span: &Span, reverse: bool) -> Written<'_> {
         let older = (!self.spilled.is_empty()).then(|| Box::new(self.spilled.cursor(span, reverse)));
-        Written { rest: range(&self.writes, span), newer: None, older, order: Ordering::Equal, reverse }
+        Written { rest: self.journal.range(span), newer: None, older, order: Ordering::Equal, reverse }
     }
 
     /// What was written last under `key`: a value, or that it is deleted.
@@ -65,26 +63,26 @@ impl Overlay {
     /// # Errors
     /// Those of the disk, for a large transaction.
     pub fn get(&self, key: &[u8]) -> Result<Option<Option<Bytes>>> {
-        match self.writes.get(key) {
-            Some(write) => Ok(Some(write.value.clone())),
+        match self.journal.get(key) {
+            Some(write) => Ok(Some(write.value.map(Bytes::copy_from_slice))),
             None if self.spilled.is_empty() => Ok(None),
             None => Ok(self.spilled.get(key)?),
         }
     }
 
+    /// Whether `key` is written; `false` also if the disk does not tell.
+    pub fn has(&self, key: &[u8]) -> bool {
+        self.journal.get(key).is_some() || !self.spilled.is_empty() && matches!(self.spilled.get(key), Ok(Some(_)))
+    }
+
     /// Buffers a write; the base of an earlier write of the same key stays.
-    pub fn write(&mut self, key: Vec<u8>, value: Option<Bytes>, base: Base) {
-        let key = Bytes::from(key);
-        let before = match self.writes.entry(key.clone()) {
-            btree_map::Entry::Occupied(mut earlier) => {
-                Some(earlier.insert(Buffered { value, base: earlier.get().base }))
-            }
-            btree_map::Entry::Vacant(free) => {
-                free.insert(Buffered { value, base });
-                None
-            }
-        };
-        self.journal.push((key, before));
+    pub fn write(&mut self, key: &[u8], value: Option<&[u8]>, base: Base) {
+        self.journal.write(key, value, base);
+    }
+
+    /// The bytes of keys and values in the journal.
+    pub fn journal_bytes(&self) -> usize {
+        self.journal.writes().size()
     }
 
     /// The journal's length: a mark.
@@ -100,31 +98,16 @@ impl Overlay {
     /// Undoes the writes since `mark`.
     pub fn undo(&mut self, mark: u64) {
         let older = self.spilled.end();
-        while self.mark() > mark.max(older) {
-            self.undo_last();
-        }
+        self.journal.truncate(mark.saturating_sub(older) as usize);
         if mark < older {
             self.spilled.undo(mark);
         }
     }
 
-    /// Takes the last write back, and returns it with its key.
-    fn undo_last(&mut self) -> Option<(Bytes, Buffered)> {
-        let (key, before) = self.journal.pop()?;
-        let write = match before {
-            Some(before) => self.writes.insert(key.clone(), before),
-            None => self.writes.remove(&key),
-        };
-        write.map(|write| (key, write))
-    }
-
     /// Makes sorted blocks of all that is in the journal.
     pub fn spill(&mut self) {
-        let mut writes: Vec<_> = std::iter::from_fn(|| self.undo_last()).collect();
-        writes.reverse();
-        let mut batch = WriteBatch::default();
-        writes.iter().for_each(|(key, write)| batch.push(key, write.value.as_deref()));
-        self.spilled.add(&batch, |place| writes[place].1.base);
+        let journal = std::mem::take(&mut self.journal);
+        self.spilled.add(journal.writes(), |place| journal.base(place));
     }
 
     /// Buffers many writes.
@@ -135,7 +118,7 @@ impl Overlay {
 
     /// How many stored pairs of `span` the overlay hides, as far as memory tells: what a limited read asks for in addition.
     pub fn deletes_in(&self, span: &Span) -> usize {
-        range(&self.writes, span).filter(|(_, write)| write.value.is_none()).count()
+        self.journal.range(span).filter(|write| write.value.is_none()).count()
     }
 
     /// What a scan of `span` sees when the ranges returned `stored` for it, in the order of the scan; and how much of the
@@ -171,16 +154,10 @@ impl Overlay {
     }
 }
 
-/// The entries of a map whose keys lie in `span`.
-fn range<'a, T>(map: &'a BTreeMap<Bytes, T>, span: &Span) -> btree_map::Range<'a, Bytes, T> {
-    let start = span.start.as_slice();
-    map.range::<[u8], _>((Bound::Included(start), Bound::Excluded(span.end.as_slice().max(start))))
-}
-
-/// See [`Overlay::iter`]. As a cursor it lends the writes that the iterator has to copy out of their blocks.
+/// See [`Overlay::iter`]. As a cursor it lends the writes that the iterator has to copy.
 pub struct Written<'a> {
-    newer: Option<(&'a Bytes, &'a Buffered)>,
-    rest: btree_map::Range<'a, Bytes, Buffered>,
+    newer: Option<WriteRef<'a>>,
+    rest: Ordered<'a>,
     /// Those in blocks, while there are any.
     older: Option<Box<SpilledCursor<'a>>>,
     /// Which has the current key: `older` if less, `newer` if greater, or both.
@@ -204,14 +181,14 @@ impl Written<'_> {
             self.older = older.advance()?.then_some(older);
         }
         self.order = match (&self.older, self.newer) {
-            (Some(older), Some((newer, _))) if self.reverse => newer.as_ref().cmp(older.key()),
-            (Some(older), Some((newer, _))) => older.key().cmp(newer),
+            (Some(older), Some(newer)) if self.reverse => newer.key.cmp(older.key()),
+            (Some(older), Some(newer)) => older.key().cmp(newer.key),
             (Some(_), None) => Ordering::Less,
             (None, _) => Ordering::Greater,
         };
         let older = self.older.as_ref().filter(|_| self.order.is_le()).and_then(|older| older.current());
-        let Some((key, newer)) = self.newer.filter(|_| self.order.is_ge()) else { return Ok(older) };
-        Ok(Some(WriteRef { key, value: newer.value.as_deref(), base: older.map_or(newer.base, |older| older.base) }))
+        let Some(newer) = self.newer.filter(|_| self.order.is_ge()) else { return Ok(older) };
+        Ok(Some(WriteRef { base: older.map_or(newer.base, |older| older.base), ..newer }))
     }
 }
 
@@ -219,15 +196,10 @@ impl Iterator for Written<'_> {
     type Item = Result<(Bytes, Buffered)>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        let base = match self.advance() {
-            Ok(write) => write?.base,
-            Err(error) => return Some(Err(error)),
+        let copy = |WriteRef { key, value, base }: WriteRef<'_>| {
+            (Bytes::copy_from_slice(key), Buffered { value: value.map(Bytes::copy_from_slice), base })
         };
-        if let Some((key, newer)) = self.newer.filter(|_| self.order.is_ge()) {
-            return Some(Ok((key.clone(), Buffered { value: newer.value.clone(), base })));
-        }
-        let WriteRef { key, value, .. } = self.older.as_ref()?.current()?;
-        Some(Ok((Bytes::copy_from_slice(key), Buffered { value: value.map(Bytes::copy_from_slice), base })))
+        self.advance().map(|write| write.map(copy)).transpose()
     }
 }
 
@@ -237,6 +209,7 @@ mod tests {
     use crate::TxnId;
     use proptest::prelude::*;
     use quorate_storage::scratch::Scratch;
+    use std::collections::BTreeMap;
     use std::sync::{Arc, LazyLock};
 
     /// What a transaction may do to its overlay.
@@ -245,6 +218,8 @@ mod tests {
         Write(Vec<u8>, Option<u8>),
         Batch(Vec<(Vec<u8>, Option<u8>)>),
         Mark,
+        /// Puts the journal in order.
+        Scan,
         /// To one of the marks that are left; it stays.
         Undo(usize),
         /// Makes a run; whether it reaches the disk, too.
@@ -260,10 +235,11 @@ mod tests {
 
     fn step() -> impl Strategy<Value = Step> {
         prop_oneof![
-            6 => (small_key(), proptest::option::of(0u8..9)).prop_map(|(key, value)| Step::Write(key, value)),
-            6 => proptest::collection::vec((small_key(), proptest::option::of(0u8..9)), 0..6).prop_map(Step::Batch),
-            1 => Just(Step::Mark),
-            1 => any::<usize>().prop_map(Step::Undo),
+            3 => Just(Step::Scan),
+            12 => (small_key(), proptest::option::of(0u8..9)).prop_map(|(key, value)| Step::Write(key, value)),
+            2 => proptest::collection::vec((small_key(), proptest::option::of(0u8..9)), 0..6).prop_map(Step::Batch),
+            2 => Just(Step::Mark),
+            2 => any::<usize>().prop_map(Step::Undo),
             1 => any::<bool>().prop_map(Step::Spill),
         ]
     }
@@ -282,8 +258,12 @@ mod tests {
             match step {
                 Step::Write(key, value) => {
                     let base = model.get(&key).map_or(at as u64, |(_, base)| *base);
-                    model.insert(key.clone(), (value, base));
-                    overlay.write(key, value.map(|value| Bytes::from(vec![value])), Base::NotAfter(TxnId(at as u64)));
+                    overlay.write(&key, value.as_ref().map(std::slice::from_ref), Base::NotAfter(TxnId(at as u64)));
+                    model.insert(key, (value, base));
+                }
+                Step::Scan => {
+                    let keys = overlay.iter(&Span::all(), false).map(|write| write.unwrap().0.to_vec());
+                    assert_eq!(Vec::from_iter(keys), Vec::from_iter(model.keys().cloned()));
                 }
                 Step::Mark => marks.push((overlay.mark(), model.clone())),
                 Step::Undo(_) if marks.is_empty() => {}
@@ -325,6 +305,7 @@ mod tests {
             prop_assert_eq!(overlay.writes() == [0, 0], model.is_empty());
             for key in model.keys().chain(stored.keys()) {
                 let written = model.get(key).map(|(value, _)| value.map(|value| Bytes::from(vec![value])));
+                prop_assert_eq!(overlay.has(key), written.is_some());
                 prop_assert_eq!(overlay.get(key).unwrap(), written);
             }
             let mut written: Vec<_> = model
@@ -367,7 +348,7 @@ mod tests {
         let mut overlay = Overlay::default();
         let key = |number: u8| vec![number];
         for number in [1, 3, 5, 7] {
-            overlay.write(key(number), Some(vec![number; PAGE_BYTES / 2].into()), Base::Any);
+            overlay.write(&key(number), Some(&vec![number; PAGE_BYTES / 2]), Base::Any);
         }
         let stored = |numbers: [u8; 4]| numbers.map(|number| (Blob::from(key(number)), Blob::from(vec![]))).to_vec();
         let keys = |(pairs, covered): (Vec<(Bytes, Bytes)>, Span)| -> (Vec<u8>, Span) {

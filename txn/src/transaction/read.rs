@@ -61,7 +61,7 @@ impl Transaction {
         loop {
             let route = self.client.router().locate(key).await?;
             let make = || vec![Read::Get { key: key.to_vec() }];
-            self.note_lock(route.descriptor.id, || Span::point(key), lock);
+            self.note_key_lock(route.descriptor.id, key, lock);
             let speculative = self.may_speculate(lock);
             let Some(rows) = self.send_read(&route, &make, lock, speculative).await? else { continue };
             self.granted(rows.range, rows.grant)?;
@@ -78,6 +78,9 @@ impl Transaction {
                 self.speculate(key, id, value.clone(), columns);
             }
             self.note_point(key, value.as_ref(), lock, columns);
+            if value.is_none() && lock.is_none() {
+                self.found_absent(key, &route).await;
+            }
             return Ok(value);
         }
     }
@@ -209,13 +212,17 @@ impl Transaction {
         lock: Lock,
     ) -> Result<(Vec<(Vec<usize>, Rows)>, Vec<usize>)> {
         let mut by_range: BTreeMap<RangeId, (Arc<Route>, Vec<usize>)> = BTreeMap::new();
-        for &at in wanted {
-            let route = self.client.router().locate(&keys[at]).await?;
-            by_range.entry(route.descriptor.id).or_insert_with(|| (route, Vec::new())).1.push(at);
+        let mut rest = wanted;
+        while let [first, later @ ..] = rest {
+            let route = self.client.router().locate(&keys[*first]).await?;
+            let inside = later.iter().take_while(|at| route.descriptor.span.contains(&keys[**at])).count();
+            let asked;
+            (asked, rest) = rest.split_at(1 + inside);
+            by_range.entry(route.descriptor.id).or_insert_with(|| (route, Vec::new())).1.extend_from_slice(asked);
         }
         for (range, (_, asked)) in &by_range {
             for at in asked {
-                self.note_lock(*range, || Span::point(&keys[*at]), lock);
+                self.note_key_lock(*range, &keys[*at], lock);
             }
         }
         let this = &*self;
@@ -225,12 +232,17 @@ impl Transaction {
             Ok::<_, Error>((asked, rows))
         };
         let (mut found, mut moved) = (Vec::new(), Vec::new());
-        for wave in waves(by_range.into_values().collect()) {
-            for (asked, rows) in try_join_all(wave.into_iter().map(read)).await? {
-                match rows {
-                    Some(rows) => found.push((asked, rows)),
-                    None => moved.extend(asked),
-                }
+        let mut take = |(asked, rows): (Vec<usize>, Option<Rows>)| match rows {
+            Some(rows) => found.push((asked, rows)),
+            None => moved.extend(asked),
+        };
+        if by_range.len() == 1
+            && let Some((_, only)) = by_range.pop_first()
+        {
+            take(read(only).await?);
+        } else {
+            for wave in waves(by_range.into_values().collect()) {
+                try_join_all(wave.into_iter().map(read)).await?.into_iter().for_each(&mut take);
             }
         }
         Ok((found, moved))
@@ -382,6 +394,9 @@ impl Transaction {
 
     /// The row of `key`, if it was read at this S and is locked as wanted.
     fn known(&self, key: &[u8], lock: Lock) -> Option<Option<Bytes>> {
+        if lock.is_none() && self.vacant.contains(key, self.read_id) {
+            return Some(None);
+        }
         self.known.get(key, self.read_id, lock.map(|(mode, _)| mode))
     }
 
@@ -394,6 +409,15 @@ impl Transaction {
     pub(super) fn count_locks<'k>(&mut self, keys: impl Iterator<Item = &'k [u8]>, lock: Lock) {
         if lock.is_some() {
             self.memory.lock(self.lock_requests, keys);
+        }
+    }
+
+    fn note_key_lock(&mut self, range: RangeId, key: &[u8], lock: Lock) {
+        let is_inside = |locked: &Locked| locked.span.contains(key);
+        if lock.is_some() && self.locker.is_some() && self.locked.get(&range).is_some_and(is_inside) {
+            self.lock_requests += 1;
+        } else {
+            self.note_lock(range, || Span::point(key), lock);
         }
     }
 
@@ -426,7 +450,7 @@ impl Transaction {
         }
         self.observe_point(key, value, lock, columns);
         if self.notes_reads() {
-            self.reads.add_point(key.to_vec(), columns);
+            self.reads.add_point(key, columns);
         }
     }
 
@@ -455,7 +479,7 @@ impl Transaction {
         if shows_all(scan.lock) {
             self.reads.add_span(span.clone(), columns);
         } else {
-            pairs.iter().for_each(|(key, _)| self.reads.add_point(key.to_vec(), columns));
+            pairs.iter().for_each(|(key, _)| self.reads.add_point(key, columns));
         }
     }
 

@@ -12,11 +12,12 @@
 //! Invariant: every key and span that was added is covered by the spans given out, with at least the columns it came with, or it is
 //! written and [`ReadSet::was_read`] holds for it.
 
-use super::batch::WriteBatch;
+use super::batch::{WriteBatch, common_prefix};
 use crate::columns::{Columns, ReadSpan};
 use ahash::AHashSet;
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
+use smallvec::SmallVec;
 use std::cmp::Reverse;
 
 /// Spans kept before neighbours are joined.
@@ -29,16 +30,19 @@ const MOST_OVERWRITTEN: usize = 256;
 const SPAN_OVERHEAD: usize = 34;
 /// Different sets of columns that are kept apart.
 const MOST_COLUMNS: usize = 64;
-/// The place of all columns in [`ReadSet::columns`].
+/// The place of all columns; those in [`ReadSet::columns`] follow.
 const ALL: usize = 0;
 
+/// A key; most are short enough to need no allocation.
+pub(super) type Key = SmallVec<[u8; 32]>;
+
 /// The spans read by a transaction.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct ReadSet {
     /// With the places of their columns.
-    points: Vec<(Vec<u8>, usize)>,
+    points: Vec<(Key, usize)>,
     spans: Vec<(Span, usize)>,
-    columns: Vec<Columns>,
+    columns: SmallVec<[Columns; 2]>,
     /// The encoded size of all spans; a span that was read twice counts twice.
     bytes: usize,
     /// The points from this place on are those of the latest read.
@@ -49,13 +53,6 @@ pub struct ReadSet {
     overwritten_by: u64,
     /// What of `spans` was read in part, and `overwritten`: joined, since [`ReadSet::settle`].
     guarded: Vec<Span>,
-}
-
-impl Default for ReadSet {
-    fn default() -> ReadSet {
-        let (points, spans, overwritten, guarded) = Default::default();
-        ReadSet { points, spans, columns: vec![None], bytes: 0, latest: 0, overwritten, overwritten_by: 0, guarded }
-    }
 }
 
 impl ReadSet {
@@ -75,17 +72,17 @@ impl ReadSet {
     }
 
     /// Notes a read of one key.
-    pub fn add_point(&mut self, key: Vec<u8>, columns: &Columns) {
+    pub fn add_point(&mut self, key: &[u8], columns: &Columns) {
         let place = self.place(columns);
-        self.bytes += size(&key, &key, &self.columns[place]);
-        self.points.push((key, place));
+        self.bytes += size(key, key, self.columns_at(place));
+        self.points.push((Key::from_slice(key), place));
     }
 
     /// Notes a read of a span.
     pub fn add_span(&mut self, span: Span, columns: &Columns) {
         if span.start < span.end {
             let place = self.place(columns);
-            self.bytes += size(&span.start, &span.end, &self.columns[place]);
+            self.bytes += size(&span.start, &span.end, self.columns_at(place));
             self.spans.push((span, place));
         }
     }
@@ -118,10 +115,11 @@ impl ReadSet {
     }
 
     fn set_aside(&mut self, from: usize, is_written: impl Fn(&[u8]) -> bool, mark: u64) {
-        let written: Vec<_> = self.points.extract_if(from.., |(key, _)| is_written(key)).collect();
+        let mut written: Vec<_> = self.points.extract_if(from.., |(key, _)| is_written(key)).collect();
         if !written.is_empty() {
-            self.bytes -= written.iter().map(|(key, place)| size(key, key, &self.columns[*place])).sum::<usize>();
-            self.add_overwritten(written.iter().map(|(key, _)| Span::point(key)), mark);
+            self.bytes -= written.iter().map(|(key, place)| size(key, key, self.columns_at(*place))).sum::<usize>();
+            written.sort_unstable_by(|one, other| one.0[..].cmp(&other.0));
+            self.add_overwritten(around(&written, MOST_OVERWRITTEN / 2), mark);
         }
     }
 
@@ -139,25 +137,32 @@ impl ReadSet {
         let points = reads.iter().filter_map(|read| Some((read.span.single_key()?, &read.columns)));
         (self.points, self.spans, self.bytes) = Default::default();
         // They stay points, since they may yet be written.
-        points.for_each(|(key, columns)| self.add_point(key.to_vec(), columns));
+        points.for_each(|(key, columns)| self.add_point(key, columns));
         let spans = reads.into_iter().filter(|read| read.span.single_key().is_none());
         spans.for_each(|read| self.add_span(read.span, &read.columns));
     }
 
     fn place(&mut self, columns: &Columns) -> usize {
-        if let Some(known) = self.columns.iter().position(|known| known == columns) {
-            return known;
+        if columns.is_none() {
+            return ALL;
         }
-        if self.columns.len() >= MOST_COLUMNS {
+        if let Some(known) = self.columns.iter().position(|known| known == columns) {
+            return known + 1;
+        }
+        if self.columns.len() + 1 >= MOST_COLUMNS {
             return ALL;
         }
         self.columns.push(columns.clone());
-        self.columns.len() - 1
+        self.columns.len()
+    }
+
+    fn columns_at(&self, place: usize) -> &Columns {
+        place.checked_sub(1).map_or(&None, |at| &self.columns[at])
     }
 
     /// Puts the points in order, for [`ReadSet::was_read`].
     pub fn settle(&mut self) {
-        self.points.sort_unstable();
+        self.points.sort_unstable_by(|one, other| (&one.0[..], one.1).cmp(&(&other.0[..], other.1)));
         self.points.dedup();
         let partial = self.spans.iter().filter(|(_, columns)| *columns != ALL).map(|(span, _)| span.clone());
         self.guarded = join(partial.chain(self.overwritten().map(|read| read.span.clone())).collect());
@@ -171,7 +176,7 @@ impl ReadSet {
         let point =
             if is_behind { usize::MAX } else { self.points.partition_point(|(point, _)| point.as_slice() < key) };
         let last = self.guarded.partition_point(|span| span.start.as_slice() <= key);
-        self.points.get(point).is_some_and(|(point, _)| point == key)
+        self.points.get(point).is_some_and(|(point, _)| **point == *key)
             || last.checked_sub(1).is_some_and(|at| self.guarded[at].contains(key))
     }
 
@@ -179,7 +184,7 @@ impl ReadSet {
     /// keys for which `skip` holds are left out unless a span covers them.
     pub fn spans(&self, skip: impl Fn(&[u8]) -> bool) -> Vec<ReadSpan> {
         let mut all = Vec::new();
-        for (place, columns) in self.columns.iter().enumerate() {
+        for (place, columns) in [&None].into_iter().chain(&self.columns).enumerate() {
             let points = self.points.iter().filter(|(key, of)| *of == place && !skip(key));
             let points = points.map(|(key, _)| Span::point(key));
             let spans = self.spans.iter().filter(|(_, of)| *of == place).map(|(span, _)| span.clone());
@@ -214,8 +219,7 @@ fn coarsen(mut reads: Vec<ReadSpan>, most: usize, most_bytes: usize) -> Vec<Read
             reads = without_columns(reads);
             continue;
         }
-        let shared = |one: &[u8], other: &[u8]| one.iter().zip(other).take_while(|(one, other)| one == other).count();
-        gaps.sort_by_cached_key(|at| Reverse(shared(&reads[at - 1].span.end, &reads[*at].span.start)));
+        gaps.sort_by_cached_key(|at| Reverse(common_prefix(&reads[at - 1].span.end, &reads[*at].span.start)));
         let mut closes = vec![false; reads.len()];
         gaps[..gaps.len().div_ceil(2)].iter().for_each(|at| closes[*at] = true);
         for (read, closes) in std::mem::take(&mut reads).into_iter().zip(closes) {
@@ -226,6 +230,19 @@ fn coarsen(mut reads: Vec<ReadSpan>, most: usize, most_bytes: usize) -> Vec<Read
         }
     }
     reads
+}
+
+/// At most `most` spans around ascending points, which leave the widest gaps out; see [`coarsen`].
+fn around(points: &[(Key, usize)], most: usize) -> Vec<Span> {
+    let mut gaps: Vec<_> = (1..points.len()).map(|at| (common_prefix(&points[at - 1].0, &points[at].0), at)).collect();
+    if gaps.len() >= most {
+        gaps.select_nth_unstable(most - 1);
+        gaps.truncate(most - 1);
+    }
+    let mut borders: Vec<usize> = gaps.into_iter().map(|(_, at)| at).chain([0, points.len()]).collect();
+    borders.sort_unstable();
+    let span = |pair: &[usize]| Span::new(points[pair[0]].0.to_vec(), Span::point(&points[pair[1] - 1].0).end);
+    borders.windows(2).map(span).collect()
 }
 
 fn without_columns(reads: Vec<ReadSpan>) -> Vec<ReadSpan> {
@@ -262,9 +279,9 @@ mod tests {
         let mut reads = ReadSet::default();
         reads.add_span(Span::new(*b"d", *b"f"), &None);
         reads.add_span(Span::new(*b"a", *b"b"), &None);
-        reads.add_point(b"e".to_vec(), &None);
+        reads.add_point(b"e", &None);
         reads.add_span(Span::new(*b"f", *b"g"), &None);
-        reads.add_point(b"x".to_vec(), &None);
+        reads.add_point(b"x", &None);
         reads.add_span(Span::new(*b"z", *b"y"), &None);
         let expected = [Span::new(*b"a", *b"b"), Span::new(*b"d", *b"g"), Span::point(b"x")];
         assert_eq!(reads.spans(|_| false), plain(&expected));
@@ -276,8 +293,8 @@ mod tests {
     #[test]
     fn columns_are_kept_apart() {
         let (mut reads, some, none): (_, Columns, Columns) = (ReadSet::default(), Some([1, 4].into()), Some([].into()));
-        reads.add_point(b"a".to_vec(), &some);
-        reads.add_point(b"a".to_vec(), &none);
+        reads.add_point(b"a", &some);
+        reads.add_point(b"a", &none);
         reads.add_span(Span::new(*b"c", *b"e"), &some);
         reads.add_span(Span::new(*b"d", *b"f"), &Some([1, 4].into()));
         reads.add_span(Span::new(*b"e", *b"g"), &None);
@@ -297,7 +314,7 @@ mod tests {
     fn is_bounded_and_still_covers() {
         let mut reads = ReadSet::default();
         for number in 0..40_000u32 {
-            reads.add_point((number * 2).to_be_bytes().to_vec(), &Some([number % 90].into()));
+            reads.add_point(&(number * 2).to_be_bytes(), &Some([number % 90].into()));
             reads.bound(|_| false, 0);
         }
         let spans = reads.spans(|_| false);
@@ -316,7 +333,7 @@ mod tests {
         let mut reads = ReadSet::default();
         let key = |number: u32| [vec![b'k'; 30_000], number.to_be_bytes().to_vec()].concat();
         for number in 0..1_000 {
-            reads.add_point(key(number * 2), &Some([number % 40].into()));
+            reads.add_point(&key(number * 2), &Some([number % 40].into()));
             reads.bound(|_| false, 0);
         }
         let spans = reads.spans(|_| false);
@@ -336,7 +353,7 @@ mod tests {
     fn joining_keeps_the_columns_and_spares_other_tables() {
         let (mut reads, some): (_, Columns) = (ReadSet::default(), Some([4].into()));
         for key in scattered(1).zip(scattered(3)).flat_map(<[_; 2]>::from) {
-            reads.add_point(key, &some);
+            reads.add_point(&key, &some);
             reads.bound(|_| false, 0);
         }
         let spans = reads.spans(|_| false);
@@ -349,7 +366,7 @@ mod tests {
     #[test]
     fn a_batch_takes_the_place_of_the_points_that_it_writes() {
         let (mut reads, mut batch) = (ReadSet::default(), WriteBatch::default());
-        [b"a", b"b"].iter().for_each(|key| reads.add_point(key.to_vec(), &None));
+        [b"a", b"b"].iter().for_each(|key| reads.add_point(*key, &None));
         [b"b", b"c"].iter().for_each(|key| batch.push(*key, None));
         reads.written(&batch, 2);
         assert_eq!((reads.spans(|_| false), reads.bytes()), (plain(&[Span::point(b"a")]), size(b"a", b"a", &None)));
@@ -360,9 +377,9 @@ mod tests {
     #[test]
     fn written_keys_are_left_to_their_writes_until_these_are_undone() {
         let mut reads = ReadSet::default();
-        reads.add_point(vec![2], &None);
+        reads.add_point(&[2], &None);
         for key in scattered(1) {
-            reads.add_point(key, &None);
+            reads.add_point(&key, &None);
             reads.bound(|key| key[0] == 1, 7);
         }
         reads.undo(7);

@@ -11,7 +11,7 @@
 //!
 //! Invariant: merging and writing to disk work on a copy, so a statement that is cancelled meanwhile loses nothing.
 
-use super::batch::WriteBatch;
+use super::batch::{WriteBatch, common_prefix};
 use super::overlay::WriteRef;
 use crate::api::Base;
 use bytes::Bytes;
@@ -24,6 +24,9 @@ use std::sync::{Arc, Weak};
 
 /// Size at which a block is full: a lookup on disk reads a whole one.
 const BLOCK_BYTES: usize = 32 << 10;
+/// Keys from which on a block ends before a wide gap, and the leading bytes by which the gap is wider than the block.
+const KEYS_BEFORE_GAP: usize = 64;
+const GAP_BYTES: usize = 3;
 /// Runs of one tier that are merged, and the factor between the sizes of two tiers.
 const FAN_OUT: usize = 16;
 /// Blocks that are written ahead together.
@@ -103,16 +106,25 @@ impl Spilled {
         let (mut builder, mut versions) = (BlockBuilder::default(), Vec::new());
         let order = batch.order();
         let mut keys = order.chunk_by(|one, other| batch.get(*one).0 == batch.get(*other).0).peekable();
+        let (mut first, mut count): (&[u8], usize) = (&[], 0);
         while let Some(places) = keys.next() {
+            let key = batch.get(places[0]).0;
+            (first, count) = (if count == 0 { key } else { first }, count + 1);
             versions.clear();
             for &place in places {
                 Version { position: self.end + place as u64, base: base(place), value: batch.get(place).1 }
                     .encode(&mut versions);
             }
-            builder.push(batch.get(places[0]).0, &[&versions]);
-            if (builder.size() >= BLOCK_BYTES || keys.peek().is_none())
+            builder.push(key, &[&versions]);
+            // A block that reached from one index into the next would be searched for every later key of an ascending load.
+            let is_far = |next: &&[usize]| {
+                count >= KEYS_BEFORE_GAP
+                    && common_prefix(key, batch.get(next[0]).0) + GAP_BYTES <= common_prefix(first, key)
+            };
+            if (builder.size() >= BLOCK_BYTES || keys.peek().is_none_or(is_far))
                 && let Some(block) = builder.finish()
             {
+                count = 0;
                 let piece = Piece::new(&block, self.end, None);
                 if self.place(Arc::clone(&piece)).tier() >= LASTING_TIER && self.file.is_some() {
                     self.fresh.push(Arc::downgrade(&piece));

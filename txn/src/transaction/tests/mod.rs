@@ -10,6 +10,7 @@ mod deadlock;
 mod detached;
 mod history;
 mod merges;
+mod inserts;
 mod oracle;
 mod past;
 mod ranges;

@@ -1,0 +1,104 @@
+//! Absent keys that a transaction need not ask its ranges for: the neighbours of those that it has just inserted.
+//!
+//! ```text
+//!   insert   k.00 k.01 .. k.0f     each is read first, and is absent; they differ in their last byte only
+//!   look     (k.0f, end of k.)     one scan finds the next stored key, say k.c8
+//!   insert   k.10 .. k.c7          absent without a request
+//! ```
+//! The look is a read at S that the transaction does not depend on. Each key is still noted as read, and validated at the commit.
+//!
+//! Invariant: a span is vacant at one S, and is forgotten with it.
+
+use super::handle::Transaction;
+use super::reads::Key;
+use crate::TxnId;
+use crate::api::{Read, ReadResult};
+use crate::router::Route;
+use quorate_storage::Span;
+use quorate_storage::mutation::planted;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Absent neighbours after which a look pays; a transaction with fewer writes is not watched for them.
+const STREAK: u64 = 16;
+/// Streaks that are followed at once: a row may have several unique keys.
+const MOST_STREAKS: usize = 8;
+/// How long a look may take. It waits for the intents of keys that the transaction may never want, and those of a prepared
+/// transaction can stay for days.
+const PATIENCE: Duration = Duration::from_millis(100);
+
+/// The streaks of a transaction.
+#[derive(Debug, Default)]
+pub(super) struct Vacant {
+    read_id: TxnId,
+    streaks: Vec<Streak>,
+    /// A look has failed, so no other is made.
+    is_off: bool,
+}
+
+/// Absent keys that differ in their last byte only.
+#[derive(Debug)]
+struct Streak {
+    prefix: Key,
+    absent: u64,
+    vacant: Option<Span>,
+}
+
+impl Vacant {
+    /// Whether nothing is stored under `key` at `read_id`.
+    pub fn contains(&self, key: &[u8], read_id: TxnId) -> bool {
+        (self.read_id == read_id || planted("vacancy-kept-at-new-id"))
+            && self.streaks.iter().flat_map(|streak| &streak.vacant).any(|span| span.contains(key))
+    }
+
+    /// Counts an absent key with this prefix; returns the place of its streak when a look is due.
+    fn count(&mut self, prefix: &[u8], read_id: TxnId) -> Option<usize> {
+        if std::mem::replace(&mut self.read_id, read_id) != read_id {
+            self.streaks.clear();
+        }
+        let Some(at) = self.streaks.iter().position(|streak| *streak.prefix == *prefix) else {
+            if self.streaks.len() == MOST_STREAKS {
+                // Scattered keys replace each other; a streak goes only if there is none of them.
+                self.streaks.remove(self.streaks.iter().position(|streak| streak.absent == 1).unwrap_or(0));
+            }
+            self.streaks.push(Streak { prefix: Key::from_slice(prefix), absent: 1, vacant: None });
+            return None;
+        };
+        self.streaks[at].absent += 1;
+        self.streaks[at].absent.is_multiple_of(STREAK).then_some(at)
+    }
+}
+
+impl Transaction {
+    /// The range of `route` has answered that `key` is absent.
+    pub(super) async fn found_absent(&mut self, key: &[u8], route: &Arc<Route>) {
+        if self.overlay.mark() < STREAK || self.vacant.is_off {
+            return;
+        }
+        let Some((_, prefix)) = key.split_last() else { return };
+        let Some(at) = self.vacant.count(prefix, self.read_id) else { return };
+        let behind = Span::new(Span::point(key).end, Span::prefix(prefix).end);
+        let Some(span) = behind.intersect(&route.descriptor.span) else { return };
+        let vacant = Box::pin(self.vacant_start(span, route)).await;
+        self.vacant.is_off = vacant.is_none();
+        self.vacant.streaks[at].vacant = vacant;
+    }
+
+    /// The part of `span` before its first stored key; `None` if the range does not tell at once. An error that matters comes
+    /// again with the next read.
+    async fn vacant_start(&self, span: Span, route: &Arc<Route>) -> Option<Span> {
+        let make = || vec![Read::Scan { span: span.clone(), limit: 1, reverse: false }];
+        let look = self.send_read(route, &make, None, false);
+        let Some(Ok(answer)) = self.client.router().runtime().timeout(PATIENCE, look).await else { return None };
+        let end = match answer.as_ref().and_then(|rows| rows.results.first()) {
+            Some(ReadResult::Pairs { pairs, resume }) => match (pairs.first(), resume) {
+                (Some((first, _)), _) => first.to_vec(),
+                (None, Some(rest)) => rest.start.clone(),
+                (None, None) => span.end,
+            },
+            // The range has been split.
+            _ => span.start.clone(),
+        };
+        Some(Span { start: span.start, end })
+    }
+}
