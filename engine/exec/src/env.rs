@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use quorate_function::regexes::Regexes;
 use quorate_net::runtime::Runtime;
 use quorate_planner::catalog::{Actor, CatalogView, DatabaseId, RoleId, SearchPath, SequenceId};
-use quorate_txn::jobs::Running;
+use quorate_txn::jobs::{Job, Running};
 use quorate_types::error::SqlState;
 use quorate_types::{TypeContext, Value};
 use std::cell::RefCell;
@@ -48,8 +48,8 @@ pub struct Facts {
     pub session_sequences: Arc<SessionSequences>,
     /// The deferred constraints of the transaction.
     pub deferred: Arc<Deferred>,
-    /// Counts the progress of the statement, and keeps it in SHOW JOBS.
-    pub job: Running,
+    /// Counts the progress of the statement.
+    pub job: Arc<Job>,
     /// Memory that this session holds.
     pub memory: Arc<SessionMemory>,
     /// Nodes, ranges and join tokens.
@@ -93,6 +93,8 @@ pub struct Env {
     pub statement_time: i64,
     /// The session.
     pub facts: Arc<Facts>,
+    /// Keeps the statement in SHOW JOBS.
+    _running: Running,
     /// Compiled patterns.
     pub regexes: Regexes,
     /// Values of the [`Expr::Share`]s under evaluation, the innermost last.
@@ -194,6 +196,7 @@ impl Env {
             types,
             statement_time,
             memory: facts.memory.reserve("the rows of a statement"),
+            _running: facts.job.run(),
             facts,
             regexes: Regexes::default(),
             shared: RefCell::default(),

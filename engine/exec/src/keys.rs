@@ -130,6 +130,11 @@ impl IndexLayout {
         self.columns.iter().map(|column| column.place).chain(self.predicate)
     }
 
+    /// The same with those that an entry includes.
+    pub fn all_places(&self) -> impl Iterator<Item = usize> {
+        self.places().chain(self.included.iter().copied())
+    }
+
     /// Whether the index has an entry for a row.
     pub fn holds(&self, row: &[Value]) -> bool {
         self.predicate.is_none_or(|place| row[place].is_true())

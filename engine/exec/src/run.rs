@@ -55,6 +55,20 @@ impl Context<'_> {
         }
     }
 
+    /// As [`Context::evaluate`], of one expression.
+    pub async fn value(&mut self, expr: &Expr, row: &[Value]) -> Result<Value> {
+        if self.env.nesting.calls != Calls::None && expr.calls_routine() {
+            return Ok(routine::values(self, std::slice::from_ref(expr), row).await?.pop().unwrap_or_default());
+        }
+        interrupt::turn(1).await?;
+        loop {
+            match self.env.operands.around(|| self.env.eval(expr, row)) {
+                Ok(value) => return self.settle().await.map(|()| value),
+                Err(error) => self.provide(error).await?,
+            }
+        }
+    }
+
     /// Whether `condition` holds for `row`.
     pub async fn holds(&mut self, condition: &Expr, row: &[Value]) -> Result<bool> {
         if self.env.nesting.calls != Calls::None && condition.calls_routine() {

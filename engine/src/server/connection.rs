@@ -212,8 +212,8 @@ impl Connection {
 
     /// Portals end with their transaction.
     pub(super) async fn drop_portals_outside_of_transactions(&mut self) -> Flow<()> {
-        if self.names.has_portals() && self.session.transaction_status() == TransactionStatus::Idle {
-            for (name, portal) in self.names.take_portals() {
+        if self.session.transaction_status() == TransactionStatus::Idle {
+            while let Some((name, portal)) = self.names.pop_portal() {
                 self.close_portal(portal.progress).await;
                 if self.session.portal_progress(&name).is_some() {
                     self.close_cursor(&name).await;

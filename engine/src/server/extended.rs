@@ -78,7 +78,7 @@ impl Connection {
     async fn bind(&mut self, body: &[u8]) -> Outcome {
         let bind = frontend::bind(body)?;
         let statement = self.names.statement(bind.statement, &self.session)?;
-        if let Some(prepared) = &statement.prepared {
+        if let Some(prepared) = statement.prepared.as_ref().filter(|prepared| self.session.is_outdated(prepared)) {
             self.session.revalidate(prepared).await?;
         }
         let mut portal = match self.portal(bind.portal, &bind, statement.clone()) {

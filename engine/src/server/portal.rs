@@ -66,7 +66,8 @@ pub(super) struct OpenPortal<'a> {
 pub(super) struct Names {
     /// By name; the empty name is the unnamed statement.
     statements: AHashMap<Box<str>, Arc<Statement>>,
-    /// By name; the empty name is the unnamed portal.
+    unnamed: Option<Portal>,
+    /// The other portals, by name.
     portals: BTreeMap<Box<str>, Portal>,
 }
 
@@ -110,15 +111,13 @@ impl Names {
 
     /// Adds a portal; the one that it replaces comes back, to be closed.
     pub(super) fn add_portal(&mut self, name: &str, portal: Portal) -> Option<Portal> {
-        match self.portals.get_mut(name) {
-            Some(old) => Some(std::mem::replace(old, portal)),
-            None => self.portals.insert(name.into(), portal),
-        }
+        if name.is_empty() { self.unnamed.replace(portal) } else { self.portals.insert(name.into(), portal) }
     }
 
     /// A portal with its progress. That of a named one is the session's, and SQL may have ended it.
     pub(super) fn portal<'a>(&'a mut self, name: &str, session: &'a mut Session) -> Result<OpenPortal<'a>> {
-        let open = self.portals.get_mut(name).and_then(|Portal { statement, formats, progress }| {
+        let portal = if name.is_empty() { self.unnamed.as_mut() } else { self.portals.get_mut(name) };
+        let open = portal.and_then(|Portal { statement, formats, progress }| {
             let progress = if name.is_empty() { progress } else { session.portal_progress(name)? };
             Some(OpenPortal { statement, formats, progress })
         });
@@ -126,16 +125,12 @@ impl Names {
     }
 
     pub(super) fn remove_portal(&mut self, name: &str) -> Option<Portal> {
-        self.portals.remove(name)
+        if name.is_empty() { self.unnamed.take() } else { self.portals.remove(name) }
     }
 
-    /// All portals; none are left.
-    pub(super) fn take_portals(&mut self) -> BTreeMap<Box<str>, Portal> {
-        std::mem::take(&mut self.portals)
-    }
-
-    pub(super) fn has_portals(&self) -> bool {
-        !self.portals.is_empty()
+    /// Removes any one portal.
+    pub(super) fn pop_portal(&mut self) -> Option<(Box<str>, Portal)> {
+        self.unnamed.take().map(|portal| (Box::default(), portal)).or_else(|| self.portals.pop_first())
     }
 }
 

@@ -83,6 +83,11 @@ impl Session {
             Some(Running { shape, began, so_far: Finished::default(), is_open: false, stream: None });
     }
 
+    /// When the running statement began, if it is measured.
+    pub(super) fn began(&self) -> Option<Instant> {
+        self.measure.running.as_ref().map(|running| running.began)
+    }
+
     /// The running statement uses the tables behind these gates.
     pub(super) fn note_tables(&self, gates: &[Gate]) {
         if let Some(running) = &self.measure.running {

@@ -93,14 +93,6 @@ pub(super) fn level_name(isolation: Isolation) -> &'static str {
     }
 }
 
-fn isolation_named(name: &str) -> Isolation {
-    match name {
-        "repeatable read" => Isolation::Snapshot,
-        "read committed" | "read uncommitted" => Isolation::ReadCommitted,
-        _ => Isolation::Serializable,
-    }
-}
-
 impl Session {
     pub(super) fn in_block(&self, what: &str) -> Result<(), Error> {
         match &self.block {
@@ -114,13 +106,12 @@ impl Session {
 
     /// Opens a block, or an implicit transaction; no request is sent yet.
     pub(super) fn open_block(&mut self, explicit: bool, modes: TransactionModes) {
-        let default = self.settings.get("default_transaction_isolation").unwrap_or_default();
         self.serial += 1;
         self.block = Some(Block {
             explicit,
             alone: false,
             failed: false,
-            isolation: modes.isolation.map_or_else(|| isolation_named(default), isolation_of),
+            isolation: modes.isolation.map_or(self.settings.derived().isolation, isolation_of),
             read_only: modes.read_only.unwrap_or(self.settings.derived().read_only) || modes.as_of.is_some(),
             as_of: modes.as_of,
             now: wall_to_pg(self.gateway.runtime.wall()),
@@ -145,11 +136,11 @@ impl Session {
 
     /// Makes sure that a transaction has begun; of an explicit block or implicit.
     pub(super) async fn ensure_transaction(&mut self) -> Result<(), Error> {
-        self.ensure_transaction_of(First::Read).await
+        self.ensure_transaction_of(First::Read, self.gateway.runtime.now()).await
     }
 
-    /// The same; `first`: what it does first, if one begins.
-    pub(super) async fn ensure_transaction_of(&mut self, first: First) -> Result<(), Error> {
+    /// The same; `first`: what it does first, if one begins. The caller has just read the clock.
+    pub(super) async fn ensure_transaction_of(&mut self, first: First, now: Instant) -> Result<(), Error> {
         if let Some(reason) = self.end_reason() {
             return Err(reason);
         }
@@ -164,7 +155,9 @@ impl Session {
         let lock_timeout = (lock_timeout > 0).then(|| Duration::from_millis(lock_timeout));
         if let Some(txn) = &mut block.txn {
             txn.set_lock_timeout(lock_timeout);
-            txn.restart_statement().await?;
+            if txn.isolation() == Isolation::ReadCommitted {
+                txn.restart_statement().await?;
+            }
             if std::mem::take(&mut block.is_behind) {
                 txn.catch_up().await?;
             }
@@ -173,7 +166,7 @@ impl Session {
             if !block.overlay && block.view.as_ref().is_none_or(|view| view.version() != txn.catalog_id().0) {
                 block.view = Some(self.gateway.catalog.at(txn).await?);
             }
-            return self.follow_rights().await;
+            return self.follow_rights(now).await;
         }
         if let Some(as_of) = block.as_of {
             let read_id = as_of_id(&self.gateway, as_of).await?;
@@ -183,7 +176,7 @@ impl Session {
             let view = self.gateway.catalog.at(&txn).await?;
             let Some(block) = &mut self.block else { return Ok(()) };
             (block.view, block.rights_read, block.txn) = (Some(view), None, Some(txn));
-            return self.follow_rights().await;
+            return self.follow_rights(now).await;
         }
         let options = TxnOptions {
             isolation: block.isolation,
@@ -193,7 +186,7 @@ impl Session {
             speculative: !block.read_only && (block.speculative || first == First::OnlyWrite),
             start: block.start,
         };
-        (block.rights, block.rights_read) = (None, Some(self.gateway.runtime.now()));
+        (block.rights, block.rights_read) = (None, Some(now));
         let mut txn = self.gateway.client.begin(options).await?;
         txn.belongs_to(&self.state.keeper);
         txn.set_lock_timeout(lock_timeout);
@@ -319,7 +312,7 @@ impl Session {
             Box::pin(self.hold_cursors()).await?;
         }
         if self.block.as_ref().is_some_and(|block| block.explicit) {
-            self.begin_job("COMMIT".into());
+            self.begin_job("COMMIT".into(), self.gateway.runtime.now());
         }
         if self.deferred.has_checks()
             && let Err(error) = self.check_deferred(None).await

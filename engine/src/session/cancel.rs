@@ -2,12 +2,15 @@
 
 use super::Session;
 use crate::error::{Error, SqlState};
+use futures::future::OptionFuture;
 use quorate_net::Runtime;
 use quorate_planner::catalog::DatabaseId;
 use quorate_types::interrupt::{Interrupt, Signals, canceled};
-use std::pin::Pin;
+use std::future::poll_fn;
+use std::pin::{Pin, pin};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
+use std::task::Poll;
 use std::time::Duration;
 use tokio::sync::Notify;
 
@@ -137,15 +140,31 @@ pub(super) async fn unless_stopped<T>(
     }
     let began = left.map(|_| runtime.now());
     let deadline = began.zip(*left).map(|(began, left)| began + left);
-    let work = Interrupt::new(runtime.clone(), cancel.signals(), deadline).watch(work);
-    let result = tokio::select! {
-        // The work comes last: it may use up what its task may do before it gives way, and a timer that is asked
-        // after that does not answer.
-        biased;
-        why = cancel.requested() => Err(why),
-        () = runtime.sleep(left.unwrap_or_default()), if left.is_some() => Err(canceled("statement timeout")),
-        result = work => result.map_err(|error| told_why(error, cancel)),
-    };
+    let mut work = pin!(Interrupt::new(runtime.clone(), cancel.signals(), deadline).watch(work));
+    let mut stopped = pin!(async {
+        tokio::select! {
+            biased;
+            why = cancel.requested() => why,
+            Some(()) = OptionFuture::from(deadline.map(|at| runtime.sleep_until(at))) => canceled("statement timeout"),
+        }
+    });
+    let mut has_waited = false;
+    let result = poll_fn(|task| {
+        // The work comes last: it may use up what its task may do before it gives way, and a timer that is asked after
+        // that does not answer.
+        if (has_waited || cancel.is_requested())
+            && let Poll::Ready(why) = stopped.as_mut().poll(task)
+        {
+            return Poll::Ready(Err(why));
+        }
+        match work.as_mut().poll(task) {
+            // Most statements never wait, and so are never entered as waiters for a request or a timer.
+            Poll::Pending if !std::mem::replace(&mut has_waited, true) => stopped.as_mut().poll(task).map(Err),
+            polled => polled,
+        }
+    })
+    .await;
+    let result = result.map_err(|error| told_why(error, cancel));
     if let (Some(left), Some(began)) = (left, began) {
         *left = left.saturating_sub(runtime.now() - began);
     }

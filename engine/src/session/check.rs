@@ -35,7 +35,7 @@ impl Session {
     #[crate::boxed]
     async fn findings(&mut self, names: &[TableName], text: &str) -> Result<Vec<Finding>> {
         self.begin_own(true).await?;
-        self.begin_job(text.into());
+        self.begin_job(text.into(), self.gateway.runtime.now());
         let view = self.block.as_ref().and_then(|block| block.view.clone()).unwrap_or_default();
         let mut tables: Vec<Arc<Table>> = Vec::new();
         for name in names {

@@ -16,7 +16,7 @@ use crate::sql::types::Value;
 use futures::future::BoxFuture;
 use quorate_exec::{MemoryCharge, Outcome, Run};
 use quorate_net::Backoff;
-use quorate_net::runtime::boxed;
+use quorate_net::runtime::{Instant, boxed};
 use quorate_planner::parser::StatementKind;
 use quorate_planner::plan::{Plan, PlanBody};
 use quorate_txn::{First, Mark, Scope};
@@ -205,11 +205,13 @@ impl Session {
         if is_call {
             self.state.reset_call(alone);
         }
+        let mut began = self.began();
         loop {
             attempt += 1;
+            let now = began.take().unwrap_or_else(|| self.gateway.runtime.now());
             // The client hears only of the attempt that counts.
             self.notices.truncate(notices);
-            let attempted = self.attempt(prepared, &params, alone, &mut left).await;
+            let attempted = self.attempt(prepared, &params, alone, now, &mut left).await;
             if matches!(attempted, Err(Failed { again: true, .. })) {
                 self.state.keeper.undo_statement();
             }
@@ -254,6 +256,7 @@ impl Session {
         prepared: &Arc<Prepared>,
         params: &[Value],
         alone: bool,
+        now: Instant,
         left: &mut Option<Duration>,
     ) -> Result<Execution, Failed> {
         if let Err(error) = self.read_as_of(prepared.statement.as_of) {
@@ -266,14 +269,14 @@ impl Session {
             (true, false) => First::Write,
             (true, true) => First::OnlyWrite,
         };
-        if let Err(error) = self.ensure_transaction_of(first).await {
+        if let Err(error) = self.ensure_transaction_of(first, now).await {
             return Err(Box::pin(self.failed_attempt(None, error, begins)).await);
         }
         if let Some(block) = &mut self.block {
             block.alone = alone;
             block.found = None;
         }
-        self.begin_job(Arc::clone(&prepared.sql));
+        self.begin_job(Arc::clone(&prepared.sql), now);
         let _running = self.job.run();
         let mark = self.mark();
         let result = match self.plan_for(prepared, params) {
@@ -384,9 +387,9 @@ impl Session {
         params: &[Value],
         left: &mut Option<Duration>,
     ) -> Result<Attempted, Error> {
-        let (cancel, runtime) = (self.cancel.clone(), self.gateway.runtime.clone());
+        let (cancel, gateway) = (self.cancel.clone(), self.gateway.clone());
         let work = std::pin::pin!(self.run(planned, params));
-        unless_stopped(&cancel, &runtime, left, work).await
+        unless_stopped(&cancel, &gateway.runtime, left, work).await
     }
 
     async fn run(&mut self, planned: &Planned, params: &[Value]) -> Result<Attempted, Error> {
@@ -494,8 +497,11 @@ impl Session {
                 self.end_stream(stream, Ok(execution.tag.rows.unwrap_or(0)));
             }
         }
-        let count = if max_rows == 0 { execution.ready.len() } else { max_rows.min(execution.ready.len()) };
-        let mut rows: Vec<Row> = execution.ready.drain(..count).collect();
+        let mut rows: Vec<Row> = if max_rows == 0 || max_rows >= execution.ready.len() {
+            std::mem::take(&mut execution.ready).into()
+        } else {
+            execution.ready.drain(..max_rows).collect()
+        };
         self.export(&execution.declared, &mut rows)?;
         Ok(Fetch { rows, done: execution.ready.is_empty() && execution.stream.is_none() })
     }

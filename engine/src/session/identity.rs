@@ -130,7 +130,7 @@ impl Session {
         if setting == ROLE && name == "none" {
             return Ok(());
         }
-        self.follow_rights().await?;
+        self.follow_rights(self.gateway.runtime.now()).await?;
         let view = match self.rights_view().cloned() {
             Some(view) => view,
             None => Box::pin(self.current_catalog()).await?,

@@ -19,6 +19,7 @@
 //!   a statement    simple.rs (a text of several)   prepared.rs (plans and their cache)   named.rs (by name)
 //!                  execution.rs (attempts, rows)   stream.rs (unfetched rows)   closed.rs (waiting for DDL)
 //!                  effects.rs (notices, settings and the catalog that evaluation leaves)
+//!                  environment.rs (what its expressions see)
 //!                  special.rs (DDL, and other plans without operators)
 //!                  plans.rs (which plan of a statement runs; EXPLAIN of it)
 //!                  declared.rs (parameters and rows of named types)
@@ -65,6 +66,7 @@ mod copy_out;
 mod cursor;
 mod declared;
 mod effects;
+mod environment;
 mod execution;
 mod gateway;
 mod identity;

@@ -51,18 +51,18 @@ impl<'v> Values<'v> {
 
 impl Session {
     /// The plan for one execution.
-    pub(super) fn plan_for(&self, prepared: &Prepared, values: &[Value]) -> Result<Planned, Error> {
+    pub(super) fn plan_for(&self, prepared: &Prepared, values: &[Value]) -> Result<Arc<Planned>, Error> {
         if let (Some(subject), StatementKind::Explain { options, .. }) = (&prepared.explains, &prepared.statement.kind)
         {
             let planned = self.plan_for(subject, values)?;
             let literals = if subject.literals { values } else { &[] };
             let shown = planned.program.plan.with_values(literals, &self.evaluator(values)?);
-            return self.planned(compile::explained(shown, *options), planned.basis);
+            return self.planned(compile::explained(shown, *options), planned.basis.clone()).map(Arc::new);
         }
         let planned = self.plan_of(prepared)?;
         let plan = &planned.program.plan;
         if plan.wants_values {
-            return self.plan_again(prepared, Values::Exact(values));
+            return self.plan_again(prepared, Values::Exact(values)).map(Arc::new);
         }
         if !plan.choices.has_classes() {
             return Ok(planned);
@@ -72,16 +72,16 @@ impl Session {
     }
 
     /// The plan of a statement for the catalog of the open transaction, made without values.
-    pub(super) fn plan_of(&self, prepared: &Prepared) -> Result<Planned, Error> {
+    pub(super) fn plan_of(&self, prepared: &Prepared) -> Result<Arc<Planned>, Error> {
         self.kept_plan(prepared, None, Values::Unknown)
     }
 
-    fn kept_plan(&self, prepared: &Prepared, class: Option<u64>, values: Values<'_>) -> Result<Planned, Error> {
+    fn kept_plan(&self, prepared: &Prepared, class: Option<u64>, values: Values<'_>) -> Result<Arc<Planned>, Error> {
         if self.has_overlay() {
-            return self.plan_again(prepared, values);
+            return self.plan_again(prepared, values).map(Arc::new);
         }
         let (view, options) = (self.view()?, self.planning());
-        let serves = |planned: &&Planned| {
+        let serves = |planned: &&Arc<Planned>| {
             let plan = &planned.program.plan;
             // Only a choice between keys and a scan depends on whether the transaction may write.
             let may_write = if plan.choices.tables.is_empty() { options.may_write } else { planned.options.may_write };
@@ -94,7 +94,7 @@ impl Session {
         if let Some(planned) = prepared.plans.lock().iter().rev().find(serves) {
             return Ok(planned.clone());
         }
-        let planned = Planned { class, ..self.plan_again(prepared, values)? };
+        let planned = Arc::new(Planned { class, ..self.plan_again(prepared, values)? });
         let mut plans = prepared.plans.lock();
         plans.retain(|known| self.is_up_to_date(known, view));
         if plans.len() >= MOST_PLANS {

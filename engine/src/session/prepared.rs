@@ -61,13 +61,12 @@ pub struct Prepared {
     /// The catalog that types and columns come from, and their basis in it if it was committed.
     analysed: (Weak<CatalogView>, Option<Arc<Basis>>),
     /// Its plans, the newest last.
-    pub(super) plans: Mutex<Vec<Planned>>,
+    pub(super) plans: Mutex<Vec<Arc<Planned>>>,
     /// Of an EXPLAIN: the statement whose plans it shows.
     pub(super) explains: Option<Arc<Prepared>>,
 }
 
 /// A plan with what it was made for.
-#[derive(Clone)]
 pub(super) struct Planned {
     pub basis: Arc<Basis>,
     pub path: Arc<SearchPath>,
@@ -314,7 +313,7 @@ impl Session {
             declared: planned.declared.clone(),
             columns: planned.columns.clone(),
             analysed: (self.view_seen(), (!self.has_overlay()).then(|| planned.basis.clone())),
-            plans: Mutex::new((!self.has_overlay()).then_some(planned).into_iter().collect()),
+            plans: Mutex::new((!self.has_overlay()).then(|| Arc::new(planned)).into_iter().collect()),
             explains: None,
             sql,
             statement,
@@ -398,8 +397,7 @@ impl Session {
     /// described.
     #[crate::boxed]
     pub async fn revalidate(&mut self, prepared: &Prepared) -> Result<(), Error> {
-        let basis = prepared.plans.lock().last().map(|planned| planned.basis.clone());
-        if basis.is_none_or(|basis| self.holds_in_newest(&basis)) || !self.may_replan(prepared) {
+        if !self.is_outdated(prepared) {
             return Ok(());
         }
         let was_open = self.block.is_some();
@@ -411,6 +409,12 @@ impl Session {
             Box::pin(self.abandon()).await;
         }
         result
+    }
+
+    /// Whether [`Session::revalidate`] has anything to do.
+    pub(crate) fn is_outdated(&self, prepared: &Prepared) -> bool {
+        let newest = prepared.plans.lock().last().cloned();
+        newest.is_some_and(|planned| !self.holds_in_newest(&planned.basis)) && self.may_replan(prepared)
     }
 
     /// Not in a failed block, nor for another time than the transaction's; changes of this transaction are seen later.

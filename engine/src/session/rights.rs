@@ -12,6 +12,7 @@ use super::block::Block;
 use super::prepared::Planned;
 use crate::error::Error;
 use quorate_exec::catalog::store::{descriptor_key, record_key};
+use quorate_net::runtime::Instant;
 use quorate_planner::catalog::{Actor, CatalogView};
 use quorate_storage::Span;
 use quorate_txn::Isolation;
@@ -30,8 +31,8 @@ impl Block {
 
 impl Session {
     /// Brings the rights of an open transaction up to date for its next statement.
-    pub(super) async fn follow_rights(&mut self) -> Result<(), Error> {
-        let (now, posted) = (self.gateway.runtime.now(), self.gateway.client.posted_catalog().0);
+    pub(super) async fn follow_rights(&mut self, now: Instant) -> Result<(), Error> {
+        let posted = self.gateway.client.posted_catalog().0;
         let Some(block) = &mut self.block else { return Ok(()) };
         let Some(seen) = block.view.as_ref().map(|view| view.version()) else { return Ok(()) };
         let is_past = block.as_of.is_some();

@@ -2,22 +2,23 @@
 
 use super::activity::Measure;
 use super::backends::Backend;
-use super::block::{Block, level_name};
+use super::block::Block;
 use super::commit_trace::LastCommit;
 use super::cursor::SqlCursor;
+use super::environment::Environment;
 use super::identity::Identity;
 use super::login::too_many;
 use super::named::NamedStatement;
 use super::temporary::Temporary;
 use super::{CancelHandle, Gateway, Notice};
 use crate::error::{Error, SqlState};
-use crate::sql::types::{ObjectKind, TextStyle, TypeContext, Value};
+use crate::sql::types::{ObjectKind, TextStyle};
 use quorate_exec::catalog::store;
 use quorate_exec::monitor::Activity;
 use quorate_exec::settings::Settings;
 use quorate_exec::statistics::SessionStatistics;
-use quorate_exec::{Env, Facts, SessionLists, SessionMemory, SessionSequences, SessionState, wall_to_pg};
-use quorate_planner::catalog::names::CatalogNames;
+use quorate_exec::{SessionLists, SessionMemory, SessionSequences, SessionState};
+use quorate_net::runtime::Instant;
 use quorate_planner::catalog::{CatalogView, DatabaseId, SearchPath};
 use quorate_storage::mutation::planted;
 use quorate_txn::jobs::Job;
@@ -90,8 +91,7 @@ pub struct Session {
     pub(super) memory: Arc<SessionMemory>,
     pub(super) path: Arc<SearchPath>,
     pub(super) temporary: Option<Temporary>,
-    /// Names for `regclass`, made for a view and a path.
-    names: Option<(Arc<CatalogNames>, Arc<SearchPath>)>,
+    pub(super) environment: Environment,
     /// The settings that the client was told of last.
     told: Option<Arc<Settings>>,
     /// The last transaction that committed.
@@ -148,7 +148,7 @@ impl Session {
             deferred: Arc::default(),
             path: Arc::new(path),
             temporary: None,
-            names: None,
+            environment: Environment::default(),
             told: None,
             last_commit: None,
             told_token: None,
@@ -281,9 +281,9 @@ impl Session {
     }
 
     /// A statement begins in the open transaction.
-    pub(super) fn begin_job(&mut self, statement: Arc<str>) {
+    pub(super) fn begin_job(&mut self, statement: Arc<str>, now: Instant) {
         let statement = if planted("statement-text-copied") { Arc::from(&*statement) } else { statement };
-        self.job = Job::new(self.process_id, self.user.clone(), statement, self.gateway.runtime.now());
+        self.job = Job::new(self.process_id, self.user.clone(), statement, now);
         if let Some(txn) = self.block.as_mut().and_then(|block| block.txn.as_mut()) {
             txn.works_on(self.job.clone());
         }
@@ -321,79 +321,6 @@ impl Session {
     /// The part of [`Session::type_context`] that costs nothing to ask for.
     pub fn text_style(&self) -> TextStyle {
         self.settings.derived().style
-    }
-
-    /// How values are written as text and read from it at the moment.
-    pub fn type_context(&self) -> TypeContext {
-        let derived = self.settings.derived();
-        let view = self.block.as_ref().and_then(|block| block.view.clone()).or_else(|| self.gateway.catalog.latest());
-        TypeContext {
-            zone: derived.zone.clone(),
-            now: self.block.as_ref().map_or_else(|| wall_to_pg(self.gateway.runtime.wall()), |block| block.now),
-            style: derived.style,
-            names: view.map(|view| {
-                let (path, actor) = (self.path.as_ref().clone(), Some(self.identity.actor.clone()));
-                Arc::new(CatalogNames { view, path, actor, escapes_bytea: derived.escapes_bytea }) as _
-            }),
-        }
-    }
-
-    fn names_for(&mut self, view: Arc<CatalogView>) -> Arc<CatalogNames> {
-        let escapes_bytea = self.settings.derived().escapes_bytea;
-        if let Some((names, path)) = &self.names
-            && names.escapes_bytea == escapes_bytea
-            && Arc::ptr_eq(&names.view, &view)
-            && Arc::ptr_eq(path, &self.path)
-        {
-            return names.clone();
-        }
-        let names = Arc::new(CatalogNames { view, path: self.path.as_ref().clone(), actor: None, escapes_bytea });
-        self.names = Some((names.clone(), self.path.clone()));
-        names
-    }
-
-    /// What the expressions of a statement see; a transaction must be open.
-    pub(super) fn env(&mut self, params: Vec<Value>) -> Result<Env, Error> {
-        let mut env = self.env_without_names(params)?;
-        env.types.names = Some(self.names_for(env.facts.catalog.clone()));
-        Ok(env)
-    }
-
-    /// The same for expressions that need no names of the catalog's objects.
-    pub(super) fn env_without_names(&self, params: Vec<Value>) -> Result<Env, Error> {
-        let block = self.block.as_ref().ok_or_else(|| Error::internal("no transaction is open"))?;
-        let view = block.view.clone().ok_or_else(|| Error::internal("the transaction has no catalog"))?;
-        let facts = Facts {
-            actor: self.identity.actor.clone(),
-            login: self.identity.login,
-            session: self.identity.session_role(),
-            session_user: self.identity.session_user.clone(),
-            database: self.database.clone(),
-            database_id: self.database_id,
-            search_path: self.path.clone(),
-            process_id: self.process_id,
-            catalog: view.clone(),
-            runtime: self.gateway.runtime.clone(),
-            sequences: self.gateway.sequences.clone(),
-            session_sequences: self.sequences.clone(),
-            deferred: self.deferred.clone(),
-            job: self.job.run(),
-            memory: self.memory.clone(),
-            cluster: self.gateway.cluster.clone(),
-            read_only: block.read_only,
-            isolation: level_name(block.isolation),
-            rights: self.rights_view().unwrap_or(&view).clone(),
-            state: self.state.clone(),
-            lists: self.lists.clone(),
-            started: self.gateway.started,
-        };
-        let now = block.now;
-        let derived = self.settings.derived();
-        let types = TypeContext { zone: derived.zone.clone(), now, style: derived.style, names: None };
-        let now = wall_to_pg(self.gateway.runtime.wall());
-        let mut env = Env::new(params, types, now, Arc::new(facts), self.settings.clone());
-        env.is_alone = self.block.as_ref().is_some_and(|block| block.alone);
-        Ok(env)
     }
 }
 

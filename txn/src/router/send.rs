@@ -235,7 +235,7 @@ impl Router {
                 generation: route.descriptor.generation,
                 request: make(),
             };
-            let sent = self.runtime().now();
+            let sent = tries.waiting.is_some().then(|| self.runtime().now());
             let reply = if let Some(participant) = self.participants.get(route.descriptor.id) {
                 Ok(participant.handle(request()).await)
             } else {
@@ -247,7 +247,7 @@ impl Router {
                     None => Ok(Reply::NotReady),
                 }
             };
-            if was_with_a_leader(&reply) && self.runtime().now() - sent >= UNSTABLE_FOR {
+            if sent.is_some_and(|sent| was_with_a_leader(&reply) && self.runtime().now() - sent >= UNSTABLE_FOR) {
                 // The range was available while the request waited there: the time without a leader begins anew.
                 tries.waiting = None;
             }

@@ -16,6 +16,7 @@ use crate::oracle::{CommitIds, Reading};
 use crate::{Columns, DEFINITION, ReadSpan, TxnId};
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, Span};
+use smallvec::{SmallVec, smallvec};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -29,12 +30,12 @@ pub(super) struct Catalog {
     pub id: TxnId,
     /// An S at which the transaction has looked, and up to which all that it relies on holds.
     pub seen: TxnId,
-    relied: Vec<Arc<[Span]>>,
+    relied: SmallVec<[Arc<[Span]>; 2]>,
 }
 
 impl Catalog {
     pub fn of(reading: Reading) -> Catalog {
-        Catalog { id: reading.catalog_id, seen: reading.read_id, relied: Vec::new() }
+        Catalog { id: reading.catalog_id, seen: reading.read_id, relied: SmallVec::new() }
     }
 
     /// Nothing of what was planned before counts any more.
@@ -49,7 +50,7 @@ impl Catalog {
         self.relied.push(Arc::clone(spans));
         if self.relied.len() > MOST_LISTS {
             let all = self.distinct().cloned().collect();
-            self.relied = vec![all];
+            self.relied = smallvec![all];
         }
     }
 

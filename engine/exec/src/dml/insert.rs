@@ -5,6 +5,7 @@ use super::super::run::Context;
 use super::layout::TableLayout;
 use super::writer::{Change, TableWriter};
 use super::{Row, conflict, layout, partition, returning};
+use quorate_net::runtime::boxed;
 use quorate_planner::plan::Insert;
 use quorate_types::error::{Error, Result};
 use std::collections::BTreeSet;
@@ -77,7 +78,7 @@ impl Inserter {
                     .await
             }
             (Some(clause), None) => {
-                conflict::apply(context, &mut writer, clause, &mut changes, &mut self.touched).await
+                boxed(|| conflict::apply(context, &mut writer, clause, &mut changes, &mut self.touched)).await
             }
         };
         self.place = writer.place;

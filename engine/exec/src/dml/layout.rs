@@ -112,6 +112,12 @@ impl TableLayout {
         }
     }
 
+    /// Whether two rows surely have the same key in an index, and in a secondary one the same entry; cheaper than making both.
+    pub fn has_same_keys(&self, index: Option<usize>, old: &[Value], new: &[Value]) -> bool {
+        let is_same = |place: usize| is_identical(&old[place], &new[place]);
+        self.primary.places().all(is_same) && index.is_none_or(|place| self.secondary[place].all_places().all(is_same))
+    }
+
     /// The places of all indexes, the primary one first.
     pub fn indexes(&self) -> impl Iterator<Item = Option<usize>> + use<> {
         [None].into_iter().chain((0..self.secondary.len()).map(Some))
@@ -139,6 +145,22 @@ impl TableLayout {
     /// The layout of an index by its place.
     pub fn index(&self, place: Option<usize>) -> &IndexLayout {
         place.map_or(&self.primary, |place| &self.secondary[place])
+    }
+}
+
+/// Equality of the types whose equal values are encoded alike, unlike 1.0 and 1.00; false for all others.
+fn is_identical(one: &Value, other: &Value) -> bool {
+    match (one, other) {
+        (Value::Null, Value::Null) => true,
+        (Value::Bool(one), Value::Bool(other)) => one == other,
+        (Value::Int2(one), Value::Int2(other)) => one == other,
+        (Value::Int4(one), Value::Int4(other)) | (Value::Date(one), Value::Date(other)) => one == other,
+        (Value::Int8(one), Value::Int8(other))
+        | (Value::Timestamp(one), Value::Timestamp(other))
+        | (Value::Timestamptz(one), Value::Timestamptz(other)) => one == other,
+        (Value::Text(one), Value::Text(other)) | (Value::Bpchar(one), Value::Bpchar(other)) => one == other,
+        (Value::Uuid(one), Value::Uuid(other)) => one == other,
+        _ => false,
     }
 }
 

@@ -25,10 +25,23 @@ pub fn waits(txn: &Transaction) -> bool {
     txn.isolation() == Isolation::ReadCommitted || txn.is_again()
 }
 
+/// This mode keeps other writers of the key out, and does not wait for the children of a row that has it.
+fn lock_of(txn: &Transaction) -> Option<(LockMode, LockWait)> {
+    waits(txn).then_some((LockMode::NoKeyUpdate, LockWait::Wait))
+}
+
+/// As [`read_keys`], of one whole key.
+pub async fn read_key(txn: &mut Transaction, key: &[u8]) -> Result<Option<bytes::Bytes>> {
+    let found = txn.get(key, lock_of(txn)).await?;
+    if found.is_some() {
+        depend_on(txn, key);
+    }
+    Ok(found)
+}
+
 /// Reads keys that are to be absent; the value of each. That a free one stays so is checked by its write.
 pub async fn read_keys(txn: &mut Transaction, keys: &[UniqueKey]) -> Result<Vec<Option<bytes::Bytes>>> {
-    // This mode keeps other writers of the key out, and does not wait for the children of a row that has it.
-    let lock = waits(txn).then_some((LockMode::NoKeyUpdate, LockWait::Wait));
+    let lock = lock_of(txn);
     let found = find_keys(txn, keys, lock).await?;
     for (unique, _) in keys.iter().zip(&found).filter(|(unique, found)| !unique.is_prefix && found.is_some()) {
         depend_on(txn, &unique.key);

@@ -57,10 +57,13 @@ async fn change(
     {
         let mut new = row[..width].to_vec();
         for (place, expr) in &update.set {
-            new[*place] = context.evaluate(std::slice::from_ref(expr), &row).await?.pop().unwrap_or_default();
+            new[*place] = context.value(expr, &row).await?;
         }
         memory.charge(update.set.iter().map(|(place, _)| &new[*place]), size_of_val(&*new))?;
-        extras.push(row.split_off(width));
+        if update.returning.is_some() {
+            extras.push(row.split_off(width));
+        }
+        row.truncate(width);
         changes.push(Change::Update { old: row, new });
     }
     let mut writer = TableWriter::new(layout(context)?, &update.rules);

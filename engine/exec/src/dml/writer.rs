@@ -10,7 +10,7 @@
 use super::super::keys::UniqueKey;
 use super::super::run::Context;
 use super::layout::{Pair, TableLayout, spare_pair};
-use super::unique::{MANY, are_free, read_keys, waits};
+use super::unique::{MANY, are_free, read_key, read_keys, waits};
 use super::{Row, cascade, deferrable_key, foreign_key, violation};
 use quorate_net::runtime::boxed;
 use quorate_planner::plan::{ForeignKeyAction, WriteRules};
@@ -75,6 +75,7 @@ impl Change {
 }
 
 /// A unique key that a change gives to its row.
+#[derive(Clone, Copy)]
 struct Claim {
     change: usize,
     /// `None` is the primary index.
@@ -203,7 +204,12 @@ impl<'r> TableWriter<'r> {
             }
         }
         let claims = self.remove_old(context.txn, changes).await?;
-        if let Some(Claim { change, index }) = first_taken(context.txn, claims).await? {
+        let taken = match &claims[..] {
+            [] => None,
+            [(claim, key)] if !key.is_prefix => read_key(context.txn, &key.key).await?.map(|_| *claim),
+            _ => boxed(|| first_taken(context.txn, claims)).await?,
+        };
+        if let Some(Claim { change, index }) = taken {
             self.place = change;
             let key = self.layout.index(index).values(changes[change].row());
             return Err(violation::unique(context.env, &self.layout.table, self.layout.descriptor(index), &key));
@@ -247,29 +253,33 @@ impl<'r> TableWriter<'r> {
     /// Deletes the entries that no longer belong to their rows; returns the new unique keys that have to be looked up.
     async fn remove_old(&self, txn: &mut Transaction, changes: &[Change]) -> Result<Vec<(Claim, UniqueKey)>> {
         let layout = &self.layout;
-        let (mut batch, mut claims) = (WriteBatch::default(), Vec::new());
+        let (mut writes, mut claims) = (Writes::of(changes), Vec::new());
         let (mut before, mut after) = (Pair::default(), Pair::default());
         for index in layout.indexes() {
             let (first, is_checked) = (claims.len(), layout.checks_keys(index));
             for (place, change) in changes.iter().enumerate() {
                 if let Some(old) = change.before() {
                     interrupt::turn(8).await?;
+                    if change.after().is_some_and(|new| layout.has_same_keys(index, old, new)) {
+                        continue;
+                    }
                     if layout.set_keys(&mut before, index, old) {
                         let has_entry = change.after().is_some_and(|new| layout.set_keys(&mut after, index, new));
                         if has_entry && before.0 == after.0 {
                             continue;
                         }
-                        batch.push(&before.0, None);
-                        flush(txn, &mut batch, BATCH_BYTES).await?;
+                        if writes.push(txn, &before.0, None) {
+                            writes.flush(txn).await?;
+                        }
                     }
                 }
                 let key = change.after().filter(|_| is_checked).and_then(|new| layout.index(index).unique_key(new));
                 claims.extend(key.map(|key| (Claim { change: place, index }, key)));
             }
-            flush(txn, &mut batch, 0).await?;
+            writes.flush(txn).await?;
             if claims.len() - first >= MANY && !waits(txn) {
                 let keys: Vec<&UniqueKey> = claims[first..].iter().map(|(_, key)| key).collect();
-                if are_free(txn, &keys).await? {
+                if boxed(|| are_free(txn, &keys)).await? {
                     claims.truncate(first);
                 }
             }
@@ -280,7 +290,7 @@ impl<'r> TableWriter<'r> {
     /// Writes the new rows, and those of their entries that are not there yet.
     async fn add_new(&self, txn: &mut Transaction, changes: &[Change]) -> Result<()> {
         let layout = &self.layout;
-        let (mut batch, mut before, mut after) = (WriteBatch::default(), Pair::default(), spare_pair());
+        let (mut writes, mut before, mut after) = (Writes::of(changes), Pair::default(), spare_pair());
         for index in layout.indexes() {
             if let Some(place) = index.filter(|_| layout.index(index).is_inverted()) {
                 boxed(|| super::inverted::write(txn, layout, place, changes)).await?;
@@ -289,18 +299,50 @@ impl<'r> TableWriter<'r> {
             for change in changes {
                 let Some(new) = change.after() else { continue };
                 interrupt::turn(8).await?;
-                if !layout.set_pair(&mut after, index, new) {
+                let old = change.before().filter(|_| index.is_some());
+                if old.is_some_and(|old| layout.has_same_keys(index, old, new)) || !layout.set_pair(&mut after, index, new) {
                     continue;
                 }
-                let old = change.before().filter(|_| index.is_some());
-                if !(old.is_some_and(|old| layout.set_keys(&mut before, index, old)) && before == after) {
-                    batch.push(&after.0, Some(&after.1));
-                    flush(txn, &mut batch, BATCH_BYTES).await?;
+                let is_there = old.is_some_and(|old| layout.set_keys(&mut before, index, old)) && before == after;
+                if !is_there && writes.push(txn, &after.0, Some(&after.1)) {
+                    writes.flush(txn).await?;
                 }
             }
-            flush(txn, &mut batch, 0).await?;
+            writes.flush(txn).await?;
         }
         Ok(())
+    }
+}
+
+/// Writes on their way into the transaction: those of a single row go there at once, others as a batch.
+struct Writes {
+    batch: Option<WriteBatch>,
+    is_pending: bool,
+}
+
+impl Writes {
+    fn of(changes: &[Change]) -> Writes {
+        Writes { batch: (changes.len() > 1).then(WriteBatch::default), is_pending: false }
+    }
+
+    /// Returns whether it is time to flush.
+    fn push(&mut self, txn: &mut Transaction, key: &[u8], value: Option<&[u8]>) -> bool {
+        self.is_pending = true;
+        match &mut self.batch {
+            Some(batch) => batch.push(key, value),
+            None => txn.write(key, value),
+        }
+        self.batch.as_ref().is_some_and(|batch| batch.size() > BATCH_BYTES)
+    }
+
+    async fn flush(&mut self, txn: &mut Transaction) -> Result<()> {
+        if !std::mem::take(&mut self.is_pending) {
+            return Ok(());
+        }
+        match &mut self.batch {
+            Some(batch) => flush(txn, batch, 0).await,
+            None => Ok(txn.make_room().await?),
+        }
     }
 }
 

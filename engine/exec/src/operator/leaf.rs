@@ -36,6 +36,11 @@ impl Leaf {
         }
     }
 
+    /// See `Operator::is_exhausted`.
+    pub fn is_exhausted(&self) -> bool {
+        matches!(&self.tree.step, Step::Values(rows) if self.place >= rows.len())
+    }
+
     /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let tree = self.tree.clone();

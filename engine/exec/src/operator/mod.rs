@@ -128,6 +128,9 @@ impl Operator {
 
     /// The same for a caller that does the measuring itself.
     pub fn pull<'s>(&'s mut self, context: &'s mut Context<'_>) -> Pull<'s> {
+        if self.is_exhausted() {
+            return Pull::ended();
+        }
         Pull::new(match &mut self.state {
             State::Columns(operator) => boxed(|| operator.next_rows(context)),
             State::Scan(operator) => boxed(|| operator.next(context)),
@@ -151,6 +154,16 @@ impl Operator {
             State::Window(operator) => boxed(|| operator.next(context)),
             State::Gone => Box::pin(std::future::ready(Ok(None))),
         })
+    }
+
+    /// Whether the end is known without asking, which spares a point statement a second round through its operators.
+    fn is_exhausted(&self) -> bool {
+        match &self.state {
+            State::Scan(scan) => scan.is_exhausted(),
+            State::Leaf(leaf) => leaf.is_exhausted(),
+            State::Rowwise(operator) => operator.is_exhausted(),
+            _ => false,
+        }
     }
 
     /// Tells an operator that has not begun which values in a place of its rows matter: others may be missing. Only

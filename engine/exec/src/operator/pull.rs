@@ -23,6 +23,11 @@ impl<'s> Pull<'s> {
     pub fn new(rows: BoxFuture<'s, Result<Option<Vec<Row>>>>) -> Pull<'s> {
         Pull { rows: Some(rows), started: false }
     }
+
+    /// The end.
+    pub fn ended() -> Pull<'s> {
+        Pull { rows: None, started: true }
+    }
 }
 
 impl Future for Pull<'_> {
@@ -44,7 +49,8 @@ impl Future for Pull<'_> {
 /// A statement that is given up in the middle drops all operators that wait for each other, one inside the other.
 impl Drop for Pull<'_> {
     fn drop(&mut self) {
-        let rows = self.rows.take();
-        stack::deeper(|| drop(rows));
+        if let Some(rows) = self.rows.take() {
+            stack::deeper(|| drop(rows));
+        }
     }
 }

@@ -18,13 +18,20 @@ pub struct Rowwise {
     /// The error of the row behind those that were given last.
     failed: Option<Error>,
     is_volatile: Option<bool>,
+    /// The input has no rows beyond `rest`.
+    is_last: bool,
 }
 
 impl Rowwise {
     /// An operator at its beginning.
     pub fn new(tree: Arc<Tree>) -> Rowwise {
         let input = Operator::new(&tree.inputs[0]);
-        Rowwise { tree, input, rest: Vec::new().into_iter(), failed: None, is_volatile: None }
+        Rowwise { tree, input, rest: Vec::new().into_iter(), failed: None, is_volatile: None, is_last: false }
+    }
+
+    /// See `Operator::is_exhausted`.
+    pub fn is_exhausted(&self) -> bool {
+        self.is_last && self.rest.len() == 0 && self.failed.is_none()
     }
 
     /// See `Operator::expect`.
@@ -55,7 +62,7 @@ impl Rowwise {
             }
             if self.rest.len() == 0 {
                 let Some(batch) = self.input.next(context).await? else { return Ok(None) };
-                self.rest = batch.into_iter();
+                (self.rest, self.is_last) = (batch.into_iter(), self.input.is_exhausted());
             }
             match self.work(context, &mut out).await {
                 Err(error) if error.sqlstate().is_some_and(|state| state.to_string().starts_with("22")) => {

@@ -98,6 +98,11 @@ impl ScanOperator {
         self.width = rows.max(1);
     }
 
+    /// See `Operator::is_exhausted`.
+    pub fn is_exhausted(&self) -> bool {
+        self.started && self.spans.is_empty() && self.found.len() == 0 && matches!(self.evaluation, Evaluation::Gateway(0))
+    }
+
     /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         Ok(self.next_batch(None, context).await?.map(|(Batch::Rows(rows) | Batch::Groups(rows))| rows))

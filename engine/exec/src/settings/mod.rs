@@ -21,7 +21,7 @@ use crate::Severity;
 pub use privilege::may_set;
 use quorate_planner::catalog::closest;
 use quorate_planner::optimizer;
-use quorate_txn::CommitProtocol;
+use quorate_txn::{CommitProtocol, Isolation};
 use quorate_types::error::{Error, SqlState};
 use quorate_types::{DateOrder, DateStyle, IntervalStyle, TextStyle, Zone};
 use std::collections::{BTreeMap, BTreeSet};
@@ -67,6 +67,8 @@ pub struct Derived {
     pub txn_token: bool,
     /// `search_path`, as written: `$user` is not replaced yet.
     pub search_path: Vec<String>,
+    /// `default_transaction_isolation`
+    pub isolation: Isolation,
     /// `default_transaction_read_only`
     pub read_only: bool,
     /// `optimizer`, `optimizer_rules_off`, `optimizer_seed`, `enable_hashjoin`
@@ -134,6 +136,7 @@ impl Settings {
                 temp_file_limit: None,
                 txn_token: false,
                 search_path: vec!["$user".into(), "public".into()],
+                isolation: Isolation::Serializable,
                 read_only: false,
                 planning: optimizer::Options::default(),
                 refreshes_statistics: true,
@@ -328,6 +331,7 @@ impl Settings {
             "temp_file_limit" => self.derived.temp_file_limit = bytes(&value),
             "txn_token" => self.derived.txn_token = value == "on",
             "search_path" => self.derived.search_path = split_names(&value),
+            "default_transaction_isolation" => self.derived.isolation = isolation(&value),
             "default_transaction_read_only" => self.derived.read_only = value == "on",
             "enable_hashjoin" => self.derived.planning.hash_joins = value == "on",
             "optimizer_rules_off" => self.derived.planning.rules_off = value::rules(&value)?,
@@ -337,6 +341,14 @@ impl Settings {
             _ => {}
         }
         Ok(())
+    }
+}
+
+fn isolation(name: &str) -> Isolation {
+    match name {
+        "repeatable read" => Isolation::Snapshot,
+        "read committed" | "read uncommitted" => Isolation::ReadCommitted,
+        _ => Isolation::Serializable,
     }
 }
 

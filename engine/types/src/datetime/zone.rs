@@ -10,6 +10,7 @@
 
 use super::abbreviations::{abbreviation, zone_of};
 use super::{DAY, Interval, SECOND, UNIX_EPOCH_DAYS};
+use crate::Text;
 use crate::error::{Error, Result, SqlState};
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone, TimeZoneDatabase};
 use std::fmt;
@@ -24,15 +25,16 @@ const CHANGES: usize = 256;
 #[derive(Clone)]
 pub struct Zone {
     zone: TimeZone,
-    name: String,
+    /// Each statement clones its zone, which must not allocate.
+    name: Text,
     /// The abbreviation printed after a time; `None` uses that of the time zone database.
-    short: Option<String>,
+    short: Option<Text>,
 }
 
 impl Zone {
     /// Coordinated universal time.
     pub fn utc() -> Zone {
-        Zone { zone: TimeZone::UTC, name: "UTC".to_string(), short: None }
+        Zone { zone: TimeZone::UTC, name: Text::from_static("UTC"), short: None }
     }
 
     /// A fixed offset in seconds east of UTC, within a day.
@@ -44,7 +46,7 @@ impl Zone {
         let mut west = String::new();
         super::format::write_offset(-seconds_east, &mut west);
         let west = if seconds_east >= 0 && !west.starts_with('-') { format!("-{}", &west[1..]) } else { west };
-        Ok(Zone { zone: TimeZone::fixed(offset), name: format!("<{name}>{west}"), short: Some(name) })
+        Ok(Zone { zone: TimeZone::fixed(offset), name: format!("<{name}>{west}").into(), short: Some(name.into()) })
     }
 
     /// The zone of `AT TIME ZONE`: an abbreviation, an IANA name, or a POSIX rule; SQLSTATE 22023 otherwise.
@@ -71,7 +73,7 @@ impl Zone {
 
     /// An abbreviation such as MSK, which has stood for several offsets.
     pub(super) fn of_changed_abbreviation(word: &str) -> Option<Zone> {
-        Some(Zone { short: Some(word.to_ascii_uppercase()), ..Zone::named(zone_of(word)?)? })
+        Some(Zone { short: Some(word.to_ascii_uppercase().into()), ..Zone::named(zone_of(word)?)? })
     }
 
     /// The offset that the zone's abbreviation had last before an instant, or first after it. `usual` is the zone's own offset then.
@@ -106,7 +108,7 @@ impl Zone {
     pub(super) fn named(name: &str) -> Option<Zone> {
         // The machine may have no time zone database, or one without the older names.
         if let Ok(zone) = TimeZone::get(name).or_else(|_| TimeZoneDatabase::bundled().get(name)) {
-            let shown = zone.iana_name().unwrap_or(name).to_string();
+            let shown = Text::new(zone.iana_name().unwrap_or(name));
             return Some(Zone { zone, name: shown, short: None });
         }
         Zone::posix(&name.to_ascii_uppercase())
@@ -128,7 +130,7 @@ impl Zone {
         if !daylight.is_empty() {
             let changes = if daylight.contains(',') { "" } else { DEFAULT_RULE };
             let zone = TimeZone::posix(&format!("{rule}{changes}")).ok()?;
-            return Some(Zone { zone, name: rule.to_string(), short: None });
+            return Some(Zone { zone, name: rule.into(), short: None });
         }
         let mut parts = offset.splitn(3, ':').map(|part| part.parse::<i32>().ok());
         let (hours, minutes, seconds) =
@@ -138,7 +140,7 @@ impl Zone {
         }
         let west = hours * 3600 + minutes * 60 + seconds;
         let offset = Offset::from_seconds(if rest.starts_with('-') { west } else { -west }).ok()?;
-        Some(Zone { zone: TimeZone::fixed(offset), name: rule.to_string(), short: Some(short.to_string()) })
+        Some(Zone { zone: TimeZone::fixed(offset), name: rule.into(), short: Some(Text::new(short)) })
     }
 
     /// The zones of the IANA database.
@@ -164,7 +166,7 @@ impl Zone {
     /// What stands for the zone behind a time at an instant: `CEST`, `-03`.
     pub fn abbreviation_at(&self, micros: i64) -> String {
         match &self.short {
-            Some(short) => short.clone(),
+            Some(short) => short.as_str().to_owned(),
             None => self.zone.to_offset_info(clamped_timestamp(unix_seconds(micros))).abbreviation().to_string(),
         }
     }
