@@ -76,7 +76,8 @@ impl Session {
         let view = block.view.as_ref().ok_or_else(|| Error::internal("the transaction has no catalog"))?;
         let derived = self.settings.derived();
         let types = TypeContext { zone: derived.zone.clone(), now: block.now, style: derived.style, names: None };
-        let began = if block.alone && block.statements == 0 { block.now } else { wall_to_pg(self.gateway.runtime.wall()) };
+        let began =
+            if block.alone && block.statements == 0 { block.now } else { wall_to_pg(self.gateway.runtime.wall()) };
         let mut env = Env::new(params, types, began, self.facts(block, view), self.settings.clone());
         env.is_alone = block.alone;
         Ok(env)

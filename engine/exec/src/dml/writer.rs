@@ -300,7 +300,9 @@ impl<'r> TableWriter<'r> {
                 let Some(new) = change.after() else { continue };
                 interrupt::turn(8).await?;
                 let old = change.before().filter(|_| index.is_some());
-                if old.is_some_and(|old| layout.has_same_keys(index, old, new)) || !layout.set_pair(&mut after, index, new) {
+                if old.is_some_and(|old| layout.has_same_keys(index, old, new))
+                    || !layout.set_pair(&mut after, index, new)
+                {
                     continue;
                 }
                 let is_there = old.is_some_and(|old| layout.set_keys(&mut before, index, old)) && before == after;

@@ -100,7 +100,10 @@ impl ScanOperator {
 
     /// See `Operator::is_exhausted`.
     pub fn is_exhausted(&self) -> bool {
-        self.started && self.spans.is_empty() && self.found.len() == 0 && matches!(self.evaluation, Evaluation::Gateway(0))
+        self.started
+            && self.spans.is_empty()
+            && self.found.len() == 0
+            && matches!(self.evaluation, Evaluation::Gateway(0))
     }
 
     /// The next rows.

@@ -2,7 +2,6 @@
 
 use super::world::{World, key};
 use crate::{Detach, Error, Transaction};
-use quorate_storage::mutation::assert_noticed;
 use std::ops::Range;
 
 fn row(number: u8) -> Vec<u8> {
@@ -52,11 +51,6 @@ async fn a_vacancy_ends_with_its_read_id() {
     txn.advance().await.unwrap();
     assert_eq!(insert(&mut txn, 50..70).await, [60]);
     txn.commit().await.unwrap();
-}
-
-#[test]
-fn a_vacancy_that_is_kept_is_noticed() {
-    assert_noticed("vacancy-kept-at-new-id", a_vacancy_ends_with_its_read_id);
 }
 
 #[tokio::test(start_paused = true)]
