@@ -2,6 +2,7 @@
 
 use super::catalog::Catalog;
 use super::client::Client;
+use super::gaps::Gaps;
 use super::known::Known;
 use super::memory::Used;
 use super::named::Named;
@@ -11,7 +12,6 @@ use super::overlay::Overlay;
 use super::progress::Progress;
 use super::reads::{MOST_BYTES, MOST_SPANS, ReadSet};
 use super::speculation::Speculated;
-use super::vacant::Vacant;
 use crate::api::{Base, Holding, Request, TxnMeta};
 use crate::error::{Error, Result, RetryReason};
 use crate::jobs::Job;
@@ -67,7 +67,7 @@ pub struct Transaction {
     pub(super) memory: Used,
     /// Rows that came from their ranges.
     pub(super) known: Known,
-    pub(super) vacant: Vacant,
+    pub(super) gaps: Gaps,
     pub(super) requests: super::scan_many::RequestCounter,
     /// A row that was read before it was applied.
     pub(super) speculated: Option<Speculated>,
@@ -126,7 +126,7 @@ impl Transaction {
             overlay: Overlay::default(),
             frozen: None,
             known: Known::default(),
-            vacant: Vacant::default(),
+            gaps: Gaps::default(),
             requests: Default::default(),
             speculated: None,
             reads: ReadSet::default(),

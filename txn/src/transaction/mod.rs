@@ -3,7 +3,7 @@
 //! ```text
 //!   begin       S := oracle                                      attempt := (gateway, incarnation, counter)
 //!   get, scan   stored state at S, under the overlay of buffered writes; noted in the read set; a row that was read alone
-//!               is not asked for again at the same S, nor is the absent neighbour of inserted keys (`vacant`)
+//!               is not asked for again at the same S, nor is the absent neighbour of inserted keys (`gaps`)
 //!   lock        granted on a version newer than S: earlier reads are refreshed and S moves up (SERIALIZABLE),
 //!               or the transaction gives up (snapshot), or the statement starts again (READ COMMITTED)
 //!   put         into the overlay (`journal`); many at once (`batch`) into sorted blocks (`spilled`), which go to disk if they are much
@@ -44,6 +44,7 @@ mod commit;
 mod cut;
 mod detached;
 mod frozen;
+mod gaps;
 mod handle;
 mod journal;
 mod known;
@@ -62,7 +63,6 @@ mod scan_many;
 mod snapshot;
 mod speculation;
 mod spilled;
-mod vacant;
 
 pub use batch::WriteBatch;
 pub use client::{Client, Setup, WRITE_MEMORY};

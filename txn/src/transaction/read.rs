@@ -394,7 +394,7 @@ impl Transaction {
 
     /// The row of `key`, if it was read at this S and is locked as wanted.
     fn known(&self, key: &[u8], lock: Lock) -> Option<Option<Bytes>> {
-        if lock.is_none() && self.vacant.contains(key, self.read_id) {
+        if lock.is_none() && self.gaps.contains(key, self.read_id) {
             return Some(None);
         }
         self.known.get(key, self.read_id, lock.map(|(mode, _)| mode))

@@ -68,4 +68,9 @@ pub(super) const BUGS: &[Mutation] = &[
         what: "reads pass below what is collected",
         finder: Finder::Seed { workload: "bank", seed: 8, within: Some(200) },
     },
+    Mutation {
+        name: "gap-kept-at-new-id",
+        what: "keys that were absent at an earlier S are taken for absent at the new one",
+        finder: Finder::Test("a_gap_that_is_kept_is_noticed"),
+    },
 ];

@@ -28,4 +28,9 @@ pub(super) const BUGS: &[Mutation] = &[
         what: "what was planned before a change of the catalog is committed after it",
         finder: Finder::Seed { workload: "schema", seed: 16, within: Some(200) },
     },
+    Mutation {
+        name: "statement-text-copied",
+        what: "each statement allocates once more",
+        finder: Finder::Test("a_planted_allocation_fails_the_comparison"),
+    },
 ];

@@ -2,6 +2,7 @@
 
 use super::world::{World, key};
 use crate::{Detach, Error, Transaction};
+use quorate_storage::mutation::assert_noticed;
 use std::ops::Range;
 
 fn row(number: u8) -> Vec<u8> {
@@ -32,7 +33,7 @@ async fn ascending_keys_take_few_requests_and_meet_the_stored_ones() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_key_that_another_has_inserted_into_the_vacancy_is_a_conflict() {
+async fn a_key_that_another_has_inserted_into_the_gap_is_a_conflict() {
     let world = World::new(2, 1).await;
     let mut txn = world.begin().await;
     insert(&mut txn, 0..50).await;
@@ -43,7 +44,7 @@ async fn a_key_that_another_has_inserted_into_the_vacancy_is_a_conflict() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_vacancy_ends_with_its_read_id() {
+async fn a_gap_ends_with_its_read_id() {
     let world = World::new(3, 1).await;
     let mut txn = world.begin().await;
     insert(&mut txn, 0..50).await;
@@ -51,6 +52,11 @@ async fn a_vacancy_ends_with_its_read_id() {
     txn.advance().await.unwrap();
     assert_eq!(insert(&mut txn, 50..70).await, [60]);
     txn.commit().await.unwrap();
+}
+
+#[test]
+fn a_gap_that_is_kept_is_noticed() {
+    assert_noticed("gap-kept-at-new-id", a_gap_ends_with_its_read_id);
 }
 
 #[tokio::test(start_paused = true)]

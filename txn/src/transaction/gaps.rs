@@ -7,7 +7,7 @@
 //! ```
 //! The look is a read at S that the transaction does not depend on. Each key is still noted as read, and validated at the commit.
 //!
-//! Invariant: a span is vacant at one S, and is forgotten with it.
+//! Invariant: a gap is empty at one S, and is forgotten with it.
 
 use super::handle::Transaction;
 use super::reads::Key;
@@ -29,7 +29,7 @@ const PATIENCE: Duration = Duration::from_millis(100);
 
 /// The streaks of a transaction.
 #[derive(Debug, Default)]
-pub(super) struct Vacant {
+pub(super) struct Gaps {
     read_id: TxnId,
     streaks: Vec<Streak>,
     /// A look has failed, so no other is made.
@@ -41,14 +41,14 @@ pub(super) struct Vacant {
 struct Streak {
     prefix: Key,
     absent: u64,
-    vacant: Option<Span>,
+    gap: Option<Span>,
 }
 
-impl Vacant {
+impl Gaps {
     /// Whether nothing is stored under `key` at `read_id`.
     pub fn contains(&self, key: &[u8], read_id: TxnId) -> bool {
-        (self.read_id == read_id || planted("vacancy-kept-at-new-id"))
-            && self.streaks.iter().flat_map(|streak| &streak.vacant).any(|span| span.contains(key))
+        (self.read_id == read_id || planted("gap-kept-at-new-id"))
+            && self.streaks.iter().flat_map(|streak| &streak.gap).any(|span| span.contains(key))
     }
 
     /// Counts an absent key with this prefix; returns the place of its streak when a look is due.
@@ -61,7 +61,7 @@ impl Vacant {
                 // Scattered keys replace each other; a streak goes only if there is none of them.
                 self.streaks.remove(self.streaks.iter().position(|streak| streak.absent == 1).unwrap_or(0));
             }
-            self.streaks.push(Streak { prefix: Key::from_slice(prefix), absent: 1, vacant: None });
+            self.streaks.push(Streak { prefix: Key::from_slice(prefix), absent: 1, gap: None });
             return None;
         };
         self.streaks[at].absent += 1;
@@ -72,21 +72,21 @@ impl Vacant {
 impl Transaction {
     /// The range of `route` has answered that `key` is absent.
     pub(super) async fn found_absent(&mut self, key: &[u8], route: &Arc<Route>) {
-        if self.overlay.mark() < STREAK || self.vacant.is_off {
+        if self.overlay.mark() < STREAK || self.gaps.is_off {
             return;
         }
         let Some((_, prefix)) = key.split_last() else { return };
-        let Some(at) = self.vacant.count(prefix, self.read_id) else { return };
+        let Some(at) = self.gaps.count(prefix, self.read_id) else { return };
         let behind = Span::new(Span::point(key).end, Span::prefix(prefix).end);
         let Some(span) = behind.intersect(&route.descriptor.span) else { return };
-        let vacant = Box::pin(self.vacant_start(span, route)).await;
-        self.vacant.is_off = vacant.is_none();
-        self.vacant.streaks[at].vacant = vacant;
+        let gap = Box::pin(self.gap_at_start(span, route)).await;
+        self.gaps.is_off = gap.is_none();
+        self.gaps.streaks[at].gap = gap;
     }
 
     /// The part of `span` before its first stored key; `None` if the range does not tell at once. An error that matters comes
     /// again with the next read.
-    async fn vacant_start(&self, span: Span, route: &Arc<Route>) -> Option<Span> {
+    async fn gap_at_start(&self, span: Span, route: &Arc<Route>) -> Option<Span> {
         let make = || vec![Read::Scan { span: span.clone(), limit: 1, reverse: false }];
         let look = self.send_read(route, &make, None, false);
         let Some(Ok(answer)) = self.client.router().runtime().timeout(PATIENCE, look).await else { return None };
