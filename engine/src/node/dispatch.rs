@@ -4,10 +4,12 @@ use super::gate::{GREET, Gate};
 use super::lagging::LAGGING;
 use super::members::Members;
 use super::placement::Order;
+use super::warnings::Stranger;
 use super::{Inner, images};
 use crate::session::Backends;
 use async_trait::async_trait;
 use bytes::Bytes;
+use quorate_net::runtime::Runtime;
 use quorate_net::{ChunkStream, Handler, Message, PeerId, Versions};
 use quorate_storage::{FIRST_USER_RANGE, NodeId, StoreHandle, codec};
 use quorate_txn::router::Server;
@@ -44,7 +46,8 @@ pub(crate) struct Dispatch {
     pub(super) members: Arc<Members>,
     pub(super) gate: Arc<Gate>,
     pub(super) draining: CancellationToken,
-    pub(super) stranger: watch::Sender<Option<SocketAddr>>,
+    pub(super) stranger: watch::Sender<Option<Stranger>>,
+    pub(super) runtime: Runtime,
     pub(super) store: StoreHandle,
     pub(super) server: Server,
     pub(super) images: images::Receiver,
@@ -115,7 +118,10 @@ impl Handler for Dispatch {
     }
 
     fn on_other_cluster(&self, from: SocketAddr) {
-        self.stranger.send_modify(|first| *first = first.or(Some(from)));
+        let stranger = Stranger { from, at: self.runtime.now() };
+        if !self.stranger.send_replace(Some(stranger)).is_some_and(|before| before.still_dials(stranger.at)) {
+            tracing::warn!("{}", stranger.message());
+        }
     }
 
     fn refusal(&self, peer: PeerId) -> Option<String> {

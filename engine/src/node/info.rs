@@ -11,7 +11,7 @@ use crate::error::{Error, Result, SqlState};
 use crate::session::{ClusterInfo, NodeStatus, RangeStatus, gives_out};
 use async_trait::async_trait;
 use quorate_exec::catalog::detached::{PreparedTransaction, detached_span, prepared};
-use quorate_exec::cluster::{SettingStatus, no_authority};
+use quorate_exec::cluster::{SettingStatus, Trust, Warning, no_authority};
 use quorate_exec::monitor::{Answers, Monitor, Question};
 use quorate_net::identity::ServerCertificate;
 
@@ -165,8 +165,12 @@ impl ClusterInfo for Inner {
         self.password_setting().await
     }
 
-    fn note_listener(&self, asks_for_passwords: bool) {
-        self.note_own_listener(asks_for_passwords);
+    fn note_listener(&self, trust: Trust) {
+        self.note_own_listener(trust);
+    }
+
+    async fn warnings(&self) -> Result<Vec<Warning>> {
+        self.find_warnings().await
     }
 
     async fn shared_secret(&self) -> Result<[u8; 32]> {
@@ -232,7 +236,6 @@ impl ClusterInfo for Inner {
         };
         let stored = self.membership.change_settings(change).await?;
         self.adopt_settings(&stored);
-        self.learn_password_setting(&stored);
         self.monitor.history.event("setting", format!("{name} is set to {text}"));
         Ok(())
     }

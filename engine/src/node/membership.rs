@@ -11,7 +11,9 @@
 //! Invariant: the CA key never leaves the catalog range but to sign.
 
 use super::placement::{Locality, voters_among};
-use super::records::{self, ClusterRecord, NodeRecord, ReleaseRecord, Standing, TokenRecord, VersionRecord};
+use super::records::{
+    self, ClusterRecord, FormerAuthority, NodeRecord, ReleaseRecord, Standing, TokenRecord, VersionRecord,
+};
 use super::rejoin::Certificate;
 use super::settings::Values;
 use super::version;
@@ -150,25 +152,35 @@ impl Membership {
             };
             let record = ClusterRecord { ca_certificate_pem: renewed.certificate_pem().to_owned(), ..cluster };
             txn.put(records::cluster_key(), records::encode(&record));
-            Ok(Some((renewed, Some(present.not_after().map_err(identity_error)?))))
+            let former = FormerAuthority { not_after: present.not_after().map_err(identity_error)?, replaced_at: wall };
+            txn.put(records::former_authority_key(), records::encode(&former));
+            Ok(Some((renewed, Some(former.not_after))))
         })
     }
 
-    /// Which nodes ask for passwords of their own accord, after this was written for the node of `own`.
-    pub(crate) async fn asking_for_passwords(&self, own: Option<(NodeId, bool)>) -> Result<BTreeMap<NodeId, bool>> {
+    pub(crate) async fn former_authority(&self) -> Result<Option<FormerAuthority>> {
+        transaction!(self, |txn| { read(txn, &records::former_authority_key(), "former authority").await })
+    }
+
+    /// The trust of each node's listeners, after it was written for the node of `own`, and the settings at the same moment.
+    pub(crate) async fn trust_of_listeners(&self, own: Option<(NodeId, u8)>) -> Result<(BTreeMap<NodeId, u8>, Values)> {
         transaction!(self, |txn| {
-            let mut asking = BTreeMap::new();
-            for (key, row) in scan(txn, records::asking_span()).await? {
-                let asks: bool = records::decode(&row, "listener")?;
-                asking.extend(records::node_of(&key).map(|node| (node, asks)));
+            let mut nodes = BTreeMap::new();
+            for (key, row) in scan(txn, records::trust_span()).await? {
+                let trust: u8 = records::decode(&row, "listener")?;
+                nodes.extend(records::node_of(&key).map(|node| (node, trust)));
             }
-            if let Some((node, asks)) = own
-                && asking.insert(node, asks) != Some(asks)
+            if let Some((node, trust)) = own
+                && nodes.insert(node, trust) != Some(trust)
             {
-                txn.put(records::asking_key(node), records::encode(&asks));
+                txn.put(records::trust_key(node), records::encode(&trust));
             }
-            Ok(asking)
+            Ok((nodes, settings(txn).await?))
         })
+    }
+
+    pub(crate) async fn settings(&self) -> Result<Values> {
+        transaction!(self, |txn| { settings(txn).await })
     }
 
     pub(crate) async fn roster(&self) -> Result<Roster> {
@@ -178,7 +190,7 @@ impl Membership {
     /// Replaces the settings by what `change` makes of them, and returns that.
     pub(crate) async fn change_settings(&self, change: impl Fn(Values) -> Values) -> Result<Values> {
         transaction!(self, |txn| {
-            let before: Values = read(txn, &records::settings_key(), "settings").await?.unwrap_or_default();
+            let before = settings(txn).await?;
             let after = change(before.clone());
             if after != before {
                 txn.put(records::settings_key(), records::encode(&after));
@@ -501,6 +513,10 @@ async fn read<T: bincode::Decode<()>>(txn: &mut Transaction, key: &[u8], what: &
         Some(bytes) => records::decode(&bytes, what).map(Some),
         None => Ok(None),
     }
+}
+
+async fn settings(txn: &mut Transaction) -> Result<Values> {
+    Ok(read(txn, &records::settings_key(), "settings").await?.unwrap_or_default())
 }
 
 async fn roster(txn: &mut Transaction) -> Result<Roster> {

@@ -56,6 +56,7 @@ mod temporary;
 mod threads;
 mod upkeep;
 mod version;
+mod warnings;
 
 pub use census::Outage;
 #[doc(hidden)]
@@ -126,8 +127,7 @@ pub(crate) struct Inner {
     settings: Mutex<ClusterSettings>,
     /// Held for moments only.
     passwords: Mutex<passwords::Passwords>,
-    /// The first address that has dialled this node as one of another cluster.
-    stranger: watch::Receiver<Option<SocketAddr>>,
+    stranger: watch::Receiver<Option<warnings::Stranger>>,
     locality: Locality,
     /// See [`NodeOptions::peers`].
     peers: BTreeMap<u64, SocketAddr>,
@@ -293,7 +293,7 @@ impl Node {
     /// created, this suggests a member of that one whose directory is missing. The dialler is not authenticated.
     pub async fn dialled_by_another_cluster(&self) -> SocketAddr {
         let mut stranger = self.inner.stranger.clone();
-        let from = stranger.wait_for(Option::is_some).await.ok().and_then(|from| *from);
+        let from = stranger.wait_for(Option::is_some).await.ok().and_then(|last| last.map(|last| last.from));
         match from {
             Some(from) => from,
             None => std::future::pending().await,

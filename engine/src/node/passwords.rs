@@ -1,30 +1,27 @@
-//! `require_password`: the setting that makes every node ask for passwords, and the warning where nodes differ without it.
+//! `require_password`: the setting that makes every node ask for passwords, and the warning where nodes differ.
 //!
 //! Any node is a way into the whole cluster, so one that trusts its local clients undoes the passwords of all others. Each node
-//! with a listener says in a row of the catalog whether it asks of its own accord. The setting is only ever set by an operator.
+//! with a listener notes its [`Trust`] in a row of the catalog. The setting is only ever set by an operator.
 //!
-//! Invariant: a node admits no client before it has read the settings in this process.
+//! Invariant: a login reads the setting from the catalog, never from a copy. So it holds on every node once its change has
+//! returned, and on a joiner from its first client on.
 
 use super::Inner;
-use super::settings::Values;
 use crate::error::{Error, Result, SqlState};
-use quorate_exec::cluster::SettingStatus;
+use quorate_exec::cluster::{SettingStatus, Trust};
 use quorate_storage::{Feature, NodeId};
 use std::collections::BTreeMap;
 
 pub(super) const NAME: &str = "require_password";
-const DESCRIPTION: &str = "Whether every node asks clients for passwords: on or off. Shown as mixed while it is off and only \
-    some nodes ask.";
+const DESCRIPTION: &str = "Whether every node asks clients for passwords: on or off.";
 
-/// A node's knowledge of the setting and of its own listeners.
+/// A node's knowledge of its own listeners.
 #[derive(Debug, Default)]
 pub(super) struct Passwords {
-    /// The setting; `None` until it was read from the catalog.
-    required: Option<bool>,
-    /// Whether all listeners of this node ask regardless of it; `None` without a listener.
-    asks: Option<bool>,
-    /// The nodes that were last warned of.
-    warned: Vec<u64>,
+    /// The trust of the most trusting listener; `None` without a listener.
+    trust: Option<Trust>,
+    /// The warning that was logged last.
+    warned: Option<String>,
 }
 
 /// The value to store for `text`; `off` is stored as none.
@@ -39,29 +36,32 @@ pub(super) fn parse(text: &str) -> Result<Option<u64>> {
     }
 }
 
-/// The nodes that trust their local clients, if others ask for passwords.
-fn open_beside_closed(asking: &BTreeMap<NodeId, bool>) -> Vec<u64> {
-    let differ = asking.values().any(|asks| *asks);
-    asking.iter().filter(|(_, asks)| differ && !**asks).map(|(node, _)| node.0).collect()
+/// Names the nodes that admit clients without a password although the setting or other nodes ask for one. `nodes` has each
+/// [`Trust`] as it is stored.
+fn warning(nodes: &BTreeMap<NodeId, u8>, is_required: bool) -> Option<String> {
+    let asks = |trust: u8| trust == Trust::Never as u8 || is_required && trust == Trust::AsTheCluster as u8;
+    let open: Vec<String> = nodes.iter().filter(|(_, it)| !asks(**it)).map(|(node, _)| node.0.to_string()).collect();
+    let named = match open.as_slice() {
+        [] => return None,
+        _ if !is_required && open.len() == nodes.len() => return None,
+        [one] => format!("node {one} admits"),
+        several => format!("nodes {} admit", several.join(", ")),
+    };
+    let remedy = match is_required {
+        true => format!("although {NAME} is on. Start without --trust-loopback again"),
+        false => format!("although others ask for one. To close all: quorate cluster settings --set {NAME}=on TARGET"),
+    };
+    Some(format!("{named} local clients to the whole cluster without a password, {remedy}"))
 }
 
 impl Inner {
-    /// Takes the setting from values that were just read from the catalog.
-    pub(super) fn learn_password_setting(&self, stored: &Values) {
-        self.passwords.lock().required = Some(stored.contains_key(NAME));
-    }
-
     pub(super) async fn password_setting(&self) -> Result<bool> {
-        let known = self.passwords.lock().required;
-        match known {
-            Some(required) => Ok(required),
-            None => Ok(self.read_roster().await?.settings.contains_key(NAME)),
-        }
+        Ok(self.membership.settings().await?.contains_key(NAME))
     }
 
-    pub(super) fn note_own_listener(&self, asks: bool) {
+    pub(super) fn note_own_listener(&self, trust: Trust) {
         let mut passwords = self.passwords.lock();
-        passwords.asks = Some(asks && passwords.asks != Some(false));
+        passwords.trust = passwords.trust.max(Some(trust));
     }
 
     /// Refuses to switch the setting on while a node would ignore it, or no superuser could log in afterwards.
@@ -78,36 +78,50 @@ impl Inner {
             .with_hint("Set one first: ALTER ROLE root PASSWORD '...'."))
     }
 
-    /// Says whether this node asks, and returns the nodes that leave the cluster open although others ask.
-    async fn open_nodes(&self) -> Result<Vec<u64>> {
-        let own = self.passwords.lock().asks.map(|asks| (self.id, asks));
-        let mut asking = self.membership.asking_for_passwords(own).await?;
-        asking.retain(|node, _| !self.members.has_removed(*node));
-        Ok(if self.password_setting().await? { Vec::new() } else { open_beside_closed(&asking) })
+    /// Notes this node's trust in the catalog, and compares it with that of the others.
+    pub(super) async fn password_warning(&self) -> Result<Option<String>> {
+        let own = self.passwords.lock().trust.map(|trust| (self.id, trust as u8));
+        let (mut nodes, settings) = self.membership.trust_of_listeners(own).await?;
+        nodes.retain(|node, _| !self.members.has_removed(*node));
+        Ok(warning(&nodes, settings.contains_key(NAME)))
     }
 
-    /// Logs a warning when nodes begin to differ, if this node has clients.
+    /// Logs the warning when it changes, if this node has clients.
     pub(super) async fn compare_listeners(&self) -> Result<()> {
-        if self.passwords.lock().asks.is_none() {
+        if self.passwords.lock().trust.is_none() {
             return Ok(());
         }
-        let open = self.open_nodes().await?;
-        if std::mem::replace(&mut self.passwords.lock().warned, open.clone()) != open && !open.is_empty() {
-            tracing::warn!(
-                nodes = ?open,
-                "these nodes admit local clients without a password, although others ask for one; \
-                 to close them all: quorate cluster settings --set {NAME}=on TARGET"
-            );
+        let warning = self.password_warning().await?;
+        let before = std::mem::replace(&mut self.passwords.lock().warned, warning.clone());
+        if let Some(warning) = warning.filter(|now| before.as_ref() != Some(now)) {
+            tracing::warn!("{warning}");
         }
         Ok(())
     }
 
     pub(super) async fn password_status(&self) -> Result<SettingStatus> {
-        let value = match self.password_setting().await? {
-            true => "on",
-            false if self.running.transport.is_none() || self.open_nodes().await?.is_empty() => "off",
-            false => "mixed",
-        };
+        let value = if self.password_setting().await? { "on" } else { "off" };
         Ok(SettingStatus { name: NAME, value: value.to_owned(), default: "off".to_owned(), description: DESCRIPTION })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use Trust::{Always, AsTheCluster, Never};
+
+    #[test]
+    fn the_warning_names_the_open_nodes_beside_closed_ones() {
+        for (trusts, is_required, named) in [
+            ([AsTheCluster, AsTheCluster, Always], false, None),
+            ([Never, Never, Never], false, None),
+            ([Never, AsTheCluster, Always], false, Some("nodes 2, 3 admit")),
+            ([Never, AsTheCluster, AsTheCluster], true, None),
+            ([Never, AsTheCluster, Always], true, Some("node 3 admits")),
+        ] {
+            let nodes = (1..).map(NodeId).zip(trusts.map(|trust| trust as u8)).collect();
+            let told = warning(&nodes, is_required);
+            assert_eq!(told.as_deref().and_then(|text| text.split(" local").next()), named, "{trusts:?}");
+        }
     }
 }

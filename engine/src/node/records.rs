@@ -2,12 +2,13 @@
 //!
 //! ```text
 //!  key                         value
+//!  03 f0 'a'                   FormerAuthority: the end of the CA certificate that was replaced last
 //!  03 f0 'c'                   ClusterRecord: id, name, CA certificate and key (readable by member nodes only)
 //!  03 f0 'm' node id (8, BE)   Standing, of a member that does not stay
 //!  03 f0 'n' node id (8, BE)   NodeRecord
 //!  03 f0 'o'                   the settings of the cluster that are set, by name
 //!  03 f0 'p' node id (8, BE)   Locality, of a member that has one
-//!  03 f0 'q' node id (8, BE)   whether a node with a listener asks for passwords of its own accord
+//!  03 f0 'q' node id (8, BE)   Trust (1 byte): when the listeners of a node admit clients without a password
 //!  03 f0 'i'                   the node id that the next joiner gets (8, BE)
 //!  03 f0 's'                   a secret of the nodes (32 bytes), made when it is first needed
 //!  03 f0 't' token id (6)      TokenRecord
@@ -35,6 +36,13 @@ pub(crate) struct ClusterRecord {
     pub(crate) name: String,
     pub(crate) ca_certificate_pem: String,
     pub(crate) ca_key_pem: String,
+}
+
+/// The authority's certificate before its last renewal, which clients may still have. Unix times, microseconds.
+#[derive(Clone, Copy, Debug, Encode, Decode)]
+pub(crate) struct FormerAuthority {
+    pub(crate) not_after: u64,
+    pub(crate) replaced_at: u64,
 }
 
 /// A member node.
@@ -94,6 +102,10 @@ pub(crate) fn cluster_key() -> Vec<u8> {
     vec![CATALOG_PREFIX, CLUSTER_SPACE, b'c']
 }
 
+pub(crate) fn former_authority_key() -> Vec<u8> {
+    vec![CATALOG_PREFIX, CLUSTER_SPACE, b'a']
+}
+
 pub(crate) fn next_node_key() -> Vec<u8> {
     vec![CATALOG_PREFIX, CLUSTER_SPACE, b'i']
 }
@@ -142,11 +154,11 @@ pub(crate) fn releases_span() -> Span {
     Span::prefix(&[CATALOG_PREFIX, CLUSTER_SPACE, b'r'])
 }
 
-pub(crate) fn asking_key(node: NodeId) -> Vec<u8> {
+pub(crate) fn trust_key(node: NodeId) -> Vec<u8> {
     [[CATALOG_PREFIX, CLUSTER_SPACE, b'q'].as_slice(), &node.0.to_be_bytes()].concat()
 }
 
-pub(crate) fn asking_span() -> Span {
+pub(crate) fn trust_span() -> Span {
     Span::prefix(&[CATALOG_PREFIX, CLUSTER_SPACE, b'q'])
 }
 

@@ -296,6 +296,7 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
         gate: gate.clone(),
         draining: CancellationToken::new(),
         stranger: tokio::sync::watch::Sender::new(None),
+        runtime: runtime.clone(),
         store: store.clone(),
         server: client.server().clone(),
         images: images::Receiver::new(store.clone(), client.scratch().cloned(), runtime.clone()),

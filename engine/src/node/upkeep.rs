@@ -106,7 +106,6 @@ impl Inner {
     pub(super) async fn read_roster(&self) -> Result<Roster> {
         let roster = self.membership.roster().await?;
         self.adopt_settings(&roster.settings);
-        self.learn_password_setting(&roster.settings);
         let standings = roster.admitted.iter().map(|(record, standing)| (record.id, *standing));
         self.members.learn(standings.collect(), roster.localities.clone());
         Ok(roster)

@@ -21,6 +21,7 @@ use super::socket::split;
 use super::startup::{Arrival, Purpose, Wish};
 use crate::error::{Error, SqlState};
 use crate::session::{Gateway, Session, StartupParams};
+use quorate_exec::cluster::Trust;
 use quorate_exec::monitor::Peer;
 use socket2::{SockRef, TcpKeepalive};
 use std::net::{IpAddr, SocketAddr};
@@ -41,15 +42,6 @@ pub(super) struct Entry {
     pub(super) certificates: Option<Certificates>,
     pub(super) passwords: Passwords,
     pub(super) trust: Trust,
-}
-
-/// When clients come in without a password.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Trust {
-    Never,
-    /// Unless the setting `require_password` is on.
-    AsTheCluster,
-    Always,
 }
 
 /// A client that has said what it wants.

@@ -5,7 +5,7 @@
 
 use super::certificate::Certificates;
 use super::descriptors::{self, Room};
-use super::entry::{Entry, Trust};
+use super::entry::Entry;
 use super::options::ServerOptions;
 use super::password::Passwords;
 use super::registry::Registry;
@@ -13,6 +13,7 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::session::Gateway;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
+use quorate_exec::cluster::Trust;
 use quorate_net::runtime::JoinHandle;
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
@@ -70,7 +71,7 @@ impl Listener {
             () if options.trust_loopback => Trust::Always,
             () => Trust::AsTheCluster,
         };
-        gateway.cluster.note_listener(trust == Trust::Never);
+        gateway.cluster.note_listener(trust);
         let passwords = Passwords::new(gateway.clone());
         Listener::serve(socket, Entry { gateway, options, registry, certificates, passwords, trust })
     }

@@ -2,7 +2,8 @@
 //!
 //! The other members keep dialling its address, and name their cluster in TLS. A founder that hears such a name in its first
 //! minute stops, and notes that in its directory, or a supervisor's restart would pass. `--existing` never founds, and is the
-//! only guard while all other members are down.
+//! only guard while all other members are down. Later dials only warn: they are not authenticated,
+//! and must not stop a cluster in use.
 
 use crate::exit::{Exit, Failure};
 use quorate::node::Node;
@@ -21,34 +22,45 @@ pub(super) const LISTEN: Duration = Duration::from_secs(2);
 pub(super) enum Expected {
     New,
     Existing,
+    /// Empty or not, it is a member of the cluster of the token.
+    Joining,
     Either,
 }
 
-/// Refuses a directory that is not as expected, before anything is written.
-pub(super) fn check(directory: &Path, expected: Expected) -> Result<(), Failure> {
-    let note = directory.join(NOTE);
-    match (std::fs::read_to_string(&note), expected) {
-        (Ok(_), Expected::New) => Ok(std::fs::remove_file(note)?),
-        (Ok(from), _) => Err(doubt(directory, from.trim())),
-        // A join that was cut short has left only the certificate.
-        (Err(_), Expected::Existing)
-            if !["node", "identity/node.crt"].iter().any(|file| directory.join(file).exists()) =>
-        {
-            let message = format!("{} holds no node, and --existing creates none", directory.display());
-            Err(Failure::new(Exit::Directory, message).with_hint("Is its volume mounted?"))
-        }
-        (Err(_), _) => Ok(()),
-    }
+/// Whether a start founds a cluster that the operator has not asked for with `--new`.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Guard {
+    is_in_doubt: bool,
 }
 
-/// Fails if the node has just founded its cluster and is dialled as a member of another one within `time`.
-pub(super) async fn watch(node: &Node, directory: &Path, expected: Expected, time: Duration) -> Result<(), Failure> {
-    if !node.is_new_cluster() || expected == Expected::New {
-        return Ok(());
+/// Refuses a directory that is not as expected, before anything is written.
+pub(super) fn check(directory: &Path, expected: Expected) -> Result<Guard, Failure> {
+    let note = directory.join(NOTE);
+    let has_identity = directory.join("identity/node.crt").exists();
+    match (std::fs::read_to_string(&note), expected) {
+        (Ok(_), Expected::New) => std::fs::remove_file(note)?,
+        (Ok(from), _) => return Err(doubt(directory, from.trim())),
+        // A join that was cut short has left only the certificate.
+        (Err(_), Expected::Existing) if !has_identity && !directory.join("node").exists() => {
+            let message = format!("{} holds no node, and --existing creates none", directory.display());
+            return Err(Failure::new(Exit::Directory, message).with_hint("Is its volume mounted?"));
+        }
+        (Err(_), _) => {}
     }
-    let Ok(from) = tokio::time::timeout(time, node.dialled_by_another_cluster()).await else { return Ok(()) };
-    note(directory, from)?;
-    Err(doubt(directory, &from.to_string()))
+    // `quorate sql DIR` fills an empty mount point too, but gives it no identity.
+    Ok(Guard { is_in_doubt: !has_identity && matches!(expected, Expected::Existing | Expected::Either) })
+}
+
+impl Guard {
+    /// Fails if the node has just founded its cluster and is dialled as a member of another one within `time`.
+    pub(super) async fn watch(self, node: &Node, directory: &Path, time: Duration) -> Result<(), Failure> {
+        if !self.is_in_doubt {
+            return Ok(());
+        }
+        let Ok(from) = tokio::time::timeout(time, node.dialled_by_another_cluster()).await else { return Ok(()) };
+        note(directory, from)?;
+        Err(doubt(directory, &from.to_string()))
+    }
 }
 
 fn note(directory: &Path, from: SocketAddr) -> std::io::Result<()> {
@@ -59,7 +71,7 @@ fn note(directory: &Path, from: SocketAddr) -> std::io::Result<()> {
 
 fn doubt(directory: &Path, from: &str) -> Failure {
     let message = format!(
-        "{} was empty and became a new cluster, but a node at {from} expects a member of its own cluster at this address",
+        "{} held no member and became a new cluster, but a node at {from} expects a member of its own cluster at this address",
         directory.display()
     );
     Failure::new(Exit::Directory, message).with_hint(

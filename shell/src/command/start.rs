@@ -11,7 +11,7 @@
 
 use super::cluster::outage;
 use super::console::KeyFile;
-use super::founding::{self, Expected};
+use super::founding::{self, Expected, Guard};
 use super::web::HttpAddress;
 use super::{Context, runtime, units};
 use crate::client::NodeFile;
@@ -150,10 +150,11 @@ impl StartArgs {
     }
 
     fn expected(&self) -> Expected {
-        match (self.new, self.existing && self.join.is_none()) {
-            (true, _) => Expected::New,
-            (_, true) => Expected::Existing,
-            _ => Expected::Either,
+        match () {
+            () if self.new => Expected::New,
+            () if self.join.is_some() => Expected::Joining,
+            () if self.existing => Expected::Existing,
+            () => Expected::Either,
         }
     }
 
@@ -250,14 +251,14 @@ fn resolve(text: &str, port: u16) -> Result<SocketAddr, Failure> {
 pub fn run(context: &Context, args: StartArgs) -> Result<(), Failure> {
     let options = args.options()?;
     check_ports(&args, &options)?;
-    founding::check(&args.dir, args.expected())?;
+    let guard = founding::check(&args.dir, args.expected())?;
     let clients = raise_file_limit();
     if clients < args.max_connections {
         tracing::warn!(
             "the limit on open files allows fewer than {clients} connections; raise it (ulimit -Hn, LimitNOFILE)"
         );
     }
-    runtime()?.block_on(serve(context, &args, options))
+    runtime()?.block_on(serve(context, &args, options, guard))
 }
 
 /// A port that is taken is told before anything is written.
@@ -284,9 +285,9 @@ fn check_ports(args: &StartArgs, options: &NodeOptions) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn serve(context: &Context, args: &StartArgs, options: NodeOptions) -> Result<(), Failure> {
+async fn serve(context: &Context, args: &StartArgs, options: NodeOptions, guard: Guard) -> Result<(), Failure> {
     let mut signals = Signals::listen()?;
-    while run_node(context, args, options.clone(), &mut signals).await? == End::Restart {}
+    while run_node(context, args, options.clone(), guard, &mut signals).await? == End::Restart {}
     Ok(())
 }
 
@@ -301,6 +302,7 @@ async fn run_node(
     context: &Context,
     args: &StartArgs,
     options: NodeOptions,
+    guard: Guard,
     signals: &mut Signals,
 ) -> Result<End, Failure> {
     let node = tokio::select! {
@@ -308,7 +310,7 @@ async fn run_node(
         () = signals.next() => return Err(Failure::told(Exit::NotDrained)),
     };
 
-    let (listener, http) = match listen(args, &node).await {
+    let (listener, http) = match listen(args, &node, guard).await {
         Ok(listeners) => listeners,
         Err(failure) => return stop(&node, failure).await,
     };
@@ -317,7 +319,7 @@ async fn run_node(
     let file = NodeFile::write(&args.dir, sql)?;
     let served = tokio::select! {
         Err(failure) = introduce(context, args, &node, &listener, http.as_ref()) => Err(failure),
-        Err(failure) = founding::watch(&node, &args.dir, args.expected(), founding::WATCH) => Err(failure),
+        Err(failure) = guard.watch(&node, &args.dir, founding::WATCH) => Err(failure),
         never = outage::publish(&node, &args.dir) => match never {},
         () = node.draining() => Ok(()),
         why = node.failed() => Err(Failure::of_stop(&why)),
@@ -349,9 +351,9 @@ async fn stop(node: &Node, failure: Failure) -> Result<End, Failure> {
     Ok(End::Restart)
 }
 
-async fn listen(args: &StartArgs, node: &Node) -> Result<(Listener, Option<HttpListener>), Failure> {
+async fn listen(args: &StartArgs, node: &Node, guard: Guard) -> Result<(Listener, Option<HttpListener>), Failure> {
     if node.node_address().is_some_and(|address| !address.ip().is_loopback()) {
-        founding::watch(node, &args.dir, args.expected(), founding::LISTEN).await?;
+        guard.watch(node, &args.dir, founding::LISTEN).await?;
     }
     node.limit_query_disk(args.query_disk);
     let bound = Listener::bind(args.sql_addr, node.gateway(), args.server_options()).await;

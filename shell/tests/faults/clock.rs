@@ -20,7 +20,7 @@ const HOUR: f64 = 3_600.0;
 const NEAR: f64 = 20.0;
 
 /// Whether there is faketime; a message if not.
-fn fakes() -> bool {
+pub fn fakes() -> bool {
     sweep();
     runs("faketime", &["-m", "-f", "+10s", "true"])
 }

@@ -9,6 +9,8 @@
 //!   clock      wall clocks that jump, clocks that run twice or half as fast (faketime), likewise
 //!   disk       one server: a crash at every sync point, failing fsyncs; a full disk; power loss
 //!   forgotten  a directory that is put back from a copy, or loses its state
+//!   guards     a volume that is not mounted; a node that joins without passwords
+//!   certificates   clocks thirty years ahead (faketime), and a kill at each write of a renewal
 //!   upgrade    servers of an older release replaced one by one, likewise
 //!   released   directories that an older release wrote
 //! ```
@@ -20,9 +22,11 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
 #![allow(clippy::disallowed_methods, reason = "real processes live by the real clock")]
 
+mod certificates;
 mod clock;
 mod disk;
 mod forgotten;
+mod guards;
 mod kill;
 mod member;
 mod network;

@@ -5,6 +5,7 @@
 //!   quorate.ranges        one row per range, keys in readable form    SHOW RANGES [FROM TABLE t]
 //!   quorate.join_tokens   one row per token ever made
 //!   quorate.cluster_settings   one row per setting of the cluster
+//!   quorate.warnings      one row per condition that needs an operator
 //!   quorate.locks         one row per lock held or waited for
 //!   quorate.in_doubt      one row per undecided transaction and range
 //!   quorate.commits       one row per node, way of committing and reason for it
@@ -61,6 +62,24 @@ pub struct NodeStatus {
     pub bytes: u64,
     /// Its failure domains; empty if it has none.
     pub locality: String,
+}
+
+/// A row of `quorate.warnings`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Warning {
+    /// A word for programs to select by.
+    pub kind: &'static str,
+    /// The condition and its remedy, without a final stop.
+    pub message: String,
+}
+
+/// When a listener admits clients without a password. The numbers are stored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Trust {
+    Never = 0,
+    /// Unless the setting `require_password` is on.
+    AsTheCluster = 1,
+    Always = 2,
 }
 
 /// A row of `quorate.cluster_settings`.
@@ -172,8 +191,12 @@ pub trait ClusterInfo: Send + Sync {
     async fn requires_password(&self) -> Result<bool> {
         Ok(false)
     }
-    /// A listener of this node says whether it asks for passwords regardless of that setting.
-    fn note_listener(&self, _asks_for_passwords: bool) {}
+    /// A listener of this node says how it treats that setting.
+    fn note_listener(&self, _trust: Trust) {}
+    /// The conditions that need an operator.
+    async fn warnings(&self) -> Result<Vec<Warning>> {
+        Ok(Vec::new())
+    }
     /// A secret that all nodes have and clients never see.
     async fn shared_secret(&self) -> Result<[u8; 32]> {
         Err(no_authority())
@@ -266,6 +289,11 @@ pub async fn rows(name: &str, cluster: &dyn ClusterInfo, view: &CatalogView) -> 
         "nodes" => node_rows(cluster).await,
         "ranges" => range_rows(cluster, view, None).await,
         "cluster_settings" => setting_rows(cluster).await,
+        "warnings" => {
+            let layout = Layout::of("warnings");
+            let row = |it: Warning| layout.row([("kind", text(it.kind)), ("message", text(it.message))]);
+            Ok(cluster.warnings().await?.into_iter().map(row).collect())
+        }
         "join_tokens" => token_rows(cluster).await,
         "locks" => {
             let all = cluster.inspect().await?;

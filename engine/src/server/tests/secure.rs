@@ -316,23 +316,25 @@ async fn the_setting_of_the_cluster_closes_every_listener() {
         Server { node, listener }
     };
     let asking = join(ServerOptions::default().with_passwords()).await;
-    while shown().await.unwrap() != "mixed" {
+    let warned = || db.query_one::<i64>("SELECT count(*) FROM quorate.warnings WHERE kind = 'passwords'", ());
+    while warned().await.unwrap() == 0 {
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
-    require().await.unwrap();
-    assert_eq!(shown().await.unwrap(), "on");
+    asking.node.db().execute("SELECT quorate.set_cluster_setting('require_password', 'on')", ()).await.unwrap();
 
     let joined = join(ServerOptions::default()).await;
     let authority = authority(&first).await;
-    for server in [&joined, &first] {
+    for server in [&first, &joined] {
         let mut config = config(server, "127.0.0.1", "root");
         assert!(connect(&config, trusting(&authority, &[])).await.is_err());
         assert!(connect(config.password("secret"), trusting(&authority, &[])).await.is_ok());
     }
+    assert_eq!((shown().await.unwrap().as_str(), warned().await.unwrap()), ("on", 0));
     let options = ServerOptions { trust_loopback: true, ..ServerOptions::default() };
     let listener = Listener::bind(([127, 0, 0, 1], 0).into(), first.node.gateway(), options).await.unwrap();
     let way_back = Server { node: first.node.clone(), listener };
     assert!(connect(&config(&way_back, "127.0.0.1", "root"), trusting(&authority, &[])).await.is_ok());
+    assert_eq!(warned().await.unwrap(), 1, "a node that overrides the setting is not forgotten");
     for server in [joined, asking, first] {
         server.node.kill().await;
     }

@@ -27,11 +27,8 @@ pub(super) async fn status(connection: &mut dyn Connection, format: Answer) -> R
         text +=
             &format!(" Node {node} has lost data; it rejoins by itself once every range has a majority without it.");
     }
-    let passwords = "SELECT 1 FROM quorate.cluster_settings WHERE name = 'require_password' AND value = 'mixed'";
-    if number(connection, passwords).await.is_some() {
-        text += " Warning: only some nodes ask for passwords, and any node opens the whole cluster. To close all: \
-                 quorate cluster settings --set require_password=on TARGET";
-    }
+    let warnings = warnings(connection).await;
+    text.extend(warnings.iter().map(|warning| format!(" Warning: {}.", harmless(warning))));
     let (backup_age, backups) = backups(connection).await.unwrap_or_default();
     text += &backups;
     let mut out = io::stdout().lock();
@@ -53,11 +50,18 @@ pub(super) async fn status(connection: &mut dyn Connection, format: Answer) -> R
                 "tolerated_failures": health.tolerated,
                 "cluster_version": version,
                 "backup_age_seconds": backup_age,
+                "warnings": warnings,
                 "text": text,
             })
         )?,
     }
     Ok(())
+}
+
+/// The messages of `quorate.warnings`, which older servers lack.
+async fn warnings(connection: &mut dyn Connection) -> Vec<String> {
+    let found = query(connection, "SELECT message FROM quorate.warnings").await;
+    found.map(|found| found.rows.into_iter().flatten().flatten().collect()).unwrap_or_default()
 }
 
 /// The age of the newest backup in seconds, and sentences about backups; `None` for a server that knows none.

@@ -18,6 +18,7 @@ pub(super) const TABLES: &[&str] = &[
     "ranges 12801 v range_id:int8 start_key:text end_key:text table_name:text lease_holder:int8 replicas:int8[] \
      learners:int8[] size_mb:int8 lagging:int8[]",
     "cluster_settings 12820 v name:text value:text default_value:text description:text",
+    "warnings 12821 v kind:text message:text",
     "join_tokens 12802 v id:text state:text expires_at:timestamptz",
     "locks 12803 v range_id:int8 table_name:text key:text mode:text transaction:text granted:bool waits_for:text[] \
      session:int4 statement:text",
