@@ -5,7 +5,6 @@
 use super::build::Planner;
 use crate::plan::choices::Rule;
 use crate::plan::{ApplyKind, Expr, InitPlan, Node, NodeKind};
-use crate::statistics::is_harmless;
 use quorate_function::{Body, syntax};
 use quorate_types::named::base::search::REGCONFIG;
 use std::borrow::Cow;
@@ -43,7 +42,7 @@ impl Planner {
         };
         // Names of objects are looked up in the catalog, whose errors do not wait until the value is read.
         let is_bound = |part: &Expr| matches!(part, Expr::Column { .. } | Expr::Shared { .. }) || part.ty().is_oid();
-        let is_constant = |expr: &Expr| !expr.any(&mut |part| is_bound(part)) && is_harmless(expr);
+        let is_constant = |expr: &Expr| !expr.any(&mut |part| is_bound(part)) && expr.is_harmless();
         if !is_work || self.init.len() >= MOST_INIT_PLANS || !is_constant(&without_options(expr)) {
             return expr.children_mut(&mut |child| self.take_constants(child));
         }

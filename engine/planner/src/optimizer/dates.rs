@@ -6,7 +6,6 @@
 
 use crate::plan::logical::columns_of;
 use crate::plan::{CompareOp, Expr};
-use crate::statistics::is_harmless;
 use quorate_function::syntax;
 use quorate_types::Type;
 
@@ -25,7 +24,7 @@ pub(super) fn compare_as_dates(condition: &mut Expr) -> bool {
 fn rounded(op: CompareOp, cast: &Expr, time: &Expr) -> Option<Expr> {
     let Expr::Cast { input: day, to: Type::Timestamp(_) | Type::Timestamptz(_), .. } = cast else { return None };
     let is_date = matches!(**day, Expr::Column { .. }) && *day.ty() == Type::Date;
-    if !is_date || !columns_of(time).is_empty() || !is_harmless(time) {
+    if !is_date || !columns_of(time).is_empty() || !time.is_harmless() {
         return None;
     }
     let bound = |op| {

@@ -9,7 +9,6 @@
 
 use super::build::{Built, Planner, Want, has_subquery, no_row};
 use super::cost;
-use super::derive::cannot_fail;
 use super::join::equal_sides;
 use super::rewrite::conjuncts_of;
 use crate::plan::choices::Rule;
@@ -47,7 +46,7 @@ impl Planner {
         let (inside, outside) = (input.visible(), built.layout.iter().copied().collect::<BTreeSet<ColId>>());
         let is_own = |expr: &Expr| columns_of(expr).is_subset(&inside);
         let is_plain = |call: &AggregateCall| call.args.iter().chain(&call.filter).all(is_own);
-        if !cannot_fail(predicate) || !is_safe(input) || !aggregates.iter().all(|(_, call)| is_plain(call)) {
+        if !predicate.cannot_fail() || !is_safe(input) || !aggregates.iter().all(|(_, call)| is_plain(call)) {
             return None;
         }
         let (own, correlated): (Vec<Expr>, Vec<Expr>) = conjuncts_of(predicate.clone()).into_iter().partition(is_own);
@@ -133,7 +132,7 @@ fn is_safe_call(call: &AggregateCall) -> bool {
         Sum | Avg => call.args.iter().all(is_exact),
         _ => false,
     };
-    is_known && call.order_by.is_empty() && call.args.iter().chain(&call.filter).all(cannot_fail)
+    is_known && call.order_by.is_empty() && call.args.iter().chain(&call.filter).all(Expr::cannot_fail)
 }
 
 /// Whether all rows of a relation can be made without an error, a lock or a subquery.
@@ -142,7 +141,7 @@ fn is_safe(rel: &Rel) -> bool {
         rel,
         Rel::Table { lock: None, .. } | Rel::Filter { .. } | Rel::Extend { .. } | Rel::Join { lateral: false, .. }
     );
-    rel.own_exprs(&mut |expr| safe = safe && cannot_fail(expr));
+    rel.own_exprs(&mut |expr| safe = safe && expr.cannot_fail());
     rel.inputs(&mut |input| safe = safe && is_safe(input));
     safe
 }

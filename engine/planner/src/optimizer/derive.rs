@@ -8,11 +8,7 @@
 use super::access::MAX_SPANS;
 use super::build::has_subquery;
 use super::rewrite::conjuncts_of;
-use crate::plan::implication::keeps_values;
-use crate::plan::logical::columns_of;
-use crate::plan::{CompareOp, Expr, Operator};
-use crate::statistics::is_harmless;
-use quorate_types::{Type, is_binary_coercible};
+use crate::plan::{CompareOp, Expr};
 
 /// Alternatives with more terms are left alone: comparing the terms takes quadratic time.
 const MOST_TERMS: usize = 32;
@@ -86,47 +82,4 @@ pub(super) fn fixed(term: &Expr) -> Option<(&Expr, &Expr)> {
     [(&**left, &**right), (&**right, &**left)]
         .into_iter()
         .find(|(column, value)| is_column(column) && is_constant(value))
-}
-
-/// Whether no row can make an expression fail, so that it may meet rows which the text keeps from it.
-pub(super) fn cannot_fail(expr: &Expr) -> bool {
-    let is_safe = match expr {
-        Expr::Column { .. }
-        | Expr::Literal { .. }
-        | Expr::Parameter { .. }
-        | Expr::Init { .. }
-        | Expr::Not(_)
-        | Expr::And(_)
-        | Expr::Or(_)
-        | Expr::IsNull { .. }
-        | Expr::IsTruth { .. }
-        | Expr::Compare { .. }
-        | Expr::Distinct { .. }
-        | Expr::InList { .. }
-        | Expr::Quantified { .. }
-        | Expr::Case { .. }
-        | Expr::Coalesce { .. } => true,
-        Expr::Like { pattern, escape: None, .. } => columns_of(pattern).is_empty(),
-        Expr::Cast { input, to, .. } => {
-            let from = input.ty();
-            keeps_values(from, to)
-                || is_binary_coercible(from, to) && to.typmod() < 0
-                || (from.is_integer() || matches!(from, Type::Numeric(_))) && *to == Type::Numeric(None)
-                || from.is_string() && *to == Type::Text
-        }
-        // Numerics of a declared precision are far from the limit of the type.
-        Expr::Binary { op: Operator::Add | Operator::Sub | Operator::Mul, ty: Type::Numeric(_), .. } => {
-            !expr.any(&mut |part| matches!(part, Expr::Column { ty, .. } if *ty.base() == Type::Numeric(None)))
-        }
-        Expr::Binary { op: Operator::JsonGet | Operator::JsonGetText | Operator::Contains, left, .. } => {
-            *left.ty() == Type::Jsonb
-        }
-        _ => false,
-    };
-    if !is_safe {
-        return columns_of(expr).is_empty() && is_harmless(expr);
-    }
-    let mut all = true;
-    expr.children(&mut |child| all = all && cannot_fail(child));
-    all
 }

@@ -10,7 +10,7 @@ use crate::catalog::{Index, Table, TableId};
 use crate::plan::choices::{Choices, RuleSet, Varying};
 use crate::plan::logical::{Col, ColId, columns_of, renumber};
 use crate::plan::{CompareOp, Expr};
-use crate::statistics::{ColumnStatistics, ColumnTests, Knowledge, TableStatistics, Test, constant, is_harmless};
+use crate::statistics::{ColumnStatistics, ColumnTests, Knowledge, TableStatistics, Test, constant};
 use quorate_types::{Category, Type, Value, row};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -308,7 +308,7 @@ impl Estimator {
             let is_sampled = statistics.columns.get(&column.id)?.is_sampled;
             is_sampled.then(|| (column.id.0, column.ty.clone()))
         };
-        let is_tried = |it: &&Expr| is_harmless(it) && columns_of(it).iter().all(|id| stored(id).is_some());
+        let is_tried = |it: &&Expr| it.is_harmless() && columns_of(it).iter().all(|id| stored(id).is_some());
         let (tried, others): (Vec<&Expr>, Vec<&Expr>) = conjuncts.iter().partition(is_tried);
         let read: Vec<ColId> =
             tried.iter().flat_map(|it| columns_of(it)).collect::<BTreeSet<_>>().into_iter().collect();

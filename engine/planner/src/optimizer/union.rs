@@ -9,7 +9,6 @@
 use super::access::{self, Order, Path};
 use super::build::{Built, Planner, Want, leaf};
 use super::cost;
-use super::derive::cannot_fail;
 use super::rewrite::conjuncts_of;
 use super::scan::{TableAccess, TableSource};
 use crate::plan::choices::Rule;
@@ -79,7 +78,7 @@ impl Planner {
             let own = [terms.as_slice(), shared.as_slice()].concat();
             let path = access::choose(&self.wish(source, &own, &local, needed, &order));
             // An earlier alternative may be there to keep a later one from failing.
-            let is_safe = terms.iter().enumerate().all(|(at, term)| path.used.contains(&at) || cannot_fail(term));
+            let is_safe = terms.iter().enumerate().all(|(at, term)| path.used.contains(&at) || term.cannot_fail());
             if !is_safe || path.is_whole() {
                 return None;
             }

@@ -8,7 +8,6 @@ use crate::plan::choices::Rule;
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
 use crate::plan::window::WindowFunction;
 use crate::plan::{CompareOp, Expr, Node, NodeKind, Window};
-use crate::statistics::is_harmless;
 use quorate_function::syntax;
 use quorate_types::error::Result;
 use quorate_types::{Type, Value};
@@ -84,7 +83,7 @@ fn most_rows(conjunct: &Expr, numbers: &[Col]) -> Option<Expr> {
             && numbers.iter().any(|col| col.expr() == ***number)
             && most.ty().is_integer()
             && columns_of(most).is_empty()
-            && is_harmless(most)
+            && most.is_harmless()
     })?;
     let args = vec![Expr::clone(most), Expr::literal(Value::Int8(0), Type::Int8)];
     Some(Expr::Call { function: &syntax::GREATEST, args, ty: Type::Int8 })

@@ -33,9 +33,11 @@ pub mod implication;
 pub mod logical;
 pub mod needs;
 pub mod node;
+mod operator;
 pub mod partition;
 mod routine;
 pub mod rules;
+mod safety;
 pub mod search;
 pub mod security;
 mod set_function;
@@ -48,12 +50,13 @@ pub mod window;
 pub use ddl::Ddl;
 pub use dml::{Delete, Insert, Merge, MergeAction, OnConflict, Part, TableCheck, Update};
 pub use domain::{TypeChange, Validation, ValueRule};
-pub use expr::{AggregateCall, CompareOp, Expr, Operator, SortKey};
+pub use expr::{AggregateCall, Expr, SortKey};
 pub use function::{
     AggregateFunction, ArrayMatch, CatalogFn, Function, PrivilegeFn, SessionFn, TableFunction, Volatility,
 };
 pub use needs::{Need, Needs};
 pub use node::{ApplyKind, Bound, CteId, IndexSpan, JoinKind, Lock, Node, NodeKind, Scan, SetOperation};
+pub use operator::{CompareOp, Operator};
 pub use routine::{BoundTrigger, RoutineCall, RoutineChange, Triggers};
 pub use rules::{BoundIndex, ForeignKeyAction, ForeignKeyLink, WriteRules};
 pub use window::Window;

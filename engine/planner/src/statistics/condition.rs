@@ -2,7 +2,6 @@
 
 use super::{ColumnStatistics, Evaluate};
 use crate::plan::{CompareOp, Expr};
-use quorate_function::Body;
 use quorate_types::Value;
 use std::sync::Arc;
 
@@ -124,37 +123,5 @@ pub(crate) fn constant(expr: &Expr, evaluator: Option<&dyn Evaluate>) -> Option<
 }
 
 fn is_constant(expr: &Expr) -> bool {
-    is_harmless(expr) && !expr.any(&mut |part| matches!(part, Expr::Column { .. }))
-}
-
-/// Whether an expression may be evaluated for an estimate: it is built in, has no effect, and reads nothing but its row.
-pub(crate) fn is_harmless(expr: &Expr) -> bool {
-    !expr.any(&mut |part| match part {
-        Expr::Call { function, .. } => function.is_volatile() || !matches!(function.body(), Body::Pure(_)),
-        Expr::Literal { .. }
-        | Expr::Column { .. }
-        | Expr::Parameter { .. }
-        | Expr::Cast { .. }
-        | Expr::Not(_)
-        | Expr::And(_)
-        | Expr::Or(_)
-        | Expr::IsNull { .. }
-        | Expr::IsTruth { .. }
-        | Expr::Compare { .. }
-        | Expr::Distinct { .. }
-        | Expr::Binary { .. }
-        | Expr::Negate { .. }
-        | Expr::Like { .. }
-        | Expr::Regex { .. }
-        | Expr::InList { .. }
-        | Expr::Quantified { .. }
-        | Expr::Case { .. }
-        | Expr::Share { .. }
-        | Expr::Shared { .. }
-        | Expr::Coalesce { .. }
-        | Expr::Array { .. }
-        | Expr::Subscript { .. }
-        | Expr::Row { .. } => false,
-        _ => true,
-    })
+    expr.is_harmless() && !expr.any(&mut |part| matches!(part, Expr::Column { .. }))
 }

@@ -12,7 +12,7 @@ mod column;
 mod condition;
 
 pub use column::ColumnStatistics;
-pub(crate) use condition::{ColumnTests, Test, constant, is_harmless};
+pub(crate) use condition::{ColumnTests, Test, constant};
 
 use crate::catalog::{ColumnId, IndexId, Table};
 use crate::plan::Expr;

@@ -10,8 +10,7 @@
 //! A policy with a subquery, a routine or an effect is not evaluated in the scan, so its fence always stays.
 
 use crate::plan::bound::Bound;
-use crate::plan::implication::keeps_values;
-use crate::plan::logical::{ColId, Query, Rel, SubqueryKind, columns_of};
+use crate::plan::logical::{ColId, Query, Rel, columns_of};
 use crate::plan::walk::{queries_mut, rels_mut};
 use crate::plan::{Expr, JoinKind};
 use quorate_types::error::Result;
@@ -62,7 +61,7 @@ impl Exposure {
             Rel::Filter { predicate, .. } | Rel::Join { on: predicate, .. } => {
                 for conjunct in conjuncts(predicate) {
                     let columns = columns_of(conjunct);
-                    self.leaked.extend(columns.iter().filter(|_| !is_leakproof(conjunct)));
+                    self.leaked.extend(columns.iter().filter(|_| !conjunct.is_leakproof()));
                     self.read.extend(columns);
                 }
             }
@@ -104,37 +103,6 @@ fn has_subquery(expr: &Expr) -> bool {
     expr.any(&mut |part| matches!(part, Expr::Subquery(_)))
 }
 
-fn is_leakproof(expr: &Expr) -> bool {
-    let is_plain = match expr {
-        Expr::Column { .. }
-        | Expr::Not(_)
-        | Expr::And(_)
-        | Expr::Or(_)
-        | Expr::IsNull { .. }
-        | Expr::IsTruth { .. }
-        | Expr::Compare { .. }
-        | Expr::Distinct { .. }
-        | Expr::InList { .. }
-        | Expr::Quantified { .. } => true,
-        Expr::Cast { input, to, .. } => keeps_values(input.ty(), to),
-        // The conditions of a subquery are judged where they stand.
-        Expr::Subquery(subquery) => match &subquery.kind {
-            SubqueryKind::Exists => return true,
-            SubqueryKind::Quantified { left, .. } => {
-                return subquery.query.free().is_empty() && left.iter().all(is_leakproof);
-            }
-            SubqueryKind::Scalar | SubqueryKind::Array => false,
-        },
-        _ => false,
-    };
-    if !is_plain {
-        return columns_of(expr).is_empty() && !expr.is_volatile();
-    }
-    let mut all = true;
-    expr.children(&mut |child| all = all && is_leakproof(child));
-    all
-}
-
 /// Copies the leakproof conditions of a filter or join behind the fences of the tables that they are about.
 fn copy_down(rel: &mut Rel, guarded: &BTreeSet<ColId>) {
     let (predicate, inputs) = match rel {
@@ -144,7 +112,7 @@ fn copy_down(rel: &mut Rel, guarded: &BTreeSet<ColId>) {
     };
     let made: BTreeSet<ColId> = inputs.iter().flat_map(|input| input.made()).collect();
     let mut safe = conjuncts(predicate);
-    safe.retain(|conjunct| is_leakproof(conjunct) && !has_subquery(conjunct));
+    safe.retain(|conjunct| conjunct.is_leakproof() && !has_subquery(conjunct));
     let mut open = inputs;
     while let Some(rel) = open.pop() {
         let own = behind_fence(rel, guarded).map(|(columns, _)| columns);

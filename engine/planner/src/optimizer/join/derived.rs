@@ -8,7 +8,6 @@
 
 use super::graph::{Graph, members, single};
 use crate::optimizer::build::Planner;
-use crate::optimizer::derive::cannot_fail;
 use crate::optimizer::rewrite::conjuncts_of;
 use crate::plan::choices::Rule;
 use crate::plan::implication::keeps_values;
@@ -103,7 +102,7 @@ pub(super) fn constant_of(graph: &Graph, leaf: usize, id: ColId) -> Option<&Expr
     graph.leaves[leaf].own.iter().find_map(|conjunct| {
         let Expr::Compare { op: CompareOp::Eq, left, right } = conjunct else { return None };
         [(&**left, &**right), (&**right, &**left)].into_iter().find_map(|(column, value)| {
-            let is_it = bare_column(column)?.id == id && graph.leaves_of(value) == 0 && cannot_fail(value);
+            let is_it = bare_column(column)?.id == id && graph.leaves_of(value) == 0 && value.cannot_fail();
             is_it.then_some(value)
         })
     })
@@ -177,7 +176,7 @@ pub(super) fn restriction(graph: &Graph, condition: &Expr, leaf: usize) -> Optio
     }
     let own_terms = |alternative: &Expr| {
         let mut terms = conjuncts_of(alternative.clone());
-        terms.retain(|term| graph.leaves_of(term) == 1 << leaf && cannot_fail(term));
+        terms.retain(|term| graph.leaves_of(term) == 1 << leaf && term.cannot_fail());
         (!terms.is_empty()).then(|| Expr::and(terms))
     };
     alternatives.iter().map(own_terms).collect::<Option<_>>().map(Expr::Or)
