@@ -87,6 +87,8 @@ pub struct Env {
     pub frozen: Option<quorate_txn::Frozen>,
     /// Rows of enclosing Applies, the nearest last.
     pub outer: Vec<Row>,
+    /// The distinct outer values of the dependent join whose pass is running.
+    pub(crate) outer_values: Vec<Row>,
     /// Time zone, time of the transaction, names for `regclass`.
     pub types: TypeContext,
     /// Time of the statement, in microseconds since 2000.
@@ -193,6 +195,7 @@ impl Env {
             init: Vec::new(),
             frozen: None,
             outer: Vec::new(),
+            outer_values: Vec::new(),
             types,
             statement_time,
             memory: facts.memory.reserve("the rows of a statement"),

@@ -191,6 +191,11 @@ impl MemoryCharge {
         self.bytes > self.share() || self.is_node_short()
     }
 
+    /// Whether a holder that could do with less should stop growing: at half its share, also on a node without a disk.
+    pub fn fills_cache(&self) -> bool {
+        self.bytes > self.share().min(self.session.node.share()) / 2 || self.is_node_short()
+    }
+
     /// Whether the node has only its last quarter left, and this charge is large enough to be worth spilling.
     pub fn is_node_short(&self) -> bool {
         let node = &self.session.node;

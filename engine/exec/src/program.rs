@@ -8,6 +8,7 @@ use super::dml::{PartProgram, TableLayout};
 use super::keys::ScanLayout;
 use super::routine::Calls;
 use quorate_planner::catalog::VirtualTable;
+use quorate_planner::plan::node::Memoize;
 use quorate_planner::plan::{
     AggregateCall, ApplyKind, CteId, Delete, Expr, Insert, JoinKind, Node, NodeKind, Plan, PlanBody, Scan,
     SetOperation, SortKey, TableFunction, Window, actual,
@@ -140,6 +141,10 @@ pub enum Step {
     Recursive(bool),
     /// The rows of the last round of a recursion, which this value holds.
     WorkTableScan(Expr),
+    /// The dependent side of an Apply or a lateral join, with a cache; inputs are its plan for one row, and perhaps a pass.
+    Memoize(Box<Memoize>),
+    /// The distinct outer values of the running pass.
+    OuterValues,
 }
 
 impl Program {
@@ -214,7 +219,7 @@ impl Tree {
     /// Makes a tree of a node and all below it.
     pub fn new(node: &Node) -> Result<Arc<Tree>> {
         let mut inputs = Vec::new();
-        for input in children(&node.kind) {
+        for input in node.inputs() {
             inputs.push(Tree::new(input)?);
         }
         let (step, origin) = (step(&node.kind)?, actual::origin(node));
@@ -253,33 +258,6 @@ impl Tree {
             _ => false,
         };
         read || self.inputs.iter().any(|input| input.reads_writes_of(insert))
-    }
-}
-
-fn children(kind: &NodeKind) -> Vec<&Node> {
-    match kind {
-        NodeKind::Scan(_)
-        | NodeKind::VirtualScan { .. }
-        | NodeKind::CteScan { .. }
-        | NodeKind::FunctionScan { .. }
-        | NodeKind::WorkTableScan { .. }
-        | NodeKind::Values { .. } => Vec::new(),
-        NodeKind::Filter { input, .. }
-        | NodeKind::Project { input, .. }
-        | NodeKind::ProjectSet { input, .. }
-        | NodeKind::Aggregate { input, .. }
-        | NodeKind::Window { input, .. }
-        | NodeKind::Sort { input, .. }
-        | NodeKind::Limit { input, .. }
-        | NodeKind::Distinct { input, .. }
-        | NodeKind::Probe { input, .. } => vec![input],
-        NodeKind::LookupJoin { left, .. } => vec![left],
-        NodeKind::HashJoin { left, right, .. }
-        | NodeKind::NestedLoop { left, right, .. }
-        | NodeKind::Recursive { start: left, step: right, .. }
-        | NodeKind::SetOp { left, right, .. } => vec![left, right],
-        NodeKind::Append { inputs } => inputs.iter().collect(),
-        NodeKind::Apply { input, subquery, .. } => vec![input, subquery],
     }
 }
 
@@ -332,6 +310,8 @@ fn step(kind: &NodeKind) -> Result<Step> {
         NodeKind::SetOp { operation, all, .. } => Step::SetOp(*operation, *all),
         NodeKind::Apply { kind, correlated, guard, .. } => Step::Apply(kind.clone(), *correlated, guard.clone()),
         NodeKind::Recursive { all, .. } => Step::Recursive(*all),
+        NodeKind::Memoize { memoize, .. } => Step::Memoize(memoize.clone()),
+        NodeKind::OuterValues => Step::OuterValues,
         NodeKind::WorkTableScan { rows, .. } => Step::WorkTableScan(rows.clone()),
     })
 }

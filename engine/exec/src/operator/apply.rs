@@ -6,7 +6,7 @@ use super::super::memory::{HASHED, LISTED, MemoryCharge};
 use super::super::program::{Step, Tree};
 use super::super::run::{enough_rows, quantified, subquery_value, value_of_rows};
 use super::super::{Context, Row};
-use super::subquery::Subquery;
+use super::memoize::Dependent;
 use super::{BatchSize, Operator};
 use quorate_planner::plan::{ApplyKind, CompareOp};
 use quorate_types::Value;
@@ -20,7 +20,7 @@ pub struct Apply {
     /// Rows of the input that have no value yet.
     rest: std::vec::IntoIter<Row>,
     size: BatchSize,
-    subquery: Subquery,
+    subquery: Dependent,
     once: Option<Once>,
     memory: Option<MemoryCharge>,
 }
@@ -38,7 +38,7 @@ impl Apply {
     pub fn new(tree: Arc<Tree>) -> Apply {
         let input = Operator::new(&tree.inputs[0]);
         let enough = if let Step::Apply(kind, ..) = &tree.step { enough_rows(kind) } else { usize::MAX };
-        let subquery = Subquery::new(&tree.inputs[1], enough);
+        let subquery = Dependent::new(&tree.inputs[1], enough);
         Apply {
             tree,
             input,
@@ -53,6 +53,7 @@ impl Apply {
     /// See `Operator::expect`.
     pub fn expect(&mut self, rows: usize) {
         self.size = BatchSize::beginning_at(rows);
+        self.subquery.expect(rows);
         self.input.expect(rows);
     }
 
@@ -61,7 +62,7 @@ impl Apply {
         let tree = self.tree.clone();
         let Step::Apply(kind, correlated, guard) = &tree.step else { return Ok(None) };
         if self.rest.len() == 0 {
-            let Some(batch) = self.input.next(context).await? else { return Ok(None) };
+            let Some(batch) = self.subquery.next_outer(&mut self.input, context).await? else { return Ok(None) };
             self.rest = batch.into_iter();
         }
         let mut batch: Vec<Row> = self.rest.by_ref().take(self.size.take()).collect();

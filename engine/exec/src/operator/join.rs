@@ -3,7 +3,7 @@
 use super::super::program::{Step, Tree};
 use super::super::spill::RowBuffer;
 use super::super::{Context, Row};
-use super::subquery::Subquery;
+use super::memoize::Dependent;
 use super::{BatchSize, Operator};
 use quorate_planner::plan::{Expr, JoinKind};
 use quorate_types::Value;
@@ -120,14 +120,14 @@ pub struct NestedLoop {
     /// The right rows that the first left row has met; behind the last left row, those that were looked at once more.
     met: (usize, Matched),
     left_done: bool,
-    lateral: Subquery,
+    lateral: Dependent,
     size: BatchSize,
 }
 
 impl NestedLoop {
     /// A join at its beginning.
     pub fn new(tree: Arc<Tree>) -> NestedLoop {
-        let (left, lateral) = (Operator::new(&tree.inputs[0]), Subquery::new(&tree.inputs[1], usize::MAX));
+        let (left, lateral) = (Operator::new(&tree.inputs[0]), Dependent::new(&tree.inputs[1], usize::MAX));
         let (rows, met, size) = Default::default();
         NestedLoop { tree, left, rows, right: None, met, left_done: false, lateral, size }
     }
@@ -135,6 +135,7 @@ impl NestedLoop {
     /// See `Operator::expect`.
     pub fn expect(&mut self, rows: usize) {
         self.size = BatchSize::beginning_at(rows);
+        self.lateral.expect(rows);
         self.left.expect(rows);
     }
 
@@ -162,7 +163,7 @@ impl NestedLoop {
                     break;
                 }
             } else if self.rows.is_empty() {
-                let batch = self.left.next(context).await?;
+                let batch = self.lateral.next_outer(&mut self.left, context).await?;
                 self.left_done = batch.is_none();
                 self.rows = batch.unwrap_or_default().into();
             } else if *lateral {

@@ -57,6 +57,11 @@ impl Leaf {
                 self.place += batch.as_ref().map_or(0, Vec::len);
                 Ok(batch)
             }
+            Step::OuterValues => {
+                let batch: Vec<Row> = context.env.outer_values.iter().skip(self.place).take(BATCH).cloned().collect();
+                self.place += batch.len();
+                Ok(some_rows(batch))
+            }
             Step::WorkTableScan(round) => {
                 let batch = recursive::round_rows(&*context.env.look(round, &[])?, self.place);
                 self.place += batch.len();

@@ -6,6 +6,7 @@
 //!   joins      join.rs (nested loop), hash_join.rs, lookup.rs and adaptive.rs, probe.rs (for subqueries)
 //!   whole      sort.rs, aggregate.rs, set.rs (distinct, append, set operations), apply.rs, window/
 //!   batches    spans.rs (IN on an index), subquery.rs and batching.rs (correlated subqueries, LATERAL)
+//!   caches     memoize.rs (the same for distinct outer values, or for all of them in one pass)
 //!   spilling   sorted_join.rs (hash joins), groups.rs (aggregations); the other operators spill in their own files
 //!   WITH       spool.rs (rows that several scans read), recursive.rs
 //! ```
@@ -23,6 +24,7 @@ mod inverted;
 mod join;
 mod leaf;
 mod lookup;
+mod memoize;
 mod probe;
 mod project_set;
 mod pull;
@@ -223,6 +225,7 @@ impl State {
             | Step::CteScan(_)
             | Step::FunctionScan { .. }
             | Step::Values(_)
+            | Step::OuterValues
             | Step::WorkTableScan(_) => State::Leaf(Box::new(leaf::Leaf::new(own))),
             Step::Filter(_) | Step::Project(_) => State::Rowwise(Box::new(rowwise::Rowwise::new(own))),
             Step::Gate(_) => State::Gate(Box::new(rowwise::Gate::new(own))),
@@ -237,6 +240,8 @@ impl State {
             Step::Distinct(_) | Step::Append | Step::SetOp(..) => State::Set(Box::new(set::Set::new(own))),
             Step::Recursive(_) => State::Recursive(Box::new(recursive::Recursive::new(own))),
             Step::Window(_) => State::Window(Box::new(window::WindowOperator::new(own))),
+            // Its cache belongs to the Apply or the join above it.
+            Step::Memoize(_) => State::new(&tree.inputs[0]),
             Step::Apply(..) => State::Apply(Box::new(apply::Apply::new(own))),
         }
     }

@@ -2,9 +2,10 @@
 
 use super::super::spill::RowBuffer;
 use super::super::{Context, Row};
+use super::memoize::may_be_unasked;
 use super::{BATCH, Operator, some_rows};
 use quorate_planner::plan::CteId;
-use quorate_types::error::{Error, Result};
+use quorate_types::error::{Error, Result, SqlState};
 
 /// A WITH query under way.
 #[derive(Default)]
@@ -16,18 +17,20 @@ pub struct Spool {
     /// `None` before the first row and after the last.
     source: Option<Operator>,
     is_complete: bool,
+    /// The error behind the rows so far. A dependent join goes on after it, so later readers must meet it too.
+    failed: Option<(SqlState, String)>,
 }
 
 impl Spool {
     /// Rows that are all there.
     pub fn of(rows: Vec<Row>) -> Spool {
-        Spool { given: rows, read: None, source: None, is_complete: true }
+        Spool { given: rows, read: None, source: None, is_complete: true, failed: None }
     }
 
     /// Drops the rows of a query that has failed.
     pub fn forget_if_broken(&mut self) {
         if self.source.is_none() && !self.is_complete {
-            self.read = None;
+            (self.read, self.failed) = (None, None);
         }
     }
 }
@@ -37,6 +40,9 @@ pub async fn read(cte: CteId, skip: usize, context: &mut Context<'_>) -> Result<
     let missing = || Error::internal("a plan names a WITH query that it has not");
     let spool = context.ctes.get_mut(cte.0).ok_or_else(missing)?;
     if skip >= spool.read.as_ref().map_or(0, |rows| rows.count()) && !spool.is_complete {
+        if let Some((state, message)) = &spool.failed {
+            return Err(Error::new(*state, message.clone()));
+        }
         let tree = context.program.ctes.get(cte.0).ok_or_else(missing)?;
         let mut source = spool.source.take().unwrap_or_else(|| Operator::new(tree));
         // The query outlives the run of a subquery that reads it, so it must not wait for that run's batch.
@@ -44,19 +50,33 @@ pub async fn read(cte: CteId, skip: usize, context: &mut Context<'_>) -> Result<
         let batch = source.next(context).await;
         context.env.batching = batching;
         let spool = &mut context.ctes[cte.0];
-        let Some(batch) = batch? else {
-            spool.is_complete = true;
-            return Ok(None);
+        let kept = match batch {
+            Ok(Some(batch)) => {
+                let new = || Box::new(RowBuffer::new(context.env, "the rows of a statement"));
+                let rows = spool.read.get_or_insert_with(new);
+                keep(rows, &batch).await.map(|()| Some(batch))
+            }
+            other => other,
         };
-        let rows = spool.read.get_or_insert_with(|| Box::new(RowBuffer::new(context.env, "the rows of a statement")));
-        for row in &batch {
-            rows.push(row.clone()).await?;
+        match &kept {
+            Ok(Some(_)) => spool.source = Some(source),
+            Ok(None) => spool.is_complete = true,
+            Err(error) if may_be_unasked(error) => {
+                spool.failed = error.sqlstate().map(|state| (state, error.message().to_owned()));
+            }
+            Err(_) => {}
         }
-        spool.source = Some(source);
-        return Ok(Some(batch));
+        return kept;
     }
     Ok(some_rows(match &spool.read {
         Some(rows) => rows.read(skip).await?.into_owned(),
         None => spool.given.iter().skip(skip).take(BATCH).cloned().collect(),
     }))
+}
+
+async fn keep(rows: &mut RowBuffer, batch: &[Row]) -> Result<()> {
+    for row in batch {
+        rows.push(row.clone()).await?;
+    }
+    Ok(())
 }

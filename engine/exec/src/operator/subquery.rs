@@ -214,6 +214,7 @@ fn is_repeatable(tree: &Tree) -> bool {
         Step::Apply(ApplyKind::Quantified { left, .. }, _, guard) => exprs.extend(left.iter().chain(guard)),
         Step::Apply(_, _, guard) => exprs.extend(guard),
         Step::CteScan(_) | Step::Distinct(None) | Step::Append | Step::SetOp(..) | Step::Recursive(_) => {}
+        Step::Memoize(_) | Step::OuterValues => {}
         _ => return false,
     }
     !exprs.into_iter().any(|expr| expr.is_volatile() || expr.calls_routine())

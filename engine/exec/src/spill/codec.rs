@@ -96,7 +96,7 @@ pub fn take_row(bytes: &mut &[u8]) -> Result<Row> {
     Ok(row)
 }
 
-fn put_value(value: &Value, out: &mut Vec<u8>) {
+pub fn put_value(value: &Value, out: &mut Vec<u8>) {
     match value {
         Value::Null => out.push(NULL),
         Value::Int4(number) => {

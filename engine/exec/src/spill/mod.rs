@@ -20,6 +20,7 @@ mod rows;
 mod sorter;
 
 pub use buffer::RowBuffer;
+pub use codec::put_value;
 pub use merge::Sorted;
 pub use rows::{RowSorter, SortedRows};
 pub use sorter::Sorter;

@@ -76,6 +76,8 @@ pub(super) struct Planner {
     pub(super) fired: RuleSet,
     /// While a filter is planned of whose rows only the first are read: the rows that it will see.
     pub(super) rows_filtered: Option<f64>,
+    /// The passes of dependent joins that are being planned, one inside the other.
+    pub(super) open_passes: usize,
 }
 
 impl Planner {
@@ -96,6 +98,7 @@ impl Planner {
             estimator: Estimator::default(),
             fired: RuleSet::default(),
             rows_filtered: None,
+            open_passes: 0,
         }
     }
 
@@ -242,6 +245,7 @@ impl Planner {
                 let built = self.work_table(name, &work, &columns)?;
                 self.filter(built, conjuncts)
             }
+            Rel::OuterValues { columns, rows } => self.filter(leaf(NodeKind::OuterValues, &columns, rows), conjuncts),
             Rel::Virtual { table, columns } => self.virtual_scan(table, &columns, conjuncts, want),
             Rel::Cte { index, name, columns } => {
                 let built = self.cte(index, name, columns)?;

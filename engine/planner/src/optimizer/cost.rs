@@ -40,6 +40,8 @@ pub const PROBE: f64 = 15.0;
 pub const PAIR: f64 = 60.0;
 /// Beginning a subquery anew for a row.
 pub const RERUN: f64 = 1_500.0;
+/// Passing a row through the partitions of a window.
+const WINDOW_ROW: f64 = 200.0;
 /// Making a row of a system table.
 const VIRTUAL_ROW: f64 = 2_000.0;
 /// Rows up to which look-ups have their lowest price; at ten times as many they have their highest.
@@ -127,6 +129,7 @@ pub fn of(node: &Node, runs: f64) -> Cost {
             let each = PROBE + CONDITION * aggregates.len() as f64;
             of(input, runs).blocking(input.rows * each + node.rows * BUILD)
         }
+        NodeKind::Window { input, .. } => of(input, runs).along(input.rows * WINDOW_ROW),
         NodeKind::Limit { input, .. } => {
             let cost = of(input, runs);
             Cost { first: cost.first, all: cost.of_fraction((node.rows / input.rows.max(1.0)).min(1.0)) }
@@ -137,9 +140,11 @@ pub fn of(node: &Node, runs: f64) -> Cost {
         }
         NodeKind::LookupJoin { left, scan, .. } => of(left, runs).along(left.rows * scan.cost + passed),
         NodeKind::NestedLoop { left, right, lateral: true, .. }
-        | NodeKind::Apply { input: left, subquery: right, correlated: true, .. } => {
-            of(left, runs).along(left.rows * (RERUN + of(right, runs * left.rows.max(1.0)).all))
-        }
+        | NodeKind::Apply { input: left, subquery: right, correlated: true, .. } => match &right.kind {
+            NodeKind::Memoize { pass: Some(_), memoize, .. } => of(left, runs).blocking(memoize.cost),
+            NodeKind::Memoize { memoize, .. } => of(left, runs).along(memoize.cost),
+            _ => of(left, runs).along(left.rows * (RERUN + of(right, runs * left.rows.max(1.0)).all)),
+        },
         NodeKind::NestedLoop { left, right, .. } => {
             of(left, runs).before(of(right, runs).all).along(left.rows * right.rows * PAIR)
         }

@@ -5,7 +5,7 @@
 //!   p OR EXISTS (SELECT FROM b WHERE b.x = a.x)  a LEFT JOIN (SELECT x FROM b GROUP BY x), p OR x IS NOT NULL
 //! ```
 //! The pass also meets rows that no row outside asks for, so nothing in it may fail. The expression above the aggregates stays
-//! where the subquery stood, behind its guards. All other subqueries run for each row, through an index or a probe (`probe`).
+//! where the subquery stood, behind its guards. Unlike the general way (`memoize`), it reads no outer rows ahead.
 
 use super::build::{Built, Planner, Want, has_subquery, no_row};
 use super::cost;

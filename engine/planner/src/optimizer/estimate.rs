@@ -140,6 +140,16 @@ impl Estimator {
         }
     }
 
+    /// Notes that a new column has another value in each of so many rows.
+    pub(super) fn note_key(&self, id: ColId, rows: f64) {
+        self.origins.borrow_mut().insert(id, Origin { rows, distinct: rows, statistics: None });
+    }
+
+    /// Whether some table of the statement has statistics, true or drawn.
+    pub(super) fn has_statistics(&self) -> bool {
+        self.is_informed || self.seed != 0
+    }
+
     /// Keeps conditions above a security barrier from learning the values of the rows that it hides.
     pub(super) fn hide_values(&self, columns: &[ColId]) {
         let mut origins = self.origins.borrow_mut();
@@ -273,7 +283,7 @@ impl Estimator {
         match conjunct {
             Expr::Literal { value, .. } => f64::from(u8::from(value.is_true())),
             Expr::And(parts) => self.share(parts, local),
-            _ if !self.is_informed && self.seed == 0 => cost::share(conjunct),
+            _ if !self.has_statistics() => cost::share(conjunct),
             Expr::Or(parts) => 1.0 - parts.iter().map(|part| 1.0 - share(part)).product::<f64>(),
             Expr::Not(input) | Expr::IsTruth { input, value: Some(true), negated: true } => opposite(input),
             Expr::IsNull { input, negated: true } => self.present(input),

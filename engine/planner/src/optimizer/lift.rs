@@ -3,12 +3,13 @@
 //! ```text
 //!  depends on nothing outside      run once before everything: InitPlan, read by Expr::Init
 //!  x = ANY (subquery)              Apply; run once if it depends on nothing outside
-//!  depends on the row              Apply: run for each row, which it sees as Expr::Outer; or a join (`decorrelate`)
+//!  depends on the row              Apply: run for each row, which it sees as Expr::Outer; or less often (`decorrelate`, `memoize`)
 //! ```
 //! The conditions under which CASE, COALESCE, AND and OR reach a subquery are its guard. An Apply runs only for rows that pass
 //! it. An init plan obeys the part of the guard that reads no row; an error of its data is raised where its value is read.
 
 use super::build::{Built, Planner, has_subquery, no_row, nothing};
+use super::memoize::Shareable;
 use crate::plan::logical::{Subquery, SubqueryKind, subqueries_of};
 use crate::plan::{ApplyKind, Expr, InitPlan, Node, NodeKind};
 use quorate_types::error::{Error, Result};
@@ -179,6 +180,12 @@ impl Planner {
             return Ok(Expr::Init { index: self.init.len() - 1, ty });
         };
         let pass = if correlated { self.one_pass(&kind, &query, built) } else { None };
+        let runs = self.rows_filtered.map_or(built.node.rows, |rows| rows.min(built.node.rows));
+        let shareable = (correlated && self.may_share(&query.rel, runs)).then(|| Shareable {
+            query: query.clone(),
+            runs,
+            one_is_enough: limit.is_some(),
+        });
         let (subquery, rules) = self.on_trial(|planner| {
             if !correlated {
                 return planner.apart_from_outer(|planner| planner.query(query, limit));
@@ -194,7 +201,10 @@ impl Planner {
             return Ok(value);
         }
         self.fired = self.fired.union(rules);
-        let subquery = Box::new(subquery.node);
+        let subquery = Box::new(match shareable {
+            Some(shareable) => self.shared(shareable, subquery.node, built, guard)?,
+            None => subquery.node,
+        });
         let guard = (!guard.is_empty()).then(|| self.slots(Expr::and(guard.to_vec()), &built.layout)).transpose()?;
         let id = self.new_col();
         append(built, id, ty.clone(), |input| NodeKind::Apply { input, subquery, kind, correlated, guard });

@@ -11,6 +11,7 @@
 //!             join/        which order; lookup, hash or loop          limit      how many rows are needed at all
 //!             lift         subqueries: init plans and Apply           probe      what an Apply reads again and again
 //!             decorrelate  subqueries in one pass                     recursion  WITH RECURSIVE
+//!             memoize      how often a subquery runs                  dependent  any subquery for all outer values
 //!             aggregate    groups (extremes: MIN and MAX)             set        DISTINCT, UNION and their like
 //!             partition    partitioned tables                         prune      which partitions can hold a row
 //!             search       inverted indexes
@@ -34,6 +35,7 @@ mod constants;
 mod cost;
 mod dates;
 mod decorrelate;
+mod dependent;
 mod derive;
 mod estimate;
 mod extremes;
@@ -42,6 +44,7 @@ mod join;
 mod keyset;
 mod lift;
 mod limit;
+mod memoize;
 mod partition;
 mod parts;
 mod probe;

@@ -106,7 +106,12 @@ impl Planner {
             Rel::Values { rows, .. } => {
                 rows.iter_mut().flatten().for_each(|expr| self.replace_expr(expr, uses));
             }
-            Rel::Filter { .. } | Rel::Table { .. } | Rel::Virtual { .. } | Rel::Cte { .. } | Rel::WorkTable { .. } => {}
+            Rel::Filter { .. }
+            | Rel::Table { .. }
+            | Rel::Virtual { .. }
+            | Rel::Cte { .. }
+            | Rel::WorkTable { .. }
+            | Rel::OuterValues { .. } => {}
         }
         rel
     }

@@ -32,6 +32,8 @@ rules! {
     ConstantsOnce = "constants_once",
     /// A date is compared with a timestamp without a cast of the column.
     DateBounds = "date_bounds",
+    /// A correlated subquery or a lateral side is computed for all distinct outer values in one pass.
+    DependentJoin = "dependent_join",
     /// `a = b AND b = c` gives `a = c`, and a constant for one is a constant for all.
     DerivedEqualities = "derived_equalities",
     /// A correlated aggregate is computed for all groups in one pass, and joined.
@@ -46,6 +48,8 @@ rules! {
     LateFetch = "late_fetch",
     /// A correlated EXISTS whose value is needed is computed for all keys in one pass, and joined.
     MarkJoin = "mark_join",
+    /// A correlated subquery or a lateral side runs once for each distinct outer value.
+    Memoize = "memoize",
     /// MIN and MAX read one entry of an index.
     MinMax = "min_max",
     /// NOT IN over columns without NULLs becomes an anti join.

@@ -266,6 +266,17 @@ impl Text<'_> {
                 }
                 self.node(subquery, depth + 1, &inside);
             }
+            NodeKind::Memoize { input, pass, memoize } => {
+                self.operator(depth, if pass.is_some() { "Dependent Join" } else { "Memoize" }, node);
+                let names = outer.last().cloned().unwrap_or_default();
+                let key = |slot: &usize| show(&Expr::column(*slot, quorate_types::Type::Unknown), &names, &[]);
+                self.facts("Cache Key", memoize.keys.iter().map(key).collect());
+                if let Some(pass) = pass {
+                    self.node(pass, depth + 1, &[]);
+                    self.line(depth + 1, "Fallback per Value");
+                }
+                self.node(input, depth + 1 + usize::from(pass.is_some()), outer);
+            }
             NodeKind::Recursive { start, step, all } => {
                 self.operator(depth, if *all { "Recursive Union All" } else { "Recursive Union" }, node);
                 self.node(start, depth + 1, outer);
@@ -401,6 +412,7 @@ fn plain_name(kind: &NodeKind) -> String {
     match kind {
         NodeKind::VirtualScan { table, .. } => format!("Virtual Scan on {}", table.name),
         NodeKind::WorkTableScan { name, .. } => format!("WorkTable Scan on {name}"),
+        NodeKind::OuterValues => "Outer Values".into(),
         NodeKind::CteScan { name, .. } => format!("CTE Scan on {name}"),
         NodeKind::FunctionScan { args, .. } if let [Expr::Routine { call, .. }] = args.as_slice() => {
             format!("Function Scan on {}", call.routine.name)

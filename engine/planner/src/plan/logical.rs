@@ -183,6 +183,12 @@ pub enum Rel {
         work: Col,
         columns: Vec<Col>,
     },
+    /// In a dependent join: the distinct values that its subquery reads from the outer rows, and last their number.
+    OuterValues {
+        columns: Vec<Col>,
+        /// The expected number of rows.
+        rows: f64,
+    },
 }
 
 /// A relation with its result columns in order. A column may occur more than once.
@@ -230,6 +236,7 @@ impl Rel {
     pub fn own_exprs(&self, visit: &mut dyn FnMut(&Expr)) {
         match self {
             Rel::Table { .. } | Rel::Virtual { .. } | Rel::Cte { .. } | Rel::SetOp { .. } | Rel::Recursive { .. } => {}
+            Rel::OuterValues { .. } => {}
             Rel::WorkTable { work, .. } => visit(&work.expr()),
             Rel::Function { args, .. } => args.iter().for_each(visit),
             Rel::Values { rows, .. } => rows.iter().flatten().for_each(visit),
@@ -280,6 +287,7 @@ impl Rel {
             | Rel::Cte { .. }
             | Rel::Function { .. }
             | Rel::Values { .. }
+            | Rel::OuterValues { .. }
             | Rel::WorkTable { .. } => {}
         }
     }
@@ -293,6 +301,7 @@ impl Rel {
             | Rel::Function { columns, .. }
             | Rel::Values { columns, .. }
             | Rel::WorkTable { columns, .. }
+            | Rel::OuterValues { columns, .. }
             | Rel::Window { columns, .. }
             | Rel::SetOp { columns, .. } => columns.iter().for_each(visit),
             Rel::Recursive { work, columns, .. } => columns.iter().chain([work]).for_each(visit),
@@ -321,6 +330,7 @@ impl Rel {
             Rel::Table { columns, .. } | Rel::Virtual { columns, .. } | Rel::Cte { columns, .. } => {
                 columns.iter_mut().for_each(col);
             }
+            Rel::OuterValues { columns, .. } => columns.iter_mut().for_each(col),
             Rel::Function { args, columns, .. } => {
                 args.iter_mut().for_each(expr);
                 columns.iter_mut().for_each(col);

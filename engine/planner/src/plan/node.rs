@@ -1,8 +1,8 @@
 //! Operators of a plan. Each yields rows of `types.len()` values.
 //!
 //! ```text
-//!  leaf      Scan  VirtualScan  CteScan  FunctionScan  Values  WorkTableScan
-//!  one input Filter  Project  Sort  Limit  Distinct  Aggregate  Window  Apply  Probe
+//!  leaf      Scan  VirtualScan  CteScan  FunctionScan  Values  WorkTableScan  OuterValues
+//!  one input Filter  Project  Sort  Limit  Distinct  Aggregate  Window  Apply  Probe  Memoize(perhaps with a pass)
 //!  two       HashJoin  NestedLoop  LookupJoin(one input and a table)  SetOp  Recursive     many: Append
 //! ```
 
@@ -223,6 +223,32 @@ pub enum NodeKind {
         /// Over the input row: where it is not true, the subquery does not run and its value is NULL.
         guard: Option<Expr>,
     },
+    /// The subquery of an `Apply` or the right side of a lateral join, whose rows are kept by the outer values that they depend on.
+    Memoize {
+        /// The plan for one outer row.
+        input: Box<Node>,
+        /// The plan for many outer values at once. It sees no row outside, and appends their number to each row.
+        pass: Option<Box<Node>>,
+        memoize: Box<Memoize>,
+    },
+    /// The distinct outer values of the nearest pass around, each with its number.
+    OuterValues,
+}
+
+/// The details of [`NodeKind::Memoize`].
+#[derive(Clone, Debug)]
+pub struct Memoize {
+    /// The slots of the outer row that the subquery reads.
+    pub keys: Vec<usize>,
+    /// Over the outer row: the pass serves only those for which it is true.
+    pub condition: Expr,
+    /// The estimated nanoseconds for all outer rows.
+    pub cost: f64,
+}
+
+impl Memoize {
+    /// Outer rows that one pass serves at most.
+    pub const MOST_AHEAD: usize = 1 << 18;
 }
 
 /// The value that `Apply` makes of the rows of a subquery.

@@ -19,6 +19,7 @@ impl Names {
             | NodeKind::Sort { input, .. }
             | NodeKind::Limit { input, .. }
             | NodeKind::Distinct { input, .. }
+            | NodeKind::Memoize { input, .. }
             | NodeKind::Probe { input, .. } => return Names::of(input),
             NodeKind::Project { input, exprs } => {
                 let below = Names::of(input);
@@ -53,6 +54,10 @@ impl Names {
             NodeKind::SetOp { left, .. } | NodeKind::Recursive { start: left, .. } => return Names::of(left),
             NodeKind::Append { inputs } => return inputs.first().map(Names::of).unwrap_or_default(),
             NodeKind::FunctionScan { function, .. } => vec![function.name().to_string(); node.types.len()],
+            NodeKind::OuterValues => (1..node.types.len())
+                .map(|number| format!("outer.value{number}"))
+                .chain(["outer.number".into()])
+                .collect(),
             NodeKind::CteScan { .. } | NodeKind::WorkTableScan { .. } | NodeKind::Values { .. } => {
                 (1..=node.types.len()).map(|number| format!("column{number}")).collect()
             }

@@ -23,6 +23,9 @@ macro_rules! inputs_of {
             | NodeKind::SetOp { left, right, .. }
             | NodeKind::Recursive { start: left, step: right, .. }
             | NodeKind::Apply { input: left, subquery: right, .. } => vec![&$($mut)? **left, &$($mut)? **right],
+            NodeKind::Memoize { input, pass, .. } => {
+                std::iter::once(input).chain(pass).map(|node| &$($mut)? **node).collect()
+            }
             NodeKind::Append { inputs } => inputs.$iter().collect(),
             _ => Vec::new(),
         }

@@ -57,9 +57,11 @@ pub fn subquery_rels_mut(expr: &mut Expr, visit: &mut dyn FnMut(&mut Rel) -> Res
 }
 
 /// The inputs of a relation, and its own expressions.
-fn parts_mut(rel: &mut Rel) -> (Vec<&mut Rel>, Vec<&mut Expr>) {
+pub(crate) fn parts_mut(rel: &mut Rel) -> (Vec<&mut Rel>, Vec<&mut Expr>) {
     match rel {
-        Rel::Table { .. } | Rel::Virtual { .. } | Rel::Cte { .. } | Rel::WorkTable { .. } => (Vec::new(), Vec::new()),
+        Rel::Table { .. } | Rel::Virtual { .. } | Rel::Cte { .. } | Rel::WorkTable { .. } | Rel::OuterValues { .. } => {
+            (Vec::new(), Vec::new())
+        }
         Rel::Function { args, .. } => (Vec::new(), args.iter_mut().collect()),
         Rel::Values { rows, .. } => (Vec::new(), rows.iter_mut().flatten().collect()),
         Rel::Filter { input, predicate } => (vec![&mut **input], vec![predicate]),

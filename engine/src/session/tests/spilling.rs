@@ -143,3 +143,30 @@ async fn a_lookup_join_that_meets_many_rows_hashes_its_table() {
     session.end().await;
     node.shutdown().await.unwrap();
 }
+
+#[tokio::test]
+async fn a_dependent_join_makes_do_with_less_memory_and_survives_its_pass() {
+    let node = node().await;
+    let mut session = connect(node.gateway(), "postgres").await.unwrap();
+    let rows = "insert into t select n, n % 3000 from generate_series(1, 4000) n";
+    run_all(&mut session, &["create table t (id int primary key, x int)", rows, "analyze t"]).await;
+    let last =
+        "select sum(s.id::int8 * t.id) from t, lateral (select id from t u where u.x = t.x order by id desc limit 1) s";
+    // The pass does not know the guard, which calls a function of the session.
+    let guarded = "select count(case when current_user <> '' and x <> 0 then \
+                   (select max(u.id / t.x) from t u where u.x = t.x) end) from t";
+    for (memory, sql, result, shown, absent) in [
+        ("0", last, "22842834000", "Passes: 1\n", "Single Runs"),
+        ("1800kB", last, "22842834000", "Passes: ", "Passes: 1\n"),
+        ("100kB", last, "22842834000", "Pass Given Up: 53200", "Pass Given Up: 22"),
+        ("0", guarded, "3999", "Pass Given Up: 22012", "Pass Given Up: 53"),
+    ] {
+        run_all(&mut session, &[&format!("set operator_memory = '{memory}'")]).await;
+        let plan = answer(&mut session, &format!("explain analyze {sql}")).await;
+        assert!(plan.contains(shown) && !plan.contains(absent), "{memory}: {plan}");
+        let answered = answer(&mut session, sql).await;
+        assert!(answered.contains(&format!("\n{result}\n")), "{memory}: {answered}");
+    }
+    session.end().await;
+    node.shutdown().await.unwrap();
+}

@@ -82,6 +82,7 @@ fn has_no_effects(step: &Step) -> bool {
         Step::Sort(keys, ..) => are_pure(keys.iter().map(|key| &key.expr)),
         Step::Distinct(on) => are_pure(on.iter().flatten()),
         Step::Limit(..) | Step::Append | Step::SetOp(..) | Step::CteScan(_) | Step::Apply(..) | Step::Probe(..) => true,
+        Step::Memoize(_) | Step::OuterValues => true,
         _ => false,
     }
 }

@@ -20,12 +20,13 @@ mod pull_up;
 mod search;
 mod shares;
 
-use super::access::Order;
+use super::access::{self, Order};
 use super::build::{Built, Planner, Want, has_subquery};
 use super::cost;
+use super::memoize::Shareable;
 use super::rewrite::{conjuncts_of, rejects_null};
 use crate::plan::choices::Rule;
-use crate::plan::logical::{ColId, Rel, columns_of};
+use crate::plan::logical::{Col, ColId, Query, Rel, columns_of};
 use crate::plan::{CompareOp, Expr, JoinKind};
 use graph::{Input, Part};
 use quorate_types::error::{Error, Result};
@@ -144,7 +145,7 @@ impl Planner {
         self.filter(built, above)
     }
 
-    /// The right side is run for each left row.
+    /// The right side is run for each left row, unless these can share its runs.
     fn lateral(
         &mut self,
         left: Rel,
@@ -166,8 +167,11 @@ impl Planner {
         let mut needed = Want::columns(want.columns.clone()).and_exprs(on.iter().chain(&above)).columns;
         needed.extend(right.free());
         let (order, expected) = (want.order.clone(), self.rows_read(want));
-        let left = self.build(left, down, &Want { order, expected, ..Want::columns(needed.clone()) })?;
+        let mut left = self.build(left, down, &Want { order, expected, ..Want::columns(needed.clone()) })?;
         let depends = !right.free().is_disjoint(&left.layout.iter().copied().collect());
+        let first = expected.filter(|_| access::satisfied(&left.order, &want.order));
+        let runs = first.map_or(left.node.rows, |first| first.min(left.node.rows));
+        let copy = (depends && self.may_share(&right, runs)).then(|| right.clone());
         if depends {
             self.outer.push(left.layout.clone());
         }
@@ -175,7 +179,12 @@ impl Planner {
         if depends {
             self.outer.pop();
         }
-        let right = right?;
+        let mut right = right?;
+        if let Some(rel) = copy {
+            let columns = right.layout.iter().zip(&right.node.types).map(|(id, ty)| Col { id: *id, ty: ty.clone() });
+            let shareable = Shareable { query: Query { rel, columns: columns.collect() }, runs, one_is_enough: false };
+            right.node = self.shared(shareable, right.node, &mut left, &[])?;
+        }
         let rows = match kind {
             JoinKind::Semi | JoinKind::Anti => left.node.rows * 0.5,
             _ => left.node.rows * right.node.rows * if on.is_empty() { 1.0 } else { cost::FILTERED },
