@@ -1,7 +1,8 @@
-//! Long ascending scans that lend their pairs, so that a pair costs no allocation and no reference count.
+//! Long ascending scans that lend their pairs, so that a pair costs no allocation and no reference count; and scans of many
+//! short spans that share one cursor, so that a span costs no search from the top.
 
-use super::{Pair, Pairs};
-use crate::Error;
+use super::{Engine, Pair, Pairs};
+use crate::{Error, Keyspace, Span};
 
 /// The pairs of a span, ascending, as of the moment when the cursor was opened.
 pub trait PairCursor: Send {
@@ -10,6 +11,37 @@ pub trait PairCursor: Send {
     /// # Errors
     /// The engine cannot be read. The cursor is then of no further use.
     fn next_pair(&mut self) -> Result<Option<(&[u8], &[u8])>, Error>;
+}
+
+/// The pairs of one span after the other. Each span is as of some moment since the cursor was opened.
+pub trait SpanCursor: Iterator<Item = Result<Pair, Error>> {
+    /// Goes on with the pairs of `span`, which lies within the cursor's bounds and behind all spans before.
+    ///
+    /// # Errors
+    /// The engine cannot be read. The cursor is then of no further use.
+    fn seek(&mut self, span: &Span) -> Result<(), Error>;
+}
+
+/// The cursor of an engine that opens a scan for each span.
+pub(super) struct Rescanning<'a, E: ?Sized> {
+    pub(super) engine: &'a E,
+    pub(super) keyspace: Keyspace,
+    pub(super) pairs: Option<Pairs<'a>>,
+}
+
+impl<E: Engine + ?Sized> SpanCursor for Rescanning<'_, E> {
+    fn seek(&mut self, span: &Span) -> Result<(), Error> {
+        self.pairs = Some(self.engine.scan(self.keyspace, span));
+        Ok(())
+    }
+}
+
+impl<E: ?Sized> Iterator for Rescanning<'_, E> {
+    type Item = Result<Pair, Error>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        self.pairs.as_mut()?.next()
+    }
 }
 
 /// The cursor of an engine that has only owned pairs.

@@ -12,7 +12,7 @@
 //! | `memory.rs` | nodes without a directory, tests, simulation |
 //!
 //! `copy.rs` brings the state of one into another, for directories of format 1. `sample.rs` estimates the size of a span.
-//! `lookup.rs` reads many ascending keys. `cursor.rs` lends the pairs of a long scan.
+//! `lookup.rs` reads many ascending keys. `cursor.rs` lends the pairs of a long scan, and reads many ascending spans.
 //!
 //! Readers see the newest batches; a scan sees the state of the moment when it began. Reads never block on writes.
 //!
@@ -33,7 +33,7 @@ mod sample;
 #[cfg(test)]
 mod tests;
 pub(crate) use copy::copy;
-pub use cursor::PairCursor;
+pub use cursor::{PairCursor, SpanCursor};
 pub use disk::{DiskEngine, EngineSettings};
 pub use lookup::SortedLookup;
 pub use lsm::LsmEngine;
@@ -112,6 +112,11 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
     /// The pairs of [`Engine::scan`], lent. It costs more to open, and less for each pair.
     fn cursor<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Box<dyn PairCursor + 'a> {
         Box::new(cursor::Lending::new(self.scan(keyspace, span)))
+    }
+
+    /// A cursor for many ascending spans within `bounds`. It costs more to open than a scan, and less for each span.
+    fn span_cursor<'a>(&'a self, keyspace: Keyspace, _bounds: &Span) -> Box<dyn SpanCursor + 'a> {
+        Box::new(cursor::Rescanning { engine: self, keyspace, pairs: None })
     }
 
     /// A read view: later batches do not show in it. Source of images.

@@ -63,6 +63,33 @@ fn conforms(engine: &dyn Engine) {
     engine.persist().unwrap();
 }
 
+/// Spans that lie in one block, many blocks apart, and in other tables, over keys that later layers replace and delete.
+#[test]
+fn a_span_cursor_finds_what_scans_find() {
+    let dir = tempfile::tempdir().unwrap();
+    let lsm = LsmEngine::open(&dir.path().join("state"), &settings()).unwrap();
+    let key = |number: u32| format!("key{number:08}");
+    for engine in [&lsm as &dyn Engine, &MemoryEngine::new()] {
+        for (layer, step) in [1, 7, 131].into_iter().enumerate() {
+            let op = |number: u32| match number % 5 == 0 && layer > 0 {
+                true => delete(Keyspace::Data, &key(number)),
+                false => put(Keyspace::Data, key(number), vec![layer as u8; 200]),
+            };
+            engine.persist().unwrap();
+            engine.write((0..12_000).step_by(step).map(op).collect()).unwrap();
+        }
+        for (gap, width) in [(1, 1), (11, 3), (97, 60), (700, 1), (5_000, 300)] {
+            let mut cursor = engine.span_cursor(Keyspace::Data, &Span::new(key(0), key(20_000)));
+            for start in (3..13_000).step_by(gap).take(500) {
+                let span = Span::new(key(start), key(start + width));
+                cursor.seek(&span).unwrap();
+                let found: Vec<_> = cursor.by_ref().map(Result::unwrap).collect();
+                assert_eq!(found, engine.scan(Keyspace::Data, &span).map(Result::unwrap).collect::<Vec<_>>());
+            }
+        }
+    }
+}
+
 #[test]
 fn all_engines_conform() {
     conforms(&MemoryEngine::new());

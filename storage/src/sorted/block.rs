@@ -105,7 +105,7 @@ impl Block {
     }
 
     /// How many keys are below `key`.
-    fn below(&self, key: &[u8]) -> usize {
+    pub fn below(&self, key: &[u8]) -> usize {
         let (mut low, mut high) = (0, self.count);
         while low < high {
             let middle = low.midpoint(high);

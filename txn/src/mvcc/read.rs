@@ -5,7 +5,7 @@ use super::version::{self, Version};
 use crate::TxnId;
 use bytes::Bytes;
 use either::Either;
-use quorate_storage::engine::{EngineView, Pair, Pairs};
+use quorate_storage::engine::{EngineView, Pair, Pairs, SpanCursor};
 use quorate_storage::{Engine, Error, Keyspace, Span, keys};
 use std::cell::Cell;
 use std::cmp::Ordering;
@@ -101,9 +101,47 @@ impl<'a> Versions<'a> {
 
     /// The pairs of `span` as of `at`, ascending or descending.
     pub fn scan_at(&self, span: &Span, at: TxnId, reverse: bool, limits: Limits) -> Result<Scanned, Error> {
-        let mut scanned = Scanned::default();
-        let (mut bytes, aborted) = (0, Cell::new(0));
-        for top in self.tops(span, reverse, &aborted) {
+        let aborted = Cell::new(0);
+        self.scan_tops(self.tops(span, reverse, &aborted), &aborted, (span, reverse), at, limits)
+    }
+
+    /// A cursor for [`Versions::scan_next`] of spans within `bounds`.
+    pub fn span_cursor(&self, bounds: &Span) -> Box<dyn SpanCursor + 'a> {
+        self.engine.span_cursor(Keyspace::Data, bounds)
+    }
+
+    /// As an ascending [`Versions::scan_at`], of a span behind those that the cursor has served.
+    pub fn scan_next(
+        &self,
+        cursor: &mut dyn SpanCursor,
+        span: &Span,
+        at: TxnId,
+        limits: Limits,
+    ) -> Result<Scanned, Error> {
+        // Intents must be read before Data, which the cursor may show as of an earlier moment.
+        if self.unresolved.is_some_and(|known| known.span().intersect(span).is_some()) {
+            return self.scan_at(span, at, false, limits);
+        }
+        cursor.seek(span)?;
+        let aborted = Cell::new(0);
+        let tops = cursor.map(|pair| {
+            let (key, stored) = pair?;
+            let newest = self.unless_aborted(&key, stored, &aborted)?.unwrap_or(ABSENT);
+            Ok((key, Top { newest, below: None }))
+        });
+        self.scan_tops(tops, &aborted, (span, false), at, limits)
+    }
+
+    fn scan_tops(
+        &self,
+        tops: impl Iterator<Item = Result<(Bytes, Top), Error>>,
+        aborted: &Cell<usize>,
+        (span, reverse): (&Span, bool),
+        at: TxnId,
+        limits: Limits,
+    ) -> Result<Scanned, Error> {
+        let (mut scanned, mut bytes) = (Scanned::default(), 0);
+        for top in tops {
             let (key, top) = top?;
             if bytes >= limits.bytes {
                 scanned.resume = Some(from(span, &key, reverse));

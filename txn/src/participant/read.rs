@@ -6,11 +6,12 @@ use super::state::State;
 use super::wait::Waiting;
 use crate::api::{Blob, Read, ReadResult, Reply, TxnMeta};
 use crate::lock::{self, Change, Vacancy};
-use crate::mvcc::{self, Limits, Looked, Tombstones, Unresolved, Versions};
+use crate::mvcc::{self, Limits, Looked, Scanned, Tombstones, Unresolved, Versions};
 use crate::{Attempt, ReadSpan, TxnId};
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{Error, Span};
+use std::borrow::Cow;
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -27,6 +28,9 @@ pub(super) const NEWEST: TxnId = TxnId(u64::MAX);
 /// Tombstones that a scan steps over before it is worth to remember where they end.
 const MANY_TOMBSTONES: usize = 4;
 
+/// Spans of a request from which one cursor for all is cheaper than a scan for each.
+const MANY_SPANS: usize = 8;
+
 /// What reads found.
 #[derive(Debug, Default)]
 pub(super) struct Evaluated {
@@ -38,6 +42,38 @@ pub(super) struct Evaluated {
     pub shown: TxnId,
     /// Where scans began and nothing is visible, for [`Participant::note_vacant`].
     pub vacant: Vec<Vacancy>,
+}
+
+impl Evaluated {
+    fn saw(&mut self, (newest, shown): (TxnId, TxnId)) {
+        self.greatest = self.greatest.max(newest);
+        self.shown = self.shown.max(shown);
+    }
+
+    /// Scans `span` behind the tombstones that are `known` from an earlier scan, and notes those that this one meets.
+    fn scan(
+        &mut self,
+        span: &Span,
+        reverse: bool,
+        known: Option<Vacancy>,
+        read: impl FnOnce(&Span) -> Result<Scanned, Error>,
+    ) -> Result<ReadResult, Error> {
+        let mut rest = Cow::Borrowed(span);
+        match &known {
+            Some(known) if reverse => rest.to_mut().end.clone_from(&known.span.start),
+            Some(known) => rest.to_mut().start.clone_from(&known.span.end),
+            None => {}
+        }
+        let scanned = read(&rest)?;
+        let since = known.as_ref().map_or(TxnId(0), |known| known.since);
+        self.saw((scanned.greatest.max(since), scanned.shown));
+        // A scan that has read nothing behind it knows nothing new; its part of the vacancy would only hide the rest.
+        if rest.start < rest.end && (known.is_some() || scanned.tombstones.keys >= MANY_TOMBSTONES) {
+            self.vacant.push(joined(known, rest.into_owned(), reverse, scanned.tombstones));
+        }
+        let pairs = scanned.pairs.into_iter().map(|(key, value)| (Blob(key), Blob(value))).collect();
+        Ok(ReadResult::Pairs { pairs, resume: scanned.resume })
+    }
 }
 
 /// A [`crate::api::Request::Refresh`].
@@ -130,59 +166,77 @@ impl Participant {
         unresolved: Option<&Unresolved>,
     ) -> Result<Evaluated, Error> {
         let versions = Versions::new(self.engine.as_ref(), unresolved);
+        if reads.len() >= MANY_SPANS
+            && let Some(evaluated) = self.scan_in_key_order(versions, reads, at)?
+        {
+            return Ok(evaluated);
+        }
         let mut evaluated = Evaluated { results: Vec::with_capacity(reads.len()), ..Evaluated::default() };
         let mut room = SCAN_BYTES;
         for read in reads {
-            let (result, (newest, shown)) = match read {
-                Read::Get { key } => get(versions, key, at)?,
-                Read::Scan { span, .. } if room == 0 => {
-                    (ReadResult::Pairs { pairs: Vec::new(), resume: Some(span.clone()) }, Default::default())
+            let result = match read {
+                Read::Get { key } => {
+                    let (result, ids) = get(versions, key, at)?;
+                    evaluated.saw(ids);
+                    result
                 }
+                Read::Scan { span, .. } if room == 0 => unread(span),
                 Read::Scan { span, limit, reverse } => {
-                    let pairs = usize::try_from(*limit).ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX);
-                    let limits = Limits { pairs, bytes: room };
-                    let scanned = self.scan(versions, span, *reverse, limits, at, &mut evaluated.vacant)?;
+                    let limits = limits_of(*limit, room);
+                    let known = {
+                        let state = self.state.lock();
+                        state.vacant.at_border(span, *reverse, at, &state.recent)
+                    };
+                    let result =
+                        evaluated.scan(span, *reverse, known, |rest| versions.scan_at(rest, at, *reverse, limits))?;
                     if reads.len() > 1 {
-                        room = room_after(&scanned.0, limits);
+                        room = room_after(&result, limits);
                     }
-                    scanned
+                    result
                 }
             };
-            evaluated.greatest = evaluated.greatest.max(newest);
-            evaluated.shown = evaluated.shown.max(shown);
             evaluated.results.push(result);
         }
         Ok(evaluated)
     }
 
-    /// Begins behind the tombstones that an earlier scan has met, and adds to `vacant` what this one met.
-    fn scan(
-        &self,
-        versions: Versions<'_>,
-        span: &Span,
-        reverse: bool,
-        limits: Limits,
-        at: TxnId,
-        vacant: &mut Vec<Vacancy>,
-    ) -> Result<(ReadResult, (TxnId, TxnId)), Error> {
-        let known = {
-            let state = self.state.lock();
-            state.vacant.at_border(span, reverse, at, &state.recent)
+    /// Reads ascending scans of disjoint spans with one cursor. `None` if the reads are not of that kind, or if the reply has no
+    /// room for all and the first ones of the request are not those with the first keys.
+    fn scan_in_key_order(&self, versions: Versions<'_>, reads: &[Read], at: TxnId) -> Result<Option<Evaluated>, Error> {
+        let mut scans = Vec::with_capacity(reads.len());
+        for (place, read) in reads.iter().enumerate() {
+            let Read::Scan { span, limit, reverse: false } = read else { return Ok(None) };
+            scans.push((span, *limit, place));
+        }
+        let is_sorted = scans.is_sorted_by_key(|(span, ..)| &span.start);
+        if !is_sorted {
+            scans.sort_unstable_by_key(|(span, ..)| &span.start);
+        }
+        let are_disjoint = scans.is_sorted_by(|(one, ..), (next, ..)| one.start <= one.end && one.end <= next.start);
+        let (true, Some((first, ..)), Some((last, ..))) = (are_disjoint, scans.first(), scans.last()) else {
+            return Ok(None);
         };
-        let mut rest = span.clone();
-        match &known {
-            Some(known) if reverse => rest.end.clone_from(&known.span.start),
-            Some(known) => rest.start.clone_from(&known.span.end),
-            None => {}
+        // Before the cursor is opened, so that it shows no older state than these.
+        let known: Vec<Option<Vacancy>> = {
+            let state = self.state.lock();
+            scans.iter().map(|(span, ..)| state.vacant.at_border(span, false, at, &state.recent)).collect()
+        };
+        let mut cursor = versions.span_cursor(&Span { start: first.start.clone(), end: last.end.clone() });
+        let results = reads.iter().map(|_| ReadResult::Value(None)).collect();
+        let (mut evaluated, mut room) = (Evaluated { results, ..Evaluated::default() }, SCAN_BYTES);
+        for ((span, limit, place), known) in scans.into_iter().zip(known) {
+            let limits = limits_of(limit, room);
+            let result = match room {
+                0 => unread(span),
+                _ => evaluated.scan(span, false, known, |rest| versions.scan_next(&mut *cursor, rest, at, limits))?,
+            };
+            room = room_after(&result, limits);
+            if room == 0 && !is_sorted {
+                return Ok(None);
+            }
+            evaluated.results[place] = result;
         }
-        let scanned = versions.scan_at(&rest, at, reverse, limits)?;
-        let since = known.as_ref().map_or(TxnId(0), |known| known.since);
-        // A scan that has read nothing behind it knows nothing new; its part of the vacancy would only hide the rest.
-        if rest.start < rest.end && (known.is_some() || scanned.tombstones.keys >= MANY_TOMBSTONES) {
-            vacant.push(joined(known, rest, reverse, scanned.tombstones));
-        }
-        let pairs = scanned.pairs.into_iter().map(|(key, value)| (Blob(key), Blob(value))).collect();
-        Ok((ReadResult::Pairs { pairs, resume: scanned.resume }, (scanned.greatest.max(since), scanned.shown)))
+        Ok(Some(evaluated))
     }
 
     /// Notes vacancies that were found by reads as of `at`, which have succeeded.
@@ -266,6 +320,16 @@ impl Participant {
         let newest = || mvcc::newest(self.engine.as_ref(), key);
         planted("deletions-unseen") && matches!(newest(), Ok(Some(version)) if version.value.is_none())
     }
+}
+
+/// The limits of a scan that asks for `limit` pairs, or for all if that is 0.
+fn limits_of(limit: u64, room: usize) -> Limits {
+    Limits { pairs: usize::try_from(limit).ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX), bytes: room }
+}
+
+/// The answer to a scan for which the reply has no room.
+fn unread(span: &Span) -> ReadResult {
+    ReadResult::Pairs { pairs: Vec::new(), resume: Some(span.clone()) }
 }
 
 /// The bytes that a scan leaves to later ones of its request: none if it has stopped short of its own limit.

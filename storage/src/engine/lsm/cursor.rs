@@ -4,15 +4,15 @@
 //!   lane   one sorted source, standing at an entry: a run of tables, a row of a memtable's blocks, or a skip list
 //!   lanes  sorted by their keys; the first is lent, moves on, and sinks to its new place
 //! ```
-//! Where sources do not interleave, an entry costs one comparison.
+//! Where sources do not interleave, an entry costs one comparison. So does a seek, for each lane that stands behind its key.
 //!
 //! Invariant: no two lanes stand at the same key. The older one moves on as soon as they meet.
 
-use super::scan::Written;
+use super::memtable::Walk;
 use super::table_cursor::TableCursor;
 use super::{Layers, OpenView};
-use crate::engine::PairCursor;
-use crate::sorted::{Block, Source};
+use crate::engine::{Pair, PairCursor, SpanCursor};
+use crate::sorted::Block;
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
 use std::cmp::Ordering;
@@ -35,7 +35,7 @@ pub(super) type BlockPart = (Block, Range<usize>, u64);
 enum Input {
     Tables(TableCursor),
     Blocks { current: Option<BlockPart>, rest: std::vec::IntoIter<BlockPart> },
-    List(Source<'static, Written>),
+    List(Box<Walk>),
 }
 
 struct Lane {
@@ -73,6 +73,30 @@ impl Lane {
                 Ok(true)
             }
         }
+    }
+
+    /// Moves from an entry below `key` to the first that is not; `false` at the end.
+    fn advance_to(&mut self, key: &[u8]) -> Result<bool, Error> {
+        match &mut self.input {
+            Input::Tables(tables) => tables.skip_blocks_below(key),
+            Input::Blocks { current, rest } => {
+                while let Some((block, places, batch)) = current {
+                    places.start = places.start.max(block.below(key));
+                    if places.start < places.end {
+                        (self.entry.block, self.entry.batch) = (block.bytes().clone(), *batch);
+                        break;
+                    }
+                    *current = rest.next();
+                }
+            }
+            Input::List(walk) => walk.skip_to(key),
+        }
+        while self.advance()? {
+            if self.entry.key.as_slice() >= key {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 }
 
@@ -161,5 +185,55 @@ impl PairCursor for MergeCursor {
         };
         let entry = &self.lanes[0].entry;
         Ok(Some((&entry.key[..], &entry.block[value])))
+    }
+}
+
+/// A cursor that jumps from span to span.
+pub(super) struct Seeking {
+    cursor: MergeCursor,
+    /// The end of the current span.
+    end: Vec<u8>,
+}
+
+impl Seeking {
+    pub(super) fn new(cursor: MergeCursor) -> Seeking {
+        Seeking { cursor, end: Vec::new() }
+    }
+}
+
+impl SpanCursor for Seeking {
+    fn seek(&mut self, span: &Span) -> Result<(), Error> {
+        let cursor = &mut self.cursor;
+        cursor.start()?;
+        while let Some(first) = cursor.lanes.first_mut().filter(|first| first.entry.key < span.start) {
+            if first.advance_to(&span.start)? {
+                cursor.sink()?;
+            } else {
+                cursor.lanes.remove(0);
+            }
+        }
+        cursor.is_taken = false;
+        self.end.clone_from(&span.end);
+        Ok(())
+    }
+}
+
+impl Iterator for Seeking {
+    type Item = Result<Pair, Error>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        let cursor = &mut self.cursor;
+        loop {
+            if std::mem::take(&mut cursor.is_taken)
+                && let Err(error) = cursor.advance_first()
+            {
+                return Some(Err(error));
+            }
+            let entry = &cursor.lanes.first().filter(|first| first.entry.key < self.end)?.entry;
+            cursor.is_taken = true;
+            if let Some(value) = entry.value.clone() {
+                return Some(Ok((Bytes::copy_from_slice(&entry.key), entry.block.slice(value))));
+            }
+        }
     }
 }

@@ -261,7 +261,7 @@ impl Memtable {
         keyspace: Keyspace,
         span: &Span,
         batch: u64,
-    ) -> (Vec<Vec<BlockPart>>, Source<'static, Written>) {
+    ) -> (Vec<Vec<BlockPart>>, Box<Walk>) {
         let list = Box::new(Walk::new(self.clone(), keyspace, span, false, batch));
         (self.blocks[keyspace as usize].parts(span, batch), list)
     }
@@ -299,7 +299,7 @@ impl Memtable {
 type Bounds<'a> = (Bound<&'a [u8]>, Bound<&'a [u8]>);
 
 /// The entries of a span as of a batch that a view holds open, in steps that grow.
-struct Walk {
+pub(super) struct Walk {
     memtable: Arc<Memtable>,
     keyspace: Keyspace,
     low: Bound<Vec<u8>>,
@@ -317,6 +317,16 @@ impl Walk {
         let (low, high) = (Bound::Included(span.start.clone()), Bound::Excluded(span.end.clone()));
         let ready = Vec::new().into_iter();
         Walk { memtable, keyspace, low, high, reverse, batch, ready, step: FIRST_STEP, done: false }
+    }
+
+    /// Leaves out the entries below `key`, of an ascending walk.
+    pub(super) fn skip_to(&mut self, key: &[u8]) {
+        while self.ready.as_slice().first().is_some_and(|(next, _)| **next < *key) {
+            self.ready.next();
+        }
+        if self.ready.len() == 0 && !self.done {
+            (self.low, self.step) = (Bound::Included(key.to_vec()), FIRST_STEP);
+        }
     }
 
     fn refill(&mut self) {

@@ -58,7 +58,7 @@ mod version;
 mod views;
 mod write;
 
-use self::cursor::MergeCursor;
+use self::cursor::{MergeCursor, Seeking};
 use self::files::{Disk, Files};
 use self::inventory::{Edit, Inventory};
 use self::manifest::Manifest;
@@ -340,6 +340,11 @@ impl Engine for LsmEngine {
     fn cursor<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Box<dyn PairCursor + 'a> {
         let layers = self.layers();
         Box::new(MergeCursor::new(&layers, self.views.open(&self.visible), keyspace, span))
+    }
+
+    fn span_cursor<'a>(&'a self, keyspace: Keyspace, bounds: &Span) -> Box<dyn super::SpanCursor + 'a> {
+        let layers = self.layers();
+        Box::new(Seeking::new(MergeCursor::new(&layers, self.views.open(&self.visible), keyspace, bounds)))
     }
 
     fn view(&self) -> Box<dyn EngineView> {

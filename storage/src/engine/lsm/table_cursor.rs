@@ -19,13 +19,15 @@ use bytes::Bytes;
 use lsm_tree::table::block::BlockType;
 use lsm_tree::table::block::decoder::ParsedItem;
 use lsm_tree::table::{Block, BlockHandle, IndexBlock, KeyedBlockHandle};
-use lsm_tree::{CompressionType, SeqNo};
+use lsm_tree::{CompressionType, SeqNo, UserKey};
 use std::sync::Arc;
 
 const END_OF_ENTRIES: u8 = 0xff;
 const TRAILER_BYTES: usize = 31;
 /// Places of blocks that are taken from the index at a time.
 const HANDLES: usize = 128;
+/// The same after a jump, since another may follow.
+const HANDLES_AFTER_JUMP: usize = 8;
 /// Bytes that one read of the file takes at most, unless a block is larger.
 const MOST_READ_BYTES: usize = 128 << 10;
 
@@ -40,6 +42,8 @@ pub(super) struct TableCursor {
     is_at_border: bool,
     part: Option<Box<Part>>,
     rest: std::vec::IntoIter<(Arc<Table>, Span)>,
+    /// The key of the last jump, below which the tables in `rest` need not be read.
+    least_key: Vec<u8>,
 }
 
 /// The blocks of one table that reach into a span.
@@ -50,6 +54,10 @@ struct Part {
     handles: std::vec::IntoIter<KeyedBlockHandle>,
     /// The least key whose block is not among the handles so far.
     next_key: Vec<u8>,
+    /// The number of handles to take next.
+    wanted: usize,
+    /// The last key of the current block.
+    last_key: Option<UserKey>,
     is_first_block: bool,
     /// The bytes that were read last, and their offset in the file.
     portion: (u64, Bytes),
@@ -58,7 +66,34 @@ struct Part {
 impl TableCursor {
     pub(super) fn new(run: Run) -> TableCursor {
         let rest = run.into_iter();
-        TableCursor { at: 0, until_restart: 0, restart_interval: 1, is_at_border: false, part: None, rest }
+        TableCursor {
+            at: 0,
+            until_restart: 0,
+            restart_interval: 1,
+            is_at_border: false,
+            part: None,
+            rest,
+            least_key: Vec::new(),
+        }
+    }
+
+    /// Leaves out the blocks whose keys are all below `key`, the current one too.
+    pub(super) fn skip_blocks_below(&mut self, key: &[u8]) {
+        let Some(part) = &mut self.part else { return };
+        if part.last_key.as_ref().is_some_and(|last| last[..] >= *key) {
+            return;
+        }
+        self.at = usize::MAX;
+        while part.handles.as_slice().first().is_some_and(|handle| handle.end_key()[..] < *key) {
+            part.handles.next();
+        }
+        if part.handles.len() == 0 {
+            key.clone_into(&mut self.least_key);
+            if part.next_key < self.least_key {
+                part.next_key.clone_from(&self.least_key);
+                part.wanted = HANDLES_AFTER_JUMP;
+            }
+        }
     }
 
     /// Makes `entry`, which this cursor alone has written, the next one; `false` at the end.
@@ -120,7 +155,7 @@ impl TableCursor {
                 return Ok(true);
             }
             let Some((table, span)) = self.rest.next() else { return Ok(false) };
-            self.part = Some(Box::new(Part::new(table, span)));
+            self.part = Some(Box::new(Part::new(table, span, &self.least_key)));
         }
     }
 
@@ -132,9 +167,19 @@ impl TableCursor {
 }
 
 impl Part {
-    fn new(table: Arc<Table>, span: Span) -> Part {
-        let (next_key, handles) = (span.start.clone(), Vec::new().into_iter());
-        Part { table, span, top_index: None, handles, next_key, is_first_block: true, portion: (0, Bytes::new()) }
+    fn new(table: Arc<Table>, span: Span, least_key: &[u8]) -> Part {
+        let (next_key, handles) = (span.start.as_slice().max(least_key).to_vec(), Vec::new().into_iter());
+        Part {
+            table,
+            span,
+            top_index: None,
+            handles,
+            next_key,
+            wanted: HANDLES,
+            last_key: None,
+            is_first_block: true,
+            portion: (0, Bytes::new()),
+        }
     }
 
     /// The next data block, and whether it may hold keys outside of the span.
@@ -144,6 +189,7 @@ impl Part {
         }
         let Some(handle) = self.handles.next() else { return Ok(None) };
         let is_last = handle.end_key()[..] >= self.span.end[..];
+        self.last_key = Some(handle.end_key().clone());
         let compression = self.table.inner().metadata.data_block_compression;
         let block = self.load(handle.into_inner(), BlockType::Data, compression)?;
         Ok(Some((block.data.into(), std::mem::take(&mut self.is_first_block) || is_last)))
@@ -157,12 +203,12 @@ impl Part {
         };
         let mut handles = Vec::new();
         if regions.index.is_none() {
-            handles = self.handles_in(&top, HANDLES);
+            handles = self.handles_in(&top, self.wanted);
         } else if let Some(partition) = self.handles_in(&top, 1).pop() {
             let partition = self.load_index(partition.into_inner())?;
-            handles = self.handles_in(&partition, HANDLES);
+            handles = self.handles_in(&partition, self.wanted);
         }
-        self.top_index = Some(top);
+        (self.top_index, self.wanted) = (Some(top), (2 * self.wanted).min(HANDLES));
         self.next_key = handles.last().map_or_else(|| self.span.end.clone(), |last| Span::point(last.end_key()).end);
         Ok(handles)
     }

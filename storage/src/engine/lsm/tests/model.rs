@@ -166,6 +166,20 @@ impl Run {
             lent.push((key.to_vec(), value.to_vec()));
         }
         assert_eq!(lent, expected);
+        let mut borders: Vec<Vec<u8>> = (0..12).map(|_| self.key()).filter(|key| span.contains(key)).collect();
+        borders.sort();
+        let mut cursor = engine.span_cursor(keyspace, &span);
+        for pair in borders.windows(2) {
+            // Spans are left out, read in part, and read to their end.
+            let (part, most) =
+                (Span::new(pair[0].clone(), pair[1].clone()), [0, 1, usize::MAX][self.below(3) as usize]);
+            if most > 0 {
+                cursor.seek(&part)?;
+                let found = cursor.by_ref().take(most).map(|pair| pair.map(|(k, v)| (Vec::from(k), Vec::from(v))));
+                let within = expected.iter().filter(|(key, _)| part.contains(key)).take(most).cloned();
+                assert_eq!(found.collect::<Result<Vec<_>, _>>()?, within.collect::<Vec<_>>());
+            }
+        }
         for _ in 0..5 {
             let (keyspace, key) = (self.keyspace(), self.key());
             let found = engine.get(keyspace, &key)?.map(Vec::from);
