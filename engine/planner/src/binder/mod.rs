@@ -45,6 +45,7 @@ mod domain;
 mod drop;
 mod expr;
 mod extension;
+mod foresee;
 mod from;
 mod from_function;
 mod functions;

@@ -41,6 +41,7 @@ pub mod plpgsql;
 mod policy;
 mod routine;
 mod rows;
+mod sequence;
 mod settings;
 mod shape;
 mod spellings;
@@ -57,7 +58,7 @@ mod words;
 
 pub use access::{Access, Grant, Granted, GrantedOn, RoleOption, RoleSpec, SettingChange};
 pub use constraint::conflict_key;
-pub use definition::{Change, Commented, Definition, SequenceClauses, TableAction};
+pub use definition::{Change, Commented, Definition, TableAction};
 pub use depth::most_room;
 pub use elements::Like;
 pub use extension::ExtensionStatement;
@@ -69,6 +70,7 @@ pub use partition::{BoundSpec, CreatePartitioned, PartitionStatement, PartitionS
 pub use place::Places;
 pub use policy::{PolicyAction, PolicyClauses, PolicyCommand, PolicyStatement};
 pub use routine::{CreateRoutine, ParameterClause, ParameterMode, RoutineName, RoutineStatement, Trait, TypeClause};
+pub use sequence::SequenceClauses;
 pub use shape::shape;
 pub use spellings::{MAX_ROWS_FROM, ROWS_FROM, TARGET, WEAK};
 pub use statement::{
