@@ -166,6 +166,7 @@ impl Inner {
 
     async fn split_large(&self, led: Vec<ReplicaView>) {
         let limit = self.range_size(led.len());
+        self.running.client.split_above(limit);
         for view in led {
             let range = view.descriptor.id;
             if range >= FIRST_USER_RANGE && self.sizes.bytes_and_rate(range).0 > limit {
