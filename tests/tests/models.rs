@@ -209,6 +209,37 @@ fn rows_in_place_need_each_of_their_rules() {
 }
 
 #[test]
+fn early_commits_need_each_of_their_rules() {
+    use quorate_tests::models::early::{Early, Mutant};
+    holds("early commits", Early(None));
+    let read = "a read finds what is committed at its ID";
+    for (mutant, property, steps) in [
+        (Mutant::IntentUnguarded, "no intent lies below a newer version", 5),
+        (Mutant::CountedBeforeQueued, "a writer fails only after a loss", 3),
+        (Mutant::DataFirst, read, 6),
+        (Mutant::NewLeaderPasses, read, 4),
+    ] {
+        violates(&format!("{mutant:?}"), property, steps, Early(Some(mutant)));
+    }
+}
+
+#[test]
+fn atomic_commits_need_each_of_their_rules() {
+    use quorate_tests::models::atomic::{Atomic, Mutant};
+    holds("atomic commits", Atomic(None));
+    let (read, told) = ("a read sees all or nothing", "the marker tells what the other range holds");
+    for (mutant, property, steps) in [
+        (Mutant::AmongVoters, told, 6),
+        (Mutant::TwoAppends, told, 6),
+        (Mutant::OnTop, told, 6),
+        (Mutant::MarkerUnread, told, 5),
+        (Mutant::ReleasedTogether, read, 6),
+    ] {
+        violates(&format!("{mutant:?}"), property, steps, Atomic(Some(mutant)));
+    }
+}
+
+#[test]
 fn changes_and_holds_need_each_of_their_rules() {
     use quorate_tests::models::changes::{Changes, Mutant};
     holds("changes and holds", Changes(None));

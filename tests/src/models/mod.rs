@@ -4,6 +4,8 @@
 //!   registers     one attempt's registers: the product's `step` and `Survey`, in two bytes each
 //!   three_phase   a coordinator and its terminators over two to four participants, with or without an arbiter
 //!   fast          one round, a gateway that tries a second attempt, a recoverer, registers that are collected
+//!   early         a commit that counts before its intent is resolved, the next writer, a read
+//!   atomic        one entry in each of two ranges with one voter, crashes, a question for the outcome
 //!   in_place      a large commit whose rows are written before the decision, a read, an undo
 //!   changes       a read of changes and a hold, beside a writer, the horizon and collection
 //!   leases        promises up to a granted ID: leaders, grants, floors, a split, a change of voters
@@ -25,7 +27,9 @@
 //! answered only once the floor has been raised (`ForgottenTooSoon`), and a refusal looks at the floor last
 //! (`RefusedBelowFloor`).
 
+pub mod atomic;
 pub mod changes;
+pub mod early;
 pub mod fast;
 pub mod in_place;
 pub mod leases;
