@@ -343,11 +343,11 @@ async fn a_commit_tells_how_it_came_about() {
     let rows: Vec<Row> = session.query_all(trace, ()).await.unwrap();
     let event = |row: &Row| row.get::<String>("event").unwrap();
     assert!(event(&rows[0]).ends_with("FAST: 2 ranges, one round"), "{rows:?}");
-    let votes: Vec<&Row> = rows.iter().filter(|row| event(row) == "prepare: PREPARED").collect();
-    let mut keys: Vec<String> = votes.iter().map(|row| row.get("key").unwrap()).collect();
+    let entries: Vec<&Row> = rows.iter().filter(|row| event(row) == "commit: COMMITTED").collect();
+    let mut keys: Vec<String> = entries.iter().map(|row| row.get("key").unwrap()).collect();
     keys.sort();
     assert_eq!(keys, ["/account/account_pkey/1", "/account/account_pkey/2"]);
-    assert!(votes.iter().all(|row| row.get::<i64>("raft_index").unwrap() > 0));
+    assert!(entries.iter().all(|row| row.get::<i64>("raft_index").unwrap() > 0));
     assert!(event(rows.last().unwrap()).ends_with("; 1 Raft round, 0 messages"), "{rows:?}");
 
     session.execute("SET commit_protocol = 'three_phase'", ()).await.unwrap();
