@@ -453,14 +453,14 @@ fn run_threads(
         threads::spawn_patient(id.0, role, move || engine.serve(duty)).map_err(thread_error)
     };
     let (flush, compact) = (serve("flush", Duty::Flush)?, serve("compact", Duty::Compact)?);
-    let (to_apply, tasks) = mpsc::channel();
+    let (background, to_raft) = (applier.background(), handle.clone());
+    let (to_apply, tasks) = driver::apply_queue(applier);
     let raft = threads::spawn(id.0, "raft", move || {
         if let Err(error) = driver::raft_loop(store, inbox, &to_apply, &mut sink, || runtime.now().into_std()) {
             tracing::error!(node = %id, %error, "the store stopped");
         }
     });
     let (to_background, jobs) = mpsc::channel();
-    let (background, to_raft) = (applier.background(), handle.clone());
     let background = threads::spawn_patient(id.0, "replicas", move || {
         let _served = served;
         if let Err(error) = driver::background_loop(&background, &jobs, &to_raft) {
@@ -468,7 +468,7 @@ fn run_threads(
         }
     });
     let apply = threads::spawn(id.0, "apply", move || {
-        if let Err(error) = driver::apply_loop(applier, &tasks, &to_background, &handle) {
+        if let Err(error) = driver::apply_loop(&tasks, &to_background, &handle) {
             tracing::error!(node = %id, %error, "applying stopped");
         }
     });

@@ -215,6 +215,11 @@ fn check_version_marker(path: &Path) -> Result<(), Error> {
 }
 
 impl Engine for DiskEngine {
+    /// fjall does not tell when it is going to sleep.
+    fn is_behind(&self) -> bool {
+        true
+    }
+
     fn get(&self, keyspace: Keyspace, key: &[u8]) -> Result<Option<Bytes>, Error> {
         let recall = (keyspace == Keyspace::Data).then_some(&self.recall);
         let count = self.batches.load(Ordering::Acquire);

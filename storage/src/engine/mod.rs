@@ -178,6 +178,11 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
         false
     }
 
+    /// Whether the next write may have to wait for flushes or compactions.
+    fn is_behind(&self) -> bool {
+        false
+    }
+
     /// Whether much disk space waits for the next flush, which two calls of [`Engine::settled`] bring about.
     fn has_garbage(&self) -> bool {
         false

@@ -402,6 +402,13 @@ impl Store {
         Ok(())
     }
 
+    /// Takes in what was applied on this thread, behind what the apply thread has reported.
+    pub(super) fn applied_here(&mut self, results: Vec<ApplyResult>) {
+        if self.results.add(results) {
+            self.handle(Event::Applied);
+        }
+    }
+
     /// Takes note of what the applier did.
     pub(super) fn on_results(&mut self, results: Vec<ApplyResult>) {
         for result in results {

@@ -6,6 +6,8 @@
 //!                 ▲                     │                      │              one runs the same as tasks
 //!                 └──────Results────────┴──────────────────────┘
 //! ```
+//! An idle raft loop applies small entries itself (`apply_queue.rs`); the tasks show the same order of events when applying takes no time.
+//!
 //! In a simulation an append to the log returns at once, but what depends on its durability is held back until the
 //! simulated disk says that it is done. If the node dies meanwhile, the disk decides what of the append is found again. The
 //! events channel is bounded, the tasks channel is not: the apply loop may block on the raft loop, never the other way
@@ -13,6 +15,7 @@
 //! answer will come. An idle receiver sleeps at once, whereas crossbeam's channel first yields a few times and so takes
 //! processor time from other threads.
 
+use super::apply_queue::{ApplyReceiver, ApplySender};
 use super::event::{ApplyTask, EffectSink, Effects, Event, Notice};
 use super::message::RaftMessage;
 use super::{Applier, Background, Job, Store, StoreHandle};
@@ -22,6 +25,8 @@ use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
 use tokio::sync::Notify;
+
+pub use super::apply_queue::apply_queue;
 
 /// Events taken in before they are processed together.
 const BATCH: usize = 4096;
@@ -48,12 +53,16 @@ impl Inbox {
         self.first.take().into_iter().chain(self.receiver.try_iter()).take(BATCH).collect()
     }
 
-    /// Waits, without blocking the thread, until something may be queued.
-    pub async fn ready(&mut self) {
+    fn is_empty(&mut self) -> bool {
         if self.first.is_none() {
             self.first = self.receiver.try_recv().ok();
         }
-        if self.first.is_none() {
+        self.first.is_none()
+    }
+
+    /// Waits, without blocking the thread, until something may be queued.
+    pub async fn ready(&mut self) {
+        if self.is_empty() {
             self.wake.notified().await;
         }
     }
@@ -68,8 +77,8 @@ impl Inbox {
 /// What stopped the store.
 pub fn raft_loop<S: EffectSink>(
     mut store: Store,
-    inbox: Inbox,
-    tasks: &mpsc::Sender<Vec<ApplyTask>>,
+    mut inbox: Inbox,
+    tasks: &ApplySender,
     sink: &mut S,
     clock: impl Fn() -> Instant,
 ) -> Result<(), Error> {
@@ -87,14 +96,16 @@ pub fn raft_loop<S: EffectSink>(
                 if work.is_empty() {
                     break;
                 }
-                if tasks.send(work).is_err() {
-                    return Err(Error::Poisoned("the apply loop ended".into()));
+                if store.gathered.is_none() && inbox.is_empty() && tasks.may_apply(&work) {
+                    store.applied_here(tasks.apply(work)?);
+                } else {
+                    tasks.send(work)?;
                 }
             }
             if store.is_stopped() {
                 return Ok(());
             }
-            let Ok(first) = inbox.receiver.recv() else {
+            let Some(first) = inbox.first.take().or_else(|| inbox.receiver.recv().ok()) else {
                 return Ok(());
             };
             store.handle(first);
@@ -127,24 +138,16 @@ pub(super) fn gather<S: EffectSink>(
     }
 }
 
-/// Owns `applier` until the raft loop ends, then makes the engine durable. A failure stops the raft loop too.
+/// Applies what the raft loop sends until that ends, then makes the engine durable. A failure stops the raft loop too.
 ///
 /// # Errors
 /// What the engine failed with.
-pub fn apply_loop(
-    mut applier: Applier,
-    tasks: &mpsc::Receiver<Vec<ApplyTask>>,
-    jobs: &mpsc::Sender<Job>,
-    to_raft: &StoreHandle,
-) -> Result<(), Error> {
+pub fn apply_loop(tasks: &ApplyReceiver, jobs: &mpsc::Sender<Job>, to_raft: &StoreHandle) -> Result<(), Error> {
     let ended = guarded(|| {
-        while let Ok(mut work) = tasks.recv() {
-            tasks.try_iter().for_each(|more| work.extend(more));
-            let results = applier.apply(work)?;
+        tasks.serve(|results, left| {
             to_raft.applied(results);
-            applier.take_jobs().into_iter().try_for_each(|job| jobs.send(job).map_err(|_| background_ended()))?;
-        }
-        applier.persist()
+            left.into_iter().try_for_each(|job| jobs.send(job).map_err(|_| background_ended()))
+        })
     });
     if let Err(error) = &ended {
         // Known at once: the raft loop may find out that its tasks are not taken before it takes an event.

@@ -10,7 +10,7 @@
 //! ```text
 //!   interface   handle.rs (in)   event.rs (events and effects)   views.rs (published state)   settings.rs
 //!   the loop    open.rs   driver.rs (threads or tasks)   core.rs (events)   process.rs (one pass)   siblings.rs
-//!               atomic.rs (proposals for several ranges, all or none)
+//!               atomic.rs (proposals for several ranges, all or none)   apply_queue.rs (to the applier)
 //!   a replica   peer.rs   replica_log.rs   lease.rs   membership.rs   images.rs   splits.rs   merges.rs
 //!   idleness    sleep.rs (of ranges)   neighbours.rs (heartbeats of nodes)
 //!   messages    message.rs   validate.rs
@@ -52,6 +52,7 @@
 //! Invariant: after an error of log or engine the store answers nothing but "stopped".
 
 mod applier;
+mod apply_queue;
 mod atomic;
 mod background;
 mod batch;

@@ -47,7 +47,9 @@ pub struct State {
 enum Entry {
     Resolve,
     /// The second transaction, with the version that it replaces.
-    Write { over: Option<u8> },
+    Write {
+        over: Option<u8>,
+    },
 }
 
 /// A read at the first ID.
@@ -55,9 +57,16 @@ enum Entry {
 enum Read {
     #[default]
     Idle,
-    Admitted { told: bool },
-    Halfway { told: bool, found: bool },
-    Done { found: bool },
+    Admitted {
+        told: bool,
+    },
+    Halfway {
+        told: bool,
+        found: bool,
+    },
+    Done {
+        found: bool,
+    },
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -106,7 +115,8 @@ impl Early {
     }
 
     fn read(&self, state: &State) -> Option<Read> {
-        let look = |at_intent, told| if at_intent { state.intent_counts(told) } else { state.versions.contains(&FIRST) };
+        let look =
+            |at_intent, told| if at_intent { state.intent_counts(told) } else { state.versions.contains(&FIRST) };
         let intent_first = !self.lacks(Mutant::DataFirst);
         Some(match state.read {
             Read::Idle if !state.is_blocked() => Read::Admitted { told: state.early },

@@ -397,6 +397,11 @@ impl Engine for LsmEngine {
         true
     }
 
+    fn is_behind(&self) -> bool {
+        let layers = self.layers();
+        layers.sealed.is_some() || layers.tables.depth() >= write::DEEP
+    }
+
     fn has_garbage(&self) -> bool {
         let layers = self.layers();
         let hidden = |keyspace| choose::hidden(layers.tables.levels(keyspace), layers.active.deletions(keyspace));

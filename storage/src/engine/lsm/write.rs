@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 /// Tables of level 0 in a keyspace from which on the writer gives way to compactions.
-const DEEP: usize = 8;
+pub(super) const DEEP: usize = 8;
 /// What a write costs in the log beside its key and value, in bytes.
 const OVERHEAD: u64 = 32;
 

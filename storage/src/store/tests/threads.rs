@@ -3,7 +3,7 @@
 use super::world::{R, descriptor, proposing, put};
 use crate::engine::{Engine, MemoryEngine};
 use crate::log::{LogBatch, LogStore, MemoryLog};
-use crate::store::driver::{apply_loop, gather, raft_loop, step};
+use crate::store::driver::{apply_loop, apply_queue, gather, raft_loop, step};
 use crate::store::event::{Effects, Event};
 use crate::store::{Opened, Role, Siblings, Store, StoreHandle, StoreSettings};
 use crate::{Command, Error, Keyspace, NodeId, Outcome, RangeId};
@@ -28,10 +28,10 @@ fn run<T: Send>(log: Arc<dyn LogStore>, work: impl FnOnce(&StoreHandle) -> T + S
     let Opened { mut store, applier, inbox, handle } =
         Store::open(NodeId(1), engine.clone(), log, StoreSettings::default()).unwrap();
     store.bootstrap(&[descriptor(&[1])]).unwrap();
-    let (tasks, work_queue) = std::sync::mpsc::channel();
+    let (tasks, work_queue) = apply_queue(applier);
     std::thread::scope(|scope| {
         let to_raft = handle.clone();
-        scope.spawn(move || apply_loop(applier, &work_queue, &std::sync::mpsc::channel().0, &to_raft));
+        scope.spawn(move || apply_loop(&work_queue, &std::sync::mpsc::channel().0, &to_raft));
         let raft = scope.spawn(move || raft_loop(store, inbox, &tasks, &mut Effects::default(), clock()));
         while handle.view(R).is_none_or(|view| view.role != Role::Leader) {
             std::thread::yield_now();
@@ -61,6 +61,39 @@ fn loops_answer_in_order_and_stop_on_request() {
     let expected: Vec<Outcome> = (12..512).map(|index| Outcome::Applied { index }).collect();
     assert_eq!(indexes, expected);
     assert!(ended.is_ok());
+}
+
+#[test]
+fn an_idle_raft_loop_applies_a_small_entry_itself_but_overtakes_nothing() {
+    let (engine, log) = (Arc::new(MemoryEngine::new()), Arc::new(MemoryLog::new()));
+    let Opened { mut store, mut applier, inbox, handle } =
+        Store::open(NodeId(1), engine, log, StoreSettings::default()).unwrap();
+    store.bootstrap(&[descriptor(&[1])]).unwrap();
+    while handle.view(R).is_none_or(|view| view.role != Role::Leader) {
+        step(&mut store, &mut applier, vec![Event::Tick]).unwrap();
+    }
+    // No thread serves the queue yet.
+    let (tasks, work_queue) = apply_queue(applier);
+    std::thread::scope(|scope| {
+        let raft = scope.spawn(move || raft_loop(store, inbox, &tasks, &mut Effects::default(), clock()));
+        assert_eq!(propose(&handle, 0).blocking_recv().unwrap(), Outcome::Applied { index: 12 });
+        let syncs = handle.syncs().count();
+        let large = Command { ops: vec![put("k", &"v".repeat(64 << 10))], ..command(1) };
+        let (event, mut large) = proposing(R, large, None);
+        handle.send(event);
+        while handle.syncs().count() < syncs + 1 {
+            std::thread::yield_now();
+        }
+        let mut behind = propose(&handle, 2);
+        while handle.syncs().count() < syncs + 2 {
+            std::thread::yield_now();
+        }
+        handle.send(Event::Shutdown);
+        raft.join().unwrap().unwrap();
+        assert!(large.try_recv().is_err() && behind.try_recv().is_err());
+        apply_loop(&work_queue, &std::sync::mpsc::channel().0, &handle).unwrap();
+        assert_eq!(behind.try_recv(), Ok(Outcome::Applied { index: 14 }));
+    });
 }
 
 #[test]
