@@ -171,8 +171,8 @@ impl OracleService {
         let allocation = serving.machine.allocate(ask);
         let renew = serving.machine.wants_renewal();
         let given = allocation.filter(|_| retention.is_some() && (ask.commits > 0 || ask.catalog));
-        let now = self.shared.peers.tasks.runtime().wall();
-        let sample = given.map(|given| (now, given.read_id)).filter(|sample| serving.past.note(sample.0, sample.1));
+        let sample = given.map(|given| (self.shared.peers.tasks.runtime().wall(), given.read_id));
+        let sample = sample.filter(|sample| serving.past.note(sample.0, sample.1));
         let closes = given.is_some() && !std::mem::replace(&mut serving.closing, true);
         drop(state);
         if let Some(retention) = retention {

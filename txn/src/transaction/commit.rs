@@ -62,14 +62,12 @@ impl Transaction {
     pub async fn commit(&mut self) -> Result<Committed> {
         self.check_open()?;
         self.make_room().await?;
-        let recorder = Recorder::new(self.client.router().runtime());
-        let result = if let Err(error) = self.confirm_unwritten().await {
-            Err(error)
-        } else if self.overlay.is_empty() {
-            self.end_reading().await.map(|()| (None, CommitPath::ReadOnly))
-        } else {
+        let recorder = self.has_writes().then(|| Recorder::new(self.client.router().runtime()));
+        let result = match (self.confirm_unwritten().await, &recorder) {
+            (Err(error), _) => Err(error),
+            (Ok(()), None) => self.end_reading().await.map(|()| (None, CommitPath::ReadOnly)),
             // On the heap, so that a transaction that only reads is small.
-            boxed(|| self.commit_writes(&recorder)).await
+            (Ok(()), Some(recorder)) => boxed(|| self.commit_writes(recorder)).await,
         };
         self.finished = true;
         if result.is_ok() {
@@ -86,7 +84,7 @@ impl Transaction {
         if let Ok((_, path)) = &result {
             self.client.committed(*path);
         }
-        result.map(|(commit_id, path)| Committed { commit_id, path, trace: recorder.finish() })
+        result.map(|(commit_id, path)| Committed { commit_id, path, trace: recorder.map(Recorder::finish).unwrap_or_default() })
     }
 
     async fn commit_writes(&mut self, recorder: &Recorder) -> Result<(Option<TxnId>, CommitPath)> {

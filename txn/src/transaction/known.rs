@@ -53,6 +53,11 @@ impl Known {
         self.extra = extra;
     }
 
+    /// Makes room for so many more rows, if they will be kept.
+    pub fn reserve(&mut self, rows: usize) {
+        self.rows.reserve(rows.min(MOST_ROWS).saturating_sub(1));
+    }
+
     /// Keeps what a range has answered.
     pub fn add(&mut self, key: &[u8], value: Option<&Bytes>, read_id: TxnId, lock: Option<LockMode>) {
         if self.rows.len() + 1 >= MOST_ROWS + self.extra {

@@ -179,6 +179,7 @@ impl Transaction {
                 missing.push(at);
             }
         }
+        self.known.reserve(missing.len());
         while !missing.is_empty() {
             let (found, moved) = self.get_from_ranges(keys, &missing, lock).await?;
             found.iter().try_for_each(|(_, rows)| self.granted(rows.range, rows.grant))?;
