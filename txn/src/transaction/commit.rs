@@ -84,7 +84,11 @@ impl Transaction {
         if let Ok((_, path)) = &result {
             self.client.committed(*path);
         }
-        result.map(|(commit_id, path)| Committed { commit_id, path, trace: recorder.map(Recorder::finish).unwrap_or_default() })
+        result.map(|(commit_id, path)| Committed {
+            commit_id,
+            path,
+            trace: recorder.map(Recorder::finish).unwrap_or_default(),
+        })
     }
 
     async fn commit_writes(&mut self, recorder: &Recorder) -> Result<(Option<TxnId>, CommitPath)> {
