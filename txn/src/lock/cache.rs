@@ -150,11 +150,17 @@ impl Steps {
         if span.start >= span.end {
             return;
         }
-        if let Some(step) = self.0.get_mut(&span.start)
-            && step.end == span.end
-        {
-            step.promise = step.promise.merge(promise);
-            return;
+        // The spans of look-ups are a step already or meet none, which one search tells.
+        match self.0.range_mut::<[u8], _>((Bound::Unbounded, Bound::Excluded(span.end.as_slice()))).next_back() {
+            Some((start, step)) if *start == span.start && step.end == span.end => {
+                step.promise = step.promise.merge(promise);
+                return;
+            }
+            Some((_, step)) if step.end > span.start => {}
+            _ => {
+                self.0.insert(span.start.clone(), Step { end: span.end.clone(), promise });
+                return;
+            }
         }
         self.cut(&span.start);
         self.cut(&span.end);
