@@ -57,6 +57,9 @@ impl Participant {
     /// Deletes versions that only reads below `floor` see.
     pub(super) async fn collect_history(self: &Arc<Self>, floor: TxnId) -> Result<(), Halt> {
         let Some(view) = self.serving() else { return Ok(()) };
+        if self.is_empty(&view, Keyspace::History).await? {
+            return Ok(());
+        }
         // An attempt that is prepared will be validated, by its coordinator or by recovery, from its S on.
         let oldest = self.state.lock().intents.holders().map(|holder| holder.start.read_id).min();
         let mut floor = oldest.map_or(floor, |oldest| oldest.min(floor));
@@ -85,6 +88,20 @@ impl Participant {
         }
     }
 
+    /// Whether the range has no keys in `keyspace`. The engine is not asked again until an entry has been applied.
+    async fn is_empty(&self, view: &ReplicaView, keyspace: Keyspace) -> Result<bool, Halt> {
+        if self.state.lock().empty_at.get(&keyspace) == Some(&view.applied) {
+            return Ok(true);
+        }
+        let first = self.engine.scan(keyspace, &view.descriptor.span.in_keyspace(keyspace)).next();
+        let is_empty = first.transpose().map_err(|error| self.failed(error))?.is_none();
+        if is_empty {
+            self.state.lock().empty_at.insert(keyspace, view.applied);
+            tokio::task::yield_now().await;
+        }
+        Ok(is_empty)
+    }
+
     /// The horizon, after it was raised towards `wanted`.
     async fn raise_horizon(&self, wanted: TxnId) -> Result<TxnId, Halt> {
         let resolver = self.seams.resolver.get().and_then(std::sync::Weak::upgrade);
@@ -101,6 +118,9 @@ impl Participant {
         let mut raised = std::mem::take(&mut self.state.lock().floor_awaited);
         if raised {
             self.raise(&view, Floors { history: TxnId(0), attempts: floor }).await?;
+        }
+        if self.is_empty(&view, Keyspace::Record).await? {
+            return Ok(());
         }
         while rest.start < rest.end {
             self.current(view.descriptor.generation)?;

@@ -1,8 +1,12 @@
 //! Background work: recovery of silent attempts, release of locks whose gateway is gone.
 //!
-//! Timers start recovery and release volatile locks; they decide nothing.
+//! Timers start recovery and release volatile locks; they decide nothing. Only ranges with locks or intents are visited, whether
+//! or not their Raft group sleeps.
+//!
+//! Invariant: a participant with locks or intents is watched.
 
 use super::service::{Ended, Participant};
+use super::state::State;
 use crate::api::{RecordKey, RegisterState};
 use crate::deadlock::Wait;
 use crate::inspect::{InDoubt, Inspection, Locked, MOST};
@@ -17,6 +21,14 @@ use std::time::Duration;
 const DETACHED_PAUSE: Duration = Duration::from_secs(5);
 
 impl Participant {
+    /// To be called whenever locks or intents may have been added.
+    pub(super) fn watch(&self, state: &mut State) {
+        if !state.is_watched && !(state.locks.is_empty() && state.intents.is_empty()) {
+            state.is_watched = true;
+            self.seams.watched.lock().insert((self.range, self.term));
+        }
+    }
+
     /// One look at everything that may have been left behind.
     pub(super) fn tick(self: &Arc<Self>) {
         if !self.is_ready() {
@@ -31,6 +43,10 @@ impl Participant {
             }
         }
         if state.intents.is_empty() {
+            if state.locks.is_empty() {
+                state.is_watched = false;
+                self.seams.watched.lock().remove(&(self.range, self.term));
+            }
             return;
         }
         // An earlier leader began to resolve them, or a request that went away.

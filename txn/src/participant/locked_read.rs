@@ -150,7 +150,9 @@ impl Participant {
                 return locker.give_up(key);
             }
             let ticket = state.ticket();
-            if state.locks.request(key, owner, locker.mode, locker.order, ticket) {
+            let is_granted = state.locks.request(key, owner, locker.mode, locker.order, ticket);
+            self.watch(&mut state);
+            if is_granted {
                 return locker.got(state.locks.grant_of(owner.attempt));
             }
             Waiting::new(self, (ticket, state.expect(ticket)))

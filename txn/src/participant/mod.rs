@@ -51,7 +51,7 @@
 //!
 //! Volatile locks outlive a planned end of the leadership, and a transaction that has lost some cannot commit (`holding`).
 //!
-//! Lock order: inside the participant's mutex only that of [`Gateways`] is taken; nothing is awaited and no engine is
+//! Lock order: inside the participant's mutex only those of [`Gateways`] and of the watched ranges are taken; nothing is awaited and no engine is
 //! read under it.
 //!
 //! Invariant: what a read returned stays the state at its ID: no later write at or below it (floor, read cache).

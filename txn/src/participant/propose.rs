@@ -220,7 +220,10 @@ impl Participant {
             Outcome::Applied { .. } => {
                 // The entry was committed in this term after `seen` was handed out: as good as a confirming round.
                 self.confirmed.fetch_max(seen.0, Ordering::AcqRel);
-                applied(&mut self.state.lock());
+                let mut state = self.state.lock();
+                applied(&mut state);
+                self.watch(&mut state);
+                drop(state);
                 if let Some(latched) = &mut latched {
                     latched.wrote = wrote;
                 }

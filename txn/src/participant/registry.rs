@@ -121,8 +121,7 @@ impl Participants {
     pub async fn run(self: &Arc<Self>) {
         loop {
             self.parts.runtime.sleep(HOUSEKEEPING_TICK).await;
-            let participants: Vec<_> = self.map.read().values().cloned().collect();
-            for participant in participants {
+            for participant in self.watched() {
                 participant.tick();
             }
             self.parts.gateways.forget_old();
@@ -136,6 +135,19 @@ impl Participants {
                 self.parts.runtime.spawn(self.clone().collect(due));
             }
         }
+    }
+
+    /// The participants that may hold locks or intents. Leaderships that have ended are forgotten.
+    pub(super) fn watched(&self) -> Vec<Arc<Participant>> {
+        let watched = self.parts.seams.watched.lock().clone();
+        let find = |(range, term)| {
+            let participant = self.get(range).filter(|participant| participant.term() == term);
+            if participant.is_none() {
+                self.parts.seams.watched.lock().remove(&(range, term));
+            }
+            participant
+        };
+        watched.into_iter().filter_map(find).collect()
     }
 
     /// Takes a sample, and has every range collect what is below the horizon.
@@ -258,7 +270,7 @@ impl Participants {
     /// The waits for volatile locks in the ranges that this node leads.
     pub(crate) fn waits(&self) -> Vec<Wait> {
         let mut all = Vec::new();
-        for participant in self.map.read().values() {
+        for participant in self.watched() {
             participant.add_waits(&mut all);
         }
         all.truncate(MOST);
@@ -278,8 +290,7 @@ impl Participants {
     pub fn inspect(&self) -> Inspection {
         let views = self.parts.store.all_views().into_iter().filter(|view| view.role == Role::Leader);
         let mut all = Inspection { leads: views.map(|view| view.descriptor.id).collect(), ..Inspection::default() };
-        let participants: Vec<_> = self.map.read().values().cloned().collect();
-        for participant in participants {
+        for participant in self.watched() {
             participant.inspect(&mut all);
         }
         all

@@ -74,6 +74,8 @@ pub(super) struct Seams {
     pub waiting: Notify,
     /// The greatest horizon that this node has learned of.
     pub horizon: AtomicU64,
+    /// The leaderships, by range and term, that hold locks or intents. Held for one change or copy, also inside [`State`]'s mutex.
+    pub watched: Mutex<std::collections::BTreeSet<(RangeId, u64)>>,
     /// Held for one addition.
     pub heat: Mutex<crate::heat::HeatSample>,
 }

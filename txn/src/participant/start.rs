@@ -157,5 +157,6 @@ impl Participant {
         for holder in holders.into_iter().filter(|_| !planted("intents-unloaded")) {
             state.hold(holder, now);
         }
+        self.watch(&mut state);
     }
 }

@@ -6,9 +6,9 @@ use crate::lock::{Holder, Intents, Latches, LockTable, Proposed, ReadCache, Rece
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
 use quorate_net::runtime::Instant;
-use quorate_storage::Span;
 use quorate_storage::mutation::planted;
 use quorate_storage::sorted::{Block, KeyBounds};
+use quorate_storage::{Keyspace, Span};
 use smallvec::SmallVec;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -59,6 +59,10 @@ pub(super) struct State {
     pub raising: Floors,
     /// Records are collected elsewhere once the floor of attempts has passed them here: a range at rest would not raise it.
     pub floor_awaited: bool,
+    /// Housekeeping visits this range.
+    pub is_watched: bool,
+    /// The applied index at which a keyspace was last found empty.
+    pub empty_at: BTreeMap<Keyspace, u64>,
     /// A split, a merge or a hand-over is under way.
     pub frozen: bool,
     /// The range is trying to merge into its left neighbour.
@@ -96,6 +100,8 @@ impl State {
             floors: Floors::default(),
             raising: Floors::default(),
             floor_awaited: false,
+            is_watched: false,
+            empty_at: BTreeMap::new(),
             frozen: false,
             leaving: false,
             expects_until: None,

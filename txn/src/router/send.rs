@@ -33,6 +33,8 @@ const MOST_MISMATCHES: usize = 3;
 
 /// Refusals in a row after which the range is looked up again: all its replicas may have moved.
 const MOST_REFUSALS: usize = 8;
+/// Tries, about a second of them, in which a silent node is not called: the replica here may be out of date.
+const MOST_SILENT_TRIES: usize = 12;
 /// How long the directory may take to say so.
 const ASKING: Duration = Duration::from_secs(1);
 
@@ -319,6 +321,21 @@ impl Router {
 
     /// The node to ask when this node does not serve the range.
     pub(super) fn target(&self, route: &Route, count: usize) -> Option<NodeId> {
+        let (store, range) = (&self.peers.store, route.descriptor.id);
+        let node = self.likely_leader(route, count)?;
+        if !store.is_silent(node) {
+            return Some(node);
+        }
+        // A call to a killed node hangs until the next check for a leader. The replica here knows the new one sooner.
+        store.seek_leader(range);
+        match store.view(range).filter(|_| count < MOST_SILENT_TRIES).map(|view| view.role) {
+            Some(Role::Follower(leader)) => leader.filter(|leader| !store.is_silent(*leader)),
+            Some(Role::Leader | Role::Candidate) => None,
+            None => Some(node),
+        }
+    }
+
+    fn likely_leader(&self, route: &Route, count: usize) -> Option<NodeId> {
         if count < 2 {
             match self.peers.store.view(route.descriptor.id).map(|view| view.role) {
                 Some(Role::Leader | Role::Candidate) => return None,
@@ -347,7 +364,7 @@ impl Router {
             match self.runtime().timeout(LEADER_CHECK, &mut answer).await {
                 Some(answer) => break answer?,
                 None if self.is_led_elsewhere(request.range, node) => return Err(NetError::Deadline),
-                None => {}
+                None => self.peers.store.seek_leader(request.range),
             }
         };
         if bytes.is_empty() {

@@ -80,6 +80,7 @@ impl Server {
             }
             return participant.handle(request).await;
         }
+        self.store.seek_leader(request.range);
         match self.store.view(request.range).map(|view| view.role) {
             Some(Role::Leader | Role::Candidate) => Reply::NotReady,
             Some(Role::Follower(leader)) => Reply::NotLeader { leader, maybe_applied: false },

@@ -12,5 +12,6 @@ mod one;
 mod phases;
 mod pipeline;
 mod reserve;
+mod sleep;
 mod token;
 mod world;
