@@ -73,6 +73,16 @@ fn nodes_and_replicas_come_and_go() {
     assert!(Kind::TOPOLOGY.iter().all(|kind| injected.contains(&kind.name())), "{injected:?}");
 }
 
+#[test]
+fn followers_that_sleep_on_under_a_restarted_leader_are_found() {
+    let plan = |seed| Plan::of(seed, "bank", 5, 100, &[Kind::SleeperRestart]);
+    let finds = |seed: &u64| {
+        let found = run(&Plan { mutation: "incarnation-ignored", ..plan(*seed) }).unwrap().violations;
+        found.iter().any(|violation| violation.contains("which has restarted"))
+    };
+    check(&plan((0..10).find(finds).expect("ten seeds do not find incarnation-ignored")));
+}
+
 /// The seed that is pinned found it when it was pinned; any change of the schedule may move it a little.
 fn check_planted(half: usize) {
     for mutation in mutations().skip(half).step_by(2) {

@@ -75,6 +75,8 @@ pub enum Kind {
     Move,
     /// Ranges are split in quick succession, and by size during the whole run.
     SplitStorm,
+    /// A node that leads a sleeping range dies and is back within a second. Ranges sleep after short pauses in the whole run.
+    SleeperRestart,
     /// A node is put back from a snapshot of its machine.
     OldCopy,
     /// A node loses its engine, and keeps its log.
@@ -122,7 +124,7 @@ impl Kind {
     };
 
     /// Kinds that are laid over a plan, each from a stream of its own: naming one changes nothing about the other faults.
-    pub const ADDED: [Kind; 2] = [Kind::OldCopy, Kind::StateLost];
+    pub const ADDED: [Kind; 3] = [Kind::SleeperRestart, Kind::OldCopy, Kind::StateLost];
 
     /// [`Kind::LASTING`] and [`Kind::ADDED`].
     #[must_use]
@@ -189,6 +191,7 @@ impl Kind {
             Kind::Join => "join",
             Kind::Move => "move",
             Kind::SplitStorm => "split-storm",
+            Kind::SleeperRestart => "sleeper-restart",
             Kind::OldCopy => "old-copy",
             Kind::StateLost => "state-lost",
         }
@@ -394,6 +397,8 @@ pub async fn inject(world: Arc<World>, fault: Fault) {
         Kind::StateLost => forgetting::lose_state(&world, at, fault.lasts).await,
         // Carried out by the workload, which knows where its tables can be cut.
         Kind::Split | Kind::SplitStorm => {}
+        // Carried out by the run, which knows the other faults.
+        Kind::SleeperRestart => {}
     }
 }
 

@@ -9,6 +9,7 @@
 //!       client     SQL sessions inside the nodes' processes
 //!     fault      what goes wrong, planned from the seed (topology: nodes and replicas that come and go)
 //!       forgetting  old copies and lost state, and the supervisor that restarts their node
+//!     sleepers   the restart of a sleeping leader; ranges at rest fall asleep
 //!     observer   what no node sees: every batch, every message
 //!     trace      what happened, as a hash and as a story (story: messages in words)
 //!     witnessed  every transaction                                    behind txn::Observer
@@ -29,6 +30,7 @@ mod network;
 mod observer;
 mod run;
 pub mod scale;
+mod sleepers;
 mod state;
 mod story;
 mod topology;

@@ -7,6 +7,7 @@
 
 use super::client::Nodes;
 use super::fault::{self, Fault, Kind};
+use super::sleepers;
 use super::state::State;
 use super::world::World;
 use crate::checker::{replicas, witness};
@@ -137,7 +138,7 @@ async fn play(
         let seed = plan.seed.wrapping_mul(31) ^ at as u64;
         playing.spawn(clients.clone().client(at, seed, target.clone(), workload.clone()));
     }
-    let mut faults = tokio::task::JoinSet::new();
+    let (mut faults, mut restarts) = (tokio::task::JoinSet::new(), Vec::new());
     for fault in &plan.faults {
         *report.faults.entry(fault.kind.name()).or_default() += 1;
         if matches!(fault.kind, Kind::Split | Kind::SplitStorm) {
@@ -150,6 +151,8 @@ async fn play(
                     workload.split(target.as_ref(), at, rng.random()).await;
                 }
             });
+        } else if fault.kind == Kind::SleeperRestart {
+            restarts.push(tokio::spawn(sleepers::restart_leader(world.clone(), *fault, plan.faults.clone())));
         } else {
             faults.spawn(fault::inject(world.clone(), *fault));
         }
@@ -158,6 +161,9 @@ async fn play(
         }
     }
     report.violations.extend(panics(&mut faults).await);
+    for restart in restarts {
+        report.violations.extend(restart.await.unwrap_or_else(|error| vec![format!("a restart panicked: {error}")]));
+    }
     heal(world).await;
     report.violations.extend(super::forgetting::rejoined(world, REST).await.err());
     let ended = tokio::time::timeout(PATIENCE, panics(&mut playing)).await;
@@ -185,6 +191,7 @@ async fn play(
         report.violations.push(why);
         return;
     }
+    report.violations.extend(sleepers::all_asleep(world).await.err());
     match State::read(&world.states()) {
         Ok(mut state) => {
             world.complete(&mut state);

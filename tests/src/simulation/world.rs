@@ -79,9 +79,13 @@ struct Life {
 }
 
 /// Small enough that checkpoints, truncations and images happen within a short run.
-fn settings(leases: bool) -> StoreSettings {
+fn settings(plan: &Plan) -> StoreSettings {
+    // Clients leave few ranges alone for seconds.
+    let naps = plan.faults.iter().any(|fault| fault.kind == Kind::SleeperRestart);
     StoreSettings {
-        leases,
+        leases: plan.leases,
+        sleep_ticks: if naps { plan.seed % 8 } else { StoreSettings::default().sleep_ticks },
+        longest_sleep_ticks: 300,
         checkpoint_bytes: 48 << 10,
         keep_entries: 16,
         follower_budget: 200,
@@ -110,7 +114,7 @@ impl World {
         let message_observer = Arc::new(MessageObserver::new(observer.clone()));
         let world = Arc::new(World {
             seed,
-            settings: settings(plan.leases),
+            settings: settings(plan),
             network: Network::new(seed ^ 0x006e_6574, trace.clone(), message_observer.clone()),
             trace,
             witnessed: Arc::new(Witnessed::default()),

@@ -14,6 +14,7 @@ mod members;
 mod raft;
 mod ranges;
 mod reads;
+mod sleep;
 mod sql;
 
 const AREAS: &[&[Mutation]] = &[
@@ -28,6 +29,7 @@ const AREAS: &[&[Mutation]] = &[
     raft::BUGS,
     ranges::BUGS,
     reads::BUGS,
+    sleep::BUGS,
     sql::BUGS,
 ];
 
