@@ -52,6 +52,7 @@ pub(super) struct Readings {
     lags: BTreeMap<NodeId, u64>,
     replicas: usize,
     leaders: usize,
+    asleep: usize,
     unavailable: usize,
     under_replicated: usize,
     elections: u64,
@@ -122,6 +123,7 @@ impl Inner {
             lags,
             replicas: views.len(),
             leaders: led().count(),
+            asleep: views.len().saturating_sub(store.awake().into_iter().filter_map(|range| store.view(range)).count()),
             unavailable: views.iter().filter(|view| !has_majority(&view.descriptor, &connected)).count(),
             under_replicated: led().filter(is_short).count(),
             elections: self.monitor.elections.load(Ordering::Relaxed),
@@ -265,6 +267,7 @@ impl Metrics {
         let ranges = [
             ("leader", now.leaders),
             ("follower", now.replicas - now.leaders),
+            ("asleep", now.asleep),
             ("unavailable", now.unavailable),
             ("underreplicated", now.under_replicated),
         ];
