@@ -120,6 +120,15 @@ impl Inner {
         }
         let mut ranges: Vec<KnownRange> = known.into_values().collect();
         ranges.sort_by(|a, b| a.descriptor.span.cmp(&b.descriptor.span));
+        // Replicas and directory entries of an absorbed range last for a while.
+        ranges.dedup_by(|later, earlier| {
+            if later.descriptor.span.start == earlier.descriptor.span.start
+                && later.descriptor.supersedes(&earlier.descriptor)
+            {
+                std::mem::swap(later, earlier);
+            }
+            earlier.descriptor.supersedes(&later.descriptor)
+        });
         Ok(Census { ranges, answering, draining })
     }
 

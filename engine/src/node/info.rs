@@ -11,7 +11,7 @@ use crate::error::{Error, Result, SqlState};
 use crate::session::{ClusterInfo, NodeStatus, RangeStatus, gives_out};
 use async_trait::async_trait;
 use quorate_exec::catalog::detached::{PreparedTransaction, detached_span, prepared};
-use quorate_exec::cluster::{SettingStatus, Trust, Warning, no_authority};
+use quorate_exec::cluster::{Boundary, SettingStatus, Trust, Warning, no_authority};
 use quorate_exec::monitor::{Answers, Monitor, Question};
 use quorate_net::identity::ServerCertificate;
 
@@ -86,31 +86,10 @@ impl ClusterInfo for Inner {
         self.running.store.failure().map(storage_error)
     }
 
-    async fn split_at(&self, key: Vec<u8>) -> Result<()> {
-        let (size, limit) = (key.len(), MAX_KEY_BYTES);
-        if size > limit {
-            return Err(quorate_txn::Error::TooLarge { what: "a key", size, limit }.into());
-        }
-        let route = self.router.locate(&key).await?;
-        if route.descriptor.span.start == key {
-            return Ok(());
-        }
-        let right = self.router.new_range_id().await?;
-        match self.router.send_to_key(&key, || Request::Split { key: key.clone(), right }).await? {
-            Reply::Ok => {
-                self.monitor.history.event("split", format!("split {right} off {}", route.descriptor.id));
-                Ok(())
-            }
-            Reply::LockNotAvailable { .. } => Err(Error::new(
-                SqlState::OBJECT_IN_USE,
-                "a transaction that has not ended has written on both sides of the split",
-            )
-            .with_hint("Try again when it has: see quorate.in_doubt, and pg_prepared_xacts for one to finish.")),
-            other => {
-                let message = format!("the range was not split: {other:?}");
-                Err(Error::new(SqlState::RANGE_UNAVAILABLE, message)
-                    .with_hint("Look at SHOW RANGES and SHOW NODES, and try again."))
-            }
+    async fn set_boundary(&self, boundary: Boundary) -> Result<()> {
+        match boundary {
+            Boundary::Pin(key) => self.split(key, self.running.store.version().has(Feature::Merges)).await,
+            Boundary::Unpin(span) => self.unpin(span).await,
         }
     }
 
@@ -220,7 +199,7 @@ impl ClusterInfo for Inner {
     async fn cluster_settings(&self) -> Result<Vec<SettingStatus>> {
         self.read_roster().await?;
         let password = self.password_status().await?;
-        Ok(self.settings().shown().into_iter().chain([self.hold_limit_status(), password]).collect())
+        Ok(self.settings().shown().into_iter().chain(self.later_settings()).chain([password]).collect())
     }
 
     async fn set_cluster_setting(&self, name: &str, text: &str) -> Result<()> {
@@ -305,6 +284,38 @@ fn status(KnownRange { descriptor: range, leader, bytes }: KnownRange) -> RangeS
 }
 
 impl Inner {
+    /// Makes `key` the first key of a range, if it is not. `pins`: no merge shall undo that.
+    pub(super) async fn split(&self, key: Vec<u8>, pins: bool) -> Result<()> {
+        let (size, limit) = (key.len(), MAX_KEY_BYTES);
+        if size > limit {
+            return Err(quorate_txn::Error::TooLarge { what: "a key", size, limit }.into());
+        }
+        let route = self.router.locate(&key).await?;
+        let is_new = route.descriptor.span.start != key;
+        if !is_new && !pins {
+            return Ok(());
+        }
+        let right = self.router.new_range_id().await?;
+        let request = if pins { Request::Pin { key: key.clone(), right } } else { Request::Split { key: key.clone(), right } };
+        match self.router.send_to_key(&key, || request.clone()).await? {
+            Reply::Ok if !is_new => Ok(()),
+            Reply::Ok => {
+                self.monitor.history.event("split", format!("split {right} off {}", route.descriptor.id));
+                Ok(())
+            }
+            Reply::LockNotAvailable { .. } => Err(Error::new(
+                SqlState::OBJECT_IN_USE,
+                "a transaction that has not ended has written on both sides of the split",
+            )
+            .with_hint("Try again when it has: see quorate.in_doubt, and pg_prepared_xacts for one to finish.")),
+            other => {
+                let message = format!("the range was not split: {other:?}");
+                Err(Error::new(SqlState::RANGE_UNAVAILABLE, message)
+                    .with_hint("Look at SHOW RANGES and SHOW NODES, and try again."))
+            }
+        }
+    }
+
     /// Drains this node before it removes itself: other nodes will refuse the commits of its clients.
     async fn end_other_transactions(&self) {
         self.draining.cancel();

@@ -21,7 +21,7 @@ use bincode::{Decode, Encode};
 use quorate_exec::cluster::key_text;
 use quorate_net::runtime::Runtime;
 use quorate_storage::keys::{CATALOG_PREFIX, DIRECTORY_PREFIX, END_PREFIX, ORACLE_PREFIX, USER_PREFIX};
-use quorate_storage::range::local;
+use quorate_storage::range::{local, merge};
 use quorate_storage::store::salvage::{self, Piece, Survivor};
 use quorate_storage::version::NEWEST;
 use quorate_storage::{Keyspace, NodeId, RangeId, Span};
@@ -218,7 +218,8 @@ fn rebuild(survivors: &[Survivor]) -> Result<(), quorate_storage::Error> {
         }
         let Some((at, range)) = source else { continue };
         let floors = local::floors(|span| survivors[*at].engine.scan(Keyspace::Local, span), range.id)?;
-        for (suffix, value) in floors {
+        // A sealed range serves again.
+        for (suffix, value) in floors.into_iter().filter(|(suffix, _)| !merge::is_merge_floor(suffix)) {
             if [FLOOR, HISTORY_FLOOR, ATTEMPT_FLOOR].contains(&suffix.as_slice()) {
                 seen = value.first_chunk().map_or(0, |id| u64::from_be_bytes(*id)).max(seen);
             }

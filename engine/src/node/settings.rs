@@ -83,9 +83,24 @@ const HOLD_LIMIT: Definition = Definition {
     description: "How long cursors and backups may keep history: 20s to 90d.",
 };
 
+/// The stored value of a setting that is `off`.
+const OFF: u64 = u64::MAX;
+
+const MERGE_AFTER: Definition = Definition {
+    name: "merge_after",
+    unit: Unit::Milliseconds,
+    default: Some(super::placement::MERGE_AFTER.as_millis() as u64),
+    allows: |millis| millis <= 90 * DAY_MS || millis == OFF,
+    description: "How long a small range must be idle before it is merged: 0 to 90d, or off.",
+};
+
 impl Definition {
     fn show(&self, value: Option<u64>) -> String {
-        value.map_or_else(|| "auto".to_owned(), |value| self.unit.show(value as f64))
+        match value {
+            None => "auto".to_owned(),
+            Some(OFF) => "off".to_owned(),
+            Some(value) => self.unit.show(value as f64),
+        }
     }
 
     fn status(&self, value: Option<u64>) -> SettingStatus {
@@ -101,17 +116,21 @@ impl Definition {
 
 /// The value to store for `text`. `default` is stored too where it is a number, so that no node's flag replaces it.
 pub(super) fn parse(name: &str, text: &str) -> Result<Option<u64>> {
-    let Some(definition) = DEFINITIONS.into_iter().chain([HOLD_LIMIT]).find(|definition| definition.name == name)
-    else {
-        let names = DEFINITIONS.map(|definition| definition.name).join(", ");
+    let all = || DEFINITIONS.into_iter().chain([HOLD_LIMIT, MERGE_AFTER]);
+    let Some(definition) = all().find(|definition| definition.name == name) else {
+        let names = all().map(|definition| definition.name).collect::<Vec<_>>().join(", ");
         return Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("unrecognized cluster setting \"{name}\""))
-            .with_hint(format!("The settings are: {names}, {}, {}.", HOLD_LIMIT.name, super::passwords::NAME)));
+            .with_hint(format!("The settings are: {names}, {}.", super::passwords::NAME)));
     };
     if text.eq_ignore_ascii_case("default") || text == definition.show(definition.default) {
         return Ok(definition.default);
     }
+    if definition.name == MERGE_AFTER.name && text.eq_ignore_ascii_case("off") {
+        return Ok(Some(OFF));
+    }
     // Flags write MiB where PostgreSQL writes MB.
-    let number = definition.unit.read(&text.replace("iB", "B")).ok().filter(|number| number.fract() == 0.0);
+    let is_count = |number: &f64| number.fract() == 0.0 && (0.0..OFF as f64).contains(number);
+    let number = definition.unit.read(&text.replace("iB", "B")).ok().filter(is_count);
     let value = number.map(|number| number as u64).filter(|value| (definition.allows)(*value));
     value.map(Some).ok_or_else(|| definition.invalid(text))
 }
@@ -166,15 +185,19 @@ impl Inner {
         *self.settings.lock()
     }
 
-    /// The row of `hold_limit`.
-    pub(super) fn hold_limit_status(&self) -> SettingStatus {
-        HOLD_LIMIT.status(u64::try_from(self.running.client.participants().hold_limit().as_millis()).ok())
+    /// The rows of the settings that [`ClusterSettings`] is released without.
+    pub(super) fn later_settings(&self) -> [SettingStatus; 2] {
+        let millis = |time: Duration| u64::try_from(time.as_millis()).ok();
+        let hold_limit = millis(self.running.client.participants().hold_limit());
+        [HOLD_LIMIT.status(hold_limit), MERGE_AFTER.status(self.sizes.merge_after().map_or(Some(OFF), millis))]
     }
 
     /// Puts the cluster's values into effect; this node's own fill the gaps. Without a network its own come first.
     pub(super) fn adopt_settings(&self, stored: &Values) {
         let hold_limit = stored.get(HOLD_LIMIT.name).copied().or(HOLD_LIMIT.default);
         self.running.client.limit_holds(Duration::from_millis(hold_limit.unwrap_or_default()));
+        let merge_after = stored.get(MERGE_AFTER.name).copied().or(MERGE_AFTER.default);
+        self.sizes.set_merge_after(merge_after.filter(|millis| *millis != OFF).map(Duration::from_millis));
         let (own, stored) = (self.own_settings.values(), stored.clone());
         let layers = if self.running.transport.is_some() { [own, stored] } else { [stored, own] };
         let new = ClusterSettings::of(&layers.into_iter().flatten().collect());
@@ -218,12 +241,17 @@ mod tests {
             ("retention", "2h", Some(7_200_000)),
             ("range_size", "8MiB", Some(8 << 20)),
             ("range_size", "auto", None),
+            ("merge_after", "0", Some(0)),
+            ("merge_after", "OFF", Some(OFF)),
             ("replication_factor", "default", Some(3)),
         ] {
             assert_eq!(parse(name, text).unwrap(), value);
         }
         for text in ["2", "3.5", "-3", "", "auto", "1e400"] {
             assert!(parse("replication_factor", text).unwrap_err().is(SqlState::INVALID_PARAMETER_VALUE), "{text}");
+        }
+        for text in ["-1s", "91d", "1e30", "on"] {
+            assert!(parse("merge_after", text).unwrap_err().is(SqlState::INVALID_PARAMETER_VALUE), "{text}");
         }
         assert!(parse("factor", "3").unwrap_err().is(SqlState::UNDEFINED_OBJECT));
     }

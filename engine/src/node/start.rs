@@ -399,6 +399,7 @@ fn start_upkeep(inner: &Arc<Inner>, cluster: Cluster) {
     let (tasks, node) = (&inner.running.tasks, || Arc::downgrade(inner));
     tasks.spawn(upkeep::directory(node()));
     tasks.spawn(super::space::free_space(node()));
+    tasks.spawn(placement::merge_idle(node()));
     let Some(transport) = inner.running.transport.clone() else { return };
     for unknown in
         inner.peers.keys().filter(|id| **id != inner.id.0 && cluster.members.iter().all(|(known, _)| known != *id))

@@ -73,15 +73,22 @@ pub(super) async fn directory(node: Weak<Inner>) {
 }
 
 /// Sends the current membership to replicas that stay without a leader or a vote: all members that they knew may be gone.
+/// Those of ranges that were absorbed are destroyed.
 pub(super) async fn orphans(node: Weak<Inner>) {
     let mut before = BTreeSet::new();
     while let Some(inner) = node.upgrade() {
         let views = inner.running.store.all_views().into_iter();
-        let now: BTreeSet<RangeId> =
-            views.filter(|view| inner.may_be_orphan(view)).map(|view| view.descriptor.id).collect();
+        let suspects: Vec<ReplicaView> = views.filter(|view| inner.may_be_orphan(view)).collect();
+        let now: BTreeSet<RangeId> = suspects.iter().map(|view| view.descriptor.id).collect();
         if !now.is_disjoint(&before)
             && let Ok(listed) = inner.listed_ranges().await
         {
+            for held in suspects.iter().map(|view| &view.descriptor) {
+                let holder = listed.get(listed.partition_point(|range| range.span.end <= held.span.start));
+                if holder.is_some_and(|holder| holder.supersedes(held)) {
+                    tell(&inner.running.store, Event::Absorbed { range: held.id });
+                }
+            }
             for descriptor in listed.into_iter().filter(|range| now.contains(&range.id)) {
                 tell(&inner.running.store, Event::Removed { descriptor });
             }
@@ -160,6 +167,7 @@ impl Inner {
     }
 
     async fn note_descriptors(&self, noted: &mut BTreeMap<RangeId, (u64, u64)>) -> Result<()> {
+        noted.retain(|range, _| self.running.store.view(*range).is_some());
         let led = self.led_views().into_iter().map(|view| view.descriptor);
         let changed = led.filter(|range| noted.get(&range.id) != Some(&(range.generation, range.conf_ver)));
         let changed: Vec<_> = changed.map(Arc::unwrap_or_clone).collect();

@@ -24,8 +24,8 @@ impl Session {
                 let mut changed = run_ddl(&mut DdlContext { context, in_block }, ddl).await?;
                 self.adopt(&mut changed);
                 self.take_effects(&mut run);
-                for key in changed.splits {
-                    self.gateway.cluster.split_at(key).await?;
+                for boundary in changed.splits {
+                    self.gateway.cluster.set_boundary(boundary).await?;
                 }
                 let tag = match changed.rows {
                     Some(rows) if matches!(**ddl, Ddl::Undo { .. }) => CommandTag::counted(plan.tag, rows),

@@ -11,6 +11,7 @@
 //!   forgotten  a directory that is put back from a copy, or loses its state
 //!   guards     a volume that is not mounted; a node that joins without passwords
 //!   certificates   clocks thirty years ahead (faketime), and a kill at each write of a renewal
+//!   merges     the ranges of a dropped table
 //!   upgrade    servers of an older release replaced one by one, likewise
 //!   released   directories that an older release wrote
 //! ```
@@ -29,6 +30,7 @@ mod forgotten;
 mod guards;
 mod kill;
 mod member;
+mod merges;
 mod network;
 mod proxy;
 mod released;

@@ -112,6 +112,15 @@ pub struct RangeStatus {
     pub bytes: Option<u64>,
 }
 
+/// What SPLIT AT and UNSPLIT ask for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Boundary {
+    /// This key becomes the first of a range, and stays so.
+    Pin(Vec<u8>),
+    /// Ranges that begin in this span may be merged into their left neighbours.
+    Unpin(Span),
+}
+
 /// The cluster as sessions see it; implemented by the node, which SQL never sees.
 #[async_trait]
 pub trait ClusterInfo: Send + Sync {
@@ -128,8 +137,8 @@ pub trait ClusterInfo: Send + Sync {
     }
     /// Why this node stopped itself, if it did.
     fn failure(&self) -> Option<Error>;
-    /// Makes `key` the first key of a range. Nothing happens if it is already.
-    async fn split_at(&self, key: Vec<u8>) -> Result<()>;
+    /// Makes a boundary between ranges, or lets merges remove some.
+    async fn set_boundary(&self, boundary: Boundary) -> Result<()>;
     /// Makes a one-time token with which a node can join.
     async fn create_join_token(&self) -> Result<String>;
     /// Id (hexadecimal), state and expiry (Unix time, microseconds) of every token.

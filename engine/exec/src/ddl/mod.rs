@@ -42,6 +42,7 @@ mod undrop;
 mod user_type;
 mod writer;
 
+use crate::cluster::Boundary;
 use super::Row;
 use super::run::{Context, run_init};
 pub(crate) use build::compute;
@@ -69,8 +70,8 @@ pub struct CatalogChange {
     pub view: Option<Arc<CatalogView>>,
     /// Rows that CREATE TABLE AS filled in, or that UNDO TRANSACTION wrote.
     pub rows: Option<u64>,
-    /// Keys at which ranges are to be split.
-    pub splits: Vec<Vec<u8>>,
+    /// Boundaries of ranges that are to be made or given up.
+    pub splits: Vec<Boundary>,
     /// The temporary schema, if it was made for the session.
     pub temporary: Option<SchemaId>,
 }
@@ -192,7 +193,7 @@ async fn change_in(
         Ddl::Undrop { schemas, name, new_name } => {
             Box::pin(undrop::undrop(&mut writer, schemas, name, new_name)).await?
         }
-        Ddl::SplitAt { table, index, rows } => splits = split_keys(writer.context, table, *index, rows)?,
+        Ddl::SplitAt { table, index, rows, unpins } => splits = boundaries(writer.context, table, *index, rows, *unpins)?,
         Ddl::Access { statement, objects } => Box::pin(access(&mut writer, statement, objects)).await?,
         Ddl::SetOwner { class, id, owner } => owner::set(&mut writer, (*class, *id), owner).await?,
     }
@@ -220,18 +221,24 @@ async fn access(writer: &mut Writer<'_, '_>, statement: &Access, objects: &[(Obj
     }
 }
 
-/// The keys of ALTER TABLE ... SPLIT AT VALUES.
-fn split_keys(
+/// The boundaries of ALTER TABLE ... SPLIT AT and UNSPLIT.
+fn boundaries(
     context: &Context<'_>,
     table: &quorate_planner::catalog::Table,
     index: quorate_planner::catalog::IndexId,
     rows: &[Vec<quorate_planner::plan::Expr>],
-) -> Result<Vec<Vec<u8>>> {
+    unpins: bool,
+) -> Result<Vec<Boundary>> {
+    if rows.is_empty() {
+        let span = |index| quorate_types::row::TableKey::span(table.id.0, index);
+        return Ok(table.all_indexes().map(|index| Boundary::Unpin(span(index.id.0))).collect());
+    }
     let index = table.index(index).ok_or_else(|| Error::internal("a plan names an index that is gone"))?;
     let layout = super::keys::IndexLayout::new(table, index);
     let key = |row: &Vec<quorate_planner::plan::Expr>| {
         let values: Row = context.env.eval_all(row, &[])?;
-        Ok(layout.prefix_key(&values))
+        let key = layout.prefix_key(&values);
+        Ok(if unpins { Boundary::Unpin(quorate_storage::Span::point(&key)) } else { Boundary::Pin(key) })
     };
     rows.iter().map(key).collect()
 }

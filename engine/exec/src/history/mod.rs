@@ -23,7 +23,7 @@ mod undo;
 pub use cursors::HistoryCall;
 pub(crate) use cursors::hold_rows;
 pub(crate) use rows::ChangeRows;
-pub use space::free_space;
+pub use space::{are_of_dropped_indexes, free_space};
 pub(crate) use undo::undo;
 
 use crate::catalog::store::descriptor_key;

@@ -68,6 +68,19 @@ pub async fn free_space(client: &Client) -> Result<usize> {
     Ok(freed)
 }
 
+/// For each key, whether it belongs to no index that the catalog has now.
+///
+/// # Errors
+/// Those of transactions.
+pub async fn are_of_dropped_indexes(client: &Client, keys: &[&[u8]]) -> Result<Vec<bool>> {
+    let index_of = |key: &&[u8]| TableKey::parse(key).map(|(table, index, _)| (table, index));
+    let mut dropped: Indexes = keys.iter().filter_map(index_of).collect();
+    if !dropped.is_empty() {
+        keep_unlisted(client, &mut dropped).await?;
+    }
+    Ok(keys.iter().map(|key| index_of(key).is_none_or(|index| dropped.contains(&index))).collect())
+}
+
 /// One seek for each index.
 async fn stored_indexes(client: &Client) -> Result<Indexes> {
     let (mut stored, mut rest) = (Indexes::new(), Span::new([USER_PREFIX], [END_PREFIX]));

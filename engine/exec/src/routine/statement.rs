@@ -354,8 +354,8 @@ async fn define(run: &mut Run, txn: &mut Transaction, client: &Client, ddl: &Ddl
     nesting::adopt(env, &mut change);
     done.count = change.rows.unwrap_or(0);
     let cluster = env.facts.cluster.clone();
-    for key in change.splits {
-        cluster.split_at(key).await?;
+    for boundary in change.splits {
+        cluster.set_boundary(boundary).await?;
     }
     Ok(())
 }

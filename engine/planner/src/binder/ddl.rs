@@ -333,7 +333,7 @@ impl Binder<'_> {
     }
 
     /// ALTER TABLE t SPLIT AT VALUES: keys of the primary index, or the first columns of them.
-    pub(super) fn split_at(&mut self, name: &ast::ObjectName, rows: &[Vec<ast::Expr>]) -> Result<Bound> {
+    pub(super) fn split_at(&mut self, name: &ast::ObjectName, rows: &[Vec<ast::Expr>], unpins: bool) -> Result<Bound> {
         self.tag = "ALTER TABLE";
         let table = self.table_named(name)?;
         self.need_relation(&Relation::Table(table.clone()), false);
@@ -358,7 +358,7 @@ impl Binder<'_> {
             bound.push(values);
         }
         let index = table.primary.id;
-        Ok(Bound::Ddl(Box::new(Ddl::SplitAt { table, index, rows: bound }), None))
+        Ok(Bound::Ddl(Box::new(Ddl::SplitAt { table, index, rows: bound, unpins }), None))
     }
 }
 

@@ -330,7 +330,7 @@ impl<'a> Binder<'a> {
                 }
                 source => self.copy_to(source, &copy.format),
             },
-            StatementKind::SplitAt { table, rows } => self.split_at(table, rows),
+            StatementKind::SplitAt { table, rows, unpins } => self.split_at(table, rows, *unpins),
             StatementKind::ShowRanges { table } => self.show_ranges(table.as_ref()),
             StatementKind::Notify { channel, payload } => {
                 self.tag = "NOTIFY";

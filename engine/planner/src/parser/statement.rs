@@ -121,8 +121,10 @@ pub enum StatementKind {
     SplitAt {
         /// The table.
         table: ast::ObjectName,
-        /// One row of key values per split.
+        /// One row of key values per split; none for UNSPLIT ALL.
         rows: Vec<Vec<ast::Expr>>,
+        /// Whether the statement is UNSPLIT, which lets merges remove the boundaries.
+        unpins: bool,
     },
     /// SHOW RANGES [FROM TABLE t].
     ShowRanges {

@@ -150,8 +150,10 @@ pub enum Ddl {
         table: Arc<Table>,
         /// The index that is split.
         index: IndexId,
-        /// Values of the first key columns, cast to their types, one row per split.
+        /// Values of the first key columns, cast to their types, one row per split; none for UNSPLIT ALL.
         rows: Vec<Vec<Expr>>,
+        /// Whether the statement is UNSPLIT, which lets merges remove the boundaries.
+        unpins: bool,
     },
     /// Roles and rights.
     Access {

@@ -19,11 +19,13 @@
 //! | `planner.rs` | the loop that surveys, plans and sends orders |
 //! | `orders.rs` | a node's side of it: reports, and carrying out orders |
 //! | `sizes.rs` | measures the ranges that a node leads, and splits large ones |
+//! | `merges.rs` | merges small and idle ranges that a node leads |
 //!
 //! Invariant: a range gets at most one step per round.
 
 mod leaders;
 mod locality;
+mod merges;
 mod orders;
 mod planner;
 mod replicas;
@@ -33,6 +35,7 @@ mod survey;
 mod tests;
 
 pub use locality::Locality;
+pub(super) use merges::run as merge_idle;
 pub(super) use planner::run as plan;
-pub(super) use sizes::{Sizes, run as split_by_size};
+pub(super) use sizes::{MERGE_AFTER, Sizes, run as split_by_size};
 pub(super) use survey::{NodeState, Order, voters_among};

@@ -5,7 +5,6 @@
 //! as with one row that has a long history.
 
 use crate::node::Inner;
-use crate::session::ClusterInfo;
 use parking_lot::Mutex;
 use quorate_storage::keys::unescape_terminated;
 use quorate_storage::store::ReplicaView;
@@ -23,12 +22,16 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(30);
 const AUTOMATIC: (u64, u64) = (64 << 20, 512 << 20);
 /// Between the bounds, the limit is this much for each range that a node leads.
 const GROWTH: u64 = 1 << 20;
+/// The default of the setting `merge_after`.
+pub(crate) const MERGE_AFTER: Duration = Duration::from_mins(10);
 
 /// The last measurements.
 pub(crate) struct Sizes {
     engine: Arc<dyn Engine>,
     /// Never held while the engine is read.
     ranges: Mutex<BTreeMap<RangeId, Measured>>,
+    /// The setting; `None` is off. Held for a copy.
+    merge_after: Mutex<Option<Duration>>,
 }
 
 #[derive(Default)]
@@ -45,7 +48,16 @@ struct Measured {
 
 impl Sizes {
     pub(crate) fn new(engine: Arc<dyn Engine>) -> Sizes {
-        Sizes { engine, ranges: Mutex::default() }
+        Sizes { engine, ranges: Mutex::default(), merge_after: Mutex::new(Some(MERGE_AFTER)) }
+    }
+
+    /// How long a small range must be idle before it is merged; `None` if none is.
+    pub(crate) fn merge_after(&self) -> Option<Duration> {
+        *self.merge_after.lock()
+    }
+
+    pub(crate) fn set_merge_after(&self, after: Option<Duration>) {
+        *self.merge_after.lock() = after;
     }
 
     /// Whether the range was measured since its last split.
@@ -195,7 +207,7 @@ impl Inner {
             if self.running.participants.get(range).is_none_or(|leader| leader.has_large_transaction()) {
                 return;
             }
-            if let Err(error) = self.split_at(key).await {
+            if let Err(error) = self.split(key, false).await {
                 return tracing::debug!(%range, %error, "a large range will be split later");
             }
             tracing::info!(%range, "split a large range");

@@ -8,7 +8,8 @@ const STATEMENTS: &[(&str, &str)] = &[
     (
         "ALTER TABLE",
         "ALTER TABLE name ADD [COLUMN] column type [constraint ...]\nALTER TABLE name ADD [CONSTRAINT name] \
-         { PRIMARY KEY | UNIQUE | FOREIGN KEY | CHECK } ...\nALTER TABLE name SPLIT AT VALUES ( value [, ...] ) [, ...]",
+         { PRIMARY KEY | UNIQUE | FOREIGN KEY | CHECK } ...\nALTER TABLE name { SPLIT | UNSPLIT } AT VALUES ( value [, ...] ) [, ...]\n\
+         ALTER TABLE name UNSPLIT ALL",
     ),
     (
         "BACKUP",

@@ -1,0 +1,142 @@
+//! Which ranges a node tries to merge into their left neighbours, and the boundaries that users pin against that.
+//!
+//! Each leader picks among its own ranges, since a node alone has no planner. A range is due when the node has held it for
+//! `merge_after` and served no request in it for as long. The participant decides the rest: size, pin, and whether both sides are
+//! free. Nothing is merged while a node is away, because a merged range cannot split before all its members have answered.
+//!
+//! Ranges are tried from right to left. So a row of empty ones shrinks in pairs, and the range before them, which may be busy,
+//! changes only a few times.
+
+use super::NodeState;
+use crate::error::{Error, Result, SqlState};
+use crate::node::Inner;
+use crate::node::upkeep::rest;
+use quorate_net::runtime::Instant;
+use quorate_storage::store::ReplicaView;
+use quorate_storage::{Feature, RangeId, Role, Span};
+use quorate_txn::api::{Reply, Request};
+use quorate_txn::participant::{MergeRule, Merged};
+use quorate_txn::router::Answer;
+use std::collections::BTreeMap;
+use std::sync::Weak;
+use std::time::Duration;
+
+/// The pause after a round that has merged, after one that met busy ranges, and after any other at most.
+const PAUSE: (Duration, Duration, Duration) =
+    (Duration::from_millis(100), Duration::from_secs(1), Duration::from_secs(5));
+/// How long a new leader watches for requests. It does not wait for all of `merge_after`, since merges make leaders move.
+const WATCHING: Duration = Duration::from_secs(5);
+/// How long a round waits for one merge, which goes on by itself afterwards.
+const MERGING: Duration = Duration::from_secs(10);
+
+/// What this node has seen of one of its replicas.
+struct Watched {
+    idle_since: Instant,
+    /// The leadership's count of requests at the last round.
+    requests: u64,
+    /// The range was too large or pinned at this applied index; it is not tried again before it changes, or until then.
+    refused: Option<(u64, Instant)>,
+}
+
+#[derive(Default)]
+struct Watch(BTreeMap<RangeId, Watched>);
+
+/// Merges until the node ends.
+pub(crate) async fn run(node: Weak<Inner>) {
+    let mut watch = Watch::default();
+    while let Some(inner) = node.upgrade() {
+        let pause = inner.merge_round(&mut watch).await;
+        rest(inner, pause).await;
+    }
+}
+
+impl Inner {
+    /// One round; the pause before the next.
+    async fn merge_round(&self, watch: &mut Watch) -> Duration {
+        let Some(after) = self.sizes.merge_after().filter(|_| self.running.store.version().has(Feature::Merges)) else {
+            watch.0.clear();
+            return PAUSE.2;
+        };
+        let (mut pause, due) = ((after / 4).clamp(PAUSE.0, PAUSE.2), self.due_ranges(watch, after));
+        let is_there = |state: &NodeState| matches!(state, NodeState::Live | NodeState::Gone);
+        if due.is_empty() || self.draining.is_cancelled() || !self.member_states().values().all(is_there) {
+            return pause;
+        }
+        let (range_size, mut pinned, mut results) = (self.range_size(self.led_views().len()), Vec::new(), Vec::new());
+        for view in due {
+            match self.merge(&view, MergeRule { range_size, overrides_pin: false }).await {
+                Merged::Pinned => pinned.push(view),
+                merged => results.push((view, merged)),
+            }
+        }
+        // A pin ends with its index.
+        let keys: Vec<&[u8]> = pinned.iter().map(|view| view.descriptor.span.start.as_slice()).collect();
+        let dropped = quorate_exec::history::are_of_dropped_indexes(&self.running.client, &keys).await;
+        for (view, is_dropped) in pinned.into_iter().zip(dropped.unwrap_or_default()) {
+            let rule = MergeRule { range_size, overrides_pin: true };
+            let merged = if is_dropped { self.merge(&view, rule).await } else { Merged::Pinned };
+            results.push((view, merged));
+        }
+        let again = self.runtime.now() + after.max(PAUSE.2);
+        for (view, merged) in results {
+            match (merged, watch.0.get_mut(&view.descriptor.id)) {
+                (Merged::Yes, _) => pause = PAUSE.0,
+                (Merged::No | Merged::Pinned, Some(watched)) => watched.refused = Some((view.applied, again)),
+                _ => pause = pause.min(PAUSE.1),
+            }
+        }
+        pause
+    }
+
+    /// Notes the use of all replicas. Returns those that this node leads and that have been idle for `after`, from right to left.
+    fn due_ranges(&self, watch: &mut Watch, after: Duration) -> Vec<ReplicaView> {
+        let (now, usage) = (self.runtime.now(), self.running.participants.usage());
+        let (mut before, mut due) = (std::mem::take(&mut watch.0), Vec::new());
+        for view in self.running.store.all_views() {
+            let range = view.descriptor.id;
+            let mut watched = before.remove(&range).unwrap_or(Watched { idle_since: now, requests: 0, refused: None });
+            let (led_for, requests) = usage.get(&range).map_or((Duration::ZERO, 0), |(led, used)| (*led, used.requests));
+            if std::mem::replace(&mut watched.requests, requests) != requests && requests > 0 {
+                watched.idle_since = now;
+            }
+            let is_idle = now - watched.idle_since >= after && led_for >= after.min(WATCHING);
+            let is_refused = watched.refused.is_some_and(|(applied, until)| applied == view.applied && now < until);
+            watch.0.insert(range, watched);
+            if view.role == Role::Leader && is_idle && !is_refused {
+                due.push(view);
+            }
+        }
+        due.sort_by(|one, other| other.descriptor.span.cmp(&one.descriptor.span));
+        due
+    }
+
+    async fn merge(&self, view: &ReplicaView, rule: MergeRule) -> Merged {
+        let range = view.descriptor.id;
+        let Some(leader) = self.running.participants.get(range) else { return Merged::Later };
+        let merged = self.runtime.timeout(MERGING, leader.merge(rule)).await.unwrap_or(Merged::Later);
+        if merged == Merged::Yes {
+            tracing::info!(%range, "merged a small range into its left neighbour");
+            self.monitor.history.event("merge", format!("merged {range} into its left neighbour"));
+        }
+        merged
+    }
+
+    /// Lets merges remove the boundaries in `span`.
+    pub(in crate::node) async fn unpin(&self, span: Span) -> Result<()> {
+        if !self.running.store.version().has(Feature::Merges) {
+            let message = format!("UNSPLIT needs cluster version {}", Feature::Merges.since());
+            let error = Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message);
+            return Err(error.with_hint("Upgrade all nodes first."));
+        }
+        let mut key = span.start;
+        while key < span.end {
+            let route = self.router.locate(&key).await?;
+            match self.router.send(&route, || Request::Unpin { key: key.clone() }).await.answer {
+                Answer::Reply(Reply::Ok) => key.clone_from(&route.descriptor.span.end),
+                Answer::Moved => {}
+                _ => return Err(quorate_txn::Error::Unavailable(Some(route.descriptor.id)).into()),
+            }
+        }
+        Ok(())
+    }
+}
