@@ -270,3 +270,21 @@ fn marks_need_each_of_their_rules() {
         violates(&format!("{mutant:?}"), property, steps, Marks(Some(mutant)));
     }
 }
+
+#[test]
+fn merges_need_each_of_their_rules() {
+    use quorate_tests::models::merges::{Merges, Mutant};
+    holds("merges", Merges(None));
+    let (served, applies) = ("one range serves the last write", "a member can apply its log");
+    for (mutant, property, steps) in [
+        (Mutant::WrittenAfterSeal, served, 3),
+        (Mutant::AbsorbedTwice, served, 6),
+        (Mutant::FloorLow, "a promise is kept", 4),
+        (Mutant::SplitBeforeFlush, applies, 4),
+        (Mutant::AppliedForFlushed, applies, 7),
+        (Mutant::AbsorbedOverReplica, "a replica holds what its log says", 3),
+        (Mutant::NewerDestroyed, "only replicas of absorbed ranges are destroyed", 7),
+    ] {
+        violates(&format!("{mutant:?}"), property, steps, Merges(Some(mutant)));
+    }
+}

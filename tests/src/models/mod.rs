@@ -9,6 +9,7 @@
 //!   in_place      a large commit whose rows are written before the decision, a read, an undo
 //!   changes       a read of changes and a hold, beside a writer, the horizon and collection
 //!   leases        promises up to a granted ID: leaders, grants, floors, a split, a change of voters
+//!   merges        a merge, a split at the same key and a second merge, beside a slow node with images and crashes
 //!   marks         a node that crashes or is put back from a snapshot, and a peer that remembers its marks
 //! ```
 //! Simulation draws executions; a model visits all of them, within bounds that each chapter names. Nothing is a message
@@ -33,6 +34,7 @@ pub mod early;
 pub mod fast;
 pub mod in_place;
 pub mod leases;
+pub mod merges;
 pub mod marks;
 pub mod registers;
 pub mod three_phase;
