@@ -62,6 +62,14 @@ fn nothing_is_violated_with_further_seeds() {
     check_all(100..200);
 }
 
+#[test]
+fn ranges_merge_while_they_are_used() {
+    let kinds = [&Kind::ALL[..], &[Kind::MergeStorm]].concat();
+    let merged = |(seed, workload)| check(&Plan::of(seed, workload, 5, 300, &kinds)).merges;
+    let merges: usize = (0..).zip(["bank", "list-append"]).map(merged).sum();
+    assert!(merges > 0);
+}
+
 /// Nodes die for good, others take their places, and what they held is gone when they come back after all.
 #[test]
 fn nodes_and_replicas_come_and_go() {

@@ -296,7 +296,8 @@ impl Inner {
             return Ok(());
         }
         let right = self.router.new_range_id().await?;
-        let request = if pins { Request::Pin { key: key.clone(), right } } else { Request::Split { key: key.clone(), right } };
+        let request =
+            if pins { Request::Pin { key: key.clone(), right } } else { Request::Split { key: key.clone(), right } };
         match self.router.send_to_key(&key, || request.clone()).await? {
             Reply::Ok if !is_new => Ok(()),
             Reply::Ok => {

@@ -253,8 +253,8 @@ fn tell(plan: &Plan, report: &Report, real: Duration, arguments: &Arguments) {
         writeln!(
             out,
             "seed {seed:<6} {workload:<12} {verdict:<9} {committed:>5} committed {aborted:>4} aborted {unknown:>3} \
-             unknown  {faults:>2} faults {:>6} messages  {virtual_s:>6.1} s in {real_s:.2} s  {hash:016x}",
-            report.messages
+             unknown  {faults:>2} faults {:>3} merges {:>6} messages  {virtual_s:>6.1} s in {real_s:.2} s  {hash:016x}",
+            report.merges, report.messages
         )
         .and_then(|()| report.violations.iter().try_for_each(|found| writeln!(out, "    {found}")))
     };

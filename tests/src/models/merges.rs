@@ -228,7 +228,8 @@ impl Model for Merges {
         let logs = [vec![Shape::default()], vec![Shape { value: Some(0), ..Shape::default() }], Vec::new()];
         // With and without a replica of the right range.
         let engines = [(Some(0), Some(0)), (None, None)];
-        let engines = engines.map(|(first, value)| Engine { applied: [Some(0), first, None], value, ..Engine::default() });
+        let engines =
+            engines.map(|(first, value)| Engine { applied: [Some(0), first, None], value, ..Engine::default() });
         engines.map(|engine| State { logs: logs.clone(), memory: engine, disk: engine, ..State::default() }).into()
     }
 

@@ -34,7 +34,7 @@ pub mod early;
 pub mod fast;
 pub mod in_place;
 pub mod leases;
-pub mod merges;
 pub mod marks;
+pub mod merges;
 pub mod registers;
 pub mod three_phase;

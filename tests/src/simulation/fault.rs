@@ -77,6 +77,8 @@ pub enum Kind {
     SplitStorm,
     /// A node that leads a sleeping range dies and is back within a second. Ranges sleep after short pauses in the whole run.
     SleeperRestart,
+    /// Ranges are split and merged again while they are used, beside moves and a crash.
+    MergeStorm,
     /// A node is put back from a snapshot of its machine.
     OldCopy,
     /// A node loses its engine, and keeps its log.
@@ -124,7 +126,7 @@ impl Kind {
     };
 
     /// Kinds that are laid over a plan, each from a stream of its own: naming one changes nothing about the other faults.
-    pub const ADDED: [Kind; 3] = [Kind::SleeperRestart, Kind::OldCopy, Kind::StateLost];
+    pub const ADDED: [Kind; 4] = [Kind::SleeperRestart, Kind::OldCopy, Kind::StateLost, Kind::MergeStorm];
 
     /// [`Kind::LASTING`] and [`Kind::ADDED`].
     #[must_use]
@@ -192,6 +194,7 @@ impl Kind {
             Kind::Move => "move",
             Kind::SplitStorm => "split-storm",
             Kind::SleeperRestart => "sleeper-restart",
+            Kind::MergeStorm => "merge-storm",
             Kind::OldCopy => "old-copy",
             Kind::StateLost => "state-lost",
         }
@@ -396,7 +399,7 @@ pub async fn inject(world: Arc<World>, fault: Fault) {
         Kind::OldCopy => forgetting::old_copy(&world, at, fault.lasts).await,
         Kind::StateLost => forgetting::lose_state(&world, at, fault.lasts).await,
         // Carried out by the workload, which knows where its tables can be cut.
-        Kind::Split | Kind::SplitStorm => {}
+        Kind::Split | Kind::SplitStorm | Kind::MergeStorm => {}
         // Carried out by the run, which knows the other faults.
         Kind::SleeperRestart => {}
     }

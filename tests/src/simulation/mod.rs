@@ -9,6 +9,7 @@
 //!       client     SQL sessions inside the nodes' processes
 //!     fault      what goes wrong, planned from the seed (topology: nodes and replicas that come and go)
 //!       forgetting  old copies and lost state, and the supervisor that restarts their node
+//!       merging    ranges that split and merge again while they are used
 //!     sleepers   the restart of a sleeping leader; ranges at rest fall asleep
 //!     observer   what no node sees: every batch, every message
 //!     trace      what happened, as a hash and as a story (story: messages in words)
@@ -25,6 +26,7 @@ mod client;
 mod disk;
 pub mod fault;
 mod forgetting;
+mod merging;
 mod mutations;
 mod network;
 mod observer;

@@ -78,6 +78,8 @@ pub struct Report {
     pub transactions: [u64; 3],
     /// Faults injected, by kind.
     pub faults: BTreeMap<&'static str, u64>,
+    /// Ranges that were absorbed.
+    pub merges: usize,
     /// Virtual time.
     pub virtual_time: Duration,
     /// Messages between nodes.
@@ -118,6 +120,7 @@ async fn drive(plan: &Plan) -> Report {
     }
     report.violations.extend(world.observed());
     report.virtual_time = Duration::from_micros(world.trace().now());
+    report.merges = world.merges();
     report.messages = world.network().sent();
     report.hash = world.trace().hash();
     report.story = world.trace().story();
@@ -153,6 +156,8 @@ async fn play(
             });
         } else if fault.kind == Kind::SleeperRestart {
             restarts.push(tokio::spawn(sleepers::restart_leader(world.clone(), *fault, plan.faults.clone())));
+        } else if fault.kind == Kind::MergeStorm {
+            faults.spawn(super::merging::storm(world.clone(), workload.clone(), target.clone(), *fault));
         } else {
             faults.spawn(fault::inject(world.clone(), *fault));
         }

@@ -74,7 +74,13 @@ fn commits(request: &Message) -> bool {
     request.is_ok_and(|request| {
         !matches!(
             request.request,
-            Request::Read { .. } | Request::Unlock { .. } | Request::Refresh { .. } | Request::Split { .. }
+            Request::Read { .. }
+                | Request::Unlock { .. }
+                | Request::Refresh { .. }
+                | Request::Split { .. }
+                | Request::Pin { .. }
+                | Request::Unpin { .. }
+                | Request::MayAbsorb(_)
         )
     })
 }

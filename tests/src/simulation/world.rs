@@ -405,6 +405,12 @@ impl World {
         findings
     }
 
+    /// How many ranges were absorbed.
+    #[must_use]
+    pub fn merges(&self) -> usize {
+        self.observer.merges()
+    }
+
     /// Adds what was collected to what the disks hold in the end.
     pub fn complete(&self, state: &mut State) {
         self.observer.complete(state);

@@ -42,9 +42,9 @@ mod undrop;
 mod user_type;
 mod writer;
 
-use crate::cluster::Boundary;
 use super::Row;
 use super::run::{Context, run_init};
+use crate::cluster::Boundary;
 pub(crate) use build::compute;
 pub use closing::open_abandoned;
 use quorate_planner::catalog::acl::ObjectClass;
@@ -193,7 +193,9 @@ async fn change_in(
         Ddl::Undrop { schemas, name, new_name } => {
             Box::pin(undrop::undrop(&mut writer, schemas, name, new_name)).await?
         }
-        Ddl::SplitAt { table, index, rows, unpins } => splits = boundaries(writer.context, table, *index, rows, *unpins)?,
+        Ddl::SplitAt { table, index, rows, unpins } => {
+            splits = boundaries(writer.context, table, *index, rows, *unpins)?
+        }
         Ddl::Access { statement, objects } => Box::pin(access(&mut writer, statement, objects)).await?,
         Ddl::SetOwner { class, id, owner } => owner::set(&mut writer, (*class, *id), owner).await?,
     }

@@ -95,7 +95,8 @@ impl Inner {
         for view in self.running.store.all_views() {
             let range = view.descriptor.id;
             let mut watched = before.remove(&range).unwrap_or(Watched { idle_since: now, requests: 0, refused: None });
-            let (led_for, requests) = usage.get(&range).map_or((Duration::ZERO, 0), |(led, used)| (*led, used.requests));
+            let (led_for, requests) =
+                usage.get(&range).map_or((Duration::ZERO, 0), |(led, used)| (*led, used.requests));
             if std::mem::replace(&mut watched.requests, requests) != requests && requests > 0 {
                 watched.idle_since = now;
             }

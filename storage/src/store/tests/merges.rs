@@ -249,4 +249,3 @@ fn a_second_absorption_is_noticed() {
 fn a_split_before_the_flush_is_noticed() {
     assert_noticed("split-before-flush", a_range_splits_only_after_its_absorption_is_noted_as_flushed);
 }
-

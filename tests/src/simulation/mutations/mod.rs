@@ -11,6 +11,7 @@ mod leases;
 mod locks;
 mod marks;
 mod members;
+mod merges;
 mod raft;
 mod ranges;
 mod reads;
@@ -26,6 +27,7 @@ const AREAS: &[&[Mutation]] = &[
     locks::BUGS,
     marks::BUGS,
     members::BUGS,
+    merges::BUGS,
     raft::BUGS,
     ranges::BUGS,
     reads::BUGS,

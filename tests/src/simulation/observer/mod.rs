@@ -58,6 +58,12 @@ impl ClusterObserver {
         self.collected.lock().writes(node, ops, &replicas, &self.registers.lock());
     }
 
+    /// How many ranges were absorbed.
+    #[must_use]
+    pub fn merges(&self) -> usize {
+        self.replicas.lock().absorbed.len()
+    }
+
     /// Adds what was collected to what the disks hold in the end.
     pub fn complete(&self, state: &mut State) {
         self.collected.lock().complete(state);

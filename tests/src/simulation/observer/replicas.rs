@@ -12,6 +12,7 @@ use super::MOST;
 use quorate_storage::engine::MemoryEngine;
 use quorate_storage::keys::{local_key, unescape_terminated};
 use quorate_storage::range::local::{self, LocalState};
+use quorate_storage::range::merge::SEALED;
 use quorate_storage::{Engine, Error, Keyspace, Op, RangeDescriptor, RangeId, Span};
 use quorate_txn::api::RegisterState;
 use quorate_txn::participant::{ATTEMPT_FLOOR, FLOOR, HISTORY_FLOOR};
@@ -28,6 +29,9 @@ pub(super) struct Replicas {
     newest: BTreeMap<RangeId, RangeDescriptor>,
     /// The same ranges by their first keys, which never change.
     starts: BTreeMap<Vec<u8>, RangeId>,
+    /// The ranges that any node has sealed, and those of them that were absorbed, which have left `starts`.
+    sealed: BTreeSet<RangeId>,
+    pub(super) absorbed: BTreeSet<RangeId>,
     /// The greatest attempt floor of each range that any node has applied: every log that counts has it, whatever a crash
     /// takes from an engine.
     passed: BTreeMap<RangeId, TxnId>,
@@ -127,6 +131,7 @@ impl Replicas {
             let replica = here.ranges.entry(range).or_default();
             match suffix {
                 FLOOR => replica.floor = id(value),
+                SEALED if value.is_some() => _ = self.sealed.insert(range),
                 HISTORY_FLOOR => replica.collected.0 = id(value),
                 ATTEMPT_FLOOR => {
                     replica.collected.1 = id(value);
@@ -154,18 +159,30 @@ impl Replicas {
                 continue;
             };
             match self.newest.get(&range) {
+                _ if self.absorbed.contains(&range) => {}
                 Some(known) if *known == descriptor || known.is_newer_than(&descriptor) => {}
                 Some(known) if !descriptor.is_newer_than(known) => {
                     return Some(format!("two descriptors of one age: {known:?} and, on n{node}, {descriptor:?}"));
                 }
                 _ => {
                     news.push(range);
+                    self.absorb(&descriptor);
                     self.starts.entry(descriptor.span.start.clone()).or_insert(range);
                     self.newest.insert(range, descriptor);
                 }
             }
         }
         news.iter().find_map(|range| self.overlap(&self.newest[range]))
+    }
+
+    /// Takes the sealed ranges out that `merged` has absorbed. Any other range in its span is found by [`Replicas::overlap`].
+    fn absorb(&mut self, merged: &RangeDescriptor) {
+        let inside = self.starts.range(merged.span.start.clone()..merged.span.end.clone()).map(|(_, range)| *range);
+        let is_absorbed = |range: &RangeId| self.sealed.contains(range) && merged.supersedes(&self.newest[range]);
+        for range in inside.filter(is_absorbed).collect::<Vec<_>>() {
+            self.starts.remove(&self.newest[&range].span.start);
+            self.absorbed.insert(range);
+        }
     }
 
     /// The others do not overlap, so it is enough to look at the last ones that begin before and inside `new`.

@@ -182,4 +182,3 @@ fn planted_bugs_of_merges_are_noticed() {
     assert_noticed("merge-history-kept", history_that_the_absorbed_range_has_collected_is_refused);
     assert_noticed("merge-locks-kept", locks_that_the_absorbed_range_had_lost_stay_lost);
 }
-

@@ -1,0 +1,43 @@
+//! Bugs in the merging of ranges.
+
+use super::{Finder, Mutation};
+
+const IN_TRANSACTIONS: Finder = Finder::Test("planted_bugs_of_merges_are_noticed");
+
+pub(super) const BUGS: &[Mutation] = &[
+    Mutation {
+        name: "absorbed-twice",
+        what: "a range that was absorbed is absorbed again after a split at its first key",
+        finder: Finder::Test("a_second_absorption_is_noticed"),
+    },
+    Mutation {
+        name: "absorbed-over-replica",
+        what: "a range absorbs keys while the replica that held them is still being deleted",
+        finder: Finder::Test("absorbing_before_the_replica_is_destroyed_is_noticed"),
+    },
+    Mutation {
+        name: "split-before-flush",
+        what: "a merged range splits before all its members have flushed the merge",
+        finder: Finder::Test("a_split_before_the_flush_is_noticed"),
+    },
+    Mutation {
+        name: "merge-floor-low",
+        what: "a merged range takes writes below the promises of the range that it has absorbed",
+        finder: IN_TRANSACTIONS,
+    },
+    Mutation {
+        name: "recent-kept",
+        what: "a merged range validates reads of its new keys by its own recent writes",
+        finder: IN_TRANSACTIONS,
+    },
+    Mutation {
+        name: "merge-history-kept",
+        what: "a merged range serves reads of a past that the absorbed range has collected",
+        finder: IN_TRANSACTIONS,
+    },
+    Mutation {
+        name: "merge-locks-kept",
+        what: "a merged range vouches for locks that the absorbed range had lost",
+        finder: IN_TRANSACTIONS,
+    },
+];
