@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use quorate_net::Transport;
 use quorate_net::runtime::Runtime;
 use quorate_storage::store::Event;
-use quorate_storage::{Error, StoreHandle};
+use quorate_storage::{Engine, Error, StoreHandle};
 use quorate_txn::participant::Participants;
 use quorate_txn::transaction::Client;
 use std::ops::Deref;
@@ -64,6 +64,7 @@ impl Tasks {
 pub(super) struct Running {
     pub(super) tasks: Tasks,
     pub(super) store: StoreHandle,
+    pub(super) engine: Arc<dyn Engine>,
     pub(super) participants: Arc<Participants>,
     pub(super) client: Client,
     /// None if the node is alone.
@@ -89,7 +90,12 @@ impl Running {
         drop(self.network_lives.lock().take());
         self.store.send(Event::Shutdown);
         let threads = std::mem::take(&mut *self.threads.lock());
-        let joined = runtime.blocking(move || threads.into_iter().all(|thread| thread.join().is_ok()));
+        let engine = self.engine.clone();
+        let joined = runtime.blocking(move || {
+            // Freeing a full cache takes half as long as the last flush, which runs meanwhile.
+            engine.empty_cache();
+            threads.into_iter().all(|thread| thread.join().is_ok())
+        });
         if joined.await != Some(true) {
             tracing::error!("a storage thread panicked");
         }

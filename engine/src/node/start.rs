@@ -255,8 +255,17 @@ pub(super) async fn build(ground: Ground, net: Option<Net>) -> Result<Node> {
     let (network_lives, threads) = (Mutex::default(), Mutex::new(threads));
     let place = Arc::new(opened.place);
     let kept = Mutex::new(Some(place.clone()));
-    let running =
-        Running { tasks, store: handle, participants, client, transport, network_lives, threads, place: kept };
+    let running = Running {
+        tasks,
+        store: handle,
+        engine: engine.clone(),
+        participants,
+        client,
+        transport,
+        network_lives,
+        threads,
+        place: kept,
+    };
     let running = Arc::new(running);
     let known = Known { id, founds, cluster, identity, name, place, profile, sizes, engine, monitor, gate };
     let node = connect(known, net, &late, Lives(running.clone())).await;

@@ -288,9 +288,7 @@ impl Scope {
         match (declared.or_else(|| find(&self.aliases, &spelled, |it| it)), token) {
             (Some(declared), _) => quoted(declared),
             // SQLite reads an unknown name in double quotes as a text.
-            (None, Token::Quoted(text)) if !may_be_hidden && !is_relation && owner.is_none() => {
-                literal(text)
-            }
+            (None, Token::Quoted(text)) if !may_be_hidden && !is_relation && owner.is_none() => literal(text),
             // A word of a frame, such as ROWS.
             (None, Token::Word(_)) if token.is_any(&FRAME_WORDS) => spelled,
             _ => quoted(&spelled),

@@ -168,6 +168,9 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
     /// Lets the threads in [`Engine::serve`] return soon.
     fn end_service(&self) {}
 
+    /// Frees the cached values now, rather than when the engine is dropped.
+    fn empty_cache(&self) {}
+
     /// Weighted keys of `span`, in no particular order. Overwritten values may count until they are compacted.
     fn sample(&self, keyspace: Keyspace, span: &Span) -> Result<Vec<Sample>, Error> {
         sample::by_scan(self.scan(keyspace, span))

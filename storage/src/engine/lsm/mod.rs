@@ -389,6 +389,10 @@ impl Engine for LsmEngine {
         self.pace.end();
     }
 
+    fn empty_cache(&self) {
+        self.recall.clear();
+    }
+
     fn sample(&self, keyspace: Keyspace, span: &Span) -> Result<Vec<Sample>, Error> {
         self.sample_span(keyspace, span)
     }
