@@ -88,6 +88,11 @@ pub trait Transport: Send + Sync + 'static {
     /// The round-trip time to a connected peer.
     fn round_trip(&self, peer: PeerId) -> Option<Duration>;
 
+    /// The shortest round trip to a connected peer: the distance, without the time that packets wait for a busy node.
+    fn shortest_round_trip(&self, peer: PeerId) -> Option<Duration> {
+        self.round_trip(peer)
+    }
+
     /// Where this node listens.
     fn local_addr(&self) -> SocketAddr;
 

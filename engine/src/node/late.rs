@@ -80,6 +80,10 @@ impl Transport for LateTransport {
         self.bound().and_then(|transport| transport.round_trip(peer))
     }
 
+    fn shortest_round_trip(&self, peer: PeerId) -> Option<Duration> {
+        self.bound().and_then(|transport| transport.shortest_round_trip(peer))
+    }
+
     fn local_addr(&self) -> SocketAddr {
         let none = SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0));
         self.bound().map_or(none, |transport| transport.local_addr())

@@ -136,6 +136,10 @@ impl Transport for QuicTransport {
         Some(self.core.peer(peer)?.link()?.connection.rtt())
     }
 
+    fn shortest_round_trip(&self, peer: PeerId) -> Option<Duration> {
+        Some(self.core.peer(peer)?.link()?.connection.min_rtt())
+    }
+
     fn local_addr(&self) -> SocketAddr {
         self.core.local
     }

@@ -34,14 +34,14 @@ impl Router {
         let voters = || route.descriptor.replicas.iter().filter(|replica| replica.role != ReplicaRole::Learner);
         let distance = |node: quorate_storage::NodeId| match node == self.node() {
             true => Some(Duration::ZERO),
-            false => transport.round_trip(PeerId(node.0)),
+            false => transport.shortest_round_trip(PeerId(node.0)),
         };
         let count = voters().count();
         let connected = voters().filter(|replica| distance(replica.node).is_some()).count();
         if count > 2 && connected <= count / 2 + 1 {
             return Some(Suspicion::UnderReplicated);
         }
-        let leader = if self.is_local(route.descriptor.id) { None } else { self.target(route, 0) };
+        let leader = self.led_elsewhere(route);
         leader.and_then(distance).filter(|distance| *distance > FAR).map(|_| Suspicion::Far)
     }
 }
