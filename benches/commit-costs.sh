@@ -1,17 +1,17 @@
 #!/usr/bin/env bash
-# Counts what a commit costs in one range and over several: fsyncs of the logs of all nodes, and commits by their path.
+# Counts what a commit costs in one range and over several: fsyncs of the logs of all nodes, CPU time, and commits by their path.
 # With --sends, also the datagrams between nodes, by perf.
 #
-#   benches/commit-costs.sh [--nodes 1|3] [--clients 8] [--scale 1] [--transactions 2000] [--sends]
+#   benches/commit-costs.sh [--nodes 1|3] [--clients 8] [--scale 1] [--transactions 2000] [--ramp 8] [--sends]
 #
 # The work is pgbench's simple-update and tpcb-like, first with all tables in one range, then each in a range of its own.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-count=1 clients=8 scale=1 transactions=2000 counter=()
+count=1 clients=8 scale=1 transactions=2000 ramp=8 counter=()
 while [ $# -gt 0 ]; do
   case $1 in
-    --nodes) count=$2 ;; --clients) clients=$2 ;; --scale) scale=$2 ;; --transactions) transactions=$2 ;;
+    --nodes) count=$2 ;; --clients) clients=$2 ;; --scale) scale=$2 ;; --transactions) transactions=$2 ;; --ramp) ramp=$2 ;;
     --sends) counter=(perf stat -x ',' -e syscalls:sys_enter_sendmsg) && shift && continue ;;
     *) echo "unknown option $1" >&2; exit 2 ;;
   esac
@@ -54,6 +54,8 @@ for layout in "one range" split; do
     # A range that has just got its leader commits in three phases.
     sleep 3
   fi
+  # Leaders follow their callers after a thousand requests.
+  if [ "$count" -gt 1 ]; then pgbench -n -M prepared -c "$clients" -T "$ramp" --max-tries 100 "$url" >/dev/null; fi
   for script in simple-update tpcb-like; do measure "$layout" "$script"; done
 done
 psql -qAt -F ' ' "$url" -c 'select * from quorate.commits'
