@@ -139,11 +139,8 @@ impl Participant {
         }
         let record = record.clone();
         let entry = Entry::new(generation, batch);
-        self.propose(
-            entry,
-            move |state| if last { state.resolved(&record) } else { state.released(&record, &blocks) },
-        )
-        .await?;
+        self.propose(entry, move |state| if last { state.resolved(&record) } else { state.released(&record, &blocks) })
+            .await?;
         Ok(last)
     }
 
