@@ -1,7 +1,10 @@
 //! The rules of the house as data: which module may use which, and what every file must have.
 
 mod patterns;
+mod planted;
 mod prose;
+
+pub use planted::unfound;
 
 use std::fmt;
 use std::fs;

@@ -4,15 +4,14 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
 
+mod planted;
+
 use quorate::{Database, Error, Result, Transaction};
 use quorate_storage::version::{NEWEST, OLDEST};
 use quorate_tests::simulation::fault::Kind;
-use quorate_tests::simulation::{Finder, Plan, Report, World, mutations, run, scale};
+use quorate_tests::simulation::{Plan, Report, World, run, scale};
 use quorate_tests::workload;
 use std::time::Duration;
-
-/// How many seeds are tried for a planted bug, beginning with the one that is pinned.
-const NEARBY: u64 = 40;
 
 fn plan(seed: u64, kinds: &[Kind]) -> Plan {
     let at = usize::try_from(seed).unwrap() % workload::NAMES.len();
@@ -89,33 +88,6 @@ fn followers_that_sleep_on_under_a_restarted_leader_are_found() {
         found.iter().any(|violation| violation.contains("which has restarted"))
     };
     check(&plan((0..10).find(finds).expect("ten seeds do not find incarnation-ignored")));
-}
-
-/// The seed that is pinned found it when it was pinned; any change of the schedule may move it a little.
-fn check_planted(half: usize) {
-    for mutation in mutations().skip(half).step_by(2) {
-        let Finder::Seed { workload, seed: pinned, .. } = mutation.finder else { continue };
-        let plan = |seed| Plan::of(seed, workload, 5, 300, &Kind::ALL);
-        let finds = |seed: &u64| {
-            let planted = Plan { mutation: mutation.name, ..plan(*seed) };
-            !run(&planted).unwrap().violations.is_empty()
-        };
-        let found = (pinned..pinned + NEARBY).find(finds);
-        let Some(seed) = found else {
-            panic!("nobody noticed that {} ({}): pin another seed", mutation.what, mutation.name);
-        };
-        check(&plan(seed));
-    }
-}
-
-#[test]
-fn planted_bugs_are_found_first_half() {
-    check_planted(0);
-}
-
-#[test]
-fn planted_bugs_are_found_second_half() {
-    check_planted(1);
 }
 
 /// A request for locks that arrived twice locked for a transaction that was over, for ever.

@@ -2,13 +2,15 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
 
-use quorate_tests::tidy::{crate_folders, findings};
+use quorate_tests::simulation::{Finder, Mutation, mutations};
+use quorate_tests::tidy::{crate_folders, findings, unfound};
 use std::path::{Path, PathBuf};
 
 #[test]
 fn the_house_is_tidy() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let found = findings(&root).unwrap();
+    let mut found = findings(&root).unwrap();
+    found.extend(unfound(&root, &mutations().copied().collect::<Vec<_>>()).unwrap());
     let lines: Vec<String> = found.iter().map(ToString::to_string).collect();
     assert!(found.is_empty(), "{}", lines.join("\n"));
 }
@@ -53,4 +55,15 @@ fn vague_comments_and_stale_references_are_found() {
     let found = findings(root.path()).unwrap();
     let places: Vec<_> = found.iter().map(|it| (it.file.file_name().unwrap().to_str().unwrap(), it.line)).collect();
     assert_eq!(places, [("a.md", 2), ("a.md", 3), ("mod.rs", 1), ("new.rs", 1), ("new.rs", 3)]);
+}
+
+#[test]
+fn a_planted_bug_without_a_finder_is_refused() {
+    let root = tidy_workspace();
+    let write = |file: &str, text: &str| std::fs::write(root.path().join(file), text).unwrap();
+    write("txn/src/code.rs", r#"planted("a") || planted("b") || planted("c")"#);
+    write("txn/src/tests.rs", r#"fn finds() { plant("a") }"#);
+    let bugs = ["a", "b", "d"].map(|name| Mutation { name, what: "", finder: Finder::Test("finds") });
+    let found = unfound(root.path(), &bugs).unwrap();
+    assert_eq!(found.iter().map(|it| &it.message[..8]).collect::<Vec<_>>(), ["c is not", "b is pla", "d is ask"]);
 }

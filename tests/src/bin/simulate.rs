@@ -5,7 +5,7 @@
 use clap::Parser;
 use quorate_net::runtime::{Instant, Runtime};
 use quorate_tests::simulation::fault::{Fault, Kind};
-use quorate_tests::simulation::{Finder, Mutation, Plan, Report, mutations, run, scale};
+use quorate_tests::simulation::{Finder, Mutation, Pin, Plan, Report, mutations, run, scale};
 use quorate_tests::workload;
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -57,6 +57,10 @@ struct Arguments {
     /// as are stated for it from a single seed on, or by its own seed if that is the only one known to.
     #[arg(long)]
     mutation: Option<String>,
+    /// Instead of workloads and faults: check the seed of every planted bug, or of --mutation. For a lost one, try up to so many
+    /// that follow it, and write the first that finds the bug into the source. Run it in the top folder of the project.
+    #[arg(long, value_name = "SEEDS", num_args = 0..=1, default_missing_value = "4000")]
+    pin: Option<u64>,
     /// Instead of workloads and faults: grow a cluster with so many ranges from three to --nodes nodes, with the first seed.
     #[arg(long, value_name = "RANGES")]
     scale: Option<usize>,
@@ -84,6 +88,9 @@ struct Totals {
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
+    if let Some(most) = arguments.pin {
+        return pin_all(&arguments, most);
+    }
     let plans = match plans(&arguments) {
         Ok(plans) => plans,
         Err(message) => {
@@ -115,6 +122,43 @@ fn main() -> ExitCode {
             ExitCode::FAILURE
         }
     }
+}
+
+fn pin_all(arguments: &Arguments, most: u64) -> ExitCode {
+    let bugs = match arguments.mutation.as_deref().map(mutation_named).transpose() {
+        Ok(named) => named.map_or_else(|| mutations().collect(), |one| vec![one]),
+        Err(message) => {
+            eprintln!("simulate: {message}");
+            return ExitCode::from(2);
+        }
+    };
+    let (next, failed, writing) = (AtomicUsize::new(0), AtomicBool::new(false), Mutex::new(()));
+    let pin_one = |bug: &Mutation| {
+        let told = match bug.search(most).map_err(|error| error.to_string())? {
+            None => return Ok(()),
+            Some(Pin::Holds(seed)) => format!("seed {seed} holds"),
+            Some(Pin::Moved(seed)) => {
+                let _turn = writing.lock();
+                let written = bug.pin("tests/src/simulation/mutations".as_ref(), seed);
+                written.map_err(|error| format!("seed {seed} finds it, but was not written: {error}"))?;
+                format!("seed {seed} is pinned now")
+            }
+            Some(Pin::Lost) => return Err(format!("LOST: none of the next {most} seeds finds it")),
+            Some(Pin::Violated(seed, found)) => return Err(format!("VIOLATION without it, seed {seed}: {found:?}")),
+        };
+        println!("{:<28} {told}", bug.name);
+        Ok(())
+    };
+    let pin_some = || {
+        while let Some(bug) = bugs.get(next.fetch_add(1, Ordering::Relaxed)) {
+            if let Err(why) = pin_one(bug) {
+                println!("{:<28} {why}", bug.name);
+                failed.store(true, Ordering::Relaxed);
+            }
+        }
+    };
+    std::thread::scope(|scope| (0..arguments.jobs.max(1)).for_each(|_| drop(scope.spawn(pin_some))));
+    if failed.into_inner() { ExitCode::FAILURE } else { ExitCode::SUCCESS }
 }
 
 fn grow(plan: &Plan, ranges: usize) -> ExitCode {

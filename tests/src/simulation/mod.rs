@@ -43,7 +43,7 @@ mod world;
 
 pub use client::Nodes;
 pub use disk::{Disk, Trouble};
-pub use mutations::{Finder, Mutation, mutations};
+pub use mutations::{Finder, Mutation, Pin, mutations};
 pub use network::{Network, Weather};
 pub use observer::{ClusterObserver, MessageObserver};
 pub use run::{Plan, Report, run};

@@ -169,3 +169,19 @@ fn a_survivor_applies_its_uncommitted_tail_only_when_told_to() {
     survivors[0].apply_whole_log().unwrap();
     assert_eq!(state(), (2, true));
 }
+
+/// The right side has acknowledged entries, which need the state that the split gives it.
+#[test]
+pub(super) fn a_split_that_a_crash_undid_is_applied_again_without_a_leader() {
+    let right = RangeId(9);
+    let mut world = World::new(3, &[1, 2, 3], settings());
+    let leader = world.elect(R);
+    let follower = world.nodes.keys().copied().find(|id| *id != leader).unwrap();
+    assert!(matches!(world.split("m", right), Outcome::Applied { .. }));
+    world.write(right, vec![put("x", "1")]);
+    world.cut.insert(follower);
+    world.crash(follower, 0);
+    assert!(world.nodes[&follower].handle.view(right).is_none(), "the engine has kept the split");
+    world.settle();
+    assert!(world.nodes[&follower].handle.view(right).is_some());
+}

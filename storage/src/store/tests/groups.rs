@@ -40,7 +40,7 @@ fn a_single_voter_leads_at_once_and_answers_after_apply() {
 }
 
 #[test]
-fn guards_see_earlier_entries_of_the_same_batch() {
+pub(super) fn guards_see_earlier_entries_of_the_same_batch() {
     let mut world = World::new(1, &[1], settings());
     let one = world.elect(R);
     let base = world.command(one, R, vec![]);
@@ -152,7 +152,7 @@ fn leadership_is_handed_over_on_request() {
 }
 
 #[test]
-fn a_split_gives_both_sides_and_inherits_floors() {
+pub(super) fn a_split_gives_both_sides_and_inherits_floors() {
     let mut world = World::new(3, &[1, 2, 3], settings());
     let floor = [FLOOR, b"id"].concat();
     let put_floor = Op::Put { keyspace: Keyspace::Local, key: local_key(R, &floor), value: b"77".to_vec() };

@@ -384,3 +384,28 @@ fn other_ranges_are_applied_while_an_image_is_installed() {
     node.store.on_results(node.applier.background().run(jobs).unwrap());
     world.assert_equal(R, 3);
 }
+
+/// The leader sends no entries until it hears where the log can go on.
+#[test]
+pub(super) fn an_image_of_what_a_replica_has_already_is_answered() {
+    let mut world = World::new(3, &[1, 2, 3], small_checkpoints());
+    let leader = world.elect(R);
+    let late = world.nodes.keys().copied().find(|id| *id != leader).unwrap();
+    world.cut.insert(late);
+    fill(&mut world, 0, 600);
+    world.cut.clear();
+    let (from, request) = world.image_wanted();
+    let matched = |world: &World| world.nodes[&leader].store.peers[&R].node.raft.prs().get(late.0).unwrap().matched;
+    let before = matched(&world);
+    world.cut.insert(late);
+    world.give(late, vec![arriving(world.read_image(from, &request)).0]);
+    world.settle();
+    assert_eq!(matched(&world), before, "the first answer is lost");
+
+    world.cut.clear();
+    let (again, mut taken) = arriving(world.read_image(from, &request));
+    world.give(late, vec![again]);
+    world.settle();
+    assert!(!taken.try_recv().unwrap());
+    assert_eq!(matched(&world), world.nodes[&leader].handle.view(R).unwrap().applied);
+}

@@ -158,13 +158,13 @@ fn the_votes_tell_of_the_bound() {
 }
 
 #[test]
-fn a_voter_that_was_restarted_tells_of_what_it_may_have_granted() {
+pub(super) fn a_voter_that_was_restarted_tells_of_what_it_may_have_granted() {
     let (_world, _old, new) = handed_over(true);
     assert_eq!(new.voted(), 1_064 + (1 << 20));
 }
 
 #[test]
-fn members_change_only_once_the_floor_is_in_the_log() {
+pub(super) fn members_change_only_once_the_floor_is_in_the_log() {
     let (mut world, _old, new) = handed_over(false);
     let out = world.elect(R);
     let out = others(&world, out)[0];
@@ -180,7 +180,7 @@ fn members_change_only_once_the_floor_is_in_the_log() {
 }
 
 #[test]
-fn a_split_takes_the_bound_away_until_its_leader_has_applied_it() {
+pub(super) fn a_split_takes_the_bound_away_until_its_leader_has_applied_it() {
     let mut world = World::new(3, &[1, 2, 3], settings());
     let (leader, lease) = lease(&mut world);
     read(&mut world, leader, &lease, 1_000);
@@ -228,7 +228,7 @@ fn a_voter_that_gets_its_data_by_a_split_tells_of_what_it_granted_before() {
 }
 
 #[test]
-fn a_change_of_members_takes_the_bound_away_until_its_leader_has_applied_it() {
+pub(super) fn a_change_of_members_takes_the_bound_away_until_its_leader_has_applied_it() {
     let mut world = World::new(4, &[1, 2, 3], settings());
     let (leader, lease) = lease(&mut world);
     world.grow(4);

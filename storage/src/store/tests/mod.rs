@@ -10,6 +10,7 @@ mod leases;
 mod marks;
 mod members;
 mod merges;
+mod planted;
 mod siblings;
 mod sleep;
 mod threads;

@@ -21,12 +21,12 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "fence-ignored",
         what: "a register takes proposals below the ballot that it promised",
-        finder: Finder::Seed { workload: "bank", seed: 223, within: Some(1_000) },
+        finder: Finder::Test("needs_its_quorums_ballots_and_fences"),
     },
     Mutation {
         name: "replay-refused",
         what: "a commit that arrives again is refused instead of answered with its outcome",
-        finder: Finder::Seed { workload: "index", seed: 0, within: Some(4_000) },
+        finder: Finder::Test("a_commit_shows_from_its_id_on_and_is_never_done_twice"),
     },
     Mutation {
         name: "base-unchecked",
@@ -56,7 +56,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "recovery-rejuvenates",
         what: "recovery acts under another age than the coordinator did, so that two of them wait for each other",
-        finder: Finder::Seed { workload: "list-append", seed: 0, within: Some(4_000) },
+        finder: Finder::Test("the_recoveries_of_two_attempts_do_not_wait_for_each_other"),
     },
     Mutation {
         name: "fast-aborted-unasked",
@@ -66,17 +66,17 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "fast-decided-without-all",
         what: "recovery of one-round commit decides though a participant did not answer",
-        finder: Finder::Seed { workload: "list-append", seed: 52, within: Some(1_000) },
+        finder: Finder::Test("is_decided_by_all_registers_together"),
     },
     Mutation {
         name: "attempts-unfenced",
         what: "records are made again for attempts that are forgotten",
-        finder: Finder::Seed { workload: "bank", seed: 400, within: Some(1_000) },
+        finder: Finder::Test("a_record_goes_and_is_never_made_again"),
     },
     Mutation {
         name: "records-collected-unasked",
         what: "a commit is forgotten before all participants know it",
-        finder: Finder::Seed { workload: "bank", seed: 1262, within: Some(2_000) },
+        finder: Finder::Test("a_commit_over_several_ranges_is_forgotten_once_all_have_it"),
     },
     Mutation {
         name: "early-commit-unseen",

@@ -26,6 +26,6 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "fsync-failure-ignored",
         what: "a failed fsync is taken for a good one",
-        finder: Finder::Seed { workload: "list-append", seed: 0, within: None },
+        finder: Finder::Test("a_follower_whose_fsync_fails_acknowledges_nothing"),
     },
 ];

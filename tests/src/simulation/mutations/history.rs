@@ -6,61 +6,61 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "backup-skips-new-index",
         what: "a layer leaves out the rows that an index has when it enters the catalog",
-        finder: Finder::Seed { workload: "backup", seed: 0, within: Some(200) },
+        finder: Finder::Test("an_incremental_backup_restores_the_last_state"),
     },
     Mutation {
         name: "backup-skips-deletions",
         what: "a layer leaves out deletions, so deleted rows return",
-        finder: Finder::Seed { workload: "backup", seed: 0, within: Some(200) },
+        finder: Finder::Test("an_incremental_backup_restores_the_last_state"),
     },
     Mutation {
         name: "restore-counters-stale",
         what: "a sequence is restored as it was at the ID, behind a row that has its value",
-        finder: Finder::Seed { workload: "backup", seed: 0, within: Some(200) },
+        finder: Finder::Test("a_restored_sequence_goes_on_above_its_rows"),
     },
     Mutation {
         name: "restore-takes-oldest",
         what: "of the versions of a key in one layer, a restore keeps the oldest",
-        finder: Finder::Seed { workload: "backup", seed: 0, within: Some(200) },
+        finder: Finder::Test("an_incremental_backup_restores_the_last_state"),
     },
     Mutation {
         name: "changes-unpromised",
         what: "a read of changes leaves no promise, and a commit lands inside its interval",
-        finder: Finder::Seed { workload: "changes", seed: 0, within: None },
+        finder: Finder::Test("no_commit_lands_in_an_interval_that_was_read"),
     },
     Mutation {
         name: "changes-fenced-at-end",
         what: "a read of changes compares the history floor with the end of its interval",
-        finder: Finder::Seed { workload: "changes", seed: 0, within: None },
+        finder: Finder::Test("an_interval_that_begins_before_a_discard_is_too_old"),
     },
     Mutation {
         name: "changes-miss-intents",
         what: "a read of changes overlooks committed intents",
-        finder: Finder::Seed { workload: "changes", seed: 0, within: None },
+        finder: Finder::Test("the_read_of_changes_has_what_is_decided_and_not_resolved"),
     },
     Mutation {
         name: "new-index-unread",
         what: "the feed leaves out the rows that a table has when it enters the catalog",
-        finder: Finder::Seed { workload: "changes", seed: 0, within: Some(200) },
+        finder: Finder::Test("the_feed_gives_the_rows_that_a_table_is_created_with"),
     },
     Mutation {
         name: "hold-ignored",
         what: "the horizon passes holds",
-        finder: Finder::Seed { workload: "changes", seed: 0, within: Some(200) },
+        finder: Finder::Test("a_hold_keeps_changes_until_it_is_older_than_the_limit"),
     },
     Mutation {
         name: "hold-unfenced",
         what: "a hold is made below the horizon",
-        finder: Finder::Seed { workload: "changes", seed: 0, within: None },
+        finder: Finder::Test("a_hold_keeps_changes_until_it_is_older_than_the_limit"),
     },
     Mutation {
         name: "freed-above-horizon",
         what: "a dropped table is freed while UNDROP or a read of the past may need it",
-        finder: Finder::Seed { workload: "changes", seed: 0, within: None },
+        finder: Finder::Test("a_table_that_was_dropped_within_the_retention_keeps_its_rows"),
     },
     Mutation {
         name: "discard-unfenced",
         what: "a span is discarded before the history floor has risen",
-        finder: Finder::Seed { workload: "changes", seed: 0, within: Some(200) },
+        finder: Finder::Test("an_interval_that_begins_before_a_discard_is_too_old"),
     },
 ];

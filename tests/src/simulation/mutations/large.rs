@@ -26,7 +26,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "fill-id-unloaded",
         what: "a new leader does not undo the rows of an aborted large commit",
-        finder: Finder::Seed { workload: "large", seed: 70, within: Some(1_000) },
+        finder: Finder::Test("a_new_leader_hides_aborted_rows_and_undoes_them"),
     },
     Mutation {
         name: "unfilled-recovered",

@@ -21,7 +21,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "read-unconfirmed",
         what: "a leader promises reads that leads no more",
-        finder: Finder::Seed { workload: "counter", seed: 60, within: Some(2_000) },
+        finder: Finder::Test("a_leader_that_is_cut_off_answers_what_is_confirmed_and_nothing_newer"),
     },
     Mutation {
         name: "limit-unwritten",
@@ -31,21 +31,21 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "grant-ignored",
         what: "a new leader does not ask what its voters granted to others",
-        finder: Finder::Seed { workload: "counter", seed: 0, within: Some(4_000) },
+        finder: Finder::Test("a_deposed_leader_reads_under_its_bound_and_the_next_one_writes_above"),
     },
     Mutation {
         name: "grant-unpersisted",
         what: "a voter that was restarted has forgotten what it granted",
-        finder: Finder::Seed { workload: "counter", seed: 0, within: None },
+        finder: Finder::Test("a_voter_that_was_restarted_tells_of_what_it_may_have_granted"),
     },
     Mutation {
         name: "lease-kept-over-split",
         what: "a leader reads under its bound while a split is under way",
-        finder: Finder::Seed { workload: "skew", seed: 0, within: None },
+        finder: Finder::Test("a_split_takes_the_bound_away_until_its_leader_has_applied_it"),
     },
     Mutation {
         name: "lease-kept-over-change",
         what: "a leader reads under its bound while the members change",
-        finder: Finder::Seed { workload: "counter", seed: 0, within: None },
+        finder: Finder::Test("a_change_of_members_takes_the_bound_away_until_its_leader_has_applied_it"),
     },
 ];

@@ -16,7 +16,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "grant-unchecked",
         what: "a lock is told that was lost while its request waited",
-        finder: Finder::Seed { workload: "mutex", seed: 608, within: None },
+        finder: Finder::Test("a_lock_that_came_and_went_is_not_told"),
     },
     Mutation {
         name: "named-locks-unasked",
@@ -31,12 +31,12 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "speculation-unchecked",
         what: "a row that was read before it was applied is written whether it was ever applied or not",
-        finder: Finder::Seed { workload: "counter", seed: 208, within: Some(500) },
+        finder: Finder::Test("nothing_is_committed_on_top_of_what_was_lost"),
     },
     Mutation {
         name: "speculation-unconfirmed",
         what: "a statement that has changed nothing is told before what it read is applied",
-        finder: Finder::Seed { workload: "counter", seed: 0, within: None },
+        finder: Finder::Test("a_closure_that_writes_nothing_returns_only_what_was_committed"),
     },
     Mutation {
         name: "waits-of-others-unseen",

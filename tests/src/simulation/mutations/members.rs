@@ -5,5 +5,5 @@ use super::{Finder, Mutation};
 pub(super) const BUGS: &[Mutation] = &[Mutation {
     name: "dead-majority",
     what: "a range goes over to a majority that is not there",
-    finder: Finder::Seed { workload: "set", seed: 0, within: None },
+    finder: Finder::Test("members_change_only_once_the_floor_is_in_the_log"),
 }];

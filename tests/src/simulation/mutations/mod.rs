@@ -1,7 +1,7 @@
 //! The bugs that can be planted ([`quorate_storage::mutation`]), and what finds each. Every area has a file.
 //!
 //! To add a bug, ask `planted("name")` at the line that guards against it, and list the name in the file of its area.
-//! Prefer [`Finder::Test`]: a seed is lost whenever the schedule of requests changes.
+//! Prefer [`Finder::Test`]: a seed is lost whenever the schedule of requests changes, and `simulate --pin` must find another.
 
 mod commit;
 mod disk;
@@ -12,11 +12,14 @@ mod locks;
 mod marks;
 mod members;
 mod merges;
+mod pin;
 mod raft;
 mod ranges;
 mod reads;
 mod sleep;
 mod sql;
+
+pub use pin::Pin;
 
 const AREAS: &[&[Mutation]] = &[
     commit::BUGS,

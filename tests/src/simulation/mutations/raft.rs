@@ -6,11 +6,11 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "known-image-unanswered",
         what: "an image of what a replica has already is not answered",
-        finder: Finder::Seed { workload: "set", seed: 0, within: Some(20_000) },
+        finder: Finder::Test("an_image_of_what_a_replica_has_already_is_answered"),
     },
     Mutation {
         name: "guards-unchecked",
         what: "a commit that arrives twice is applied twice",
-        finder: Finder::Seed { workload: "list-append", seed: 377, within: Some(4_000) },
+        finder: Finder::Test("guards_see_earlier_entries_of_the_same_batch"),
     },
 ];

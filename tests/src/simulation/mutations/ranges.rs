@@ -6,16 +6,16 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "split-unpersisted",
         what: "a crash undoes a split that was told",
-        finder: Finder::Seed { workload: "skew", seed: 0, within: Some(10_000) },
+        finder: Finder::Test("a_split_that_a_crash_undid_is_applied_again_without_a_leader"),
     },
     Mutation {
         name: "generation-unchecked",
         what: "commands are applied that were meant for the range before its split",
-        finder: Finder::Seed { workload: "tpcc", seed: 60_437, within: Some(1_000) },
+        finder: Finder::Test("a_split_gives_both_sides_and_inherits_floors"),
     },
     Mutation {
         name: "moved-unasked",
         what: "an attempt that met a range which has moved is taken for aborted, though copies of its prepare are under way",
-        finder: Finder::Seed { workload: "skew", seed: 0, within: None },
+        finder: Finder::Test("an_attempt_that_met_a_split_is_ended_before_its_writes_are_tried_again"),
     },
 ];

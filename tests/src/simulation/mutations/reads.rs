@@ -21,7 +21,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "deletion-unpromised",
         what: "a deletion of what is not there lets an earlier version come after it",
-        finder: Finder::Seed { workload: "schema", seed: 300, within: Some(1_000) },
+        finder: Finder::Test("no_commit_lands_below_the_deletion_of_an_absent_key"),
     },
     Mutation {
         name: "promise-forgotten",

@@ -97,7 +97,7 @@ async fn what_is_prepared_keeps_what_it_has_read() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_record_goes_and_is_never_made_again() {
+pub(super) async fn a_record_goes_and_is_never_made_again() {
     let world = World::new(1).await;
     let leader = world.leader(LEFT).await;
     let one = committed_one(&world, 1, 0x20).await;
@@ -127,7 +127,7 @@ async fn a_record_goes_and_is_never_made_again() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_commit_over_several_ranges_is_forgotten_once_all_have_it() {
+pub(super) async fn a_commit_over_several_ranges_is_forgotten_once_all_have_it() {
     let world = World::new(1).await;
     let leader = world.leader(LEFT).await;
     let txn = committed_here(&world, 1, 0x20).await;

@@ -230,3 +230,14 @@ async fn a_range_is_split_once_what_lies_on_both_sides_is_resolved() {
     };
     assert_eq!(world.ask(right, read).await, large);
 }
+
+#[tokio::test(start_paused = true)]
+pub(super) async fn the_read_of_changes_has_what_is_decided_and_not_resolved() {
+    let world = World::new(1).await;
+    let before = world.read_id();
+    let txn = laid(&world, 1, Some("new")).await;
+    let commit_id = world.commit_id();
+    decided(&world, &txn, Some(commit_id)).await;
+    let Reply::Changes { versions, .. } = super::changes::changes(&world, before).await else { panic!("no changes") };
+    assert_eq!(versions.first().map(|first| (first.key.to_vec(), first.id)), Some((key(1), commit_id)));
+}

@@ -40,7 +40,7 @@ async fn a_read_under_the_bound_sends_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_deposed_leader_reads_under_its_bound_and_the_next_one_writes_above() {
+pub(super) async fn a_deposed_leader_reads_under_its_bound_and_the_next_one_writes_above() {
     let world = World::new(3).await;
     let old = world.leader(LEFT).await;
     let reader = TxnMeta { read_id: world.commit_id(), ..world.begin(1) };

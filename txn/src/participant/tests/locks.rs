@@ -183,7 +183,7 @@ async fn locks_of_a_lost_gateway_are_released() {
 
 /// The lock came to a request of the same gateway in the moment in which all locks of that gateway went.
 #[tokio::test(start_paused = true)]
-async fn a_lock_that_came_and_went_is_not_told() {
+pub(super) async fn a_lock_that_came_and_went_is_not_told() {
     let world = World::new(1).await;
     let remote = |counter| {
         let mut meta = world.begin(counter);

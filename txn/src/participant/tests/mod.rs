@@ -1,6 +1,7 @@
 //! Participants over real stores, in one thread under paused time.
 
 mod atomic;
+mod changes;
 mod collect;
 mod early;
 mod fast;
@@ -11,6 +12,7 @@ mod locks;
 mod one;
 mod phases;
 mod pipeline;
+mod planted;
 mod reserve;
 mod sleep;
 mod token;

@@ -7,7 +7,7 @@ use quorate_storage::{RangeId, Span};
 use std::sync::atomic::Ordering;
 
 #[tokio::test(start_paused = true)]
-async fn a_commit_shows_from_its_id_on_and_is_never_done_twice() {
+pub(super) async fn a_commit_shows_from_its_id_on_and_is_never_done_twice() {
     let world = World::new(1).await;
     let first = world.put(LEFT, 0x20, "a").await;
     let mut txn = prepare(world.begin(1), 0x20, "b");
@@ -130,7 +130,7 @@ async fn a_split_hands_its_right_half_over() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_leader_that_is_cut_off_answers_what_is_confirmed_and_nothing_newer() {
+pub(super) async fn a_leader_that_is_cut_off_answers_what_is_confirmed_and_nothing_newer() {
     let world = World::by_rounds(3).await;
     world.put(LEFT, 0x20, "a").await;
     let old = world.leader(LEFT).await;
@@ -265,4 +265,13 @@ async fn a_scan_that_begins_among_deleted_rows_says_nothing_of_those_before_it()
         assert!(pairs.iter().any(|(found, _)| **found == [key]), "reverse: {reverse}");
         world.delete(LEFT, key).await;
     }
+}
+
+#[tokio::test(start_paused = true)]
+pub(super) async fn no_commit_lands_below_the_deletion_of_an_absent_key() {
+    let world = World::new(1).await;
+    let mut blind = prepare(world.begin(1), 0x20, "a");
+    (blind.commit_id, blind.writes[0].base) = (world.commit_id(), Base::Any);
+    let deleted = world.delete(LEFT, 0x20).await;
+    assert_eq!(world.ask(LEFT, Request::CommitOne(blind)).await, Reply::NeedHigherId { above: deleted });
 }

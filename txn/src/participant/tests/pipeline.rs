@@ -71,7 +71,7 @@ async fn who_has_waited_for_a_row_commits_on_top_of_what_is_not_applied_yet() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn nothing_is_committed_on_top_of_what_was_lost() {
+pub(super) async fn nothing_is_committed_on_top_of_what_was_lost() {
     let Chain { world, leader, first, mut next } = chain().await;
     let on_top = world.start(LEFT, Request::CommitOne(next.clone())).await;
     *world.cut.lock() = [leader.node].into();

@@ -64,7 +64,7 @@ async fn rows_in_place_show_with_the_commit_and_other_keys_stay_free() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_new_leader_hides_aborted_rows_and_undoes_them() {
+pub(super) async fn a_new_leader_hides_aborted_rows_and_undoes_them() {
     let world = World::new(3).await;
     let txn = voted(&world).await;
     let rows = fill(&txn, world.commit_id(), Base::Any);

@@ -47,7 +47,7 @@ async fn pages_end_within_a_key_and_passes_within_a_transaction() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_hold_keeps_changes_until_it_is_older_than_the_limit() {
+pub(super) async fn a_hold_keeps_changes_until_it_is_older_than_the_limit() {
     let world = World::new(2, 3).await;
     let (client, a) = (&world.clients[0], key(0, "a"));
     for client in &world.clients {

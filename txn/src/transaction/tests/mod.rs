@@ -13,6 +13,7 @@ mod inserts;
 mod merges;
 mod oracle;
 mod past;
+mod planted;
 mod ranges;
 mod recovery;
 mod recovery_table;

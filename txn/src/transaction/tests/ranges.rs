@@ -58,7 +58,7 @@ async fn a_commit_that_was_cut_before_the_split_is_cut_again() {
 
 /// That a range is another one now does not mean that no copy of the prepare was taken before.
 #[tokio::test(start_paused = true)]
-async fn an_attempt_that_met_a_split_is_ended_before_its_writes_are_tried_again() {
+pub(super) async fn an_attempt_that_met_a_split_is_ended_before_its_writes_are_tried_again() {
     let world = World::new(46, 3).await;
     let (a, b, m) = (key(0, "a"), key(1, "b"), key(0, "m"));
     let mut txn = world.clients[1].begin(crate::TxnOptions::default()).await.unwrap();

@@ -1,6 +1,7 @@
 //! A coordinator that dies after any number of steps leaves an outcome that is the same everywhere.
 
-use super::world::{World, key, poll_some};
+use super::world::{World, key, poll_some, vote};
+use crate::api::{Reply, Request};
 use crate::{CommitPath, CommitProtocol, Reason, TxnStatus};
 use bytes::Bytes;
 use quorate_storage::Span;
@@ -131,4 +132,31 @@ async fn recovery_commits_after_a_change_of_the_catalog_what_does_not_rely_on_it
         assert!(fits || aborted > 0);
         assert_eq!(later > 0, fits, "{later} committed after the change");
     }
+}
+
+/// Each attempt has read a key that the other has prepared. The older one has the newer S, as after a refresh.
+#[tokio::test(start_paused = true)]
+pub(super) async fn the_recoveries_of_two_attempts_do_not_wait_for_each_other() {
+    let world = World::new(27, 1).await;
+    let older = world.begin().await;
+    world.write(&[(&key(2, "x"), "")]).await;
+    let younger = world.begin().await;
+    let refreshed = world.write(&[(&key(2, "x"), "")]).await.commit_id.unwrap();
+    for (txn, read_id, own, other) in [(&older, refreshed, "a", "b"), (&younger, younger.meta().read_id, "b", "a")] {
+        let participants = [key(0, own), key(1, own)];
+        for at in 0..2 {
+            let Request::CanCommit(mut prepare) = vote(txn, &participants, at, None) else { panic!("no vote") };
+            prepare.meta.read_id = read_id;
+            prepare.reads = vec![Span::point(&key(at, other)).into()];
+            let request = || Request::CanCommit(prepare.clone());
+            let voted = world.clients[0].router().send_to_key(&participants[at], request).await.unwrap();
+            assert!(matches!(voted, Reply::Register(_)), "{voted:?}");
+        }
+    }
+    drop((older, younger));
+    world.runtime.sleep(Duration::from_secs(10)).await;
+    world.write(&[(&key(2, "x"), "")]).await;
+    let both = async { [world.value(&key(0, "a")).await, world.value(&key(0, "b")).await] };
+    let values = world.runtime.timeout(Duration::from_secs(1), both).await;
+    assert_eq!(values, Some([None, Some(Bytes::from_static(b"new"))]), "the older one gives way");
 }

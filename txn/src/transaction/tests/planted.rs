@@ -1,0 +1,24 @@
+//! Tests of this folder fail when the bug that they guard against is planted.
+
+use super::{history, ranges, recovery};
+use quorate_storage::mutation::assert_noticed;
+
+#[test]
+fn moved_unasked() {
+    assert_noticed("moved-unasked", ranges::an_attempt_that_met_a_split_is_ended_before_its_writes_are_tried_again);
+}
+
+#[test]
+fn recovery_rejuvenates() {
+    assert_noticed("recovery-rejuvenates", recovery::the_recoveries_of_two_attempts_do_not_wait_for_each_other);
+}
+
+#[test]
+fn hold_ignored() {
+    assert_noticed("hold-ignored", history::a_hold_keeps_changes_until_it_is_older_than_the_limit);
+}
+
+#[test]
+fn hold_unfenced() {
+    assert_noticed("hold-unfenced", history::a_hold_keeps_changes_until_it_is_older_than_the_limit);
+}
