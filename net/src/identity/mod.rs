@@ -177,7 +177,7 @@ impl Identity {
         directory.join(CERTIFICATE_FILE).exists()
     }
 
-    /// Writes the three files, the certificate last, so that a directory with `node.crt` is complete.
+    /// Writes those of the three files that differ, the certificate last, so that a directory with `node.crt` is complete.
     ///
     /// # Errors
     /// When a file cannot be written.
@@ -185,9 +185,7 @@ impl Identity {
         fs::create_dir_all(directory).map_err(|source| file_error(directory, source))?;
         write_file(directory, KEY_FILE, &self.key_pem, 0o600)?;
         write_file(directory, AUTHORITY_FILE, &self.ca_pem, 0o644)?;
-        write_file(directory, CERTIFICATE_FILE, &self.certificate_pem, 0o644)?;
-        let sync = File::open(directory).and_then(|handle| handle.sync_all());
-        sync.map_err(|source| file_error(directory, source))
+        write_file(directory, CERTIFICATE_FILE, &self.certificate_pem, 0o644)
     }
 
     /// The cluster.
@@ -306,9 +304,12 @@ fn certificate_from_pem(pem: &str, what: &'static str) -> Result<CertificateDer<
     CertificateDer::from_pem_slice(pem.as_bytes()).map_err(|source| IdentityError::Pem { what, source })
 }
 
-/// Writes a file as a whole: a reader sees the old content or the new.
+/// Writes a file as a whole and durably: a reader sees the old content or the new. A renewal leaves the key's file untouched.
 fn write_file(directory: &Path, name: &str, content: &str, mode: u32) -> Result<(), IdentityError> {
     let path = directory.join(name);
+    if fs::read(&path).is_ok_and(|present| present == content.as_bytes()) {
+        return Ok(());
+    }
     let temporary = directory.join(format!("{name}.new"));
     let write = || {
         let mut options = OpenOptions::new();
@@ -320,7 +321,8 @@ fn write_file(directory: &Path, name: &str, content: &str, mode: u32) -> Result<
         let mut file = options.open(&temporary)?;
         file.write_all(content.as_bytes())?;
         file.sync_all()?;
-        fs::rename(&temporary, &path)
+        fs::rename(&temporary, &path)?;
+        File::open(directory)?.sync_all()
     };
     write().map_err(|source| file_error(&path, source))
 }

@@ -86,3 +86,35 @@ impl ClientCertVerifier for Undated<dyn ClientCertVerifier> {
 
     signatures_as_inner!();
 }
+
+#[cfg(test)]
+mod tests {
+    use super::super::{ClusterAuthority, ClusterId};
+    use super::*;
+    use rustls::RootCertStore;
+    use rustls::server::WebPkiClientVerifier;
+
+    /// The inner verifiers stand for a node that checks dates.
+    #[test]
+    fn a_certificate_that_has_ended_passes_only_without_dates() {
+        let identity = ClusterAuthority::create(ClusterId([7; 16]), 0).unwrap().issue(2, 0).unwrap();
+        let later = UnixTime::since_unix_epoch(Duration::from_hours(30 * 365 * 24));
+        let (mut roots, provider) = (RootCertStore::empty(), Arc::new(rustls::crypto::ring::default_provider()));
+        roots.add(identity.ca.clone()).unwrap();
+        let roots = Arc::new(roots);
+        let has_ended = |error| matches!(error, Error::InvalidCertificate(CertificateError::ExpiredContext { .. }));
+
+        let dated = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider.clone()).build().unwrap();
+        assert!(dated.verify_client_cert(&identity.certificate, &[], later).is_err_and(has_ended));
+        Undated(dated).verify_client_cert(&identity.certificate, &[], later).unwrap();
+
+        let dated = WebPkiServerVerifier::builder_with_provider(roots, provider).build().unwrap();
+        let verify = |verifier: &dyn ServerCertVerifier, node| {
+            let name = ServerName::try_from(identity.server_name(node)).unwrap();
+            verifier.verify_server_cert(&identity.certificate, &[], &name, &[], later)
+        };
+        assert!(verify(dated.as_ref(), 2).is_err_and(has_ended));
+        let undated = Undated(dated);
+        assert_eq!([2, 3].map(|node| verify(&undated, node).is_ok()), [true, false], "the name is still checked");
+    }
+}
