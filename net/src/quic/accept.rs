@@ -34,14 +34,16 @@ pub(super) async fn run(core: Arc<Core>) {
 
 async fn admit(core: Arc<Core>, incoming: Incoming) {
     let address = incoming.remote_address();
+    let mut is_stranger = false;
     let outcome = match incoming.accept() {
-        Ok(connecting) => core.runtime.timeout(STEP_TIMEOUT, shake_hands(&core, connecting)).await,
+        Ok(connecting) => core.runtime.timeout(STEP_TIMEOUT, shake_hands(&core, connecting, &mut is_stranger)).await,
         Err(error) => Some(Err(error)),
     };
     match outcome {
         Some(Ok(connection)) if protocol_of(&connection) == JOIN_PROTOCOL => admit_joiner(&core, connection).await,
         Some(Ok(connection)) => admit_node(&core, connection).await,
-        Some(Err(error)) if is_certificate_error(&error) => {
+        // Members of another cluster dial every second, and the handler warns of them once.
+        Some(Err(error)) if is_certificate_error(&error) && !is_stranger => {
             tracing::warn!(%address, %error, "refused a connection: the certificates do not match");
         }
         Some(Err(error)) => tracing::debug!(%address, %error, "a handshake failed"),
@@ -50,11 +52,16 @@ async fn admit(core: Arc<Core>, incoming: Incoming) {
 }
 
 /// A dialler names the node that it expects before it sees a certificate; the handler is told of a name in another cluster.
-async fn shake_hands(core: &Core, mut connecting: Connecting) -> Result<Connection, ConnectionError> {
+async fn shake_hands(
+    core: &Core,
+    mut connecting: Connecting,
+    is_stranger: &mut bool,
+) -> Result<Connection, ConnectionError> {
     let address = connecting.remote_address();
     let wanted = connecting.handshake_data().await?.downcast::<HandshakeData>().ok();
     let cluster = wanted.and_then(|wanted| cluster_in(wanted.server_name.as_deref()?));
-    if cluster.is_some_and(|cluster| cluster != core.identity.cluster()) {
+    *is_stranger = cluster.is_some_and(|cluster| cluster != core.identity.cluster());
+    if *is_stranger {
         core.handler.on_other_cluster(address);
     }
     connecting.await
