@@ -493,6 +493,7 @@ impl Store {
         if self.peers.get(&range).is_some_and(|peer| peer.is_installing() || peer.is_replaying()) {
             return;
         }
+        self.wake_members(range);
         if let Some(mut peer) = self.peers.remove(&range) {
             peer.resign();
             self.removing.insert(range, peer);

@@ -246,6 +246,17 @@ impl Store {
         }
     }
 
+    /// Wakes the others before this store's replica goes: its node's pulses would go on standing in for it.
+    pub(super) fn wake_members(&mut self, range: RangeId) {
+        self.wake(range, None);
+        let Some(peer) = self.peers.get(&range).filter(|peer| peer.lead.is_some()) else { return };
+        for member in peer.members().filter(|member| member.replica != peer.replica) {
+            let body = RaftBody::Heartbeat { commit: 0, round: None, grant: 0 };
+            let message = RaftMessage { range, to: member.replica, from: peer.replica, term: peer.term(), body };
+            self.outbox.entry(member.node).or_default().push(message);
+        }
+    }
+
     /// The replica that a message is for, marked as dirty, and woken unless the message confirms its sleep.
     pub(super) fn touch_by(&mut self, message: &RaftMessage, signal: Signal) -> Option<&mut Peer> {
         let peer = self.peers.get_mut(&message.range).filter(|peer| !peer.is_installing())?;

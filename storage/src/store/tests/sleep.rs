@@ -175,6 +175,15 @@ fn a_replica_that_slept_through_its_removal_goes_after_twice_the_longest_sleep()
 }
 
 #[test]
+fn a_leader_that_is_destroyed_in_its_sleep_is_missed() {
+    let (mut world, leader, followers) = sleeping(3, settings());
+    world.give(leader, vec![Event::Absorbed { range: R }]);
+    world.tick(2 * FALLING);
+    assert_eq!(world.nodes[&leader].removed, [R]);
+    assert!(world.leader(R).is_some_and(|heir| followers.contains(&heir)));
+}
+
+#[test]
 fn the_end_of_the_longest_sleep_costs_a_few_messages() {
     let (mut world, _, _) = sleeping(3, StoreSettings { longest_sleep_ticks: 200, ..settings() });
     let sent = traffic(&mut world, 300);
