@@ -12,6 +12,7 @@
 //!   guards     a volume that is not mounted; a node that joins without passwords
 //!   certificates   clocks thirty years ahead (faketime), and a kill at each write of a renewal
 //!   merges     the ranges of a dropped table
+//!   spill      SIGKILL to a server whose sort has spilled to disk
 //!   upgrade    servers of an older release replaced one by one, likewise
 //!   released   directories that an older release wrote
 //! ```
@@ -35,6 +36,7 @@ mod network;
 mod proxy;
 mod released;
 mod servers;
+mod spill;
 mod upgrade;
 mod workloads;
 
