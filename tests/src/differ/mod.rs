@@ -3,6 +3,7 @@
 //! ```text
 //!   types     what values there are             query, relation, write    statements that are valid, mostly
 //!                                               window, recursion, merge  more forms of them
+//!                                               correlation               subqueries that are certain to read the outer row
 //!   grammar   expressions, as templates         tree      a statement: its forms, and how it becomes smaller
 //!   scene     tables and rows                   side      the systems: Quorate in several ways, PostgreSQL
 //!                                               answer    when two answers differ, and which differences are explained
@@ -24,6 +25,7 @@
 //! `tests/differ.rs` runs some seeds without PostgreSQL, and plants wrong rules that must be found.
 
 pub mod answer;
+mod correlation;
 pub mod grammar;
 mod merge;
 pub mod planning;

@@ -74,6 +74,7 @@ impl<'a> Author<'a> {
         let (query, order) = match order {
             // The parts of a limited query are not the whole: its WHERE is not split.
             0 if ordered => (self.query(&types, &[]), self.limited(types.len())),
+            _ if self.chance(15) => (self.correlation(&types), self.ordered(types.len())),
             _ if self.chance(45) => (self.query(&types, &[]), self.ordered(types.len())),
             _ => (self.plain(&types), self.ordered(types.len())),
         };

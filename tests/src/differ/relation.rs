@@ -32,14 +32,18 @@ impl Author<'_> {
             4 if let Some(array) = pick_column(self.rng, outer, |ty| ty == "int4[]") => {
                 (Tree::words(format!("unnest({}) AS {alias} (c0)", array.name)), named(&alias, &["int4"]))
             }
-            _ => {
-                let table = &self.scene.tables[self.rng.random_range(0..self.scene.tables.len())];
-                let columns = table.columns.iter();
-                let columns = columns.map(|column| Column { name: format!("{alias}.{}", column.name), ty: column.ty });
-                (Tree::words(format!("{} AS {alias}", table.name)), columns.collect())
-            }
+            _ => self.table(),
         };
         (Tree::Of(Sort::Relation, Box::new(body)), columns)
+    }
+
+    /// One of the scene's tables and its columns.
+    pub(super) fn table(&mut self) -> (Tree, Vec<Column>) {
+        let alias = self.alias();
+        let table = &self.scene.tables[self.rng.random_range(0..self.scene.tables.len())];
+        let columns =
+            table.columns.iter().map(|column| Column { name: format!("{alias}.{}", column.name), ty: column.ty });
+        (Tree::words(format!("{} AS {alias}", table.name)), columns.collect())
     }
 
     fn values(&mut self, alias: &str) -> (Tree, Vec<Column>) {

@@ -29,8 +29,8 @@ use quorate_types::{TextStyle, Zone};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use table::{DEFINITIONS, Definition, Kind};
-pub use value::{Unit, boolean, joined, plain};
 use value::invalid;
+pub use value::{Unit, boolean, joined, plain};
 
 /// Decoded settings that are needed often.
 #[derive(Clone, Debug)]
