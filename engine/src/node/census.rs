@@ -72,7 +72,7 @@ impl fmt::Display for Outage {
 
 impl Inner {
     pub(super) fn find_outage(&self) -> Option<Outage> {
-        let (connected, addresses) = (self.connected_nodes(), self.members.addresses());
+        let (connected, addresses) = (self.sound_nodes(), self.members.addresses());
         if addresses.keys().all(|node| connected.contains(node)) {
             return None;
         }

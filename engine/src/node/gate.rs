@@ -3,16 +3,18 @@
 //! ```text
 //!   envelope, greeting, answer   own: the sender's mark    yours: the receiver's mark, as the sender remembers it
 //!
-//!   yours is not in my chain        I have forgotten: stop, and rejoin (`rejoin.rs`)
-//!   own is of the life I remember   take the envelope
 //!   own is of another life          drop it and greet; the life counts once it has found my mark of it
 //!   no marks, but I remember one    the same: an old copy may be from before the cluster had marks
+//!   own is of the life I remember   take the envelope, unless
+//!   yours is not in my chain        I have forgotten: stop, and rejoin (`rejoin.rs`)
 //! ```
 //! A copy and a node that lags would pass each other's checks. So a node that starts does no Raft work until all members have
 //! answered its greeting, or for [`HOLD`] if some are down. If it votes after that, a peer that returns and knows better stops
 //! before its log is overwritten. Nodes also greet every second, because two followers exchange no envelopes.
 //!
 //! Invariant: the timer only ends a wait. A node counts as having forgotten by a mark that it once told, never by silence.
+//! Invariant: a node believes only peers that have lost nothing themselves. A clone of the cluster remembers lives that the
+//! original never had.
 
 use super::images::RAFT;
 use super::late::LateTransport;
@@ -154,8 +156,7 @@ impl Gate {
             None => tracing::warn!(%from, kind = envelope.kind, "dropped a message of an unknown kind"),
             Some(Err(error)) => tracing::warn!(%from, %error, "dropped a Raft envelope that cannot be read"),
             Some(Ok((greeting, messages))) => {
-                let is_sound = self.check(from, greeting) == Finding::Found && self.forgotten.is_none();
-                let passes = is_sound && self.trusts(from, greeting) && !self.store.marks().is_held();
+                let passes = self.admits(from, greeting) && !self.store.marks().is_held();
                 if passes && !self.store.try_send(Event::Messages { from, messages }) {
                     tracing::trace!(%from, "dropped a Raft envelope: the store is behind");
                 }
@@ -170,34 +171,35 @@ impl Gate {
         if ours.own.is_none() && self.forgotten.is_none() {
             return None;
         }
-        let finding = self.check(from, theirs);
-        if finding == Finding::Found && self.forgotten.is_none() {
-            self.trusts(from, theirs);
-        }
-        Some(codec::encode(&(finding, ours)).into())
+        self.admits(from, theirs);
+        Some(codec::encode(&(self.find(theirs), ours)).into())
     }
 
-    /// Looks for the mark that a peer remembers of this node, and stops the store if the log lacks it.
-    fn check(&self, from: NodeId, greeting: Greeting) -> Finding {
-        let Some(mark) = greeting.yours else { return Finding::Found };
-        if let Some(forgotten) = &self.forgotten {
-            return forgotten.chain.find(mark);
+    /// Looks for the mark that a peer remembers of this node.
+    fn find(&self, theirs: Greeting) -> Finding {
+        match (theirs.yours, &self.forgotten) {
+            (None, _) => Finding::Found,
+            (Some(mark), Some(forgotten)) => forgotten.chain.find(mark),
+            (Some(mark), None) => self.store.marks().find(mark),
         }
-        let finding = self.store.marks().find(mark);
-        if finding != Finding::Found {
-            self.stop(Error::Forgotten(format!("node {} has seen a later state of its directory", from.0)));
-        }
-        finding
     }
 
-    /// Whether the sender's log is known to hold all that it has told this node. If not, it is asked.
-    fn trusts(self: &Arc<Gate>, from: NodeId, greeting: Greeting) -> bool {
+    /// Whether both logs are known to hold all that they have told. A sender of another life is asked; if this log lacks
+    /// something, the store stops.
+    fn admits(self: &Arc<Gate>, from: NodeId, theirs: Greeting) -> bool {
         let marks = self.store.marks();
-        let trusts = greeting.own.map_or_else(|| marks.of(from).is_none(), |mark| marks.hear(from, mark));
-        if !trusts {
-            self.greet(from);
+        if self.forgotten.is_some() {
+            return false;
         }
-        trusts
+        if !theirs.own.map_or_else(|| marks.of(from).is_none(), |mark| marks.hear(from, mark)) {
+            self.greet(from);
+            return false;
+        }
+        let is_whole = self.find(theirs) == Finding::Found;
+        if !is_whole {
+            self.stop(found_by(from));
+        }
+        is_whole
     }
 
     fn greet(self: &Arc<Gate>, node: NodeId) {
@@ -218,13 +220,13 @@ impl Gate {
     }
 
     fn on_answer(&self, node: NodeId, asked: Option<Mark>, finding: Finding, theirs: Greeting) {
-        // With two old copies, this one knows no better than the other.
-        if self.check(node, theirs) != Finding::Found {
-            return;
-        }
-        if finding == Finding::MissingAndVoted && !planted("witness-overwritten") {
-            let reason = format!("node {} was put back to an earlier state, and has voted since", node.0);
-            return self.stop(Error::Diverged(reason));
+        match (finding, self.find(theirs) == Finding::Found) {
+            (Finding::Found, false) => return self.stop(found_by(node)),
+            (Finding::MissingAndVoted, true) if !planted("witness-overwritten") => {
+                let reason = format!("node {} was put back to an earlier state, and has voted since", node.0);
+                return self.stop(Error::Diverged(reason));
+            }
+            _ => {}
         }
         let sound = theirs.own.filter(|_| finding == Finding::Found);
         let mut peers = self.peers.lock();
@@ -250,4 +252,8 @@ impl Gate {
             self.store.fail(error);
         }
     }
+}
+
+fn found_by(node: NodeId) -> Error {
+    Error::Forgotten(format!("node {} has seen a later state of its directory", node.0))
 }

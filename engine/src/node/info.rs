@@ -78,8 +78,9 @@ impl ClusterInfo for Inner {
         Ok(known.into_iter().filter(|range| range.descriptor.span.overlaps(span)).map(status).collect())
     }
 
-    async fn lagging_voters(&self) -> Vec<(u64, u64)> {
-        self.all_lagging().await.into_iter().map(|(range, node)| (range.0, node.0)).collect()
+    async fn lagging_voters(&self, ranges: &[RangeStatus]) -> Vec<(u64, u64)> {
+        let leaders: BTreeSet<NodeId> = ranges.iter().filter_map(|range| range.leaseholder).map(NodeId).collect();
+        self.all_lagging(Vec::from_iter(leaders)).await.into_iter().map(|(range, node)| (range.0, node.0)).collect()
     }
 
     fn failure(&self) -> Option<Error> {

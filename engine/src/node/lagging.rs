@@ -19,21 +19,21 @@ const LOOKS_MS: [u64; 7] = [5, 15, 30, 50, 100, 300, 500];
 const ANSWER: Duration = Duration::from_secs(2);
 
 impl Inner {
-    /// The lagging voters of all ranges whose leaders answer. In a cluster with older releases only this node does.
-    pub(super) async fn all_lagging(&self) -> Vec<(RangeId, NodeId)> {
-        let ask = |node| async move {
+    /// The lagging voters of the ranges of those `leaders` that answer. In a cluster with older releases only this node does.
+    pub(super) async fn all_lagging(&self, leaders: Vec<NodeId>) -> Vec<(RangeId, NodeId)> {
+        let ask = |node: NodeId| async move {
             if node == self.id {
-                return Some(self.lagging().await);
+                return self.runtime.timeout(ANSWER, self.lagging()).await;
             }
             self.running.store.version().has(Feature::Marks).then_some(())?;
             codec::decode(&self.call(node, LAGGING, Vec::new(), ANSWER).await?).ok()
         };
-        join_all(self.connected_nodes().into_iter().map(ask)).await.into_iter().flatten().flatten().collect()
+        join_all(leaders.into_iter().map(ask)).await.into_iter().flatten().flatten().collect()
     }
 
     /// The lagging voters of the ranges that this node leads.
     pub(super) async fn lagging(&self) -> Vec<(RangeId, NodeId)> {
-        let (store, connected) = (&self.running.store, self.connected_nodes());
+        let (store, connected) = (&self.running.store, self.sound_nodes());
         let goal = |lag: Lag| ((lag.range, lag.node), lag.committed);
         let mut goals: BTreeMap<_, _> = store.lagging_voters().await.into_iter().map(goal).collect();
         for pause in LOOKS_MS {

@@ -13,7 +13,7 @@
 
 use super::census::has_majority;
 use super::options::{NodeOptions, Storage};
-use super::rejoin::Rejoin;
+use super::rejoin::{Rejoin, Stage};
 use super::start::{self, Ground};
 use super::storage::{self, Cluster, Opened, Place, Purpose, storage_error};
 use crate::error::{Error, Result, SqlState};
@@ -95,6 +95,7 @@ impl Recovery {
     /// A directory is in use, damaged or of another cluster; no replica of the catalog survives.
     pub async fn open(target: &Path, others: &[impl AsRef<Path>]) -> Result<Recovery> {
         let runtime = Runtime::real();
+        let mut sound = BTreeSet::new();
         let (mut survivors, mut places, mut clusters) = (Vec::new(), Vec::new(), Vec::new());
         for path in std::iter::once(target).chain(others.iter().map(AsRef::as_ref)) {
             let (survivor, place) = open_survivor(path, &runtime).await?;
@@ -103,11 +104,17 @@ impl Recovery {
                 let message = format!("{} is of another cluster or epoch than {}", path.display(), target.display());
                 return Err(Error::new(SqlState::CONFIG_FILE_ERROR, message));
             }
+            sound.extend((place.rejoin()?.stage == Stage::Sound).then_some(survivor.node));
             survivors.push(survivor);
             places.push(place);
         }
         let removed = places[0].cluster()?.members.iter().map(|(node, _)| *node).collect();
-        let plan = RecoveryPlan { node: survivors[0].node.0, epoch: clusters[0].1 + 1, removed, ..assess(&survivors)? };
+        let plan = RecoveryPlan {
+            node: survivors[0].node.0,
+            epoch: clusters[0].1 + 1,
+            removed,
+            ..assess(&survivors, &sound)?
+        };
         Ok(Recovery { survivors, places, plan, runtime })
     }
 
@@ -170,13 +177,13 @@ fn pieces(survivors: &[Survivor]) -> Result<Vec<Piece>, quorate_storage::Error> 
     )
 }
 
-fn assess(survivors: &[Survivor]) -> Result<RecoveryPlan> {
-    let nodes: BTreeSet<NodeId> = survivors.iter().map(|survivor| survivor.node).collect();
+/// Only `sound` nodes count for a majority: the others may lack what they have acknowledged.
+fn assess(survivors: &[Survivor], sound: &BTreeSet<NodeId>) -> Result<RecoveryPlan> {
     let shown = |key: &[u8]| key_text(&Default::default(), key);
     let mut plan = RecoveryPlan::default();
     for Piece { span, source } in pieces(survivors).map_err(storage_error)? {
         match source {
-            Some((_, range)) if range.span == span && has_majority(&range, &nodes) => plan.intact += 1,
+            Some((_, range)) if range.span == span && has_majority(&range, sound) => plan.intact += 1,
             Some((_, range)) => plan.doubtful.push(range.id.0),
             None if span.start == [CATALOG_PREFIX] => {
                 let message = "none of these directories has a replica of the catalog";

@@ -105,8 +105,13 @@ impl Inner {
         peers.filter(|(_, connected)| *connected).map(|(PeerId(id), _)| NodeId(id)).chain([self.id]).collect()
     }
 
+    /// The connected nodes without the peers that have forgotten: their replicas are as good as down.
+    pub(super) fn sound_nodes(&self) -> BTreeSet<NodeId> {
+        self.connected_nodes().into_iter().filter(|node| !self.gate.has_forgotten(*node)).collect()
+    }
+
     pub(super) fn member_states(&self) -> BTreeMap<NodeId, NodeState> {
-        self.members.observe(&self.connected_nodes(), self.runtime.now())
+        self.members.observe(&self.sound_nodes(), self.runtime.now())
     }
 
     /// Reads members and settings, and puts them into effect.
@@ -125,7 +130,9 @@ impl Inner {
             let given = self.peers.get(node);
             let addresses: Vec<_> =
                 given.into_iter().chain(noted.iter().filter(|noted| Some(*noted) != given)).copied().collect();
-            transport.set_peer(PeerId(*node), addresses.clone());
+            // A node that rejoins shares its address with its other id for a moment.
+            let elsewhere = addresses.iter().filter(|address| !self.advertised.contains(&address.to_string()));
+            transport.set_peer(PeerId(*node), elsewhere.copied().collect());
             all.insert(NodeId(*node), addresses);
         }
         self.members.set_addresses(all);

@@ -98,8 +98,8 @@ mod tests {
     use crate::simulation::fault::Kind;
     use crate::simulation::{Nodes, Plan, run};
     use quorate_bench::target::Target;
-    use quorate_storage::Error;
     use quorate_storage::mutation::assert_noticed;
+    use quorate_storage::{Error, Role};
 
     const MINUTE: Duration = Duration::from_secs(60);
     /// The node that is put back, the one that knows better, and the one that lags.
@@ -212,5 +212,77 @@ mod tests {
     #[test]
     fn a_witness_that_goes_on_is_noticed() {
         assert_noticed("witness-overwritten", a_witness_that_returns_after_the_copy_has_voted_stops);
+    }
+
+    /// Three nodes that have met, and their machines at that moment.
+    async fn copied() -> (Arc<World>, Vec<Machine>) {
+        let world = World::form(&Plan::of(1, "counter", 3, 0, &[])).await.unwrap();
+        sleep(SPELL).await;
+        let machines = (0..3).map(|at| world.snapshot(at)).collect();
+        ask(&world, 0, "CREATE TABLE t (id int PRIMARY KEY)").await;
+        sleep(SPELL).await;
+        (world, machines)
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_clone_of_the_cluster_does_not_stop_the_original() {
+        let (world, clones) = copied().await;
+        world.crash(0).await;
+        let original = world.snapshot(0);
+        for (at, clone) in clones.into_iter().enumerate() {
+            world.put_back(at, clone).await;
+        }
+        for at in 0..3 {
+            world.start(at).await.unwrap();
+        }
+        sleep(SPELL * 2).await;
+        ask(&world, 1, "CREATE TABLE t (id int PRIMARY KEY)").await;
+        world.put_back(0, original).await;
+        world.start(0).await.unwrap();
+        sleep(SPELL * 2).await;
+        assert!((0..3).all(|at| world.running(at).unwrap().0.failure().is_none()));
+        let views = world.running(0).unwrap().0.store().all_views();
+        assert!(views.iter().all(|view| view.role == Role::Follower(None)), "it follows a clone: {views:?}");
+        world.end().await;
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_copy_whose_original_runs_leaves_it_alone() {
+        let (world, mut copies) = copied().await;
+        world.crash(0).await;
+        let original = world.snapshot(0);
+        world.put_back(0, copies.swap_remove(0)).await;
+        for _ in 0..2 {
+            world.start(0).await.unwrap();
+            world.running(0).unwrap().0.failed().await;
+            assert!(world.running(0).unwrap().0.wants_restart());
+            world.crash(0).await;
+        }
+        let files = world.files(0).copy_of_files();
+        world.put_back(0, original).await;
+        world.start(0).await.unwrap();
+        world.grow_to(4).await;
+        world.put_back(3, Machine { files, ..world.snapshot(3) }).await;
+        world.start(3).await.unwrap();
+        let why = world.running(3).unwrap().0.failed().await;
+        assert!(why.message().ends_with("which still runs"), "{why}");
+        sleep(SPELL).await;
+        let sound = "SELECT sum(node_id)::int FROM quorate.nodes WHERE status = 'live' AND standing = 'member'";
+        assert_eq!(ask(&world, 1, sound).await[0][0].int(), 1 + 2 + 3);
+        world.end().await;
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_voter_lags_while_its_disk_stalls() {
+        let (world, _) = copied().await;
+        let (asked, stalled) = (0, 1);
+        let lagging = "SELECT lagging::text FROM quorate.ranges WHERE table_name = 't'";
+        world.disk(stalled).set(|trouble| trouble.stalls_until = Some(tokio::time::Instant::now() + MINUTE / 2));
+        sleep(SPELL * 3).await;
+        ask(&world, asked, "INSERT INTO t VALUES (1)").await;
+        assert_eq!(ask(&world, asked, lagging).await[0][0].text(), format!("{{{}}}", stalled + 1));
+        sleep(MINUTE / 2).await;
+        assert_eq!(ask(&world, asked, lagging).await[0][0].text(), "{}");
+        world.end().await;
     }
 }

@@ -130,9 +130,9 @@ pub trait ClusterInfo: Send + Sync {
     async fn nodes(&self) -> Result<Vec<NodeStatus>>;
     /// The ranges that share a key with `span`, by key.
     async fn ranges(&self, span: &Span) -> Result<Vec<RangeStatus>>;
-    /// Range and node of each voter that does not keep up with its leader.
+    /// Range and node of each voter that does not keep up with its leader, for these ranges at least.
     #[doc(hidden)]
-    async fn lagging_voters(&self) -> Vec<(u64, u64)> {
+    async fn lagging_voters(&self, _ranges: &[RangeStatus]) -> Vec<(u64, u64)> {
         Vec::new()
     }
     /// Why this node stopped itself, if it did.
@@ -378,7 +378,11 @@ pub async fn range_rows(cluster: &dyn ClusterInfo, view: &CatalogView, table: Op
     let layout = Layout::of("ranges");
     let ranges = cluster.ranges(&span).await?;
     let mut lagging: BTreeMap<u64, Vec<u64>> = BTreeMap::new();
-    cluster.lagging_voters().await.into_iter().for_each(|(range, node)| lagging.entry(range).or_default().push(node));
+    cluster
+        .lagging_voters(&ranges)
+        .await
+        .into_iter()
+        .for_each(|(range, node)| lagging.entry(range).or_default().push(node));
     let row = |range: RangeStatus| {
         layout.row([
             ("range_id", number(range.id)),
