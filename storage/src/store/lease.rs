@@ -34,6 +34,7 @@ use super::StoreSettings;
 use super::handle::Role;
 use super::message::RaftBody;
 use super::peer::{Peer, raft_last};
+use super::sleep::Rest;
 use super::validate::MAX_NUMBER;
 use crate::mutation::planted;
 use crate::{DIRECTORY_RANGE, ORACLE_RANGE, RangeId, ReplicaId};
@@ -47,6 +48,8 @@ const LEAST_AHEAD: u64 = 64;
 const MOST_AHEAD: u64 = 1 << 20;
 /// A range is read rarely if more IDs than the first number pass between its reads. Its bound then covers the second number of such gaps.
 const RARELY: (u64, u64) = (256, 32);
+/// After so many heartbeats with reads at new IDs, and no entry, the bound is as far ahead as it may be.
+const ONLY_READ: u64 = 10;
 /// How far G is raised beyond what is granted.
 const RAISE: u64 = 1 << 20;
 
@@ -112,8 +115,6 @@ pub(super) struct Grants {
     pace: Pace,
     /// The end of the log, and the heartbeats with reads at new IDs since it ends there.
     only_read: (u64, u64),
-    /// After so many of them the bound is as far ahead as it may be. The heartbeats of the other half of the idle time carry it.
-    only_read_beats: u64,
     heartbeat_ticks: usize,
     /// Whether bounds are asked for.
     asks: bool,
@@ -169,7 +170,6 @@ impl Grants {
             changing: 0,
             pace: Pace::default(),
             only_read: (0, 0),
-            only_read_beats: settings.sleep_ticks / settings.heartbeat_ticks.max(1) as u64 / 2,
             heartbeat_ticks: settings.heartbeat_ticks,
             asks: settings.leases,
             promises,
@@ -271,8 +271,17 @@ impl Peer {
         if self.grants.pace.beat(seen) {
             let (last, (written, beats)) = (raft_last(&self.node), self.grants.only_read);
             self.grants.only_read = (last, if written == last { beats + 1 } else { 0 });
+            if !self.is_only_read() {
+                // A near bound has to be moved on by heartbeats.
+                self.rest = Rest::BUSY;
+            }
             self.ask_for_bound();
         }
+    }
+
+    fn is_only_read(&self) -> bool {
+        let (written, beats) = self.grants.only_read;
+        written == raft_last(&self.node) && beats >= ONLY_READ
     }
 
     /// The next heartbeats ask for a bound ahead of what is read.
@@ -282,10 +291,8 @@ impl Peer {
         if !wanted || self.role() != Role::Leader || self.is_changing() {
             return;
         }
+        let ahead = if self.is_only_read() { MOST_AHEAD } else { self.grants.pace.ahead() };
         let grants = &mut self.grants;
-        let (written, beats) = grants.only_read;
-        let is_only_read = written == raft_last(&self.node) && beats >= grants.only_read_beats;
-        let ahead = if is_only_read { MOST_AHEAD } else { grants.pace.ahead() };
         grants.ask = grants.ask.max(seen.saturating_add(ahead)).min(MAX_NUMBER - 1);
         grants.granted = grants.granted.max(grants.ask);
     }

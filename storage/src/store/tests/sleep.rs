@@ -242,7 +242,7 @@ fn a_range_that_is_only_read_sleeps_under_a_far_bound() {
         world.tick(3);
     }
     assert_eq!(sleepers(&world, R), [1, 2, 3]);
-    assert!(rounds <= 10, "{rounds} rounds");
+    assert!(rounds <= 12, "{rounds} rounds");
 }
 
 #[test]
