@@ -2,6 +2,7 @@
 # Compares queries beyond point look-ups with PostgreSQL: their answers, and the CPU time of the servers.
 #
 #   benches/queries.sh web tpch [--scale 1] [--nodes 3] [--query-memory 64MiB] [--only NAME,NAME]
+#   benches/queries.sh subqueries
 #   benches/queries.sh sort --query-memory 256MiB
 #   benches/queries.sh search --timeout 300
 #

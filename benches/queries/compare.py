@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Loads the same rows into PostgreSQL and Quorate, runs the same queries, and compares answers and the servers' CPU time.
 
-Suites: web (a shop), tpch (needs `pip install tpchgen-cli`), sort (ten million rows), search (inverted indexes).
+Suites: web (a shop), subqueries (correlated ones, over the same rows), tpch (needs `pip install tpchgen-cli`),
+sort (ten million rows), search (inverted indexes).
 `benches/queries.sh` starts a PostgreSQL and calls this. Data that an earlier run has left in --dir and in PostgreSQL is used again.
 
 A time is the median of up to 15 runs after one that warms up; a statement that writes or takes long runs once. CPU time is
@@ -24,6 +25,8 @@ import wire
 from servers import Postgres, Quorate, System
 
 MOST_RUNS = 16
+# Suites that use the tables of another.
+TABLES_OF = {"subqueries": "web"}
 LINE = "{:26} {:>7} {:>11} {:>11} {:>7} {:>11} {:>11}  {}"
 
 
@@ -110,7 +113,7 @@ def milliseconds(seconds: float) -> str:
 
 def compare(name: str, servers: tuple[Quorate, Postgres], options: argparse.Namespace, report: dict[str, object]) -> bool:
     """Runs a suite and prints its figures; whether all answers are right."""
-    systems = [server.open(database_of(name, options.scale)) for server in servers]
+    systems = [server.open(database_of(TABLES_OF.get(name, name), options.scale)) for server in servers]
     for system in systems:
         for session in system.sessions:
             session.query(f"set statement_timeout = '{options.timeout}s'")
@@ -141,7 +144,7 @@ def compare(name: str, servers: tuple[Quorate, Postgres], options: argparse.Name
 
 def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("suites", nargs="+", choices=["web", "tpch", "sort", "search"])
+    parser.add_argument("suites", nargs="+", choices=["web", "subqueries", "tpch", "sort", "search"])
     parser.add_argument("--postgres", type=int, required=True, metavar="PORT", help="of a PostgreSQL on 127.0.0.1 that trusts postgres")
     parser.add_argument("--quorate", default="target/release/quorate", metavar="BINARY")
     parser.add_argument("--dir", type=Path, required=True, help="for the generated rows and the data of the nodes")
@@ -166,7 +169,7 @@ def main() -> int:
     report: dict[str, object] = {}
     try:
         quorate.start(options.nodes)
-        if any([load(server, name, options) for name in options.suites for server in servers]):
+        if any([load(server, TABLES_OF.get(name, name), options) for name in options.suites for server in servers]):
             # So that a run that loads measures the same as one that does not, its memory too.
             quorate.stop()
             quorate.start(options.nodes)
