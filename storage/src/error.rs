@@ -4,8 +4,8 @@ use crate::RangeId;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// Why storage failed. Everything but [`Error::Locked`], [`Error::Foreign`], [`Error::Newer`] and [`Error::Outdated`] stops the node: a failed write, a torn
-/// record or a checksum mismatch is never retried or skipped.
+/// Why storage failed. Everything but [`Error::Locked`], [`Error::Foreign`], [`Error::Newer`], [`Error::Outdated`] and
+/// [`Error::DamagedTable`] stops the node: a failed write, a torn record or a checksum mismatch is never retried or skipped.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum Error {
     /// Another process has the directory open: stop it, or connect to it.
@@ -52,6 +52,10 @@ pub enum Error {
     /// Bytes on disk are not what was written: restore this node from its peers.
     #[error("data on disk is damaged: {0}")]
     Damaged(String),
+    /// A block of a range's data is not what was written: let another replica serve. The engine lists the table in
+    /// [`Engine::damage`](crate::Engine::damage), and works on.
+    #[error("data on disk is damaged: {0}")]
+    DamagedTable(String),
     /// The disk has no room: free some, then restart; nothing acknowledged is lost.
     #[error("disk full on {0}")]
     DiskFull(String),

@@ -10,7 +10,8 @@
 //!
 //! Invariant: without crash tracking, memory is bounded by the live data and the open views.
 
-use super::{Engine, EngineView, Op, Pair, Pairs};
+use super::rot::Rot;
+use super::{Damage, Engine, EngineView, Op, Pair, Pairs, discard_by_keys};
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
 use imbl::OrdMap;
@@ -74,6 +75,7 @@ struct State {
     track: Option<CrashTrack>,
     /// Of the batches since the durable state was last asked for, only the newest is remembered.
     is_coarse: bool,
+    rot: Rot,
 }
 
 /// An [`Engine`] in memory.
@@ -94,7 +96,7 @@ impl MemoryEngine {
     ///
     /// [`crash`]: MemoryEngine::crash
     pub fn with_crashes() -> MemoryEngine {
-        MemoryEngine::holding(Maps::default())
+        MemoryEngine::holding(Maps::default(), Rot::default())
     }
 
     /// The same engine for crashes that keep no batch after the last persist: its memory does not grow with the batches.
@@ -104,9 +106,9 @@ impl MemoryEngine {
         self
     }
 
-    fn holding(maps: Maps) -> MemoryEngine {
+    fn holding(maps: Maps, rot: Rot) -> MemoryEngine {
         let track = CrashTrack { persisted: maps.clone(), ..CrashTrack::default() };
-        MemoryEngine { state: RwLock::new(State { now: maps, track: Some(track), is_coarse: false }) }
+        MemoryEngine { state: RwLock::new(State { now: maps, track: Some(track), is_coarse: false, rot }) }
     }
 
     /// What a restart finds after the process died now: the state of the last persist and the first `keep` batches
@@ -118,7 +120,28 @@ impl MemoryEngine {
             return MemoryEngine::new();
         };
         let kept = keep.min(track.later.len()).checked_sub(1).map(|last| &track.later[last]);
-        MemoryEngine::holding(kept.unwrap_or(&track.persisted).clone())
+        MemoryEngine::holding(kept.unwrap_or(&track.persisted).clone(), state.rot.clone())
+    }
+
+    /// Acts from now on, also after crashes, as if it had this table on a disk, and the keys of `block` in it could not be read.
+    /// The damage is found by a read of them, or by a scrub.
+    pub fn rot(&self, table: Damage, block: Span) {
+        self.state.write().rot.add(table, block);
+    }
+
+    /// Whether such a table is left, found or not.
+    pub fn has_rot(&self) -> bool {
+        !self.state.read().rot.is_empty()
+    }
+
+    /// The first part of [`Engine::discard`]: such tables lose the span.
+    pub fn discard_rot(&self, keyspace: Keyspace, span: &Span) {
+        self.state.write().rot.discard(keyspace, span);
+    }
+
+    fn look(&self, keyspace: Keyspace, span: &Span, reverse: bool) -> Pairs<'static> {
+        let state = self.state.read();
+        look(&state.now, &state.rot, keyspace, span, reverse)
     }
 
     /// How many batches were written since the last persist; 0 without crash tracking.
@@ -129,21 +152,22 @@ impl MemoryEngine {
 
 impl Engine for MemoryEngine {
     fn get(&self, keyspace: Keyspace, key: &[u8]) -> Result<Option<Bytes>, Error> {
-        Ok(self.state.read().now.map(keyspace).get(key).cloned())
+        let state = self.state.read();
+        state.rot.check(keyspace, key)?;
+        Ok(state.now.map(keyspace).get(key).cloned())
     }
 
     fn scan<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Pairs<'a> {
-        let map = self.state.read().now.map(keyspace).clone();
-        Box::new(Scan::new(map, span, false))
+        self.look(keyspace, span, false)
     }
 
     fn scan_reverse<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Pairs<'a> {
-        let map = self.state.read().now.map(keyspace).clone();
-        Box::new(Scan::new(map, span, true))
+        self.look(keyspace, span, true)
     }
 
     fn view(&self) -> Box<dyn EngineView> {
-        Box::new(MemoryView { maps: self.state.read().now.clone() })
+        let state = self.state.read();
+        Box::new(MemoryView { maps: state.now.clone(), rot: state.rot.clone() })
     }
 
     fn write(&self, ops: Vec<Op>) -> Result<(), Error> {
@@ -151,7 +175,7 @@ impl Engine for MemoryEngine {
         for op in ops {
             state.now.apply(op);
         }
-        let State { now, track, is_coarse } = &mut *state;
+        let State { now, track, is_coarse, .. } = &mut *state;
         if let Some(track) = track {
             if *is_coarse {
                 track.later.truncate(track.asked);
@@ -173,13 +197,26 @@ impl Engine for MemoryEngine {
     /// With crash tracking, what was written before the last call: a disk lags behind, too.
     fn settled(&self) -> Result<Box<dyn EngineView>, Error> {
         let mut state = self.state.write();
-        let State { now, track, .. } = &mut *state;
-        let Some(track) = track else { return Ok(Box::new(MemoryView { maps: now.clone() })) };
+        let State { now, track, rot, .. } = &mut *state;
+        let Some(track) = track else { return Ok(Box::new(MemoryView { maps: now.clone(), rot: rot.clone() })) };
         if let Some(persisted) = track.later.drain(..track.asked).next_back() {
             track.persisted = persisted;
         }
         track.asked = track.later.len();
-        Ok(Box::new(MemoryView { maps: track.persisted.clone() }))
+        Ok(Box::new(MemoryView { maps: track.persisted.clone(), rot: rot.clone() }))
+    }
+
+    fn discard(&self, keyspace: Keyspace, span: &Span) -> Result<(), Error> {
+        self.discard_rot(keyspace, span);
+        discard_by_keys(self, keyspace, span)
+    }
+
+    fn damage(&self) -> Vec<Damage> {
+        self.state.read().rot.found()
+    }
+
+    fn begin_scrub(&self, _now: u64) {
+        self.state.read().rot.find_all();
     }
 
     fn size(&self) -> u64 {
@@ -189,16 +226,27 @@ impl Engine for MemoryEngine {
 
 struct MemoryView {
     maps: Maps,
+    rot: Rot,
 }
 
 impl EngineView for MemoryView {
     fn get(&self, keyspace: Keyspace, key: &[u8]) -> Result<Option<Bytes>, Error> {
+        self.rot.check(keyspace, key)?;
         Ok(self.maps.map(keyspace).get(key).cloned())
     }
 
     fn scan<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Pairs<'a> {
-        Box::new(Scan::new(self.maps.map(keyspace).clone(), span, false))
+        look(&self.maps, &self.rot, keyspace, span, false)
     }
+}
+
+/// The pairs of `span`, up to the first block that cannot be read.
+fn look(maps: &Maps, rot: &Rot, keyspace: Keyspace, span: &Span, reverse: bool) -> Pairs<'static> {
+    let map = maps.map(keyspace).clone();
+    let Some(bad) = rot.first(keyspace, span, reverse) else { return Box::new(Scan::new(map, span, reverse)) };
+    let (start, end) = if reverse { (&bad.keys.end, &span.end) } else { (&span.start, &bad.keys.start) };
+    let sound = Scan::new(map, &Span::new(start.clone(), end.clone()), reverse);
+    Box::new(sound.chain(std::iter::once_with(move || Err(bad.read()))))
 }
 
 /// Walks the map it owns in steps that grow, so that a scan of one row is as cheap as a lookup.

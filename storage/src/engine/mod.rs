@@ -13,6 +13,7 @@
 //!
 //! `copy.rs` brings the state of one into another, for directories of format 1. `sample.rs` estimates the size of a span.
 //! `lookup.rs` reads many ascending keys. `cursor.rs` lends the pairs of a long scan, and reads many ascending spans.
+//! `damage.rs` describes damaged tables, and `rot.rs` gives the engine in memory some.
 //!
 //! Readers see the newest batches; a scan sees the state of the moment when it began. Reads never block on writes.
 //!
@@ -24,16 +25,20 @@ use bytes::Bytes;
 
 mod copy;
 mod cursor;
+mod damage;
 mod disk;
 mod lookup;
 mod lsm;
 mod memory;
 mod recall;
+mod rot;
 mod sample;
 #[cfg(test)]
 mod tests;
 pub(crate) use copy::copy;
 pub use cursor::{PairCursor, SpanCursor};
+pub(crate) use damage::without;
+pub use damage::{Damage, ScrubProgress};
 pub use disk::{DiskEngine, EngineSettings};
 pub use lookup::SortedLookup;
 pub use lsm::LsmEngine;
@@ -97,6 +102,21 @@ fn check_lengths(mut keys: impl Iterator<Item = usize>) -> Result<(), Error> {
     Err(Error::io(format!("writing a key of {bytes} bytes"), source))
 }
 
+/// [`Engine::discard`] by batches of deletions.
+///
+/// # Errors
+/// What the engine fails with.
+pub fn discard_by_keys(engine: &(impl Engine + ?Sized), keyspace: Keyspace, span: &Span) -> Result<(), Error> {
+    let mut rest = span.clone();
+    loop {
+        let keys = engine.scan(keyspace, &rest).take(DISCARDED).map(|pair| Ok(pair?.0.to_vec()));
+        let keys = keys.collect::<Result<Vec<Vec<u8>>, Error>>()?;
+        let Some(last) = keys.last() else { return Ok(()) };
+        rest.start = Span::point(last).end;
+        engine.write(keys.into_iter().map(|key| Op::Delete { keyspace, key }).collect())?;
+    }
+}
+
 /// The ordered maps of one store. Shared by all readers; written by the apply thread, and by the store's background
 /// thread in spans that the apply thread does not touch.
 pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
@@ -141,15 +161,9 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
     fn settled(&self) -> Result<Box<dyn EngineView>, Error>;
 
     /// Removes all keys of `span`, which must not be written meanwhile. Not atomic: a crash may leave a part of them.
+    /// A damaged table is no obstacle, and loses the span.
     fn discard(&self, keyspace: Keyspace, span: &Span) -> Result<(), Error> {
-        let mut rest = span.clone();
-        loop {
-            let keys = self.scan(keyspace, &rest).take(DISCARDED).map(|pair| Ok(pair?.0.to_vec()));
-            let keys = keys.collect::<Result<Vec<Vec<u8>>, Error>>()?;
-            let Some(last) = keys.last() else { return Ok(()) };
-            rest.start = Span::point(last).end;
-            self.write(keys.into_iter().map(|key| Op::Delete { keyspace, key }).collect())?;
-        }
+        discard_by_keys(self, keyspace, span)
     }
 
     /// Takes in many new keys, keyspace by keyspace and ascending, into spans that hold none and are not written meanwhile.
@@ -171,9 +185,11 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
     /// Frees the cached values now, rather than when the engine is dropped.
     fn empty_cache(&self) {}
 
-    /// Weighted keys of `span`, in no particular order. Overwritten values may count until they are compacted.
+    /// Weighted keys of `span`, in no particular order. Overwritten values may count until they are compacted, and a damaged
+    /// table may be left out.
     fn sample(&self, keyspace: Keyspace, span: &Span) -> Result<Vec<Sample>, Error> {
-        sample::by_scan(self.scan(keyspace, span))
+        let readable = self.scan(keyspace, span).take_while(|pair| !matches!(pair, Err(Error::DamagedTable(_))));
+        sample::by_scan(Box::new(readable))
     }
 
     /// Whether [`Engine::sample`] reads no data, so that a query may ask it.
@@ -189,6 +205,25 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
     /// Whether much disk space waits for the next flush, which two calls of [`Engine::settled`] bring about.
     fn has_garbage(&self) -> bool {
         false
+    }
+
+    /// The tables that were found damaged and are still in use. Cheap while there are none.
+    fn damage(&self) -> Vec<Damage> {
+        Vec::new()
+    }
+
+    /// Begins to check all tables anew; `now` is in microseconds since 1970.
+    fn begin_scrub(&self, _now: u64) {}
+
+    /// Checks the next few megabytes, if a scrub is under way; returns the bytes that were read. What it finds is no error, but
+    /// shows in [`Engine::damage`].
+    fn scrub(&self) -> Result<u64, Error> {
+        Ok(0)
+    }
+
+    /// How far the newest scrub has come, of this process or an earlier one.
+    fn scrub_progress(&self) -> ScrubProgress {
+        ScrubProgress::default()
     }
 
     /// Approximate bytes held on disk or in memory, for status displays.

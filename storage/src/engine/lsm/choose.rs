@@ -7,10 +7,13 @@
 //! ```
 //! Targets follow from the last level, so that a small keyspace has one sorted level and a large one no more than it needs. The
 //! level that is furthest above its target comes first, and of its tables the one that meets the fewest bytes below.
+//!
+//! A damaged table takes part in no merge. Flushes that would meet it are merged among themselves until it is gone.
 
 use super::inventory::TableRecord;
 use super::version::{LEVELS, Levels, Placed, Version};
-use crate::{Keyspace, Span};
+use crate::Keyspace;
+use std::collections::BTreeSet;
 
 /// Tables of level 0 that are merged.
 const FLUSHES: u64 = 4;
@@ -31,27 +34,44 @@ pub(super) struct Merge {
     pub(super) fences: Vec<Vec<u8>>,
 }
 
+impl Merge {
+    /// Whether one of these tables is among the inputs.
+    pub(super) fn has_any(&self, tables: &BTreeSet<u64>) -> bool {
+        has_any(&self.inputs, tables)
+    }
+}
+
+fn has_any(inputs: &[Placed], tables: &BTreeSet<u64>) -> bool {
+    inputs.iter().any(|input| tables.contains(&input.table.id))
+}
+
 /// The most urgent merge, if any is due. A level whose target is below `smallest` bytes is not used.
-pub(super) fn choose(version: &Version, smallest: u64) -> Option<Merge> {
-    let due = Keyspace::ALL.into_iter().filter_map(|keyspace| {
-        let (urgency, level) = most_urgent(version.levels(keyspace), smallest);
-        (urgency >= 100).then_some((urgency, keyspace, level))
+pub(super) fn choose(version: &Version, smallest: u64, damaged: &BTreeSet<u64>) -> Option<Merge> {
+    let due = Keyspace::ALL.into_iter().flat_map(|keyspace| {
+        let levels = urgencies(version.levels(keyspace), smallest).filter(|(urgency, _)| *urgency >= 100);
+        levels.map(move |(urgency, level)| (urgency, keyspace, level))
     });
-    let Some((_, keyspace, level)) = due.max_by_key(|(urgency, ..)| *urgency) else {
-        return Keyspace::ALL.into_iter().find_map(|keyspace| reclaim(version, keyspace, smallest));
-    };
-    let levels = version.levels(keyspace);
-    let (inputs, to) = if level == 0 { flushes(levels, smallest) } else { one_table(levels, level) };
-    Some(merge_of(levels, keyspace, inputs, to))
+    let due: BTreeSet<_> = due.collect();
+    let merge = due.into_iter().rev().find_map(|(_, keyspace, level)| {
+        let levels = version.levels(keyspace);
+        let (inputs, to) = match level {
+            0 => flushes(levels, smallest, damaged).or_else(|| newest_flushes(levels, damaged))?,
+            _ => one_table(levels, level, damaged)?,
+        };
+        Some(merge_of(levels, keyspace, inputs, to))
+    });
+    merge.or_else(|| Keyspace::ALL.into_iter().find_map(|keyspace| reclaim(version, keyspace, smallest, damaged)))
 }
 
 /// Rewrites a table of which a part was discarded: only that gives the part's bytes back.
-fn reclaim(version: &Version, keyspace: Keyspace, smallest: u64) -> Option<Merge> {
+fn reclaim(version: &Version, keyspace: Keyspace, smallest: u64, damaged: &BTreeSet<u64>) -> Option<Merge> {
     let levels = version.levels(keyspace);
-    let mut tables =
-        levels.iter().enumerate().flat_map(|(level, tables)| tables.iter().map(move |table| (level, table)));
-    let (level, table) = tables.find(|(_, table)| !table.record.gone.is_empty())?;
-    let (inputs, to) = if level == 0 { flushes(levels, smallest) } else { (vec![table.clone()], level) };
+    let tables = levels.iter().enumerate().flat_map(|(level, tables)| tables.iter().map(move |table| (level, table)));
+    let mut tables = tables.filter(|(_, table)| !table.record.gone.is_empty() && !damaged.contains(&table.table.id));
+    let (inputs, to) = tables.find_map(|(level, table)| match level {
+        0 => flushes(levels, smallest, damaged),
+        _ => Some((vec![table.clone()], level)),
+    })?;
     Some(merge_of(levels, keyspace, inputs, to))
 }
 
@@ -80,13 +100,13 @@ pub(super) fn hidden(levels: &Levels, deletions: u64) -> u64 {
     deletions.saturating_mul(mean).min(bytes(all()))
 }
 
-/// The level that needs a merge most, with the percentage of its target.
-fn most_urgent(levels: &Levels, smallest: u64) -> (u64, usize) {
+/// The percentage of its target that each level holds, with the level.
+fn urgencies(levels: &Levels, smallest: u64) -> impl Iterator<Item = (u64, usize)> {
     let targets = targets(bytes(&levels[LEVELS - 1]), smallest);
     let sorted = (1..LEVELS - 1)
-        .map(|level| ((bytes(&levels[level]) + freed(levels, level)) * 100 / targets[level].max(1), level));
+        .map(move |level| ((bytes(&levels[level]) + freed(levels, level)) * 100 / targets[level].max(1), level));
     let flushes = ((levels[0].len() as u64 * 100 / FLUSHES).max(freed(levels, 0) * 100 / smallest), 0);
-    sorted.chain([flushes]).max().unwrap_or_default()
+    sorted.chain([flushes])
 }
 
 /// Bytes that each level should hold at most, given those in the last; 0 for levels that are not used.
@@ -103,34 +123,51 @@ fn targets(last: u64, smallest: u64) -> [u64; LEVELS] {
     targets
 }
 
-/// All tables of level 0, with those that they meet in the first level in use.
-fn flushes(levels: &Levels, smallest: u64) -> (Vec<Placed>, usize) {
+/// All tables of level 0, with those that they meet in the first level in use; `None` if one of them is damaged.
+fn flushes(levels: &Levels, smallest: u64, damaged: &BTreeSet<u64>) -> Option<(Vec<Placed>, usize)> {
     let targets = targets(bytes(&levels[LEVELS - 1]), smallest);
     let is_used = |level: &usize| targets[*level] > 0 || !levels[*level].is_empty();
     let to = (1..LEVELS - 1).find(is_used).unwrap_or(LEVELS - 1);
     let mut inputs = levels[0].clone();
     let met = levels[to].iter().filter(|below| levels[0].iter().any(|flush| meet(&flush.record, &below.record)));
     let met: Vec<Placed> = met.cloned().collect();
+    if has_any(&inputs, damaged) || has_any(&met, damaged) {
+        return None;
+    }
     let (new, old) = (bytes(&inputs) + freed(levels, 0), bytes(&met));
     // Few and small: they would make others be rewritten that are many times larger.
     if new < smallest && new * RATIO < old {
-        return (inputs, 0);
+        return Some((inputs, 0));
     }
     inputs.extend(met);
-    (inputs, to)
+    Some((inputs, to))
+}
+
+/// The newest tables of level 0 that are of about one size, if they are enough. A large result is left alone until half as much
+/// has come after it, so each byte is rewritten only a few times.
+fn newest_flushes(levels: &Levels, damaged: &BTreeSet<u64>) -> Option<(Vec<Placed>, usize)> {
+    let mut inputs: Vec<Placed> = Vec::new();
+    for flush in levels[0].iter().take_while(|flush| !damaged.contains(&flush.table.id)) {
+        if !inputs.is_empty() && flush.record.bytes > 2 * bytes(&inputs) {
+            break;
+        }
+        inputs.push(flush.clone());
+    }
+    (inputs.len() as u64 >= FLUSHES).then_some((inputs, 0))
 }
 
 /// The table of a level that meets the fewest bytes for its size in the next level, and what it meets.
-fn one_table(levels: &Levels, level: usize) -> (Vec<Placed>, usize) {
+fn one_table(levels: &Levels, level: usize, damaged: &BTreeSet<u64>) -> Option<(Vec<Placed>, usize)> {
     let to = level + 1;
     let met = |table: &Placed| levels[to].iter().filter(|below| meet(&table.record, &below.record)).cloned().collect();
     let cost = |table: &(Placed, Vec<Placed>)| bytes(&table.1) * 100 / table.0.record.bytes.max(1);
-    let chosen = levels[level].iter().map(|table| (table.clone(), met(table))).min_by_key(cost);
-    (chosen.into_iter().flat_map(|(table, met)| std::iter::once(table).chain(met)).collect(), to)
+    let is_sound = |(table, met): &(Placed, Vec<Placed>)| !damaged.contains(&table.table.id) && !has_any(met, damaged);
+    let (table, met) = levels[level].iter().map(|table| (table.clone(), met(table))).filter(is_sound).min_by_key(cost)?;
+    Some((std::iter::once(table).chain(met).collect(), to))
 }
 
 fn meet(one: &TableRecord, other: &TableRecord) -> bool {
-    one.overlaps(&Span::new(other.smallest.clone(), Span::point(&other.greatest).end))
+    one.overlaps(&other.bounds())
 }
 
 #[cfg(test)]

@@ -23,7 +23,7 @@ impl LsmEngine {
         let (version, merge) = {
             let mut book = self.book.lock();
             let version = self.layers().tables.clone();
-            let Some(merge) = choose(&version, self.sizes.level) else { return Ok(false) };
+            let Some(merge) = choose(&version, self.sizes.level, &self.tables.marks.numbers()) else { return Ok(false) };
             book.merging = Some(merge.keyspace);
             (version, merge)
         };
@@ -55,7 +55,7 @@ impl LsmEngine {
         self.install(&merge.inputs, edit, tables, |_| {}).map(|_| ())
     }
 
-    /// The merged tables; `None` if the engine is closed meanwhile.
+    /// The merged tables; `None` if the engine is closed meanwhile, or an input turns out to be damaged.
     fn merge(&self, merge: &Merge, version: &Version) -> Result<Option<Vec<NewTable>>, Error> {
         let newest = merge.inputs.iter().map(|input| input.record.newest).max().unwrap_or(0);
         let mut series = Series::new(&self.tables, merge.keyspace, newest);
@@ -65,8 +65,14 @@ impl LsmEngine {
         }
         let mut fences = merge.fences.iter().peekable();
         let (mut last, mut step) = (None, 0);
+        // Older tables that stay in level 0 may hold what a deletion hides.
+        let leaves_older = merge.to == 0 && merge.inputs.len() < version.levels(merge.keyspace)[0].len();
         for entry in Merger::new(sources(merge)) {
-            let entry = entry.map_err(|error| table_error(error, &self.path, "merging tables of"))?;
+            let entry = match entry {
+                Ok(entry) => entry,
+                Err(_) if merge.has_any(&self.tables.marks.numbers()) => return Ok(None),
+                Err(error) => return Err(table_error(error, &self.path, "merging tables of")),
+            };
             step += (entry.key.user_key.len() + entry.value.len()) as u64;
             if step >= self.sizes.step && !self.pace.merged(std::mem::take(&mut step)) {
                 return Ok(None);
@@ -76,7 +82,7 @@ impl LsmEngine {
                 continue;
             }
             last = Some(entry.key.user_key.clone());
-            if entry.is_tombstone() && version.ends_at(merge.keyspace, merge.to, &entry.key.user_key) {
+            if entry.is_tombstone() && !leaves_older && version.ends_at(merge.keyspace, merge.to, &entry.key.user_key) {
                 continue;
             }
             while fences.next_if(|fence| fence.as_slice() <= &*entry.key.user_key).is_some() {
@@ -99,9 +105,12 @@ fn sources(merge: &Merge) -> Vec<Entries> {
 
 /// The entries of a table, without the discarded ones.
 fn entries(input: &Placed) -> Entries {
+    let table = Arc::clone(&input.table);
+    // The merger passes on lsm-tree's errors only, which name no table.
+    let failed = move |error| lsm_tree::Error::from(std::io::Error::other(table.error(error)));
     let all = match input.table.read_all() {
-        Ok(all) => all,
-        Err(error) => return Box::new(std::iter::once(Err(error))),
+        Ok(all) => all.map(move |entry| entry.map_err(&failed)),
+        Err(error) => return Box::new(std::iter::once(Err(failed(error)))),
     };
     if input.record.gone.is_empty() {
         return Box::new(all);

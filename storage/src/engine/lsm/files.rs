@@ -3,10 +3,11 @@
 //! lsm-tree writes tables on its own and syncs them when they are complete. Around that the engine starts their pages on
 //! the way to the disk, names them in the manifest and removes them.
 
-use crate::Error;
 use crate::directory::replace_file;
+use crate::{Error, codec};
+use bincode::{Decode, Encode};
 use std::fs::File;
-use std::io::Write;
+use std::io::{ErrorKind, Write};
 use std::path::Path;
 
 /// What the engine does to files. Tests put a disk behind it that dies.
@@ -46,8 +47,28 @@ impl Files for Disk {
     }
 
     fn remove(&self, path: &Path) -> Result<(), Error> {
-        std::fs::remove_file(path).map_err(|error| Error::io(format!("removing {}", path.display()), error))
+        match std::fs::remove_file(path) {
+            // A table that was missing is removed too, once its replicas are replaced.
+            Err(error) if error.kind() != ErrorKind::NotFound => {
+                Err(Error::io(format!("removing {}", path.display()), error))
+            }
+            _ => Ok(()),
+        }
     }
+}
+
+/// The bytes of a note: a small file beside the manifest that the engine can do without.
+pub(super) fn sealed_note(content: &impl Encode) -> Vec<u8> {
+    let mut bytes = codec::encode(content);
+    bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
+    bytes
+}
+
+/// The content of a note; `None` unless the file is there and whole.
+pub(super) fn read_note<T: Decode<()>>(path: &Path) -> Option<T> {
+    let bytes = std::fs::read(path).ok()?;
+    let (body, crc) = bytes.split_last_chunk()?;
+    (crc32fast::hash(body) == u32::from_le_bytes(*crc)).then(|| codec::decode(body).ok()).flatten()
 }
 
 /// Whether a kernel, a sandbox or a file system lacks the call. The table's fsync writes the pages then.

@@ -114,15 +114,21 @@ impl LsmEngine {
         Ok(new)
     }
 
-    /// Removes everything in `span`: key by key if it is little, else by an edit.
+    /// Removes everything in `span`: key by key if it is little, else by an edit. A damaged table loses it only by an edit.
     pub(super) fn discard_span(&self, keyspace: Keyspace, span: &Span) -> Result<(), Error> {
         if span.start >= span.end {
             return Ok(());
         }
         let keys = self.look(span, keyspace, false).take(self.sizes.many_keys).map(|pair| Ok(pair?.0.to_vec()));
-        let keys = keys.collect::<Result<Vec<_>, Error>>()?;
-        if keys.len() < self.sizes.many_keys {
-            return self.write_batch(&[], keys.into_iter().map(|key| Op::Delete { keyspace, key }).collect());
+        let keys = keys.collect::<Result<Vec<_>, Error>>();
+        let mut damaged = self.damaged_tables().into_iter().filter(|table| table.keyspace == keyspace);
+        let meets_damage = damaged.any(|table| table.spans.iter().any(|part| part.overlaps(span)));
+        match keys {
+            Ok(keys) if keys.len() < self.sizes.many_keys && !meets_damage => {
+                return self.write_batch(&[], keys.into_iter().map(|key| Op::Delete { keyspace, key }).collect());
+            }
+            Ok(_) | Err(Error::DamagedTable(_)) => {}
+            Err(error) => return Err(error),
         }
         drop(self.flush_beside_writer()?);
         let edit = Edit { discarded: vec![(keyspace, span.clone())], ..Edit::default() };

@@ -8,6 +8,7 @@
 //! ```
 //! The manifest is the list of the edits, so that a crash leaves the inventory after one of them.
 
+use crate::engine::without;
 use crate::{Error, Keyspace, Span};
 use bincode::{Decode, Encode};
 use std::collections::BTreeMap;
@@ -38,11 +39,12 @@ impl TableRecord {
 
     /// What is left of `span` without the discarded parts, in order.
     pub(super) fn parts(&self, span: &Span) -> Vec<Span> {
-        let mut parts = vec![span.clone()];
-        for gone in &self.gone {
-            parts = parts.into_iter().flat_map(|part| without(part, gone)).collect();
-        }
-        parts
+        self.gone.iter().fold(vec![span.clone()], without)
+    }
+
+    /// The span from its smallest key to its greatest.
+    pub(super) fn bounds(&self) -> Span {
+        Span::new(self.smallest.clone(), Span::point(&self.greatest).end)
     }
 
     /// The table after `span` was discarded; `None` if nothing is left of it.
@@ -52,16 +54,8 @@ impl TableRecord {
             left.gone.retain(|gone| !span.covers(gone));
             left.gone.push(span.clone());
         }
-        let all = Span::new(self.smallest.clone(), Span::point(&self.greatest).end);
-        (!left.parts(&all).is_empty()).then_some(left)
+        (!left.parts(&self.bounds()).is_empty()).then_some(left)
     }
-}
-
-fn without(part: Span, gone: &Span) -> impl Iterator<Item = Span> {
-    let before = Span::new(part.start.clone(), gone.start.clone().min(part.end.clone()));
-    let after = Span::new(gone.end.clone().max(part.start), part.end);
-    let pieces = if gone.start < gone.end { [Some(before), Some(after)] } else { [None, None] };
-    pieces.into_iter().flatten().filter(|piece| piece.start < piece.end)
 }
 
 /// A change of the inventory. The parts take effect in the order of the fields.

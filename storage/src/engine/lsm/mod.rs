@@ -24,6 +24,7 @@
 //! | `inventory.rs`, `manifest.rs` | which tables there are, as data and on disk |
 //! | `version.rs` | the open tables of one moment, for readers |
 //! | `newest.rs` | the greatest version ID in each table, as a hint |
+//! | `damage.rs`, `scrub.rs` | which tables are damaged, and the search for more |
 //! | `pace.rs` | lets the writer wait a little rather than long |
 //! | `files.rs` | the seam at which tests let the disk die |
 //!
@@ -41,6 +42,7 @@ mod blocks;
 mod choose;
 mod compact;
 mod cursor;
+mod damage;
 mod files;
 mod flush;
 mod inventory;
@@ -50,6 +52,7 @@ mod newest;
 mod pace;
 mod sample;
 mod scan;
+mod scrub;
 mod table;
 mod table_cursor;
 #[cfg(test)]
@@ -65,12 +68,13 @@ use self::manifest::Manifest;
 use self::memtable::{Found, Memtable};
 use self::pace::Pace;
 use self::scan::Scan;
-use self::table::{NewTable, Table, Tables};
+use self::scrub::Scrub;
+use self::table::{NewTable, Table, Tables, is_damage};
 use self::version::{Placed, Version};
 use self::views::{OpenView, OpenViews};
 use self::write::Writer;
 use super::recall::Recall;
-use super::{Batches, Duty, Engine, EngineSettings, EngineView, Op, PairCursor, Pairs, Sample};
+use super::{Batches, Damage, Duty, Engine, EngineSettings, EngineView, Op, PairCursor, Pairs, Sample, ScrubProgress};
 use crate::directory::{lock, sync_dir};
 use crate::sorted::Block;
 use crate::{Error, Keyspace, Span};
@@ -135,6 +139,7 @@ pub struct LsmEngine {
     book: Mutex<Book>,
     tables: Arc<Tables>,
     pace: Pace,
+    scrub: Scrub,
     failure: OnceLock<Error>,
     /// Locked while it is open: a node that is started again may come before the last reader of the former one has gone.
     _lock: File,
@@ -156,6 +161,8 @@ struct Book {
     open: BTreeMap<u64, Arc<Table>>,
     /// Whose tables are being merged: what they become may reach over any key between them.
     merging: Option<Keyspace>,
+    /// The tables that could not be opened, with the reasons.
+    unopened: BTreeMap<u64, Error>,
 }
 
 impl LsmEngine {
@@ -164,6 +171,17 @@ impl LsmEngine {
     /// # Errors
     /// [`Error::Locked`] if another engine has it open, [`Error::Damaged`] if files are missing or not as written, [`Error::DiskFull`] or [`Error::Io`] if the disk refuses.
     pub fn open(path: &Path, settings: &EngineSettings) -> Result<LsmEngine, Error> {
+        let mut engine = LsmEngine::open_despite_damage(path, settings)?;
+        let unopened = engine.book.get_mut().unopened.pop_first();
+        unopened.map_or(Ok(engine), |(_, error)| Err(error))
+    }
+
+    /// The same for a store whose replicas can be replaced: a table of their data that is missing or cannot be opened is listed in
+    /// [`Engine::damage`], and reads that need it fail.
+    ///
+    /// # Errors
+    /// As [`LsmEngine::open`].
+    pub fn open_despite_damage(path: &Path, settings: &EngineSettings) -> Result<LsmEngine, Error> {
         LsmEngine::open_on(path, settings.cache_bytes, Sizes::of(settings), Arc::new(Disk))
     }
 
@@ -193,6 +211,7 @@ impl LsmEngine {
             book: Mutex::new(book),
             tables,
             pace: Pace::default(),
+            scrub: Scrub::open(path),
             failure: OnceLock::new(),
             _lock: lock,
         })
@@ -243,7 +262,10 @@ impl LsmEngine {
             layers.tables = version;
             change(layers);
         });
-        gone.iter().for_each(|table| table.set_in_use(false));
+        for table in &gone {
+            table.set_in_use(false);
+            self.tables.marks.remove(table.id);
+        }
         book.store_hints(&self.path);
         Ok(true)
     }
@@ -294,13 +316,26 @@ impl Book {
                 return Err(Error::Damaged(format!("{} is missing", path.display())));
             }
             let manifest = Manifest::create(path, files)?;
-            return Ok(Book { manifest, inventory: Inventory::default(), open: BTreeMap::new(), merging: None });
+            let (open, unopened) = (BTreeMap::new(), BTreeMap::new());
+            return Ok(Book { manifest, inventory: Inventory::default(), open, merging: None, unopened });
         }
         let (manifest, inventory) = Manifest::open(path, files)?;
-        let open =
-            inventory.tables.iter().map(|(id, record)| Ok((*id, tables.open(*id, record.keyspace, record.checksum)?)));
-        let open = open.collect::<Result<_, Error>>()?;
-        Ok(Book { manifest, inventory, open, merging: None })
+        let (mut open, mut unopened) = (BTreeMap::new(), BTreeMap::new());
+        for (id, record) in &inventory.tables {
+            let table = tables.open(*id, record.keyspace, record.checksum).or_else(|error| {
+                let is_lost = matches!(&error, Error::Io { source, .. } if is_damage(source));
+                if record.keyspace == Keyspace::Local || !(is_lost || matches!(error, Error::Damaged(_))) {
+                    return Err(error);
+                }
+                tracing::error!(keyspace = record.keyspace.name(), %error, "a table file is damaged");
+                unopened.insert(*id, error);
+                Ok(tables.unopened(*id, record))
+            });
+            open.insert(*id, table?);
+        }
+        let records = inventory.tables.iter().filter(|(id, _)| unopened.contains_key(*id));
+        tables.marks.load(&inventory, records.map(|(id, record)| (*id, record.checksum)));
+        Ok(Book { manifest, inventory, open, merging: None, unopened })
     }
 
     /// Returns the tables that are not named any more.
@@ -410,6 +445,22 @@ impl Engine for LsmEngine {
         let layers = self.layers();
         let hidden = |keyspace| choose::hidden(layers.tables.levels(keyspace), layers.active.deletions(keyspace));
         self.tables.has_unused() || Keyspace::ALL.into_iter().map(hidden).sum::<u64>() >= self.sizes.small
+    }
+
+    fn damage(&self) -> Vec<Damage> {
+        self.damaged_tables()
+    }
+
+    fn begin_scrub(&self, now: u64) {
+        self.restart_scrub(now);
+    }
+
+    fn scrub(&self) -> Result<u64, Error> {
+        self.scrub_step()
+    }
+
+    fn scrub_progress(&self) -> ScrubProgress {
+        self.progress_of_scrub()
     }
 
     fn size(&self) -> u64 {

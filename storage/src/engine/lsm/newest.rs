@@ -4,7 +4,7 @@
 //! file that is missing, stale or torn costs time only, and an earlier release can ignore it.
 
 use super::Book;
-use crate::codec;
+use super::files::{read_note, sealed_note};
 use std::path::Path;
 
 const FILE: &str = "newest";
@@ -22,9 +22,7 @@ pub(super) fn id_of(value: &[u8]) -> u64 {
 impl Book {
     /// Gives the open tables the hints that an earlier process has left in `directory`.
     pub(super) fn load_hints(&self, directory: &Path) {
-        let Ok(bytes) = std::fs::read(directory.join(FILE)) else { return };
-        let whole = bytes.split_last_chunk().filter(|(body, crc)| crc32fast::hash(body) == u32::from_le_bytes(**crc));
-        let hints: Vec<Hint> = whole.and_then(|(body, _)| codec::decode(body).ok()).unwrap_or_default();
+        let hints: Vec<Hint> = read_note(&directory.join(FILE)).unwrap_or_default();
         for (id, checksum, newest) in hints {
             let is_same = self.inventory.tables.get(&id).is_some_and(|record| record.checksum == checksum);
             if let Some(table) = self.open.get(&id).filter(|_| is_same) {
@@ -39,8 +37,7 @@ impl Book {
             let newest = self.open.get(id)?.newest_id();
             (newest != UNKNOWN).then_some((*id, record.checksum, newest))
         });
-        let mut bytes = codec::encode(&known.collect::<Vec<Hint>>());
-        bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
+        let bytes = sealed_note(&known.collect::<Vec<Hint>>());
         if let Err(error) = std::fs::write(directory.join(FILE), bytes) {
             tracing::debug!(%error, "the newest IDs of the tables were not noted");
         }

@@ -75,7 +75,12 @@ impl LsmEngine {
         let memtables = layers.sealed.iter().chain([&layers.active]);
         let mut samples: Vec<Sample> = memtables.flat_map(|memtable| memtable.samples.within(keyspace, span)).collect();
         for (table, part) in layers.tables.runs(keyspace, span).into_iter().flatten() {
-            samples.extend(table.samples()?.iter().filter(|sample| part.contains(&sample.key)).cloned());
+            let of_table = match table.samples() {
+                // An estimate can do without one table.
+                Err(Error::DamagedTable(_)) => continue,
+                other => other?,
+            };
+            samples.extend(of_table.iter().filter(|sample| part.contains(&sample.key)).cloned());
         }
         Ok(samples)
     }

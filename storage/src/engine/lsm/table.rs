@@ -10,6 +10,7 @@
 //! A table that no edit names, or no longer names, goes when its last reader has let go of it. Its file is removed by the
 //! next flush, compaction or idle checkpoint, never by a reader.
 
+use super::damage::Marks;
 use super::files::Files;
 use super::inventory::TableRecord;
 use super::{Sizes, UNPLACED, newest, sample};
@@ -59,6 +60,7 @@ pub(super) struct Tables {
     most_resident: u64,
     /// Files to remove. Held for a push or a take.
     unused: Mutex<Vec<u64>>,
+    pub(super) marks: Marks,
 }
 
 impl Tables {
@@ -81,6 +83,7 @@ impl Tables {
             resident: AtomicU64::new(0),
             most_resident: cache_bytes / RESIDENT,
             unused: Mutex::new(found),
+            marks: Marks::new(directory),
         })
     }
 
@@ -111,18 +114,37 @@ impl Tables {
         let opened = catch_unwind(AssertUnwindSafe(open));
         let opened = opened.map_err(|_| Error::Damaged(format!("{} cannot be opened", path.display())))?;
         let inner = opened.map_err(|error| table_error(error, &path, "opening"))?;
+        Ok(self.table(id, keyspace, checksum, Some(inner)))
+    }
+
+    /// A table that the manifest names and that cannot be opened: every read of it fails.
+    pub(super) fn unopened(self: &Arc<Tables>, id: u64, record: &TableRecord) -> Arc<Table> {
+        // Its file may be missing, and the next table must not get its number.
+        self.next.fetch_max(id.saturating_add(1), Ordering::Relaxed);
+        self.table(id, record.keyspace, record.checksum, None)
+    }
+
+    fn table(
+        self: &Arc<Tables>,
+        id: u64,
+        keyspace: Keyspace,
+        checksum: u128,
+        inner: Option<lsm_tree::Table>,
+    ) -> Arc<Table> {
         self.unused.lock().retain(|unused| *unused != id);
-        let resident = (inner.pinned_filter_size() + inner.pinned_block_index_size()) as u64;
+        let resident = inner.as_ref().map_or(0, |it| (it.pinned_filter_size() + it.pinned_block_index_size()) as u64);
         self.resident.fetch_add(resident, Ordering::Relaxed);
-        Ok(Arc::new(Table {
+        Arc::new(Table {
             id,
+            keyspace,
+            checksum,
             inner,
             tables: self.clone(),
             resident,
             in_use: AtomicBool::new(true),
             samples: OnceLock::new(),
             newest_id: AtomicU64::new(newest::UNKNOWN),
-        }))
+        })
     }
 
     /// Removes the files that nothing reads.
@@ -150,7 +172,10 @@ fn numbers(directory: &Path) -> Result<Vec<u64>, Error> {
 /// An open table.
 pub(super) struct Table {
     pub(super) id: u64,
-    inner: lsm_tree::Table,
+    keyspace: Keyspace,
+    checksum: u128,
+    /// `None` if the file could not be opened.
+    inner: Option<lsm_tree::Table>,
     tables: Arc<Tables>,
     /// Bytes of its filter and index that are in memory.
     resident: u64,
@@ -164,27 +189,35 @@ pub(super) struct Table {
 impl Table {
     /// What the table says about a key: its value, that it was deleted (`Some(None)`), or nothing.
     pub(super) fn get(&self, key: &[u8], hash: u64) -> Result<Option<Option<Bytes>>, Error> {
-        let found = self.inner.get(key, SeqNo::MAX, hash).map_err(|error| self.error(error))?;
+        let found = self.inner().and_then(|inner| inner.get(key, SeqNo::MAX, hash));
+        let found = found.map_err(|error| self.error(error))?;
         Ok(found.map(|found| (!found.is_tombstone()).then(|| found.value.into())))
     }
 
     /// How many of its entries are deletions.
     pub(super) fn deletions(&self) -> u64 {
-        self.inner.tombstone_count()
+        self.inner.as_ref().map_or(0, lsm_tree::Table::tombstone_count)
     }
 
     /// How many of them are values.
     pub(super) fn values(&self) -> u64 {
-        self.inner.metadata.item_count.saturating_sub(self.deletions())
+        self.inner.as_ref().map_or(0, |inner| inner.metadata.item_count).saturating_sub(self.deletions())
     }
 
     /// The entries of `span`.
     pub(super) fn range(&self, span: &Span) -> BoxedIterator<'static> {
-        Box::new(self.inner.range(UserKey::from(span.start.as_slice())..UserKey::from(span.end.as_slice())))
+        match self.inner() {
+            Ok(inner) => Box::new(inner.range(UserKey::from(span.start.as_slice())..UserKey::from(span.end.as_slice()))),
+            Err(error) => Box::new(std::iter::once(Err(error))),
+        }
     }
 
-    pub(super) fn inner(&self) -> &lsm_tree::Table {
-        &self.inner
+    pub(super) fn inner(&self) -> lsm_tree::Result<&lsm_tree::Table> {
+        self.inner.as_ref().ok_or_else(|| malformed("the file could not be opened"))
+    }
+
+    pub(super) fn path(&self) -> PathBuf {
+        self.tables.path(self.id)
     }
 
     /// The name of the table in the caches of blocks and of open files.
@@ -197,7 +230,7 @@ impl Table {
         if let Some(file) = self.tables.open_files.access_for_table(&self.cache_id()) {
             return Ok(file);
         }
-        let file = Arc::new(File::open(self.tables.path(self.id))?);
+        let file = Arc::new(File::open(self.path())?);
         self.tables.open_files.insert_for_table(self.cache_id(), file.clone());
         Ok(file)
     }
@@ -207,13 +240,13 @@ impl Table {
         if let Some(samples) = self.samples.get() {
             return Ok(samples);
         }
-        let samples = sample::of_index(&self.inner).map_err(|error| self.error(error))?;
+        let samples = self.inner().and_then(sample::of_index).map_err(|error| self.error(error))?;
         Ok(self.samples.get_or_init(|| samples))
     }
 
     /// All entries, past the cache.
     pub(super) fn read_all(&self) -> lsm_tree::Result<Scanner> {
-        self.inner.scan()
+        self.inner()?.scan()
     }
 
     pub(super) fn newest_id(&self) -> u64 {
@@ -229,8 +262,19 @@ impl Table {
         self.in_use.store(in_use, Ordering::Release);
     }
 
+    /// The error of a failed read. Damage marks the table.
+    #[cold]
     pub(super) fn error(&self, error: lsm_tree::Error) -> Error {
-        table_error(error, &self.tables.path(self.id), "reading")
+        let what = match table_error(error, &self.path(), "reading") {
+            Error::Damaged(what) => what,
+            Error::Io { what, source } if is_damage(&source) => format!("{what}: {source}"),
+            other => return other,
+        };
+        if self.in_use.load(Ordering::Acquire) && self.tables.marks.add(self.id, self.checksum) {
+            tracing::error!(keyspace = self.keyspace.name(), error = %what, "a table file is damaged");
+        }
+        // Without its local state, a store does not know which replicas it has.
+        if self.keyspace == Keyspace::Local { Error::Damaged(what) } else { Error::DamagedTable(what) }
     }
 }
 
@@ -251,6 +295,16 @@ pub(super) fn block_bytes(key_bytes: usize) -> usize {
 /// What the filters of tables know a key by.
 pub(super) fn hash(key: &[u8]) -> u64 {
     Filter::get_hash(key)
+}
+
+/// Whether a failed read says that the bytes of a file are lost, as EIO does for a bad sector.
+pub(super) fn is_damage(error: &std::io::Error) -> bool {
+    matches!(error.kind(), ErrorKind::UnexpectedEof | ErrorKind::InvalidData | ErrorKind::NotFound)
+        || error.raw_os_error() == Some(libc::EIO)
+}
+
+pub(super) fn malformed(what: &'static str) -> lsm_tree::Error {
+    std::io::Error::new(ErrorKind::InvalidData, what).into()
 }
 
 pub(super) fn table_error(error: lsm_tree::Error, path: &Path, doing: &str) -> Error {
@@ -352,7 +406,7 @@ impl<'a> Series<'a> {
             level: UNPLACED,
             newest: self.newest,
             checksum,
-            bytes: table.inner.metadata.file_size,
+            bytes: table.inner.as_ref().map_or(0, |inner| inner.metadata.file_size),
             smallest: smallest.to_vec(),
             greatest: greatest.to_vec(),
             gone: Vec::new(),

@@ -12,7 +12,7 @@
 //! Blocks that the cache lacks are read from the file in portions that grow.
 
 use super::cursor::Entry;
-use super::table::Table;
+use super::table::{Table, malformed};
 use super::version::Run;
 use crate::{Error, Span};
 use bytes::Bytes;
@@ -161,8 +161,8 @@ impl TableCursor {
 
     #[cold]
     fn damaged(&self) -> Error {
-        let table = self.part.as_ref().map_or(0, |part| part.table.id);
-        Error::Damaged(format!("a block of table {table} is malformed"))
+        let what = "a block is malformed";
+        self.part.as_ref().map_or_else(|| Error::Damaged(what.into()), |part| part.table.error(malformed(what)))
     }
 }
 
@@ -190,13 +190,13 @@ impl Part {
         let Some(handle) = self.handles.next() else { return Ok(None) };
         let is_last = handle.end_key()[..] >= self.span.end[..];
         self.last_key = Some(handle.end_key().clone());
-        let compression = self.table.inner().metadata.data_block_compression;
+        let compression = self.table.inner()?.metadata.data_block_compression;
         let block = self.load(handle.into_inner(), BlockType::Data, compression)?;
         Ok(Some((block.data.into(), std::mem::take(&mut self.is_first_block) || is_last)))
     }
 
     fn more_handles(&mut self) -> lsm_tree::Result<Vec<KeyedBlockHandle>> {
-        let regions = self.table.inner().regions;
+        let regions = self.table.inner()?.regions;
         let top = match self.top_index.take() {
             Some(top) => top,
             None => self.load_index(regions.tli)?,
@@ -233,20 +233,20 @@ impl Part {
     }
 
     fn load_index(&mut self, handle: BlockHandle) -> lsm_tree::Result<IndexBlock> {
-        let compression = self.table.inner().metadata.index_block_compression;
+        let compression = self.table.inner()?.metadata.index_block_compression;
         self.load(handle, BlockType::Index, compression).map(IndexBlock::new)
     }
 
     fn load(&mut self, handle: BlockHandle, kind: BlockType, compression: CompressionType) -> lsm_tree::Result<Block> {
         let id = self.table.cache_id();
-        if let Some(block) = self.table.inner().cache.get_block(id, handle.offset()) {
+        if let Some(block) = self.table.inner()?.cache.get_block(id, handle.offset()) {
             return Ok(block);
         }
         let block = Block::from_reader(&mut self.stored(handle)?, compression)?;
         if block.header.block_type != kind {
             return Err(lsm_tree::Error::InvalidTag(("BlockType", block.header.block_type.into())));
         }
-        self.table.inner().cache.insert_block(id, handle.offset(), block.clone());
+        self.table.inner()?.cache.insert_block(id, handle.offset(), block.clone());
         Ok(block)
     }
 

@@ -79,6 +79,10 @@ impl Version {
         &self.keyspaces[keyspace as usize]
     }
 
+    pub(super) fn all(&self) -> impl Iterator<Item = &Placed> {
+        self.keyspaces.iter().flatten().flatten()
+    }
+
     /// Bytes of all tables.
     pub(super) fn bytes(&self) -> u64 {
         self.bytes.iter().sum()
@@ -143,7 +147,7 @@ impl Version {
 
     /// The level for a new table whose keys no memtable has: the last one if no other table reaches into its span.
     pub(super) fn place(&self, record: &TableRecord) -> u8 {
-        let span = Span::new(record.smallest.clone(), Span::point(&record.greatest).end);
+        let span = record.bounds();
         let mut others = self.levels(record.keyspace).iter().flatten();
         // A small table among the large ones would stay for good.
         if record.bytes < self.small || others.any(|other| other.record.overlaps(&span)) {

@@ -1,5 +1,6 @@
 //! The engine against a model, on a disk that dies; then damage, speed of reads over old versions, and threads.
 
+mod damage;
 mod dying;
 mod model;
 mod small;

@@ -51,7 +51,7 @@ fn a_flipped_byte_is_damage_or_does_no_harm() {
                     // Damaged hints are ignored.
                     harmless += usize::from(!file.ends_with("newest"));
                 }
-                Err(Error::Damaged(_)) => damaged += 1,
+                Err(Error::Damaged(_) | Error::DamagedTable(_)) => damaged += 1,
                 Err(error) => panic!("{} byte {at}: {error}", file.display()),
             }
         }

@@ -1,0 +1,44 @@
+//! What an engine tells about tables that are not as they were written, and about the scrub that looks for them.
+
+use crate::{Keyspace, Span};
+
+/// A table that a read, a compaction or the scrub has found damaged. Its sound blocks are still read. It stays until all of
+/// `spans` are discarded: without it, the older values that it hides would come back.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Damage {
+    /// The number of the table, which names its file.
+    pub table: u64,
+    /// Its keyspace.
+    pub keyspace: Keyspace,
+    /// The engine keys that it still decides about, ascending.
+    pub spans: Vec<Span>,
+}
+
+impl Damage {
+    /// Whether the table reaches into the data of a range with this span.
+    #[must_use]
+    pub fn concerns(&self, range: &Span) -> bool {
+        let range = range.in_keyspace(self.keyspace);
+        self.keyspace != Keyspace::Local && self.spans.iter().any(|span| span.overlaps(&range))
+    }
+}
+
+/// How far the newest scrub has come.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ScrubProgress {
+    /// When it began, in microseconds since 1970; 0 if there was none.
+    pub began: u64,
+    /// Bytes of tables that it has read.
+    pub checked_bytes: u64,
+    /// Bytes of tables that it has yet to read; 0 once it has ended.
+    pub left_bytes: u64,
+}
+
+/// What is left of `spans` without `gone`, which is not empty, in the same order.
+pub(crate) fn without(spans: Vec<Span>, gone: &Span) -> Vec<Span> {
+    let pieces = spans.into_iter().flat_map(|span| {
+        let before = Span::new(span.start.clone(), gone.start.clone().min(span.end.clone()));
+        [before, Span::new(gone.end.clone().max(span.start), span.end)]
+    });
+    pieces.filter(|piece| piece.start < piece.end).collect()
+}
