@@ -10,7 +10,7 @@
 //!   2         0.2.0 and later       LockGrants, Definitions
 //!   3         0.2.0 and later       Planner, Reductions, Jobs, LargeWrites
 //!   4         0.3.0 and later       TaggedDescriptors, NamedLocks, Passwords, Changes, Backups, BatchedReads,
-//!                                   ColumnScans, Statistics, Marks, Merges, Monitoring, Sleep
+//!                                   ColumnScans, Statistics, Marks, Merges, Monitoring, Repair, Sleep
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it (`engine/src/node/version.rs`). Here is
 //! the switch that all layers ask: one atomic number, shared by every [`crate::StoreHandle`].
@@ -60,6 +60,8 @@ pub enum Feature {
     Monitoring,
     /// Reads of many spans in one request, whose scans share the size of one reply.
     BatchedReads,
+    /// The call by which nodes tell each other of damaged replicas, and the scrub on request.
+    Repair,
     /// The records of the statistics of tables.
     Statistics,
     /// Greetings and envelopes with the marks of logs, and the call that asks leaders which voters lag.
@@ -84,6 +86,7 @@ impl Feature {
             | Feature::Backups
             | Feature::BatchedReads
             | Feature::ColumnScans
+            | Feature::Repair
             | Feature::Statistics
             | Feature::Marks
             | Feature::Sleep

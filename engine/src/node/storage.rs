@@ -363,6 +363,9 @@ pub(super) fn storage_error(error: quorate_storage::Error) -> Error {
         Storage::Damaged(_) => {
             Some("Keep the directory for inspection, and let the node join again with an empty one.")
         }
+        Storage::DamagedTable(_) => {
+            Some("Keep the directory. Restore a backup, or if other nodes hold the data, let this one join again with an empty one.")
+        }
         Storage::DiskFull(_) => Some("Free some space and start the node again; nothing acknowledged is lost."),
         _ => None,
     };
@@ -371,7 +374,7 @@ pub(super) fn storage_error(error: quorate_storage::Error) -> Error {
         Storage::Newer { .. } | Storage::Foreign { .. } | Storage::Superseded | Storage::Outdated { .. } => {
             SqlState::CONFIG_FILE_ERROR
         }
-        Storage::Damaged(_) | Storage::LogGap { .. } | Storage::Forgotten(_) | Storage::Diverged(_) => {
+        Storage::Damaged(_) | Storage::DamagedTable(_) | Storage::LogGap { .. } | Storage::Forgotten(_) | Storage::Diverged(_) => {
             SqlState::DATA_CORRUPTED
         }
         Storage::DiskFull(_) => SqlState::DISK_FULL,

@@ -8,6 +8,7 @@
 //!  initial       index (8, BE) | term (8, BE)       the position that the replica's log begins after
 //!  floor/...     owned by the transaction layer     copied to the right side of a split, carried by images
 //!  tombstone     smallest replica id allowed        when a replica of this range was removed from this store
+//!  lost          replica id                         when a replica that its group still counts on got a tombstone
 //!  unfinished    Span                               while data of the span is being deleted or replaced
 //! ```
 //! `initial` is the bootstrap position, or that of the newest image. Once the log is truncated, its first entry says
@@ -34,6 +35,7 @@ const DESCRIPTOR: &[u8] = b"descriptor";
 const APPLIED: &[u8] = b"applied";
 const INITIAL: &[u8] = b"initial";
 const TOMBSTONE: &[u8] = b"tombstone";
+const LOST: &[u8] = b"lost";
 const UNFINISHED: &[u8] = b"unfinished";
 
 /// A position in a log: index and term.
@@ -78,6 +80,8 @@ pub struct LocalState {
     pub initial: Position,
     /// Smallest replica id that may be created here.
     pub tombstone: Option<ReplicaId>,
+    /// A replica that was deleted here though it is a member: see `store/damage.rs`.
+    pub lost: Option<ReplicaId>,
     /// Data of this span must be deleted before anything else happens.
     pub unfinished: Option<Span>,
 }
@@ -86,7 +90,7 @@ pub struct LocalState {
 pub fn load(engine: &dyn Engine, range: RangeId) -> Result<LocalState, Error> {
     let get = |suffix: &[u8]| engine.get(Keyspace::Local, &local_key(range, suffix));
     let mut state = LocalState::default();
-    for suffix in [REPLICA, DESCRIPTOR, APPLIED, INITIAL, TOMBSTONE, UNFINISHED] {
+    for suffix in [REPLICA, DESCRIPTOR, APPLIED, INITIAL, TOMBSTONE, LOST, UNFINISHED] {
         if let Some(value) = get(suffix)? {
             state.set(suffix, Some(&value))?;
         }
@@ -138,6 +142,7 @@ impl LocalState {
             APPLIED => self.applied = value.map(Position::parse).transpose()?.unwrap_or_default(),
             INITIAL => self.initial = value.map(Position::parse).transpose()?.unwrap_or_default(),
             TOMBSTONE => self.tombstone = value.map(codec::decode).transpose()?,
+            LOST => self.lost = value.map(codec::decode).transpose()?,
             UNFINISHED => self.unfinished = value.map(codec::decode).transpose()?,
             _ => {}
         }
@@ -184,6 +189,11 @@ pub fn put_initial(range: RangeId, initial: Position) -> Op {
 /// The write that forbids replicas with a smaller id.
 pub fn put_tombstone(range: RangeId, smallest: ReplicaId) -> Op {
     put(range, TOMBSTONE, codec::encode(&smallest))
+}
+
+/// The write that says that this replica was deleted though it is a member.
+pub fn put_lost(range: RangeId, replica: ReplicaId) -> Op {
+    put(range, LOST, codec::encode(&replica))
 }
 
 /// The write that says that the data of `span` is being deleted or replaced.

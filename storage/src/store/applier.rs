@@ -24,7 +24,7 @@ use crate::range::merge::{self, Sealed};
 use crate::range::{self, Admin, MemberChange, create_right, raft_change};
 use crate::{Command, Engine, Error, LogStore, NodeId, Op, Outcome, RangeDescriptor, RangeId, codec};
 use raft::eraftpb::ConfChangeV2;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tokio::sync::oneshot::Sender;
 
@@ -55,6 +55,8 @@ pub struct Applier {
     pub(super) views: Arc<Views>,
     pub(super) ranges: BTreeMap<RangeId, RangeState>,
     pub(super) jobs: Vec<Job>,
+    /// Ranges whose next entry needs a block that cannot be read.
+    pub(super) stalled: BTreeSet<RangeId>,
     batch: Batch,
     parked: BTreeMap<RangeId, Parked>,
 }
@@ -67,8 +69,8 @@ impl std::fmt::Debug for Applier {
 
 impl Applier {
     pub(super) fn new(node: NodeId, engine: Arc<dyn Engine>, log: Arc<dyn LogStore>, views: Arc<Views>) -> Applier {
-        let (ranges, jobs, batch, parked) = Default::default();
-        Applier { node, engine, log, views, ranges, jobs, batch, parked }
+        let (ranges, jobs, stalled, batch, parked) = Default::default();
+        Applier { node, engine, log, views, ranges, jobs, stalled, batch, parked }
     }
 
     /// Carries out `tasks` in order; entries are in the engine, published and answered when it returns. Slow work
@@ -97,6 +99,7 @@ impl Applier {
                 ApplyTask::Install { range, serial, image } => self.install(range, serial, image)?,
                 ApplyTask::Destroy { range, smallest } => self.destroy(range, smallest)?,
                 ApplyTask::Checkpoint => results.push(self.checkpoint()?),
+                ApplyTask::Sweep => self.sweep()?,
             }
         }
         self.flush()?;
@@ -144,6 +147,10 @@ impl Applier {
         let mut applied = self.state(range)?.applied;
         let mut entries = entries.into_iter();
         while let Some(mut entry) = entries.next() {
+            if self.stalled.contains(&range) {
+                entry.waiting.into_iter().for_each(Waiting::ambiguous);
+                continue;
+            }
             if entry.position.index != applied.index + 1 {
                 let at = entry.position.index;
                 return Err(Error::Damaged(format!("{range}: entry {at} follows applied index {}", applied.index)));
@@ -159,7 +166,14 @@ impl Applier {
                     changes.push(absorbing);
                     break;
                 }
-                let (outcome, change) = self.evaluate(range, position, command)?;
+                let (outcome, change) = match self.evaluate(range, position, command) {
+                    Err(error @ Error::DamagedTable(_)) => {
+                        self.stall(range, error);
+                        self.batch.replies.extend(reply.map(|reply| (reply, Outcome::Ambiguous)));
+                        continue;
+                    }
+                    evaluated => evaluated?,
+                };
                 self.batch.replies.extend(reply.map(|reply| (reply, outcome)));
                 changes.extend(change);
             } else if let Some(waiting) = entry.waiting {

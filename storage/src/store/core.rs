@@ -147,7 +147,10 @@ impl Store {
             Event::Messages { from, messages } => {
                 messages.into_iter().for_each(|message| self.on_message(from, message));
             }
-            Event::Tick => self.on_tick(),
+            Event::Tick => {
+ self.on_tick();
+ self.tend_damage();
+ }
             Event::ChangeReplicas { range, change, reply } => match self.touch(range) {
                 Some(peer) => peer.change_replicas(&change, reply),
                 None => super::event::answer(reply, ChangeOutcome::NotLeader { leader: None }),
@@ -490,7 +493,8 @@ impl Store {
     /// Removes a replica: from memory now, from the engine and the log when the applier gets to it.
     pub(super) fn destroy(&mut self, range: RangeId, smallest: ReplicaId) {
         // The message that asks for it will come again.
-        if self.peers.get(&range).is_some_and(|peer| peer.is_installing() || peer.is_replaying()) {
+        let replays = |peer: &Peer| peer.is_replaying() && !self.views.damage.is_stalled(range);
+        if self.peers.get(&range).is_some_and(|peer| peer.is_installing() || replays(peer)) {
             return;
         }
         self.wake_members(range);
@@ -538,7 +542,7 @@ impl Store {
 }
 
 /// Asks all known members whether a replica without a vote still belongs to the range.
-fn ask_membership(outbox: &mut BTreeMap<NodeId, Vec<RaftMessage>>, peer: &Peer, node: NodeId) {
+pub(super) fn ask_membership(outbox: &mut BTreeMap<NodeId, Vec<RaftMessage>>, peer: &Peer, node: NodeId) {
     for (to, at) in peer.addresses.iter().filter(|(to, _)| **to != peer.replica) {
         let (range, from, term) = (peer.range, peer.replica, peer.term().max(1));
         let message = RaftMessage { range, to: *to, from, term, body: RaftBody::AskMembership { node } };

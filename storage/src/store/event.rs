@@ -319,6 +319,8 @@ pub enum ApplyTask {
     },
     /// Find out what the engine holds durably, and reclaim log files.
     Checkpoint,
+    /// Find out which replicas are damaged.
+    Sweep,
 }
 
 impl ApplyTask {

@@ -17,6 +17,7 @@
 //!   applying    applier.rs   batch.rs   lifecycle.rs (create, install, destroy)   checkpoint.rs (log truncation)
 //!               background.rs (the slow parts of lifecycle)   checksum.rs (views for comparing replicas)
 //!   old copies  lives.rs (the history of a log)   marks.rs (kept in the log, told to peers)
+//!   damage      damage.rs (replicas whose tables cannot be read)
 //!   offline     salvage.rs (after a lost quorum)
 //! ```
 //!
@@ -59,6 +60,7 @@ mod batch;
 mod checkpoint;
 mod checksum;
 mod core;
+mod damage;
 pub mod driver;
 mod event;
 mod handle;

@@ -53,9 +53,11 @@ pub fn pieces(survivors: &[Survivor], cuts: &[&[u8]]) -> Result<Vec<Piece>, Erro
         let states = local::load_all(survivor.engine.as_ref())?.into_values();
         replicas.extend(states.filter_map(|state| Some((at, state.descriptor?, state.applied))));
     }
-    // Oldest first, so that newer replicas overwrite older ones. Among equals the first survivor wins: it needs no copy.
+    let damage: Vec<_> = survivors.iter().map(|survivor| survivor.engine.damage()).collect();
+    let is_sound = |at: usize, range: &RangeDescriptor| !damage[at].iter().any(|table| table.concerns(&range.span));
+    // Oldest first, so that newer replicas overwrite older ones. Among equals the first sound survivor wins: it needs no copy.
     replicas
-        .sort_by_key(|(at, range, applied)| (range.generation, applied.term, applied.index, std::cmp::Reverse(*at)));
+        .sort_by_key(|(at, range, applied)| (range.generation, applied.term, applied.index, is_sound(*at, range), std::cmp::Reverse(*at)));
     let spans = replicas.iter().map(|(_, range, _)| &range.span);
     let mut bounds: BTreeMap<&[u8], _> = spans.flat_map(|span| [(&*span.start, None), (&*span.end, None)]).collect();
     bounds.extend(cuts.iter().map(|cut| (*cut, None)));

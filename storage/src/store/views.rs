@@ -37,6 +37,7 @@ pub struct Views {
     failing: Notify,
     pub(super) marks: Arc<super::Marks>,
     pub(super) captures: super::checksum::Captures,
+    pub(super) damage: super::damage::DamagedReplicas,
     /// The passes of the store loop that synced the log. Held for one addition or copy.
     pub(super) syncs: Mutex<Histogram>,
 }

@@ -23,6 +23,7 @@ use quorate_storage::keys::{ORACLE_PREFIX, prefix_end};
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{Command, Engine, Keyspace, NodeId, ORACLE_RANGE, Op, Outcome, RangeId, Role, Span};
+use std::cell::Cell;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -249,25 +250,33 @@ impl OracleService {
             let serving = state.as_ref().filter(|serving| serving.term == view.term);
             serving.map(|serving| serving.past.marks(request.after, serving.machine.newest())).unwrap_or_default()
         };
+        let failed = Cell::new(false);
         let stored = match recent.first() {
             Some((_, id)) if *id <= request.after => None,
-            first => Some(self.stored_marks(self.last_time_of(request.after), first.map_or(u64::MAX, |first| first.0))),
+            first => {
+                let (from, to) = (self.last_time_of(request.after, &failed), first.map_or(u64::MAX, |first| first.0));
+                Some(self.stored_marks(from, to, &failed))
+            }
         };
-        Answer::Done(marks::select(stored.into_iter().flatten().chain(recent), request))
+        let marks = marks::select(stored.into_iter().flatten().chain(recent), request);
+        if failed.get() { Answer::NotReady } else { Answer::Done(marks) }
     }
 
-    /// The samples of the log with a time in `[from, to)`.
-    fn stored_marks(&self, from: u64, to: u64) -> impl Iterator<Item = Sample> {
+    /// The samples of the log with a time in `[from, to)`. One that cannot be read ends them, and sets `failed`.
+    fn stored_marks(&self, from: u64, to: u64, failed: &Cell<bool>) -> impl Iterator<Item = Sample> {
         let span = Span::new(sample_key(from), sample_key(to.max(from)));
-        self.shared.engine.scan(Keyspace::Data, &span).map_while(sample_of)
+        self.shared.engine.scan(Keyspace::Data, &span).map_while(move |pair| {
+ failed.set(failed.get() || pair.is_err());
+ self.sample_of(pair)
+ })
     }
 
     /// The time of the last sample in the log that is not above `id`, by bisection; 0 if there is none.
-    fn last_time_of(&self, id: TxnId) -> u64 {
+    fn last_time_of(&self, id: TxnId, failed: &Cell<bool>) -> u64 {
         let (mut low, mut high) = (0, u64::MAX);
         while high - low > 1 {
             let middle = low + (high - low) / 2;
-            match self.stored_marks(middle, high).next() {
+            match self.stored_marks(middle, high, failed).next() {
                 Some((time, newest)) if newest <= id => low = time,
                 _ => high = middle,
             }
@@ -373,10 +382,10 @@ impl OracleService {
         let mut before = engine.scan_reverse(Keyspace::Data, &Span::new(first, split.clone()));
         let Some(before) = before.next() else { return Some(TxnId(0)) };
         let next = match engine.scan(Keyspace::Data, &Span::new(split, end)).next() {
-            Some(next) => sample_of(next)?.1,
+            Some(next) => self.sample_of(next)?.1,
             None => oldest.map_or(newest, |(_, id)| id),
         };
-        Some(past::between(sample_of(before)?, next, time))
+        Some(past::between(self.sample_of(before)?, next, time))
     }
 
     /// Writes samples to the log, and takes away those that are older than versions are kept.
@@ -385,7 +394,8 @@ impl OracleService {
         let Some(view) = self.shared.peers.store.view(ORACLE_RANGE).filter(|view| view.term == term) else { return };
         let kept = now.saturating_sub(u64::try_from(retention.as_micros()).unwrap_or(u64::MAX));
         let held = *self.shared.held.lock();
-        let kept = held.map_or(kept, |held| kept.min(self.last_time_of(held)));
+        // A failed read gives too early a time, which only keeps more.
+        let kept = held.map_or(kept, |held| kept.min(self.last_time_of(held, &Cell::new(false))));
         let old = Span::new(sample_key(0), sample_key(kept));
         let mut ops = Vec::new();
         // The newest of the old ones stays: it tells of the time right after.
@@ -406,9 +416,22 @@ impl OracleService {
             Ok(None) => Some(0),
             Ok(Some(bytes)) => bytes.as_ref().try_into().ok().map(u64::from_be_bytes),
             Err(error) => {
-                tracing::error!(%error, "the oracle cannot read its state");
+                self.unreadable(error);
                 None
             }
+        }
+    }
+
+    fn sample_of(&self, pair: Result<(Bytes, Bytes), quorate_storage::Error>) -> Option<Sample> {
+        let (key, value) = pair.map_err(|error| self.unreadable(error)).ok()?;
+        let time = key.last_chunk::<8>().map(|bytes| u64::from_be_bytes(*bytes))?;
+        Some((time, TxnId(value.as_ref().try_into().ok().map(u64::from_be_bytes)?)))
+    }
+
+    fn unreadable(&self, error: quorate_storage::Error) {
+        tracing::error!(%error, "the oracle cannot read its state");
+        if matches!(error, quorate_storage::Error::DamagedTable(_)) {
+            self.shared.peers.store.read_failed(ORACLE_RANGE, error);
         }
     }
 
@@ -429,10 +452,4 @@ impl OracleService {
 
 fn sample_key(time: u64) -> Vec<u8> {
     [SAMPLE_PREFIX.as_slice(), &time.to_be_bytes()].concat()
-}
-
-fn sample_of(pair: Result<(Bytes, Bytes), quorate_storage::Error>) -> Option<Sample> {
-    let (key, value) = pair.map_err(|error| tracing::error!(%error, "the oracle cannot read its state")).ok()?;
-    let time = key.last_chunk::<8>().map(|bytes| u64::from_be_bytes(*bytes))?;
-    Some((time, TxnId(value.as_ref().try_into().ok().map(u64::from_be_bytes)?)))
 }

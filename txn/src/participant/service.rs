@@ -160,9 +160,11 @@ impl Participant {
         }
     }
 
-    /// The reply to a failure of the engine. The store stops with it, so that a replica with whole data may lead.
+    /// The reply to a failure of the engine. The leadership ends with it, so that a replica with whole data may lead.
     pub(super) fn failed(&self, error: Error) -> Halt {
-        self.store.fail(error);
+        // Not `step_down`: the caller may hold the mutex.
+        self.stopped.store(true, Ordering::Release);
+        self.store.read_failed(self.range, error);
         Box::new(Reply::NotLeader { leader: None, maybe_applied: false })
     }
 

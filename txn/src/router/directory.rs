@@ -79,6 +79,9 @@ impl Service for DirectoryService {
             Ok(None) => Answer::NotReady,
             Err(error) => {
                 tracing::error!(%error, "the directory cannot read its state");
+                if matches!(error, Error::DamagedTable(_)) {
+                    self.store.read_failed(DIRECTORY_RANGE, error);
+                }
                 Answer::NotReady
             }
         }

@@ -2,6 +2,7 @@
 
 mod chaos;
 mod crashes;
+mod damage;
 mod disk;
 mod groups;
 mod hostile;

@@ -1,0 +1,124 @@
+//! Replicas with a damaged table: what they still do, and how they are replaced.
+
+use super::world::*;
+use crate::engine::{Damage, Engine};
+use crate::log::LogStore;
+use crate::mutation::assert_noticed;
+use crate::range::{ReplicaChange, local};
+use crate::store::StoreSettings;
+use crate::store::event::{ChangeOutcome, Event};
+use crate::{ClusterVersion, Command, Error, Expect, Guard, Keyspace, NodeId, Outcome, RangeId, ReplicaId, Span};
+
+const RIGHT: RangeId = RangeId(9);
+
+/// Node 1 leads a range with the rows `bad` and `good`.
+fn led_by_1(count: u64, members: &[u64], settings: StoreSettings) -> World {
+    let mut world = World::new(count, members, settings);
+    world.give(NodeId(1), vec![Event::Campaign { range: R }]);
+    world.write(R, vec![put("bad", "1"), put("good", "1")]);
+    world.tick(5);
+    world
+}
+
+/// Damages the row `bad`, in a table that begins before the range.
+fn rot(world: &mut World, node: u64) {
+    let table = Damage { table: 1, keyspace: Keyspace::Data, spans: vec![Span::new([0x01], key("m"))] };
+    world.node(node).engine.rot(table, Span::point(&key("bad")));
+}
+
+/// Proposes an entry that every replica must read `bad` for.
+fn update_bad(world: &mut World) -> Outcome {
+    let guards = vec![Guard { keyspace: Keyspace::Data, key: key("bad"), expect: Expect::Equals(b"1".into()) }];
+    let command = Command { guards, ..world.command(NodeId(1), R, vec![put("bad", "2")]) };
+    world.propose(NodeId(1), R, command)
+}
+
+fn remove(world: &mut World, node: u64) {
+    assert!(matches!(world.change(&[ReplicaChange::Remove(NodeId(node))]), ChangeOutcome::Applied(_)));
+    world.tick(100);
+}
+
+#[test]
+fn a_damaged_replica_keeps_its_data_until_it_is_removed() {
+    let mut world = led_by_1(3, &[1, 2, 3], settings());
+    rot(&mut world, 3);
+    world.node(3).engine.begin_scrub(1);
+    world.tick(20);
+    assert_eq!(world.value(NodeId(3), "good").as_deref(), Some("1"));
+    assert_eq!(world.node(3).handle.damaged_replicas(), [(R, ReplicaId(3))]);
+    remove(&mut world, 3);
+    assert!(!world.node(3).engine.has_rot() && world.node(3).handle.damaged_replicas().is_empty());
+    world.grow(3);
+    world.assert_equal(R, 3);
+}
+
+#[test]
+fn a_dropped_table_is_noticed() {
+    assert_noticed("table-dropped", a_damaged_replica_keeps_its_data_until_it_is_removed);
+}
+
+#[test]
+fn a_damaged_replica_stands_by_what_it_has_acknowledged() {
+    let mut world = led_by_1(3, &[1, 2, 3], settings());
+    world.cut.insert(NodeId(2));
+    rot(&mut world, 3);
+    assert!(matches!(update_bad(&mut world), Outcome::Applied { .. }));
+    world.tick(20);
+    world.write(R, vec![put("good", "2")]);
+    assert_eq!(world.value(NodeId(3), "good").as_deref(), Some("1"), "it is stalled");
+    world.crash(NodeId(3), usize::MAX);
+    world.cut = [NodeId(1)].into();
+    world.tick(150);
+    assert_eq!(world.leader(R), Some(NodeId(2)));
+    assert_eq!(["bad", "good"].map(|name| world.value(NodeId(2), name).unwrap()), ["2", "2"]);
+}
+
+#[test]
+fn a_vote_from_an_emptied_replica_is_noticed() {
+    assert_noticed("damaged-votes", a_damaged_replica_stands_by_what_it_has_acknowledged);
+}
+
+#[test]
+fn damaged_leaders_pass_the_range_on_to_the_sound_replica() {
+    let mut world = led_by_1(3, &[1, 2, 3], settings());
+    [1, 2].into_iter().for_each(|node| rot(&mut world, node));
+    assert_eq!(update_bad(&mut world), Outcome::Ambiguous);
+    world.tick(10);
+    assert_eq!((world.leader(R), world.value(NodeId(3), "bad").as_deref()), (Some(NodeId(3)), Some("2")));
+    remove(&mut world, 1);
+    assert_eq!(world.node(1).removed, [R], "though it has not applied its removal");
+}
+
+#[test]
+fn a_failed_read_ends_the_leadership_or_stops_a_store_that_cannot_be_repaired() {
+    let older = StoreSettings { version: ClusterVersion::new(4, 3, 3), ..settings() };
+    for (members, settings, stops) in [(&[1, 2, 3][..], settings(), false), (&[1], settings(), true), (&[1, 2, 3], older, true)] {
+        let mut world = led_by_1(3, members, settings);
+        let node = world.node(1);
+        node.handle.read_failed(R, Error::DamagedTable("a block".into()));
+        node.store.handle(Event::Tick);
+        assert_eq!(node.store.failure().is_some(), stops);
+        if !stops {
+            world.tick(5);
+            assert_eq!(world.leader(R), Some(NodeId(2)));
+        }
+    }
+}
+
+#[test]
+fn the_right_side_of_a_split_that_cannot_be_replayed_never_votes_again() {
+    let mut world = led_by_1(3, &[1, 2, 3], settings());
+    world.node(3).engine.persist().unwrap();
+    update_bad(&mut world);
+    world.split("m", RIGHT);
+    world.write(RIGHT, vec![put("right", "1")]);
+    rot(&mut world, 3);
+    world.crash(NodeId(3), 0);
+    world.tick(20);
+    assert!(world.node(3).handle.view(RIGHT).is_none() && world.node(3).log.bounds(RIGHT).unwrap().is_some());
+    remove(&mut world, 3);
+    assert_eq!(world.node(3).handle.damaged_replicas(), [(RIGHT, ReplicaId(3))]);
+    let state = local::load(world.node(3).engine.as_ref(), RIGHT).unwrap();
+    assert_eq!((state.replica, state.tombstone), (None, Some(ReplicaId(4))));
+    assert_eq!(world.node(3).log.bounds(RIGHT).unwrap(), None);
+}
