@@ -37,6 +37,15 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations: { summary: "fsync takes {{ $value | humanizeDuration }} on {{ $labels.instance }}" }
+      - alert: QuorateDiskDamagesFiles
+        expr: increase(quorate_store_damage_found_total[1d]) > 0
+        labels: { severity: warning }
+        annotations: { summary: "A table file of {{ $labels.instance }} was found damaged; check its disk" }
+      - alert: QuorateDamageStays
+        expr: quorate_store_damaged_files > 0
+        for: 15m
+        labels: { severity: critical }
+        annotations: { summary: "Damaged replicas on {{ $labels.instance }} are not replaced; see quorate.scrubs" }
       - alert: QuorateCommitsInDoubt
         expr: quorate_txn_in_doubt > 0
         for: 10m

@@ -39,6 +39,9 @@ pub(crate) const MONITOR: u16 = 0x0130;
 /// Kind of a call by which replicas are compared. Known since `Feature::Backups`.
 pub(crate) const CHECKSUM: u16 = 0x0150;
 
+/// Kind of a call that says that the caller has damaged replicas; answered by nothing. Known since `Feature::Repair`.
+pub(crate) const DAMAGED: u16 = 0x0160;
+
 /// The receiving half of a node. The transport is bound before the node is whole: until then only the store and the
 /// transaction layer are served. An empty answer says that a call was not taken.
 pub(crate) struct Dispatch {
@@ -80,6 +83,10 @@ impl Dispatch {
             MONITOR => node.answer(&codec::decode(&message.payload).ok()?).await?,
             CHECKSUM => codec::encode(&node.serve_checksum(codec::decode(&message.payload).ok()?).await),
             LAGGING => codec::encode(&node.lagging().await),
+            DAMAGED => {
+                node.hear_of_damage();
+                Vec::new()
+            }
             DRAIN => {
                 node.draining.cancel();
                 codec::encode(&true)
@@ -138,7 +145,7 @@ impl Handler for Dispatch {
         if self.refusal(from).is_some() {
             return Bytes::new();
         }
-        if matches!(message.kind, LAGGING | LEADS | SURVEY | ORDERS | DRAIN | CHECKSUM | MONITOR) {
+        if matches!(message.kind, LAGGING | LEADS | SURVEY | ORDERS | DRAIN | CHECKSUM | DAMAGED | MONITOR) {
             return Box::pin(self.serve_placement(message)).await.unwrap_or_default().into();
         }
         if message.kind == GREET {

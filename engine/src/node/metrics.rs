@@ -303,6 +303,15 @@ impl Metrics {
         self.one(Gauge, "quorate_holds_lost", "Backups and cursors whose history is gone.", lost_holds as f64);
     }
 
+    fn add_damage(&mut self, inner: &Inner) {
+        use MetricType::{Counter, Gauge};
+        let (status, found) = (inner.scrub_status(), inner.scrubber.found.load(Ordering::Relaxed));
+        self.one(Gauge, "quorate_store_damaged_files", "Damaged table files in use.", status.files.len() as f64);
+        self.one(Counter, "quorate_store_damage_found", "Table files that were found damaged.", found as f64);
+        let began = status.began.map(|began| began as f64 / 1e6);
+        self.one(Gauge, "quorate_scrub_start_timestamp_seconds", "When the newest scrub began.", began);
+    }
+
     fn add_machine(&mut self, Readings { syncs, store_bytes, space, process, .. }: &Readings) {
         use MetricType::{Counter, Gauge};
         self.durations("quorate_store_fsync_duration_seconds", "Synced appends to the Raft log.", syncs);
@@ -345,6 +354,7 @@ impl Node {
         );
         all.add_ranges(&readings);
         all.add_machine(&readings);
+        all.add_damage(inner);
         all.one(
             Gauge,
             "quorate_spill_bytes",

@@ -17,7 +17,7 @@
 //! what the older one does not understand is switched on, is the chapter of `version.rs`. `placement/` moves and splits
 //! ranges, `settings.rs` and `passwords.rs` have the settings of the cluster, `aging.rs` what is due after a long time, `census.rs`,
 //! `monitor.rs` and `metrics.rs` what operators are shown, and `recover.rs` the way out of a lost quorum. `gate.rs` finds a
-//! node that has lost what it had acknowledged, and `rejoin.rs` brings it back.
+//! node that has lost what it had acknowledged, and `rejoin.rs` brings it back. `damage.rs` scrubs its files.
 //!
 //! Invariant: only this module knows all layers; it holds no protocol logic of its own.
 //! Invariant: every task and thread of a node ends before [`Node::shutdown`] returns.
@@ -25,6 +25,7 @@
 mod aging;
 mod census;
 mod checksum;
+mod damage;
 mod dispatch;
 mod gate;
 mod health;
@@ -132,6 +133,7 @@ pub(crate) struct Inner {
     /// See [`NodeOptions::peers`].
     peers: BTreeMap<u64, SocketAddr>,
     sizes: Arc<placement::Sizes>,
+    scrubber: damage::Scrubber,
     engine: Arc<dyn quorate_storage::Engine>,
     monitor: Arc<quorate_exec::monitor::Monitor>,
     /// Held for a copy.

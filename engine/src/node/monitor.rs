@@ -68,7 +68,15 @@ impl Inner {
 
     /// The encoded answer of this node.
     pub(super) async fn answer(&self, question: &Question) -> Option<Vec<u8>> {
-        let Question::Size(spans) = question else { return self.monitor.answer(question, &self.running.client) };
+        let spans = match question {
+            Question::Size(spans) => spans,
+            Question::Scrubs => return Some(codec::encode(&self.scrub_status())),
+            Question::BeginScrub => {
+                self.request_scrub().await;
+                return Some(codec::encode(&true));
+            }
+            _ => return self.monitor.answer(question, &self.running.client),
+        };
         let mut led: Vec<Span> = self.led_views().iter().map(|view| view.descriptor.span.clone()).collect();
         led.sort();
         let parts = spans.iter().flat_map(|span| {
@@ -77,8 +85,13 @@ impl Inner {
         });
         let (parts, engine): (Vec<Span>, _) = (parts.collect(), self.engine.clone());
         let measure = move || parts.iter().map(|span| bytes_of(engine.as_ref(), span)).sum::<Result<u64, Error>>();
-        let bytes = self.runtime.blocking(measure).await?.map_err(|error| self.running.store.fail(error)).ok()?;
-        Some(codec::encode(&bytes))
+        match self.runtime.blocking(measure).await? {
+            Ok(bytes) => return Some(codec::encode(&bytes)),
+            // The engine has noted it.
+            Err(Error::DamagedTable(_)) => {}
+            Err(error) => self.running.store.fail(error),
+        }
+        None
     }
 
     /// Adds an event for each node that has come or gone since `before`.

@@ -370,6 +370,7 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
         engine,
         monitor,
         stored: Mutex::default(),
+        scrubber: Default::default(),
         ordered: Arc::default(),
         draining: dispatch.draining.clone(),
         running,
@@ -407,6 +408,8 @@ async fn connect(known: Known, net: Option<Net>, late: &LateTransport, running: 
 fn start_upkeep(inner: &Arc<Inner>, cluster: Cluster) {
     let (tasks, node) = (&inner.running.tasks, || Arc::downgrade(inner));
     tasks.spawn(upkeep::directory(node()));
+    tasks.spawn(super::damage::scrub(node()));
+    tasks.spawn(super::damage::report(node()));
     tasks.spawn(super::space::free_space(node()));
     tasks.spawn(placement::merge_idle(node()));
     let Some(transport) = inner.running.transport.clone() else { return };

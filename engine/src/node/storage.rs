@@ -24,7 +24,7 @@ use quorate_storage::engine::{DiskEngine, EngineSettings, LsmEngine};
 use quorate_storage::log::{DiskLog, LogSettings};
 use quorate_storage::scratch::Scratch;
 use quorate_storage::store::{Store, StoreSettings};
-use quorate_storage::{DataDir, Engine, Kept, LogStore, NodeId, codec};
+use quorate_storage::{DataDir, Engine, Feature, Kept, LogStore, NodeId, codec};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -165,7 +165,8 @@ fn open_data(place: Place, cache_bytes: u64) -> Result<Opened, quorate_storage::
         convert(&mut directory, &settings)?;
     }
     let kept = directory.keep_tails()?;
-    let engine = Arc::new(LsmEngine::open(&directory.engine(), &settings)?);
+    let open = if can_repair(&directory)? { LsmEngine::open_despite_damage } else { LsmEngine::open };
+    let engine = Arc::new(open(&directory.engine(), &settings)?);
     let log = Arc::new(DiskLog::open(&directory.log(), &LogSettings::default())?);
     Ok(Opened { kept: Some(kept), ..Opened::new(engine, log, Place::Directory(directory)) })
 }
@@ -180,6 +181,13 @@ fn convert(directory: &mut DataDir, settings: &EngineSettings) -> Result<(), quo
     drop(Store::open(node.unwrap_or(FIRST_NODE), engine.clone(), log, StoreSettings::default())?);
     kept.forget();
     directory.convert(engine.as_ref(), settings)
+}
+
+/// Whether other nodes could replace damaged replicas of this one.
+fn can_repair(directory: &DataDir) -> Result<bool, quorate_storage::Error> {
+    let cluster: Option<Cluster> = directory.load(CLUSTER_FILE)?.map(|bytes| codec::decode(&bytes)).transpose()?;
+    let has_feature = noted(directory)?.is_some_and(|noted| noted.reached >= Feature::Repair.since());
+    Ok(has_feature && cluster.is_some_and(|cluster| !cluster.members.is_empty()))
 }
 
 /// What the directory says of the cluster's version, if it says anything.

@@ -78,7 +78,10 @@ pub(super) async fn orphans(node: Weak<Inner>) {
     let mut before = BTreeSet::new();
     while let Some(inner) = node.upgrade() {
         let views = inner.running.store.all_views().into_iter();
-        let suspects: Vec<ReplicaView> = views.filter(|view| inner.may_be_orphan(view)).collect();
+        // A damaged replica may not apply its removal, nor campaign.
+        let damaged: BTreeMap<_, _> = inner.running.store.damaged_replicas().into_iter().collect();
+        let is_suspect = |view: &ReplicaView| inner.may_be_orphan(view) || damaged.contains_key(&view.descriptor.id);
+        let suspects: Vec<ReplicaView> = views.filter(is_suspect).collect();
         let now: BTreeSet<RangeId> = suspects.iter().map(|view| view.descriptor.id).collect();
         if !now.is_disjoint(&before)
             && let Ok(listed) = inner.listed_ranges().await

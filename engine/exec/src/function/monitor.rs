@@ -45,6 +45,11 @@ pub fn reset(call: &Call<'_>, function: &str, word: Word) -> Result<Value> {
     ask(call, MonitorCall::Reset(word))
 }
 
+pub fn scrub(call: &Call<'_>) -> Result<Value> {
+    refuse_others(call, "scrub")?;
+    ask(call, MonitorCall::Scrub)
+}
+
 pub fn count(call: &Call<'_>, counter: Counter) -> Result<Value> {
     ask(call, MonitorCall::Count(oid(call), counter))
 }

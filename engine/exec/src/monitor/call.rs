@@ -33,6 +33,8 @@ pub enum MonitorCall {
     LiveRows(u32),
     /// `pg_stat_reset()`, `pg_stat_statements_reset()`
     Reset(Word),
+    /// `quorate.scrub()`
+    Scrub,
 }
 
 /// One of [`TableCounts`].
@@ -80,6 +82,7 @@ impl MonitorCall {
                     Counter::Deleted => counts.deleted,
                 })
             }
+            MonitorCall::Scrub => number(ask::<bool>(context.env, Question::BeginScrub).await.len() as u64),
             MonitorCall::Reset(word) => {
                 word.tell(context.client).await;
                 Value::text("")

@@ -67,6 +67,25 @@ pub enum Question {
     Samples,
     /// The bytes of these spans in the ranges that the node leads, as a `u64`.
     Size(Vec<Span>),
+    /// A [`ScrubStatus`].
+    Scrubs,
+    /// Begins a scrub; `true`.
+    BeginScrub,
+}
+
+/// The newest scrub of a node, and the damage that the node knows of.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct ScrubStatus {
+    /// In microseconds since 1970; `None` if there was none.
+    pub began: Option<u64>,
+    /// Bytes of tables that it has read.
+    pub checked_bytes: u64,
+    /// Bytes that it has yet to read.
+    pub left_bytes: u64,
+    /// The damaged files, as paths in the data directory.
+    pub files: Vec<String>,
+    /// The damaged replicas: the ids of range and replica.
+    pub replicas: Vec<(u64, u64)>,
 }
 
 /// The outcome of a [`Question`] to all nodes.
@@ -107,7 +126,7 @@ impl Monitor {
             Question::Commits => codec::encode(&self.history.commits.list()),
             Question::Heat => codec::encode(&self.history.heat.list()),
             Question::Samples => codec::encode(&self.history.samples()),
-            Question::Size(_) => return None,
+            Question::Size(_) | Question::Scrubs | Question::BeginScrub => return None,
         })
     }
 

@@ -11,7 +11,7 @@
 //! leaders do not go back and forth. The catalog and the directory stay where they are led, since few requests need them.
 
 use super::survey::{LedRange, NodeState, Order, Survey};
-use quorate_storage::{FIRST_USER_RANGE, NodeId, ORACLE_RANGE, ReplicaRole};
+use quorate_storage::{FIRST_USER_RANGE, NodeId, ORACLE_RANGE};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -66,6 +66,7 @@ pub(super) fn plan(survey: &Survey, steps: &mut [Option<Order>]) {
                 .map(|to| Order::Transfer(range.descriptor.id, to));
         }
         if let Some(Order::Transfer(_, choices)) = step {
+            choices.retain(|node| !survey.is_damaged(range, *node));
             choices.sort_by_key(|node| loads.of(*node).leaders);
             match choices.first() {
                 Some(to) => loads.shift(range, Some(range.leader), *to),
@@ -92,7 +93,7 @@ fn successors(
     main_caller: Option<NodeId>,
     loads: Option<&Loads>,
 ) -> Option<Vec<NodeId>> {
-    let voters = survey.live(range.nodes_with(ReplicaRole::Voter));
+    let voters = survey.sound_voters(range);
     if survey.state(range.leader) != NodeState::Live {
         return Some(voters);
     }

@@ -83,9 +83,11 @@ impl Inner {
 
     async fn survey(&self, is_central: bool) -> Survey {
         let reports = self.reports().await;
+        let damaged = self.survey_damage().await;
+        let may_be_damaged = |node| damaged.as_ref().is_some_and(|told| !told.contains_key(&node));
         let nodes = self.member_states().into_iter().map(|(node, state)| {
             let state = match (state, reports.get(&node)) {
-                (NodeState::Live, None) => NodeState::Suspect,
+                (NodeState::Live, report) if report.is_none() || may_be_damaged(node) => NodeState::Suspect,
                 (NodeState::Live, Some(report)) if report.draining => NodeState::Draining,
                 _ => state,
             };
@@ -98,7 +100,7 @@ impl Inner {
         ranges.sort_by(|a, b| (&a.descriptor.span.start, age(a)).cmp(&(&b.descriptor.span.start, age(b))));
         ranges.dedup_by_key(|range| range.descriptor.id);
         let (replication_factor, range_size) = (self.settings().replication_factor(), self.range_size(ranges.len()));
-        Survey { nodes, ranges, replication_factor, range_size, stalled: BTreeSet::new(), is_central }
+        Survey { nodes, ranges, replication_factor, range_size, stalled: BTreeSet::new(), damaged: damaged.unwrap_or_default(), is_central }
     }
 
     /// The reports of all nodes that answer now, this one included. In a cluster with older releases those of other nodes

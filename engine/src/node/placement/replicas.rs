@@ -2,6 +2,8 @@
 //!
 //! ```text
 //!   a learner on a lost node, or one that is stuck     remove it
+//!   a damaged replica, and a sound majority            remove it; too few replicas follow
+//!   damaged voters, and one sound one too few          replace one by way of a learner
 //!   a voter on a lost node, and a learner              promote and remove, in one joint change
 //!   too few replicas                                   add a learner
 //!   too few voters                                     promote learners, as many as make an odd number: 1 ─► 3 ─► 5
@@ -26,6 +28,9 @@ use std::collections::BTreeMap;
 const LARGE: u64 = 1 << 20;
 /// Bytes that may be on their way to one node before it is given no more moves. Repairs do not wait for this.
 const INCOMING: u64 = 64 << 20;
+/// Bytes of ranges that lack a voter before no more damaged ones are removed, and what a small range counts for. A damaged
+/// replica still votes, so it is better than none.
+const REPAIRING: (u64, u64) = (256 << 20, 2 << 20);
 /// A move must gain this fraction (1/n) of the fuller node's load, since sizes are estimates and change all the time.
 const HYSTERESIS: u64 = 20;
 /// A range is split for balance only if two nodes differ by more than this fraction (1/n) of the fuller one, and these bytes.
@@ -95,6 +100,8 @@ struct Planner<'a> {
     survey: &'a Survey,
     copies: usize,
     is_complete: bool,
+    /// See [`REPAIRING`].
+    repairing: u64,
     loads: BTreeMap<NodeId, Load>,
     /// The live nodes, by locality.
     domains: BTreeMap<&'a Locality, Vec<NodeId>>,
@@ -107,8 +114,12 @@ impl<'a> Planner<'a> {
             domains.entry(locality).or_default().push(*node);
         }
         let (copies, is_complete) = (survey.copies(), survey.is_complete());
-        let mut planner = Planner { survey, copies, is_complete, loads: BTreeMap::new(), domains };
+        let mut planner = Planner { survey, copies, is_complete, repairing: 0, loads: BTreeMap::new(), domains };
         for range in &survey.ranges {
+            let voters = range.descriptor.replicas.iter().filter(|replica| replica.role == ReplicaRole::Voter);
+            if voters.count() < voters_among(copies) {
+                planner.repairing += range.bytes.max(REPAIRING.1);
+            }
             for replica in range.descriptor.replicas.iter().filter(|replica| replica.role != ReplicaRole::Outgoing) {
                 planner.count(range, replica.node, replica.role);
             }
@@ -151,6 +162,9 @@ impl<'a> Planner<'a> {
             return Some(change(range, [Remove(*useless)]));
         }
         let ready = survey.live(learners);
+        if let Some(order) = self.repair_damage(range, &voters, ready.first().copied()) {
+            return Some(order);
+        }
         if let (Some(learner), Some(going)) = (ready.first(), self.worst(range, &lost)) {
             return Some(self.replace(range, going, *learner));
         }
@@ -169,6 +183,38 @@ impl<'a> Planner<'a> {
             return self.shrink(range, voters, wanted);
         }
         self.finish_move(range, &staying, *ready.first().filter(|_| has_surplus)?)
+    }
+
+    /// A damaged replica is removed, and so deleted, only if sound ones that answer are a majority of the voters.
+    fn repair_damage(&mut self, range: &LedRange, voters: &[NodeId], learner: Option<NodeId>) -> Option<Order> {
+        let survey = self.survey;
+        let mut nodes = range.descriptor.replicas.iter().map(|replica| replica.node);
+        let damaged = nodes.find(|node| survey.is_damaged(range, *node))?;
+        let sound = survey.sound_voters(range);
+        if survey.is_damaged(range, range.leader) {
+            return (!sound.is_empty()).then_some(Order::Transfer(range.descriptor.id, sound));
+        }
+        if sound.len() * 2 > voters.len() {
+            if self.repairing >= REPAIRING.0 && voters.contains(&damaged) {
+                return None;
+            }
+            self.repairing += range.bytes.max(REPAIRING.1);
+            self.discount(range, damaged);
+            return Some(change(range, [Remove(damaged)]));
+        }
+        let all_answer = survey.live(voters.iter().copied()).len() == voters.len();
+        if !all_answer || (sound.len() + 1) * 2 <= voters.len() || voters.len() < voters_among(self.copies) {
+            return None;
+        }
+        match learner {
+            Some(learner) if survey.is_damaged(range, learner) => None,
+            Some(learner) => Some(self.replace(range, damaged, learner)),
+            None => {
+                let node = self.best_node(range, &sound)?;
+                self.count(range, node, ReplicaRole::Learner);
+                Some(change(range, [AddLearner(node)]))
+            }
+        }
     }
 
     fn is_useless(&self, range: &LedRange, learner: NodeId, has_surplus: bool) -> bool {
@@ -317,7 +363,7 @@ impl<'a> Planner<'a> {
             let load = if absence == 0 { self.load(*node).like(range) } else { 0 };
             let overlap = if absence == 0 { self.overlap(*node, all) } else { 0 };
             let votes = range.descriptor.replica_on(*node).is_some_and(|replica| replica.role == ReplicaRole::Voter);
-            (absence, overlap, load, votes, *node != range.leader)
+            (absence, self.survey.is_damaged(range, *node), overlap, load, votes, *node != range.leader)
         })
     }
 

@@ -4,7 +4,7 @@ use super::{Locality, leaders, replicas};
 use bincode::{Decode, Encode};
 use quorate_storage::keys::{DIRECTORY_PREFIX, END_PREFIX};
 use quorate_storage::range::MemberChange;
-use quorate_storage::{NodeId, RangeDescriptor, RangeId, ReplicaRole};
+use quorate_storage::{NodeId, RangeDescriptor, RangeId, ReplicaId, ReplicaRole};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -87,6 +87,8 @@ pub(super) struct Survey {
     pub(super) range_size: u64,
     /// Learners that did not catch up in a long time.
     pub(super) stalled: BTreeSet<(RangeId, NodeId)>,
+    /// The replicas that each node has found damaged.
+    pub(super) damaged: BTreeMap<NodeId, BTreeSet<(RangeId, ReplicaId)>>,
     /// Whether other nodes report to this planner. In a cluster with older releases each node only repairs what it leads.
     pub(super) is_central: bool,
 }
@@ -112,6 +114,16 @@ impl Survey {
     /// Those of `nodes` that are live.
     pub(super) fn live(&self, nodes: impl IntoIterator<Item = NodeId>) -> Vec<NodeId> {
         nodes.into_iter().filter(|node| self.state(*node) == NodeState::Live).collect()
+    }
+
+    pub(super) fn is_damaged(&self, range: &LedRange, node: NodeId) -> bool {
+        let (damaged, replica) = (self.damaged.get(&node), range.descriptor.replica_on(node));
+        damaged.zip(replica).is_some_and(|(damaged, it)| damaged.contains(&(range.descriptor.id, it.replica)))
+    }
+
+    /// The nodes of the live voters that are not damaged.
+    pub(super) fn sound_voters(&self, range: &LedRange) -> Vec<NodeId> {
+        self.live(range.nodes_with(ReplicaRole::Voter).into_iter().filter(|node| !self.is_damaged(range, *node)))
     }
 
     /// How many replicas a range has at rest.

@@ -41,8 +41,8 @@ fn founded(sizes: impl IntoIterator<Item = u64>) -> Survey {
     let mut ranges: Vec<LedRange> = (1..).zip([0; 3].into_iter().chain(sizes)).map(range).collect();
     ranges[0].descriptor.span.start = vec![0x01];
     ranges.last_mut().unwrap().descriptor.span.end = vec![0xff];
-    let (nodes, stalled) = Default::default();
-    Survey { nodes, ranges, replication_factor: 3, range_size: 64 * MIB, stalled, is_central: true }
+    let (nodes, stalled, damaged) = Default::default();
+    Survey { nodes, ranges, replication_factor: 3, range_size: 64 * MIB, stalled, damaged, is_central: true }
 }
 
 impl Survey {
@@ -263,4 +263,35 @@ fn fifty_nodes_settle() {
     assert!(effort.returns * 200 < effort.copies, "{effort:?}");
     assert_eq!(cluster.shape(), [3, 0]);
     assert_even(&cluster.loads(|_, _| 1), 10);
+}
+
+impl Survey {
+    /// Damages the present replicas of these nodes.
+    fn damage(&mut self, nodes: &[u64]) {
+        for node in nodes.iter().copied().map(NodeId) {
+            let own = |range: &LedRange| Some((range.descriptor.id, range.descriptor.replica_on(node)?.replica));
+            self.damaged.insert(node, self.ranges.iter().filter_map(own).collect());
+        }
+    }
+
+    fn damaged_replicas(&self) -> usize {
+        let of = |range: &LedRange| range.descriptor.replicas.iter().filter(|it| self.is_damaged(range, it.node)).count();
+        self.ranges.iter().map(of).sum()
+    }
+}
+
+#[test]
+fn damaged_replicas_are_replaced_only_beside_a_sound_majority() {
+    let mut cluster = founded([10 * MIB; 3]);
+    cluster.grow_to(3);
+    cluster.damage(&[1]);
+    assert_eq!((cluster.set(2, NodeState::Suspect).copies, cluster.damaged_replicas()), (0, 6));
+    assert!(cluster.ranges.iter().all(|range| range.leader == NodeId(3)));
+    assert_eq!((cluster.set(2, NodeState::Live).copies, cluster.damaged_replicas()), (6, 0));
+
+    cluster.damage(&[1, 3]);
+    assert_eq!((cluster.settle().copies, cluster.damaged_replicas()), (0, 12));
+    cluster.grow_to(4);
+    assert_eq!(cluster.damaged_replicas(), 0, "a new node makes up the majority");
+    assert!(cluster.ranges.iter().all(|range| range.nodes_with(ReplicaRole::Voter).len() == 3));
 }

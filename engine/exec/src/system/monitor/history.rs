@@ -2,11 +2,13 @@
 
 use super::{milliseconds, number};
 use crate::cluster::key_text;
-use crate::monitor::{CommitSample, Event, HeatBucket, SERIES, Sample, SlowStatement};
+use crate::monitor::{CommitSample, Event, HeatBucket, SERIES, Sample, ScrubStatus, SlowStatement};
 use crate::system::{Rows, oid};
+use crate::wall_to_pg;
 use quorate_planner::catalog::TableId;
-use quorate_types::Value;
 use quorate_types::row::TableKey;
+use quorate_types::{Array, Type, Value};
+use std::sync::Arc;
 
 pub fn event(rows: &mut Rows<'_>, node: Value, event: Event) {
     rows.push([
@@ -15,6 +17,20 @@ pub fn event(rows: &mut Rows<'_>, node: Value, event: Event) {
         ("kind", event.kind.into()),
         ("message", event.message.into()),
     ]);
+}
+
+pub fn scrubs(rows: &mut Rows<'_>, all: Vec<(u64, ScrubStatus)>) {
+    let array = |of: Type, values: Vec<Value>| Value::Array(Arc::new(Array::new(of, values)));
+    for (node, scrub) in all {
+        rows.push([
+            ("node_id", number(node)),
+            ("began", scrub.began.map(|began| Value::Timestamptz(wall_to_pg(began))).into()),
+            ("checked_bytes", number(scrub.checked_bytes)),
+            ("left_bytes", number(scrub.left_bytes)),
+            ("damaged_files", array(Type::Text, scrub.files.into_iter().map(Value::from).collect())),
+            ("damaged_ranges", array(Type::Int8, scrub.replicas.iter().map(|(range, _)| number(*range)).collect())),
+        ]);
+    }
 }
 
 pub fn slow_statement(rows: &mut Rows<'_>, node: Value, slow: SlowStatement) {
