@@ -90,6 +90,17 @@ fn followers_that_sleep_on_under_a_restarted_leader_are_found() {
     check(&plan((0..10).find(finds).expect("ten seeds do not find incarnation-ignored")));
 }
 
+#[test]
+fn damaged_replicas_are_replaced_beside_other_faults() {
+    let kinds = [&Kind::LASTING[..], &[Kind::BitRot]].concat();
+    for seed in 0..6 {
+        let mut others = plan(seed, &kinds).faults;
+        others.retain(|fault| fault.kind != Kind::BitRot);
+        assert_eq!(others, plan(seed, &Kind::LASTING).faults);
+        check(&plan(seed, &kinds));
+    }
+}
+
 /// A request for locks that arrived twice locked for a transaction that was over, for ever.
 #[test]
 fn a_late_lock_request_locks_nothing_for_ever() {

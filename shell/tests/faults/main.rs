@@ -7,6 +7,7 @@
 //!   proxy      delay, reordering and duplicates (a proxy of our own between the nodes), likewise
 //!   member     one disk of three slow (strace), full (tmpfs), or without power (XFS shutdown), likewise
 //!   clock      wall clocks that jump, clocks that run twice or half as fast (faketime), likewise
+//!   damage     a flipped block and a missing table file on one server of three
 //!   disk       one server: a crash at every sync point, failing fsyncs; a full disk; power loss
 //!   forgotten  a directory that is put back from a copy, or loses its state
 //!   guards     a volume that is not mounted; a node that joins without passwords
@@ -26,6 +27,7 @@
 
 mod certificates;
 mod clock;
+mod damage;
 mod disk;
 mod forgotten;
 mod guards;

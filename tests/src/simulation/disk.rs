@@ -17,7 +17,7 @@ use super::observer::ClusterObserver;
 use async_trait::async_trait;
 use bytes::Bytes;
 use parking_lot::Mutex;
-use quorate_storage::engine::{EngineView, MemoryEngine, Op, Pairs};
+use quorate_storage::engine::{Damage, EngineView, MemoryEngine, Op, Pairs, discard_by_keys};
 use quorate_storage::log::{Entry, LogBatch, MemoryLog};
 use quorate_storage::store::driver::Pace;
 use quorate_storage::store::{Chain, Finding, Mark, Remembered};
@@ -132,7 +132,10 @@ impl Disk {
         shared.failed = false;
         shared.trouble.fsync_fails = false;
         shared.trouble.read_fails = None;
-        self.observer.crashed(self.node, &shared.engine);
+        // The observer reads what was written, damaged or not.
+        let whole = shared.engine.crash(0);
+        Keyspace::BY_KEY.into_iter().for_each(|keyspace| whole.discard_rot(keyspace, &Span::all()));
+        self.observer.crashed(self.node, &whole);
     }
 
     /// What a crash would leave, if it spared the engine.
@@ -328,6 +331,19 @@ impl Engine for SimulatedEngine {
     fn settled(&self) -> Result<Box<dyn EngineView>, Error> {
         self.disk.write()?;
         self.engine.settled()
+    }
+
+    fn discard(&self, keyspace: Keyspace, span: &Span) -> Result<(), Error> {
+        self.engine.discard_rot(keyspace, span);
+        discard_by_keys(self, keyspace, span)
+    }
+
+    fn damage(&self) -> Vec<Damage> {
+        self.engine.damage()
+    }
+
+    fn begin_scrub(&self, now: u64) {
+        self.engine.begin_scrub(now);
     }
 
     fn size(&self) -> u64 {

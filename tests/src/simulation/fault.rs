@@ -5,7 +5,7 @@
 
 use super::trip::Side;
 use super::world::World;
-use super::{forgetting, topology};
+use super::{forgetting, rot, topology};
 use quorate_storage::store::Event;
 use quorate_storage::{NodeId, Role};
 use rand::rngs::StdRng;
@@ -83,6 +83,8 @@ pub enum Kind {
     OldCopy,
     /// A node loses its engine, and keeps its log.
     StateLost,
+    /// A block of a node's state cannot be read until its replicas are replaced; at times another node is down.
+    BitRot,
 }
 
 impl Kind {
@@ -126,7 +128,7 @@ impl Kind {
     };
 
     /// Kinds that are laid over a plan, each from a stream of its own: naming one changes nothing about the other faults.
-    pub const ADDED: [Kind; 4] = [Kind::SleeperRestart, Kind::OldCopy, Kind::StateLost, Kind::MergeStorm];
+    pub const ADDED: [Kind; 5] = [Kind::SleeperRestart, Kind::OldCopy, Kind::StateLost, Kind::MergeStorm, Kind::BitRot];
 
     /// [`Kind::LASTING`] and [`Kind::ADDED`].
     #[must_use]
@@ -197,6 +199,7 @@ impl Kind {
             Kind::MergeStorm => "merge-storm",
             Kind::OldCopy => "old-copy",
             Kind::StateLost => "state-lost",
+            Kind::BitRot => "bit-rot",
         }
     }
 
@@ -398,6 +401,7 @@ pub async fn inject(world: Arc<World>, fault: Fault) {
         Kind::Move => topology::keep_moving(&world, &mut rng, fault.lasts * 3).await,
         Kind::OldCopy => forgetting::old_copy(&world, at, fault.lasts).await,
         Kind::StateLost => forgetting::lose_state(&world, at, fault.lasts).await,
+        Kind::BitRot => rot::strike(&world, &mut rng, fault.lasts).await,
         // Carried out by the workload, which knows where its tables can be cut.
         Kind::Split | Kind::SplitStorm | Kind::MergeStorm => {}
         // Carried out by the run, which knows the other faults.

@@ -10,6 +10,7 @@
 //!     fault      what goes wrong, planned from the seed (topology: nodes and replicas that come and go)
 //!       forgetting  old copies and lost state, and the supervisor that restarts their node
 //!       merging    ranges that split and merge again while they are used
+//!       rot      blocks that cannot be read
 //!     sleepers   the restart of a sleeping leader; ranges at rest fall asleep
 //!     observer   what no node sees: every batch, every message
 //!     trace      what happened, as a hash and as a story (story: messages in words)
@@ -30,6 +31,7 @@ mod merging;
 mod mutations;
 mod network;
 mod observer;
+mod rot;
 mod run;
 pub mod scale;
 mod sleepers;

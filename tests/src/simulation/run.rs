@@ -273,6 +273,10 @@ async fn rest(world: &Arc<World>) -> Result<(), String> {
     let mut why = String::new();
     while began.elapsed() < REST {
         tokio::time::sleep(Duration::from_millis(500)).await;
+        if let Some(at) = world.states().iter().position(|state| state.has_rot()) {
+            why = format!("the damage on n{} is not repaired", at + 1);
+            continue;
+        }
         let state = State::read(&world.states()).map_err(|error| error.to_string())?;
         if !state.undecided().is_empty() {
             why = format!("attempts that nobody ends: {:?}", state.undecided());

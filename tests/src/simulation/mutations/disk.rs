@@ -28,4 +28,14 @@ pub(super) const BUGS: &[Mutation] = &[
         what: "a failed fsync is taken for a good one",
         finder: Finder::Test("a_follower_whose_fsync_fails_acknowledges_nothing"),
     },
+    Mutation {
+        name: "table-dropped",
+        what: "a damaged table is dropped under the replicas that use it",
+        finder: Finder::Test("a_dropped_table_is_noticed"),
+    },
+    Mutation {
+        name: "damaged-votes",
+        what: "a damaged replica is emptied, and votes under its old id",
+        finder: Finder::Test("a_vote_from_an_emptied_replica_is_noticed"),
+    },
 ];
