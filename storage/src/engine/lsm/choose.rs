@@ -105,7 +105,9 @@ fn urgencies(levels: &Levels, smallest: u64) -> impl Iterator<Item = (u64, usize
     let targets = targets(bytes(&levels[LEVELS - 1]), smallest);
     let sorted = (1..LEVELS - 1)
         .map(move |level| ((bytes(&levels[level]) + freed(levels, level)) * 100 / targets[level].max(1), level));
-    let flushes = ((levels[0].len() as u64 * 100 / FLUSHES).max(freed(levels, 0) * 100 / smallest), 0);
+    // To free half of a small keyspace costs little, and an idle store may get no more flushes that would do it.
+    let worth = (bytes(levels.iter().flatten()) / 2).clamp(smallest.div_ceil(8), smallest);
+    let flushes = ((levels[0].len() as u64 * 100 / FLUSHES).max(freed(levels, 0) * 100 / worth), 0);
     sorted.chain([flushes])
 }
 

@@ -177,7 +177,7 @@ fn spans_come_and_go_beside_a_writer_and_merges() {
 fn a_few_deletions_of_large_values_bring_their_space_back() {
     let dir = tempfile::tempdir().unwrap();
     let mut engine = open(&dir.path().join("state")).unwrap();
-    (engine.sizes.level, engine.sizes.small) = (256 << 10, 256 << 10);
+    (engine.sizes.level, engine.sizes.small) = (2 << 20, 256 << 10);
     let mut random = 1;
     let mut noise = || (0..8192).flat_map(|_| super::dying::next(&mut random).to_le_bytes()).collect::<Vec<u8>>();
     engine.write((0..10).map(|key| put(Keyspace::Lock, key, &noise())).collect()).unwrap();
