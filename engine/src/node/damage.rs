@@ -5,17 +5,18 @@
 //!   planner that has heard it  ──Question::Scrubs───────► all nodes, in every round: which replicas are damaged
 //! ```
 //! So a sound cluster sends nothing, and the planner takes no replica for sound whose node has not just said so.
-//! `placement/replicas.rs` replaces the replicas; `store/damage.rs` of the storage crate says what they do until then.
+//! `placement/replicas.rs` replaces the replicas; `store/damage.rs` of the storage crate says what they do until then. A table
+//! of the keyspace Local concerns all replicas, so the node goes the way of `rejoin.rs`.
 
 use super::Inner;
 use super::dispatch::DAMAGED;
 use super::upkeep::rest;
 use futures::future::join_all;
 use parking_lot::Mutex;
-use quorate_exec::monitor::{Question, ScrubStatus};
+use quorate_exec::monitor::{Answers, Question, ScrubStatus};
 use quorate_net::runtime::Instant;
 use quorate_storage::engine::Damage;
-use quorate_storage::{Feature, NodeId, RangeId, ReplicaId, codec};
+use quorate_storage::{Error, Feature, Keyspace, NodeId, RangeId, ReplicaId, codec};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
@@ -69,7 +70,15 @@ pub(super) async fn scrub(node: Weak<Inner>) {
 pub(super) async fn report(node: Weak<Inner>) {
     let mut known = BTreeSet::new();
     while let Some(inner) = node.upgrade() {
-        inner.note_damage(&inner.engine.damage(), &mut known);
+        let damage = inner.engine.damage();
+        inner.note_damage(&damage, &mut known);
+        if let Some(table) = damage.iter().find(|table| table.keyspace == Keyspace::Local)
+            && Box::pin(inner.is_dispensable()).await
+        {
+            let reason = format!("{}, which holds the state of its replicas, is damaged", file_name(table.table));
+            inner.running.store.fail(Error::Forgotten(reason));
+            return;
+        }
         let store = &inner.running.store;
         if !store.damaged_replicas().is_empty() && store.version().has(Feature::Repair) {
             inner.hear_of_damage();
@@ -87,15 +96,17 @@ fn file_name(table: u64) -> String {
 impl Inner {
     /// Begins a scrub at once, at the speed of the disk.
     pub(super) async fn request_scrub(&self) {
-        self.scrubber.is_requested.store(true, Ordering::Relaxed);
         self.begin_scrub().await;
+        self.scrubber.is_requested.store(true, Ordering::Relaxed);
         self.scrubber.wake.notify_one();
     }
 
     async fn begin_scrub(&self) {
         let (engine, now) = (self.engine.clone(), self.runtime.wall());
         self.runtime.blocking(move || engine.begin_scrub(now)).await;
-        self.monitor.history.event("scrub", "a scrub has begun".to_owned());
+        if self.engine.scrub_progress().left_bytes > 0 {
+            self.monitor.history.event("scrub", "a scrub has begun".to_owned());
+        }
     }
 
     /// One step; the pause before the next, unless the scrub has ended or cannot go on now.
@@ -144,6 +155,22 @@ impl Inner {
             files: self.engine.damage().iter().map(|table| file_name(table.table)).collect(),
             replicas: replicas.into_iter().map(|(range, replica)| (range.0, replica.0)).collect(),
         }
+    }
+
+    /// Whether all other nodes are sound and up to date, and a majority of each range of this one.
+    async fn is_dispensable(&self) -> bool {
+        if self.running.transport.is_none() || !self.running.store.version().has(Feature::Repair) {
+            return false;
+        }
+        let Answers { answers, silent } = self.ask_all(&Question::Scrubs).await;
+        let is_sound = |answer: &[u8]| {
+            codec::decode::<ScrubStatus>(answer)
+                .is_ok_and(|status| status.files.is_empty() && status.replicas.is_empty())
+        };
+        silent.is_empty()
+            && answers.iter().all(|(node, answer)| *node == self.id.0 || is_sound(answer))
+            && self.census().await.is_ok_and(|census| census.needing(self.id).is_none())
+            && self.all_lagging(Vec::from_iter(self.connected_nodes())).await.iter().all(|(_, node)| *node == self.id)
     }
 
     pub(super) fn hear_of_damage(&self) {

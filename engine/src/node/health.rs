@@ -32,6 +32,8 @@ pub struct Health {
     pub without_majority: usize,
     /// The ids of the nodes that are down.
     pub down: Vec<u64>,
+    /// The ids of the nodes with damaged files or replicas; [`Health::of`] knows of none.
+    pub damaged: Vec<u64>,
     /// The voters that each range should have.
     pub voters: usize,
     /// How many more nodes may fail before some range stops.
@@ -39,6 +41,10 @@ pub struct Health {
 }
 
 impl Health {
+    /// The query for [`Health::damaged`].
+    pub const DAMAGED: &str =
+        "SELECT node_id FROM quorate.scrubs WHERE damaged_files <> '{}' OR damaged_ranges <> '{}'";
+
     /// From the id of each node and whether it is live, and from the voters of each range.
     pub fn of(nodes: &[(u64, bool)], ranges: impl Iterator<Item = Voters>, factor: usize) -> Health {
         let down: Vec<u64> = nodes.iter().filter(|(_, is_live)| !is_live).map(|(id, _)| *id).collect();
@@ -60,7 +66,8 @@ impl Health {
     /// Whether all nodes are up and all ranges have their replicas, which keep up.
     #[must_use]
     pub fn is_healthy(&self) -> bool {
-        self.live == self.nodes && self.under_replicated == 0 && self.lagging == 0 && self.without_majority == 0
+        let are_replicated = self.under_replicated == 0 && self.lagging == 0 && self.without_majority == 0;
+        self.live == self.nodes && are_replicated && self.damaged.is_empty()
     }
 
     /// The verdict in one sentence, and the facts in a few more.
@@ -73,6 +80,10 @@ impl Health {
                 " Down: node {}; start again, or replace and remove.",
                 self.down.iter().map(u64::to_string).collect::<Vec<_>>().join(", node ")
             );
+        }
+        if !self.damaged.is_empty() {
+            let nodes = self.damaged.iter().map(u64::to_string).collect::<Vec<_>>().join(", node ");
+            facts += &format!(" Damaged files on node {nodes}; see quorate.scrubs.");
         }
         if *without_majority > 0 {
             return format!("Not available in part. {facts} {without_majority} ranges have no majority of replicas.");

@@ -22,6 +22,7 @@ use quorate_net::identity::Identity;
 use quorate_net::runtime::Runtime;
 use quorate_storage::engine::{DiskEngine, EngineSettings, LsmEngine};
 use quorate_storage::log::{DiskLog, LogSettings};
+use quorate_storage::range::local;
 use quorate_storage::scratch::Scratch;
 use quorate_storage::store::{Store, StoreSettings};
 use quorate_storage::{DataDir, Engine, Feature, Kept, LogStore, NodeId, codec};
@@ -137,7 +138,7 @@ fn open_now(
             return Ok(Ok(Opened::without_data(place, forgotten.reason)));
         }
     }
-    Ok(open_data(place, cache_bytes))
+    Ok(open_data(place, purpose, cache_bytes))
 }
 
 fn open_place(storage: Storage, known: u16) -> Result<Place, quorate_storage::Error> {
@@ -152,7 +153,7 @@ fn open_place(storage: Storage, known: u16) -> Result<Place, quorate_storage::Er
     }
 }
 
-fn open_data(place: Place, cache_bytes: u64) -> Result<Opened, quorate_storage::Error> {
+fn open_data(place: Place, purpose: Purpose, cache_bytes: u64) -> Result<Opened, quorate_storage::Error> {
     let mut directory = match place {
         Place::Memory(memory) => {
             let (engine, log) = memory.parts();
@@ -164,11 +165,31 @@ fn open_data(place: Place, cache_bytes: u64) -> Result<Opened, quorate_storage::
     if directory.is_old() {
         convert(&mut directory, &settings)?;
     }
-    let kept = directory.keep_tails()?;
-    let open = if can_repair(&directory)? { LsmEngine::open_despite_damage } else { LsmEngine::open };
-    let engine = Arc::new(open(&directory.engine(), &settings)?);
-    let log = Arc::new(DiskLog::open(&directory.log(), &LogSettings::default())?);
-    Ok(Opened { kept: Some(kept), ..Opened::new(engine, log, Place::Directory(directory)) })
+    let (kept, can_repair) = (directory.keep_tails()?, can_repair(&directory)?);
+    match open_files(&directory, &settings, can_repair) {
+        Ok((engine, log)) => {
+            Ok(Opened { kept: Some(kept), ..Opened::new(Arc::new(engine), Arc::new(log), Place::Directory(directory)) })
+        }
+        Err(error @ quorate_storage::Error::Damaged(_)) if can_repair && purpose == Purpose::Node => {
+            drop(kept);
+            Ok(Opened::without_data(Place::Directory(directory), error.to_string()))
+        }
+        Err(error) => Err(error),
+    }
+}
+
+fn open_files(
+    directory: &DataDir,
+    settings: &EngineSettings,
+    can_repair: bool,
+) -> Result<(LsmEngine, DiskLog), quorate_storage::Error> {
+    let open = if can_repair { LsmEngine::open_despite_damage } else { LsmEngine::open };
+    let engine = open(&directory.engine(), settings)?;
+    if can_repair {
+        // The store would find damage of the local state only when it is too late to do without the data.
+        local::load_all(&engine)?;
+    }
+    Ok((engine, DiskLog::open(&directory.log(), &LogSettings::default())?))
 }
 
 /// Converts a directory of format 1, once its engine and its log were found to agree: one that is refused stays as it was.
@@ -371,9 +392,9 @@ pub(super) fn storage_error(error: quorate_storage::Error) -> Error {
         Storage::Damaged(_) => {
             Some("Keep the directory for inspection, and let the node join again with an empty one.")
         }
-        Storage::DamagedTable(_) => {
-            Some("Keep the directory. Restore a backup, or if other nodes hold the data, let this one join again with an empty one.")
-        }
+        Storage::DamagedTable(_) => Some(
+            "Keep the directory. Restore a backup, or if other nodes hold the data, let this one join again with an empty one.",
+        ),
         Storage::DiskFull(_) => Some("Free some space and start the node again; nothing acknowledged is lost."),
         _ => None,
     };
@@ -382,9 +403,11 @@ pub(super) fn storage_error(error: quorate_storage::Error) -> Error {
         Storage::Newer { .. } | Storage::Foreign { .. } | Storage::Superseded | Storage::Outdated { .. } => {
             SqlState::CONFIG_FILE_ERROR
         }
-        Storage::Damaged(_) | Storage::DamagedTable(_) | Storage::LogGap { .. } | Storage::Forgotten(_) | Storage::Diverged(_) => {
-            SqlState::DATA_CORRUPTED
-        }
+        Storage::Damaged(_)
+        | Storage::DamagedTable(_)
+        | Storage::LogGap { .. }
+        | Storage::Forgotten(_)
+        | Storage::Diverged(_) => SqlState::DATA_CORRUPTED,
         Storage::DiskFull(_) => SqlState::DISK_FULL,
         _ => SqlState::IO_ERROR,
     };

@@ -148,9 +148,9 @@ impl Store {
                 messages.into_iter().for_each(|message| self.on_message(from, message));
             }
             Event::Tick => {
- self.on_tick();
- self.tend_damage();
- }
+                self.on_tick();
+                self.tend_damage();
+            }
             Event::ChangeReplicas { range, change, reply } => match self.touch(range) {
                 Some(peer) => peer.change_replicas(&change, reply),
                 None => super::event::answer(reply, ChangeOutcome::NotLeader { leader: None }),

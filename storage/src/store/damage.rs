@@ -203,7 +203,9 @@ impl Applier {
         while next <= last {
             let entries = self.log.entries(range, next, last + 1, SEARCH_BYTES)?;
             next += entries.len() as u64;
-            for entry in entries.iter().filter(|it| it.get_entry_type() == EntryType::EntryNormal && !it.data.is_empty()) {
+            for entry in
+                entries.iter().filter(|it| it.get_entry_type() == EntryType::EntryNormal && !it.data.is_empty())
+            {
                 let Some(Admin::Split { key, right }) = codec::decode::<Command>(&entry.data)?.admin else { continue };
                 let state = local::load(self.engine.as_ref(), right)?;
                 let has_state = state.descriptor.is_some() || state.unfinished.is_some();

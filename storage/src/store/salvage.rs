@@ -56,8 +56,9 @@ pub fn pieces(survivors: &[Survivor], cuts: &[&[u8]]) -> Result<Vec<Piece>, Erro
     let damage: Vec<_> = survivors.iter().map(|survivor| survivor.engine.damage()).collect();
     let is_sound = |at: usize, range: &RangeDescriptor| !damage[at].iter().any(|table| table.concerns(&range.span));
     // Oldest first, so that newer replicas overwrite older ones. Among equals the first sound survivor wins: it needs no copy.
-    replicas
-        .sort_by_key(|(at, range, applied)| (range.generation, applied.term, applied.index, is_sound(*at, range), std::cmp::Reverse(*at)));
+    replicas.sort_by_key(|(at, range, applied)| {
+        (range.generation, applied.term, applied.index, is_sound(*at, range), std::cmp::Reverse(*at))
+    });
     let spans = replicas.iter().map(|(_, range, _)| &range.span);
     let mut bounds: BTreeMap<&[u8], _> = spans.flat_map(|span| [(&*span.start, None), (&*span.end, None)]).collect();
     bounds.extend(cuts.iter().map(|cut| (*cut, None)));

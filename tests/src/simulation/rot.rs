@@ -24,7 +24,7 @@ pub(super) async fn strike(world: &World, rng: &mut StdRng, lasts: Duration) {
     let mut places: Vec<usize> = range.replicas.iter().map(|replica| replica.node.0 as usize - 1).collect();
     places.shuffle(rng);
     let [victim, absent, sound, ..] = places[..] else { return };
-    if !rng.random_bool(0.5) {
+    if rng.random_bool(0.5) {
         damage(world, victim, &range.span, rng);
         sleep(lasts).await;
         return world.disk(victim).state().begin_scrub(0);

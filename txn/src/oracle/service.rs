@@ -266,9 +266,9 @@ impl OracleService {
     fn stored_marks(&self, from: u64, to: u64, failed: &Cell<bool>) -> impl Iterator<Item = Sample> {
         let span = Span::new(sample_key(from), sample_key(to.max(from)));
         self.shared.engine.scan(Keyspace::Data, &span).map_while(move |pair| {
- failed.set(failed.get() || pair.is_err());
- self.sample_of(pair)
- })
+            failed.set(failed.get() || pair.is_err());
+            self.sample_of(pair)
+        })
     }
 
     /// The time of the last sample in the log that is not above `id`, by bisection; 0 if there is none.

@@ -26,6 +26,7 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     let nodes = page.query(nodes::NODES, &[]).await;
     let ranges = page.query(ranges::PLACES, &[]).await;
     let factor = page.query(FACTOR, &[]).await.first().map_or(3, |row| row.int("factor"));
+    let damaged = page.query(Health::DAMAGED, &[]).await;
     let backup = page.query(BACKUP, &[]).await;
     let samples = Samples::read(page, 900).await;
     let events = page.query(EVENTS, &[]).await;
@@ -33,7 +34,7 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
         Some(age) => format!(" The newest backup is {} old.", lapse(age)),
         None => " There is no backup.".to_owned(),
     });
-    let (state, sentences) = verdict(&nodes, &ranges, factor);
+    let (state, sentences) = verdict(&nodes, &ranges, &damaged, factor);
     let event =
         |row: Row<'_>| event(page.age(row, "time"), row.int("node_id"), &row.text("kind"), &row.text("message"));
     html! {
@@ -52,7 +53,7 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     }
 }
 
-fn verdict(nodes: &Query, ranges: &Query, factor: i64) -> (&'static str, String) {
+fn verdict(nodes: &Query, ranges: &Query, damaged: &Query, factor: i64) -> (&'static str, String) {
     let members: Vec<_> =
         nodes.rows().map(|row| (row.int("node_id").unsigned_abs(), row.text("status") == "live")).collect();
     if ranges.error().is_some() {
@@ -69,7 +70,8 @@ fn verdict(nodes: &Query, ranges: &Query, factor: i64) -> (&'static str, String)
         lagging: ids(row, "lagging"),
         has_leader: !row.value("lease_holder").is_null(),
     });
-    let health = Health::of(&members, placed, usize::try_from(factor).unwrap_or(3));
+    let damaged = damaged.rows().map(|row| row.int("node_id").unsigned_abs()).collect();
+    let health = Health { damaged, ..Health::of(&members, placed, usize::try_from(factor).unwrap_or(3)) };
     let state = if health.is_healthy() {
         "ok"
     } else if health.without_majority == 0 {

@@ -100,7 +100,15 @@ impl Inner {
         ranges.sort_by(|a, b| (&a.descriptor.span.start, age(a)).cmp(&(&b.descriptor.span.start, age(b))));
         ranges.dedup_by_key(|range| range.descriptor.id);
         let (replication_factor, range_size) = (self.settings().replication_factor(), self.range_size(ranges.len()));
-        Survey { nodes, ranges, replication_factor, range_size, stalled: BTreeSet::new(), damaged: damaged.unwrap_or_default(), is_central }
+        Survey {
+            nodes,
+            ranges,
+            replication_factor,
+            range_size,
+            stalled: BTreeSet::new(),
+            damaged: damaged.unwrap_or_default(),
+            is_central,
+        }
     }
 
     /// The reports of all nodes that answer now, this one included. In a cluster with older releases those of other nodes

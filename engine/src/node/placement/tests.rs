@@ -275,7 +275,8 @@ impl Survey {
     }
 
     fn damaged_replicas(&self) -> usize {
-        let of = |range: &LedRange| range.descriptor.replicas.iter().filter(|it| self.is_damaged(range, it.node)).count();
+        let of =
+            |range: &LedRange| range.descriptor.replicas.iter().filter(|it| self.is_damaged(range, it.node)).count();
         self.ranges.iter().map(of).sum()
     }
 }

@@ -13,7 +13,10 @@ use std::time::Duration;
 pub(super) async fn status(connection: &mut dyn Connection, format: Answer) -> Result<(), Failure> {
     let nodes = query(connection, "SHOW NODES").await?;
     let ranges = query(connection, "SHOW RANGES").await?;
-    let health = health_of(&nodes, &ranges, factor(connection).await);
+    // Older servers have no such table.
+    let damaged = query(connection, Health::DAMAGED).await.map(|found| found.rows).unwrap_or_default();
+    let damaged = damaged.into_iter().flatten().flatten().filter_map(|node| node.parse().ok()).collect();
+    let health = Health { damaged, ..health_of(&nodes, &ranges, factor(connection).await) };
     // Servers that do not know this setting are of the release in which the version was 1.
     let version = number(connection, "SHOW cluster_version").await.unwrap_or(1);
     let mut text = match upgraded(&nodes, version) {
@@ -47,6 +50,7 @@ pub(super) async fn status(connection: &mut dyn Connection, format: Answer) -> R
                 "under_replicated_ranges": health.under_replicated,
                 "lagging_ranges": health.lagging,
                 "ranges_without_majority": health.without_majority,
+                "damaged_nodes": health.damaged,
                 "tolerated_failures": health.tolerated,
                 "cluster_version": version,
                 "backup_age_seconds": backup_age,
@@ -152,6 +156,7 @@ mod tests {
             leaderless: 1,
             under_replicated: 2,
             lagging: 0,
+            damaged: Vec::new(),
             without_majority: 1,
             down: vec![3],
             voters: 3,

@@ -164,7 +164,8 @@ fn one_table(levels: &Levels, level: usize, damaged: &BTreeSet<u64>) -> Option<(
     let met = |table: &Placed| levels[to].iter().filter(|below| meet(&table.record, &below.record)).cloned().collect();
     let cost = |table: &(Placed, Vec<Placed>)| bytes(&table.1) * 100 / table.0.record.bytes.max(1);
     let is_sound = |(table, met): &(Placed, Vec<Placed>)| !damaged.contains(&table.table.id) && !has_any(met, damaged);
-    let (table, met) = levels[level].iter().map(|table| (table.clone(), met(table))).filter(is_sound).min_by_key(cost)?;
+    let (table, met) =
+        levels[level].iter().map(|table| (table.clone(), met(table))).filter(is_sound).min_by_key(cost)?;
     Some((std::iter::once(table).chain(met).collect(), to))
 }
 

@@ -23,7 +23,9 @@ impl LsmEngine {
         let (version, merge) = {
             let mut book = self.book.lock();
             let version = self.layers().tables.clone();
-            let Some(merge) = choose(&version, self.sizes.level, &self.tables.marks.numbers()) else { return Ok(false) };
+            let Some(merge) = choose(&version, self.sizes.level, &self.tables.marks.numbers()) else {
+                return Ok(false);
+            };
             book.merging = Some(merge.keyspace);
             (version, merge)
         };

@@ -34,7 +34,8 @@ impl Marks {
     /// Takes in the marks of an earlier process, and those of tables that could not be opened. Writes nothing.
     pub(super) fn load(&self, inventory: &Inventory, unopened: impl Iterator<Item = (u64, u128)>) {
         let stored: Vec<(u64, u128)> = read_note(&self.path).unwrap_or_default();
-        let is_there = |(id, checksum): &(u64, u128)| inventory.tables.get(id).is_some_and(|it| it.checksum == *checksum);
+        let is_there =
+            |(id, checksum): &(u64, u128)| inventory.tables.get(id).is_some_and(|it| it.checksum == *checksum);
         *self.tables.lock() = stored.into_iter().filter(is_there).chain(unopened).collect();
     }
 

@@ -207,7 +207,9 @@ impl Table {
     /// The entries of `span`.
     pub(super) fn range(&self, span: &Span) -> BoxedIterator<'static> {
         match self.inner() {
-            Ok(inner) => Box::new(inner.range(UserKey::from(span.start.as_slice())..UserKey::from(span.end.as_slice()))),
+            Ok(inner) => {
+                Box::new(inner.range(UserKey::from(span.start.as_slice())..UserKey::from(span.end.as_slice())))
+            }
             Err(error) => Box::new(std::iter::once(Err(error))),
         }
     }

@@ -92,7 +92,9 @@ fn damaged_leaders_pass_the_range_on_to_the_sound_replica() {
 #[test]
 fn a_failed_read_ends_the_leadership_or_stops_a_store_that_cannot_be_repaired() {
     let older = StoreSettings { version: ClusterVersion::new(4, 3, 3), ..settings() };
-    for (members, settings, stops) in [(&[1, 2, 3][..], settings(), false), (&[1], settings(), true), (&[1, 2, 3], older, true)] {
+    for (members, settings, stops) in
+        [(&[1, 2, 3][..], settings(), false), (&[1], settings(), true), (&[1, 2, 3], older, true)]
+    {
         let mut world = led_by_1(3, members, settings);
         let node = world.node(1);
         node.handle.read_failed(R, Error::DamagedTable("a block".into()));
