@@ -77,17 +77,11 @@ impl Store {
     }
 
     /// Makes a neighbour wake the ranges that it shares with this store.
-    pub(super) fn renew_incarnation(&mut self, node: NodeId) {
+    fn renew_incarnation(&mut self, node: NodeId) {
         self.neighbours.drawn += 1;
         if let Some(neighbour) = self.neighbours.nodes.get_mut(&node) {
             neighbour.ours = mix(self.settings.seed).wrapping_add(self.neighbours.drawn);
         }
-    }
-
-    /// Makes all neighbours wake the ranges that they share with this store: for when a sleeping replica stops taking part.
-    pub fn renew_incarnations(&mut self) {
-        let nodes: Vec<NodeId> = self.neighbours.nodes.keys().copied().collect();
-        nodes.into_iter().for_each(|node| self.renew_incarnation(node));
     }
 
     fn pulse(&mut self, node: NodeId) {

@@ -10,6 +10,7 @@
 //! | cause | who wakes | when |
 //! |---|---|---|
 //! | any event or message for the range | the replica, and through it the leader | at once |
+//! | a replica is destroyed | the other members | at once |
 //! | a node falls silent | its followers, which elect; leaders left without a majority, which step down | paced |
 //! | a node has another incarnation | its followers, which elect; leaders with a replica there, which bring it up to date | paced |
 //! | a request for a range whose leader is lost | the follower that is asked | at once |

@@ -26,6 +26,9 @@ impl Chaos {
     fn new(seed: u64) -> Chaos {
         let settings =
             StoreSettings { seed, checkpoint_bytes: 3 << 10, follower_budget: 10, election_ticks: 6, ..settings() };
+        // In every other run, ranges fall asleep between two proposals.
+        let sleep_ticks = if seed.is_multiple_of(2) { settings.sleep_ticks } else { 0 };
+        let settings = StoreSettings { sleep_ticks, longest_sleep_ticks: 40, ..settings };
         let world = World::new(NODES, &[1, 2, 3], settings);
         Chaos { world, open: Vec::new(), changes: Vec::new(), applied: BTreeMap::new(), next: 0 }
     }

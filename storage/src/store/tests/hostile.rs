@@ -24,7 +24,7 @@ fn body(world: &mut World) -> RaftBody {
         })
         .collect();
     let (yes, no) = (world.random(2) == 0, world.random(2) == 0);
-    match world.random(10) {
+    match world.random(13) {
         0 | 1 => RaftBody::Append { index: a, log_term: b, commit: c, entries },
         2 => RaftBody::AppendReply { index: a, commit: b, reject: yes.then_some((c, d)) },
         3 => RaftBody::Vote { pre: yes, index: a, log_term: b, commit: c, commit_term: d, transfer: no },
@@ -33,6 +33,9 @@ fn body(world: &mut World) -> RaftBody {
         6 => RaftBody::HeartbeatReply { commit: a, round: yes.then_some(b), granted: c },
         7 => RaftBody::TimeoutNow,
         8 => RaftBody::AskMembership { node: NodeId(a) },
+        9 => RaftBody::Sleep { commit: a },
+        10 => RaftBody::Asleep { commit: a },
+        11 => RaftBody::Pulse { incarnation: a },
         _ => RaftBody::Gone { descriptor: crate::RangeDescriptor { generation: e, ..descriptor(&[1, 2, 3]) } },
     }
 }
@@ -43,6 +46,10 @@ fn nonsense_is_dropped() {
         let mut world = World::new(3, &[1, 2, 3], crate::store::StoreSettings { seed, ..settings() });
         if seed % 2 == 0 {
             world.write(R, vec![put("a", "1")]);
+        }
+        if seed % 4 == 0 {
+            // The range falls asleep.
+            world.tick(40);
         }
         for _ in 0..60 {
             let node = NodeId(1 + world.random(3));
