@@ -47,7 +47,7 @@ for _ in $(seq 200); do
   [ "$(psql -qAt "$url" -c "select count(*) from quorate.ranges where cardinality(replicas) <> $count")" = 0 ] && break
   sleep 0.3
 done
-pgbench -i -q -I dtpg -s "$scale" "$url" 2>/dev/null
+pgbench -i -q -I dtpg -s "$scale" "$url" 2>"$dir/init.err" || { cat "$dir/init.err" >&2; exit 1; }
 for layout in "one range" split; do
   if [ "$layout" = split ]; then
     split_pgbench "$url"
