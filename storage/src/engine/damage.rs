@@ -2,15 +2,15 @@
 
 use crate::{Keyspace, Span};
 
-/// A table that a read, a compaction or the scrub has found damaged. Its sound blocks are still read. It stays until all of
-/// `spans` are discarded: without it, the older values that it hides would come back.
+/// A table that a read, a compaction or the scrub has found damaged. Reads go on in the sound blocks. The table stays
+/// until all of `spans` are discarded, since the older values that it hides would come back.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Damage {
     /// The number of the table, which names its file.
     pub table: u64,
-    /// Its keyspace.
+    /// The keyspace of its keys.
     pub keyspace: Keyspace,
-    /// The engine keys that it still decides about, ascending.
+    /// The engine keys that the table still decides about, ascending.
     pub spans: Vec<Span>,
 }
 
@@ -26,11 +26,11 @@ impl Damage {
 /// How far the newest scrub has come.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ScrubProgress {
-    /// When it began, in microseconds since 1970; 0 if there was none.
+    /// When the scrub began, in microseconds since 1970; 0 if there was none.
     pub began: u64,
-    /// Bytes of tables that it has read.
+    /// Bytes of tables that the scrub has read.
     pub checked_bytes: u64,
-    /// Bytes of tables that it has yet to read; 0 once it has ended.
+    /// Bytes of tables that the scrub has yet to read; 0 at its end.
     pub left_bytes: u64,
 }
 

@@ -14,7 +14,7 @@
 //! stalls before it, the right side has a log and never gets its state. That replica is *lost*: it gets a tombstone when the left
 //! side is deleted, and counts as damaged as long as its group calls for it.
 //!
-//! Invariant: a replica never begins anew under its old id. It would vote without the entries that it has acknowledged.
+//! Invariant: a replica never begins anew under its old id, which would let it vote without the entries that it has acknowledged.
 //! Invariant: the data of a damaged table is discarded only where no replica is.
 
 use super::core::ask_membership;
@@ -92,7 +92,7 @@ impl Store {
         }
         for (range, error) in stalled.iter() {
             unreadable.entry(*range).or_insert_with(|| (error.clone(), 0));
-            // It does not apply its removal, and a change of members that is not applied keeps it from campaigning.
+            // A stalled replica does not apply its removal, and a change of members that is not applied keeps it from campaigning.
             if let Some(peer) = self.peers.get(range).filter(|peer| is_due && peer.lead.is_none()) {
                 ask_membership(&mut self.outbox, peer, self.node);
             }

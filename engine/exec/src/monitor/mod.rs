@@ -78,9 +78,9 @@ pub enum Question {
 pub struct ScrubStatus {
     /// In microseconds since 1970; `None` if there was none.
     pub began: Option<u64>,
-    /// Bytes of tables that it has read.
+    /// Bytes of tables that the scrub has read.
     pub checked_bytes: u64,
-    /// Bytes that it has yet to read.
+    /// Bytes that the scrub has yet to read.
     pub left_bytes: u64,
     /// The damaged files, as paths in the data directory.
     pub files: Vec<String>,

@@ -3,7 +3,7 @@
 //! ```text
 //!   a learner on a lost node, or one that is stuck     remove it
 //!   a damaged replica, and a sound majority            remove it; too few replicas follow
-//!   damaged voters, and one sound one too few          replace one by way of a learner
+//!   damaged voters, one short of a sound majority      replace one by way of a learner
 //!   a voter on a lost node, and a learner              promote and remove, in one joint change
 //!   too few replicas                                   add a learner
 //!   too few voters                                     promote learners, as many as make an odd number: 1 ─► 3 ─► 5

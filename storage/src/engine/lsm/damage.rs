@@ -6,7 +6,7 @@
 //! ```
 //! Every block has a checksum, so a marked table is read on: a read gets what was written, or an error.
 //!
-//! Invariant: a table is never dropped because it is damaged. It may hide older values, which would come back.
+//! Invariant: a table is never dropped because it is damaged: the older values that it hides would come back.
 
 use super::LsmEngine;
 use super::files::{read_note, sealed_note};

@@ -1,7 +1,7 @@
 //! The scrub: reads every table, and compares it with the checksum that the manifest has for the whole file.
 //!
 //! A scrub takes the tables that exist when it begins, by ascending number and a few megabytes at a time; the caller sets the
-//! pace. It reads past the page cache, which would hide the disk, and whose pages others need. A table that does not match is
+//! pace. Reads bypass the page cache, which would hide the disk, and whose pages queries need. A table that does not match is
 //! read a second time before it is marked. One that matches loses its mark: the failure that had set it did not last.
 //!
 //! The position is a note beside the manifest that is never synced. Without it, a scrub begins again.

@@ -119,7 +119,7 @@ impl Tables {
 
     /// A table that the manifest names and that cannot be opened: every read of it fails.
     pub(super) fn unopened(self: &Arc<Tables>, id: u64, record: &TableRecord) -> Arc<Table> {
-        // Its file may be missing, and the next table must not get its number.
+        // The table's file may be missing, and the next table must not get its number.
         self.next.fetch_max(id.saturating_add(1), Ordering::Relaxed);
         self.table(id, record.keyspace, record.checksum, None)
     }
