@@ -3,7 +3,7 @@
 
 use super::super::{Context, Env};
 use super::batch::Batch;
-use super::kernel::{Kernel, KernelReader};
+use super::kernel::{Kernel, KernelReader, member};
 use super::vector::Vector;
 use quorate_planner::plan::Expr;
 use quorate_planner::plan::fragment::Compiler;
@@ -123,6 +123,23 @@ fn compile(expr: &Expr, env: &Env) -> Option<Kernel> {
     if let Expr::Column { slot, .. } = expr {
         return Some(Kernel::Column(*slot));
     }
+    of_code(expr, env).or_else(|| of_long_list(expr, env))
+}
+
+/// IN with more constants than the code of a fragment holds. A subquery would sort them for each run, so it keeps to the set of
+/// the row evaluator.
+fn of_long_list(expr: &Expr, env: &Env) -> Option<Kernel> {
+    let Expr::InList { input, list, negated } = expr else { return None };
+    let varies = &mut |part: &Expr| !matches!(part, Expr::Literal { .. } | Expr::Parameter { .. } | Expr::Cast { .. });
+    if !env.outer.is_empty() || list.iter().any(|candidate| candidate.any(varies)) {
+        return None;
+    }
+    let values = list.iter().map(|candidate| env.eval(candidate, &[]).ok());
+    let kernel = member(Box::new(of_code(input, env)?), values.collect::<Option<_>>()?);
+    Some(if *negated { Kernel::Not(Box::new(kernel)) } else { kernel })
+}
+
+fn of_code(expr: &Expr, env: &Env) -> Option<Kernel> {
     let mut compiler = Compiler::extended();
     let code = compiler.code(expr)?;
     // The error of a constant counts only if a row needs its value.

@@ -85,7 +85,13 @@ async fn batches_of_any_size_answer_as_rows_do() {
     let node = node().await;
     let mut session = connect(node.gateway(), "postgres").await.unwrap();
     run_all(&mut session, TABLES).await;
-    for sql in QUERIES {
+    // Too long for the code of a fragment.
+    let list = (0..600).map(|number| (number * 400).to_string()).collect::<Vec<_>>().join(", ");
+    let long = [
+        format!("select id, n in ({list}), n not in ({list}, null), d in ({list}) from t where h in ({list})"),
+        format!("select count(*) from t where h + 200 not in ({list})"),
+    ];
+    for sql in QUERIES.iter().copied().chain(long.iter().map(String::as_str)) {
         run_all(&mut session, &["set column_batch_rows = 0"]).await;
         let by_rows = answer(&mut session, sql).await;
         assert!(!by_rows.contains("ERROR 4") && !by_rows.contains("ERROR 0A"), "{sql}: {by_rows}");

@@ -13,7 +13,7 @@ mod read;
 mod value;
 mod words;
 
-pub use read::{KernelReader, type_of};
+pub use read::{KernelReader, member, type_of};
 
 use super::vector::Vector;
 use quorate_function::Function;

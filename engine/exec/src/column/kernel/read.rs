@@ -112,7 +112,8 @@ fn in_array(input: Box<Kernel>, array: Kernel) -> Option<Kernel> {
     }
 }
 
-fn member(input: Box<Kernel>, mut values: Vec<Value>) -> Kernel {
+/// `input IN (values)`
+pub fn member(input: Box<Kernel>, mut values: Vec<Value>) -> Kernel {
     // Values of mixed kinds need not have a total order, and sorting may then panic.
     let kind = values.iter().find(|value| !value.is_null()).map(std::mem::discriminant);
     if values.is_empty() || values.iter().any(|value| !value.is_null() && Some(std::mem::discriminant(value)) != kind) {
