@@ -239,6 +239,12 @@ pub fn plan(seed: u64, kinds: &[Kind], length: Duration) -> Vec<Fault> {
         let stream = kind.name().bytes().fold(seed, |stream, byte| stream.rotate_left(7) ^ u64::from(byte));
         faults.extend(draw(stream, &[kind], length, 6));
     }
+    // One node's damaged replicas and another's lost ones may be a majority, which no repair makes up for. So the seed chooses.
+    let (rot, loss) = (&[Kind::BitRot][..], &[Kind::OldCopy, Kind::StateLost][..]);
+    if [rot, loss].iter().all(|group| group.iter().any(|kind| kinds.contains(kind))) {
+        let left_out = if StdRng::seed_from_u64(seed).random() { rot } else { loss };
+        faults.retain(|fault| !left_out.contains(&fault.kind));
+    }
     faults.sort_by_key(|fault| fault.at);
     faults
 }
