@@ -144,6 +144,8 @@ impl Inner {
             self.running.store.fail(outdated);
             return Ok(Step::Done);
         }
+        // A directory never goes back, not even where the row is missing, as in a simulated cluster.
+        let (required, reached) = (required.max(version.required()), reached.max(version.reached()));
         let (before, noted) = (version.reached(), Noted { required, reached, release: own.release });
         self.running.place.lock().as_deref().map_or(Ok(()), |place| place.set_noted(&noted))?;
         version.learn(required, reached);
