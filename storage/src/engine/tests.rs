@@ -71,7 +71,7 @@ fn a_span_cursor_finds_what_scans_find() {
     let key = |number: u32| format!("key{number:08}");
     for engine in [&lsm as &dyn Engine, &MemoryEngine::new()] {
         for (layer, step) in [1, 7, 131].into_iter().enumerate() {
-            let op = |number: u32| match number % 5 == 0 && layer > 0 {
+            let op = |number: u32| match number.is_multiple_of(5) && layer > 0 {
                 true => delete(Keyspace::Data, &key(number)),
                 false => put(Keyspace::Data, key(number), vec![layer as u8; 200]),
             };

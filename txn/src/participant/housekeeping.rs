@@ -23,7 +23,8 @@ const DETACHED_PAUSE: Duration = Duration::from_secs(5);
 impl Participant {
     /// To be called whenever locks or intents may have been added.
     pub(super) fn watch(&self, state: &mut State) {
-        if !state.is_watched && !(state.locks.is_empty() && state.intents.is_empty()) {
+        let is_empty = state.locks.is_empty() && state.intents.is_empty();
+        if !state.is_watched && !is_empty {
             state.is_watched = true;
             self.seams.watched.lock().insert((self.range, self.term));
         }
