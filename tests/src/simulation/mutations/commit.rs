@@ -11,12 +11,12 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "token-open",
         what: "a client is told that its commit was aborted, while its gateway may try again",
-        finder: Finder::Seed { workload: "bank", seed: 43, within: Some(200) },
+        finder: Finder::Seed { workload: "bank", seed: 57, within: Some(200) },
     },
     Mutation {
         name: "decided-without-quorum",
         what: "recovery decides without a quorum",
-        finder: Finder::Seed { workload: "index", seed: 5, within: Some(200) },
+        finder: Finder::Seed { workload: "index", seed: 6, within: Some(200) },
     },
     Mutation {
         name: "fence-ignored",
@@ -46,7 +46,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "arbiters-unfenced",
         what: "a commit is forgotten while its arbiter could still be asked about it",
-        finder: Finder::Seed { workload: "bank", seed: 1, within: Some(200) },
+        finder: Finder::Seed { workload: "bank", seed: 4, within: Some(200) },
     },
     Mutation {
         name: "detached-terminated",

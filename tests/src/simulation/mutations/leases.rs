@@ -6,7 +6,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "floor-ignored",
         what: "a new leader forgets what its predecessor promised",
-        finder: Finder::Seed { workload: "skew", seed: 18, within: Some(200) },
+        finder: Finder::Seed { workload: "skew", seed: 25, within: Some(200) },
     },
     Mutation {
         name: "oracle-unconfirmed",
