@@ -13,7 +13,7 @@
 //! | suffix | meaning |
 //! |---|---|
 //! | [`SEALED`] | the range waits to be absorbed |
-//! | [`NEXT`] | the only range that may be absorbed: a range that was absorbed may offer itself again after a split at its first key |
+//! | `NEXT` | the only range that may be absorbed: a range that was absorbed may offer itself again after a split at its first key |
 //! | [`UNFLUSHED`] | a member may yet have to apply an absorption. The range neither splits nor is sealed, or that member could take the image of a newer range first and then absorb over it |
 //!
 //! Invariant: the generation of the range that holds a key never falls.

@@ -289,7 +289,7 @@ pub enum ApplyTask {
         /// Whether the replica waits for them to be applied.
         awaited: bool,
     },
-    /// Go on with a range that was parked by [`RangeChange::Absorbing`].
+    /// Go on with a range that was parked by `RangeChange::Absorbing`.
     Resume {
         /// The range.
         range: RangeId,
