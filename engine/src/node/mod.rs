@@ -320,7 +320,7 @@ impl Node {
     }
 
     /// Whether the node has stopped itself in order to rejoin its cluster, because it has lost data that it had acknowledged.
-    /// Its program should then [kill](Node::kill) it and start it again with the same options. That happens up to twice, and the
+    /// The program should then [kill](Node::kill) it and start it again with the same options. That happens up to twice, and the
     /// node has a new id afterwards.
     #[must_use]
     pub fn wants_restart(&self) -> bool {

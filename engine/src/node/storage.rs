@@ -82,7 +82,7 @@ impl Opened {
     }
 }
 
-/// What the storage is opened for.
+/// The reason for opening the storage.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Purpose {
     /// A node goes on with its way back, and leaves data alone that it must not use.

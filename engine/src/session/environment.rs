@@ -63,7 +63,7 @@ impl Session {
         names
     }
 
-    /// What the expressions of a statement see; a transaction must be open.
+    /// The environment of a statement's expressions; a transaction must be open.
     pub(super) fn env(&self, params: Vec<Value>) -> Result<Env, Error> {
         let mut env = self.env_without_names(params)?;
         env.types.names = Some(self.names(&env.facts.catalog, None));

@@ -39,7 +39,7 @@ pub struct Remark {
     pub line: u64,
     /// The object, such as `trigger audit`.
     pub object: String,
-    /// What has become of the object, and why.
+    /// The change to the object, and the reason.
     pub fate: String,
 }
 

@@ -1,4 +1,4 @@
-//! What an engine tells about tables that are not as they were written, and about the scrub that looks for them.
+//! An engine's reports on tables that are not as they were written, and on the scrub that looks for them.
 
 use crate::{Keyspace, Span};
 
@@ -34,7 +34,7 @@ pub struct ScrubProgress {
     pub left_bytes: u64,
 }
 
-/// What is left of `spans` without `gone`, which is not empty, in the same order.
+/// The rest of `spans` without `gone`, which is not empty, in the same order.
 pub(crate) fn without(spans: Vec<Span>, gone: &Span) -> Vec<Span> {
     let pieces = spans.into_iter().flat_map(|span| {
         let before = Span::new(span.start.clone(), gone.start.clone().min(span.end.clone()));

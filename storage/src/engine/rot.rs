@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 #[derive(Clone, Debug)]
 struct Rotten {
     table: Damage,
-    /// What is not discarded of the block.
+    /// The parts of the block that are not discarded.
     block: Vec<Span>,
     /// Shared with views, and with the engine after a crash.
     found: Arc<AtomicBool>,

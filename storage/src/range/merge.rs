@@ -42,9 +42,9 @@ const OP_OVERHEAD: usize = 24;
 pub struct Sealed {
     /// The range.
     pub id: RangeId,
-    /// Its keys.
+    /// The keys of the sealed range.
     pub span: Span,
-    /// Its last generation.
+    /// The last generation of the sealed range.
     pub generation: u64,
     /// The id of its right neighbour, or 0 if it has not noted one.
     pub next: RangeId,

@@ -37,7 +37,7 @@ const LOST_SWEEPS: u8 = 5;
 /// Bytes of entries that are searched for splits at a time.
 const SEARCH_BYTES: u64 = 4 << 20;
 
-/// What the applier, the store loop and readers tell each other about damage. The lock is held for one change or copy.
+/// The damage known to the applier, the store loop and readers. The lock is held for one change or copy.
 #[derive(Debug, Default)]
 pub(super) struct DamagedReplicas(Mutex<State>);
 

@@ -153,7 +153,7 @@ impl Survivor {
             match held.find(|held| held.id != merged.id && held.span.overlaps(&merged.span)) {
                 None => return Ok(true),
                 Some(held) if !merged.supersedes(&held) => return Ok(false),
-                // Its log may split off ranges that are not absorbed.
+                // The log of that range may split off ranges that are not absorbed.
                 Some(held) if !replay.done.contains(&held.id) => self.replay(replay, held.id)?,
                 Some(held) => {
                     replay.applier.apply(vec![ApplyTask::Destroy { range: held.id, smallest: FOR_GOOD }])?;

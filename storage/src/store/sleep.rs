@@ -71,7 +71,7 @@ impl Alarms {
     }
 }
 
-/// What a message says about sleep.
+/// The meaning of a message for sleep.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Signal {
     /// The sender leads, and its log ends at this committed index.

@@ -47,7 +47,7 @@ pub struct State {
     other: Option<bool>,
     /// The guard in range 1 asks for that transaction's version.
     on_top: bool,
-    /// What the question for the outcome was answered.
+    /// The answer to the question for the outcome.
     told: Option<bool>,
     read: Vec<bool>,
 }

@@ -72,7 +72,7 @@ pub struct State {
     peer: Peer,
     saved: Peer,
     greeting: Greeting,
-    /// What the peer relied on when the node was put back, and has not lost since; `None` if it never was.
+    /// The write that the peer relied on when the node was put back, and has not lost since; `None` if it never was.
     owed: Option<u8>,
     has_mixed: bool,
     has_voted_in_debt: bool,

@@ -47,7 +47,7 @@ struct Shape {
     is_sealed: bool,
 }
 
-/// What the node's engine holds.
+/// The content of the node's engine.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 struct Engine {
     applied: [Option<usize>; 3],

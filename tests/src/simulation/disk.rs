@@ -73,7 +73,7 @@ struct Shared {
     was_put_back: bool,
 }
 
-/// What a disk held at one moment.
+/// The content of a disk at one moment.
 pub(super) struct Snapshot {
     engine: MemoryEngine,
     log: MemoryLog,
@@ -138,7 +138,7 @@ impl Disk {
         self.observer.crashed(self.node, &whole);
     }
 
-    /// What a crash would leave, if it spared the engine.
+    /// The content that a crash would leave, if it spared the engine.
     pub(super) fn snapshot(&self) -> Snapshot {
         let shared = self.shared.lock();
         Snapshot { engine: shared.engine.crash(shared.engine.unpersisted()), log: shared.durable.crash() }

@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 
 const LOOK: Duration = Duration::from_millis(50);
 /// From the restart until its followers must be awake. Counted from the crash, that is long enough to notice a silence too.
-/// It is shorter than most election timeouts, after which the restarted replicas would wake their followers themselves.
+/// The time is shorter than most election timeouts, after which the restarted replicas would wake their followers themselves.
 const WAKING: Duration = Duration::from_millis(1300);
 /// How long a cluster without clients may take to fall asleep.
 const FALLING: Duration = Duration::from_secs(60);

@@ -1,4 +1,4 @@
-//! What a range tells its left neighbour in order to be merged into it.
+//! The offer that a range sends its left neighbour in order to be merged into it.
 
 use crate::TxnId;
 use bincode::{Decode, Encode};
@@ -23,7 +23,7 @@ pub struct MergeProposal {
 pub struct MergeOffer {
     /// The range.
     pub sealed: Sealed,
-    /// Its versions and records.
+    /// The versions and records of the sealed range.
     pub content: Vec<Op>,
 }
 

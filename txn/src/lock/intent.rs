@@ -42,7 +42,7 @@ pub struct Holder {
     pub commit_id: Option<TxnId>,
     /// Whether it may stay prepared for as long as its client likes.
     pub detached: bool,
-    /// It is committed, though its register does not say so yet; see [`Intents::commit_early`].
+    /// The attempt is committed, though its register does not say so yet; see [`Intents::commit_early`].
     pub is_early: bool,
     /// Its vote was one of these.
     pub siblings: Option<Siblings>,
@@ -281,7 +281,7 @@ impl Intents {
         (next, all)
     }
 
-    /// What is committed and not resolved, for a reader of these keys: intents that it takes for versions.
+    /// The committed, unresolved intents that a reader of these keys takes for versions.
     pub fn unresolved<'a>(&self, read: impl Iterator<Item = KeyRange<'a>>) -> Option<Arc<Unresolved>> {
         if self.by_key.is_empty() || planted("early-commit-unseen") {
             return self.unresolved.clone();

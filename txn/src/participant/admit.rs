@@ -65,7 +65,7 @@ pub(super) enum Over {
     Applied,
     /// The engine, and intents that are committed early. Only what these refuse is refused for ever.
     Committed,
-    /// What is proposed; then what is committed.
+    /// Proposed writes, then committed ones.
     Proposed,
 }
 

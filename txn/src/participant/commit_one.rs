@@ -172,7 +172,7 @@ impl Participant {
         attempt: Attempt,
         commit_id: TxnId,
     ) -> Result<(), Halt> {
-        // What has left these tables meanwhile is in the engine, or will never be.
+        // A write that has left these tables meanwhile is in the engine, or will never be.
         let (mut proposed, committed) = {
             let state = self.state.lock();
             (state.latches.proposed_under(&writes), state.committed_under(&writes))

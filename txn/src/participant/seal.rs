@@ -38,7 +38,7 @@ pub struct MergeRule {
     pub overrides_pin: bool,
 }
 
-/// What came of a try to merge a range.
+/// The outcome of a try to merge a range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Merged {
     /// The range is sealed. It was absorbed too, unless this leadership has ended.

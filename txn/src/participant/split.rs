@@ -42,7 +42,7 @@ impl Participant {
     }
 
     /// Splits the range at `key`, once no attempt is prepared on both sides, so that a record and its intents never part.
-    /// It is refused for one that its client holds, and for one that does not end soon. `pins`: no merge shall undo it.
+    /// The split is refused for one that its client holds, and for one that does not end soon. `pins`: no merge shall undo it.
     pub(super) async fn split(
         self: &Arc<Self>,
         view: &ReplicaView,

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// What one write costs its gateway beside key and value, in bytes: the tables of the journal, which grow by doubling.
+/// The memory of one write at its gateway beside key and value, in bytes: the tables of the journal, which grow by doubling.
 const BUFFERED: u64 = 160;
 /// What the leader of a range keeps for one write beside its key, in bytes, and for one locked row.
 const INTENT: u64 = 32;

@@ -112,7 +112,7 @@ pub struct RangeStatus {
     pub bytes: Option<u64>,
 }
 
-/// What SPLIT AT and UNSPLIT ask for.
+/// The request of SPLIT AT or UNSPLIT.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Boundary {
     /// This key becomes the first of a range, and stays so.

@@ -240,7 +240,7 @@ impl State {
             Step::Distinct(_) | Step::Append | Step::SetOp(..) => State::Set(Box::new(set::Set::new(own))),
             Step::Recursive(_) => State::Recursive(Box::new(recursive::Recursive::new(own))),
             Step::Window(_) => State::Window(Box::new(window::WindowOperator::new(own))),
-            // Its cache belongs to the Apply or the join above it.
+            // The cache belongs to the Apply or the join above it.
             Step::Memoize(_) => State::new(&tree.inputs[0]),
             Step::Apply(..) => State::Apply(Box::new(apply::Apply::new(own))),
         }

@@ -18,11 +18,11 @@ use quorate_types::{Type, is_binary_coercible};
 /// The class of one operation, apart from its operands. Each class allows all that those after it allow.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Class {
-    /// It reads or compares values. Row security relies on this class, so it holds only what is certain.
+    /// The expression reads or compares values. Row security relies on this class, so it holds only what is certain.
     Leakproof,
     /// No values that a table is likely to hold make it fail.
     Infallible,
-    /// It is built in, has no effect, and reads nothing but its operands.
+    /// The expression is built in, has no effect, and reads nothing but its operands.
     Harmless,
     Other,
 }

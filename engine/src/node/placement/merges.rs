@@ -29,7 +29,7 @@ const WATCHING: Duration = Duration::from_secs(5);
 /// How long a round waits for one merge, which goes on by itself afterwards.
 const MERGING: Duration = Duration::from_secs(10);
 
-/// What this node has seen of one of its replicas.
+/// The activity that this node has seen in one of its replicas.
 struct Watched {
     idle_since: Instant,
     /// The leadership's count of requests at the last round.

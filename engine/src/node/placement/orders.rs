@@ -21,7 +21,7 @@ impl Inner {
         self.running.store.all_views().into_iter().filter(|view| view.role == Role::Leader).collect()
     }
 
-    /// What this node leads; `None` if its store has failed, or if it has forgotten: others must not count on it.
+    /// The ranges that this node leads; `None` if its store has failed, or if it has forgotten: others must not count on it.
     pub(crate) async fn report(&self) -> Option<Report> {
         let led = self.led_views();
         self.measure(led.iter().filter(|view| !self.sizes.knows(view)).cloned().collect()).await?;

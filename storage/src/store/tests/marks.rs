@@ -61,7 +61,7 @@ fn a_log_without_its_engine_is_found() {
     assert!(has_lost_state(&MemoryEngine::new(), node.log.as_ref()).unwrap());
 }
 
-/// What stops a follower, if anything does, that gets a message made from its commit index and its term.
+/// The error, if any, that stops a follower which gets a message made from its commit index and its term.
 fn failure_after(version: u16, body: impl FnOnce(u64, u64) -> RaftBody) -> Option<Error> {
     let version = ClusterVersion::new(version, version, version);
     let mut world = World::new(3, &[1, 2, 3], StoreSettings { version, ..settings() });

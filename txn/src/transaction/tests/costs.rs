@@ -1,4 +1,4 @@
-//! What a commit over several ranges costs, in entries and calls.
+//! The cost of a commit over several ranges, in entries and calls.
 
 use super::world::{World, key};
 use crate::trace::{Event, Phase};
