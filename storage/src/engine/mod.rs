@@ -105,7 +105,7 @@ fn check_lengths(mut keys: impl Iterator<Item = usize>) -> Result<(), Error> {
 /// [`Engine::discard`] by batches of deletions.
 ///
 /// # Errors
-/// What the engine fails with.
+/// Any error of the engine.
 pub fn discard_by_keys(engine: &(impl Engine + ?Sized), keyspace: Keyspace, span: &Span) -> Result<(), Error> {
     let mut rest = span.clone();
     loop {

@@ -125,7 +125,7 @@ pub fn load_all(engine: &dyn Engine) -> Result<BTreeMap<RangeId, LocalState>, Er
 /// Whether the engine has no replica, and no tombstone of one.
 ///
 /// # Errors
-/// What the engine fails with.
+/// Any error of the engine.
 pub fn is_empty(engine: &dyn Engine) -> Result<bool, Error> {
     Ok(engine.scan(Keyspace::Local, &Span::new(Vec::new(), vec![0xff; 9])).next().transpose()?.is_none())
 }

@@ -54,7 +54,7 @@ impl Sealed {
     /// The range in `view`, if that holds a sealed replica of it.
     ///
     /// # Errors
-    /// What the view fails with.
+    /// Any error of the view.
     pub fn read(view: &dyn EngineView, range: RangeId) -> Result<Option<Sealed>, Error> {
         let get = |suffix| view.get(Keyspace::Local, &local_key(range, suffix));
         let (Some((descriptor, _)), Some(_)) = (local::load_view(view, range)?, get(SEALED)?) else { return Ok(None) };
@@ -66,7 +66,7 @@ impl Sealed {
     /// generation shows nothing: it may be from before this range was split off.
     ///
     /// # Errors
-    /// What the view fails with.
+    /// Any error of the view.
     pub fn was_absorbed(&self, view: &dyn EngineView, left: RangeId) -> Result<bool, Error> {
         let Some((left, _)) = local::load_view(view, left)? else { return Ok(false) };
         let next = next_of(view.get(Keyspace::Local, &local_key(left.id, NEXT))?.as_deref());
@@ -106,7 +106,7 @@ impl RangeDescriptor {
 /// All pairs of `span` as writes; `None` if they take more than `limit` bytes of an entry.
 ///
 /// # Errors
-/// What the view fails with.
+/// Any error of the view.
 pub fn content(view: &dyn EngineView, span: &Span, limit: usize) -> Result<Option<Vec<Op>>, Error> {
     let (mut ops, mut bytes) = (Vec::new(), 0);
     for keyspace in Keyspace::BY_KEY {
@@ -136,7 +136,7 @@ pub fn is_content(ops: &[Op], span: &Span) -> bool {
 /// Whether `range` has the floor `suffix`.
 ///
 /// # Errors
-/// What the engine fails with.
+/// Any error of the engine.
 pub fn is_marked(engine: &dyn Engine, range: RangeId, suffix: &[u8]) -> Result<bool, Error> {
     Ok(engine.get(Keyspace::Local, &local_key(range, suffix))?.is_some())
 }

@@ -117,7 +117,7 @@ impl Chain {
     /// The lives that a log has noted.
     ///
     /// # Errors
-    /// What the log fails with.
+    /// Any error of the log.
     pub fn read(log: &dyn LogStore) -> Result<Chain, Error> {
         let mut chain = Chain(read(log, Note::EarlierLives)?.unwrap_or_default());
         chain.0.extend(read::<Life>(log, Note::Life)?);
@@ -129,7 +129,7 @@ impl Remembered {
     /// The marks of peers that a log has noted.
     ///
     /// # Errors
-    /// What the log fails with.
+    /// Any error of the log.
     pub fn read(log: &dyn LogStore) -> Result<Remembered, Error> {
         Ok(read(log, Note::Peers)?.unwrap_or_default())
     }
@@ -139,7 +139,7 @@ impl Store {
     /// Begins a life with this random id, before the store's loop runs. A store that meets no others needs none.
     ///
     /// # Errors
-    /// What the log fails with.
+    /// Any error of the log.
     pub fn begin_life(&mut self, id: u64) -> Result<(), Error> {
         let (mut chain, peers) = (Chain::read(self.log.as_ref())?, Remembered::read(self.log.as_ref())?);
         chain.begin(id);
@@ -203,7 +203,7 @@ impl Store {
 /// tombstone there, so only a [`Store::bootstrap`] that was cut short leaves the same.
 ///
 /// # Errors
-/// What log and engine fail with.
+/// Any error of the log or the engine.
 pub fn has_lost_state(engine: &dyn Engine, log: &dyn LogStore) -> Result<bool, Error> {
     Ok(local::is_empty(engine)? && !log.groups()?.is_empty())
 }
