@@ -5,6 +5,7 @@
 
 use crate::api::{LockMode, RecordKey, RegisterState};
 use crate::jobs::{Job, JobStatus};
+pub use crate::redact::shown_statement;
 use crate::trace::CommitPath;
 use crate::transaction::{Gate, Passed};
 use crate::{Attempt, TxnId};
@@ -18,8 +19,6 @@ use std::time::Duration;
 
 /// Locks, undecided transactions and waits of a node that are told.
 pub(crate) const MOST: usize = 10_000;
-/// Characters of a statement that are shown.
-const MOST_TEXT: usize = 1_000;
 
 /// What a node has to show.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -188,25 +187,6 @@ impl Open {
     }
 }
 
-/// What other sessions may see of a statement.
-pub fn shown_statement(text: &str) -> String {
-    let end = text.char_indices().nth(MOST_TEXT).map_or(text.len(), |(at, _)| at);
-    without_password(&text[..end]).to_owned()
-}
-
-/// The text up to a password that it gives to a role; others may see the rest.
-fn without_password(text: &str) -> &str {
-    const WORD: &str = "password";
-    let lower = text.to_ascii_lowercase();
-    let mut ends = lower.match_indices(WORD).map(|(at, _)| at + WORD.len());
-    // A literal, perhaps after a comment; a column of this name is followed by something else.
-    let gives = |end: &usize| {
-        let rest = lower[*end..].trim_start();
-        ["'", "$", "/*", "--", "e'", "u&'"].iter().any(|begin| rest.starts_with(begin))
-    };
-    ends.find(gives).map_or(text, |end| &text[..end])
-}
-
 /// Commits of a gateway, counted.
 #[derive(Debug, Default)]
 pub(crate) struct Commits {
@@ -230,19 +210,5 @@ impl Commits {
     pub fn list(&self) -> Vec<(String, Option<String>, u64)> {
         let counts = self.counts.lock();
         counts.iter().map(|((way, reason), count)| ((*way).to_owned(), reason.map(str::to_owned), *count)).collect()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn passwords_are_not_shown() {
-        let shown = without_password;
-        assert_eq!(shown("ALTER ROLE ann PASSWORD 'x' LOGIN"), "ALTER ROLE ann PASSWORD");
-        assert_eq!(shown("SELECT 1; create user b Password\n $$x$$"), "SELECT 1; create user b Password");
-        let of_columns = "SELECT password FROM t WHERE password = 'x' AND password IS NOT NULL";
-        assert_eq!(shown(of_columns), of_columns);
     }
 }

@@ -37,6 +37,7 @@ pub mod mvcc;
 pub mod oracle;
 pub mod participant;
 pub mod record;
+mod redact;
 pub mod reduce;
 pub mod router;
 pub mod service;

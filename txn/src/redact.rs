@@ -1,0 +1,87 @@
+//! The text of a statement as other sessions see it: shortened, and cut off before a password.
+//!
+//! The text may be mistyped, or stand in a string of another statement, so the rules go by its words and not by its grammar.
+
+/// Characters of a statement that are shown.
+const MOST_CHARS: usize = 1_000;
+
+/// The part of a statement that other sessions may see.
+pub fn shown_statement(text: &str) -> String {
+    let end = text.char_indices().nth(MOST_CHARS).map_or(text.len(), |(at, _)| at);
+    without_password(&text[..end]).to_owned()
+}
+
+/// A statement on a role or a backup store ends at its first string or password. In any other, `password` may name a column, and
+/// counts only before a literal.
+fn without_password(text: &str) -> &str {
+    let lower = text.to_ascii_lowercase();
+    let (mut previous, mut takes_secret, mut at) = ("", lower.trim_start().starts_with("set password"), 0);
+    for piece in lower.split_inclusive(|c: char| !c.is_alphanumeric() && c != '_') {
+        let word = piece.trim_end_matches(|c: char| !c.is_alphanumeric() && c != '_');
+        let (end, rest) = (at + word.len(), lower[at + word.len()..].trim_start());
+        at += piece.len();
+        takes_secret |= begins_definition(previous, word);
+        let ends_here = match takes_secret {
+            true => announces_password(word) || rest.starts_with(['\'', '$']),
+            false => (word.ends_with("password") || is_near(word, "password")) && begins_literal(rest),
+        };
+        if ends_here {
+            return &text[..end];
+        }
+        if !word.is_empty() {
+            previous = word;
+        }
+    }
+    text
+}
+
+fn begins_definition(verb: &str, noun: &str) -> bool {
+    let is_role = ["role", "user", "group"].iter().any(|known| is_near(noun, known));
+    is_role && (is_near(verb, "create") || is_near(verb, "alter")) || is_near(verb, "backup") && is_near(noun, "store")
+}
+
+/// PostgreSQL's word, a slip of it, or the word of another database.
+fn announces_password(word: &str) -> bool {
+    word.contains("password")
+        || strsim::osa_distance(word, "password") <= 2
+        || ["pass", "pwd", "pw", "secret", "identified"].contains(&word)
+}
+
+/// A comment may stand before the literal, and a placeholder of `format` for it.
+fn begins_literal(text: &str) -> bool {
+    ["'", "$", "/*", "--", "e'", "n'", "u&'", "%l", "%s"].iter().any(|begin| text.starts_with(begin))
+}
+
+fn is_near(word: &str, known: &str) -> bool {
+    word.len().abs_diff(known.len()) <= 1 && strsim::osa_distance(word, known) <= 1
+}
+
+#[cfg(test)]
+mod tests {
+    use super::without_password;
+
+    #[test]
+    fn a_text_ends_before_its_password() {
+        for text in [
+            "ALTER ROLE ann PASSWORD| 'x' LOGIN",
+            "SELECT 1; create user b Password|\n $$x$$",
+            "ALTER ROLE ann PASSWORD| = 'x'",
+            "ALTER ROLE ann WITH PASSWORD| \"x\"",
+            "ALTER USER ann PASSWORD| x",
+            "ALTER ROLE ann PASWORD| x",
+            "ALTR ROEL ann PASSWD| \u{2018}x\u{2019}",
+            "ALTER ROLE ann| 'x'",
+            "CREATE USER ann IDENTIFIED| BY x",
+            "ALTER ann PASSWROD| /* new */ 'x'",
+            "SET PASSWORD| FOR ann = 'x'",
+            "CREATE BACKUP STORE s URL| 's3://id:x@bucket' KEY 'x'",
+            "DO $$ BEGIN EXECUTE format('ALTER ROLE %I PASSWORD| %L', 'ann', 'x'); END $$",
+            "SELECT password FROM t WHERE password = 'x' AND password IS NOT NULL|",
+            "CREATE TABLE \u{e4} (role text DEFAULT 'a', password text)|",
+            "ALTER ROLE ann NOLOGIN|",
+        ] {
+            // The bar marks the end of the part that is shown.
+            assert_eq!(without_password(&text.replace('|', "")), text.split('|').next().unwrap());
+        }
+    }
+}
