@@ -59,12 +59,12 @@ impl Binder<'_> {
     }
 }
 
-/// The rights of which a mode needs one. Readers may take the modes that hold off no other statement.
+/// The rights of which a mode needs one. Readers may take only the mode that their queries take.
 fn any_of(mode: TableLock) -> Rights {
     let changes = Rights::UPDATE.and(Rights::DELETE).and(Rights::TRUNCATE);
     match mode {
-        TableLock::AccessShare | TableLock::RowShare => changes.and(Rights::SELECT),
-        TableLock::RowExclusive => changes.and(Rights::SELECT).and(Rights::INSERT),
+        TableLock::AccessShare => changes.and(Rights::SELECT),
+        TableLock::RowExclusive => changes.and(Rights::INSERT),
         _ => changes,
     }
 }

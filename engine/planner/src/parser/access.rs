@@ -469,10 +469,8 @@ fn finish(cursor: &mut Cursor<'_>, grant: &mut Grant, option: &str) -> Result<()
 }
 
 fn granted_on(cursor: &mut Cursor<'_>) -> Result<GrantedOn> {
-    let all = [("tables", "tables"), ("sequences", "sequences"), ("functions", "functions")];
-    let all = all.into_iter().chain([("procedures", "functions"), ("routines", "functions")]);
-    for (word, kind) in all {
-        if cursor.eat(&format!("all {word} in schema")) {
+    for kind in ["tables", "sequences", "functions", "procedures", "routines"] {
+        if cursor.eat(&format!("all {kind} in schema")) {
             return Ok(GrantedOn::AllIn(kind, names(cursor)?));
         }
     }
