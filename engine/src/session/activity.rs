@@ -180,8 +180,8 @@ impl Session {
 
     #[cold]
     fn log_slow(&self, shape: &Shape, finished: &Finished) {
-        let commit_id = self.last_commit.as_ref().filter(|_| finished.path.is_some());
-        let commit_id = commit_id.and_then(|last| last.committed.commit_id).map(|id| id.0);
+        let last = self.last_commit.as_ref().filter(|_| finished.path.is_some());
+        let commit_id = last.and_then(|last| last.committed.commit_id).map(|id| id.0);
         let sqlstate = finished.error.map(|state| state.as_str().to_owned());
         tracing::info!(
             duration_ms = finished.took.as_millis() as u64,
@@ -209,15 +209,7 @@ impl Session {
             sqlstate,
             query_id: shape.query_id(),
             query: shape.text().to_owned(),
-            commit: commit_id.map(|id| (id, self.commit_lines())),
+            commit: commit_id.zip(last).map(|(id, last)| (id, last.recorded_trace())),
         });
-    }
-
-    /// The trace of the last commit; of a large one, its beginning.
-    fn commit_lines(&self) -> String {
-        const LINES: usize = 24;
-        let mut lines = self.explain_commit();
-        lines.truncate(LINES);
-        lines.join("\n")
     }
 }

@@ -5,7 +5,8 @@ use super::prepared::refuse_writes;
 use super::{CommandTag, Row, Session};
 use crate::error::Error;
 use crate::sql::types::Value;
-use quorate_exec::{Outcome, Program, Run, cluster};
+use quorate_exec::cluster::{self, Viewer};
+use quorate_exec::{Outcome, Program, Run};
 use quorate_planner::catalog::Table;
 use quorate_planner::parser::ExplainOptions;
 use quorate_planner::plan::{Plan, actual, explain};
@@ -16,7 +17,9 @@ impl Session {
     /// Rows of SHOW RANGES.
     pub(super) async fn show_ranges(&self, table: Option<&Table>) -> Result<Vec<Row>, Error> {
         let view = self.block.as_ref().and_then(|block| block.view.clone()).unwrap_or_default();
-        cluster::range_rows(self.gateway.cluster.as_ref(), &view, table).await
+        let viewer =
+            Viewer { actor: &self.identity.actor, catalog: &view, rights: self.rights_view().unwrap_or(&view) };
+        cluster::range_rows(self.gateway.cluster.as_ref(), viewer, table).await
     }
 
     /// Rows of SHOW NODES.

@@ -10,7 +10,7 @@
 //! ```
 
 use super::{ColumnDesc, Row, Session};
-use quorate_exec::cluster::key_text;
+use quorate_exec::cluster::{Viewer, recorded_key_text};
 use quorate_exec::monitor::{CommitSample, CommitStep};
 use quorate_planner::catalog::CatalogView;
 use quorate_planner::plan::OutputColumn;
@@ -20,6 +20,9 @@ use quorate_txn::{CommitPath, Committed, TxnId};
 use quorate_types::{Type, Value};
 use std::sync::Arc;
 use std::time::Duration;
+
+/// Writes a key for the reader of a trace.
+type KeyText<'a> = &'a dyn Fn(&[u8]) -> String;
 
 /// The last transaction of a session that committed.
 #[derive(Clone, Debug)]
@@ -45,7 +48,8 @@ impl LastCommit {
             at: step.at,
             took: step.took,
             event: event(step),
-            place: place(step, &self.view).map(|(range, key, _)| (range, key.chars().take(200).collect())),
+            place: place(step, &|key| recorded_key_text(&self.view, key))
+                .map(|(range, key, _)| (range, key.chars().take(200).collect())),
         };
         CommitSample {
             time,
@@ -58,6 +62,30 @@ impl LastCommit {
             pid,
             steps: trace.steps.iter().take(STEPS).map(step).collect(),
         }
+    }
+
+    /// The trace as `quorate.slow_statements` shows it; of a large commit, its beginning.
+    pub(super) fn recorded_trace(&self) -> String {
+        const LINES: usize = 24;
+        let mut lines = self.lines(&|key| recorded_key_text(&self.view, key));
+        lines.truncate(LINES);
+        lines.join("\n")
+    }
+
+    fn lines(&self, key_text: KeyText<'_>) -> Vec<String> {
+        let mut lines = vec![format!("Commit: {}", self.committed.path)];
+        for step in &self.committed.trace.steps {
+            if let Event::Attempt { path, .. } = step.event
+                && path == self.committed.path
+            {
+                continue;
+            }
+            let (at, took) = (milliseconds(step.at), milliseconds(step.took));
+            let place = place(step, key_text).map(|(range, key, _)| format!(" r{range} {key}")).unwrap_or_default();
+            lines.push(format!("  +{at} {}{place} ({took})", event(step)));
+        }
+        lines.push(format!("  +{} {}", milliseconds(self.committed.trace.took), summary(self)));
+        lines
     }
 }
 
@@ -79,33 +107,26 @@ impl Session {
     /// Rows of SHOW COMMIT TRACE; none before anything was committed.
     pub(super) fn show_commit_trace(&self) -> Vec<Row> {
         let Some(last) = &self.last_commit else { return Vec::new() };
-        let mut rows: Vec<Row> = last.committed.trace.steps.iter().map(|step| row(step, &last.view)).collect();
+        let key_text = |key: &[u8]| self.viewer(last).key_text(key);
+        let mut rows: Vec<Row> = last.committed.trace.steps.iter().map(|step| row(step, &key_text)).collect();
         let took = text(milliseconds(last.committed.trace.took));
         rows.push(vec![took, Value::Null, text(summary(last)), Value::Null, Value::Null, Value::Null]);
         rows
     }
 
-    /// The same as lines for EXPLAIN.
+    /// The trace of the last commit as lines for EXPLAIN.
     pub(super) fn explain_commit(&self) -> Vec<String> {
-        let Some(last) = &self.last_commit else { return Vec::new() };
-        let mut lines = vec![format!("Commit: {}", last.committed.path)];
-        for step in &last.committed.trace.steps {
-            if let Event::Attempt { path, .. } = step.event
-                && path == last.committed.path
-            {
-                continue;
-            }
-            let (at, took) = (milliseconds(step.at), milliseconds(step.took));
-            let place = place(step, &last.view).map(|(range, key, _)| format!(" r{range} {key}")).unwrap_or_default();
-            lines.push(format!("  +{at} {}{place} ({took})", event(step)));
-        }
-        lines.push(format!("  +{} {}", milliseconds(last.committed.trace.took), summary(last)));
-        lines
+        self.last_commit.as_ref().map_or_else(Vec::new, |last| last.lines(&|key| self.viewer(last).key_text(key)))
+    }
+
+    /// Triggers and definers write keys that the session's role may not read.
+    fn viewer<'a>(&'a self, last: &'a LastCommit) -> Viewer<'a> {
+        Viewer { actor: &self.identity.actor, catalog: &last.view, rights: &last.view }
     }
 }
 
-fn row(step: &Step, view: &CatalogView) -> Row {
-    let (range, key, index) = match place(step, view) {
+fn row(step: &Step, key_text: KeyText<'_>) -> Row {
+    let (range, key, index) = match place(step, key_text) {
         Some((range, key, index)) => (number(range), text(key), if index > 0 { number(index) } else { Value::Null }),
         None => (Value::Null, Value::Null, Value::Null),
     };
@@ -113,9 +134,9 @@ fn row(step: &Step, view: &CatalogView) -> Row {
 }
 
 /// Range, key and Raft index of a participant's answer.
-fn place(step: &Step, view: &CatalogView) -> Option<(u64, String, u64)> {
+fn place(step: &Step, key_text: KeyText<'_>) -> Option<(u64, String, u64)> {
     match &step.event {
-        Event::Answered { range, part_key, index, .. } => Some((range.0, key_text(view, part_key), *index)),
+        Event::Answered { range, part_key, index, .. } => Some((range.0, key_text(part_key), *index)),
         _ => None,
     }
 }

@@ -10,30 +10,34 @@
 //!   quorate.in_doubt      one row per undecided transaction and range
 //!   quorate.commits       one row per node, way of committing and reason for it
 //! ```
-//! Keys are shown as `/table/index/value/...`, where names are known.
+//! `keys.rs` writes their keys, as far as the role may see them.
 //!
 //! Invariant: rows have the columns that the catalog defines for the table, in its order.
 
 pub mod backups;
 pub(crate) mod jobs;
+mod keys;
+
+pub use keys::{Viewer, key_text, recorded_key_text};
 
 use crate::catalog::detached::PreparedTransaction;
 use crate::monitor::call::MonitorCall;
-use crate::monitor::{Answers, Monitor, Question};
+use crate::monitor::{Answers, HIDDEN, Monitor, Question, SessionStatus, ask_all};
 use crate::session_call::SessionCall;
-use crate::{Context, Row, wall_to_pg};
+use crate::{Context, Env, Row, wall_to_pg};
 use async_trait::async_trait;
+use keys::tables_of;
 use quorate_net::identity::ServerCertificate;
-use quorate_planner::catalog::{CatalogView, Index, IndexId, Table, TableId, system};
+use quorate_planner::catalog::{RoleId, Table, system};
 use quorate_storage::Span;
-use quorate_storage::keys::{ARBITER_PREFIX, DIRECTORY_PREFIX, END_PREFIX};
+use quorate_storage::keys::{DIRECTORY_PREFIX, END_PREFIX};
 use quorate_txn::api::RegisterState;
 use quorate_txn::inspect::{InDoubt, Inspection, Locked, Work};
 use quorate_txn::{Attempt, Client, CommitToken, LockMode, TxnStatus};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::row::{TableKey, decode_key};
+use quorate_types::row::TableKey;
 use quorate_types::{Array, Interval, Text, Type, Value};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// A node as `SHOW NODES` shows it.
@@ -293,10 +297,12 @@ fn every_key() -> Span {
 ///
 /// # Errors
 /// Those of the cluster; 0A000 for a table without rows of its own.
-pub async fn rows(name: &str, cluster: &dyn ClusterInfo, view: &CatalogView) -> Result<Vec<Row>> {
+pub async fn rows(name: &str, env: &mut Env) -> Result<Vec<Row>> {
+    let facts = env.facts.clone();
+    let (cluster, viewer) = (facts.cluster.as_ref(), Viewer::of(&facts));
     match name {
         "nodes" => node_rows(cluster).await,
-        "ranges" => range_rows(cluster, view, None).await,
+        "ranges" => range_rows(cluster, viewer, None).await,
         "cluster_settings" => setting_rows(cluster).await,
         "warnings" => {
             let layout = Layout::of("warnings");
@@ -308,16 +314,23 @@ pub async fn rows(name: &str, cluster: &dyn ClusterInfo, view: &CatalogView) -> 
             let all = cluster.inspect().await?;
             let sessions = all.iter().flat_map(|(_, shown)| &shown.sessions);
             let sessions: BTreeMap<Attempt, &Work> = sessions.map(|work| (work.attempt, work)).collect();
-            Ok(all.iter().flat_map(|(_, shown)| lock_rows(shown, view, &sessions)).collect())
+            let own = if viewer.actor.sees_others() { None } else { Some(own_sessions(env).await) };
+            Ok(all.iter().flat_map(|(_, shown)| lock_rows(shown, viewer, &sessions, own.as_ref())).collect())
         }
         "in_doubt" => {
             let named = cluster.prepared().await?.into_iter().map(|txn| (txn.attempt, txn.gid)).collect();
             let shown = cluster.inspect().await?;
-            Ok(shown.iter().flat_map(|(_, shown)| in_doubt_rows(shown, view, &named)).collect())
+            Ok(shown.iter().flat_map(|(_, shown)| in_doubt_rows(shown, viewer, &named)).collect())
         }
         "commits" => Ok(cluster.inspect().await?.into_iter().flat_map(commit_rows).collect()),
         _ => Err(Error::internal(format!("the system table \"quorate.{name}\" has no rows"))),
     }
+}
+
+/// The process ids of the sessions of roles whose rights the current role has.
+async fn own_sessions(env: &mut Env) -> BTreeSet<i32> {
+    let sessions = ask_all::<SessionStatus>(env, Question::Sessions).await.into_iter().map(|(_, session)| session);
+    sessions.filter(|session| env.facts.actor.holds(RoleId(session.role))).map(|session| session.pid).collect()
 }
 
 /// The columns of a table of the schema `quorate`, in the order of the catalog.
@@ -373,7 +386,7 @@ pub async fn node_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
 ///
 /// # Errors
 /// Those of the cluster.
-pub async fn range_rows(cluster: &dyn ClusterInfo, view: &CatalogView, table: Option<&Table>) -> Result<Vec<Row>> {
+pub async fn range_rows(cluster: &dyn ClusterInfo, viewer: Viewer<'_>, table: Option<&Table>) -> Result<Vec<Row>> {
     let span = table.map_or_else(every_key, |table| TableKey::table_span(table.id.0));
     let layout = Layout::of("ranges");
     let ranges = cluster.ranges(&span).await?;
@@ -386,9 +399,9 @@ pub async fn range_rows(cluster: &dyn ClusterInfo, view: &CatalogView, table: Op
     let row = |range: RangeStatus| {
         layout.row([
             ("range_id", number(range.id)),
-            ("start_key", text(key_text(view, &range.span.start))),
-            ("end_key", text(key_text(view, &range.span.end))),
-            ("table_name", tables_of(view, &range.span).map_or(Value::Null, text)),
+            ("start_key", text(viewer.key_text(&range.span.start))),
+            ("end_key", text(viewer.key_text(&range.span.end))),
+            ("table_name", tables_of(viewer.catalog, &range.span).map_or(Value::Null, text)),
             ("lease_holder", range.leaseholder.map_or(Value::Null, number)),
             ("replicas", numbers(range.voters)),
             ("learners", numbers(range.learners)),
@@ -399,8 +412,16 @@ pub async fn range_rows(cluster: &dyn ClusterInfo, view: &CatalogView, table: Op
     Ok(ranges.into_iter().map(row).collect())
 }
 
-/// Rows of `quorate.locks` of one node, by range and key; `sessions` of all nodes.
-fn lock_rows(shown: &Inspection, view: &CatalogView, sessions: &BTreeMap<Attempt, &Work>) -> Vec<Row> {
+/// Rows of `quorate.locks` of one node, by range and key; `sessions` of all nodes. With `own`, only those
+/// sessions show their statements.
+fn lock_rows(
+    shown: &Inspection,
+    viewer: Viewer<'_>,
+    sessions: &BTreeMap<Attempt, &Work>,
+    own: Option<&BTreeSet<i32>>,
+) -> Vec<Row> {
+    let statement =
+        |work: &Work| text(if own.is_none_or(|own| own.contains(&work.session)) { &work.statement } else { HIDDEN });
     let mut holders: BTreeMap<&[u8], Vec<Attempt>> = BTreeMap::new();
     for lock in shown.locks.iter().filter(|lock| lock.granted) {
         holders.entry(&lock.key).or_default().push(lock.attempt);
@@ -422,21 +443,21 @@ fn lock_rows(shown: &Inspection, view: &CatalogView, sessions: &BTreeMap<Attempt
         let others = held_by.map(|held_by| held_by.iter().filter(|holder| **holder != lock.attempt));
         layout.row([
             ("range_id", number(lock.range.0)),
-            ("table_name", tables_of(view, &Span::point(&lock.key)).map_or(Value::Null, text)),
-            ("key", text(key_text(view, &lock.key))),
+            ("table_name", tables_of(viewer.catalog, &Span::point(&lock.key)).map_or(Value::Null, text)),
+            ("key", text(viewer.key_text(&lock.key))),
             ("mode", text(mode)),
             ("transaction", text(lock.attempt.to_string())),
             ("granted", Value::Bool(lock.granted)),
             ("waits_for", others.map_or(Value::Null, |others| texts(others.map(Attempt::to_string)))),
             ("session", session.map_or(Value::Null, |work| Value::Int4(work.session))),
-            ("statement", session.map_or(Value::Null, |work| text(work.statement.clone()))),
+            ("statement", session.map_or(Value::Null, |work| statement(work))),
         ])
     };
     locks.into_iter().map(row).collect()
 }
 
 /// Rows of `quorate.in_doubt` of one node; `named` are the prepared transactions.
-fn in_doubt_rows(shown: &Inspection, view: &CatalogView, named: &BTreeMap<Attempt, String>) -> Vec<Row> {
+fn in_doubt_rows(shown: &Inspection, viewer: Viewer<'_>, named: &BTreeMap<Attempt, String>) -> Vec<Row> {
     let layout = Layout::of("in_doubt");
     let row = |txn: &InDoubt| {
         let state = match (txn.state, txn.commit_id) {
@@ -457,7 +478,7 @@ fn in_doubt_rows(shown: &Inspection, view: &CatalogView, named: &BTreeMap<Attemp
             ("state", text(state)),
             ("commit_id", txn.commit_id.map_or(Value::Null, |id| number(id.0))),
             ("keys", number(txn.keys)),
-            ("key", text(key_text(view, &txn.record.part_key))),
+            ("key", text(viewer.key_text(&txn.record.part_key))),
             ("silent", Value::Interval(Interval { months: 0, days: 0, micros: silent })),
             ("recovering", Value::Bool(txn.recovering)),
             ("gid", named.get(&txn.record.attempt).map_or(Value::Null, |gid| text(gid.as_str()))),
@@ -544,60 +565,4 @@ fn numbers(all: Vec<u64>) -> Value {
 
 fn texts(all: impl Iterator<Item = String>) -> Value {
     Value::Array(Arc::new(Array::new(Type::Text, all.map(text).collect())))
-}
-
-/// `/table/index/values` of a key.
-pub fn key_text(view: &CatalogView, key: &[u8]) -> String {
-    let Some((table, index, rest)) = TableKey::parse(key) else {
-        if let [ARBITER_PREFIX, slot] = key {
-            return format!("/arbiter/{slot}");
-        }
-        return key.iter().map(|byte| format!("{byte:02x}")).collect();
-    };
-    let found = view.table(TableId(table));
-    let name = found.map_or_else(|| table.to_string(), |table| table.name.clone());
-    let found = found.and_then(|table| Some((table, table.index(IndexId(index))?)));
-    let index_name = found.map_or_else(|| index.to_string(), |(_, index)| index.name.clone());
-    let values = found.map_or_else(|| hex(rest), |(table, index)| show_columns(table, index, rest));
-    format!("/{name}/{index_name}{values}")
-}
-
-fn hex(bytes: &[u8]) -> String {
-    if bytes.is_empty() {
-        return String::new();
-    }
-    let digits: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-    format!("/0x{digits}")
-}
-
-fn show_columns(table: &Table, index: &Index, mut rest: &[u8]) -> String {
-    let mut out = String::new();
-    for key in &index.columns {
-        let Some(column) = table.column(key.column).filter(|_| !rest.is_empty()) else {
-            out.push_str(&hex(rest));
-            break;
-        };
-        match decode_key(&mut rest, &column.ty, key.descending) {
-            Ok(value) if value.is_null() => out.push_str("/NULL"),
-            Ok(value) => {
-                out.push('/');
-                out.push_str(&value.to_text(&Default::default()));
-            }
-            Err(_) => {
-                out.push_str(&hex(rest));
-                break;
-            }
-        }
-    }
-    out
-}
-
-/// Names of the tables with keys in the span.
-fn tables_of(view: &CatalogView, span: &Span) -> Option<String> {
-    let names: Vec<String> = view
-        .tables()
-        .filter(|table| table.all_indexes().any(|index| TableKey::span(table.id.0, index.id.0).overlaps(span)))
-        .map(|table| table.name.clone())
-        .collect();
-    (!names.is_empty()).then(|| names.join(", "))
 }

@@ -32,6 +32,9 @@ use quorate_types::error::SqlState;
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicU64;
 
+/// The text that stands for a statement which the role may not see, as in PostgreSQL.
+pub(crate) const HIDDEN: &str = "<insufficient privilege>";
+
 /// The counters and history of one node.
 #[derive(Debug)]
 pub struct Monitor {

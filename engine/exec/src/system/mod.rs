@@ -79,7 +79,7 @@ pub async fn rows(asked: &Asked<'_>, context: &mut Context<'_>) -> Result<Vec<Ro
     } else if table.schema == system::QUORATE_ID && table.name == "holds" {
         Box::pin(crate::history::hold_rows(context)).await?
     } else if table.schema == system::QUORATE_ID {
-        cluster::rows(table.name, facts.cluster.as_ref(), &facts.catalog).await?
+        Box::pin(cluster::rows(table.name, context.env)).await?
     } else if table.name == "pg_prepared_xacts" {
         cluster::prepared_rows(facts.cluster.as_ref()).await?
     } else {

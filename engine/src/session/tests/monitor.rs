@@ -107,3 +107,53 @@ async fn statements_and_scans_are_counted_however_they_end() {
     );
     node.shutdown().await.unwrap();
 }
+
+#[tokio::test]
+async fn keys_and_statements_are_shown_only_to_roles_that_may_see_them() {
+    let node = super::node().await;
+    let (mut root, mut holder) = (connect_as(&node, "root").await, connect_as(&node, "root").await);
+    let setup = "create user reader in role pg_read_all_data; create user watcher in role pg_monitor; create user guest;
+        grant select on quorate.locks, quorate.ranges to guest;
+        create table open (k text primary key); create table kept (k text primary key) partition by list (k);
+        create table kept_rest partition of kept default; alter table kept enable row level security;
+        create function keep() returns void language sql security definer as $$ insert into kept values ('secret z') $$";
+    run_all(&mut root, &[setup, "set log_min_duration_statement = 0"]).await;
+    let filling = "insert into open values ('plain'); insert into kept values ('secret')";
+    let splits = ["alter table open split at values ('plain')", "alter table kept_rest split at values ('secret')"];
+    run_all(&mut root, &[filling, splits[0], splits[1]]).await;
+    run_all(&mut holder, &["begin", "select * from open, kept for update"]).await;
+
+    let locks = "select key, statement from quorate.locks where table_name is not null order by 1";
+    let ranges = "select start_key from quorate.ranges where start_key ~ '^/(open|kept).*/.*/' order by 1";
+    let (statement, hidden) = ("select * from open, kept for update", "<insufficient privilege>");
+    for (role, kept, open, statement) in [
+        ("root", "secret", "plain", statement),
+        ("watcher", "<hidden>", "plain", statement),
+        ("reader", "<hidden>", "plain", hidden),
+        ("guest", "<hidden>", "<hidden>", hidden),
+    ] {
+        let (mut session, kept) = (connect_as(&node, role).await, format!("/kept_rest/kept_rest_pkey/{kept}"));
+        let open = format!("/open/open_pkey/{open}");
+        assert_eq!(rows(&mut session, locks).await, format!("{kept} | {statement}\n{open} | {statement}"), "{role}");
+        assert_eq!(rows(&mut session, ranges).await, format!("{kept}\n{open}"), "{role}");
+        assert_eq!(answer(&mut session, "show ranges").await.contains("secret"), role == "root");
+    }
+    run_all(&mut holder, &["rollback"]).await;
+    for role in ["reader", "watcher"] {
+        let mut session = connect_as(&node, role).await;
+        for table in ["slow_statements", "commit_steps", "heat", "in_doubt"] {
+            let shown = answer(&mut session, &format!("table quorate.{table}")).await;
+            assert!(!shown.contains("secret") && !shown.starts_with("ERROR"), "{role}: {shown}");
+            assert_eq!(shown.contains("insert into"), role == "watcher" && table == "slow_statements", "{shown}");
+        }
+        run_all(&mut session, &["select keep()"]).await;
+        let trace = answer(&mut session, "show commit trace for last transaction").await;
+        assert!(trace.contains("kept_rest_pkey/<hidden>"), "{trace}");
+        run_all(&mut root, &["delete from kept where k like '%z'"]).await;
+    }
+
+    assert!(answer(&mut holder, "alter role guest password = 'secret'").await.contains("42601"));
+    let last = format!("select query from pg_stat_activity where pid = {}", holder.process_id());
+    assert_eq!(rows(&mut root, &last).await, "alter role guest password");
+    node.shutdown().await.unwrap();
+}

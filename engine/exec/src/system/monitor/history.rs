@@ -1,7 +1,7 @@
 //! The rows of the tables that show the rings of the nodes.
 
-use super::{milliseconds, number};
-use crate::cluster::key_text;
+use super::{HIDDEN, may_see, milliseconds, number};
+use crate::cluster::Viewer;
 use crate::monitor::{CommitSample, Event, HeatBucket, SERIES, Sample, ScrubStatus, SlowStatement};
 use crate::system::{Rows, oid};
 use crate::wall_to_pg;
@@ -35,6 +35,8 @@ pub fn scrubs(rows: &mut Rows<'_>, all: Vec<(u64, ScrubStatus)>) {
 
 pub fn slow_statement(rows: &mut Rows<'_>, node: Value, slow: SlowStatement) {
     let (commit_id, trace) = slow.commit.unzip();
+    let (env, is_monitor) = (rows.env, rows.env.facts.actor.sees_others());
+    let is_shown = is_monitor || env.facts.rights.role_named(&slow.user).is_some_and(|role| may_see(env, role.id.0));
     rows.push([
         ("node_id", node),
         ("time", Value::Timestamptz(slow.time)),
@@ -46,10 +48,10 @@ pub fn slow_statement(rows: &mut Rows<'_>, node: Value, slow: SlowStatement) {
         ("retries", number(slow.retries)),
         ("lock_wait_ms", milliseconds(slow.lock_wait)),
         ("sqlstate", slow.sqlstate.into()),
-        ("queryid", slow.query_id.into()),
-        ("query", slow.query.into()),
+        ("queryid", is_shown.then_some(slow.query_id).into()),
+        ("query", if is_shown { slow.query.into() } else { HIDDEN.into() }),
         ("commit_id", commit_id.map(number).into()),
-        ("trace", trace.into()),
+        ("trace", trace.filter(|_| is_monitor).into()),
     ]);
 }
 
@@ -68,6 +70,7 @@ pub fn commit(rows: &mut Rows<'_>, node: Value, commit: CommitSample) {
 }
 
 pub fn commit_steps(rows: &mut Rows<'_>, _node: Value, commit: CommitSample) {
+    let is_monitor = rows.env.facts.actor.sees_others();
     for step in commit.steps {
         let (range, key) = step.place.unzip();
         rows.push([
@@ -76,25 +79,26 @@ pub fn commit_steps(rows: &mut Rows<'_>, _node: Value, commit: CommitSample) {
             ("took_ms", milliseconds(step.took)),
             ("event", step.event.into()),
             ("range_id", range.map(number).into()),
-            ("key", key.into()),
+            ("key", key.filter(|_| is_monitor).into()),
         ]);
     }
 }
 
 pub fn heat(rows: &mut Rows<'_>, node: Value, bucket: HeatBucket) {
-    let view = &rows.env.facts.catalog;
+    let (view, viewer) = (&rows.env.facts.catalog, Viewer::of(&rows.env.facts));
+    let bytes = |key: &[u8]| viewer.sees_values(key).then(|| Value::bytea(key)).into();
     let Some(table) = TableKey::parse(&bucket.first).and_then(|(table, ..)| view.table(TableId(table))) else { return };
     rows.push([
         ("node_id", node),
         ("time", Value::Timestamptz(bucket.time)),
         ("relid", oid(table.id.0)),
         ("table_name", table.name.as_str().into()),
-        ("start_key", rows.if_wanted("start_key", || key_text(view, &bucket.first).into())),
-        ("end_key", rows.if_wanted("end_key", || key_text(view, &bucket.last).into())),
+        ("start_key", rows.if_wanted("start_key", || viewer.key_text(&bucket.first).into())),
+        ("end_key", rows.if_wanted("end_key", || viewer.key_text(&bucket.last).into())),
         ("reads", number(bucket.reads)),
         ("writes", number(bucket.writes)),
-        ("start_bytes", Value::bytea(&bucket.first)),
-        ("end_bytes", Value::bytea(&bucket.last)),
+        ("start_bytes", bytes(&bucket.first)),
+        ("end_bytes", bytes(&bucket.last)),
     ]);
 }
 

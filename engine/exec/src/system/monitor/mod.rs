@@ -13,16 +13,13 @@ mod sessions;
 
 use super::{Asked, Rows};
 use crate::monitor::waits::Waits;
-use crate::monitor::{Question, ask, ask_all, tallies};
+use crate::monitor::{HIDDEN, Question, ask, ask_all, tallies};
 use crate::{Env, Row};
 use futures::future::BoxFuture;
 use quorate_planner::catalog::{RoleId, system};
 use quorate_types::Value;
 use std::collections::BTreeMap;
 use std::time::Duration;
-
-/// The text that stands for a statement which the role may not see, as in PostgreSQL.
-const HIDDEN: &str = "<insufficient privilege>";
 
 /// The rows of the table, if it is one of these.
 pub fn rows<'a>(asked: &'a Asked<'_>, env: &'a mut Env) -> BoxFuture<'a, Option<Vec<Row>>> {

@@ -1,0 +1,120 @@
+//! Keys in readable form, `/table/index/value/...`, and the rule for which role sees their values.
+//!
+//! Invariant: the values of a key are data of its row, so a role that a policy binds never sees them.
+
+use quorate_planner::catalog::acl::{ObjectClass, Rights};
+use quorate_planner::catalog::{Actor, CatalogView, FIRST_USER_OID, Index, IndexId, Table, TableId};
+use quorate_storage::Span;
+use quorate_storage::keys::ARBITER_PREFIX;
+use quorate_types::row::{TableKey, decode_key};
+use std::sync::Arc;
+
+/// A role that looks at keys without reading their rows.
+#[derive(Clone, Copy)]
+pub struct Viewer<'a> {
+    pub actor: &'a Actor,
+    /// The source of names and types.
+    pub catalog: &'a CatalogView,
+    /// The catalog whose rights and policies count.
+    pub rights: &'a CatalogView,
+}
+
+impl<'a> Viewer<'a> {
+    /// The role of a statement.
+    pub fn of(facts: &'a crate::Facts) -> Viewer<'a> {
+        Viewer { actor: &facts.actor, catalog: &facts.catalog, rights: &facts.rights }
+    }
+
+    /// Whether the role may see the values in a key: it is a monitor or may read the table, and no policy binds it.
+    pub fn sees_values(self, key: &[u8]) -> bool {
+        let Viewer { actor, rights, .. } = self;
+        let Some(id) = user_table(key).filter(|_| !actor.superuser) else { return true };
+        let Some(table) = rights.table(id) else { return false };
+        let reads = |table: &Arc<Table>| actor.rights_on(rights, ObjectClass::Table, table.id.0).has(Rights::SELECT);
+        (actor.sees_others() || with_ancestors(rights, table).any(reads))
+            && !with_ancestors(rights, table).any(|table| rights.hides_rows(actor, table))
+    }
+
+    /// The text of a key, with `<hidden>` for values that the role may not see.
+    pub fn key_text(self, key: &[u8]) -> String {
+        text_of(self.catalog, key, self.sees_values(key))
+    }
+}
+
+/// `/table/index/values` of a key, for a reader of its row.
+pub fn key_text(view: &CatalogView, key: &[u8]) -> String {
+    text_of(view, key, true)
+}
+
+/// The text of a key that is kept for any monitor to read later: without its values if the table has row security.
+pub fn recorded_key_text(view: &CatalogView, key: &[u8]) -> String {
+    let is_open = |table: &Arc<Table>| !with_ancestors(view, table).any(|table| table.security.enabled);
+    text_of(view, key, user_table(key).is_none_or(|id| view.table(id).is_some_and(is_open)))
+}
+
+/// The table of a key, unless the key is the system's own.
+fn user_table(key: &[u8]) -> Option<TableId> {
+    TableKey::parse(key).map(|(table, ..)| TableId(table)).filter(|table| table.0 >= FIRST_USER_OID)
+}
+
+fn with_ancestors<'a>(view: &'a CatalogView, table: &'a Arc<Table>) -> impl Iterator<Item = &'a Arc<Table>> {
+    std::iter::once(table).chain(view.ancestors(table))
+}
+
+fn text_of(view: &CatalogView, key: &[u8], with_values: bool) -> String {
+    let Some((table, index, rest)) = TableKey::parse(key) else {
+        if let [ARBITER_PREFIX, slot] = key {
+            return format!("/arbiter/{slot}");
+        }
+        return key.iter().map(|byte| format!("{byte:02x}")).collect();
+    };
+    let found = view.table(TableId(table));
+    let name = found.map_or_else(|| table.to_string(), |table| table.name.clone());
+    let found = found.and_then(|table| Some((table, table.index(IndexId(index))?)));
+    let index_name = found.map_or_else(|| index.to_string(), |(_, index)| index.name.clone());
+    if !with_values && !rest.is_empty() {
+        return format!("/{name}/{index_name}/<hidden>");
+    }
+    let values = found.map_or_else(|| hex(rest), |(table, index)| show_columns(table, index, rest));
+    format!("/{name}/{index_name}{values}")
+}
+
+fn hex(bytes: &[u8]) -> String {
+    if bytes.is_empty() {
+        return String::new();
+    }
+    let digits: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+    format!("/0x{digits}")
+}
+
+fn show_columns(table: &Table, index: &Index, mut rest: &[u8]) -> String {
+    let mut out = String::new();
+    for key in &index.columns {
+        let Some(column) = table.column(key.column).filter(|_| !rest.is_empty()) else {
+            out.push_str(&hex(rest));
+            break;
+        };
+        match decode_key(&mut rest, &column.ty, key.descending) {
+            Ok(value) if value.is_null() => out.push_str("/NULL"),
+            Ok(value) => {
+                out.push('/');
+                out.push_str(&value.to_text(&Default::default()));
+            }
+            Err(_) => {
+                out.push_str(&hex(rest));
+                break;
+            }
+        }
+    }
+    out
+}
+
+/// Names of the tables with keys in the span.
+pub(super) fn tables_of(view: &CatalogView, span: &Span) -> Option<String> {
+    let names: Vec<String> = view
+        .tables()
+        .filter(|table| table.all_indexes().any(|index| TableKey::span(table.id.0, index.id.0).overlaps(span)))
+        .map(|table| table.name.clone())
+        .collect();
+    (!names.is_empty()).then(|| names.join(", "))
+}
