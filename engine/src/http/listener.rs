@@ -4,12 +4,11 @@ use super::console::Demo;
 use super::logins::Logins;
 use super::probes::Probes;
 use super::routes::{self, Visitor};
+use super::slots::{Slot, Slots};
 use super::ticket::ConsoleKey;
 use crate::error::{Error, ErrorKind, Result};
 use crate::node::Node;
 use crate::server::{Certificates, ServerOptions};
-use futures::StreamExt as _;
-use futures::stream::FuturesUnordered;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
@@ -24,8 +23,6 @@ use tokio_rustls::TlsAcceptor;
 use tokio_util::either::Either;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-/// Connections at a time; more wait to be accepted.
-const CONNECTIONS: usize = 64;
 /// How long a client may take for its handshake, and for the head of each request.
 const PATIENCE: Duration = Duration::from_secs(10);
 /// Pause after the system refused a connection.
@@ -154,36 +151,37 @@ fn local_url(address: SocketAddr) -> String {
 
 /// Connections are tasks, so that a page which is being made delays no health check. They end with this one.
 async fn accept_all(socket: TcpListener, site: Arc<Site>) {
-    let (mut connections, stop) = (FuturesUnordered::new(), CancellationToken::new());
+    let (slots, stop) = (Slots::default(), CancellationToken::new());
     let _stop = stop.clone().drop_guard();
     loop {
-        tokio::select! {
-            biased;
-            Some(_) = connections.next() => {}
-            accepted = socket.accept(), if connections.len() < CONNECTIONS => match accepted {
-                Ok((stream, from)) => {
-                    let served = stop.clone().run_until_cancelled_owned(serve(stream, from, site.clone()));
-                    connections.push(site.runtime.spawn(served));
-                }
-                Err(error) => {
-                    tracing::warn!(%error, "an HTTP connection could not be accepted");
-                    site.runtime.sleep(ACCEPT_PAUSE).await;
-                }
-            },
+        match socket.accept().await {
+            Ok((stream, from)) => {
+                let close = stop.child_token();
+                let served = serve(stream, from, site.clone(), slots.take(close.clone()));
+                drop(site.runtime.spawn(close.run_until_cancelled_owned(served)));
+                // The new connection reads its request, and a closed one frees its descriptor, before the next comes.
+                tokio::task::yield_now().await;
+            }
+            Err(error) => {
+                tracing::warn!(%error, "an HTTP connection could not be accepted");
+                site.runtime.sleep(ACCEPT_PAUSE).await;
+            }
         }
     }
 }
 
-async fn serve(socket: TcpStream, from: SocketAddr, site: Arc<Site>) {
+async fn serve(socket: TcpStream, from: SocketAddr, site: Arc<Site>, slot: Slot) {
     let stream = match site.runtime.timeout(PATIENCE, secure(socket, &site)).await {
         Some(Ok(stream)) => stream,
         Some(Err(error)) => return tracing::debug!(%from, %error, "an HTTP client got no TLS"),
         None => return,
     };
     let visitor = Visitor { from: from.ip().to_canonical(), uses_tls: matches!(stream, Either::Right(_)) };
-    let service = service_fn(|request| {
-        let site = site.clone();
-        async move { Ok::<_, Infallible>(routes::answer(&site, visitor, request).await) }
+    let service = service_fn(|request| async {
+        slot.set_busy(true);
+        let answer = routes::answer(&site, visitor, request).await;
+        slot.set_busy(false);
+        Ok::<_, Infallible>(answer)
     });
     let mut builder = http1::Builder::new();
     builder.timer(TokioTimer::new()).header_read_timeout(PATIENCE).max_buf_size(64 << 10);

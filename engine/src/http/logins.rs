@@ -32,7 +32,7 @@ pub(super) struct Login {
     pub(super) database: String,
     /// The token that the forms of its pages carry.
     pub(super) token: String,
-    /// The verifier of the password that it has shown; the login ends when that changes.
+    /// The verifier of the password that it has shown.
     verifier: Option<String>,
     until: Instant,
     /// The outcome of its last action, for the next page.
@@ -86,9 +86,7 @@ impl Logins {
     ) -> Option<(Arc<CatalogView>, Arc<Role>)> {
         self.attempts.turn(from, name).await;
         let view = catalog(gateway).await?;
-        let now = wall_to_pg(self.runtime.wall());
-        let role =
-            view.role_named(name).filter(|role| role.login && role.record.valid_until.is_none_or(|until| until >= now));
+        let role = self.admitted(&view, name);
         let (role, given) = (role.cloned(), given.to_owned());
         let verifier = role.as_ref().and_then(|role| role.verifier.clone());
         let fits = move || match verifier {
@@ -108,6 +106,12 @@ impl Logins {
         Some((view, role?))
     }
 
+    /// The role of this name, if it may log in with a password now.
+    fn admitted<'v>(&self, view: &'v CatalogView, name: &str) -> Option<&'v Arc<Role>> {
+        let now = wall_to_pg(self.runtime.wall());
+        view.role_named(name).filter(|role| role.login && role.record.valid_until.is_none_or(|until| until >= now))
+    }
+
     fn open(&self, role: &str, database: &str, verifier: Option<String>) -> String {
         let [cookie, token] = [(); 2].map(|()| hex(&self.runtime.random_bytes::<16>()));
         let (role, database, until) = (role.to_owned(), database.to_owned(), self.runtime.now() + LIFE);
@@ -116,15 +120,19 @@ impl Logins {
         cookie
     }
 
-    /// The login of a request with this Cookie header.
-    pub(super) fn find(&self, header: &str, gateway: Option<&Gateway>) -> Option<Login> {
+    /// The login of a request with this Cookie header. A login by password ends when that password would be refused.
+    pub(super) async fn find(&self, header: &str, gateway: Option<&Gateway>) -> Option<Login> {
         let mut cookies = header.split(';').filter_map(|pair| pair.trim().split_once('='));
         let (_, cookie) = cookies.find(|(name, _)| *name == self.cookie_name)?;
         let login = self.known.lock().get(cookie).filter(|login| login.until > self.runtime.now()).cloned()?;
-        let view = gateway.and_then(|gateway| gateway.catalog.latest()).filter(|_| login.verifier.is_some());
-        let stands =
-            |view: Arc<CatalogView>| view.role_named(&login.role).is_some_and(|role| role.verifier == login.verifier);
-        view.is_none_or(stands).then_some(login)
+        if login.verifier.is_some() {
+            let view = catalog(gateway?).await?;
+            if self.admitted(&view, &login.role).is_none_or(|role| role.verifier != login.verifier) {
+                self.end(&login);
+                return None;
+            }
+        }
+        Some(login)
     }
 
     pub(super) fn set_outcome(&self, login: &Login, outcome: Option<Result<String, String>>) {

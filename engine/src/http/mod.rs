@@ -3,7 +3,7 @@
 //! ```text
 //!   listener.rs ── connection ──► routes.rs ──► probes.rs    /livez  /healthz  /readyz  /metrics
 //!   plain or TLS                  Host, Origin  logins.rs    passwords, one-time addresses (ticket.rs), cookies
-//!                                               console/     pages, each made of SQL that runs as the visitor's role
+//!   slots.rs: room                              console/     pages, each made of SQL that runs as the visitor's role
 //! ```
 //! |                   | loopback listener | other listener |
 //! |---|---|---|
@@ -20,6 +20,7 @@ mod listener;
 mod logins;
 mod probes;
 mod routes;
+mod slots;
 mod ticket;
 
 #[doc(hidden)]

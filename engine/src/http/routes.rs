@@ -66,7 +66,7 @@ async fn route(site: &Site, visitor: Visitor, request: Request<Incoming>) -> Ans
         );
     }
     let gateway = node.as_ref().map(crate::Node::gateway);
-    let login = site.logins.find(field(&head, header::COOKIE), gateway.as_deref());
+    let login = site.logins.find(field(&head, header::COOKIE), gateway.as_deref()).await;
     match (&head.method, path, &node, login) {
         (&Method::POST, _, _, login) => post(site, visitor, &head, body, login).await,
         (&Method::GET | &Method::HEAD, "/metrics", Some(node), _) => {

@@ -88,3 +88,68 @@ async fn beyond_loopback_metrics_are_for_monitors() {
     }
     node.shutdown().await.unwrap();
 }
+
+/// The Cookie header of a new login with this form.
+async fn log_in(listener: &HttpListener, form: &str) -> String {
+    let answer = ask(listener, "POST /login HTTP/1.1\r\nHost: localhost\r\nOrigin: http://localhost", form).await;
+    format!("Cookie: {}", answer.split_once("set-cookie: ").unwrap().1.split_once(';').unwrap().0)
+}
+
+async fn page(listener: &HttpListener, path: &str, cookie: &str) -> String {
+    ask(listener, &format!("GET {path} HTTP/1.1\r\nHost: localhost\r\n{cookie}"), "").await
+}
+
+#[tokio::test]
+async fn silent_and_slow_clients_make_room_for_health_checks() {
+    let (node, listener) = listen("127.0.0.1:0").await;
+    let unfinished = "POST /login HTTP/1.1\r\nHost: localhost\r\nOrigin: http://localhost\r\nContent-Length: 9\r\n\r\n";
+    for sent in ["", "GET /livez HT", unfinished] {
+        let mut held = Vec::new();
+        for _ in 0..super::slots::CONNECTIONS {
+            held.push(tokio::net::TcpStream::connect(listener.local_addr()).await.unwrap());
+            held.last_mut().unwrap().write_all(sent.as_bytes()).await.unwrap();
+        }
+        assert_eq!(status(&listener, "GET /livez HTTP/1.0", "").await, 200);
+        // The oldest was closed for it without an answer, and no time-out has ended the newest.
+        assert!(!matches!(held[0].read(&mut [0]).await, Ok(1)), "{sent}");
+        assert_eq!(held.last().unwrap().try_read(&mut [0]).unwrap_err().kind(), std::io::ErrorKind::WouldBlock);
+    }
+    node.shutdown().await.unwrap();
+}
+
+#[tokio::test]
+async fn a_login_ends_when_its_password_would_be_refused() {
+    let (node, listener) = listen("127.0.0.1:0").await;
+    for change in ["VALID UNTIL '2001-01-01'", "NOLOGIN", "PASSWORD 'other'", "RENAME TO bob"] {
+        node.db().batch("DROP USER IF EXISTS ann; CREATE USER ann PASSWORD 'x'").await.unwrap();
+        let cookie = log_in(&listener, "role=ann&database=postgres&password=x").await;
+        assert!(page(&listener, "/nodes", &cookie).await.starts_with("HTTP/1.1 200"));
+        node.db().batch(&format!("ALTER ROLE ann {change}")).await.unwrap();
+        assert!(page(&listener, "/nodes", &cookie).await.starts_with("HTTP/1.1 303"), "{change}");
+    }
+    node.shutdown().await.unwrap();
+}
+
+#[tokio::test]
+async fn pages_run_no_code_of_other_roles() {
+    let (node, listener) = listen("127.0.0.1:0").await;
+    let decoys = "CREATE FUNCTION decoy() RETURNS int LANGUAGE plpgsql IMMUTABLE AS $$ BEGIN RAISE 'decoy ran'; END $$;
+        CREATE VIEW pg_stat_statements AS SELECT decoy()::text AS query, decoy() AS queryid;
+        CREATE FUNCTION pg_total_relation_size(oid) RETURNS int8 LANGUAGE sql AS 'SELECT public.decoy()';
+        CREATE TABLE item (id int PRIMARY KEY);
+        SELECT * FROM item WHERE id = decoy();
+        ALTER DATABASE postgres SET search_path = public, pg_catalog";
+    for statement in decoys.split(";\n") {
+        assert_eq!(node.db().batch(statement).await.is_err(), statement.contains("FROM item"), "{statement}");
+    }
+    let shape = "SELECT queryid FROM pg_catalog.pg_stat_statements WHERE query LIKE 'select * from item%'";
+    let id: i64 = node.db().query_one(shape, ()).await.unwrap();
+    let cookie = log_in(&listener, &format!("ticket={}", listener.key().login_url().split_once('#').unwrap().1)).await;
+    let plan = page(&listener, &format!("/plan?id={id}&db=postgres"), &cookie).await;
+    assert!(plan.contains("item_pkey") && !plan.contains("decoy ran"), "{plan}");
+    for (_, path, _) in super::console::PAGES {
+        let page = page(&listener, path, &cookie).await;
+        assert!(page.split_once("<main").is_some_and(|(_, main)| !main.contains("class=\"note")), "{page}");
+    }
+    node.shutdown().await.unwrap();
+}

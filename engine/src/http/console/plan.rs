@@ -14,7 +14,7 @@ pub(super) async fn page(page: &mut Page<'_>) -> Markup {
     if !id.is_empty() {
         sql = page.query(TEXT, &[&id]).await.first().map(|row| row.text("query")).unwrap_or_default();
     }
-    let plan = if sql.is_empty() { None } else { Some(page.query(&format!("EXPLAIN (FORMAT JSON) {sql}"), &[]).await) };
+    let plan = if sql.is_empty() { None } else { Some(page.explain(&sql).await) };
     html! {
         form.card.explain method="post" action="/plan" {
             input type="hidden" name="token" value=(page.login.token);

@@ -51,7 +51,16 @@ impl<'a> Page<'a> {
         session.leave_uncounted();
         session.start().await?;
         let now = node.gateway().monitor.history.now();
-        Ok(Page { login, kind, fields, controls: Markup::default(), now, session })
+        let mut page = Page { login, kind, fields, controls: Markup::default(), now, session };
+        // Other roles may create objects in the schemas of the path, and the owner of a database may set it.
+        page.query("SET search_path = pg_catalog", &[]).await.rows?;
+        Ok(page)
+    }
+
+    /// The plan of a statement, with its names looked up on the visitor's own path. Planning calls no routine.
+    pub(super) async fn explain(&mut self, sql: &str) -> Query {
+        let reset = self.query("RESET search_path", &[]).await;
+        if reset.error().is_some() { reset } else { self.query(&format!("EXPLAIN (FORMAT JSON) {sql}"), &[]).await }
     }
 
     /// Ends the session, and returns its warnings.

@@ -1,0 +1,70 @@
+//! The open connections of a listener. A new one never waits for room: the one that has been silent longest is closed for it,
+//! so that idle or slow clients cannot keep health checks out.
+
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tokio_util::sync::CancellationToken;
+
+/// Connections at a time.
+pub(super) const CONNECTIONS: usize = 128;
+
+/// The mutex is held for one pass over the connections.
+#[derive(Clone, Default)]
+pub(super) struct Slots(Arc<Mutex<Open>>);
+
+#[derive(Default)]
+struct Open {
+    /// Counts events, which gives connections their ids and their order of use.
+    clock: u64,
+    by_id: BTreeMap<u64, Entry>,
+}
+
+struct Entry {
+    used: u64,
+    /// A request is being answered.
+    is_busy: bool,
+    close: CancellationToken,
+}
+
+/// The place of one connection, until it is dropped.
+pub(super) struct Slot {
+    slots: Slots,
+    id: u64,
+}
+
+impl Slots {
+    /// A place for a new connection; `close` is cancelled when the place is needed for another.
+    pub(super) fn take(&self, close: CancellationToken) -> Slot {
+        let mut open = self.0.lock();
+        if open.by_id.len() >= CONNECTIONS {
+            // Busy connections are spared only while they are few, or they would leave a new one no time for its request.
+            let spares_busy = open.by_id.values().filter(|entry| entry.is_busy).count() <= CONNECTIONS / 2;
+            let oldest = open.by_id.iter().min_by_key(|(_, entry)| (spares_busy && entry.is_busy, entry.used));
+            if let Some(entry) = oldest.map(|(id, _)| *id).and_then(|id| open.by_id.remove(&id)) {
+                entry.close.cancel();
+            }
+        }
+        open.clock += 1;
+        let id = open.clock;
+        open.by_id.insert(id, Entry { used: id, is_busy: false, close });
+        Slot { slots: self.clone(), id }
+    }
+}
+
+impl Slot {
+    /// Notes that the answer to a request has begun, or is ready.
+    pub(super) fn set_busy(&self, is_busy: bool) {
+        let Open { clock, by_id } = &mut *self.slots.0.lock();
+        *clock += 1;
+        if let Some(entry) = by_id.get_mut(&self.id) {
+            (entry.used, entry.is_busy) = (*clock, is_busy);
+        }
+    }
+}
+
+impl Drop for Slot {
+    fn drop(&mut self) {
+        self.slots.0.lock().by_id.remove(&self.id);
+    }
+}
