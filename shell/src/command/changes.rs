@@ -7,7 +7,7 @@ use super::sql::Opened;
 use super::{Context, runtime};
 use crate::client::{Address, Column, Connection, Connector, ErrorKind, Notice, Place, Receive, Row, SqlError, fetch};
 use crate::exit::{Exit, Failure};
-use crate::repl::literal;
+use crate::repl::{literal, qualified};
 use clap::Args;
 use std::io::{self, Write as _};
 use std::time::Duration;
@@ -111,7 +111,12 @@ async fn id(connection: &mut dyn Connection, sql: &str) -> Result<Option<u64>, S
 async fn serve(context: &Context, args: &ChangesArgs, connector: &dyn Connector) -> Result<(), SqlError> {
     let mut connection = connect(connector).await?;
     if let Some(sql) = args.statement() {
-        for line in fetch(connection.as_mut(), &sql).await?.into_iter().flatten().flatten().filter(|it| !it.is_empty())
+        for line in fetch(connection.as_mut(), &qualified(&sql))
+            .await?
+            .into_iter()
+            .flatten()
+            .flatten()
+            .filter(|it| !it.is_empty())
         {
             writeln!(io::stdout(), "{line}").map_err(|error| SqlError::output(&error))?;
         }
@@ -203,7 +208,7 @@ impl Feed<'_> {
                 "SELECT commit_id, to_json(time), op, to_json(schema_name), to_json(table_name), key, old, new \
                  FROM quorate.changes({after}, {upto}, {table})"
             );
-            let _ = connection.run(&sql, &mut self.lines).await?;
+            let _ = connection.run(&qualified(&sql), &mut self.lines).await?;
             self.lines.position = upto;
         }
         let pause = if self.lines.last_commit > self.stored { ADVANCE.0 } else { ADVANCE.1 };

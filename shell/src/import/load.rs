@@ -134,8 +134,8 @@ impl Loader<'_> {
             }
         }
         if let (Some(column), Some(id)) = (table.identity(), self.dump.last_id(table).filter(|id| *id > 0)) {
-            let sequence = format!("pg_get_serial_sequence({}, {})", literal(&name), literal(&column.name));
-            self.run(&format!("SELECT setval({sequence}, {id})")).await?;
+            let sequence = format!("pg_catalog.pg_get_serial_sequence({}, {})", literal(&name), literal(&column.name));
+            self.run(&format!("SELECT pg_catalog.setval({sequence}, {id})")).await?;
         }
         for column in table.stored() {
             self.column(table, column).await?;
@@ -158,7 +158,7 @@ impl Loader<'_> {
             let Some(tokens) = &column.generated else { continue };
             let expression = Scope::of_table(table).sql(tokens);
             let probe = expression.clone().map(|sql| format!("SELECT {sql} FROM (SELECT {}) AS t", inputs.join(", ")));
-            match self.attempt(probe.map(|sql| format!("SELECT pg_typeof(({sql}))"))).await? {
+            match self.attempt(probe.map(|sql| format!("SELECT pg_catalog.pg_typeof(({sql}))"))).await? {
                 Ok(mut rows) => {
                     let found =
                         rows.rows.pop().and_then(|mut row| row.pop()?).filter(|_| column.survey.choice().is_none());

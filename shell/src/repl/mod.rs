@@ -13,7 +13,7 @@
 //! | `interactive`, `editor`, `prompt`, `highlight`, `complete`, `schema`, `history` | the prompt |
 //! | `shell`, `run`, `copy`, `safety`, `keyboard`, `waiting` | the state of the shell, and a statement while it runs |
 //! | `printer`, `output`, `programs` | where results go; pager, editor and `\!` |
-//! | `meta`, `demo` | meta-commands |
+//! | `meta`, `demo`, `qualify` | meta-commands, and the names in their queries |
 //!
 //! Invariant: what is not typed stops at its first error, unless asked to go on, and is never asked back.
 //! Invariant: the terminal is in its normal state while a statement runs, so that ^C reaches it.
@@ -34,6 +34,7 @@ mod output;
 mod printer;
 mod programs;
 mod prompt;
+mod qualify;
 mod run;
 mod safety;
 mod schema;
@@ -49,6 +50,7 @@ pub use editor::history_file;
 pub use foreign::kind_of_file;
 pub use interactive::interact;
 pub use lex::literal;
+pub use qualify::qualified;
 pub use run::Stop;
 pub use script::Script;
 pub use shell::{Options, Shell};

@@ -10,6 +10,7 @@ use super::script::{Input, Script};
 use super::shell::Shell;
 use super::split::{first_words, is_copy_in, only_table};
 use super::waiting::Waiting;
+use super::{literal, qualified};
 use crate::client::{ErrorKind, Flow, Receive, Rows, SqlError, Status, fetch};
 use crate::exit::{Exit, Failure};
 use crate::render::{Format, Shown};
@@ -268,8 +269,12 @@ impl Shell {
             return None;
         }
         let runtime = self.runtime.clone();
-        let sql = format!("SELECT count(*) FROM (SELECT 1 FROM {table} LIMIT {}) AS counted", COUNTED + 1);
         let connection = self.session().ok()?;
+        // Reading a view, or a table with policies, would run code of its owner before the user has agreed to anything.
+        let plain = "SELECT 1 FROM pg_class WHERE relkind IN ('r', 'p') AND NOT row_security_active(oid) AND oid =";
+        let plain = qualified(&format!("{plain} to_regclass({})", literal(table)));
+        runtime.block_on(fetch(connection.as_mut(), &plain)).ok()?.pop()?;
+        let sql = format!("SELECT pg_catalog.count(*) FROM (SELECT 1 FROM {table} LIMIT {}) AS counted", COUNTED + 1);
         let rows = runtime.block_on(fetch(connection.as_mut(), &sql)).ok()?;
         let count: usize = rows.first()?.first()?.as_deref()?.parse().ok()?;
         Some(if count > COUNTED {

@@ -65,3 +65,20 @@ fn a_dump_loads_as_the_same_database() {
     assert_eq!((first.err.as_str(), second.err.as_str()), ("", ""), "{dump}");
     assert_eq!(second.out.split("==\n").skip(1).collect::<Vec<_>>(), [dump, facts]);
 }
+
+#[test]
+fn commands_call_no_function_of_another_role() {
+    let body = "returns text language plpgsql as $$ begin raise 'decoy ran'; end $$";
+    let better_fits = ["quote_ident(name)", "quote_literal(name)", "format(text, name, text)", "strpos(name, text)"];
+    let same =
+        ["format_type(oid, int)", "pg_get_indexdef(oid)", "pg_get_function_result(oid)", "pg_get_partkeydef(oid)"];
+    let decoys: String = better_fits.iter().chain(&same).map(|it| format!("create function {it} {body};\n")).collect();
+    let script = format!(
+        "create type mood as enum ('sad'); create table t (id serial primary key, m mood) partition by hash (id);
+        create policy own on t using (id > 0); {decoys}
+        create view pg_inherits as select public.format_type(0, 0) as inhrelid; create domain oid as int check (false);
+        set search_path = public, pg_catalog;\n.dump\n.schema t\n\\d\n\\d t\n\\di\n\\df\n\\dn\n\\du\n\\dp\n\\l\n\\sf strpos(name, text)\n"
+    );
+    let ran = pipe(["sql"], &script);
+    assert!(ran.code == 0 && ran.out.contains("CREATE TABLE t (") && ran.out.contains("Partition key:"), "{ran:?}");
+}

@@ -273,7 +273,7 @@ async fn ask(connection: &mut dyn Connection, what: &What, format: Answer, conte
 
 async fn query(connection: &mut dyn Connection, sql: &str) -> Result<Rows, SqlError> {
     let mut rows = Rows::default();
-    match connection.run(sql, &mut rows).await? {
+    match connection.run(&crate::repl::qualified(sql), &mut rows).await? {
         crate::client::Flow::Done => Ok(rows),
         crate::client::Flow::CopyIn => Err(SqlError::usage("the server wants data")),
     }

@@ -12,6 +12,7 @@ use super::describe::OURS;
 use super::literal;
 use super::routines;
 use crate::client::SqlError;
+use crate::repl::qualified;
 use crate::repl::shell::Shell;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -321,9 +322,9 @@ fn like(pattern: &str) -> String {
     pattern.replace('"', "").replace('\\', "\\\\").replace('_', "\\_").replace('*', "%").replace('?', "_")
 }
 
-/// The rows of a query with `N` columns; NULL is empty.
+/// The rows of a query of the catalog with `N` columns; NULL is empty.
 pub(super) fn texts<const N: usize>(shell: &mut Shell, sql: &str) -> Result<Vec<[String; N]>, SqlError> {
-    let rows = shell.rows(sql)?.rows.into_iter();
+    let rows = shell.rows(&qualified(sql))?.rows.into_iter();
     Ok(rows
         .map(|mut row| std::array::from_fn(|at| row.get_mut(at).and_then(Option::take).unwrap_or_default()))
         .collect())

@@ -3,6 +3,7 @@
 use super::super::shell::Shell;
 use super::literal;
 use crate::client::SqlError;
+use crate::repl::qualified;
 
 /// Schemas that lists leave out.
 pub(super) const OURS: &str = "n.nspname NOT IN ('pg_catalog', 'information_schema', 'quorate', 'pg_toast')";
@@ -15,39 +16,39 @@ pub(super) fn relations(shell: &mut Shell, kinds: &[&str], pattern: Option<&str>
     let kinds: Vec<String> = kinds.iter().map(|kind| literal(kind)).collect();
     let sql = format!(
         "SELECT n.nspname AS schema, c.relname AS name, {KINDS} AS kind, r.rolname AS owner \
-         FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace \
-         LEFT JOIN pg_catalog.pg_roles r ON r.oid = c.relowner \
+         FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace \
+         LEFT JOIN pg_roles r ON r.oid = c.relowner \
          WHERE c.relkind IN ({}) AND {OURS}{} ORDER BY 1, 2",
         kinds.join(", "),
         filter(pattern, "c.relname"),
     );
-    shell.show(&sql, false)
+    shell.show(&qualified(&sql), false)
 }
 
 /// Indexes whose names fit.
 pub(super) fn indexes(shell: &mut Shell, pattern: Option<&str>) -> Result<(), SqlError> {
     let sql = format!(
         "SELECT n.nspname AS schema, c.relname AS name, t.relname AS \"table\", i.indisunique AS \"unique\" \
-         FROM pg_catalog.pg_index i JOIN pg_catalog.pg_class c ON c.oid = i.indexrelid \
-         JOIN pg_catalog.pg_class t ON t.oid = i.indrelid JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace \
+         FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid \
+         JOIN pg_class t ON t.oid = i.indrelid JOIN pg_namespace n ON n.oid = c.relnamespace \
          WHERE {OURS}{} ORDER BY 1, 3, 2",
         filter(pattern, "c.relname"),
     );
-    shell.show(&sql, false)
+    shell.show(&qualified(&sql), false)
 }
 
 pub(super) fn schemas(shell: &mut Shell) -> Result<(), SqlError> {
-    let sql = format!("SELECT n.nspname AS name FROM pg_catalog.pg_namespace n WHERE {OURS} ORDER BY 1");
-    shell.show(&sql, false)
+    let sql = format!("SELECT n.nspname AS name FROM pg_namespace n WHERE {OURS} ORDER BY 1");
+    shell.show(&qualified(&sql), false)
 }
 
 /// Roles, and whose members they are.
 pub(super) fn roles(shell: &mut Shell) -> Result<(), SqlError> {
     let sql = "SELECT r.rolname AS name, r.rolsuper AS superuser, r.rolcanlogin AS login, \
-               array(SELECT b.rolname FROM pg_catalog.pg_auth_members m JOIN pg_catalog.pg_roles b ON b.oid = m.roleid \
+               array(SELECT b.rolname FROM pg_auth_members m JOIN pg_roles b ON b.oid = m.roleid \
                      WHERE m.member = r.oid ORDER BY 1) AS member_of \
-               FROM pg_catalog.pg_roles r WHERE r.rolname !~ '^pg_' ORDER BY 1";
-    shell.show(sql, false)
+               FROM pg_roles r WHERE r.rolname !~ '^pg_' ORDER BY 1";
+    shell.show(&qualified(sql), false)
 }
 
 /// Access lists of tables and sequences, and of columns that have their own.
@@ -56,19 +57,19 @@ pub(super) fn rights(shell: &mut Shell, pattern: Option<&str>) -> Result<(), Sql
         "SELECT n.nspname AS schema, c.relname AS name, {KINDS} AS kind, \
          array_to_string(c.relacl, E'\\n') AS rights, \
          array_to_string(array(SELECT a.attname || ': ' || array_to_string(a.attacl, ', ') \
-                               FROM pg_catalog.pg_attribute a WHERE a.attrelid = c.oid AND a.attacl IS NOT NULL), E'\\n') \
+                               FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attacl IS NOT NULL), E'\\n') \
          AS columns \
-         FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace \
+         FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace \
          WHERE c.relkind IN ('r', 'p', 'S') AND {OURS}{} ORDER BY 1, 2",
         filter(pattern, "c.relname"),
     );
-    shell.show(&sql, false)
+    shell.show(&qualified(&sql), false)
 }
 
 pub(super) fn databases(shell: &mut Shell) -> Result<(), SqlError> {
-    let sql = "SELECT d.datname AS name, r.rolname AS owner FROM pg_catalog.pg_database d \
-               LEFT JOIN pg_catalog.pg_roles r ON r.oid = d.datdba ORDER BY 1";
-    shell.show(sql, false)
+    let sql = "SELECT d.datname AS name, r.rolname AS owner FROM pg_database d \
+               LEFT JOIN pg_roles r ON r.oid = d.datdba ORDER BY 1";
+    shell.show(&qualified(sql), false)
 }
 
 /// A condition for psql's patterns: `*` any characters, `?` one.

@@ -3,7 +3,7 @@
 //! Invariant: a dump is read in one transaction and loads as one; if it is cut short it lacks its COMMIT.
 //! Invariant: the session's settings and its open transaction are the same afterwards.
 
-use super::definitions::{Definitions, texts};
+use super::definitions::Definitions;
 use super::literal;
 use crate::client::{SqlError, Status};
 use crate::repl::copy::{CopyData, Origin};
@@ -32,8 +32,9 @@ pub(super) fn dump(shell: &mut Shell, patterns: &[&str]) -> Result<(), SqlError>
         }
         write(shell, &definitions.after_rows)?;
         for sequence in &definitions.sequences {
-            for [value, is_called] in texts(shell, &format!("SELECT last_value, is_called::text FROM {sequence}"))? {
-                shell.say(&format!("SELECT setval({}, {value}, {is_called});", literal(sequence)))?;
+            for row in shell.rows(&format!("SELECT last_value, is_called::text FROM {sequence}"))?.rows {
+                let state = Vec::from_iter(row.into_iter().flatten()).join(", ");
+                shell.say(&format!("SELECT pg_catalog.setval({}, {state});", literal(sequence)))?;
             }
         }
         shell.say("COMMIT;")

@@ -14,6 +14,7 @@ use crate::client::{Row, SqlError};
 use crate::render::harmless;
 use crate::repl::copy::{CopyData, Origin};
 use crate::repl::csv::{CHOOSE_ORDER, Tidy};
+use crate::repl::qualified;
 use crate::repl::shell::Shell;
 use crate::repl::source::{Source, with_encoding_hint};
 use quorate::sql::catalog::quote_ident;
@@ -157,7 +158,7 @@ fn columns_of(shell: &mut Shell, table: &str) -> Result<(Vec<String>, Vec<String
          AND attgenerated = '' ORDER BY attnum",
         literal(table)
     );
-    let rows = shell.rows(&sql)?.rows;
+    let rows = shell.rows(&qualified(&sql))?.rows;
     let name = |row: &Row| row.first().cloned().flatten();
     let has_dates = |row: &&Row| row.get(1).is_some_and(|has| has.as_deref() == Some("t"));
     Ok((rows.iter().filter_map(name).collect(), rows.iter().filter(has_dates).filter_map(name).collect()))

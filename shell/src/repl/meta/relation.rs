@@ -4,6 +4,7 @@ use super::super::shell::Shell;
 use super::literal;
 use crate::client::{Column, Row, SqlError, fetch};
 use crate::render::{Format, write_result};
+use crate::repl::qualified;
 use quorate::sql::catalog::closest;
 
 /// What `\d` shows about a relation.
@@ -46,15 +47,15 @@ fn find(shell: &mut Shell, name: &str) -> Result<Found, SqlError> {
     };
     let place = match &schema {
         Some(schema) => format!("n.nspname = {}", literal(schema)),
-        None => "pg_catalog.pg_table_is_visible(c.oid)".to_owned(),
+        None => "pg_table_is_visible(c.oid)".to_owned(),
     };
     let sql = format!(
-        "SELECT c.oid, n.nspname, c.relname, c.relkind FROM pg_catalog.pg_class c \
-         JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace WHERE c.relname = {} AND {place} ORDER BY 2",
+        "SELECT c.oid, n.nspname, c.relname, c.relkind FROM pg_class c \
+         JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.relname = {} AND {place} ORDER BY 2",
         literal(&table)
     );
     let runtime = shell.runtime.clone();
-    let rows = runtime.block_on(fetch(shell.session()?.as_mut(), &sql))?;
+    let rows = runtime.block_on(fetch(shell.session()?.as_mut(), &qualified(&sql)))?;
     let text = |row: &Row, at: usize| row.get(at).cloned().flatten().unwrap_or_default();
     match rows.first() {
         Some(row) => Ok(Found { oid: text(row, 0), schema: text(row, 1), name: text(row, 2), kind: text(row, 3) }),
@@ -91,14 +92,14 @@ fn kind(letter: &str) -> &'static str {
 
 fn show_columns(shell: &mut Shell, found: &Found) -> Result<(), SqlError> {
     let sql = format!(
-        "SELECT a.attname, pg_catalog.format_type(a.atttypid, a.atttypmod), a.attnotnull, \
-         pg_catalog.pg_get_expr(d.adbin, d.adrelid) FROM pg_catalog.pg_attribute a \
-         LEFT JOIN pg_catalog.pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum \
+        "SELECT a.attname, format_type(a.atttypid, a.atttypmod), a.attnotnull, \
+         pg_get_expr(d.adbin, d.adrelid) FROM pg_attribute a \
+         LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum \
          WHERE a.attrelid = {}::oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum",
         literal(&found.oid)
     );
     let runtime = shell.runtime.clone();
-    let rows = runtime.block_on(fetch(shell.session()?.as_mut(), &sql))?;
+    let rows = runtime.block_on(fetch(shell.session()?.as_mut(), &qualified(&sql)))?;
     let rows: Vec<Row> = rows
         .into_iter()
         .map(|mut row| {
@@ -122,8 +123,8 @@ fn show_columns(shell: &mut Shell, found: &Found) -> Result<(), SqlError> {
 
 fn indexes(oid: &str) -> String {
     format!(
-        "SELECT c.relname, i.indisprimary, i.indisunique, pg_catalog.pg_get_indexdef(i.indexrelid) \
-         FROM pg_catalog.pg_index i JOIN pg_catalog.pg_class c ON c.oid = i.indexrelid \
+        "SELECT c.relname, i.indisprimary, i.indisunique, pg_get_indexdef(i.indexrelid) \
+         FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid \
          WHERE i.indrelid = {}::oid ORDER BY i.indisprimary DESC, c.relname",
         literal(oid)
     )
@@ -131,7 +132,7 @@ fn indexes(oid: &str) -> String {
 
 fn constraints(oid: &str, kind: &str) -> String {
     format!(
-        "SELECT r.conname, pg_catalog.pg_get_constraintdef(r.oid) FROM pg_catalog.pg_constraint r \
+        "SELECT r.conname, pg_get_constraintdef(r.oid) FROM pg_constraint r \
          WHERE r.conrelid = {}::oid AND r.contype = {} ORDER BY 1",
         literal(oid),
         literal(kind)
@@ -141,7 +142,7 @@ fn constraints(oid: &str, kind: &str) -> String {
 /// Writes a line per row of a query under a title, if there are rows.
 fn list(shell: &mut Shell, title: &str, sql: &str, line: impl Fn(&Row) -> String) -> Result<(), SqlError> {
     let runtime = shell.runtime.clone();
-    let rows = runtime.block_on(fetch(shell.session()?.as_mut(), sql))?;
+    let rows = runtime.block_on(fetch(shell.session()?.as_mut(), &qualified(sql)))?;
     if rows.is_empty() {
         return Ok(());
     }

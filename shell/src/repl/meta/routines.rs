@@ -4,6 +4,7 @@ use super::definitions::texts;
 use super::describe::{OURS, filter};
 use super::literal;
 use crate::client::SqlError;
+use crate::repl::qualified;
 use crate::repl::shell::Shell;
 use std::collections::BTreeMap;
 
@@ -41,10 +42,10 @@ pub(super) fn list(shell: &mut Shell, pattern: Option<&str>) -> Result<(), SqlEr
     let sql = format!(
         "SELECT n.nspname AS schema, p.proname AS name, pg_get_function_arguments(p.oid) AS arguments, \
                 pg_get_function_result(p.oid) AS result, CASE p.prokind WHEN 'p' THEN 'procedure' ELSE 'function' END AS kind \
-         FROM pg_catalog.pg_proc p JOIN pg_catalog.pg_namespace n ON n.oid = p.pronamespace WHERE {OURS}{} ORDER BY 1, 2, 3",
+         FROM pg_proc p JOIN pg_namespace n ON n.oid = p.pronamespace WHERE {OURS}{} ORDER BY 1, 2, 3",
         filter(pattern, "p.proname"),
     );
-    shell.show(&sql, false)
+    shell.show(&qualified(&sql), false)
 }
 
 /// `\sf`: the CREATE of one routine.
@@ -59,7 +60,7 @@ pub(super) fn triggers(oid: &str) -> String {
     format!(
         "SELECT regexp_replace(pg_get_triggerdef(oid, true), '^CREATE (CONSTRAINT )?TRIGGER ', '') || \
                 CASE tgenabled WHEN 'D' THEN ' (disabled)' WHEN 'R' THEN ' (on replicas)' WHEN 'A' THEN ' (always)' ELSE '' END \
-         FROM pg_catalog.pg_trigger WHERE tgrelid = {}::oid AND NOT tgisinternal ORDER BY tgname",
+         FROM pg_trigger WHERE tgrelid = {}::oid AND NOT tgisinternal ORDER BY tgname",
         literal(oid)
     )
 }
