@@ -1,5 +1,5 @@
 //! Directories that releases filled by their `fill.sql` in `tests/released` and left by `kill -9`, with a prepared transaction,
-//! open whole; and the command keeps their flags.
+//! open whole; their backups restore; and the command keeps their flags.
 
 use crate::runs;
 use crate::servers::{LOOPBACK, Server};
@@ -54,11 +54,30 @@ async fn directories_of_format_2_give_the_answers_of_their_release() {
     assert_eq!(found, expected);
 }
 
+#[tokio::test]
+async fn a_directory_and_a_backup_of_cluster_version_4_give_the_answers_of_their_release() {
+    if !runs("psql", &["--version"]) || !runs("xz", &["--version"]) {
+        return;
+    }
+    let one = |root: &Path| vec![Server::new(root.join("one"), LOOPBACK)];
+    let [found, expected] = answers("bb6cd4dd/format2-one-node.tar.xz", one).await;
+    assert_eq!(found, expected);
+    let restored = |root: &Path| {
+        let mut restore = Command::new(env!("CARGO_BIN_EXE_quorate"));
+        let done = restore.current_dir(root).args(["restore", "store", "one"]).output().unwrap();
+        assert!(done.status.success(), "{done:?}");
+        one(root)
+    };
+    let [found, expected] = answers("bb6cd4dd/backup-store.tar.xz", restored).await;
+    // The backup was made before the transaction was prepared, and holds no settings of the cluster.
+    assert_eq!(found, expected);
+}
+
 #[test]
 fn the_flags_of_all_releases_are_still_there() {
     let listed = Command::new(released("flags.sh")).arg(env!("CARGO_BIN_EXE_quorate")).output().unwrap();
     let listed = String::from_utf8(listed.stdout).unwrap();
-    for file in ["flags.txt", "a69c219/flags.txt"] {
+    for file in ["flags.txt", "a69c219/flags.txt", "bb6cd4dd/flags.txt"] {
         for flag in std::fs::read_to_string(released(file)).unwrap().lines() {
             assert!(listed.lines().any(|line| line == flag), "{flag}");
         }
