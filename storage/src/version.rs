@@ -11,6 +11,7 @@
 //!   3         0.2.0 and later       Planner, Reductions, Jobs, LargeWrites
 //!   4         0.3.0 and later       TaggedDescriptors, NamedLocks, Passwords, Changes, Backups, BatchedReads,
 //!                                   ColumnScans, Statistics, Marks, Merges, Monitoring, Repair, Sleep
+//!   5         after 0.3.0           ResolvedNames, DerivedLinks
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it (`engine/src/node/version.rs`). Here is
 //! the switch that all layers ask: one atomic number, shared by every [`crate::StoreHandle`].
@@ -27,7 +28,7 @@ use std::sync::atomic::{AtomicU16, Ordering};
 /// The version of clusters that have never recorded one.
 pub const OLDEST: u16 = 1;
 /// The newest version that this release knows.
-pub const NEWEST: u16 = 4;
+pub const NEWEST: u16 = 5;
 
 /// Something that older releases do not understand.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,6 +71,10 @@ pub enum Feature {
     Sleep,
     /// The entries, requests and floors by which ranges merge, and pinned boundaries.
     Merges,
+    /// Stored SQL that keeps the meaning of attributes, composite constants and the bodies of routines.
+    ResolvedNames,
+    /// Tables whose stored descriptors do not list their partitions and the foreign keys that point to them.
+    DerivedLinks,
 }
 
 impl Feature {
@@ -92,6 +97,7 @@ impl Feature {
             | Feature::Sleep
             | Feature::Merges
             | Feature::Monitoring => 4,
+            Feature::ResolvedNames | Feature::DerivedLinks => 5,
         }
     }
 }

@@ -9,9 +9,9 @@ use super::into_value::IntoValue;
 use super::params::Params;
 use crate::error::{Error, ErrorKind, Result};
 use crate::sql::types::Value;
-use quorate_planner::parser::{Places, parse};
+use quorate_planner::parser::parse;
 use sqlparser::dialect::PostgreSqlDialect;
-use sqlparser::tokenizer::{Token, Tokenizer};
+use sqlparser::tokenizer::{Location, Token, Tokenizer};
 use std::borrow::Cow;
 
 /// Parameters by name, for a statement that calls them `:name`. A variable alone is short for `name: name`.
@@ -77,6 +77,10 @@ impl Numbered {
         // For each open bracket, whether it is a subscript. A colon directly inside one belongs to a slice.
         let mut subscripts = Vec::new();
         let mut after_array = false;
+        let mut offsets = sql.char_indices().scan(Location::new(1, 1), |next, (offset, letter)| {
+            let (line, column) = if letter == '\n' { (next.line + 1, 1) } else { (next.line, next.column + 1) };
+            Some((std::mem::replace(next, Location::new(line, column)), offset))
+        });
         for (at, token) in tokens.iter().enumerate() {
             match (&token.token, tokens.get(at + 1).map(|next| &next.token)) {
                 (Token::Whitespace(_), _) => continue,
@@ -87,7 +91,7 @@ impl Numbered {
                 (Token::Colon, Some(Token::Word(word)))
                     if word.quote_style.is_none() && subscripts.last() != Some(&true) =>
                 {
-                    let start = Places::new(sql).offset(token.span.start);
+                    let start = offsets.find(|(at, _)| *at == token.span.start).map_or(copied, |(_, offset)| offset);
                     numbered.sql.push_str(&sql[copied..start]);
                     numbered.push_parameter(&word.value);
                     copied = start + 1 + word.value.len();

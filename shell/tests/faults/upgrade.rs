@@ -26,14 +26,14 @@ async fn rises(cluster: &Cluster) {
     for _ in 0..300 {
         let mut reached = 0;
         for server in &cluster.servers {
-            reached += usize::from(version(server).await == 4);
+            reached += usize::from(version(server).await == 5);
         }
         if reached == cluster.servers.len() {
             return;
         }
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
-    panic!("not all servers have come to version 4:\n{}", cluster.servers[0].log());
+    panic!("not all servers have come to version 5:\n{}", cluster.servers[0].log());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -80,5 +80,5 @@ async fn a_cluster_of_an_older_release_is_upgraded_under_load() {
     stranger.binary = old;
     stranger.start(Some(&token));
     assert!(!stranger.ends().await.success());
-    assert!(stranger.log().contains("the cluster has come to version 4"), "{}", stranger.log());
+    assert!(stranger.log().contains("the cluster has come to version 5"), "{}", stranger.log());
 }

@@ -163,8 +163,17 @@ pub fn names_of(descriptor: &Descriptor) -> Vec<(NameKind, u32, String)> {
 /// # Errors
 /// 55000 if that format cannot express it: one unknown descriptor would keep an older node from reading the whole catalog.
 pub fn encode(client: &Client, descriptor: &Descriptor) -> Result<Vec<u8>> {
+    let mut limited = None;
+    // A node that has yet to hear of the version may be rewriting what another has written under it.
+    if client.version().required() < Feature::ResolvedNames.since() {
+        limited.insert(descriptor.clone()).limit_to_version_4();
+    }
+    let descriptor = limited.as_ref().unwrap_or(descriptor);
     if client.version().has(Feature::TaggedDescriptors) {
-        return descriptor.to_bytes();
+        return match descriptor {
+            Descriptor::Table(table) => Descriptor::Table(table.without_lists()).to_bytes(),
+            other => other.to_bytes(),
+        };
     }
     descriptor.to_format1().ok_or_else(|| {
         let (noun, name, version) =

@@ -1,8 +1,8 @@
 //! ALTER TABLE and ALTER INDEX.
 
-use super::super::Row;
 use super::super::dml::{TableLayout, check_children, check_parents};
 use super::super::sequence::SequenceState;
+use super::super::{Env, Row};
 use super::build::{self, Rows};
 use super::closing::is_constant;
 use super::writer::Writer;
@@ -23,6 +23,7 @@ pub async fn alter_table(writer: &mut Writer<'_, '_>, table: &Arc<Table>, action
     let id = table.id;
     // Later actions read the rows that earlier ones wrote.
     writer.in_block |= actions.len() > 1;
+    Box::pin(super::resolve::before_actions(writer, id, actions)).await?;
     for action in actions {
         if let AlterAction::SetTypes { types, .. } = action {
             refuse_viewed(writer, id, types)?;
@@ -87,6 +88,9 @@ pub async fn alter_table(writer: &mut Writer<'_, '_>, table: &Arc<Table>, action
                 constraint::validate(writer, id, name, condition.as_ref()).await?;
             }
             simple => change(writer, id, simple).await?,
+        }
+        if matches!(action, AlterAction::SetTypes { .. }) {
+            Box::pin(super::resolve::after_new_types(writer, id)).await?;
         }
     }
     Ok(())
@@ -203,6 +207,14 @@ async fn add_column(
     }
     writer.put_table(table.clone()).await?;
     let after = TableLayout::new(Arc::new(table.clone()));
+    // A default is the statement's own expression, and is evaluated for its role as in any INSERT.
+    let mut as_owner;
+    let writer = if column.generated {
+        as_owner = writer.as_owner(ObjectClass::Table, id.0)?;
+        &mut *as_owner
+    } else {
+        writer
+    };
     let mut rows = Rows::new(writer, &before);
     while let Some(page) = rows.next(writer).await? {
         for mut row in page {
@@ -266,7 +278,9 @@ async fn drop_column(
 fn refuse_viewed(writer: &Writer<'_, '_>, id: TableId, types: &[(ColumnId, Type)]) -> Result<()> {
     let mut edges = types.iter().flat_map(|(column, _)| writer.view.users_of(Object::column(id.0, *column)));
     let is_policy = |user: Object| super::policy::describe(writer, user.id).is_some();
-    let is_view = |user: Object| user.part == Part::Whole && writer.view.table(TableId(user.id)).is_some();
+    let is_routine = |user: Object| writer.view.routine(user.id).is_some();
+    let is_view =
+        |user: Object| user.part == Part::Whole && (writer.view.table(TableId(user.id)).is_some() || is_routine(user));
     let is_trigger = |user: Object| writer.view.trigger(user.id).is_some();
     let Some(edge) = edges.find(|edge| is_view(edge.user) || is_policy(edge.user) || is_trigger(edge.user)) else {
         return Ok(());
@@ -276,6 +290,12 @@ fn refuse_viewed(writer: &Writer<'_, '_>, id: TableId, types: &[(ColumnId, Type)
         let message = "cannot alter type of a column used in a trigger definition";
         return Err(
             Error::unsupported(message, "Drop the trigger, and create it again afterwards.").with_detail(detail)
+        );
+    }
+    if is_routine(edge.user) {
+        let message = "cannot alter type of a column used by a function or procedure";
+        return Err(
+            Error::unsupported(message, "Drop the routine, and create it again afterwards.").with_detail(detail)
         );
     }
     if is_policy(edge.user) {
@@ -374,25 +394,23 @@ async fn convert_rows(
     table.columns.iter_mut().for_each(|column| column.missing = MissingValue::default());
     quorate_planner::binder::fit_indexes(&writer.view, &mut table)?;
     let place = |(column, value)| before.place(column).map(|place| (place, value));
-    let values: Vec<(usize, &Expr)> = convert.values.iter().filter_map(|(id, value)| place((*id, value))).collect();
+    let values = convert.values.iter().filter_map(|(id, value)| place((*id, value)));
+    let (generated, given): (Vec<(usize, &Expr)>, Vec<_>) = values.partition(|(at, _)| table.columns[*at].generated);
     build::renew_index_ids(writer, &mut table).await?;
     let (old, new) = (TableLayout::new(before.clone()), TableLayout::new(Arc::new(table.clone())));
     let mut rows = Rows::new(writer, &old);
     while let Some(page) = rows.next(writer).await? {
-        let mut changes = Vec::with_capacity(page.len());
-        for row in page {
-            let mut converted = row.clone();
-            for (place, value) in &values {
-                converted[*place] = writer.context.env.eval(value, &row)?;
-                if converted[*place].is_null() && !table.columns[*place].nullable {
-                    return Err(contains_null(&table, &table.columns[*place].name));
-                }
-            }
+        let mut changes: Vec<(Row, Row)> = page.into_iter().map(|row| (row.clone(), row)).collect();
+        // USING is the statement's own expression; generated columns and checks are the owner's.
+        convert_columns(writer.context.env, &table, &given, &mut changes)?;
+        let owner = writer.as_owner(ObjectClass::Table, id.0)?;
+        convert_columns(owner.context.env, &table, &generated, &mut changes)?;
+        for (_, converted) in &changes {
             for check in &convert.checks {
-                constraint::must_hold(writer.context.env, &table, &check.name, &check.condition, &converted)?;
+                constraint::must_hold(owner.context.env, &table, &check.name, &check.condition, converted)?;
             }
-            changes.push((row, converted));
         }
+        std::mem::drop(owner);
         for link in &convert.referenced_by {
             check_parents(writer.context, link, &changes).await?;
         }
@@ -403,4 +421,17 @@ async fn convert_rows(
         build::write_rows(writer, &new, converted).await?;
     }
     writer.put_table(table).await
+}
+
+/// Sets columns of each new row to values over its old row.
+fn convert_columns(env: &Env, table: &Table, values: &[(usize, &Expr)], changes: &mut [(Row, Row)]) -> Result<()> {
+    for (old, new) in changes {
+        for (place, value) in values {
+            new[*place] = env.eval(value, old)?;
+            if new[*place].is_null() && !table.columns[*place].nullable {
+                return Err(contains_null(table, &table.columns[*place].name));
+            }
+        }
+    }
+    Ok(())
 }

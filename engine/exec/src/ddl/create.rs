@@ -42,7 +42,6 @@ pub async fn make_table(writer: &mut Writer<'_, '_>, create: &CreateTable) -> Re
         persistence: writer.persistence(create.persistence),
         name: create.name.clone(),
         next_column: create.columns.len() as u32 + 1,
-        partitioning: create.partitioning.clone(),
         columns,
         primary: empty_index(),
         indexes: Vec::new(),
@@ -51,6 +50,9 @@ pub async fn make_table(writer: &mut Writer<'_, '_>, create: &CreateTable) -> Re
         referenced_by: Vec::new(),
         ..Table::default()
     };
+    if let Some(partitioning) = &create.partitioning {
+        table.partitioning = Some(definition::settled_key(writer, partitioning).await?);
+    }
     if let Some(view) = &create.view {
         table.view = Some(definition::settled_view(writer, view).await?);
     }
@@ -122,7 +124,7 @@ pub async fn create_serial(
     // The session's names do not know the sequence yet.
     let names = for_all(&writer.view, writer.database());
     let default = default.settled(&names, &names)?;
-    Ok((sequence, definition::for_cluster(writer, default)))
+    Ok((sequence, definition::for_cluster(writer.context.client, default)))
 }
 
 /// An index with a new id.

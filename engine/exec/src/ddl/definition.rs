@@ -4,9 +4,10 @@
 use super::writer::Writer;
 use quorate_planner::catalog::definition::{for_all, retold_where_known};
 use quorate_planner::catalog::stored::Used;
-use quorate_planner::catalog::{CatalogView, Check, Column, DatabaseId, Stored, Table, View};
+use quorate_planner::catalog::{CatalogView, Check, Column, DatabaseId, Partitioning, Stored, Table, View};
 use quorate_planner::plan::ddl::NewCheck;
 use quorate_storage::Feature;
+use quorate_txn::Client;
 use quorate_types::error::Result;
 use std::sync::Arc;
 
@@ -20,16 +21,27 @@ pub async fn settled(writer: &mut Writer<'_, '_>, stored: &Stored) -> Result<Sto
     for id in used {
         writer.rely_on(id).await?;
     }
-    Ok(for_cluster(writer, stored))
+    Ok(for_cluster(writer.context.client, stored))
 }
 
 /// The text in a form that every node reads: those of 0.2.0 know bare text only.
-pub fn for_cluster(writer: &Writer<'_, '_>, stored: Stored) -> Stored {
-    if writer.context.client.version().has(Feature::TaggedDescriptors) {
-        stored
-    } else {
-        Stored::bare(stored.written())
+pub fn for_cluster(client: &Client, mut stored: Stored) -> Stored {
+    if !client.version().has(Feature::TaggedDescriptors) {
+        return Stored::bare(stored.written());
     }
+    if !client.version().has(Feature::ResolvedNames) {
+        stored.limit_to_version_4();
+    }
+    stored
+}
+
+/// A partition key as it is kept.
+pub async fn settled_key(writer: &mut Writer<'_, '_>, partitioning: &Partitioning) -> Result<Arc<Partitioning>> {
+    let mut kept = partitioning.clone();
+    for text in kept.keys.iter_mut().filter_map(|key| key.expression.as_mut()).collect::<Vec<_>>() {
+        *text = settled(writer, text).await?;
+    }
+    Ok(Arc::new(kept))
 }
 
 /// The column with its default as it is kept.
@@ -69,7 +81,8 @@ pub async fn rename(writer: &mut Writer<'_, '_>, before: &Arc<CatalogView>, data
         let defaults = renamed.columns.iter_mut().filter_map(|column| column.default.as_mut());
         let checks = renamed.checks.iter_mut().map(|check| &mut check.expression);
         for text in defaults.chain(checks).filter(|text| text.is_bare()) {
-            *text = Stored::bare(retold_where_known(text.written(), &from, &to));
+            let named = text.sql(before, before.table(table.id).map(Arc::as_ref));
+            *text = Stored::bare(retold_where_known(&named, &from, &to));
         }
         if renamed != *table {
             writer.put_table(renamed).await?;

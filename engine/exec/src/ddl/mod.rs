@@ -32,6 +32,7 @@ mod partition;
 pub mod password;
 mod policy;
 mod refresh;
+mod resolve;
 pub(crate) mod restore;
 mod role;
 mod routine;
@@ -45,10 +46,11 @@ mod writer;
 use super::Row;
 use super::run::{Context, run_init};
 use crate::cluster::Boundary;
-pub(crate) use build::compute;
+use crate::routine::{Authority, HasEnv, as_owner};
+pub(crate) use build::compute_again;
 pub use closing::open_abandoned;
 use quorate_planner::catalog::acl::ObjectClass;
-use quorate_planner::catalog::{CatalogView, SchemaId};
+use quorate_planner::catalog::{CatalogView, RoleId, SchemaId};
 use quorate_planner::parser::Access;
 use quorate_planner::plan::Ddl;
 use quorate_types::error::{Error, Result};
@@ -61,6 +63,12 @@ pub struct DdlContext<'a> {
     pub context: Context<'a>,
     /// Whether later statements of the same transaction may follow.
     pub in_block: bool,
+}
+
+impl HasEnv for DdlContext<'_> {
+    fn env(&mut self) -> &mut crate::Env {
+        self.context.env
+    }
 }
 
 /// What a DDL statement did.
@@ -78,17 +86,25 @@ pub struct CatalogChange {
 
 /// Runs a DDL statement.
 pub async fn run_ddl(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogChange> {
-    if let Ddl::Refresh { table, .. } = ddl {
-        // The owner chose the functions, so they must not get the rights of the role that refreshes.
-        let env = &mut *ddl_context.context.env;
-        env.nesting.call_as(env.facts.rights.owner(ObjectClass::Table, table.id.0));
-    }
-    let with_triggers = routine::truncated_with_triggers(&ddl_context.context.env.facts.catalog, ddl);
-    let changed = match with_triggers.is_empty() {
-        true => run_plainly(ddl_context, ddl).await,
-        false => Box::pin(routine::truncate(ddl_context, ddl, &with_triggers)).await,
+    let facts = ddl_context.context.env.facts.clone();
+    let with_triggers = routine::truncated_with_triggers(&facts.catalog, ddl);
+    let changed = match ddl {
+        Ddl::Refresh { table, .. } => {
+            Box::pin(fill_view(ddl_context, ddl, facts.catalog.owner(ObjectClass::Table, table.id.0))).await
+        }
+        Ddl::CreateTable(create) if create.view.is_some() && create.source.is_some() => {
+            Box::pin(fill_view(ddl_context, ddl, Some(facts.actor.role))).await
+        }
+        _ if with_triggers.is_empty() => run_plainly(ddl_context, ddl).await,
+        _ => Box::pin(routine::truncate(ddl_context, ddl, &with_triggers)).await,
     };
     changed.inspect_err(|_| crate::routine::abandon(ddl_context.context.env))
+}
+
+/// The query of a materialized view runs as its owner. It is restricted at CREATE too, so that it does not fail later.
+async fn fill_view(ddl_context: &mut DdlContext<'_>, ddl: &Ddl, owner: Option<RoleId>) -> Result<CatalogChange> {
+    let ddl_context = &mut *as_owner(ddl_context, owner, Authority::Restricted)?;
+    run_plainly(ddl_context, ddl).await
 }
 
 async fn run_plainly(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogChange> {
@@ -134,13 +150,14 @@ async fn change_in(
     ddl_context: &mut DdlContext<'_>,
     ddl: &Ddl,
     view: Arc<CatalogView>,
-    owner: Option<quorate_planner::catalog::RoleId>,
+    owner: Option<RoleId>,
 ) -> Result<CatalogChange> {
     let database = ddl_context.context.env.facts.database_id;
     let mut writer = Writer::new(&mut ddl_context.context, view.clone(), ddl_context.in_block);
     writer.owner = owner;
     let mut rows = None;
     let mut splits = Vec::new();
+    Box::pin(resolve::before_change(&mut writer, ddl)).await?;
     match ddl {
         Ddl::Nothing => {}
         Ddl::Routine(change) => Box::pin(routine::apply(&mut writer, change)).await?,
@@ -205,6 +222,12 @@ async fn change_in(
 
 /// Statements about roles and rights.
 async fn access(writer: &mut Writer<'_, '_>, statement: &Access, objects: &[(ObjectClass, u32)]) -> Result<()> {
+    // The changes would count in this transaction at once, although they rest on attributes or memberships that are gone.
+    let facts = &writer.context.env.facts;
+    let roles = facts.catalog.roles_of(facts.actor.role, facts.database_id, false);
+    if roles.into_iter().any(|role| facts.catalog.role(role) != facts.rights.role(role)) {
+        return Err(quorate_txn::Error::Retry(quorate_txn::RetryReason::CatalogChanged).into());
+    }
     match statement {
         Access::CreateRole { name, if_not_exists, options } => {
             role::create(writer, name, *if_not_exists, options).await

@@ -86,7 +86,7 @@ async fn unready(context: &mut Context<'_>, index: &NewIndex) -> Result<Index> {
     let mut index = Index { id, ready: false, ..super::create::for_cluster(context.client, index) };
     let for_all = for_all(&context.env.facts.catalog, context.env.facts.database_id);
     for text in index.texts_mut() {
-        *text = text.settled(&context.env.types, &for_all)?;
+        *text = super::definition::for_cluster(context.client, text.settled(&context.env.types, &for_all)?);
     }
     Ok(index)
 }
@@ -281,7 +281,8 @@ impl Filler<'_> {
 
     /// Buffers the entries of rows; returns their bytes.
     async fn write(&self, txn: &mut Transaction, env: &mut Env, mut rows: Vec<Row>) -> Result<usize, Failed> {
-        compute(env, self.layout, &self.bound, &mut rows).await?;
+        let catalog = env.facts.catalog.clone();
+        compute(env, &catalog, self.layout, &self.bound, &mut rows).await?;
         rows.retain(|row| self.index.holds(row));
         let (mut entries, mut pair) = (WriteBatch::default(), Default::default());
         for row in &rows {

@@ -40,6 +40,10 @@ async fn put(
     settings: &[(String, Option<Vec<String>>)],
     check: Option<&RoutineCall>,
 ) -> Result<()> {
+    if let Some(known) = writer.view.routine(routine.id).filter(|_| check.is_none()) {
+        // The plan is older than the places that the body may have got just now.
+        (routine.parameters, routine.statements) = (known.parameters.clone(), known.statements.clone());
+    }
     let was_leakproof = writer.view.routine(routine.id).is_some_and(|known| known.is_leakproof) && check.is_none();
     if routine.is_leakproof && !was_leakproof && !writer.actor().superuser {
         return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, "only superuser can define a leakproof function"));
@@ -55,11 +59,23 @@ async fn put(
         }
     }
     writer.put(Descriptor::Routine(routine.clone())).await?;
-    match check.filter(|_| writer.context.env.settings.get("check_function_bodies") == Some("on")) {
-        Some(call) => {
-            check_body(writer.context.env, &writer.view, RoutineCall { routine: Arc::new(routine), ..call.clone() })
+    let Some(call) = check else { return Ok(()) };
+    let kept = super::resolve::statements(writer, &routine).await;
+    if let Some(statements) = kept.as_ref().ok().filter(|statements| !statements.is_empty()) {
+        routine.statements.clone_from(statements);
+        writer.put(Descriptor::Routine(routine.clone())).await?;
+    }
+    // A body that cannot be bound yet, as in a dump, or only on the path that the routine sets, is bound at each call.
+    let is_checked = writer.context.env.settings.get("check_function_bodies") == Some("on");
+    let sets_path = routine.settings.iter().any(|(name, _)| name == "search_path");
+    if is_checked {
+        check_body(writer.context.env, &writer.view, RoutineCall { routine: Arc::new(routine), ..call.clone() })?;
+    }
+    match kept {
+        Err(error) if is_checked && !sets_path || error.is_retryable() || error.is(SqlState::QUERY_CANCELED) => {
+            Err(error)
         }
-        None => Ok(()),
+        _ => Ok(()),
     }
 }
 
@@ -70,7 +86,7 @@ fn add_settings(env: &Env, routine: &mut Routine, settings: &[(String, Option<Ve
             Some(values) => joined(name, values)?,
             None => env.setting(name).ok_or_else(|| unknown_setting(name))?,
         };
-        routine::set(env, &mut env.settings.as_ref().clone(), name, Some(&value), true)?;
+        env.setter().set(&mut env.settings.as_ref().clone(), name, Some(&value), true)?;
         routine.settings.retain(|(known, _)| !known.eq_ignore_ascii_case(name));
         routine.settings.push((canonical(name), value));
     }

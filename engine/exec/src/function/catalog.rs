@@ -34,7 +34,10 @@ pub fn call(function: CatalogFn, call: &Call<'_>) -> Result<Value> {
             Ok(trigger_definition(call.env, oid(call, 0), call.given(1).is_some_and(Value::is_true)).into())
         }
         F::GetFunctionSqlbody => {
-            Ok(catalog(call).routine(oid(call, 0)).filter(|it| it.is_standard).map(|it| it.body.as_str()).into())
+            let routine = catalog(call).routine(oid(call, 0)).filter(|it| it.is_standard);
+            Ok(routine
+                .map(|it| quorate_planner::binder::body_text(catalog(call), &call.env.facts.search_path, it))
+                .into())
         }
         F::GetFunctionArgDefault => {
             let routine = catalog(call).routine(oid(call, 0));

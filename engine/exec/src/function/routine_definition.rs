@@ -2,7 +2,7 @@
 
 use super::super::Env;
 use super::definition::{FunctionPart, column_list, shown_expression};
-use quorate_planner::binder::ShownExpression;
+use quorate_planner::binder::{ShownExpression, body_text};
 use quorate_planner::catalog::names::spelled_name;
 use quorate_planner::catalog::routine::{Mode, Parameter, Routine};
 use quorate_planner::catalog::stored::quoted;
@@ -82,7 +82,11 @@ fn definition(env: &Env, routine: &Routine) -> String {
     while routine.body.contains(&tag) {
         tag.push('x');
     }
-    lines.push(if routine.is_standard { routine.body.clone() } else { format!("AS {tag}${}{tag}$", routine.body) });
+    lines.push(if routine.is_standard {
+        body_text(&env.facts.catalog, &env.facts.search_path, routine)
+    } else {
+        format!("AS {tag}${}{tag}$", routine.body)
+    });
     lines.join("\n") + "\n"
 }
 

@@ -138,7 +138,7 @@ impl Instance {
         }
         let sql = &self.code.sql[id];
         let statement = parser::parse(&sql.text)?.pop().unwrap_or_else(Statement::nothing);
-        let variables = binder::Variables::new(&self.code, sql.scope, &self.call.tables);
+        let variables = binder::Variables::in_body(&self.call, &self.code, id);
         let planned = Arc::new(plan(env, &statement, (&sql.text, sql.purpose), &variables, types)?);
         *self.plans[id].lock() = Some(planned.clone());
         Ok(planned)

@@ -4,6 +4,7 @@ use super::super::function::{parameter_default, trigger_condition};
 use super::classes::number;
 use super::indexes::vector;
 use super::{OWNER, Rows, int2, letter, oid, rights, text};
+use quorate_planner::binder::body_text;
 use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::routine::{Language, Mode, Parameter, Routine};
 use quorate_planner::catalog::trigger::{Firing, Timing, Trigger};
@@ -120,7 +121,13 @@ fn routine_row(rows: &mut Rows<'_>, routine: &Routine) {
         ("proargnames", list_if(has_names, Type::Text, all.iter().map(|it| text(&it.name)))),
         ("proargdefaults", defaults),
         ("prosrc", text(if routine.is_standard { "" } else { &routine.body })),
-        ("prosqlbody", routine.is_standard.then_some(routine.body.as_str()).into()),
+        (
+            "prosqlbody",
+            routine
+                .is_standard
+                .then(|| body_text(&rows.env.facts.catalog, &rows.env.facts.search_path, routine))
+                .into(),
+        ),
         ("proconfig", list_if(!routine.settings.is_empty(), Type::Text, settings)),
         ("proacl", rights::written(rows, ObjectClass::Function, routine.id)),
     ]);

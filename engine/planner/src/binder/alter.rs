@@ -223,11 +223,7 @@ impl Binder<'_> {
         let column = table.columns[place].id;
         let mut checks = Vec::new();
         for check in &table.checks {
-            if self
-                .named_in(table, &check.expression.sql(self.context.catalog, Some(table)))?
-                .iter()
-                .any(|(named, _)| *named == column)
-            {
+            if self.names_column(table, &check.expression, column)? {
                 checks.push(check.name.clone());
             }
         }
@@ -353,7 +349,7 @@ impl Binder<'_> {
         let fill = match &column.default {
             Some(_) if column.generated => Some(self.generated_value(table, &column)?),
             None if !column.ty.has_domain() => None,
-            _ => Some(self.default_of(&column)?),
+            _ => Some(self.default_of(table, &column)?),
         };
         Ok(Some(AlterAction::AddColumn { column, serial, fill }))
     }

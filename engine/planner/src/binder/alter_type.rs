@@ -45,7 +45,8 @@ impl Binder<'_> {
                 following.push(AlterAction::SetDefault { column: id, default: Some(default) });
             }
             let column = &after.columns[place];
-            let default = if column.generated { self.generated_value(table, column) } else { self.default_of(column) };
+            let default =
+                if column.generated { self.generated_value(table, column) } else { self.default_of(table, column) };
             if default.is_err() {
                 let (wrong, ty) = (&table.columns[place].name, after.columns[place].ty.sql_name());
                 let message = format!("default for column \"{wrong}\" cannot be cast automatically to type {ty}");

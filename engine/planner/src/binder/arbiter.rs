@@ -75,8 +75,11 @@ impl Binder<'_> {
     }
 
     fn target_key(&mut self, table: &Table, key: &ast::Ident) -> Result<Expr> {
-        let Some(parsed) = parser::conflict_key(key)? else {
-            return Ok(column_at(table, self.target_column(table, &ident(key), key.span)?));
+        let Some(parsed) = parser::conflict_key(self.places, key)? else {
+            return Ok(column_at(
+                table,
+                self.target_column(table, self.written_name(table, &ident(key), key.span), key.span)?,
+            ));
         };
         let ast::OrderByOptions { sort, nulls_first } = &parsed.column.options;
         if sort.is_some() || nulls_first.is_some() {

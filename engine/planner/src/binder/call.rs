@@ -5,7 +5,9 @@ use super::functions::{self, Choice};
 use super::group::columns_in;
 use super::refuse::SortBy;
 use super::{Binder, scope};
+use crate::catalog::acl::Rights;
 use crate::catalog::closest;
+use crate::catalog::stored::Name;
 use crate::catalog::system::QUORATE;
 use crate::plan::collation::Derivation;
 use crate::plan::{AggregateCall, AggregateFunction, Expr, SortKey};
@@ -94,14 +96,13 @@ impl Binder<'_> {
     fn row_of(&mut self, call: &Call<'_>) -> Result<Expr> {
         let mut fields = Vec::with_capacity(call.args.len());
         for arg in &call.args {
-            let bound = self.expr(arg)?;
-            match (&**arg, bound) {
+            match &**arg {
                 // `ROW(t.*, 1)` has the fields of `t` side by side with the others.
-                (ast::Expr::QualifiedWildcard(_, _), Expr::Row { fields: row, .. }) => fields.extend(row),
-                (_, bound) => fields.push(self.decided(bound)?),
+                ast::Expr::QualifiedWildcard(name, _) => fields.extend(self.listed_fields(name, arg)?),
+                other => fields.push(self.expr(other)?),
             }
         }
-        Ok(Expr::Row { ty: super::whole_row::anonymous(&fields), fields })
+        self.row_of_values(fields)
     }
 
     fn coalesce(&mut self, call: &Call<'_>) -> Result<Expr> {
@@ -163,10 +164,24 @@ impl Binder<'_> {
 
     /// `text(x)`, `int4(x)`: a type's name called like a function is a cast.
     fn cast_call(&mut self, name: &str, args: &[Expr], span: Span) -> Result<Option<Expr>> {
-        let of_user =
-            || self.context.catalog.resolve_type(self.context.path, None, name).filter(|ty| !ty.is_composite());
-        let ([arg], Some(ty)) = (args, Type::by_name(name).or_else(of_user)) else { return Ok(None) };
+        let [arg] = args else { return Ok(None) };
+        let Some(ty) = Type::by_name(name).or_else(|| self.called_type(name, span)) else { return Ok(None) };
         self.coerce(arg.clone(), &ty, CastKind::Explicit, span).map(Some)
+    }
+
+    /// The type of a user that is called like a function.
+    fn called_type(&self, name: &str, span: Span) -> Option<Type> {
+        let (schema, bare) = name.split_once('.').map_or((None, name), |(schema, bare)| (Some(schema), bare));
+        let found = match self.is_stored() {
+            true => self.stored_type(bare, span),
+            false => self.context.catalog.resolve_type(self.context.path, schema, bare),
+        };
+        let ty = found.filter(|ty| !ty.is_composite())?;
+        if schema.is_some() && !self.is_stored() {
+            self.need_on_schema(self.context.catalog.schema_of_type(&ty), Rights::USAGE);
+        }
+        self.note_name(span, Name::Cast(ty.oid()));
+        Some(ty)
     }
 
     pub(super) fn no_function(&self, name: &str, types: &[Type], span: Span) -> Error {

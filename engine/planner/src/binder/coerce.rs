@@ -38,6 +38,7 @@ impl Binder<'_> {
             {
                 return self.row_as(fields, row, kind, span);
             }
+            other if *other.ty() == Type::Unknown && *to != Type::Unknown => self.note_read_as(other, to, kind),
             other => other,
         };
         if expr.ty() == to || *to == Type::Unknown {
@@ -54,11 +55,6 @@ impl Binder<'_> {
             let message = format!("cannot cast type {} to {}", from.sql_name(), to.sql_name());
             return self.fail(SqlState::CANNOT_COERCE, message, span);
         }
-        if let Expr::Literal { value, ty: Type::Unknown } = &expr
-            && !is_foldable(value, &from, to)
-        {
-            self.note_constant(value.as_str().unwrap_or_default(), to);
-        }
         if let (Expr::Literal { value, .. }, Type::Regclass) = (&expr, to) {
             self.need_named(value.as_str().unwrap_or_default());
         }
@@ -66,9 +62,6 @@ impl Binder<'_> {
             && is_foldable(value, ty, to)
         {
             let folded = cast(value, ty, to, kind, &self.types).map_err(|error| self.at(error, span))?;
-            if let (Type::Unknown, Some(text)) = (ty, value.as_str()) {
-                self.note_labels(text, &folded, to);
-            }
             return Ok(Expr::literal(folded, to.clone()));
         }
         Ok(Expr::Cast { input: Box::new(expr), to: to.clone(), kind })
@@ -173,7 +166,7 @@ fn widens(from: &Type, to: &Type) -> bool {
 }
 
 /// Whether the cast of a constant gives the same value in every session and at all times.
-fn is_foldable(value: &Value, from: &Type, to: &Type) -> bool {
+pub(super) fn is_foldable(value: &Value, from: &Type, to: &Type) -> bool {
     let to = to.base();
     match to {
         Type::Timestamptz(_) | Type::Time(_) | Type::Row(_) => false,

@@ -9,7 +9,18 @@ use std::sync::Arc;
 
 impl Binder<'_> {
     /// The fields of `ROW(...)` as a value of a composite type.
-    pub(super) fn row_as(&mut self, fields: Vec<Expr>, to: &Arc<RowType>, kind: CastKind, span: Span) -> Result<Expr> {
+    pub(super) fn row_as(
+        &mut self,
+        mut fields: Vec<Expr>,
+        to: &Arc<RowType>,
+        kind: CastKind,
+        span: Span,
+    ) -> Result<Expr> {
+        self.note_row_as(&fields, &Type::Row(to.clone()));
+        if self.is_stored() {
+            // Attributes that were added since are NULL.
+            fields.extend(to.fields.iter().skip(fields.len()).map(|(_, ty)| Expr::null(ty.base().clone())));
+        }
         if fields.len() != to.fields.len() {
             return Err(self.at(to.wrong_count(fields.len()), span));
         }

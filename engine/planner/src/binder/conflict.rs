@@ -174,7 +174,7 @@ impl Binder<'_> {
             return self.assignment_of_part(table, place, steps, (bound, value.span()), set);
         }
         let value = if super::insert::is_default(value) {
-            self.default_of(column)?
+            self.default_of(table, column)?
         } else {
             if column.identity == Some(crate::catalog::Identity::Always) {
                 let message = format!("column \"{}\" can only be updated to DEFAULT", column.name);

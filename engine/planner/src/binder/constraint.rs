@@ -4,6 +4,8 @@ use super::Binder;
 use super::conflict::slots;
 use super::key::column_names;
 use super::scope::{Level, Scope, ident, name_span};
+use super::stored::Names;
+use crate::catalog::Stored;
 use crate::catalog::acl::Rights;
 use crate::catalog::{ColumnId, ForeignKeyRule, Table, quote_ident};
 use crate::parser::{self, Places};
@@ -52,12 +54,22 @@ impl Binder<'_> {
         Ok(named)
     }
 
+    /// Whether a condition of the catalog names a column of its table.
+    pub(super) fn names_column(&mut self, table: &Table, condition: &Stored, column: ColumnId) -> Result<bool> {
+        if !condition.is_bare() {
+            return Ok(condition.columns().contains(&column));
+        }
+        let named = self.apart(Names::of(condition), |binder| binder.named_in(table, condition.written()))?;
+        Ok(named.iter().any(|(named, _)| *named == column))
+    }
+
     /// Names and texts of the CHECK constraints of a table that are bare text, with its columns called as in `renamed`.
     pub(super) fn renamed_checks(&mut self, table: &Table, renamed: &Table) -> Result<Vec<(String, String)>> {
         let mut checks = Vec::with_capacity(table.checks.len());
         for check in table.checks.iter().filter(|check| check.expression.is_bare()) {
             let mut text = check.expression.written().to_owned();
-            for (column, (start, end)) in self.named_in(table, &text)?.into_iter().rev() {
+            let named = self.apart(Names::of(&check.expression), |binder| binder.named_in(table, &text))?;
+            for (column, (start, end)) in named.into_iter().rev() {
                 let column = renamed.column(column).ok_or_else(|| Error::internal("a check names no column"))?;
                 text.replace_range(start..end, &quote_ident(&column.name));
             }

@@ -375,9 +375,7 @@ impl Binder<'_> {
     /// The text under which the catalog keeps a default; fails if it does not fit the column.
     pub(super) fn default_text(&mut self, column: &Column, expr: &ast::Expr) -> Result<Stored> {
         self.check_default(column, expr)?;
-        self.store(expr, &mut |binder, text| {
-            binder.default_of(&Column { default: Some(Stored::bare(text)), ..column.clone() })
-        })
+        self.store(expr, &|binder, tree| binder.column_value(None, column, tree))
     }
 
     /// A default must fit its column, and may refer to no columns.

@@ -83,6 +83,10 @@ impl Binder<'_> {
     fn type_of_catalog(&self, name: &ast::ObjectName) -> Result<Option<Type>> {
         let (catalog, path) = (self.context.catalog, self.context.path);
         let (schema, bare) = self.qualified(name)?;
+        let note = |ty: &Type| self.note_type(&bare, scope::name_span(name), ty);
+        if self.is_stored() {
+            return Ok(self.stored_type(&bare, scope::name_span(name)).inspect(note));
+        }
         if let Some(schema) = &schema {
             let Some(id) = catalog.schema_named(path.database, schema) else {
                 let message = format!("schema \"{schema}\" does not exist");
@@ -92,7 +96,7 @@ impl Binder<'_> {
         }
         let found = catalog.resolve_type(path, schema.as_deref(), &bare);
         let found = found.or_else(|| self.extension_type(&bare).filter(|_| schema.is_none()));
-        Ok(found.inspect(|ty| self.note_type(scope::name_span(name), ty.oid())))
+        Ok(found.inspect(note))
     }
 }
 

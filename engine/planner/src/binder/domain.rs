@@ -68,8 +68,7 @@ impl Binder<'_> {
         let Some(default) = self.context.catalog.user_type(ty.oid()).and_then(|domain| domain.default.as_ref()) else {
             return self.checked(Expr::null(ty.base().clone()), ty);
         };
-        let value = self.stored_expr(None, default)?;
-        self.assign_named(value, ty, None, sqlparser::tokenizer::Span::empty())
+        self.with_stored(None, default, |binder, tree| binder.parameter_default(Some(ty), tree))
     }
 
     pub(super) fn create_domain(
@@ -100,11 +99,7 @@ impl Binder<'_> {
             DomainClause::Default(Some(tree)) => {
                 let column = Column::new(&domain.name, domain.ty.base().clone());
                 self.check_default(&column, tree)?;
-                domain.default = Some(self.store(tree, &mut |binder, text| {
-                    let tree = super::constraint::parse_expr(text)?;
-                    let value = binder.expr_without_columns(&tree, "DEFAULT expressions")?;
-                    binder.assign(value, &column.ty, &tree)
-                })?);
+                domain.default = Some(self.store(tree, &|binder, tree| binder.column_value(None, &column, tree))?);
             }
             DomainClause::NotNull(not_null) => {
                 let is_new = *not_null && !domain.not_null;
@@ -163,7 +158,7 @@ impl Binder<'_> {
                 rules: rules_within(&table.columns[place].ty, &mut own)?,
             });
         }
-        Ok(Ddl::Type(Box::new(TypeChange { after, validate })))
+        Ok(Ddl::Type(Box::new(TypeChange { after, validate, is_rename: false })))
     }
 }
 

@@ -1,16 +1,23 @@
 //! Expressions: one arm per form of the tree; the work is in the neighbouring files.
 
 use super::Binder;
+use super::operator::is_long_chain;
 use super::scope::{self, ident};
 use crate::plan::{ArrayMatch, CompareOp, Expr, Operator};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::{CastKind, Type, Value};
+use quorate_types::{CastKind, Type, Value, meter, stack};
 use sqlparser::ast::{self, BinaryOperator as B, Spanned};
 use sqlparser::tokenizer::Span;
 
 impl Binder<'_> {
     /// Binds an expression in the current level.
     pub(super) fn expr(&mut self, expr: &ast::Expr) -> Result<Expr> {
+        meter::keep(size_of::<Expr>());
+        meter::spend(16)?;
+        stack::deeper(|| self.form(expr))
+    }
+
+    fn form(&mut self, expr: &ast::Expr) -> Result<Expr> {
         use ast::Expr as E;
         match expr {
             E::Identifier(name) => self.identifier(name),
@@ -71,7 +78,7 @@ impl Binder<'_> {
 
     fn identifier(&mut self, name: &ast::Ident) -> Result<Expr> {
         let bound = self.bare_column(name).or_else(|error| {
-            self.whole_row(None, &ident(name))
+            self.whole_row(None, &ident(name), name.span)
                 .filter(|_| self.variables.is_some() && error.is(SqlState::UNDEFINED_COLUMN))
                 .ok_or(error)
         });
@@ -83,7 +90,7 @@ impl Binder<'_> {
                     None => self.call_without_parentheses(&ident(name))?,
                     Some(_) => None,
                 };
-                call.or_else(|| self.whole_row(None, &ident(name))).ok_or(error)
+                call.or_else(|| self.whole_row(None, &ident(name), name.span)).ok_or(error)
             }
             found => found,
         }
@@ -100,7 +107,7 @@ impl Binder<'_> {
             return Ok(Expr::Row { fields: fields.into_iter().map(|(_, field)| field).collect(), ty });
         }
         let (schema, table) = self.qualified(name)?;
-        let row = self.whole_row(schema.as_deref(), &table);
+        let row = self.whole_row(schema.as_deref(), &table, scope::name_span(name));
         row.ok_or_else(|| self.no_table(schema.as_deref(), &table, scope::name_span(name)))
     }
 
@@ -130,7 +137,7 @@ impl Binder<'_> {
         if let (Some(op), Some(fields)) = (compare_op(op), row_fields(left)) {
             return self.compare_rows(op, &fields, right, whole.span());
         }
-        let span = whole.span();
+        let span = if is_long_chain(left) { right.span() } else { whole.span() };
         if *op == B::Overlaps {
             return self.overlaps(left, right, span);
         }

@@ -129,6 +129,7 @@ impl Binder<'_> {
         let own = catalog.extension(database, available.name)?.schema;
         // Stored SQL may name a schema that has been renamed since.
         schema
+            .filter(|_| !self.is_stored())
             .and_then(|schema| catalog.schema_named(database, schema))
             .is_none_or(|named| named == own)
             .then_some(declared)

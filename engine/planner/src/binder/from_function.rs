@@ -39,7 +39,12 @@ impl Binder<'_> {
         ordinality: bool,
     ) -> Result<Source> {
         if name_parts(name)? == [crate::parser::ROWS_FROM] {
-            return self.rows_from(args, alias, ordinality);
+            // The functions in the list can have no aliases.
+            let mut known = 0;
+            self.note(|notes| known = notes.unaliased.len());
+            return self
+                .rows_from(args, alias, ordinality)
+                .inspect(|_| self.note(|notes| notes.unaliased.truncate(known)));
         }
         let span = name_span(name);
         let (mut given, mut names) = (Vec::with_capacity(args.len()), Vec::new());
@@ -57,6 +62,7 @@ impl Binder<'_> {
         }
         if let Some((rows, column)) = self.routine_in_from(name, &given, &names)? {
             let bare = name_parts(name)?.pop().unwrap_or_default();
+            self.note(|notes| notes.unaliased.extend(alias.is_none().then_some(span)));
             return self.source_of(&bare, (rows, column.as_deref()), alias, ordinality, span);
         }
         let name = match name_parts(name)?.as_slice() {
@@ -114,6 +120,7 @@ impl Binder<'_> {
             let col = self.table_col(table, &name, ty, None);
             columns.push(ScopeColumn { name, col, hidden: false });
         }
+        self.note_function_columns(&ty, &columns, alias);
         let cols = columns.iter().map(|column| column.col.clone()).collect();
         let untyped = alias.map(|alias| Alias {
             name: alias.name.clone(),

@@ -8,7 +8,6 @@ use crate::plan::Expr;
 use crate::plan::ddl::{AlterAction, NewForeignKey};
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, Spanned};
-use sqlparser::tokenizer::Span;
 
 /// The expression of a column that is declared as generated.
 pub(super) fn generation(definition: &ast::ColumnDef) -> Option<&ast::Expr> {
@@ -34,7 +33,7 @@ impl Binder<'_> {
     /// The expression of the generated column at `place`, as the catalog keeps it.
     pub(super) fn store_generation(&mut self, table: &Table, place: usize, tree: &ast::Expr) -> Result<Stored> {
         let column = &table.columns[place];
-        let (stored, bound) = self.store_expr(Some(table), tree, "column generation expressions")?;
+        let bound = self.row_expr(table, tree, "column generation expressions")?;
         let mut used = None;
         bound.walk(&mut |part| {
             if let Expr::Column { slot, .. } = part {
@@ -54,14 +53,13 @@ impl Binder<'_> {
                 tree.span(),
             );
         }
-        Ok(stored)
+        self.store(tree, &|binder, tree| binder.column_value(Some(table), column, tree))
     }
 
     /// The value of a generated column over a row of its table.
     pub(super) fn generated_value(&mut self, table: &Table, column: &Column) -> Result<Expr> {
         let stored = column.default.as_ref().ok_or_else(|| Error::internal("a generated column has no expression"))?;
-        let value = self.stored_expr(Some(table), stored)?;
-        self.assign_named(value, &column.ty, Some(&column.name), Span::empty())
+        self.with_stored(Some(table), stored, |binder, tree| binder.column_value(Some(table), column, tree))
     }
 
     /// The places and values of all generated columns of a table.

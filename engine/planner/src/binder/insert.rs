@@ -201,7 +201,9 @@ impl Binder<'_> {
     /// The place of a column that is to be written; the name of the table may stand before it.
     pub(super) fn written_column(&self, table: &Table, alias: &str, name: &ast::ObjectName) -> Result<usize> {
         let parts = name_parts(name)?;
-        let column = parts.get(qualifiers(self.named(table), alias, &parts)).map_or("", String::as_str);
+        let at = qualifiers(self.named(table), alias, &parts);
+        let span = name.0.get(at).map_or(Span::empty(), Spanned::span);
+        let column = self.written_name(table, parts.get(at).map_or("", String::as_str), span);
         self.target_column(table, column, name_span(name))
     }
 
@@ -226,9 +228,12 @@ impl Binder<'_> {
         let table = &target.table;
         let given = rows.first().map_or(0, |row| row.content.len());
         self.refuse_missing(target.named, given)?;
-        let defaults = self.defaults(table)?;
         let places = &target.places[..given.min(target.places.len())];
+        let has_values = |at: &usize| !rows.iter().any(|row| row.content.get(*at).is_some_and(is_default));
+        let defaults =
+            self.defaults(table, |place| places.iter().position(|it| *it == place).filter(has_values).is_none())?;
         self.need_columns(table, Rights::INSERT, places);
+        self.note_unnamed_columns(table, target.named, given);
         let cells = cells(target, places);
         let mut bound_rows = Vec::with_capacity(rows.len());
         // One row may call set-returning functions, like a select list.
@@ -366,8 +371,10 @@ impl Binder<'_> {
             return self.too_many_values(target, span);
         }
         self.refuse_missing(target.named, query.columns.len())?;
-        let defaults = self.defaults(table)?;
+        let defaults =
+            self.defaults(table, |place| !target.places.iter().take(query.columns.len()).any(|it| *it == place))?;
         self.need_columns(table, Rights::INSERT, &target.places[..query.columns.len()]);
+        self.note_unnamed_columns(table, target.named, query.columns.len());
         let cells = cells(target, &target.places[..query.columns.len()]);
         let mut exprs = Vec::with_capacity(table.columns.len());
         for (column, (cell, default)) in table.columns.iter().zip(cells.iter().zip(defaults)) {
@@ -393,21 +400,23 @@ impl Binder<'_> {
 
     /// A column of untyped literals takes the type of the target column when it is read.
     fn coerce_unknown(&mut self, given: Expr, ty: &Type) -> Expr {
+        let given = self.note_read_as(given, ty.base(), CastKind::Assignment);
         Expr::Cast { input: Box::new(given), to: ty.clone(), kind: CastKind::Assignment }
     }
 
-    /// The default of every column; NULL where there is none.
-    pub(super) fn defaults(&mut self, table: &Table) -> Result<Vec<Expr>> {
-        table.columns.iter().map(|column| self.default_of(column)).collect()
+    /// The default of every column; NULL where there is none. `is_used` tells the places whose defaults are evaluated.
+    pub(super) fn defaults(&mut self, table: &Table, is_used: impl Fn(usize) -> bool) -> Result<Vec<Expr>> {
+        let columns = table.columns.iter().enumerate();
+        columns
+            .map(|(place, column)| self.evaluated_if(is_used(place), |binder| binder.default_of(table, column)))
+            .collect()
     }
 
-    pub(super) fn default_of(&mut self, column: &Column) -> Result<Expr> {
+    pub(super) fn default_of(&mut self, table: &Table, column: &Column) -> Result<Expr> {
         let Some(default) = column.default.as_ref().filter(|_| !column.generated) else {
             return if column.generated { Ok(Expr::null(column.ty.clone())) } else { self.type_default(&column.ty) };
         };
-        let tree = super::constraint::parse_expr(&default.sql(self.context.catalog, None))?;
-        let expr = self.over(None, &tree, "DEFAULT expressions");
-        self.assign_named(expr?, &column.ty, Some(&column.name), Span::empty())
+        self.with_stored(Some(table), default, |binder, tree| binder.column_value(None, column, tree))
     }
 }
 

@@ -17,10 +17,10 @@ impl Binder<'_> {
         match &value.value {
             V::Number(digits, _) => self.number(digits, span),
             V::SingleQuotedString(text) | V::EscapedStringLiteral(text) | V::UnicodeStringLiteral(text) => {
-                Ok(Expr::literal(Value::text(text.as_str()), Type::Unknown))
+                Ok(self.string(text, span))
             }
             V::NationalStringLiteral(text) => Ok(Expr::literal(Value::Bpchar(text.as_str().into()), Type::BPCHAR)),
-            V::DollarQuotedString(text) => Ok(Expr::literal(Value::text(text.value.as_str()), Type::Unknown)),
+            V::DollarQuotedString(text) => Ok(self.string(&text.value, span)),
             V::SingleQuotedByteStringLiteral(digits) => self.bit_string('b', digits, span),
             V::HexStringLiteral(digits) => self.bit_string('x', digits, span),
             V::Boolean(value) => Ok(Expr::bool(*value)),

@@ -9,7 +9,7 @@
 //!     window, window_frame, within_group   OVER and WITHIN GROUP
 //!     with, recursion   WITH queries;  set_calls  set-returning functions in the select list
 //!     insert, update, merge, conflict, changes   rows to change;  ddl  changes of the catalog (see there)
-//!     view     views, bound as their queries;  stored  the SQL that the catalog keeps
+//!     view     views, bound as their queries;  stored, notes, resolve  the SQL that the catalog keeps
 //!     routine  functions, procedures and triggers: their definitions, their calls, and the variables of a body
 //!     partition  partitioned tables: their keys, the routing of rows, their DDL
 //!     security   policies of row security, put on the tables of the bound statement
@@ -64,12 +64,14 @@ mod like;
 mod literal;
 mod lock;
 mod merge;
+mod notes;
 mod operator;
 mod part;
 mod partition;
 mod query;
 mod recursion;
 mod refuse;
+mod resolve;
 mod routine;
 mod row_assignment;
 mod row_ops;
@@ -102,7 +104,7 @@ pub use current_of::add_keys;
 use crate::catalog::acl::Rights;
 use crate::catalog::system;
 use crate::catalog::{Actor, CatalogView, ColumnId, SearchPath, TableId};
-use crate::parser::{CopySource, DeleteSets, Places, Statement, StatementKind};
+use crate::parser::{CopySource, DeleteSets, ExpressionTexts, Places, Statement, StatementKind};
 use crate::plan::bound::{Bound, BoundStatement};
 use crate::plan::logical::{Col, ColId, Query, Rel};
 use crate::plan::{self, Expr, Needs, OutputColumn};
@@ -120,7 +122,8 @@ pub use index_class::fit_indexes;
 pub use index_keys::bind_indexes;
 pub use key::index_name;
 pub use partition::{bind_condition, splits_above};
-pub use routine::{Variables, bind_in_routine, bind_triggers, rules_of, variable_types};
+pub use resolve::resolve_again;
+pub use routine::{Variables, bind_in_routine, bind_triggers, body_text, resolve_body, rules_of, variable_types};
 pub use row_rules::bind_row_rules;
 pub use shown::ShownExpression;
 pub use view::{condition_text, updatable_columns, view_text};
@@ -220,7 +223,11 @@ struct Binder<'a> {
     /// The domains whose constraints are being bound.
     domains: Vec<u32>,
     /// Set while a text is bound that the catalog is to keep.
-    notes: RefCell<Option<stored::Notes>>,
+    notes: RefCell<Option<Box<notes::Notes>>>,
+    names: stored::Names,
+    /// The bytes of the statement in its text, and its expressions once one of them is stored.
+    statement_bytes: std::ops::Range<usize>,
+    expression_texts: Option<ExpressionTexts<'a>>,
     views: view::Views,
     /// Set while a statement of a routine is bound.
     variables: Option<&'a Variables<'a>>,
@@ -257,6 +264,9 @@ impl<'a> Binder<'a> {
             of_catalog: false,
             domains: Vec::new(),
             notes: RefCell::default(),
+            names: stored::Names::Path,
+            statement_bytes: 0..0,
+            expression_texts: None,
             views: view::Views::default(),
             variables: None,
             expanded_routines: 0,
@@ -314,6 +324,7 @@ impl<'a> Binder<'a> {
     }
 
     fn statement(&mut self, statement: &Statement) -> Result<Bound> {
+        self.statement_bytes = statement.start..statement.end;
         match &statement.kind {
             StatementKind::Sql(sql) => {
                 self.delete_sets.clone_from(&statement.delete_sets);

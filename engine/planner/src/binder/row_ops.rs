@@ -13,12 +13,8 @@ use sqlparser::tokenizer::Span;
 impl Binder<'_> {
     /// `(a, b)` as a value.
     pub(super) fn row<'e>(&mut self, fields: impl IntoIterator<Item = &'e ast::Expr>) -> Result<Expr> {
-        let mut bound = Vec::new();
-        for field in fields {
-            let field = self.expr(field)?;
-            bound.push(self.decided(field)?);
-        }
-        Ok(Expr::Row { ty: super::whole_row::anonymous(&bound), fields: bound })
+        let fields = fields.into_iter().map(|field| self.expr(field)).collect::<Result<_>>()?;
+        self.row_of_values(fields)
     }
 
     /// `(a, b) op (c, d)`: equality by parts; the others by the first part that differs.

@@ -1,7 +1,7 @@
 //! The [`WriteRules`] of a statement: the constraints that its writes can break.
 
 use super::Binder;
-use crate::catalog::{ForeignKey, ForeignKeyRule, Table};
+use crate::catalog::{ColumnId, ForeignKey, ForeignKeyRule, Table};
 use crate::plan::{Expr, ForeignKeyAction, ForeignKeyLink, WriteRules};
 use quorate_types::error::{Error, Result};
 use std::sync::Arc;
@@ -32,10 +32,14 @@ impl Binder<'_> {
     pub(super) fn own_rules(&mut self, table: &Arc<Table>, writes: Writes<'_>) -> Result<WriteRules> {
         let mut rules = WriteRules::of_plain(table.clone());
         self.refuse_stale(table)?;
-        rules.indexes = self.bound_indexes(table)?;
+        let is_set = |column: &ColumnId| table.place(*column).is_some_and(|place| writes.updates.contains(&place));
+        let mut computed = table.indexes.iter().filter(|index| index.is_computed());
+        let has_new_keys = writes.inserts || computed.any(|index| index.used_columns().iter().any(is_set));
+        rules.indexes = self.evaluated_if(has_new_keys, |binder| binder.bound_indexes(table))?;
         rules.triggers = self.triggers_of(table, writes, table.partition_of.is_none())?;
         if writes.inserts || !writes.updates.is_empty() {
-            rules.generated = self.generated_values(table)?;
+            let generates = writes.inserts || writes.updates.iter().any(|place| table.columns[*place].generated);
+            rules.generated = self.evaluated_if(generates, |binder| binder.generated_values(table))?;
             rules.check_options = self.check_options(table)?;
             (rules.waiting_checks, rules.checks) =
                 self.checks(table)?.into_iter().partition(|check| check.condition.calls_routine());
@@ -102,7 +106,8 @@ impl Binder<'_> {
             }
             place += 1;
         }
-        links.into_iter().map(|link| self.action_of(link)).collect()
+        // An action runs as the owner of the child.
+        self.evaluated_if(false, |binder| links.into_iter().map(|link| binder.action_of(link)).collect())
     }
 
     fn action_of(&mut self, link: ForeignKeyLink) -> Result<ForeignKeyAction> {
@@ -111,7 +116,7 @@ impl Binder<'_> {
         let mut defaults = Vec::new();
         if [link.key.on_delete, link.key.on_update].contains(&ForeignKeyRule::SetDefault) {
             for place in &link.child_columns {
-                defaults.push(self.default_of(&link.child.columns[*place])?);
+                defaults.push(self.default_of(&link.child, &link.child.columns[*place])?);
             }
         }
         let mut domains = Vec::new();

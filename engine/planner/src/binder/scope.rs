@@ -9,6 +9,7 @@
 use super::window::Windows;
 use super::{Binder, ColumnFacts};
 use crate::catalog::acl::Rights;
+use crate::catalog::stored::Name;
 use crate::catalog::{Relation, closest};
 use crate::plan::logical::{Col, ColId};
 use crate::plan::{AggregateCall, Expr, TableFunction};
@@ -149,6 +150,10 @@ impl Binder<'_> {
     }
 
     pub(super) fn find_relation(&self, name: &ast::ObjectName) -> Result<Option<Relation>> {
+        if let Some(Name::Target(id, _)) = self.placed(name_span(name)) {
+            let found = self.context.catalog.relation(*id);
+            return found.iter().try_for_each(|relation| self.refuse_of_other_session(relation)).map(|()| found);
+        }
         let (schema, name) = self.qualified(name)?;
         let named = schema.as_ref().and_then(|it| self.context.catalog.schema_named(self.context.path.database, it));
         if let Some(schema) = named {
@@ -195,7 +200,7 @@ impl Binder<'_> {
 
     /// The column that a bare name means.
     pub(super) fn bare_column(&mut self, name: &ast::Ident) -> Result<Expr> {
-        let wanted = ident(name);
+        let wanted = self.placed_attribute(name.span).map_or_else(|| ident(name), str::to_owned);
         for level in self.levels.iter().rev() {
             let mut found = level.scope.columns.iter().filter(|column| column.name == wanted && !column.hidden);
             if let Some(first) = found.next() {
@@ -223,7 +228,8 @@ impl Binder<'_> {
     /// The column of a qualified name: `table.column` or `schema.table.column`.
     pub(super) fn qualified_column(&mut self, parts: &[ast::Ident]) -> Result<Expr> {
         let span = Span::union_iter(parts.iter().map(|part| part.span));
-        let names: Vec<String> = parts.iter().map(ident).collect();
+        let today = |part: &ast::Ident| self.placed_attribute(part.span).map_or_else(|| ident(part), str::to_owned);
+        let names: Vec<String> = parts.iter().map(today).collect();
         let (schema, table, column) = match names.as_slice() {
             [table, column] => (None, table, column),
             [schema, table, column] | [_, schema, table, column] => (Some(schema.as_str()), table, column),

@@ -14,7 +14,9 @@ use super::set_calls::{SetCall, multiplied, reads_set, take_needed};
 use crate::plan::logical::{Col, Query, Rel};
 use crate::plan::{AggregateCall, Expr, SortKey};
 use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{Type, meter};
 use sqlparser::ast::{self, SelectItem, Spanned};
+use sqlparser::tokenizer::Span;
 
 /// An output column before it has an id.
 pub(super) struct Item {
@@ -102,7 +104,7 @@ impl Binder<'_> {
     ) -> Result<(Query, Vec<String>)> {
         self.in_clause("WHERE");
         if let Some(condition) = clauses.selection {
-            let bound = self.expr(condition).and_then(|bound| self.condition(bound, "WHERE", condition.span()));
+            let bound = self.expr(condition).and_then(|bound| self.clause_condition(bound, "WHERE", condition));
             let predicate = bound.map_err(|error| self.error_of_items(clauses).unwrap_or(error))?;
             rel = Rel::Filter { input: Box::new(rel), predicate };
         }
@@ -158,7 +160,13 @@ impl Binder<'_> {
     fn having(&mut self, having: Option<&ast::Expr>) -> Result<Option<Expr>> {
         let Some(having) = having else { return Ok(None) };
         let bound = self.expr(having)?;
-        self.condition(bound, "HAVING", having.span()).map(Some)
+        self.clause_condition(bound, "HAVING", having).map(Some)
+    }
+
+    /// A bound expression as the condition of a clause. Its place takes a walk through it, so only an error asks for that.
+    pub(super) fn clause_condition(&mut self, bound: Expr, clause: &'static str, written: &ast::Expr) -> Result<Expr> {
+        let span = if *bound.declared_ty() == Type::Bool { Span::empty() } else { written.span() };
+        self.condition(bound, clause, span)
     }
 
     /// Fails a statement whose literals were made parameters, if its meaning `depends` on which of them are equal. The session
@@ -198,6 +206,7 @@ impl Binder<'_> {
         let mut columns = Vec::with_capacity(exprs.len());
         let mut computed = Vec::new();
         for expr in exprs {
+            meter::step(self.levels.len());
             columns.push(match expr {
                 // A column from outside is a new one here: an outer join around this query may make it NULL.
                 Expr::Column { slot, ty } if !self.is_outside(slot) => Col { id: slot, ty },
@@ -260,6 +269,7 @@ impl Binder<'_> {
     /// A new column for an expression.
     pub(super) fn computed(&mut self, expr: Expr, computed: &mut Vec<(Col, Expr)>) -> Col {
         let col = self.new_col(expr.derivation().carried_by(expr.declared_ty()));
+        self.note_item(col.id, &expr);
         computed.push((col.clone(), expr));
         col
     }
@@ -314,6 +324,7 @@ impl Binder<'_> {
     fn output_name(&self, expr: &ast::Expr, items: &[Item], clause: &str) -> Result<Option<usize>> {
         let ast::Expr::Identifier(name) = expr else { return Ok(None) };
         let wanted = ident(name);
+        meter::step(items.len() / 4);
         let mut found = items.iter().enumerate().filter(|(_, item)| item.name == wanted);
         let Some((place, first)) = found.next() else { return Ok(None) };
         if found.any(|(_, other)| other.expr != first.expr) {
@@ -327,12 +338,14 @@ impl Binder<'_> {
     pub(super) fn items(&mut self, projection: &[SelectItem]) -> Result<Vec<Item>> {
         let mut items = Vec::with_capacity(projection.len());
         for item in projection {
+            let before = items.len();
             match item {
                 SelectItem::UnnamedExpr(ast::Expr::CompoundFieldAccess { root, access_chain })
                     if is_all_fields(access_chain) =>
                 {
                     let row = self.subscripts(root, &access_chain[..access_chain.len() - 1])?;
-                    let fields = self.row_fields_of(row, root.span())?;
+                    let star = access_chain.last().map_or(root.span(), Spanned::span);
+                    let fields = self.all_fields(row, star, root.span())?;
                     items.extend(fields.into_iter().map(|(name, expr)| Item { expr, name }));
                 }
                 SelectItem::UnnamedExpr(expr) => {
@@ -357,6 +370,7 @@ impl Binder<'_> {
                     );
                 }
             }
+            meter::keep((items.len() - before) * 2 * size_of::<Item>());
         }
         Ok(items)
     }

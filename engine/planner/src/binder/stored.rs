@@ -1,191 +1,116 @@
-//! SQL for the catalog to keep ([`Stored`]): how its names are noted when it is written, and how it is bound again.
+//! SQL that the catalog keeps ([`Stored`]): how an expression is stored, and how any text is bound again.
 //!
 //! A text is bound in isolation ([`Binder::apart`]): it sees no name of the statement that uses it.
+//!
+//! Invariant: while a stored text is bound, no name is looked for on the search path.
 
 use super::Binder;
 use super::constraint::parse_expr;
-use crate::catalog::definition::{depends_on_session, strings};
-use crate::catalog::stored::{Name, Place, Source};
-use crate::catalog::{ColumnId, Stored, Table};
-use crate::parser::Places;
+use crate::catalog::stored::{Name, Place};
+use crate::catalog::{Column, SearchPath, Stored, Table};
+use crate::parser::{ExpressionTexts, bytes_of};
 use crate::plan::Expr;
-use crate::plan::logical::ColId;
 use quorate_types::Type;
-use quorate_types::error::Result;
+use quorate_types::error::{Error, Result};
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
-use std::collections::BTreeSet;
+use std::rc::Rc;
 
-/// The names and constants that were met while a text was bound.
-#[derive(Debug, Default)]
-pub(super) struct Notes {
-    /// Columns, and where they were named.
-    pub(super) columns: Vec<(ColId, Span)>,
-    /// Those of them that are named as columns of a relation in FROM, not of a subquery.
-    pub(super) fields: Vec<(ColId, Span)>,
-    /// The columns that subqueries in FROM have passed on.
-    pub(super) derived: BTreeSet<ColId>,
-    /// The columns that are read, by name or otherwise.
-    pub(super) read: BTreeSet<ColId>,
-    /// The columns that are shown because their table's primary key is grouped by.
-    pub(super) by_key: BTreeSet<ColId>,
-    /// Relations in FROM: where they are named, and the ids of their columns.
-    pub(super) sources: Vec<(Span, Source, Vec<(ColId, ColumnId)>)>,
-    /// Names and stars, spelled out with their relations.
-    pub(super) spelled: Vec<(Span, String)>,
-    /// Types that users made, and where they were named.
-    types: Vec<(u32, Span)>,
-    /// The same of functions.
-    routines: Vec<(u32, Span)>,
-    /// Strings that were read as a type whose input depends on the session.
-    constants: Vec<(String, Type)>,
-    /// Strings that were read as labels of an enum, each with its meaning.
-    labels: Vec<(String, Name)>,
-    /// The places of those strings.
-    label_places: Vec<Place>,
+/// The source of the meanings of names.
+#[derive(Clone, Debug, Default)]
+pub(super) enum Names {
+    /// The search path: the text is a statement's.
+    #[default]
+    Path,
+    /// The places of a stored text. A function or type without a place is built in.
+    Stored(Rc<[Place]>),
 }
 
-impl Notes {
-    /// The places of the types, functions and labels in the text that was bound.
-    pub(super) fn type_places(&self, text: &str) -> impl Iterator<Item = Place> {
-        let places = Places::new(text);
-        let types = self.types.iter().map(|(oid, span)| (Name::Type(*oid), span));
-        types
-            .chain(self.routines.iter().map(|(id, span)| (Name::Routine(*id), span)))
-            .filter_map(move |(name, span)| {
-                let (start, end) = places.span(*span)?;
-                Some(Place { bytes: start..end, name })
-            })
-            .chain(self.label_places.iter().cloned())
+impl Names {
+    pub(super) fn of(stored: &Stored) -> Names {
+        Names::Stored(stored.places().into())
+    }
+
+    /// The place that begins where `span` does.
+    pub(super) fn place_at(&self, span: Span) -> Option<&Place> {
+        let Names::Stored(places) = self else { return None };
+        let start = bytes_of(span)?.start;
+        places.get(places.binary_search_by_key(&start, |place| place.bytes.start).ok()?)
     }
 }
 
-/// Binds a text as it will be bound when it is used.
-pub(super) type Bind<'f, 'a, T> = &'f mut dyn FnMut(&mut Binder<'a>, &str) -> Result<T>;
+/// Binds the tree of an expression as it is bound when it is used.
+pub(super) type BindTree<'f, 'a> = &'f dyn Fn(&mut Binder<'a>, &ast::Expr) -> Result<Expr>;
 
 impl<'a> Binder<'a> {
-    /// Notes that a type that a user made is named at `span`.
-    pub(super) fn note_type(&self, span: Span, oid: u32) {
-        if let Some(notes) = self.notes.borrow_mut().as_mut() {
-            notes.types.push((oid, span));
-        }
+    /// Whether a stored text is being bound.
+    pub(super) fn is_stored(&self) -> bool {
+        matches!(self.names, Names::Stored(_))
     }
 
-    /// The same of a function.
-    pub(super) fn note_routine(&self, span: Span, id: u32) {
-        if let Some(notes) = self.notes.borrow_mut().as_mut() {
-            notes.routines.push((id, span));
-        }
+    /// The place of a stored text that begins where `span` does.
+    pub(super) fn place_at(&self, span: Span) -> Option<&Place> {
+        self.names.place_at(span)
     }
 
-    /// Notes that a string is read as a value of a type.
-    pub(super) fn note_constant(&self, text: &str, ty: &Type) {
-        if let Some(notes) = self.notes.borrow_mut().as_mut().filter(|_| depends_on_session(ty)) {
-            notes.constants.push((text.to_owned(), ty.clone()));
-        }
+    /// The meaning that was stored for the name at `span`.
+    pub(super) fn placed(&self, span: Span) -> Option<&Name> {
+        self.place_at(span).map(|place| &place.name)
     }
 
-    /// Notes that a string is read as `value`, if that is of an enum or an array of one.
-    pub(super) fn note_labels(&self, text: &str, value: &quorate_types::Value, ty: &Type) {
-        if let Some(notes) = self.notes.borrow_mut().as_mut().filter(|_| ty.element().unwrap_or(ty).labels().is_some())
+    /// Today's name of the attribute or column that a stored text means at `span`.
+    pub(super) fn placed_attribute(&self, span: Span) -> Option<&'a str> {
+        let Name::Attribute(holder, id) = self.placed(span)? else { return None };
+        self.context.catalog.attribute_name(*holder, *id)
+    }
+
+    /// The type that a stored text means by a name. Version 4 gave some names no place: those mean the oldest type so called.
+    pub(super) fn stored_type(&self, name: &str, span: Span) -> Option<Type> {
+        let catalog = self.context.catalog;
+        if let Some(Name::Type(oid) | Name::Cast(oid)) = self.placed(span)
+            && let Some(ty) = catalog.type_by_oid(*oid, -1)
         {
-            let mut row = Vec::new();
-            quorate_types::row::encode_row([(0, value)], &mut row);
-            notes.labels.push((text.to_owned(), Name::Labels(ty.oid(), row)));
+            return Some(ty);
         }
-    }
-
-    /// The places of the labels in a text, so that they follow ALTER TYPE ... RENAME VALUE.
-    fn label_places<T>(&mut self, text: &str, labels: &[(String, Name)], bind: Bind<'_, 'a, T>) -> Vec<Place> {
-        let (all, mut places) = (if labels.is_empty() { Vec::new() } else { strings(text) }, Vec::new());
-        for (bytes, string) in &all {
-            let mut meanings = labels.iter().filter(|(label, _)| label == string).map(|(_, name)| name);
-            let Some(first) = meanings.clone().next() else { continue };
-            let meaning = if all.iter().filter(|(_, other)| other == string).count() == 1 {
-                Some(first)
-            } else {
-                // The same string may stand elsewhere as a text, or as a label of another enum: a wrong label here tells which.
-                let probe = format!("{}'{{\u{1}}}'{}", &text[..bytes.start], &text[bytes.end..]);
-                let ctes = self.cte_queries.len();
-                let error = self.apart(|binder| bind(binder, &probe)).err();
-                self.cte_queries.truncate(ctes);
-                error.and_then(|error| meanings.find(|name| self.is_blamed(name, error.message())))
-            };
-            places.extend(meaning.map(|name| Place { bytes: bytes.clone(), name: name.clone() }));
-        }
-        places
-    }
-
-    /// Whether a message refuses a value for the enum of these labels.
-    fn is_blamed(&self, labels: &Name, message: &str) -> bool {
-        let Name::Labels(oid, _) = labels else { return false };
-        let ty = self.context.catalog.type_by_oid(*oid, -1);
-        ty.is_some_and(|ty| message.contains(&format!("enum {}:", ty.element().unwrap_or(&ty).base())))
-    }
-
-    /// Runs `bind` with no column and no WITH query of the statement in sight, and notes nothing of it.
-    pub(super) fn apart<T>(&mut self, bind: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
-        let (levels, ctes) = (std::mem::take(&mut self.levels), std::mem::take(&mut self.ctes));
-        let (notes, seen) = (self.notes.take(), self.seen.len());
-        let variables = self.variables.take();
-        let bound = bind(self);
-        (self.levels, self.ctes, self.variables) = (levels, ctes, variables);
-        self.notes.replace(notes);
-        self.seen.truncate(seen);
-        bound
-    }
-
-    /// Binds a text and tells the names in it.
-    pub(super) fn noted<T>(&mut self, text: &str, bind: Bind<'_, 'a, T>) -> Result<(T, Notes)> {
-        self.apart(|binder| {
-            let (first, ctes) = (binder.seen.len(), binder.cte_queries.len());
-            binder.notes.replace(Some(Notes::default()));
-            let bound = bind(binder, text);
-            binder.cte_queries.truncate(ctes);
-            let bound = bound?;
-            let notes = binder.notes.take().unwrap_or_default();
-            let label_places = binder.label_places(text, &notes.labels, bind);
-            Ok((bound, Notes { columns: binder.seen.split_off(first), label_places, ..notes }))
+        self.extension_type(name).or_else(|| {
+            let named = catalog.user_types(self.context.path.database).filter(|known| known.name == name);
+            named.min_by_key(|known| known.id).map(|known| known.ty.clone())
         })
     }
 
-    /// The text with a type behind each string whose meaning depends on the session: `nextval('numbers'::regclass)`. The
-    /// executor finds these and fixes them ([`Stored::settled`]).
-    pub(super) fn with_types<T>(&mut self, text: String, bind: Bind<'_, 'a, T>) -> Result<String> {
-        let wanted = self.noted(&text, bind)?.1.constants;
-        let mut typed = text;
-        for (bytes, value) in strings(&typed).into_iter().rev() {
-            for (_, ty) in wanted.iter().filter(|(constant, _)| *constant == value) {
-                let cast = format!("::{ty}");
-                if typed[bytes.end..].get(..cast.len()).is_some_and(|next| next.eq_ignore_ascii_case(&cast)) {
-                    break;
-                }
-                let mut candidate = typed.clone();
-                candidate.insert_str(bytes.end, &cast);
-                // The same string may stand elsewhere as another type. Then the cast makes one constant more.
-                let count = |constants: &[(String, Type)]| {
-                    constants.iter().filter(|(constant, other)| *constant == value && other == ty).count()
-                };
-                if self.noted(&candidate, bind).is_ok_and(|(_, notes)| count(&notes.constants) <= count(&wanted)) {
-                    typed = candidate;
-                    break;
-                }
-            }
-        }
-        Ok(typed)
+    /// The search path for a stored name whose object is gone, as after UNDROP TABLE. It is no reader's.
+    pub(super) fn neutral_path(&self) -> SearchPath {
+        SearchPath::new(self.context.path.database, vec!["public".to_owned()])
     }
 
-    /// An expression as the catalog keeps it; `bind` gives its text the meaning that it has when it is used.
-    pub(super) fn store(&mut self, tree: &ast::Expr, bind: Bind<'_, 'a, Expr>) -> Result<Stored> {
-        let text = self.with_types(tree.to_string(), bind)?;
-        let (_, notes) = self.noted(&text, bind)?;
-        let of_text = Places::new(&text);
-        let columns = notes.columns.iter().filter_map(|(col, span)| {
-            let ((_, column), (start, end)) = (self.facts.get(col)?.origin?, of_text.span(*span)?);
-            Some(Place { bytes: start..end, name: Name::Column(column) })
-        });
-        let places = columns.chain(notes.type_places(&text)).collect();
-        Ok(Stored::new(text, places))
+    /// Runs `bind` with these names, with no column and no WITH query of the statement in sight, and notes nothing of it.
+    pub(super) fn apart<T>(&mut self, names: Names, bind: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
+        let (levels, ctes) = (std::mem::take(&mut self.levels), std::mem::take(&mut self.ctes));
+        let (notes, seen) = (self.notes.take(), self.seen.len());
+        let (variables, names) = (self.variables.take(), std::mem::replace(&mut self.names, names));
+        let bound = bind(self);
+        (self.levels, self.ctes, self.variables, self.names) = (levels, ctes, variables, names);
+        self.notes.replace(notes);
+        self.seen.truncate(seen);
+        // Its positions are not those of the statement.
+        bound.map_err(Error::without_span)
+    }
+
+    /// An expression of the statement as the catalog keeps it.
+    pub(super) fn store(&mut self, tree: &ast::Expr, bind: BindTree<'_, 'a>) -> Result<Stored> {
+        let texts = match self.expression_texts.take() {
+            Some(texts) => texts,
+            None => ExpressionTexts::of(self.context.sql, self.statement_bytes.clone())?,
+        };
+        let text = self.expression_texts.insert(texts).text(tree)?;
+        self.resolved_expr(text, Names::Path, bind)
+    }
+
+    /// The text of an expression with the meanings that its names have.
+    pub(super) fn resolved_expr(&mut self, text: &str, names: Names, bind: BindTree<'_, 'a>) -> Result<Stored> {
+        let tree = crate::parser::parse_expr(text).map_err(Error::without_span)?;
+        let notes = self.noted(names, &mut |binder| bind(binder, &tree).map(drop))?;
+        Ok(self.kept_expression(text, &notes))
     }
 
     /// An expression over a row of `table`, or over no columns: for the catalog, and bound with places as slots.
@@ -196,11 +121,10 @@ impl<'a> Binder<'a> {
         clause: &'static str,
     ) -> Result<(Stored, Expr)> {
         let bound = self.over(table, tree, clause)?;
-        let stored = self.store(tree, &mut |binder, text| binder.over(table, &parse_expr(text)?, clause))?;
-        Ok((stored, bound))
+        Ok((self.store(tree, &|binder, tree| binder.over(table, tree, clause))?, bound))
     }
 
-    /// The same of a condition; `clause` names it in errors, such as `CHECK`.
+    /// As [`Binder::store_expr`], for a condition; `clause` names it in errors, such as `CHECK`.
     pub(super) fn store_condition(
         &mut self,
         table: &Table,
@@ -213,16 +137,34 @@ impl<'a> Binder<'a> {
             binder.condition(bound, if clause == "CHECK" { clause } else { "WHERE" }, tree.span())
         };
         let bound = bind(self, tree)?;
-        Ok((self.store(tree, &mut |binder, text| bind(binder, &parse_expr(text)?))?, bound))
+        Ok((self.store(tree, &bind)?, bound))
+    }
+
+    /// The value that an expression gives to a column: its default, or over a row of `table` its generated value.
+    pub(super) fn column_value(&mut self, table: Option<&Table>, column: &Column, tree: &ast::Expr) -> Result<Expr> {
+        let clause = if table.is_some() { "column generation expressions" } else { "DEFAULT expressions" };
+        let value = self.over(table, tree, clause)?;
+        self.assign_named(value, &column.ty, Some(&column.name), Span::empty())
+    }
+
+    /// Runs `bind` on the tree of an expression of the catalog. `table` is the one that keeps it.
+    pub(super) fn with_stored<T>(
+        &mut self,
+        table: Option<&Table>,
+        stored: &Stored,
+        bind: impl FnOnce(&mut Self, &ast::Expr) -> Result<T>,
+    ) -> Result<T> {
+        let text = stored.current(self.context.catalog, table);
+        let tree = parse_expr(text.written())?;
+        self.apart(Names::of(&text), |binder| bind(binder, &tree))
     }
 
     /// Binds an expression of the catalog, with the places of the columns of `table` as slots.
     pub(super) fn stored_expr(&mut self, table: Option<&Table>, stored: &Stored) -> Result<Expr> {
-        let tree = parse_expr(&stored.sql(self.context.catalog, table))?;
-        self.apart(|binder| binder.over(table, &tree, "expressions of the catalog"))
+        self.with_stored(table, stored, |binder, tree| binder.over(table, tree, "expressions of the catalog"))
     }
 
-    /// The same of a condition.
+    /// As [`Binder::stored_expr`], for a condition.
     pub(super) fn stored_condition(&mut self, table: &Table, stored: &Stored) -> Result<Expr> {
         let bound = self.stored_expr(Some(table), stored)?;
         self.condition(bound, "CHECK", Span::empty())

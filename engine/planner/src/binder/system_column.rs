@@ -32,7 +32,8 @@ impl Binder<'_> {
         }
         if name == "ctid"
             && !self.of_catalog
-            && let Some(number) = table.columns.iter().find(|column| column.hidden && origin(column).is_some())
+            && let Some(number) =
+                table.columns.iter().find(|column| column.hidden && !column.name.is_empty() && origin(column).is_some())
             && self.context.catalog.table(TableId(relation)).is_some_and(|it| it.view.is_none())
         {
             self.reads(number.col.id);

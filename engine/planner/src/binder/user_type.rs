@@ -207,7 +207,7 @@ impl Binder<'_> {
         Ok(())
     }
 
-    fn alter_attributes(&mut self, known: UserType, actions: &[AttributeAction]) -> Result<Ddl> {
+    fn alter_attributes(&mut self, mut known: UserType, actions: &[AttributeAction]) -> Result<Ddl> {
         let Some(mut fields) = known.attributes().map(<[_]>::to_vec) else {
             return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, format!("\"{}\" is not a composite type", known.name)));
         };
@@ -242,7 +242,9 @@ impl Binder<'_> {
                 }
             }
         }
-        Ok(redefined(known, UserType::composite(fields)))
+        known.redefine(UserType::composite(fields));
+        let is_rename = actions.iter().all(|action| matches!(action, AttributeAction::Rename { .. }));
+        Ok(Ddl::Type(Box::new(TypeChange { after: known, validate: Vec::new(), is_rename })))
     }
 
     /// Stored composite values are positional, so attributes keep their places and types while a column holds any.
@@ -269,7 +271,7 @@ impl Binder<'_> {
 
 /// The statement that stores a type whose values need no check.
 pub(super) fn changed(after: UserType) -> Ddl {
-    Ddl::Type(Box::new(TypeChange { after, validate: Vec::new() }))
+    Ddl::Type(Box::new(TypeChange { after, validate: Vec::new(), is_rename: false }))
 }
 
 fn redefined(mut known: UserType, ty: Type) -> Ddl {

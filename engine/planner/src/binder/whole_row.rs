@@ -4,11 +4,15 @@
 //!  SELECT t FROM t              ROW(t.a, t.b), named and typed
 //!  SELECT (t).a, (t).* FROM t   its fields again
 //! ```
-//! A table that an outer join may leave out gives NULL there, not a row of NULLs.
+//! A table that an outer join may leave out gives NULL there, not a row of NULLs. In a stored query the row has the columns that its
+//! relation has today, whereas `ROW(t.*)` and `(row).*` list those of the day on which it was written.
 
 use super::Binder;
-use super::scope::{ScopeTable, ident};
+use super::scope::{ScopeColumn, ScopeTable, ident};
+use crate::catalog::Relation;
+use crate::catalog::stored::Name;
 use crate::plan::Expr;
+use crate::plan::logical::Col;
 use quorate_function::syntax;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{RowType, Type, Value};
@@ -16,9 +20,35 @@ use sqlparser::ast;
 use sqlparser::tokenizer::Span;
 use std::sync::Arc;
 
+/// The name of a hidden column that has the row type of a relation. Today's columns of the relation follow it, hidden too.
+const WHOLE: &str = "\0row";
+
 impl Binder<'_> {
+    /// Gives the table of a stored query its whole row, which is made of these columns of its relation.
+    pub(super) fn add_whole_row(
+        &mut self,
+        table: &mut ScopeTable,
+        relation: &Relation,
+        columns: impl Iterator<Item = Col>,
+    ) {
+        let Some(ty) = relation.row_type() else { return };
+        table.columns.push(ScopeColumn { name: WHOLE.to_owned(), col: self.new_col(ty), hidden: true });
+        table.columns.extend(columns.map(|col| ScopeColumn { name: String::new(), col, hidden: true }));
+    }
+
+    /// The fields that `name.*` adds to a ROW.
+    pub(super) fn listed_fields(&mut self, name: &ast::ObjectName, star: &ast::Expr) -> Result<Vec<Expr>> {
+        let (schema, alias) = self.qualified(name)?;
+        let Some(table) = self.scope_table(schema.as_deref(), &alias) else {
+            return self.expr(star).map(|row| if let Expr::Row { fields, .. } = row { fields } else { vec![row] });
+        };
+        self.note(|notes| notes.rows.push(super::scope::name_span(name)));
+        let shown = table.columns.iter().filter(|column| !column.hidden);
+        Ok(shown.inspect(|column| self.reads(column.col.id)).map(|column| column.col.expr()).collect())
+    }
+
     /// The row of the nearest table of this alias.
-    pub(super) fn whole_row(&self, schema: Option<&str>, alias: &str) -> Option<Expr> {
+    pub(super) fn whole_row(&self, schema: Option<&str>, alias: &str, span: Span) -> Option<Expr> {
         let table = self.scope_table(schema, alias)?;
         let is_optional = self
             .levels
@@ -26,8 +56,18 @@ impl Binder<'_> {
             .rev()
             .find(|level| level.scope.tables.iter().any(|table| table.alias == alias))
             .is_some_and(|level| level.scope.optional.iter().any(|optional| optional == alias));
-        table.columns.iter().filter(|column| !column.hidden).for_each(|column| self.reads(column.col.id));
         let row = self.row_of_columns(table);
+        self.note(|notes| notes.rows.push(span));
+        // The row of a relation needs the right to read each column, but depends on none of them.
+        let notes = if row.ty().is_composite() { self.notes.take() } else { None };
+        row.walk(&mut |part| {
+            if let Expr::Column { slot, .. } = part {
+                self.reads(*slot);
+            }
+        });
+        if notes.is_some() {
+            self.notes.replace(notes);
+        }
         if !is_optional {
             return Some(row);
         }
@@ -37,6 +77,10 @@ impl Binder<'_> {
 
     /// The row has the type of its table if its columns are that table's.
     fn row_of_columns(&self, table: &ScopeTable) -> Expr {
+        if let Some(at) = table.columns.iter().position(|column| column.name == WHOLE) {
+            let fields = table.columns[at + 1..].iter().map(|column| column.col.expr()).collect();
+            return Expr::Row { fields, ty: table.columns[at].col.ty.clone() };
+        }
         let shown = table.columns.iter().filter(|column| !column.hidden);
         let (names, fields): (Vec<_>, Vec<_>) =
             shown.map(|column| ((column.name.clone(), column.col.ty.clone()), column.col.expr())).unzip();
@@ -62,9 +106,28 @@ impl Binder<'_> {
         Ok(names.into_iter().enumerate().map(field).collect())
     }
 
+    /// `(row).*`, whose star is at `star`.
+    pub(super) fn all_fields(&mut self, row: Expr, star: Span, span: Span) -> Result<Vec<(String, Expr)>> {
+        let (noted, mut fields) = (self.attributes_to_note(row.ty()), self.row_fields_of(row, span)?);
+        let kept = match self.placed(star) {
+            Some(Name::Attributes(holder, kept)) => Some((*holder, kept.clone())),
+            _ => {
+                noted.map(|(holder, ids)| (holder, ids.into_iter().zip(fields.iter().map(|it| it.0.clone())).collect()))
+            }
+        };
+        let Some((holder, kept)) = kept else { return Ok(fields) };
+        let today = self.context.catalog.attributes_of(holder);
+        let field = |(id, name): &(_, String)| {
+            Some((name.clone(), fields.get(today.iter().position(|it| it.0 == *id)?)?.1.clone()))
+        };
+        fields = kept.iter().filter_map(field).collect();
+        self.note_name(star, Name::Attributes(holder, kept));
+        Ok(fields)
+    }
+
     /// `(row).name`
     pub(super) fn row_field(&mut self, row: Expr, name: &ast::Ident) -> Result<Expr> {
-        let wanted = ident(name);
+        let wanted = self.placed_attribute(name.span).map_or_else(|| ident(name), str::to_owned);
         let found = match row.ty() {
             Type::Row(fields) => fields
                 .fields
@@ -85,7 +148,12 @@ impl Binder<'_> {
             }
         };
         match found {
-            Some((at, ty)) => Ok(field_at(&row, at, ty)),
+            Some((at, ty)) => {
+                if let Some((holder, ids)) = self.attributes_to_note(row.ty()) {
+                    ids.get(at).into_iter().for_each(|id| self.note_name(name.span, Name::Attribute(holder, *id)));
+                }
+                Ok(field_at(&row, at, ty))
+            }
             None => {
                 let message = format!("column \"{wanted}\" not found in data type {}", row.ty().sql_name());
                 self.fail(SqlState::UNDEFINED_COLUMN, message, name.span)

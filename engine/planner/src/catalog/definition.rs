@@ -8,12 +8,14 @@
 //! The binder puts the type behind each constant whose meaning depends on the session, and [`super::Stored::settled`] fixes them.
 //!
 //! Bare text has no places. It is searched for the relations that it names, and [`retold_where_known`] tells it of a rename.
-//! A text of 0.1.0 may hold names without schema: these are still resolved in the search path of the inserting session.
+//! A text of 0.1.0 may hold names without schema, as in `nextval('numbers')`: [`with_schemas`] decides which relation is meant.
 
 use super::names::CatalogNames;
-use super::{CatalogView, DatabaseId, SearchPath};
+use super::stored::quoted;
+use super::{CatalogView, DatabaseId, NameKind, SchemaId, SearchPath, Stored, parse_qualified, quote_ident};
 use crate::parser::{Outline, PieceKind};
 use quorate_types::{Type, TypeContext, Value};
+use std::borrow::Cow;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -22,8 +24,6 @@ use std::sync::Arc;
 pub(super) struct Constant {
     /// Where it stands, type included.
     pub(super) bytes: Range<usize>,
-    /// Where its string stands, quotes included.
-    pub(super) string: Range<usize>,
     pub(super) text: String,
     pub(super) ty: Type,
 }
@@ -37,8 +37,49 @@ pub fn depends_on_session(ty: &Type) -> bool {
     }
 }
 
+/// Whether values of this type are written as the names of objects that users can make.
+pub fn names_object(ty: &Type) -> bool {
+    matches!(ty, Type::Regclass | Type::Regtype | Type::Regproc | Type::Regnamespace | Type::Regrole)
+        || ty.is_oid() && ty.base_type().is_some_and(|base| base.needs_session)
+}
+
+/// A bare text of a table in `home` with a schema and a type for each name of a relation that lacks them. The relation is the one
+/// in `home`, else that in `public`, else the oldest of that name in the database.
+pub fn with_schemas<'t>(text: &'t str, catalog: &CatalogView, home: SchemaId) -> Cow<'t, str> {
+    let Some(database) = catalog.schema(home).map(|schema| schema.database).filter(|_| text.contains('\'')) else {
+        return Cow::Borrowed(text);
+    };
+    let schema_of = |name: &str| {
+        let id_in = |schema: SchemaId| catalog.id_named(NameKind::Relation, schema.0, name).map(|id| (id, schema));
+        let lasting = || catalog.schemas(database).filter(|schema| schema.node.is_none());
+        let near = id_in(home).or_else(|| id_in(catalog.schema_named(database, "public")?));
+        catalog.schema_name(near.or_else(|| lasting().filter_map(|schema| id_in(schema.id)).min())?.1)
+    };
+    let outline = Outline::of(text);
+    let edit = |(bytes, value): (Range<usize>, String)| {
+        let at = outline.at_byte(bytes.start);
+        let is_typed = outline.is(at + 1, ":") && outline.is(at + 3, "regclass") && !outline.is(at + 4, "[");
+        let is_cast = outline.is(at + 1, "as") && outline.is(at + 2, "regclass") && outline.is(at + 3, ")");
+        let takes_sequence =
+            ["nextval", "currval", "setval"].iter().any(|name| outline.follows(at.saturating_sub(1), name));
+        let is_argument = takes_sequence && outline.follows(at, "(") && matches!(outline.piece(at + 1), ")" | ",");
+        let name = match parse_qualified(&value).filter(|_| is_typed || is_cast || is_argument)?.as_slice() {
+            [name] if !name.starts_with("pg_") => format!("{}.{}", quote_ident(schema_of(name)?), quote_ident(name)),
+            [_, _] if !is_typed => value,
+            _ => return None,
+        };
+        Some((bytes, quoted(&name) + if is_typed { "" } else { "::regclass" }))
+    };
+    let edits: Vec<_> = strings(text).into_iter().filter_map(edit).collect();
+    if edits.is_empty() {
+        Cow::Borrowed(text)
+    } else {
+        Cow::Owned(Stored::bare(text).edited(edits).written().to_owned())
+    }
+}
+
 /// String constants in the text of an expression: where each stands, quotes included, and its value.
-pub fn strings(text: &str) -> Vec<(Range<usize>, String)> {
+fn strings(text: &str) -> Vec<(Range<usize>, String)> {
     let strings = Outline::of(text).pieces.into_iter().filter(|piece| piece.kind == PieceKind::String);
     let value = |bytes: &Range<usize>| Some(text.get(bytes.start + 1..bytes.end - 1)?.replace("''", "'"));
     strings.filter_map(|piece| Some((piece.bytes.clone(), value(&piece.bytes)?))).collect()
@@ -63,7 +104,7 @@ pub(super) fn constants(text: &str) -> Vec<Constant> {
     }
     let typed = |(bytes, value): (Range<usize>, String)| {
         let (ty, length) = type_at(text[bytes.end..].strip_prefix("::")?)?;
-        Some(Constant { bytes: bytes.start..bytes.end + 2 + length, string: bytes, text: value, ty })
+        Some(Constant { bytes: bytes.start..bytes.end + 2 + length, text: value, ty })
     };
     strings(text).into_iter().filter_map(typed).collect()
 }
@@ -104,7 +145,7 @@ impl super::Table {
     pub fn rewrite_checks(&mut self, conditions: &[(String, String)]) {
         for check in &mut self.checks {
             if let Some((_, condition)) = conditions.iter().find(|(name, _)| *name == check.name) {
-                check.expression = super::Stored::bare(condition);
+                check.expression = Stored::bare(condition);
             }
         }
     }

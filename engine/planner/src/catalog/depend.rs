@@ -72,7 +72,7 @@ fn named_in(text: &str, table: &Table, catalog: &CatalogView) -> Vec<Object> {
 pub(super) fn of_table(table: &Table, catalog: &CatalogView) -> Vec<Dependency> {
     let own = |column: ColumnId| Object::column(table.id.0, column);
     let of_text = |user: Object, text: &Stored| -> Vec<Dependency> {
-        let named = if text.is_bare() { named_in(text.written(), table, catalog) } else { Vec::new() };
+        let named = if text.is_bare() { named_in(&text.sql(catalog, Some(table)), table, catalog) } else { Vec::new() };
         uses_of_sql(user, text).chain(named.into_iter().map(|used| user.uses(used, Tie::Normal))).collect()
     };
     let mut edges = table.view.as_ref().map(|view| of_text(Object::whole(table.id.0), &view.query)).unwrap_or_default();
@@ -100,6 +100,8 @@ pub(super) fn of_table(table: &Table, catalog: &CatalogView) -> Vec<Dependency> 
         edges.extend(index.texts().flat_map(|text| of_text(user, text)));
     }
     edges.extend(table.security.uses());
+    let computed = table.partitioning.iter().flat_map(|it| &it.keys).filter(|key| key.expression.is_some());
+    edges.extend(computed.filter_map(|key| Object::whole(table.id.0).uses_type(&key.ty)));
     edges.extend(super::partition::uses(table, catalog));
     for key in &table.foreign_keys {
         let (user, parent) = (Object::whole(key.id), key.parent.0);
@@ -117,11 +119,6 @@ pub(super) fn of_sequence(sequence: &Sequence, catalog: &CatalogView) -> Vec<Dep
 }
 
 impl CatalogView {
-    /// The sequences that belong to the columns of a table.
-    pub fn sequences_owned_by(&self, table: u32) -> impl Iterator<Item = &Arc<Sequence>> {
-        self.users_of(Object::whole(table)).filter_map(|edge| self.get(edge.user.id))
-    }
-
     /// The edges from the objects that go with this one, or cannot be without it. `is_dropped` tells the indexes that go too.
     pub fn dependents(&self, object: Object, is_dropped: impl Fn(Object) -> bool) -> Vec<Dependency> {
         let mut edges: Vec<Dependency> = self.users_of(object).collect();

@@ -1,13 +1,14 @@
 //! The kinds of descriptors, and the questions that each answers so that storing, naming and dropping are written once.
 
 use super::acl::ObjectClass;
-use super::codec::tagged;
+use super::codec::{parts_of, tagged};
 use super::depend;
 use super::descriptor::{Database, DatabaseId, Schema, SchemaId, Sequence, Table};
 use super::extension::Extension;
 use super::object::{Dependency, Object, Part};
 use super::role::Role;
 use super::routine::Routine;
+use super::stored::Stored;
 use super::user_type::UserType;
 use super::view::CatalogView;
 use std::ops::{Deref, DerefMut};
@@ -44,6 +45,13 @@ macro_rules! kinds {
             pub fn tag(&self) -> u8 {
                 match self {
                     $(Shared::$variant(_) => $tag),+
+                }
+            }
+
+            /// All SQL that it keeps.
+            pub fn stored(&self) -> Vec<&Stored> {
+                match self {
+                    $(Shared::$variant(it) => parts_of(it)),+
                 }
             }
 
@@ -332,10 +340,13 @@ impl Described for Table {
     fn texts(&self) -> Vec<&str> {
         let defaults = self.columns.iter().filter_map(|column| column.default.as_ref());
         let checks = self.checks.iter().map(|check| &check.expression);
+        let keys = self.partitioning.iter().flat_map(|it| &it.keys).filter_map(|key| key.expression.as_ref());
         defaults
             .chain(checks)
+            .chain(keys)
+            .chain(self.triggers.iter().filter_map(|trigger| trigger.condition.as_ref()))
             .chain(self.indexes.iter().flat_map(super::Index::texts))
-            .map(super::Stored::written)
+            .map(Stored::written)
             .collect()
     }
 }

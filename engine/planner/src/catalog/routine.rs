@@ -1,7 +1,7 @@
 //! Functions and procedures that users make.
 //!
 //! A routine keeps the OIDs of its types and the text of its body. Both are looked up when it is called, so it follows changes
-//! of the types, and its body sees the tables of that moment.
+//! of the types, and a body in a string sees the tables of that moment. The statements of a standard body are stored SQL.
 //!
 //! Its entry among the names of its schema is `name`, a NUL and the OIDs of its inputs, so overloads lie side by side.
 
@@ -70,6 +70,8 @@ pub struct Routine {
     pub body: String,
     /// The body is `RETURN ...` or `BEGIN ATOMIC ... END`, not a string.
     pub is_standard: bool,
+    /// The statements of such a body with the meanings of their names; empty if these could not be kept.
+    pub statements: Vec<Stored>,
     pub volatility: Volatility,
     /// A NULL argument gives NULL without a call.
     pub is_strict: bool,
@@ -88,6 +90,7 @@ tagged! {
     struct Routine {
         1 id, 2 schema, 3 name, 4 is_procedure, 5 parameters, 6 result, 7 returns_set, 8 language, 9 body, 10 is_standard,
         11 volatility, 12 is_strict, 13 is_definer, 14 settings, 15 is_leakproof, 16 parallel, 17 cost, 18 rows,
+        19 statements,
     }
 }
 
@@ -140,6 +143,7 @@ impl Routine {
             language,
             body,
             is_standard: false,
+            statements: Vec::new(),
             volatility: Volatility::Volatile,
             is_strict: false,
             is_definer: false,
@@ -169,6 +173,14 @@ impl Routine {
     /// Whether a statement of its own calls it: CALL or DO.
     pub fn is_called_alone(&self) -> bool {
         self.is_procedure || self.id == 0
+    }
+
+    /// The search path for a standard body whose names were not kept, unless the routine sets one: its schema, then `public`.
+    pub fn home_path(&self, catalog: &CatalogView) -> Option<SearchPath> {
+        let is_set = self.settings.iter().any(|(name, _)| name == "search_path");
+        let schema =
+            catalog.schema(self.schema).filter(|_| self.is_standard && self.statements.is_empty() && !is_set)?;
+        Some(SearchPath::new(schema.database, vec![schema.name.clone(), "public".to_owned()]))
     }
 
     /// Whether its types depend on the call.
@@ -207,8 +219,8 @@ impl Described for Routine {
         let whole = Object::whole(self.id);
         let types = self.parameters.iter().map(|parameter| parameter.ty).chain([self.result]).filter_map(definer);
         let mut uses: Vec<Dependency> = types.map(|id| whole.uses(Object::whole(id), Tie::Normal)).collect();
-        for default in self.parameters.iter().filter_map(|parameter| parameter.default.as_ref()) {
-            uses.extend(super::depend::uses_of_sql(whole, default));
+        for text in self.parameters.iter().filter_map(|parameter| parameter.default.as_ref()).chain(&self.statements) {
+            uses.extend(super::depend::uses_of_sql(whole, text).filter(|edge| edge.used != whole));
         }
         uses.sort_unstable();
         uses.dedup();

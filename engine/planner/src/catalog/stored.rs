@@ -4,52 +4,84 @@
 //!   sql      price > 0 AND id < nextval('numbers'::regclass)
 //!   places   ^^^^^ column 2 ^^ column 1 ^^^^^^^^^ relation 16390
 //! ```
-//! A reader gets the text with today's names spliced in ([`Stored::sql`]), so a rename rewrites nothing, and no search path
-//! has a say. Defaults, checks, generated columns, index expressions and the queries of views share this type.
+//! The binder takes each name that has a place from there, and a call without a place is built in. So a rename rewrites nothing,
+//! and neither a search path nor a newer object has a say. `spelling` gives the text today's names, for people and dumps.
 //!
 //! A query also keeps each relation of its FROM clauses as it was ([`Source`]). It is bound against those columns under those
 //! names, so `*`, NATURAL and bare names go on to mean what they meant, whatever is added to a table or renamed in it.
 //!
-//! Releases before 0.3.0 kept bare text. It has no places, is searched for names, and is rewritten by a rename.
+//! ```text
+//!   written under        first byte   has
+//!   cluster version 5    fe           all places
+//!   cluster version 4    ff           places up to `Name::Routine`; it gets the others before a rename (`binder::resolve_again`)
+//!   earlier versions     text         no places: it is searched for names, and rewritten by a rename (`definition`)
+//! ```
 //!
 //! Invariant: places are in order and do not overlap.
 
 use super::codec::{Field, Unreadable, tagged};
-use super::definition::{self, Constant};
-use super::names::spelled_name;
-use super::{CatalogView, ColumnId, Table, quote_ident};
+use super::user_type::definer;
+use super::{ColumnId, FIRST_USER_OID, definition, id_within};
 use quorate_types::error::Error;
-use quorate_types::{ObjectKind, Type, TypeContext, Value};
-use std::borrow::Cow;
+use quorate_types::{Type, TypeContext, Value, row};
+use std::any::Any;
 use std::ops::Range;
 
 /// An expression or query of the catalog.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default)]
 pub struct Stored {
     sql: String,
     /// `None`: bare text.
     places: Option<Vec<Place>>,
+    /// The attributes that it means by their positions, as `ROW(1, 2)::pair` does. `None` in the forms before version 5.
+    positional: Option<Vec<(u32, ColumnId)>>,
 }
 
-/// The first byte of a stored text with places. Bare text is stored as a string, and no UTF-8 begins so.
+/// Texts with the same meanings are equal, in whichever form they are stored.
+impl PartialEq for Stored {
+    fn eq(&self, other: &Stored) -> bool {
+        self.sql == other.sql && self.places == other.places && self.positional() == other.positional()
+    }
+}
+
+impl Eq for Stored {}
+
+/// The first bytes of stored texts with places. Bare text is stored as a string, and no UTF-8 begins so.
 const PLACED: u8 = 0xff;
+const RESOLVED: u8 = 0xfe;
 
 impl Field for Stored {
     fn write(&self, out: &mut Vec<u8>) {
         let Some(places) = &self.places else { return self.sql.write(out) };
-        out.push(PLACED);
-        (self.sql.clone(), places.clone()).write(out);
+        let text = (self.sql.clone(), places.clone());
+        out.push(if self.is_resolved() { RESOLVED } else { PLACED });
+        match &self.positional {
+            Some(positional) => (text, positional.clone()).write(out),
+            None => text.write(out),
+        }
     }
 
     fn read(bytes: &[u8]) -> Result<Stored, Unreadable> {
-        let [PLACED, rest @ ..] = bytes else { return String::read(bytes).map(Stored::bare) };
-        let (sql, places): (String, Vec<Place>) = Field::read(rest)?;
+        let ((sql, places), positional): ((String, Vec<Place>), _) = match bytes {
+            [RESOLVED, rest @ ..] => Field::read(rest).map(|(text, positional)| (text, Some(positional)))?,
+            [PLACED, rest @ ..] => (Field::read(rest)?, None),
+            _ => return String::read(bytes).map(Stored::bare),
+        };
         let are_within = places.iter().all(|place| sql.get(place.bytes.clone()).is_some());
-        if are_within { Ok(Stored::new(sql, places)) } else { Err(Unreadable) }
+        if are_within { Ok(Stored { positional, ..Stored::new(sql, places) }) } else { Err(Unreadable) }
     }
 
     fn renumber(&mut self, new_oid: &mut dyn FnMut(u32) -> u32) {
         self.places.renumber(new_oid);
+        self.positional.renumber(new_oid);
+    }
+
+    fn visit<'f>(&'f self, see: &mut dyn FnMut(&'f dyn Any)) {
+        see(self);
+    }
+
+    fn visit_mut(&mut self, change: &mut dyn FnMut(&mut dyn Any)) {
+        change(self);
     }
 }
 
@@ -73,7 +105,8 @@ pub enum Name {
     Constant(u32),
     /// A type that a user made.
     Type(u32),
-    /// A string that is a value of an enum or of an array of one: the OID of its type, and the value as a stored row.
+    /// A string that is a value of an enum or composite type, or of an array of one: the OID of its type, and the value as a
+    /// stored row.
     Labels(u32, Vec<u8>),
     /// A relation in FROM, without its alias.
     Source(Source),
@@ -81,9 +114,57 @@ pub enum Name {
     Field(usize, ColumnId),
     /// A function that a user made.
     Routine(u32),
+    /// An attribute of a composite type, counted from 1, or a column of a relation that is no [`Source`].
+    Attribute(u32, ColumnId),
+    /// The star of `(row).*`: the composite type or relation, and its attributes with the names that they had.
+    Attributes(u32, Vec<(ColumnId, String)>),
+    /// A string that names objects, other than one relation: the OID of its `reg*` type or array, and theirs.
+    Objects(u32, Vec<u32>),
+    /// The whole row of the table that keeps the expression.
+    OwnRow,
+    /// A type that is called like a function.
+    Cast(u32),
+    /// A parameter of the routine whose body this is, by its slot.
+    Variable(usize),
+    /// The relation that a statement changes. The place includes the alias that it got if it had none.
+    Target(u32, Option<String>),
+    /// A string that the session has yet to read as this type: see [`Stored::settled`].
+    Unsettled(Type),
 }
 
-tagged! { enum Name { 0 Column(id), 1 Constant(id), 2 Type(id), 3 Source(source), 4 Field(source, id), 10 Labels(ty, value), 20 Routine(id) } }
+tagged! {
+    enum Name {
+        0 Column(id), 1 Constant(id), 2 Type(id), 3 Source(source), 4 Field(source, id), 10 Labels(ty, value), 20 Routine(id),
+        30 Attribute(holder, id), 31 Attributes(holder, all), 32 Objects(ty, ids), 33 OwnRow, 34 Cast(ty), 35 Variable(slot),
+        36 Target(id, alias), 37 Unsettled(ty),
+    }
+}
+
+impl Name {
+    fn is_of_version_4(&self) -> bool {
+        use Name::{Column, Constant, Field, Labels, Routine, Source, Type};
+        matches!(self, Column(_) | Constant(_) | Type(_) | Source(_) | Field(..) | Labels(..) | Routine(_))
+    }
+
+    /// The meaning of a constant, if it names anything.
+    fn of_constant(value: &Value, ty: &Type) -> Option<Name> {
+        let element = ty.element().unwrap_or(ty).base();
+        let values = if let Value::Array(array) = value { array.values() } else { std::slice::from_ref(value) };
+        let is_list = !matches!(value, Value::Array(array) if array.dimensions().iter().any(|it| it.lower != 1) || array.dimensions().len() > 1);
+        let oid = |value: &Value| if let Value::Oid(oid) = value { Some(*oid) } else { None };
+        if *ty == Type::Regclass {
+            oid(value).map(Name::Constant)
+        } else if element.labels().is_some() || element.is_composite() {
+            let mut stored = Vec::new();
+            row::encode_row([(0, value)], &mut stored);
+            Some(Name::Labels(ty.oid(), stored))
+        } else if definition::names_object(element) && is_list {
+            values.iter().map(oid).collect::<Option<_>>().map(|oids| Name::Objects(ty.oid(), oids))
+        } else {
+            None
+        }
+    }
+}
 
 /// A relation in FROM as the query saw it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -109,7 +190,7 @@ tagged! { struct Source { 1 relation, 2 alias, 3 schema, 4 columns, 5 read, 6 by
 pub enum Used {
     /// A relation as a whole.
     Relation(u32),
-    /// A column of a relation.
+    /// A column of a relation, or an attribute of a composite type.
     Column(u32, ColumnId),
     /// A type that a user made.
     Type(u32),
@@ -118,6 +199,17 @@ pub enum Used {
 }
 
 impl Used {
+    /// The object that a constant of a `reg*` type or array needs. Schemas and roles may go: the constant is then a number.
+    fn named_by(ty: u32, oid: u32) -> Option<Used> {
+        let ty = Type::from_oid(ty, -1).filter(|_| id_within(oid) >= FIRST_USER_OID)?;
+        match ty.element().unwrap_or(&ty) {
+            Type::Regclass => Some(Used::Relation(oid)),
+            Type::Regtype => definer(oid).map(Used::Type),
+            Type::Regnamespace | Type::Regrole => None,
+            _ => Some(Used::Routine(oid)),
+        }
+    }
+
     /// The id of the relation or type.
     pub fn id(self) -> u32 {
         let (Used::Relation(id) | Used::Column(id, _) | Used::Type(id) | Used::Routine(id)) = self;
@@ -130,12 +222,32 @@ impl Stored {
     pub fn new(sql: String, mut places: Vec<Place>) -> Stored {
         places.sort_by_key(|place| place.bytes.start);
         places.dedup_by(|next, first| next.bytes.start < first.bytes.end);
-        Stored { sql, places: Some(places) }
+        Stored { sql, places: Some(places), positional: Some(Vec::new()) }
+    }
+
+    /// The text with the attributes that it means by their positions.
+    pub fn with_positional(self, positional: Vec<(u32, ColumnId)>) -> Stored {
+        Stored { positional: Some(positional), ..self }
+    }
+
+    fn positional(&self) -> &[(u32, ColumnId)] {
+        self.positional.as_deref().unwrap_or_default()
+    }
+
+    /// Whether it has all places that version 5 knows.
+    pub fn is_resolved(&self) -> bool {
+        self.positional.is_some()
+    }
+
+    /// Takes out all that nodes of cluster version 4 cannot read.
+    pub fn limit_to_version_4(&mut self) {
+        self.positional = None;
+        self.places.iter_mut().for_each(|places| places.retain(|place| place.name.is_of_version_4()));
     }
 
     /// A text whose names are looked up each time.
     pub fn bare(sql: impl Into<String>) -> Stored {
-        Stored { sql: sql.into(), places: None }
+        Stored { sql: sql.into(), places: None, positional: None }
     }
 
     /// Whether the meanings of its names are not kept.
@@ -151,27 +263,6 @@ impl Stored {
     /// The names in [`Stored::written`].
     pub fn places(&self) -> &[Place] {
         self.places.as_deref().unwrap_or_default()
-    }
-
-    /// The text with today's names, which mean the same on every search path. `table` is the one that keeps it.
-    pub fn sql(&self, catalog: &CatalogView, table: Option<&Table>) -> Cow<'_, str> {
-        if self.places().is_empty() {
-            return Cow::Borrowed(&self.sql);
-        }
-        Cow::Owned(self.current(catalog, table).sql)
-    }
-
-    /// The same with its places. Sources and their fields stay as written: the binder looks them up.
-    pub fn current(&self, catalog: &CatalogView, table: Option<&Table>) -> Stored {
-        let spelling = |name: &Name| match name {
-            Name::Column(id) => Some(quote_ident(&table?.column(*id)?.name)),
-            Name::Constant(oid) => spelled_name(catalog, None, ObjectKind::Relation, *oid).map(|name| quoted(&name)),
-            Name::Labels(ty, value) => catalog.spelled_labels(*ty, value).map(|text| quoted(&text)),
-            Name::Type(oid) => spelled_name(catalog, None, ObjectKind::Type, *oid),
-            Name::Routine(id) => catalog.routine(*id).map(|routine| catalog.spelled_routine(None, routine)),
-            Name::Source(_) | Name::Field(..) => None,
-        };
-        self.edited(self.places().iter().filter_map(|place| Some((place.bytes.clone(), spelling(&place.name)?))))
     }
 
     /// The text with parts replaced. An edit is a whole place or lies outside of all; edits are in order.
@@ -193,32 +284,42 @@ impl Stored {
             sql.push_str(&text);
             copied = bytes.end;
         }
-        Stored { sql, places }
+        Stored { sql, places, positional: self.positional.clone() }
     }
 
-    /// The text with its constants fixed: read as the session does, and written for all. Each `regclass` constant gets a place.
+    /// The text with its constants fixed: read as the session does, and written for all. Those that name anything keep a place.
     ///
     /// # Errors
     /// A constant means nothing in the session, such as the name of a relation that does not exist.
     pub fn settled(&self, session: &TypeContext, for_all: &TypeContext) -> Result<Stored, Error> {
-        let is_placed = |at: usize| self.places().iter().any(|place| place.bytes.start == at);
-        let (mut places, mut edits) = (self.places().to_vec(), Vec::new());
-        for Constant { string, text, ty, .. } in definition::constants(&self.sql) {
-            if is_placed(string.start) {
-                continue;
+        let (mut placed, mut edits) = (self.clone(), Vec::new());
+        for place in placed.places.iter_mut().flatten() {
+            let Name::Unsettled(ty) = &place.name else { continue };
+            let text = self.sql.get(place.bytes.start + 1..place.bytes.end - 1).unwrap_or_default().replace("''", "'");
+            let (value, mut written) = (Value::parse(&text, ty, session)?, String::new());
+            value.write_text(ty, for_all, &mut written);
+            edits.push((place.bytes.clone(), quoted(&written)));
+            if let Some(name) = Name::of_constant(&value, ty) {
+                place.name = name;
             }
-            let value = Value::parse(&text, &ty, session)?;
-            if let Value::Oid(oid) = value
-                && ty == Type::Regclass
-            {
-                places.push(Place { bytes: string.clone(), name: Name::Constant(oid) });
-            }
-            let mut written = String::new();
-            value.write_text(&ty, for_all, &mut written);
-            edits.push((string, quoted(&written)));
         }
-        let placed = if self.is_bare() { self.clone() } else { Stored::new(self.sql.clone(), places) };
-        Ok(placed.edited(edits))
+        let mut settled = placed.edited(edits);
+        settled.places.iter_mut().for_each(|places| places.retain(|place| !matches!(place.name, Name::Unsettled(_))));
+        Ok(settled)
+    }
+
+    /// Gives the attributes of a composite type the numbers that they have after others were dropped.
+    pub fn move_attributes(&mut self, composite: u32, moved: &dyn Fn(ColumnId) -> ColumnId) {
+        for place in self.places.iter_mut().flatten() {
+            match &mut place.name {
+                Name::Attribute(holder, id) if *holder == composite => *id = moved(*id),
+                Name::Attributes(holder, all) if *holder == composite => {
+                    all.iter_mut().for_each(|it| it.0 = moved(it.0))
+                }
+                _ => {}
+            }
+        }
+        self.positional.iter_mut().flatten().filter(|it| it.0 == composite).for_each(|it| it.1 = moved(it.1));
     }
 
     /// The columns of its own table that it names, in order, each once.
@@ -244,7 +345,12 @@ impl Stored {
     /// The text as the value of a cast.
     pub fn cast(&self, ty: &Type) -> Stored {
         let end = self.sql.len();
-        self.edited([(0..0, "(".to_owned()), (end..end, format!(")::{ty}"))])
+        let mut cast = self.edited([(0..0, "(".to_owned()), (end..end, format!(")::{ty}"))]);
+        let element = ty.element().filter(|_| matches!(ty, Type::Array(_))).unwrap_or(ty);
+        if let (Some(places), Some(_)) = (&mut cast.places, definer(ty.oid())) {
+            places.push(Place { bytes: end + 4..end + 4 + element.to_string().len(), name: Name::Type(element.oid()) });
+        }
+        cast
     }
 
     /// The text for a table that has the same columns under other ids.
@@ -268,15 +374,19 @@ impl Stored {
 
     /// The other objects that it names, each once. A relation whose columns are read is used through them alone.
     pub fn uses(&self) -> Vec<Used> {
-        let mut used = Vec::new();
+        let mut used: Vec<Used> = self.positional().iter().map(|(holder, id)| Used::Column(*holder, *id)).collect();
         for place in self.places() {
             match &place.name {
-                Name::Constant(oid) => used.push(Used::Relation(*oid)),
+                Name::Constant(oid) | Name::Target(oid, _) => used.push(Used::Relation(*oid)),
                 Name::Routine(id) => used.push(Used::Routine(*id)),
-                Name::Type(oid) => used.extend(super::user_type::definer(*oid).map(Used::Type)),
+                Name::Type(oid) | Name::Cast(oid) => used.extend(definer(*oid).map(Used::Type)),
+                Name::Attribute(holder, id) => used.push(Used::Column(*holder, *id)),
+                Name::Attributes(holder, all) => used.extend(all.iter().map(|(id, _)| Used::Column(*holder, *id))),
+                Name::Objects(ty, oids) => used.extend(oids.iter().filter_map(|oid| Used::named_by(*ty, *oid))),
                 Name::Source(source) if source.read.is_empty() => used.push(Used::Relation(source.relation)),
                 Name::Source(source) => used.extend(source.read.iter().map(|id| Used::Column(source.relation, *id))),
                 Name::Column(_) | Name::Field(..) | Name::Labels(..) => {}
+                Name::OwnRow | Name::Variable(_) | Name::Unsettled(_) => {}
             }
         }
         used.sort_unstable();
@@ -293,6 +403,7 @@ pub fn quoted(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::catalog::codec::fields::bytes_of;
 
     fn column(bytes: Range<usize>, id: u32) -> Place {
         Place { bytes, name: Name::Column(ColumnId(id)) }
@@ -311,10 +422,22 @@ mod tests {
     #[test]
     fn constants_are_fixed_when_they_are_stored() {
         let session = TypeContext { now: 3_600_000_000, ..TypeContext::default() };
-        let stored = Stored::new("'now'::timestamp with time zone > a".to_owned(), vec![column(34..35, 1)]);
+        let now = Place { bytes: 0..5, name: Name::Unsettled(Type::TIMESTAMPTZ) };
+        let stored = Stored::new("'now' > a".to_owned(), vec![now, column(8..9, 1)]);
         let settled = stored.settled(&session, &TypeContext::default()).unwrap();
-        assert_eq!(settled.written(), "'2000-01-01 01:00:00+00'::timestamp with time zone > a");
-        assert_eq!(&settled.written()[settled.places()[0].bytes.clone()], "a");
-        assert!(Stored::bare("'nothing'::regclass").settled(&session, &session).is_err());
+        assert_eq!(settled, Stored::new("'2000-01-01 01:00:00+00' > a".to_owned(), vec![column(27..28, 1)]));
+    }
+
+    #[test]
+    fn version_4_gets_the_bytes_that_it_knows() {
+        let attribute = Place { bytes: 4..5, name: Name::Attribute(20_000, ColumnId(2)) };
+        let mut stored = Stored::new("(a).b".to_owned(), vec![column(1..2, 1), attribute]);
+        assert_eq!(Stored::read(&bytes_of(&stored)), Ok(stored.clone()));
+        stored.limit_to_version_4();
+        assert_eq!(
+            bytes_of(&stored),
+            b"\xff\x01\x05(a).b\x02\x0f\x0e\x01\x06\x01\x01\x01\x02\x01\x02\x02\x04\x00\x01\x01\x01"
+        );
+        assert!(!Stored::read(&bytes_of(&stored)).unwrap().is_resolved());
     }
 }

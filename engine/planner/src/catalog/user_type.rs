@@ -279,7 +279,7 @@ impl CatalogView {
         Type::by_name(&name).is_none() && self.resolve_type(path, None, &name).is_some_and(|found| found.same_base(ty))
     }
 
-    /// The text that a value of an enum, or of an array of one, has today. `stored` is a row with the value in column 0.
+    /// The text that a value of an enum or composite type, or of an array of one, has today. `stored` is a row with the value in column 0.
     pub fn spelled_labels(&self, ty: u32, stored: &[u8]) -> Option<String> {
         let (ty, mut row, mut text) = (self.type_by_oid(ty, -1)?, [Value::Null], String::new());
         decode_row(stored, &[(0, 0, ty.clone())], &mut row).ok()?;

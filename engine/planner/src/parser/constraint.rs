@@ -6,7 +6,7 @@
 use super::cursor::{Cursor, is_word};
 use super::definition::TableAction;
 use super::error::is_significant;
-use super::place::Places;
+use super::place::{Places, bytes_of};
 use super::statement::StatementKind;
 use quorate_types::error::Result;
 use sqlparser::ast;
@@ -86,7 +86,8 @@ fn target_keys(tokens: &[TokenWithSpan], conflict: usize) -> Option<Vec<Range<us
 }
 
 /// The key that a name in the target of ON CONFLICT holds; `None` if it is a plain name.
-pub fn conflict_key(name: &ast::Ident) -> Result<Option<ast::IndexColumn>> {
-    let parse = || super::front::parse_part(&name.value, |parser| parser.parse_create_index_expr());
+pub fn conflict_key(places: Places<'_>, name: &ast::Ident) -> Result<Option<ast::IndexColumn>> {
+    let part = (name.value.as_str(), bytes_of(name.span).map_or(0, |bytes| bytes.start));
+    let parse = || super::front::parse_part(places, part, |parser| parser.parse_create_index_expr());
     (name.quote_style == Some(KEY)).then(parse).transpose()
 }

@@ -10,6 +10,9 @@ use sqlparser::ast;
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 
+/// The number of tokens that are copied without looking for the end of an item.
+const SHORT: usize = 256;
+
 /// Where we are in the tokens of a statement. White space and comments are passed over.
 pub(super) struct Cursor<'a> {
     pub(super) places: Places<'a>,
@@ -121,12 +124,42 @@ impl<'a> Cursor<'a> {
         Ok(text)
     }
 
-    /// Reads on with a rule of sqlparser's grammar.
-    pub(super) fn parse<T>(&mut self, rule: impl FnOnce(&mut Parser<'_>) -> Result<T, ParserError>) -> Result<T> {
-        let rest = &self.tokens[self.next..];
-        let parser = Parser::new(&Postgres).with_recursion_limit(self.depth.calls());
+    /// Reads on with a rule of sqlparser's grammar. Its parser takes a copy of the tokens, so in a long list it first gets those
+    /// of the next item alone.
+    pub(super) fn parse<T>(&mut self, rule: impl Fn(&mut Parser<'_>) -> Result<T, ParserError>) -> Result<T> {
+        let rest = self.rest();
+        if rest.len() > SHORT
+            && let Some(end) = end_of_item(rest)
+        {
+            let mut item = self.over(&rest[..=end]);
+            if let Ok(value) = item.parse_rest(&rule)
+                && !item.at_end()
+            {
+                self.next += item.next;
+                return Ok(value);
+            }
+        }
+        self.parse_rest(rule)
+    }
+
+    /// As [`Cursor::parse`], for a rule that may well take all tokens.
+    pub(super) fn parse_rest<T>(&mut self, rule: impl FnOnce(&mut Parser<'_>) -> Result<T, ParserError>) -> Result<T> {
+        self.parse_above(0, rule)
+    }
+
+    /// As [`Cursor::parse_rest`], if the outermost expressions have no operators of this precedence or a lower one.
+    pub(super) fn parse_above<T>(
+        &mut self,
+        precedence: u8,
+        rule: impl FnOnce(&mut Parser<'_>) -> Result<T, ParserError>,
+    ) -> Result<T> {
+        let (rest, dialect) = (self.rest(), Postgres::new(self.places.extents.map(|_| precedence)));
+        let parser = Parser::new(&dialect).with_recursion_limit(self.depth.calls());
         let mut parser = parser.with_tokens_with_locations(rest.to_vec());
         let parsed = rule(&mut parser);
+        if let Some(extents) = self.places.extents {
+            extents.borrow_mut().extend(dialect.extents.take());
+        }
         let stopped = parser.peek_token().span;
         let read = rest.iter().position(|token| token.span == stopped).unwrap_or(rest.len());
         match parsed {
@@ -173,19 +206,36 @@ impl<'a> Cursor<'a> {
 
     /// `( name, ... )`.
     pub(super) fn idents(&mut self) -> Result<Vec<ast::Ident>> {
-        self.expect_token(&Token::LParen)?;
-        let names = self.parse(|parser| parser.parse_comma_separated(|parser| parser.parse_identifier()))?;
-        self.expect_token(&Token::RParen)?;
-        Ok(names)
+        self.list(|parser| parser.parse_identifier())
     }
 
     /// `( expression, ... )`.
     pub(super) fn exprs(&mut self) -> Result<Vec<ast::Expr>> {
-        self.expect_token(&Token::LParen)?;
-        let exprs = self.parse(|parser| parser.parse_comma_separated(|parser| parser.parse_expr()))?;
-        self.expect_token(&Token::RParen)?;
-        Ok(exprs)
+        self.list(|parser| parser.parse_expr())
     }
+
+    fn list<T>(&mut self, item: impl Fn(&mut Parser<'_>) -> Result<T, ParserError>) -> Result<Vec<T>> {
+        self.expect_token(&Token::LParen)?;
+        let mut items = vec![self.parse(&item)?];
+        while self.eat_token(&Token::Comma) {
+            items.push(self.parse(&item)?);
+        }
+        self.expect_token(&Token::RParen).map(|()| items)
+    }
+}
+
+/// The place of the comma or closing parenthesis behind the item of a list that the tokens begin in.
+fn end_of_item(tokens: &[TokenWithSpan]) -> Option<usize> {
+    let mut depth = 0usize;
+    tokens.iter().position(|token| {
+        match token.token {
+            Token::Comma | Token::RParen | Token::RBracket if depth == 0 => return true,
+            Token::LParen | Token::LBracket => depth += 1,
+            Token::RParen | Token::RBracket => depth -= 1,
+            _ => {}
+        }
+        false
+    })
 }
 
 pub(super) fn is_word(token: &Token, word: &str) -> bool {

@@ -8,18 +8,21 @@
 //!  BETWEEN SYMMETRIC a AND b           Between, with the lower bound Prefixed { SYMMETRIC, a }
 //!  f(VARIADIC a)                       the argument Prefixed { VARIADIC, a }
 //!  WHERE CURRENT OF c                  the condition Prefixed { CURRENT, c }
+//!  interval > 7, trim - 1              Identifier
 //!  (VALUES (1)), ((a) UNION (b))       Subquery
 //! ```
 //! The hooks are called where an operand or an operator may stand, so a word in any other place stays a name.
 
 use super::cursor::is_word;
 use super::error::is_significant;
-use sqlparser::ast::{DateTimeField, Expr, Interval, UnaryOperator};
+use super::place::{Extents, bytes_of};
+use sqlparser::ast::{DateTimeField, Expr, Interval, Spanned, UnaryOperator};
 use sqlparser::dialect::{Dialect, PostgreSqlDialect, Precedence};
 use sqlparser::keywords::Keyword as K;
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
 use std::any::TypeId;
+use std::cell::{Cell, RefCell};
 
 type Parsed<T> = Result<T, ParserError>;
 
@@ -27,7 +30,29 @@ const BASE: PostgreSqlDialect = PostgreSqlDialect {};
 
 /// The dialect for every use of sqlparser's parser.
 #[derive(Debug)]
-pub(super) struct Postgres;
+pub(super) struct Postgres {
+    /// Set if extents are recorded and no expression is being read: the precedence at which the next one begins.
+    outermost: Cell<Option<u8>>,
+    pub(super) extents: RefCell<Extents>,
+}
+
+impl Postgres {
+    pub(super) fn new(outermost: Option<u8>) -> Postgres {
+        Postgres { outermost: Cell::new(outermost), extents: RefCell::default() }
+    }
+
+    /// Reads a whole expression where its first operand is asked for, and notes its bytes.
+    fn recorded(&self, parser: &mut Parser<'_>, precedence: u8) -> Parsed<Expr> {
+        let first = parser.peek_token_ref().span;
+        let parsed = parser.parse_subexpr(precedence);
+        self.outermost.set(Some(precedence));
+        let tree = parsed?;
+        let last = (0..parser.index()).rev().map(|at| parser.token_at(at)).find(|token| is_significant(token));
+        let bytes = last.and_then(|last| bytes_of(first.union(&last.span)));
+        self.extents.borrow_mut().extend(bytes.map(|bytes| (tree.span(), bytes)));
+        Ok(tree)
+    }
+}
 
 macro_rules! as_in_base {
     ($($flag:ident,)+) => {
@@ -126,6 +151,7 @@ impl Dialect for Postgres {
     }
 
     fn get_next_precedence(&self, parser: &Parser) -> Option<Parsed<u8>> {
+        quorate_types::meter::step(8);
         let next = token(parser, 0);
         let precedence = match keyword(next) {
             K::SIMILAR if keyword(token(parser, 1)) != K::TO => self.prec_unknown(),
@@ -138,6 +164,9 @@ impl Dialect for Postgres {
     }
 
     fn parse_prefix(&self, parser: &mut Parser) -> Option<Parsed<Expr>> {
+        if let Some(precedence) = self.outermost.take() {
+            return Some(self.recorded(parser, precedence));
+        }
         let (last, next) = (&parser.get_current_token().token, token(parser, 0));
         let rule: fn(&mut Parser<'_>) -> Parsed<Expr> = match (next, keyword(next)) {
             // sqlparser would first try to read the constant as the name of a type, which is slow.
@@ -151,6 +180,8 @@ impl Dialect for Postgres {
             (_, K::VARIADIC) if is_argument(parser) => variadic,
             (_, K::SUBSTRING) if *token(parser, 1) == Token::LParen => substring,
             (_, K::INTERVAL) if has_precision(parser) => rounded_interval,
+            (_, K::INTERVAL) if !begins_interval(token(parser, 1)) => column,
+            (_, K::EXISTS | K::STRUCT | K::TRIM) if *token(parser, 1) != Token::LParen => column,
             _ => return None,
         };
         Some(rule(parser))
@@ -199,6 +230,17 @@ fn is_pattern_operator(token: &Token) -> bool {
 
 fn constant(parser: &mut Parser<'_>) -> Parsed<Expr> {
     parser.parse_value().map(Expr::Value)
+}
+
+/// A keyword that is the name of a column, because its own syntax does not follow.
+fn column(parser: &mut Parser<'_>) -> Parsed<Expr> {
+    parser.parse_identifier().map(Expr::Identifier)
+}
+
+fn begins_interval(token: &Token) -> bool {
+    use Token as T;
+    let is_string = matches!(token, T::SingleQuotedString(_) | T::EscapedStringLiteral(_) | T::DollarQuotedString(_));
+    is_string || matches!(token, T::Placeholder(_) | T::LParen | T::Number(..))
 }
 
 /// Whether a query begins `ahead` tokens on that sqlparser would take for an expression: all but SELECT and WITH.

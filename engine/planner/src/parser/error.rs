@@ -26,7 +26,7 @@ pub(super) fn at_token(places: &Places<'_>, token: &TokenWithSpan, begins_statem
 
 /// `syntax error at end of input`.
 pub(super) fn at_end(places: &Places<'_>) -> Error {
-    syntax("syntax error at end of input".to_string()).at(places.offset(Location::new(u64::MAX, 1)))
+    syntax("syntax error at end of input".to_string()).at(places.end())
 }
 
 fn syntax(message: String) -> Error {

@@ -8,9 +8,10 @@ use super::grammar::{self, Valid};
 use super::place::Places;
 use super::rows::Bulk;
 use super::statement::{Discard, ExplainOptions, IsolationLevel, Statement, StatementKind, TransactionModes};
-use super::tokens::tokenize;
+use super::tokens::{tokenize, tokenize_at};
 use super::{access, cursor_statement, definition, error, routine, settings, spellings, table};
 use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::meter;
 use quorate_types::stack::Room;
 use sqlparser::ast;
 use sqlparser::ast::helpers::stmt_create_table::CreateTableBuilder;
@@ -25,14 +26,27 @@ pub fn parse(sql: &str) -> Result<Vec<Statement>> {
     if sql.len() > MAX_BYTES {
         return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, "statement text exceeds 64 MiB"));
     }
-    let bulk = Bulk::read(sql).and_then(|bulk| parse_all(bulk.head).ok().and_then(|head| bulk.complete(head)));
-    bulk.map_or_else(|| parse_all(sql), Ok)
+    meter::run(|| {
+        super::weight::charge(sql);
+        let bulk = Bulk::read(sql).and_then(|bulk| parse_all(bulk.head).ok().and_then(|head| bulk.complete(head)));
+        let mut statements = bulk.map_or_else(|| parse_all(sql), Ok)?;
+        let footprint = meter::retain()?;
+        statements.iter_mut().for_each(|statement| statement.footprint = footprint.clone());
+        Ok(statements)
+    })
 }
 
 /// The same, with all of the text given to sqlparser.
 pub(super) fn parse_all(sql: &str) -> Result<Vec<Statement>> {
-    let places = Places::new(sql);
-    let mut tokens = tokenize(sql)?;
+    parse_tokens(Places::new(sql), &|| tokenize(sql))
+}
+
+/// The statements in the tokens that `as_written` gives.
+pub(super) fn parse_tokens(
+    places: Places<'_>,
+    as_written: &dyn Fn() -> Result<Vec<TokenWithSpan>>,
+) -> Result<Vec<Statement>> {
+    let mut tokens = as_written()?;
     respell(&mut tokens);
     let (mut statements, mut written) = (Vec::new(), None);
 
@@ -44,7 +58,7 @@ pub(super) fn parse_all(sql: &str) -> Result<Vec<Statement>> {
                 let written = match &mut written {
                     Some(written) => written,
                     None => written
-                        .insert(routine::split(&tokenize(sql)?).into_iter().map(<[_]>::to_vec).collect::<Vec<_>>()),
+                        .insert(routine::split(&as_written()?).into_iter().map(<[_]>::to_vec).collect::<Vec<_>>()),
                 };
                 read_again(places, &written[number], error)?
             }
@@ -70,23 +84,45 @@ fn read_again(places: Places<'_>, tokens: &[TokenWithSpan], error: Error) -> Res
     }
 }
 
-/// An expression that the catalog keeps as text.
+/// An expression by itself, read as it is in a statement.
 pub fn parse_expr(text: &str) -> Result<ast::Expr> {
-    parse_part(text, |parser| parser.parse_expr())
+    let read = |mut tokens: Vec<TokenWithSpan>| {
+        respell(&mut tokens);
+        read_tokens(Places::new(text), &tokens, |cursor| cursor.parse(|parser| parser.parse_expr()))
+    };
+    read(tokenize(text)?).or_else(|error| {
+        let select = TokenWithSpan::wrap(Token::make_keyword("SELECT"));
+        match grammar::recognize(&[vec![select], tokenize(text)?].concat()) {
+            Some(Valid::Tokens(tokens)) if error::is_unreadable(&error) => read(tokens.into_iter().skip(1).collect()),
+            _ => Err(error),
+        }
+    })
 }
 
-/// A whole text by one rule of sqlparser's grammar.
-pub(super) fn parse_part<T>(text: &str, rule: impl FnOnce(&mut Parser<'_>) -> Result<T, ParserError>) -> Result<T> {
-    read_part(text, |cursor| cursor.parse(rule))
+/// A part of a statement, which begins at the byte `base`, by one rule of sqlparser's grammar.
+pub(super) fn parse_part<T>(
+    places: Places<'_>,
+    (part, base): (&str, usize),
+    rule: impl Fn(&mut Parser<'_>) -> Result<T, ParserError>,
+) -> Result<T> {
+    let mut tokens = tokenize_at(part, base)?;
+    respell(&mut tokens);
+    read_tokens(places, &tokens, |cursor| cursor.parse(rule))
 }
 
 /// A whole text by one of our own rules.
 pub(super) fn read_part<T>(text: &str, rule: impl FnOnce(&mut Cursor<'_>) -> Result<T>) -> Result<T> {
-    let places = Places::new(text);
-    let tokens = tokenize(text)?;
-    let depth = Depth::of(&tokens)?;
+    read_tokens(Places::new(text), &tokenize(text)?, rule)
+}
+
+fn read_tokens<T>(
+    places: Places<'_>,
+    tokens: &[TokenWithSpan],
+    rule: impl FnOnce(&mut Cursor<'_>) -> Result<T>,
+) -> Result<T> {
+    let depth = Depth::of(tokens)?;
     depth.room().provide(|| {
-        let mut cursor = Cursor::new(places, &tokens, depth);
+        let mut cursor = Cursor::new(places, tokens, depth);
         let part = rule(&mut cursor)?;
         cursor.expect_end().map(|()| part)
     })
@@ -130,6 +166,7 @@ fn respell(tokens: &mut Vec<TokenWithSpan>) {
 }
 
 fn statement(places: Places<'_>, tokens: &[TokenWithSpan]) -> Result<Statement> {
+    meter::spend(tokens.len())?;
     let depth = Depth::of(tokens)?;
     depth.room().provide(|| statement_of(places, tokens, depth))
 }
@@ -147,22 +184,34 @@ fn statement_of(places: Places<'_>, tokens: &[TokenWithSpan], depth: Depth) -> R
     let mut cursor = Cursor::new(places, packed.as_deref().unwrap_or(tokens), depth);
     let kind = read(&mut cursor)?;
     cursor.expect_end()?;
-    Ok(Statement { kind, start, end, as_of, delete_sets: delete_sets.to_vec(), room: depth.room() })
+    Ok(Statement {
+        kind,
+        start,
+        end,
+        as_of,
+        delete_sets: delete_sets.to_vec(),
+        room: depth.room(),
+        footprint: Default::default(),
+    })
 }
 
 /// The rest of the cursor as a statement of its own (EXPLAIN, PREPARE).
 pub(super) fn inner(cursor: &mut Cursor<'_>) -> Result<Box<Statement>> {
     let span = |token: &TokenWithSpan| cursor.places.span(token.span).unwrap_or((0, 0));
     let Some(first) = cursor.peek() else { return Err(cursor.unexpected()) };
-    let (start, mut end) = span(first);
-    let mut ahead = 0;
-    while let Some(token) = cursor.peek_nth(ahead) {
-        end = span(token).1;
-        ahead += 1;
-    }
+    let last = cursor.rest().iter().rfind(|token| error::is_significant(token)).unwrap_or(first);
+    let (start, end) = (span(first).0, span(last).1);
     let kind = read(cursor)?;
     let room = cursor.room();
-    Ok(Box::new(Statement { kind, start, end, as_of: None, delete_sets: Vec::new(), room }))
+    Ok(Box::new(Statement {
+        kind,
+        start,
+        end,
+        as_of: None,
+        delete_sets: Vec::new(),
+        room,
+        footprint: Default::default(),
+    }))
 }
 
 fn read(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
@@ -275,7 +324,7 @@ fn unsupported(word: &str) -> Option<Error> {
 
 /// Queries, DML and DDL: the rest belongs to sqlparser.
 fn sql(cursor: &mut Cursor<'_>) -> Result<StatementKind> {
-    let statement = cursor.parse(|parser| parser.parse_statement())?;
+    let statement = cursor.parse_rest(|parser| parser.parse_statement())?;
     let statement = match statement {
         ast::Statement::Query(query) => select_into(query),
         other => other,

@@ -101,6 +101,11 @@ impl<'t> Outline<'t> {
         self.pieces.partition_point(|piece| piece.bytes.start < byte)
     }
 
+    /// The bytes of the last piece within these: of `t.a`, those of `a`.
+    pub fn last_in(&self, bytes: &Range<usize>) -> Option<Range<usize>> {
+        Some(self.pieces.get(self.at_byte(bytes.end).checked_sub(1)?)?.bytes.clone())
+    }
+
     /// The piece that closes the parenthesis at `open`.
     pub fn closing(&self, open: usize) -> usize {
         let mut after = open + 1..self.pieces.len();
@@ -110,6 +115,14 @@ impl<'t> Outline<'t> {
     /// The bytes from the first of some pieces to the last.
     pub fn bytes(&self, pieces: Range<usize>) -> Range<usize> {
         self.pieces[pieces.start].bytes.start..self.pieces[pieces.end - 1].bytes.end
+    }
+
+    /// The pieces of each argument in the parentheses that open at `open`.
+    pub fn arguments(&self, open: usize) -> Vec<Range<usize>> {
+        let close = if self.is(open, "(") { self.closing(open) } else { open };
+        let is_comma = |at: &usize| self.is(*at, ",") && self.pieces[*at].depth == self.pieces[open].depth + 1;
+        let bounds: Vec<usize> = [open].into_iter().chain((open..close).filter(is_comma)).chain([close]).collect();
+        bounds.windows(2).map(|pair| pair[0] + 1..pair[1]).filter(|pieces| !pieces.is_empty()).collect()
     }
 
     /// The pieces of each item of the select list after the SELECT at `select`.

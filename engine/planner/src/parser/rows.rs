@@ -11,11 +11,11 @@
 //! the end of the text is left to it.
 
 use super::lexer::{Lexeme, Lexer, Token};
-use super::place::Locations;
+use super::place::span_of;
 use super::statement::{Statement, StatementKind};
 use sqlparser::ast::helpers::attached_token::AttachedToken;
 use sqlparser::ast::{Expr, Insert, Parens, SetExpr, Statement as Tree, UnaryOperator, Value, ValueWithSpan};
-use sqlparser::tokenizer::{Span, Token as SqlToken, TokenWithSpan};
+use sqlparser::tokenizer::{Token as SqlToken, TokenWithSpan};
 
 /// Shorter texts are not worth a second look.
 const MIN_BYTES: usize = 1 << 10;
@@ -35,7 +35,7 @@ impl<'a> Bulk<'a> {
         if sql.len() < MIN_BYTES {
             return None;
         }
-        let mut reader = Reader { sql, lexer: Lexer::new(sql), locations: Locations::new(sql) };
+        let mut reader = Reader { sql, lexer: Lexer::new(sql) };
         let first = reader.lexer.next()?;
         if !reader.is_word(first, "insert") {
             return None;
@@ -78,7 +78,6 @@ impl<'a> Bulk<'a> {
 struct Reader<'a> {
     sql: &'a str,
     lexer: Lexer<'a>,
-    locations: Locations<'a>,
 }
 
 impl Reader<'_> {
@@ -92,7 +91,7 @@ impl Reader<'_> {
         if self.sql.as_bytes()[opening.start] != b'(' {
             return None;
         }
-        let opening_token = self.attached(SqlToken::LParen, opening);
+        let opening_token = Self::attached(SqlToken::LParen, opening);
         let mut content = Vec::new();
         loop {
             content.push(self.value()?);
@@ -100,7 +99,7 @@ impl Reader<'_> {
             match self.sql.as_bytes()[next.start] {
                 b',' => {}
                 b')' => {
-                    let closing_token = self.attached(SqlToken::RParen, next);
+                    let closing_token = Self::attached(SqlToken::RParen, next);
                     return Some((Parens { opening_token, content, closing_token }, next.end));
                 }
                 _ => return None,
@@ -118,7 +117,7 @@ impl Reader<'_> {
         self.literal(lexeme)
     }
 
-    fn literal(&mut self, lexeme: Lexeme) -> Option<Expr> {
+    fn literal(&self, lexeme: Lexeme) -> Option<Expr> {
         let text = &self.sql[lexeme.start..lexeme.end];
         let value = match lexeme.token {
             Token::Integer | Token::Decimal => Value::Number(text.to_string(), false),
@@ -128,15 +127,11 @@ impl Reader<'_> {
             Token::Word if text.eq_ignore_ascii_case("false") => Value::Boolean(false),
             _ => return None,
         };
-        Some(Expr::Value(ValueWithSpan { value, span: self.span(lexeme) }))
+        Some(Expr::Value(ValueWithSpan { value, span: span_of(lexeme.start, lexeme.end) }))
     }
 
-    fn attached(&mut self, token: SqlToken, lexeme: Lexeme) -> AttachedToken {
-        AttachedToken(TokenWithSpan { token, span: self.span(lexeme) })
-    }
-
-    fn span(&mut self, lexeme: Lexeme) -> Span {
-        self.locations.span(lexeme.start, lexeme.end)
+    fn attached(token: SqlToken, lexeme: Lexeme) -> AttachedToken {
+        AttachedToken(TokenWithSpan { token, span: span_of(lexeme.start, lexeme.end) })
     }
 }
 

@@ -85,11 +85,26 @@ fn cast_rows(tokens: &mut Vec<TokenWithSpan>) {
             enclosed.push((places[first], places[star]));
         }
     }
-    for (first, last) in enclosed.into_iter().rev() {
+    let around = |(first, last): (usize, usize)| {
         let start = tokens[first].span.start;
-        tokens.insert(last + 1, at_end_of(&tokens[last], Token::RParen));
-        tokens.insert(first, TokenWithSpan::new(Token::LParen, Span::new(start, start)));
+        let opening = TokenWithSpan::new(Token::LParen, Span::new(start, start));
+        [(first, opening), (last + 1, at_end_of(&tokens[last], Token::RParen))]
+    };
+    let added = enclosed.into_iter().flat_map(around).collect();
+    insert_all(tokens, added);
+}
+
+/// Puts each new token before the one at its place; places ascend.
+pub(super) fn insert_all(tokens: &mut Vec<TokenWithSpan>, added: Vec<(usize, TokenWithSpan)>) {
+    if added.is_empty() {
+        return;
     }
+    let (mut old, mut copied) = (std::mem::take(tokens).into_iter(), 0);
+    for (place, token) in added {
+        tokens.extend(old.by_ref().take(place.saturating_sub(copied)).chain([token]));
+        copied = copied.max(place);
+    }
+    tokens.extend(old);
 }
 
 /// The locks `FOR NO KEY UPDATE` and `FOR KEY SHARE`.
@@ -106,16 +121,17 @@ fn weak_locks(tokens: &mut Vec<TokenWithSpan>) {
         };
         found.push((at, spare, is(at + spare + 2, "of")));
     }
-    for (at, spare, names) in found.into_iter().rev() {
+    let mut added = Vec::new();
+    for (at, spare, names) in found {
         let last = words[at + spare + 1 + usize::from(names)];
         let weak = Token::make_word(WEAK, Some('"'));
         let new = if names { [weak, Token::Period] } else { [Token::make_keyword("OF"), weak] };
-        let new = new.map(|token| at_end_of(&tokens[last], token));
-        tokens.splice(last + 1..last + 1, new);
+        added.extend(new.map(|token| (last + 1, at_end_of(&tokens[last], token))));
         for word in &words[at + 1..=at + spare] {
             tokens[*word].token = Token::Whitespace(Whitespace::Space);
         }
     }
+    insert_all(tokens, added);
 }
 
 /// The significant tokens' places.

@@ -11,9 +11,10 @@ use super::cursor::{Cursor, is_word};
 use super::depth::Depth;
 use super::error;
 use super::place::Places;
+use super::spellings::{at_end_of, insert_all};
 use quorate_types::error::{Error, Result};
 use sqlparser::ast;
-use sqlparser::tokenizer::{Location, Span, Token, TokenWithSpan, Whitespace};
+use sqlparser::tokenizer::{Location, Token, TokenWithSpan, Whitespace};
 
 /// The columns that ON DELETE SET NULL or SET DEFAULT changes.
 #[derive(Clone, Debug)]
@@ -117,12 +118,9 @@ fn with_types(tokens: &[TokenWithSpan], words: &[usize]) -> Option<Vec<TokenWith
     if !is_list || !token(close + 1).is_some_and(|token| is_word(token, "as")) {
         return None;
     }
-    let mut typed = tokens.to_vec();
-    for at in (open + 1..close).step_by(2).rev() {
-        let end = tokens[words[at]].span.end;
-        let span = Span::new(end, end);
-        typed.insert(words[at] + 1, TokenWithSpan { token: Token::make_keyword("TEXT"), span });
-    }
+    let (mut typed, text) = (tokens.to_vec(), Token::make_keyword("TEXT"));
+    let behind = |at: usize| (words[at] + 1, at_end_of(&tokens[words[at]], text.clone()));
+    insert_all(&mut typed, (open + 1..close).step_by(2).map(behind).collect());
     Some(typed)
 }
 

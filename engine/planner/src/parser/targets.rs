@@ -1,7 +1,7 @@
 //! Subscripts in the targets of SET and in the column list of INSERT, where sqlparser reads only names. See [`TARGET`].
 
 use super::cursor::is_word;
-use super::spellings::{TARGET, at_end_of, behind, places};
+use super::spellings::{TARGET, at_end_of, behind, insert_all, places};
 use sqlparser::tokenizer::{Token, TokenWithSpan, Whitespace};
 use std::ops::Range;
 
@@ -22,13 +22,11 @@ pub(super) fn respell(tokens: &mut Vec<TokenWithSpan>) {
         tokens[own[0]].token = Token::Period;
         tokens[own[1]].token = Token::make_word(&format!("{TARGET}{}", text.join(" ")), Some('"'));
     }
-    let mut assigned = assigned.into_iter().map(|at| places[at]).peekable();
-    for (place, token) in std::mem::take(tokens).into_iter().enumerate() {
-        if assigned.next_if_eq(&place).is_some() {
-            tokens.extend([Token::Eq, Token::make_word(TARGET, Some('"'))].map(|new| at_end_of(&token, new)));
-        }
-        tokens.push(token);
-    }
+    let before = |at: usize| {
+        [Token::Eq, Token::make_word(TARGET, Some('"'))].map(|new| (places[at], at_end_of(&tokens[places[at]], new)))
+    };
+    let added = assigned.into_iter().flat_map(before).collect();
+    insert_all(tokens, added);
 }
 
 /// The first bracket of each target before `=`, and the steps from the first bracket on of each target in a list.

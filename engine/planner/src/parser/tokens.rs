@@ -1,9 +1,9 @@
-//! Lexemes as the tokens that sqlparser reads: strings decoded, operators named, places as lines and columns.
+//! Lexemes as the tokens that sqlparser reads: strings decoded, operators named, places as spans.
 //!
 //! sqlparser's own tokenizer ends operators, numbers and strings elsewhere than PostgreSQL does, so it is not used.
 
 use super::lexer::{self, Lexeme, Lexer, Rare};
-use super::place::Locations;
+use super::place::span_of;
 use super::strings;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::identifier::is_reserved_word;
@@ -12,14 +12,20 @@ use sqlparser::tokenizer::{Token, TokenWithSpan, Whitespace};
 
 /// The tokens of a text. One blank stands for all space and comments between two of them.
 pub(super) fn tokenize(sql: &str) -> Result<Vec<TokenWithSpan>> {
-    let (mut lexer, mut locations) = (Lexer::new(sql), Locations::new(sql));
-    let (mut tokens, mut done) = (Vec::new(), 0);
+    tokenize_at(sql, 0)
+}
+
+/// The tokens of a part of a text that begins at the byte `base`, with their places in the whole.
+pub(super) fn tokenize_at(sql: &str, base: usize) -> Result<Vec<TokenWithSpan>> {
+    let (mut lexer, mut tokens, mut done) = (Lexer::new(sql), Vec::new(), 0);
     while let Some(mut lexeme) = lexer.next() {
+        let start = base + lexeme.start;
+        quorate_types::meter::step(4);
         if done < lexeme.start {
-            tokens.push(TokenWithSpan::new(Token::Whitespace(Whitespace::Space), locations.span(done, lexeme.start)));
+            tokens.push(TokenWithSpan::new(Token::Whitespace(Whitespace::Space), span_of(base + done, start)));
         }
-        let token = token(sql, &mut lexeme, &mut lexer).map_err(|error| error.or_span(lexeme.start, lexeme.end))?;
-        tokens.push(TokenWithSpan::new(token, locations.span(lexeme.start, lexeme.end)));
+        let token = token(sql, &mut lexeme, &mut lexer).map_err(|error| error.or_span(start, base + lexeme.end))?;
+        tokens.push(TokenWithSpan::new(token, span_of(start, base + lexeme.end)));
         done = lexeme.end;
     }
     Ok(tokens)

@@ -187,11 +187,10 @@ fn create_domain(cursor: &mut Cursor<'_>) -> Result<TypeStatement> {
 
 /// As the default of a column, so that the expression ends before NOT NULL.
 fn default(cursor: &mut Cursor<'_>) -> Result<DomainClause> {
-    let above_not = |parser: &mut sqlparser::parser::Parser<'_>| {
-        use sqlparser::dialect::{Dialect, PostgreSqlDialect, Precedence};
-        parser.parse_subexpr(PostgreSqlDialect {}.prec_value(Precedence::Is))
-    };
-    Ok(DomainClause::Default(Some(Box::new(cursor.parse(above_not)?))))
+    use sqlparser::dialect::{Dialect, PostgreSqlDialect, Precedence};
+    let precedence = PostgreSqlDialect {}.prec_value(Precedence::Is);
+    let tree = cursor.parse_above(precedence, |parser| parser.parse_subexpr(precedence))?;
+    Ok(DomainClause::Default(Some(Box::new(tree))))
 }
 
 fn constraint(cursor: &mut Cursor<'_>) -> Result<DomainClause> {

@@ -253,7 +253,10 @@ pub struct SequenceChange {
 
 /// The default expression of a serial column, as PostgreSQL shows it.
 pub fn sequence_default(quoted_name: &str) -> Stored {
-    Stored::new(format!("nextval({}::regclass)", crate::catalog::stored::quoted(quoted_name)), Vec::new())
+    use crate::catalog::stored::{Name, Place, quoted};
+    let (call, name) = ("nextval(", quoted(quoted_name));
+    let place = Place { bytes: call.len()..call.len() + name.len(), name: Name::Unsettled(Type::Regclass) };
+    Stored::new(format!("{call}{name}::regclass)"), vec![place])
 }
 
 /// An index to be made. The executor gives it its id, and fixes the constants of its expressions.

@@ -24,6 +24,8 @@ pub struct TypeChange {
     pub after: UserType,
     /// The stored values that must satisfy a new constraint of a domain.
     pub validate: Vec<Validation>,
+    /// The attributes with other names are the old ones, not new ones in their places.
+    pub is_rename: bool,
 }
 
 /// A column whose values must satisfy rules.

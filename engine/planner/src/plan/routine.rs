@@ -43,10 +43,12 @@ impl RoutineCall {
             returns_set: routine.returns_set,
             returns_void: routine.result == Type::Void.oid(),
         };
-        match is_sql {
-            true => plpgsql::parse_sql(&routine.body, routine.is_standard, &heading),
-            false => plpgsql::parse(&routine.body, &heading),
+        if !is_sql {
+            return plpgsql::parse(&routine.body, &heading);
         }
+        let mut code = plpgsql::parse_sql(&routine.body, routine.is_standard, &heading)?;
+        code.sql.iter_mut().zip(&routine.statements).for_each(|(sql, kept)| kept.written().clone_into(&mut sql.text));
+        Ok(code)
     }
 
     /// The types of the variables that the call fills.

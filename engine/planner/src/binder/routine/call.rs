@@ -8,6 +8,7 @@ use super::choose::{Arguments, Fit, choose};
 use crate::catalog::SchemaId;
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::routine::{Language, Mode, Routine, TRIGGER};
+use crate::catalog::stored::Name;
 use crate::parser::Outline;
 use crate::plan::bound::Bound;
 use crate::plan::logical::{Col, Query, Rel, Subquery, SubqueryKind, columns_of};
@@ -25,6 +26,11 @@ impl Binder<'_> {
     /// The routines that a name may mean.
     pub(in crate::binder) fn routines_named(&self, name: &ast::ObjectName) -> Result<Vec<Arc<Routine>>> {
         let ((schema, bare), catalog) = (self.qualified(name)?, self.context.catalog);
+        if self.is_stored() {
+            let Some(Name::Routine(id)) = self.placed(name_span(name)) else { return Ok(Vec::new()) };
+            let made_anew = || catalog.routines_named(&self.neutral_path(), schema.as_deref(), &bare);
+            return Ok(catalog.routine(*id).map_or_else(made_anew, |routine| vec![routine.clone()]));
+        }
         let found = catalog.routines_named(self.context.path, schema.as_deref(), &bare);
         if let (Some(_), Some(routine)) = (schema, found.first()) {
             if catalog.is_temporary(routine.schema) && Some(routine.schema) != self.context.path.temporary {
@@ -100,10 +106,7 @@ impl Binder<'_> {
             let is_element = fit.gathers && fit.routine.parameters[*place].mode == Mode::Variadic;
             parameters[*place].element().filter(|_| is_element).unwrap_or(&parameters[*place]).clone()
         };
-        Ok(Some((
-            catalog.spelled_routine(Some(self.context.path), &fit.routine),
-            fit.places.iter().map(wanted).collect(),
-        )))
+        Ok(Some((catalog.spelled_call(Some(self.context.path), &fit.routine), fit.places.iter().map(wanted).collect())))
     }
 
     fn routine_arguments(&mut self, trees: &[&ast::Expr], names: &[String], span: Span) -> Result<Arguments> {
@@ -138,6 +141,9 @@ impl Binder<'_> {
         name: &ast::ObjectName,
         arguments: &Arguments,
     ) -> Result<Option<Fit>> {
+        if self.is_stored() {
+            return self.only_fit(self.stored_fits(candidates, arguments), name, arguments, false).map(Some);
+        }
         let parts = name_parts(name)?;
         let built_in = parts.first().filter(|_| parts.len() == 1).map_or("", String::as_str);
         let types: Vec<Type> = arguments.values.iter().map(|value| value.ty().clone()).collect();
@@ -151,6 +157,17 @@ impl Binder<'_> {
             Some(is_exact) if is_exact || !fits.iter().any(Fit::is_exact) => Ok(None),
             _ => self.only_fit(fits, name, arguments, false).map(Some),
         }
+    }
+
+    /// The routine of a stored call. Only if a column has got a type that it cannot take, the others of its name and schema count.
+    fn stored_fits(&self, bound_to: &[Arc<Routine>], arguments: &Arguments) -> Vec<Fit> {
+        let (catalog, fits) = (self.context.catalog, choose(self.context.catalog, bound_to, arguments));
+        let Some(routine) = bound_to.first().filter(|_| fits.is_empty()) else { return fits };
+        choose(
+            catalog,
+            &catalog.routines_named(&self.neutral_path(), catalog.schema_name(routine.schema), &routine.name),
+            arguments,
+        )
     }
 
     fn only_fit(
@@ -203,7 +220,7 @@ impl Binder<'_> {
         let call = fit.call(self.context.catalog).map_err(|error| self.at(error, span))?;
         let args = self.inputs(fit, &call, arguments.values, span)?;
         self.need(Need::Object { class: ObjectClass::Function, id: routine.id, rights: Rights::EXECUTE, any: false });
-        self.note_routine(span, routine.id);
+        self.note_name(span, Name::Routine(routine.id));
         let ty = call.result.clone();
         let (function, value) = match routine.returns_set {
             true => (TableFunction::Elements { name: "function", fields: None }, self.calling(call, args)),
@@ -217,7 +234,7 @@ impl Binder<'_> {
 
     /// The expression of a call. A function that returns rows gives them as an array.
     fn calling(&self, mut call: RoutineCall, args: Vec<Expr>) -> Expr {
-        call.names_table = call.routine.volatility == Volatility::Immutable && self.names_table(&call.routine.body);
+        call.names_table = call.routine.volatility == Volatility::Immutable && self.names_table(&call.routine);
         let is_volatile = call.routine.volatility == Volatility::Volatile;
         self.needs.borrow_mut().add(Need::Call { is_volatile });
         let ty = if call.routine.returns_set { Type::array_of(call.result.clone()) } else { call.result.clone() };
@@ -225,8 +242,11 @@ impl Binder<'_> {
     }
 
     /// Whether a body has the name of a relation after FROM or JOIN.
-    fn names_table(&self, body: &str) -> bool {
-        let (outline, BindContext { catalog, path, .. }) = (Outline::of(body), self.context);
+    fn names_table(&self, routine: &Routine) -> bool {
+        if !routine.statements.is_empty() {
+            return routine.statements.iter().any(|statement| statement.sources().next().is_some());
+        }
+        let (outline, BindContext { catalog, path, .. }) = (Outline::of(&routine.body), self.context);
         (0..outline.pieces.len()).filter(|at| outline.is(*at, "from") || outline.is(*at, "join")).any(|at| {
             let (schema, name) = if outline.is(at + 2, ".") { (outline.name(at + 1), at + 3) } else { (None, at + 1) };
             outline.name(name).is_some_and(|name| catalog.resolve(path, schema.as_deref(), &name).is_some())
@@ -248,10 +268,9 @@ impl Binder<'_> {
                     true => value,
                     false => self.coerce(value, ty, CastKind::Implicit, span)?,
                 },
-                (Some(default), _) => {
-                    let value = self.expanding(|binder| binder.stored_expr(None, default))?;
-                    self.assign_named(value, ty, None, span)?
-                }
+                (Some(default), _) => self.expanding(|binder| {
+                    binder.with_stored(None, default, |binder, tree| binder.parameter_default(Some(ty), tree))
+                })?,
                 (None, _) => continue,
             };
             inputs.extend(parameter.mode.is_input().then_some(value));

@@ -9,7 +9,7 @@ use crate::catalog::routine::{Language, Mode, Parameter, Routine, TRIGGER, own_t
 use crate::catalog::{Described, NameKind, SchemaId, system};
 use crate::parser::{Change, CreateRoutine, ParameterClause, RoutineName, RoutineStatement, Trait, TypeClause};
 use crate::plan::bound::Bound;
-use crate::plan::{Ddl, Need, RoutineChange};
+use crate::plan::{Ddl, Expr, Need, RoutineChange};
 use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast;
@@ -173,20 +173,18 @@ impl Binder<'_> {
             let message = format!("functions cannot have more than {MAX_INPUTS} arguments");
             return Err(Error::new(SqlState::TOO_MANY_ARGUMENTS, message));
         }
-        let mut stored = None;
-        if let Some(tree) = default {
-            stored = Some(
-                self.store(tree, &mut |binder, text| {
-                    let value = binder.over(None, &crate::parser::parse_expr(text)?, "DEFAULT expressions")?;
-                    match &ty {
-                        Some(ty) => binder.assign_named(value, ty, None, Span::empty()),
-                        None => Ok(value),
-                    }
-                })
-                .map_err(Error::without_span)?,
-            );
-        }
+        let store = |tree| self.store(tree, &|binder, tree| binder.parameter_default(ty.as_ref(), tree));
+        let stored = default.as_ref().map(store).transpose()?;
         Ok(Parameter { name: name.clone(), mode, ty: oid, default: stored })
+    }
+
+    /// The default of a parameter or domain as a value of its type, unless the call decides that.
+    pub(in crate::binder) fn parameter_default(&mut self, ty: Option<&Type>, tree: &ast::Expr) -> Result<Expr> {
+        let value = self.over(None, tree, "DEFAULT expressions")?;
+        match ty {
+            Some(ty) => self.assign_named(value, ty, None, Span::empty()),
+            None => Ok(value),
+        }
     }
 
     fn result_of(&self, routine: &Routine, written: Option<&TypeClause>) -> Result<u32> {

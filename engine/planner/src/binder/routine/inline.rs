@@ -67,11 +67,14 @@ impl Binder<'_> {
         let [sql] = code.sql.as_slice() else { return None };
         let statement = parser::parse(&sql.text).ok()?.pop().filter(|it| it.room <= Room::new(4, 16))?;
         let types: Vec<Option<Type>> = call.given_types().into_iter().map(Some).collect();
-        let variables = Variables::new(&code, sql.scope, &[]);
-        let context = BindContext { sql: &sql.text, parameters: &types, literals: false, ..self.context };
+        let variables = Variables::in_body(call, &code, 0);
+        let home = variables.home_path(self.context.catalog);
+        let path = home.as_ref().unwrap_or(self.context.path);
+        let context = BindContext { path, sql: &sql.text, parameters: &types, literals: false, ..self.context };
         statement.room.provide(|| {
             let mut binder = Binder::new(context);
-            (binder.variables, binder.expanded_routines) = (Some(&variables), self.expanded_routines + 1);
+            binder.enter_body(&variables);
+            binder.expanded_routines = self.expanded_routines + 1;
             let value = only_value(&binder.statement(&statement).ok()?)?;
             let value = binder.assign_named(value, &call.result, None, Span::empty()).ok()?;
             Some((value, binder.needs.take()))

@@ -4,14 +4,20 @@
 //!   define     CREATE, ALTER and DROP of routines        trigger     the same of triggers, and those of a statement
 //!   choose     the overload that a call means            call        calls in expressions and FROM; CALL and DO
 //!   variables  the SQL inside a body                     inline      a simple function as the expression that it returns
+//!   body       the statements of a standard body
+//!   inline_set a function that returns rows as its query
 //! ```
 
+mod body;
 mod call;
 mod choose;
 mod define;
 mod inline;
+mod inline_set;
 mod trigger;
 mod variables;
 
+pub(super) use body::statements_at_home;
+pub use body::{body_text, resolve_body};
 pub use trigger::bind_triggers;
 pub use variables::{Variables, bind_in_routine, rules_of, variable_types};

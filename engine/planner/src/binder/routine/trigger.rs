@@ -6,10 +6,9 @@ use super::super::scope::{Level, Scope, ident, name_parts, name_span};
 use super::super::{BindContext, Binder};
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::routine::TRIGGER;
-use crate::catalog::stored::{Name, Place};
 use crate::catalog::trigger::{Events, Firing, Timing, Trigger};
 use crate::catalog::{CatalogView, ColumnId, Relation, SearchPath, Stored, Table};
-use crate::parser::{CreateTrigger, parse_expr};
+use crate::parser::CreateTrigger;
 use crate::plan::logical::{Col, Rel};
 use crate::plan::{BoundTrigger, Ddl, Expr, Need, RoutineCall, RoutineChange, Triggers};
 use quorate_types::Type;
@@ -87,8 +86,8 @@ impl Binder<'_> {
         });
         let mut condition = None;
         if let Some(stored) = &trigger.condition {
-            let tree = parse_expr(&stored.sql(self.context.catalog, Some(owner)))?;
-            condition = Some(self.apart(|binder| binder.trigger_condition(table, &tree))?);
+            condition =
+                Some(self.with_stored(Some(owner), stored, |binder, tree| binder.trigger_condition(table, tree))?);
         }
         Ok(BoundTrigger { trigger, call, condition })
     }
@@ -100,8 +99,9 @@ impl Binder<'_> {
     }
 
     /// WHEN, over the visible columns of the old row and then of the new one.
-    fn trigger_condition(&mut self, table: &Table, tree: &ast::Expr) -> Result<Expr> {
+    pub(in crate::binder) fn trigger_condition(&mut self, table: &Table, tree: &ast::Expr) -> Result<Expr> {
         let scope = self.trigger_scope(table);
+        self.note(|notes| notes.trigger_rows.extend(scope.columns.iter().map(|column| column.col.id)));
         let slots = slots(scope.columns.iter().filter(|column| !column.hidden).map(|column| &column.col));
         self.levels.push(Level::with_scope("trigger WHEN conditions", scope));
         let of_catalog = std::mem::replace(&mut self.of_catalog, true);
@@ -221,13 +221,7 @@ impl Binder<'_> {
             ),
         ];
         refuse(SqlState::INVALID_OBJECT_DEFINITION, &refusals)?;
-        let stored = self.store(tree, &mut |binder, text| binder.trigger_condition(table, &parse_expr(text)?))?;
-        // A rename replaces the name of the column, and leaves `old.` or `new.` before it.
-        let narrowed = |place: &Place| {
-            let dot = stored.written()[place.bytes.clone()].find('.').filter(|_| matches!(place.name, Name::Column(_)));
-            Place { bytes: place.bytes.start + dot.map_or(0, |at| at + 1)..place.bytes.end, name: place.name.clone() }
-        };
-        Ok(Stored::new(stored.written().to_owned(), stored.places().iter().map(narrowed).collect()))
+        self.store(tree, &|binder, tree| binder.trigger_condition(table, tree))
     }
 
     /// The table of this name, for its owner, and the place of a trigger among its own.

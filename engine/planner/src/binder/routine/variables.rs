@@ -3,8 +3,13 @@
 use super::super::from::Source;
 use super::super::refuse::Alias;
 use super::super::scope::{ident, name_parts};
+use super::super::stored::Names;
 use super::super::{BindContext, Binder, view};
-use crate::parser::plpgsql::{Code, Conflict, Purpose, Scope, VariableType};
+use crate::catalog::routine::Routine;
+use crate::catalog::stored::{Name, Place};
+use crate::catalog::{CatalogView, SearchPath};
+use crate::parser::bytes_of;
+use crate::parser::plpgsql::{Code, Conflict, Purpose, Scope, SqlId, VariableType};
 use crate::parser::{Definition, RoutineStatement, Statement, StatementKind};
 use crate::plan::bound::{Bound, BoundStatement};
 use crate::plan::logical::{Query, Rel};
@@ -24,6 +29,8 @@ pub struct Variables<'a> {
     scope: Scope,
     /// The names of transition tables. Their rows are the last parameters, each an array.
     tables: &'a [String],
+    /// The routine, and the number of the statement in its body; `None` for dynamic SQL.
+    body: Option<(&'a Routine, SqlId)>,
     used: RefCell<BTreeSet<usize>>,
     /// Of a CALL: for each output, the place of its argument.
     pub(super) outputs: RefCell<Vec<Option<usize>>>,
@@ -31,7 +38,17 @@ pub struct Variables<'a> {
 
 impl<'a> Variables<'a> {
     pub fn new(code: &'a Code, scope: Scope, tables: &'a [String]) -> Variables<'a> {
-        Variables { code, scope, tables, used: RefCell::default(), outputs: RefCell::default() }
+        Variables { code, scope, tables, body: None, used: RefCell::default(), outputs: RefCell::default() }
+    }
+
+    /// The variables of the statement `id` in the body of a routine.
+    pub fn in_body(call: &'a RoutineCall, code: &'a Code, id: SqlId) -> Variables<'a> {
+        Variables { body: Some((&call.routine, id)), ..Variables::new(code, code.sql[id].scope, &call.tables) }
+    }
+
+    /// The search path that the statement is first bound on, if that is not the caller's.
+    pub(super) fn home_path(&self, catalog: &CatalogView) -> Option<SearchPath> {
+        self.body?.0.home_path(catalog)
     }
 
     /// For each output of a CALL, the place of its argument.
@@ -52,9 +69,23 @@ pub fn bind_in_routine<'a>(
     context: BindContext<'a>,
     variables: &'a Variables<'a>,
 ) -> Result<(BoundStatement, Option<Expr>)> {
+    if let Some(path) = &variables.home_path(context.catalog)
+        && let Ok(bound) = bind_on_path(statement, purpose, BindContext { path, ..context }, variables)
+    {
+        return Ok(bound);
+    }
+    bind_on_path(statement, purpose, context, variables)
+}
+
+fn bind_on_path<'a>(
+    statement: &Statement,
+    purpose: Purpose,
+    context: BindContext<'a>,
+    variables: &'a Variables<'a>,
+) -> Result<(BoundStatement, Option<Expr>)> {
     view::with_room(context, statement.room.max(context.catalog.room()), |mut binder| {
         match takes_variables(&statement.kind) {
-            true => binder.variables = Some(variables),
+            true => binder.enter_body(variables),
             false => binder.parameters.clear(),
         }
         let bound =
@@ -70,7 +101,7 @@ pub fn bind_in_routine<'a>(
 }
 
 /// A definition outlives the call, so it cannot hold variables.
-fn takes_variables(kind: &StatementKind) -> bool {
+pub(super) fn takes_variables(kind: &StatementKind) -> bool {
     use ast::Statement as S;
     match kind {
         StatementKind::Sql(tree) => {
@@ -129,6 +160,12 @@ fn no_field(record: &str, field: &str) -> Error {
 }
 
 impl<'a> Binder<'a> {
+    /// Prepares for a statement of a body: with its variables, and with its places if it is stored.
+    pub(super) fn enter_body(&mut self, variables: &'a Variables<'a>) {
+        self.variables = Some(variables);
+        self.names = variables.body.and_then(|(routine, id)| routine.statements.get(id)).map_or(Names::Path, Names::of);
+    }
+
     /// The variables, unless SQL of the catalog is being bound.
     fn variables_in_sight(&self) -> Option<&'a Variables<'a>> {
         self.variables.filter(|_| !self.of_catalog)
@@ -152,6 +189,12 @@ impl<'a> Binder<'a> {
     pub(in crate::binder) fn or_variable(&mut self, parts: &[ast::Ident], column: Result<Expr>) -> Result<Expr> {
         let Some(variables) = self.variables_in_sight() else { return column };
         let names: Vec<String> = parts.iter().map(ident).collect();
+        if let Some(Place { bytes, name: Name::Variable(slot) }) =
+            parts.first().and_then(|first| self.place_at(first.span))
+        {
+            let taken = parts.iter().filter(|part| bytes_of(part.span).is_some_and(|it| it.end <= bytes.end)).count();
+            return self.fields_of(self.variable_at(variables, *slot), &names[taken - 1], &parts[taken..]);
+        }
         let Some((slot, taken)) = variables.code.find(variables.scope, &names) else { return column };
         let ty = self.parameters.get(slot).cloned().flatten().unwrap_or(Type::Text);
         let is_found = column.as_ref().map_or_else(|error| error.is(SqlState::AMBIGUOUS_COLUMN), |_| true);
@@ -168,6 +211,7 @@ impl<'a> Binder<'a> {
             let error = Error::new(SqlState::AMBIGUOUS_COLUMN, message);
             return Err(error.with_detail("It could refer to either a PL/pgSQL variable or a table column."));
         }
+        self.note_name(parts[0].span.union(&parts[taken - 1].span), Name::Variable(slot));
         Ok(value)
     }
 

@@ -102,6 +102,7 @@ impl Binder<'_> {
             null_treatment: _,
             over,
         } = function;
+        let is_routine = !self.routines_named(name)?.is_empty();
         let name = name_parts(name)?.pop().unwrap_or_default();
         let list = match args {
             FunctionArguments::None => return Ok(None),
@@ -113,7 +114,7 @@ impl Binder<'_> {
         };
         let is_spelled = matches!(name.as_str(), "coalesce" | "greatest" | "least" | "nullif");
         let is_aggregate = functions::aggregate(&name).is_some();
-        if is_spelled || over.is_none() && !is_aggregate && functions::scalar(&name).is_some() {
+        if is_spelled || is_routine || over.is_none() && !is_aggregate && functions::scalar(&name).is_some() {
             return Ok(None);
         }
         // These are syntax, not names of functions.

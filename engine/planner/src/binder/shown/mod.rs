@@ -44,9 +44,10 @@ pub struct ShownExpression<'a> {
 impl ShownExpression<'_> {
     /// The text for tools; the text as it is kept if it holds something that has no other form here.
     pub fn write(&self, catalog: &CatalogView, path: &SearchPath, types: &TypeContext) -> String {
-        let mut binder = Binder::new(self.context(catalog, path));
+        let own = ShownExpression { text: &catalog.with_built_in_calls(path, self.text), ..*self };
+        let mut binder = Binder::new(own.context(catalog, path));
         binder.types = types.clone();
-        self.tree(&mut binder).map_or_else(|_| self.text.to_owned(), |tree| print::write(&tree, self.pretty))
+        own.tree(&mut binder).map_or_else(|_| own.text.to_owned(), |tree| print::write(&tree, self.pretty))
     }
 
     /// The same for the WHEN of a trigger, which names the rows `old` and `new` of the table.
@@ -55,17 +56,18 @@ impl ShownExpression<'_> {
         binder.types = types.clone();
         let scope = self.table.map(|table| binder.trigger_scope(table)).unwrap_or_default();
         binder.levels.push(Level::with_scope(TRIGGER_CONDITION, scope));
-        let shown = constraint::parse_expr(self.text).and_then(|parsed| binder.shown(&parsed));
-        shown.map_or_else(
-            |_| self.text.to_owned(),
-            |shown| print::write(&binder.as_type(shown, &Type::Bool), self.pretty),
-        )
+        let text = catalog.with_built_in_calls(path, self.text);
+        let shown = constraint::parse_expr(&text).and_then(|parsed| binder.shown(&parsed));
+        shown.map_or_else(|_| text.to_string(), |shown| print::write(&binder.as_type(shown, &Type::Bool), self.pretty))
     }
 
     /// The columns of the table that it names, in order, each once.
     pub fn columns(&self, catalog: &CatalogView, path: &SearchPath) -> Vec<ColumnId> {
         let mut binder = Binder::new(self.context(catalog, path));
-        let named = self.table.and_then(|table| binder.named_in(table, self.text).ok()).unwrap_or_default();
+        let named = self
+            .table
+            .and_then(|table| binder.named_in(table, &catalog.with_built_in_calls(path, self.text)).ok())
+            .unwrap_or_default();
         let mut columns: Vec<ColumnId> = Vec::new();
         for (column, _) in named {
             if !columns.contains(&column) {

@@ -3,6 +3,7 @@
 
 use super::super::Binder;
 use super::super::scope::{Level, Scope, ScopeColumn, ScopeTable};
+use super::super::stored::Names;
 use super::{checked_as, text, with_query};
 use crate::catalog::stored::{Name, Place};
 use crate::catalog::{CatalogView, Column, SearchPath, Stored, Table, TableId, View, quote_ident};
@@ -13,14 +14,17 @@ use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, SetExpr};
 use sqlparser::tokenizer::Span;
-use std::rc::Rc;
 use std::sync::Arc;
 
 /// A kept condition with today's names, as a session with this search path would write it.
 pub fn condition_text(catalog: &CatalogView, path: &SearchPath, table: &Table, kept: &Stored) -> Option<String> {
     // The table cannot get an alias, as a relation in a view does when it is renamed.
     let own = |place: &Place| {
-        let Name::Field(0, id) = place.name else { return None };
+        let id = match place.name {
+            Name::Field(0, id) => id,
+            Name::OwnRow => return Some((place.bytes.clone(), quote_ident(&table.name))),
+            _ => return None,
+        };
         Some((place.bytes.clone(), format!("{}.{}", quote_ident(&table.name), quote_ident(&table.column(id)?.name))))
     };
     let kept = kept.edited(kept.places().iter().filter_map(own));
@@ -63,28 +67,35 @@ impl Binder<'_> {
         finish: &mut dyn FnMut(&mut Self, &mut Expr) -> Result<()>,
     ) -> Result<Expr> {
         quorate_types::interrupt::spend(kept.written().len())?;
-        let text = Rc::new(kept.current(self.context.catalog, None));
-        let source = text.sources().next().ok_or_else(|| Error::internal("a condition has lost its table"))?;
+        let source = kept.sources().next().ok_or_else(|| Error::internal("a condition has lost its table"))?;
         let named = source.columns.iter().filter_map(|(id, name)| {
             Some(ScopeColumn { name: name.clone(), col: columns.get(table.place(*id)?)?.clone(), hidden: false })
         });
-        let own = ScopeTable { schema: source.schema.clone(), alias: source.alias.clone(), columns: named.collect() };
+        let mut own = Scope::of_table(ScopeTable {
+            schema: source.schema.clone(),
+            alias: source.alias.clone(),
+            columns: named.collect(),
+        });
+        if let Some(relation) = self.context.catalog.relation(table.id.0) {
+            let shown = table.visible_columns().filter_map(|(place, _)| columns.get(place).cloned());
+            self.add_whole_row(&mut own.tables[0], &relation, shown);
+        }
         let facts: Vec<_> = columns.iter().filter_map(|col| self.facts.remove_entry(&col.id)).collect();
-        let (outer_text, outer_room) = (self.views.text.replace(text.clone()), self.views.room);
-        let bound = with_query(text.written(), |tree, room| {
+        let outer_room = self.views.room;
+        let bound = with_query(kept.written(), |tree, room| {
             self.take_room(room)?;
-            let mut bound = self.apart(|binder| binder.selection(tree, own))?;
+            let mut bound = self.apart(Names::of(kept), |binder| binder.selection(tree, own))?;
             finish(self, &mut bound).map(|()| bound)
         });
-        (self.views.text, self.views.room) = (outer_text, outer_room);
+        self.views.room = outer_room;
         self.facts.extend(facts);
         bound
     }
 
-    fn selection(&mut self, tree: &ast::Query, table: ScopeTable) -> Result<Expr> {
+    fn selection(&mut self, tree: &ast::Query, table: Scope) -> Result<Expr> {
         let selection = if let SetExpr::Select(select) = &*tree.body { select.selection.as_ref() } else { None };
         let selection = selection.ok_or_else(|| Error::internal("a kept query has lost its condition"))?;
-        self.levels.push(Level::with_scope("policy expressions", Scope::of_table(table)));
+        self.levels.push(Level::with_scope("policy expressions", table));
         let bound = self.expr(selection)?;
         self.condition(bound, "POLICY", Span::empty())
     }

@@ -1,4 +1,4 @@
-//! The query of a new view as the catalog keeps it.
+//! The query of a new view, or a statement of a routine, as the catalog keeps it.
 //!
 //! ```text
 //!   written   SELECT * FROM t WHERE b > 'today'
@@ -7,30 +7,107 @@
 //! With `*` spelled out and columns named with their relation, the text stays right when a table gets another column.
 
 use super::super::Binder;
+use super::super::notes::Notes;
+use super::super::refuse::Alias;
 use super::super::scope::{Scope, ScopeColumn, name_span};
-use super::super::stored::Notes;
+use super::super::stored::Names;
 use super::with_query;
+use crate::catalog::spelling::Edits;
 use crate::catalog::stored::{Name, Place, Source};
-use crate::catalog::{ColumnId, Stored, quote_ident};
-use crate::parser::{Outline, Places};
+use crate::catalog::{ColumnId, Stored, Table, TableId, quote_ident};
+use crate::parser::{Outline, bytes_of};
 use crate::plan::logical::ColId;
+use quorate_types::Type;
 use quorate_types::error::Result;
 use sqlparser::ast;
 use sqlparser::tokenizer::Span;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-impl Binder<'_> {
+impl<'a> Binder<'a> {
     /// The text of a query with the meanings of its names.
     pub(super) fn keep_query(&mut self, sql: &str) -> Result<Stored> {
-        let bind = &mut |binder: &mut Self, text: &str| with_query(text, |tree, _| binder.subquery(tree).map(drop));
-        let typed = self.with_types(sql.to_owned(), bind)?;
-        let (_, notes) = self.noted(&typed, bind)?;
-        let edits = in_order(&typed, notes.spelled);
-        let text = Stored::bare(typed).edited(edits).written().to_owned();
-        let (_, notes) = self.noted(&text, bind)?;
-        let places = places(&text, &notes);
-        Ok(Stored::new(text, places))
+        self.keep_statement(sql, Names::Path, &Binder::query_of_text)
+    }
+
+    /// A stored query with the places that it would get today.
+    pub(in crate::binder) fn keep_query_again(&mut self, kept: &Stored) -> Result<Stored> {
+        self.keep_statement(kept.written(), Names::of(kept), &Binder::query_of_text)
+    }
+
+    fn query_of_text(&mut self, text: &str) -> Result<()> {
+        with_query(text, |tree, _| self.subquery(tree).map(drop))
+    }
+
+    /// The text of a statement with the meanings that `bind` gives its names. A new text is spelled out first.
+    pub(in crate::binder) fn keep_statement(
+        &mut self,
+        sql: &str,
+        names: Names,
+        bind: &dyn Fn(&mut Self, &str) -> Result<()>,
+    ) -> Result<Stored> {
+        let mut text = sql.to_owned();
+        if matches!(names, Names::Path) {
+            let notes = self.noted(Names::Path, &mut |binder| bind(binder, sql))?;
+            Stored::bare(sql).edited(in_order(sql, notes.spelled)).written().clone_into(&mut text);
+        }
+        let notes = self.noted(names, &mut |binder| bind(binder, &text))?;
+        let outline = Outline::of(&text);
+        let (mut places, edits) = targets(&outline, &notes);
+        places.extend(self.attribute_places(&outline, &notes));
+        places.extend(source_places(&outline, &notes));
+        Ok(notes.kept(&outline, places, edits))
+    }
+
+    /// The places of the columns of functions in FROM, and of those of the relations that are changed.
+    fn attribute_places(&self, outline: &Outline<'_>, notes: &Notes) -> Vec<Place> {
+        let of_sources: BTreeSet<ColId> =
+            notes.sources.iter().flat_map(|(.., cols)| cols).map(|(col, _)| *col).collect();
+        let of_target = |col: &ColId| {
+            let (table, id) = self.facts.get(col).filter(|_| !of_sources.contains(col))?.origin?;
+            notes.targets.iter().any(|(target, _)| *target == table.0).then_some((table.0, id))
+        };
+        let place = |(col, span): &(ColId, Span)| {
+            let (holder, id) = notes.attributes.get(col).copied().or_else(|| of_target(col))?;
+            let bytes = outline.last_in(&bytes_of(*span)?)?;
+            // A list of names after an alias hides those of the attributes.
+            let is_own = outline.name(outline.at_byte(bytes.start)).as_deref()
+                == self.context.catalog.attribute_name(holder, id);
+            is_own.then_some(Place { bytes, name: Name::Attribute(holder, id) })
+        };
+        notes.fields.iter().filter_map(place).collect()
+    }
+
+    /// Notes the columns of a function in FROM whose rows are of a composite type.
+    pub(in crate::binder) fn note_function_columns(&self, row: &Type, columns: &[ScopeColumn], alias: Option<&Alias>) {
+        let Some((holder, ids)) = self.attributes_to_note(row) else { return };
+        let listed = alias.map_or(0, |alias| alias.columns.len());
+        self.note_positional(row, listed);
+        let named = columns.iter().zip(ids).skip(listed).map(|(column, id)| (column.col.id, (holder, id)));
+        self.note(|notes| notes.attributes.extend(named));
+    }
+
+    /// Today's name of the column of a changed table that is named at `span`.
+    pub(in crate::binder) fn written_name<'n>(&self, table: &Table, name: &'n str, span: Span) -> &'n str
+    where
+        'a: 'n,
+    {
+        let name = self.placed_attribute(span).unwrap_or(name);
+        self.note(|notes| {
+            let table = self.named(table);
+            let column = table.place_of_name(name).map(|place| table.columns[place].id);
+            notes.named.extend(column.map(|id| (span, Name::Attribute(table.id.0, id))));
+        });
+        name
+    }
+
+    /// Notes the columns that an INSERT without a list of them gives values for.
+    pub(in crate::binder) fn note_unnamed_columns(&self, table: &Table, named: &[ast::ObjectName], given: usize) {
+        let TableId(id) = self.named(table).id;
+        if named.is_empty() && self.notes.borrow().is_some() {
+            let row = self.context.catalog.relation(id).and_then(|relation| relation.row_type());
+            row.iter().for_each(|row| self.note_positional(row, given));
+        }
     }
 
     /// Notes the relation that a name in FROM means.
@@ -54,7 +131,10 @@ impl Binder<'_> {
         self.seen.push((col, span));
         if let Some(notes) = self.notes.borrow_mut().as_mut() {
             notes.fields.extend((!notes.derived.contains(&col)).then_some((col, span)));
-            notes.spelled.extend(self.with_relation(col, name).map(|spelled| (span, spelled)));
+            // The keys of ON CONFLICT see no alias.
+            notes
+                .spelled
+                .extend(self.with_relation(col, name).filter(|_| !self.of_catalog).map(|spelled| (span, spelled)));
         }
     }
 
@@ -94,9 +174,8 @@ impl Binder<'_> {
 
 /// The edits that spell names out, in order and each once.
 fn in_order(text: &str, spelled: Vec<(Span, String)>) -> Vec<(Range<usize>, String)> {
-    let places = Places::new(text);
     let edit = |(span, spelled): (Span, String)| {
-        let (start, end) = places.span(span)?;
+        let Range { start, end } = bytes_of(span)?;
         // `SELECT*FROM t` has no spaces to keep the words apart.
         let touches = |byte: Option<&u8>| if byte.is_some_and(u8::is_ascii_alphanumeric) { " " } else { "" };
         let bytes = text.as_bytes();
@@ -108,10 +187,25 @@ fn in_order(text: &str, spelled: Vec<(Span, String)>) -> Vec<(Range<usize>, Stri
     edits
 }
 
-/// The places of a text that was bound.
-fn places(text: &str, notes: &Notes) -> Vec<Place> {
-    let (of_text, outline) = (Places::new(text), Outline::of(text));
-    let bytes_of = |span: Span| of_text.span(span).map(|(start, end)| start..end);
+/// The places of the relations that a statement changes. One without an alias gets its name as one, which a rename leaves alone.
+fn targets(outline: &Outline<'_>, notes: &Notes) -> (Vec<Place>, Edits) {
+    let (mut places, mut edits) = (Vec::new(), Edits::new());
+    for (id, bytes) in notes.targets.iter().filter_map(|(id, span)| Some((*id, bytes_of(*span)?))) {
+        let next = outline.at_byte(bytes.end);
+        let clauses =
+            ["set", "where", "using", "returning", "values", "select", "default", "overriding", "with", "table"];
+        let has_none =
+            outline.name(next).is_none() && !outline.is(next, "*") || clauses.iter().any(|it| outline.is(next, it));
+        let alias = outline.name(next - 1).filter(|_| has_none && !outline.follows(outline.at_byte(bytes.start), "("));
+        let with_alias = |alias: &String| format!("{} AS {}", &outline.text[bytes.clone()], quote_ident(alias));
+        edits.extend(alias.iter().map(|alias| (bytes.clone(), with_alias(alias))));
+        places.push(Place { bytes, name: Name::Target(id, alias) });
+    }
+    (places, edits)
+}
+
+/// The places of the relations in FROM and of their columns.
+fn source_places(outline: &Outline<'_>, notes: &Notes) -> Vec<Place> {
     // A part of a query may have been bound twice: its relations are told apart by where they stand.
     let mut sources: BTreeMap<usize, (Range<usize>, Source)> = BTreeMap::new();
     let mut origins: BTreeMap<ColId, (usize, ColumnId)> = BTreeMap::new();
@@ -133,7 +227,15 @@ fn places(text: &str, notes: &Notes) -> Vec<Place> {
         let is_own = outline.name(outline.at_byte(bytes.start)).as_ref() == Some(&sources.get(start)?.1.alias);
         (is_qualified && is_own).then_some(Place { bytes, name: Name::Field(starts.binary_search(start).ok()?, *id) })
     });
-    let mut places: Vec<Place> = fields.chain(notes.type_places(text)).collect();
+    let mut places: Vec<Place> = fields.collect();
+    // The table of a policy can get no alias, so its whole row is shown under today's name.
+    let is_first = |bytes: &Range<usize>| {
+        let named = outline.last_in(bytes).and_then(|last| outline.name(outline.at_byte(last.start)));
+        let mut called = sources.values().enumerate().filter(|(_, (_, source))| Some(&source.alias) == named.as_ref());
+        called.next().is_some_and(|(number, _)| number == 0) && called.next().is_none()
+    };
+    let rows = notes.rows.iter().filter_map(|span| bytes_of(*span)).filter(is_first);
+    places.extend(rows.map(|bytes| Place { bytes, name: Name::OwnRow }));
     places.extend(sources.into_values().map(|(bytes, source)| Place { bytes, name: Name::Source(source) }));
     places
 }

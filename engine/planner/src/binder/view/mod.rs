@@ -19,11 +19,12 @@ mod written;
 use super::from::Source;
 use super::refuse::Alias;
 use super::scope::{Scope, ScopeColumn, ScopeTable, name_span};
+use super::stored::Names;
 use super::{BindContext, Binder, ColumnFacts};
 use crate::catalog::acl::Rights;
 use crate::catalog::stored::Name;
 use crate::catalog::{Stored, Table, TableId, View};
-use crate::parser::{self, Places, StatementKind};
+use crate::parser::{self, StatementKind};
 use crate::plan::Expr;
 use crate::plan::logical::{Col, ColId, Query, Rel};
 use quorate_types::error::{Error, Result, SqlState};
@@ -35,6 +36,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 pub use condition::condition_text;
+pub(super) use text::statement_text;
 pub use text::view_text;
 pub use written::updatable_columns;
 
@@ -47,12 +49,10 @@ const MAX_EXPANDED: usize = 10_000;
 pub(super) struct Views {
     /// The views whose queries are being bound, the innermost last.
     open: Vec<TableId>,
-    /// The query of the innermost.
-    text: Option<Rc<Stored>>,
     /// The views that were bound, each after those inside it.
     expanded: Vec<Expanded>,
-    /// The query is only looked at, so materialized views in it need no rows.
-    only_defines: bool,
+    /// The query is only looked at: the views in it stand for their columns, and materialized ones need no rows.
+    pub(super) only_defines: bool,
     /// The stack that the queries of the open views take together, the most that they took, and how much there is for them.
     room: Room,
     pub(super) most_room: Room,
@@ -138,12 +138,10 @@ impl Binder<'_> {
             return Err(Error::new(SqlState::STATEMENT_TOO_COMPLEX, message));
         }
         quorate_types::interrupt::spend(view.query.written().len())?;
-        let (first, text) = (self.next_col, Rc::new(view.query.current(self.context.catalog, None)));
-        let (outer_text, outer_needs) = (self.views.text.replace(text.clone()), self.needs.take());
+        let (first, outer_needs) = (self.next_col, self.needs.take());
         self.views.open.push(table.id);
-        let bound = with_query(text.written(), |tree, room| self.own_query(tree, room));
+        let bound = with_query(view.query.written(), |tree, room| self.own_query(&view.query, tree, room));
         self.views.open.pop();
-        self.views.text = outer_text;
         let inner = self.needs.replace(outer_needs);
         self.needs.borrow_mut().add_of_view(inner, checked_as(table));
         let (query, obstacle) = bound?;
@@ -157,10 +155,10 @@ impl Binder<'_> {
     }
 
     /// Binds the query of a view, and tells why rows cannot be changed through it.
-    fn own_query(&mut self, tree: &ast::Query, room: Room) -> Result<(Query, Option<&'static str>)> {
+    fn own_query(&mut self, text: &Stored, tree: &ast::Query, room: Room) -> Result<(Query, Option<&'static str>)> {
         let outer = self.views.room;
         self.take_room(room)?;
-        let bound = self.apart(|binder| binder.subquery(tree));
+        let bound = self.apart(Names::of(text), |binder| binder.subquery(tree));
         self.views.room = outer;
         let (query, _) = bound?;
         let obstacle = self.obstacle(tree, &query.rel)?;
@@ -197,22 +195,26 @@ impl Binder<'_> {
 
     /// The relation that a name in the query of a view meant, as the query saw it.
     pub(super) fn kept_source(&mut self, name: &ast::ObjectName) -> Result<Option<Source>> {
-        let Some(text) = self.views.text.clone() else { return Ok(None) };
-        let start = Places::new(text.written()).offset(name_span(name).start);
-        let place = text.places().binary_search_by_key(&start, |place| place.bytes.start).ok();
-        let Some(Name::Source(source)) = place.map(|at| &text.places()[at].name) else { return Ok(None) };
+        let names = self.names.clone();
+        let Some(Name::Source(source)) = names.place_at(name_span(name)).map(|place| &place.name) else {
+            return Ok(None);
+        };
         let relation = self.context.catalog.relation(source.relation);
         let relation = relation.ok_or_else(|| Error::internal("a view reads a relation that does not exist"))?;
         let alias = Alias { name: source.alias.clone(), columns: Vec::new(), types: Vec::new(), span: name_span(name) };
-        let (rel, now) = self.relation_source(relation, name, Some(&alias))?;
+        let (rel, now) = self.relation_source(relation.clone(), name, Some(&alias))?;
         let id_of = |column: &ScopeColumn| Some((self.facts.get(&column.col.id)?.origin?.1, column.col.clone()));
         let cols: BTreeMap<_, _> = now.columns.iter().filter_map(id_of).collect();
         let kept = source.columns.iter();
         let columns = kept.filter_map(|(id, name)| {
             Some(ScopeColumn { name: name.clone(), col: cols.get(id)?.clone(), hidden: false })
         });
-        let table = ScopeTable { schema: source.schema.clone(), alias: alias.name, columns: columns.collect() };
-        Ok(Some((rel, Scope::of_table(table))))
+        let (hidden, shown): (Vec<_>, Vec<_>) = now.columns.into_iter().partition(|column| column.hidden);
+        let columns = columns.chain(hidden).collect();
+        let mut scope = Scope::of_table(ScopeTable { schema: source.schema.clone(), alias: alias.name, columns });
+        self.note_source(name, source.relation, &scope);
+        self.add_whole_row(&mut scope.tables[0], &relation, shown.into_iter().map(|column| column.col));
+        Ok(Some((rel, scope)))
     }
 
     /// A materialized view WITH NO DATA cannot be read.

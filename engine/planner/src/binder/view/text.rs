@@ -15,8 +15,9 @@ use super::super::scope::ident;
 use super::super::{BindContext, Binder};
 use super::{with_query, with_room};
 use crate::catalog::names::{parse_qualified, spelled_name};
-use crate::catalog::stored::{Name, Source, quoted};
-use crate::catalog::{CatalogView, ColumnId, Relation, SearchPath, Table, View, quote_ident};
+use crate::catalog::routine::Routine;
+use crate::catalog::stored::{Name, Place, Source};
+use crate::catalog::{CatalogView, ColumnId, Relation, SearchPath, Stored, Table, View, quote_ident};
 use crate::parser::{Outline, room_of};
 use quorate_types::error::{Error, Result};
 use quorate_types::{ObjectKind, TypeContext};
@@ -57,25 +58,31 @@ impl Binder<'_> {
 /// The text that was written, with today's names.
 pub(super) fn with_names(catalog: &CatalogView, path: &SearchPath, table: &Table) -> Option<String> {
     let view = table.view.as_deref()?;
-    let outline = Outline::of(view.query.written());
-    let fields = view.query.places().iter().filter(|place| matches!(place.name, Name::Field(..)));
-    let fields: BTreeSet<usize> = fields.map(|place| place.bytes.end).collect();
-    let is_bare = |at: &usize| {
-        !fields.contains(&outline.pieces[*at].bytes.end) && !outline.follows(*at, "as") && !outline.is(at + 1, ".")
-    };
-    let bare = (0..outline.pieces.len()).filter(is_bare).filter_map(|at| outline.name(at)).collect();
-    let mut text = Text { catalog, path, view, outline, bare, edits: Vec::new(), renamed: BTreeMap::new() };
-    text.names();
+    let mut text = Text::new(catalog, path, view);
     let wanted: Vec<&str> = table.visible_columns().map(|(_, column)| column.name.as_str()).collect();
-    let is_named = text.labels(&wanted);
-    text.edits.sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
-    let query = view.query.edited(text.edits);
+    let is_named = text.labels(&wanted, 0);
+    let query = text.finish();
     if is_named {
-        return Some(query.written().to_owned());
+        return Some(query);
     }
     let (alias, names) = (quote_ident(&table.name), wanted.iter().map(|name| quote_ident(name)).collect::<Vec<_>>());
     let items: Vec<String> = names.iter().map(|name| format!("{alias}.{name}")).collect();
-    Some(format!("SELECT {}\n   FROM ({}) {alias}({})", items.join(",\n    "), query.written(), names.join(", ")))
+    Some(format!("SELECT {}\n   FROM ({}) {alias}({})", items.join(",\n    "), query, names.join(", ")))
+}
+
+/// A statement of a standard body with today's names. That of RETURN can have no label.
+pub(in crate::binder) fn statement_text(
+    catalog: &CatalogView,
+    path: &SearchPath,
+    routine: &Routine,
+    statement: &Stored,
+    is_return: bool,
+) -> String {
+    let view = View { query: statement.clone(), ..View::default() };
+    let mut text = Text::new(catalog, path, &view);
+    text.variables(routine);
+    text.labels(&[], usize::from(is_return));
+    text.finish()
 }
 
 struct Text<'t> {
@@ -90,35 +97,69 @@ struct Text<'t> {
     renamed: BTreeMap<usize, String>,
 }
 
-impl Text<'_> {
-    /// Gives relations, columns and types their names of today.
+impl<'t> Text<'t> {
+    fn new(catalog: &'t CatalogView, path: &'t SearchPath, view: &'t View) -> Text<'t> {
+        let outline = Outline::of(view.query.written());
+        let fields = view.query.places().iter().filter(|place| matches!(place.name, Name::Field(..)));
+        let fields: BTreeSet<usize> = fields.map(|place| place.bytes.end).collect();
+        let is_bare = |at: &usize| {
+            !fields.contains(&outline.pieces[*at].bytes.end) && !outline.follows(*at, "as") && !outline.is(at + 1, ".")
+        };
+        let bare = (0..outline.pieces.len()).filter(is_bare).filter_map(|at| outline.name(at)).collect();
+        let edits = view.query.respelling(catalog, Some(path));
+        let mut text = Text { catalog, path, view, outline, bare, edits, renamed: BTreeMap::new() };
+        text.names();
+        text
+    }
+
+    fn finish(mut self) -> String {
+        self.edits.sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
+        let text = self.catalog.with_stars_listed(&self.view.query.edited(self.edits));
+        self.catalog.with_built_in_calls(self.path, &text).into_owned()
+    }
+
+    /// Calls a parameter by its number if its name would now mean something else.
+    fn variables(&mut self, routine: &Routine) {
+        let relation = |place: &Place| match &place.name {
+            Name::Source(Source { relation: id, .. }) | Name::Target(id, _) => Some(*id),
+            _ => None,
+        };
+        let places = self.view.query.places();
+        let columns = places.iter().filter_map(relation).flat_map(|id| self.catalog.attributes_of(id));
+        let columns: BTreeSet<&str> = columns.map(|(_, name)| name).collect();
+        for Place { bytes, name } in places {
+            let Name::Variable(slot) = name else { continue };
+            let is_lost = match parse_qualified(&self.outline.text[bytes.clone()]).as_deref() {
+                Some([name]) => columns.contains(name.as_str()),
+                parts => parts.and_then(<[_]>::first) != Some(&routine.name),
+            };
+            self.edits.extend(is_lost.then(|| (bytes.clone(), format!("(${})", slot + 1))));
+        }
+    }
+
+    /// Gives relations and their columns their names of today, and notes the names that differ from those in the text.
     fn names(&mut self) {
         let (view, mut columns) = (self.view, Vec::new());
-        for place in view.query.places() {
-            let spelled = |kind, oid| spelled_name(self.catalog, Some(self.path), kind, oid);
-            let name = match &place.name {
-                Name::Constant(oid) => spelled(ObjectKind::Relation, *oid).map(|name| quoted(&name)),
-                Name::Type(oid) => spelled(ObjectKind::Type, *oid),
-                Name::Routine(id) => {
-                    self.catalog.routine(*id).map(|it| self.catalog.spelled_routine(Some(self.path), it))
-                }
-                Name::Labels(ty, value) => self.catalog.spelled_labels(*ty, value).map(|text| quoted(&text)),
-                Name::Source(source) => {
-                    columns.push((source, self.source(&place.bytes, source, columns.len())));
-                    None
-                }
-                Name::Column(_) | Name::Field(..) => None,
-            };
-            self.edits.extend(name.map(|name| (place.bytes.clone(), name)));
+        let last_part = |text: &str| parse_qualified(text).and_then(|mut parts| parts.pop());
+        for (bytes, new) in self.edits.iter().filter(|(bytes, _)| !bytes.is_empty()) {
+            let old = last_part(&self.outline.text[bytes.clone()]).filter(|old| last_part(new).as_ref() != Some(old));
+            self.renamed.extend(old.map(|old| (bytes.start, old)));
         }
         for place in view.query.places() {
-            if let Name::Routine(id) = place.name
-                && let Some(old) =
-                    parse_qualified(&view.query.written()[place.bytes.clone()]).and_then(|mut parts| parts.pop())
-                && self.catalog.routine(id).is_some_and(|routine| routine.name != old)
-            {
-                self.renamed.insert(place.bytes.start, old);
+            match &place.name {
+                Name::Source(source) => columns.push((source, self.source(&place.bytes, source, columns.len()))),
+                Name::Target(id, alias) => {
+                    let Some(name) = spelled_name(self.catalog, Some(self.path), ObjectKind::Relation, *id) else {
+                        continue;
+                    };
+                    let alias = alias.as_ref().filter(|alias| last_part(&name).as_ref() != Some(alias));
+                    let alias = alias.map(|alias| format!(" AS {}", quote_ident(alias)));
+                    self.edits.push((place.bytes.clone(), name + &alias.unwrap_or_default()));
+                }
+                _ => {}
             }
+        }
+        for place in view.query.places() {
             if let Name::Field(number, id) = &place.name
                 && let Some((source, now)) = columns.get(*number)
                 && let (Some(old), Some(new)) = (name_in(&source.columns, *id), name_in(now, *id))
@@ -199,15 +240,15 @@ impl Text<'_> {
     }
 
     /// Keeps the names of the items of all select lists, and gives those of the result the names of the view's columns.
-    /// False if the result has no select list for that.
-    fn labels(&mut self, wanted: &[&str]) -> bool {
+    /// The first `skipped` lists are left alone. False if the result has no select list for that.
+    fn labels(&mut self, wanted: &[&str], skipped: usize) -> bool {
         let outline = self.outline.clone();
         let selects = (0..outline.pieces.len()).filter(|at| outline.is_keyword(*at, "select"));
         let first = ["select", "union", "intersect", "except"];
         let result = (0..outline.pieces.len())
             .find(|at| outline.pieces[*at].depth == 0 && first.iter().any(|word| outline.is_keyword(*at, word)));
         let mut is_named = self.view.names == wanted;
-        for select in selects {
+        for select in selects.skip(skipped) {
             let items = outline.items(select);
             let is_result = Some(select) == result && items.len() == wanted.len();
             is_named |= is_result;

@@ -206,7 +206,11 @@ impl Binder<'_> {
             (matches!(bottom, Some(Rel::Aggregate { .. })), "that return aggregate functions"),
             (matches!(bottom, Some(Rel::Window { .. })), "that return window functions"),
             (matches!(bottom, Some(Rel::ExtendSet { .. })), "that return set-returning functions"),
-            (!is_single || !matches!(bottom, Some(Rel::Table { table, .. }) if table.view.is_none()), NOT_SINGLE),
+            (
+                !is_single
+                    || !matches!(bottom, Some(Rel::Table { table, .. }) if table.view.is_none() || table.plain_view().is_some()),
+                NOT_SINGLE,
+            ),
         ];
         Ok(obstacles.into_iter().find_map(|(is_there, obstacle)| is_there.then_some(obstacle)))
     }
@@ -214,6 +218,7 @@ impl Binder<'_> {
     /// The table whose rows a statement changes, under its own name or that of a view; notes the need of `right`.
     pub(in crate::binder) fn written_table(&mut self, name: &ast::ObjectName, right: Rights) -> Result<Arc<Table>> {
         let mut table = self.table_or_view(name)?;
+        self.note(|notes| notes.targets.push((table.id.0, name_span(name))));
         if has_instead(&table, right) {
             self.need_rows(table.id.0, right);
             return Ok(table);

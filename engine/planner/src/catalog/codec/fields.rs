@@ -10,6 +10,7 @@
 //!
 //! Invariant: an unknown tag is an error. A node never acts on a definition of which it understands only a part.
 
+use std::any::Any;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -28,6 +29,24 @@ pub trait Field: Sized {
     /// Replaces each OID in it, for RESTORE. Every `u32` from `FIRST_USER_OID` on counts as one: keep other large numbers in
     /// another width. Parts that are shared with another value are left as they are.
     fn renumber(&mut self, _new_oid: &mut dyn FnMut(u32) -> u32) {}
+
+    /// Shows each `Type` and each `Stored` in it, so that no kind of descriptor can forget one.
+    fn visit<'f>(&'f self, _see: &mut dyn FnMut(&'f dyn Any)) {}
+
+    /// As [`Field::visit`], to change them. Parts that are shared with another value are copied.
+    fn visit_mut(&mut self, _change: &mut dyn FnMut(&mut dyn Any)) {}
+}
+
+/// The types, or the stored texts, in a value.
+pub fn parts_of<T: Any>(value: &impl Field) -> Vec<&T> {
+    let mut parts = Vec::new();
+    value.visit(&mut |part| parts.extend(part.downcast_ref::<T>()));
+    parts
+}
+
+/// Changes the types, or the stored texts, in a value.
+pub fn change_parts<T: Any>(value: &mut impl Field, change: &mut dyn FnMut(&mut T)) {
+    value.visit_mut(&mut |part| part.downcast_mut::<T>().into_iter().for_each(&mut *change));
 }
 
 /// Implements [`Field`]. A tag is never changed or used again.
@@ -56,6 +75,14 @@ macro_rules! tagged {
 
             fn renumber(&mut self, _new_oid: &mut dyn FnMut(u32) -> u32) {
                 $($crate::catalog::codec::Field::renumber(&mut self.$field, _new_oid);)*
+            }
+
+            fn visit<'f>(&'f self, _see: &mut dyn FnMut(&'f dyn std::any::Any)) {
+                $($crate::catalog::codec::Field::visit(&self.$field, _see);)*
+            }
+
+            fn visit_mut(&mut self, _change: &mut dyn FnMut(&mut dyn std::any::Any)) {
+                $($crate::catalog::codec::Field::visit_mut(&mut self.$field, _change);)*
             }
         }
     };
@@ -91,6 +118,24 @@ macro_rules! tagged {
                     $($name::$variant $(($($value),+))? $({ $($field),+ })? => {
                         $($($crate::catalog::codec::Field::renumber($value, _new_oid);)+)?
                         $($($crate::catalog::codec::Field::renumber($field, _new_oid);)+)?
+                    })+
+                }
+            }
+
+            fn visit<'f>(&'f self, _see: &mut dyn FnMut(&'f dyn std::any::Any)) {
+                match self {
+                    $($name::$variant $(($($value),+))? $({ $($field),+ })? => {
+                        $($($crate::catalog::codec::Field::visit($value, _see);)+)?
+                        $($($crate::catalog::codec::Field::visit($field, _see);)+)?
+                    })+
+                }
+            }
+
+            fn visit_mut(&mut self, _change: &mut dyn FnMut(&mut dyn std::any::Any)) {
+                match self {
+                    $($name::$variant $(($($value),+))? $({ $($field),+ })? => {
+                        $($($crate::catalog::codec::Field::visit_mut($value, _change);)+)?
+                        $($($crate::catalog::codec::Field::visit_mut($field, _change);)+)?
                     })+
                 }
             }
@@ -336,6 +381,14 @@ impl<T: Field> Field for Option<T> {
     fn renumber(&mut self, new_oid: &mut dyn FnMut(u32) -> u32) {
         self.iter_mut().for_each(|value| value.renumber(new_oid));
     }
+
+    fn visit<'f>(&'f self, see: &mut dyn FnMut(&'f dyn Any)) {
+        self.iter().for_each(|value| value.visit(see));
+    }
+
+    fn visit_mut(&mut self, change: &mut dyn FnMut(&mut dyn Any)) {
+        self.iter_mut().for_each(|value| value.visit_mut(change));
+    }
 }
 
 impl<T: Field> Field for Vec<T> {
@@ -354,11 +407,19 @@ impl<T: Field> Field for Vec<T> {
     fn renumber(&mut self, new_oid: &mut dyn FnMut(u32) -> u32) {
         self.iter_mut().for_each(|element| element.renumber(new_oid));
     }
+
+    fn visit<'f>(&'f self, see: &mut dyn FnMut(&'f dyn Any)) {
+        self.iter().for_each(|element| element.visit(see));
+    }
+
+    fn visit_mut(&mut self, change: &mut dyn FnMut(&mut dyn Any)) {
+        self.iter_mut().for_each(|element| element.visit_mut(change));
+    }
 }
 
 macro_rules! pointers {
-    ($($pointer:ident by $unique:expr),+) => {$(
-        impl<T: Field> Field for $pointer<T> {
+    ($($pointer:ident $(of $bound:ident)? by $unique:expr, $own:expr);+) => {$(
+        impl<T: Field $(+ $bound)?> Field for $pointer<T> {
             fn write(&self, out: &mut Vec<u8>) {
                 T::write(self, out);
             }
@@ -371,11 +432,20 @@ macro_rules! pointers {
                 let unique: fn(&mut Self) -> Option<&mut T> = $unique;
                 unique(self).into_iter().for_each(|value| value.renumber(new_oid));
             }
+
+            fn visit<'f>(&'f self, see: &mut dyn FnMut(&'f dyn Any)) {
+                T::visit(self, see);
+            }
+
+            fn visit_mut(&mut self, change: &mut dyn FnMut(&mut dyn Any)) {
+                let own: fn(&mut Self) -> &mut T = $own;
+                own(self).visit_mut(change);
+            }
         }
     )+};
 }
 
-pointers!(Box by |boxed| Some(&mut **boxed), Arc by Arc::get_mut);
+pointers!(Box by |boxed| Some(&mut **boxed), Box::as_mut; Arc of Clone by Arc::get_mut, Arc::make_mut);
 
 impl<A: Field, B: Field> Field for (A, B) {
     fn write(&self, out: &mut Vec<u8>) {
@@ -391,6 +461,16 @@ impl<A: Field, B: Field> Field for (A, B) {
     fn renumber(&mut self, new_oid: &mut dyn FnMut(u32) -> u32) {
         self.0.renumber(new_oid);
         self.1.renumber(new_oid);
+    }
+
+    fn visit<'f>(&'f self, see: &mut dyn FnMut(&'f dyn Any)) {
+        self.0.visit(see);
+        self.1.visit(see);
+    }
+
+    fn visit_mut(&mut self, change: &mut dyn FnMut(&mut dyn Any)) {
+        self.0.visit_mut(change);
+        self.1.visit_mut(change);
     }
 }
 

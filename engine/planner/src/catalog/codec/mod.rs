@@ -14,9 +14,11 @@ use super::role::{Ownership, RoleRecord};
 use bincode::config::{self, Configuration, Limit, LittleEndian, Varint};
 use bincode::{Decode, Encode};
 pub(crate) use fields::tagged;
-pub use fields::{Field, Unreadable};
+pub use fields::{Field, Unreadable, change_parts, parts_of};
 use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
+use std::any::Any;
+use std::sync::Arc;
 
 const POSITIONAL: u8 = 1;
 const TAGGED: u8 = 2;
@@ -64,6 +66,14 @@ impl Field for Type {
     fn renumber(&mut self, new_oid: &mut dyn FnMut(u32) -> u32) {
         super::renumber::renumber_type(self, new_oid);
     }
+
+    fn visit<'f>(&'f self, see: &mut dyn FnMut(&'f dyn Any)) {
+        see(self);
+    }
+
+    fn visit_mut(&mut self, change: &mut dyn FnMut(&mut dyn Any)) {
+        change(self);
+    }
 }
 
 /// The tag of the definition that follows the OID and modifier of a named or composite type.
@@ -88,6 +98,14 @@ impl Descriptor {
         stored(TAGGED, &fields::bytes_of(self))
     }
 
+    /// Takes out all that nodes of cluster version 4 cannot read. Its SQL then misses the renames that it missed there.
+    pub fn limit_to_version_4(&mut self) {
+        change_parts(self, &mut super::Stored::limit_to_version_4);
+        if let Descriptor::Routine(routine) = self {
+            routine.statements.clear();
+        }
+    }
+
     /// The bytes that 0.2.0 reads; `None` if the descriptor holds anything that 0.2.0 does not know.
     pub fn to_format1(&self) -> Option<Vec<u8>> {
         stored(POSITIONAL, &format1::from_tagged(&fields::bytes_of(self))?).ok()
@@ -104,6 +122,14 @@ impl Descriptor {
             read.map_err(|Unreadable| Error::new(SqlState::DATA_CORRUPTED, "a catalog descriptor is damaged"))?;
         if let Descriptor::Role(role) = &mut descriptor {
             role.record = RoleRecord::unwritten(role.superuser);
+        }
+        if let Descriptor::Table(table) = &mut descriptor
+            && let Some(partitioning) = table.partitioning.as_mut().and_then(Arc::get_mut)
+        {
+            // Before version 5, a key kept the labels that its enum had at CREATE TABLE.
+            for key in &mut partitioning.keys {
+                table.columns.iter().filter(|it| it.id == key.column).for_each(|it| key.ty.clone_from(&it.ty));
+            }
         }
         Ok(descriptor)
     }

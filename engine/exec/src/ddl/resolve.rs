@@ -1,0 +1,97 @@
+//! Stored SQL that gets its places in the executor: the statements of a new body, and older texts before a change that they would
+//! miss. See `binder::resolve_again`.
+
+use super::definition::settled;
+use super::writer::Writer;
+use quorate_planner::binder::{BindContext, resolve_again, resolve_body};
+use quorate_planner::catalog::codec::change_parts;
+use quorate_planner::catalog::definition::for_all;
+use quorate_planner::catalog::routine::Routine;
+use quorate_planner::catalog::{CatalogNames, Descriptor, SearchPath, Shared, Stored, TableId};
+use quorate_planner::plan::ddl::AlterAction;
+use quorate_planner::plan::{Ddl, RoutineChange};
+use quorate_storage::Feature;
+use quorate_types::TypeContext;
+use quorate_types::error::Result;
+use std::sync::Arc;
+
+/// The statements of a standard body as they are kept; none while the cluster cannot keep them.
+pub async fn statements(writer: &mut Writer<'_, '_>, routine: &Routine) -> Result<Vec<Stored>> {
+    if !writer.context.client.version().has(Feature::ResolvedNames) {
+        return Ok(Vec::new());
+    }
+    let (view, facts) = (writer.view.clone(), writer.context.env.facts.clone());
+    let (path, actor) = (&*facts.search_path, Some(&*facts.actor));
+    let mut statements =
+        resolve_body(routine, BindContext { catalog: &view, path, sql: "", parameters: &[], literals: false, actor })?;
+    for statement in &mut statements {
+        *statement = settled(writer, statement).await?;
+    }
+    Ok(statements)
+}
+
+/// Before a statement changes a name, a label or the attributes of a row: gives the older texts of the database their places.
+pub async fn before_change(writer: &mut Writer<'_, '_>, ddl: &Ddl) -> Result<()> {
+    let changes_names = match ddl {
+        Ddl::Rename { .. } | Ddl::RenameRelation { .. } | Ddl::SetSchema { .. } => true,
+        Ddl::Type(change) => writer.view.user_type(change.after.id).is_some_and(|known| known.ty != change.after.ty),
+        Ddl::Routine(change) => matches!(&**change, RoutineChange::Put { check: None, .. }),
+        _ => false,
+    };
+    if changes_names { resolve_older(writer).await } else { Ok(()) }
+}
+
+/// As [`before_change`], for ALTER TABLE.
+pub async fn before_actions(writer: &mut Writer<'_, '_>, id: TableId, actions: &[AlterAction]) -> Result<()> {
+    use AlterAction::{AddColumn, DropColumn, RenameColumn};
+    let changes_row =
+        actions.iter().any(|action| matches!(action, AddColumn { .. } | DropColumn { .. } | RenameColumn { .. }));
+    // A partition changes with its parent, which came first.
+    if changes_row && writer.table(id)?.partition_of.is_none() { resolve_older(writer).await } else { Ok(()) }
+}
+
+async fn resolve_older(writer: &mut Writer<'_, '_>) -> Result<()> {
+    if !writer.context.client.version().has(Feature::ResolvedNames) {
+        return Ok(());
+    }
+    let is_older = |text: &Stored| !text.is_resolved() && !text.is_bare();
+    let has_older = |it: &&Shared| {
+        it.stored().into_iter().any(is_older)
+            || matches!(it, Shared::Routine(routine) if routine.is_standard && routine.statements.is_empty())
+    };
+    let view = writer.view.clone();
+    let older: Vec<&Shared> =
+        view.schemas(writer.database()).flat_map(|schema| view.contents(schema.id.0)).filter(has_older).collect();
+    for descriptor in older {
+        resolve(writer, descriptor.to_descriptor(), is_older).await?;
+    }
+    Ok(())
+}
+
+/// After columns of a table have got other types, its calls may mean other routines.
+pub async fn after_new_types(writer: &mut Writer<'_, '_>, id: TableId) -> Result<()> {
+    let calls = |text: &Stored| {
+        text.places().iter().any(|place| matches!(place.name, quorate_planner::catalog::stored::Name::Routine(_)))
+    };
+    let table = writer.table(id)?;
+    resolve(writer, Descriptor::Table(table.as_ref().clone()), calls).await
+}
+
+/// Writes the descriptor if any of its texts gets other places. A view is written in any case, so that it is bound only once.
+async fn resolve(writer: &mut Writer<'_, '_>, known: Descriptor, wants: fn(&Stored) -> bool) -> Result<()> {
+    let (view, database, mut descriptor) = (writer.view.clone(), writer.database(), known.clone());
+    resolve_again(&view, database, &mut descriptor, wants);
+    let schemas = known.schema().and_then(|schema| view.schema_name(schema)).into_iter().chain(["public"]);
+    let path = SearchPath::new(database, schemas.map(str::to_owned).collect());
+    let names = CatalogNames { view: view.clone(), path, actor: None, escapes_bytea: false };
+    let (at_home, for_all) =
+        (TypeContext { names: Some(Arc::new(names)), ..TypeContext::default() }, for_all(&view, database));
+    let mut is_readable = true;
+    change_parts(&mut descriptor, &mut |text: &mut Stored| match text.settled(&at_home, &for_all) {
+        Ok(settled) => *text = settled,
+        Err(_) => is_readable = false,
+    });
+    let is_view =
+        matches!(&descriptor, Descriptor::Table(table) if table.plain_view().is_some_and(|it| it.query.is_resolved()));
+    if is_readable && (is_view || descriptor != known) { writer.put(descriptor).await } else { Ok(()) }
+}

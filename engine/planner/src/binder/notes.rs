@@ -1,0 +1,269 @@
+//! The meanings that names and strings get while a text is bound, and the [`Stored`] that is made of them.
+//!
+//! A string gets its type far from where it stands, and a bound expression has no place. So while notes are taken, each string
+//! carries the number of its note behind a NUL, which no text can hold. Its coercion takes the number off again.
+
+use super::Binder;
+use super::stored::Names;
+use crate::catalog::definition::{depends_on_session, names_object};
+use crate::catalog::spelling::Edits;
+use crate::catalog::stored::{Name, Place, Source, quoted};
+use crate::catalog::user_type::definer;
+use crate::catalog::{ColumnId, Stored, quote_ident};
+use crate::parser::{Outline, bytes_of};
+use crate::plan::Expr;
+use crate::plan::logical::ColId;
+use quorate_types::error::Result;
+use quorate_types::{CastKind, Type, Value};
+use sqlparser::tokenizer::Span;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The names and constants that were met while a text was bound.
+#[derive(Debug, Default)]
+pub(super) struct Notes {
+    /// Columns, and where they were named.
+    pub(super) columns: Vec<(ColId, Span)>,
+    /// Those of them that are named as columns of a relation in FROM, not of a subquery.
+    pub(super) fields: Vec<(ColId, Span)>,
+    /// The columns that subqueries in FROM have passed on.
+    pub(super) derived: BTreeSet<ColId>,
+    /// The columns that are read, by name or by a star.
+    pub(super) read: BTreeSet<ColId>,
+    /// The columns that are shown because their table's primary key is grouped by.
+    pub(super) by_key: BTreeSet<ColId>,
+    /// Relations in FROM: where they are named, and the ids of their columns.
+    pub(super) sources: Vec<(Span, Source, Vec<(ColId, ColumnId)>)>,
+    /// Names and stars, spelled out with their relations.
+    pub(super) spelled: Vec<(Span, String)>,
+    /// The columns of functions in FROM that are called like attributes of their rows.
+    pub(super) attributes: BTreeMap<ColId, (u32, ColumnId)>,
+    /// The names of routines in FROM that have no alias.
+    pub(super) unaliased: Vec<Span>,
+    /// The relations that statements change, and where they are named.
+    pub(super) targets: Vec<(u32, Span)>,
+    /// The names of whole rows.
+    pub(super) rows: Vec<Span>,
+    /// The columns of `old` and `new` in the condition of a trigger.
+    pub(super) trigger_rows: BTreeSet<ColId>,
+    /// Attributes that are meant by their positions.
+    positional: BTreeSet<(u32, ColumnId)>,
+    /// All other names.
+    pub(super) named: Vec<(Span, Name)>,
+    /// Types whose names are keywords of other dialects, which sqlparser gives no span.
+    keyword_types: BTreeMap<String, u32>,
+    strings: Vec<StringNote>,
+    /// The strings that are items of a select list, by their columns.
+    items: BTreeMap<ColId, usize>,
+    /// The fields of each ROW, with the strings among them.
+    row_strings: Vec<(Vec<Expr>, Vec<Option<usize>>)>,
+}
+
+#[derive(Debug)]
+struct StringNote {
+    span: Span,
+    text: String,
+    /// The type that it is read as, if its meaning could change, and whether the text asks for that.
+    read_as: Option<(Type, bool)>,
+}
+
+/// The number of the note that a string carries.
+fn number_in(expr: &Expr) -> Option<usize> {
+    let Expr::Literal { value, ty: Type::Unknown } = expr else { return None };
+    value.as_str()?.rsplit_once('\0')?.1.parse().ok()
+}
+
+/// Whether a string of this type may come to mean another value, or none.
+fn can_change(ty: &Type, is_folded: bool) -> bool {
+    let element = ty.element().unwrap_or(ty).base();
+    let needs_session = matches!(element, Type::Interval(_)) || element.base_type().is_some_and(|it| it.needs_session);
+    element.labels().is_some()
+        || element.is_composite()
+        || !is_folded && (depends_on_session(element) || names_object(element) || needs_session)
+}
+
+impl Binder<'_> {
+    /// Takes a note, if a text is being bound for the catalog.
+    pub(super) fn note(&self, take: impl FnOnce(&mut Notes)) {
+        if let Some(notes) = self.notes.borrow_mut().as_mut() {
+            take(notes);
+        }
+    }
+
+    /// Notes the meaning of the name at `span`.
+    pub(super) fn note_name(&self, span: Span, name: Name) {
+        self.note(|notes| notes.named.push((span, name)));
+    }
+
+    /// Notes that a type of the catalog is named at `span`.
+    pub(super) fn note_type(&self, name: &str, span: Span, ty: &Type) {
+        self.note(|notes| match bytes_of(span) {
+            Some(_) => notes.named.push((span, Name::Type(ty.oid()))),
+            None => drop(notes.keyword_types.insert(name.to_owned(), ty.oid())),
+        });
+    }
+
+    /// The composite type or relation that defines a row, and the ids of its attributes; `None` unless notes are taken.
+    pub(super) fn attributes_to_note(&self, row: &Type) -> Option<(u32, Vec<ColumnId>)> {
+        let holder =
+            definer(row.base().oid()).filter(|_| row.base().is_composite() && self.notes.borrow().is_some())?;
+        Some((holder, self.context.catalog.attributes_of(holder).into_iter().map(|(id, _)| id).collect()))
+    }
+
+    /// Notes that the first `count` attributes of a row are meant by their positions.
+    pub(super) fn note_positional(&self, row: &Type, count: usize) {
+        if let Some((holder, ids)) = self.attributes_to_note(row) {
+            self.note(|notes| notes.positional.extend(ids.into_iter().take(count).map(|id| (holder, id))));
+        }
+    }
+
+    /// A string constant of the text, whose type is not known yet.
+    pub(super) fn string(&self, written: &str, span: Span) -> Expr {
+        let today = self.placed(span).and_then(|name| name.string(self.context.catalog));
+        let text = today.as_deref().unwrap_or(written);
+        let value = match self.notes.borrow_mut().as_mut() {
+            None => Value::text(text),
+            Some(notes) => {
+                notes.strings.push(StringNote { span, text: text.to_owned(), read_as: None });
+                Value::text(format!("{text}\0{}", notes.strings.len() - 1))
+            }
+        };
+        Expr::literal(value, Type::Unknown)
+    }
+
+    /// Notes that an item of a select list becomes this column.
+    pub(super) fn note_item(&self, column: ColId, item: &Expr) {
+        self.note(|notes| notes.items.extend(number_in(item).map(|number| (column, number))));
+    }
+
+    /// Notes the type that a value of unknown type is read as, and returns the value without its number.
+    pub(super) fn note_read_as(&self, value: Expr, ty: &Type, kind: CastKind) -> Expr {
+        let mut noted = None;
+        self.note(|notes| {
+            let of_item = if let Expr::Column { slot, .. } = &value { notes.items.get(slot).copied() } else { None };
+            noted = number_in(&value)
+                .or(of_item)
+                .and_then(|number| Some((number, notes.strings.get(number)?.text.clone())));
+        });
+        let Some((number, text)) = noted else { return value };
+        let (text, is_item) = (Value::text(text), matches!(value, Expr::Column { .. }));
+        self.note_string_type(number, &text, ty, is_item || kind == CastKind::Explicit);
+        if is_item { value } else { Expr::literal(text, Type::Unknown) }
+    }
+
+    fn note_string_type(&self, number: usize, text: &Value, ty: &Type, is_written: bool) {
+        if can_change(ty, super::coerce::is_foldable(text, &Type::Unknown, ty)) {
+            self.note(|notes| drop(notes.strings[number].read_as.get_or_insert((ty.clone(), is_written))));
+            self.note_nested(ty);
+        }
+    }
+
+    fn note_nested(&self, ty: &Type) {
+        let element = ty.element().unwrap_or(ty).base();
+        if let Type::Row(row) = element {
+            self.note_positional(element, row.fields.len());
+            row.fields.iter().for_each(|(_, field)| self.note_nested(field));
+        }
+    }
+
+    /// `ROW(...)` of these fields. Its strings are of the type `text`, until it is cast to a composite type.
+    pub(super) fn row_of_values(&mut self, fields: Vec<Expr>) -> Result<Expr> {
+        let numbers: Vec<_> = fields.iter().filter(|_| self.notes.borrow().is_some()).map(number_in).collect();
+        let fields = fields.into_iter().map(|field| self.decided(field)).collect::<Result<Vec<_>>>()?;
+        if numbers.iter().any(Option::is_some) {
+            self.note(|notes| notes.row_strings.push((fields.clone(), numbers)));
+        }
+        Ok(Expr::Row { ty: super::whole_row::anonymous(&fields), fields })
+    }
+
+    /// Notes that a ROW with these fields is cast to a composite type.
+    pub(super) fn note_row_as(&self, fields: &[Expr], to: &Type) {
+        self.note_positional(to, fields.len());
+        let mut numbers = Vec::new();
+        self.note(|notes| {
+            let known = notes.row_strings.iter().rposition(|(known, _)| known == fields);
+            numbers = known.map(|at| notes.row_strings.remove(at).1).unwrap_or_default();
+        });
+        let Type::Row(row) = to else { return };
+        for ((number, field), (_, ty)) in numbers.into_iter().zip(fields).zip(&row.fields) {
+            if let (Some(number), Expr::Literal { value, .. }) = (number, field) {
+                self.note_string_type(number, value, ty.base(), false);
+            }
+        }
+    }
+
+    /// Runs `bind` by itself with these names, and returns its notes.
+    pub(super) fn noted(&mut self, names: Names, bind: &mut dyn FnMut(&mut Self) -> Result<()>) -> Result<Notes> {
+        self.apart(names, |binder| {
+            let (first, ctes) = (binder.seen.len(), binder.cte_queries.len());
+            binder.notes.replace(Some(Box::default()));
+            let bound = bind(binder);
+            binder.cte_queries.truncate(ctes);
+            let notes = binder.notes.take().unwrap_or_default();
+            bound.map(|()| Notes { columns: binder.seen.split_off(first), ..*notes })
+        })
+    }
+
+    /// An expression over the row of a table, or over the rows of a trigger, with its places.
+    pub(super) fn kept_expression(&self, text: &str, notes: &Notes) -> Stored {
+        let outline = Outline::of(text);
+        // The names of a trigger's rows stay.
+        let is_of_trigger = |col: &ColId| notes.trigger_rows.contains(col);
+        let columns = notes.columns.iter().filter_map(|(col, span)| {
+            let ((_, column), bytes) = (self.facts.get(col)?.origin?, bytes_of(*span)?);
+            let bytes = if is_of_trigger(col) { outline.last_in(&bytes)? } else { bytes };
+            Some(Place { bytes, name: Name::Column(column) })
+        });
+        let rows = notes.rows.iter().filter(|_| notes.trigger_rows.is_empty());
+        let rows = rows.filter_map(|span| Some(Place { bytes: bytes_of(*span)?, name: Name::OwnRow }));
+        notes.kept(&outline, columns.chain(rows).collect(), Edits::new())
+    }
+}
+
+impl Notes {
+    /// The text with `places` and with those that all kinds of texts have, after `edits` and those that these places need.
+    pub(super) fn kept(&self, outline: &Outline<'_>, mut places: Vec<Place>, mut edits: Edits) -> Stored {
+        places.extend(
+            self.named.iter().filter_map(|(span, name)| Some(Place { bytes: bytes_of(*span)?, name: name.clone() })),
+        );
+        let mut positional = self.positional.clone();
+        positional
+            .extend(self.attributes.iter().filter(|(col, _)| self.read.contains(col)).map(|(_, attribute)| *attribute));
+        for at in (0..outline.pieces.len()).filter(|_| !self.keyword_types.is_empty()) {
+            let is_cast = outline.follows(at, "as") && matches!(outline.piece(at + 1), ")" | "[");
+            let is_type = is_cast || outline.follows(at, ":") && outline.follows(at - 1, ":");
+            if let Some((name, oid)) =
+                outline.name(at).filter(|_| is_type).and_then(|it| self.keyword_types.get_key_value(&it))
+            {
+                places.push(Place { bytes: outline.bytes(at..at + 1), name: Name::Type(*oid) });
+                edits.push((outline.bytes(at..at + 1), format!("\"{name}\"")));
+            }
+        }
+        let mut seen = BTreeSet::new();
+        for StringNote { span, text, read_as } in &self.strings {
+            let (Some(bytes), Some((ty, is_written))) = (bytes_of(*span), read_as) else { continue };
+            if !seen.insert(bytes.start) {
+                continue;
+            }
+            // A word before the string must not become its prefix.
+            let touches = outline.text[..bytes.start].ends_with(|last: char| last.is_alphanumeric());
+            edits.extend(touches.then(|| (bytes.start..bytes.start, " ".to_owned())));
+            edits.push((bytes.clone(), quoted(text)));
+            // Bare text finds the names of relations by their type.
+            if !is_written && depends_on_session(ty) {
+                edits.push((bytes.end..bytes.end, format!("::{ty}")));
+            }
+            places.push(Place { bytes, name: Name::Unsettled(ty.clone()) });
+        }
+        for bytes in self.unaliased.iter().filter_map(|span| bytes_of(*span)) {
+            let open = outline.at_byte(bytes.end);
+            let close = outline.closing(open);
+            let last =
+                if outline.is(close + 1, "with") && outline.is(close + 2, "ordinality") { close + 2 } else { close };
+            let end = outline.pieces[last].bytes.end;
+            edits.push((end..end, format!(" {}", quote_ident(&outline.name(open - 1).unwrap_or_default()))));
+        }
+        edits.sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
+        edits.dedup();
+        Stored::new(outline.text.to_owned(), places).with_positional(positional.into_iter().collect()).edited(edits)
+    }
+}

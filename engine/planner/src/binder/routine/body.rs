@@ -1,0 +1,72 @@
+//! Bodies in the standard's form, `RETURN ...` and `BEGIN ATOMIC ... END`: their statements are stored SQL.
+//!
+//! Before cluster version 5 only the text of a body was kept, and not the search path of its author. Such a body is bound on
+//! `Routine::home_path`, and on the caller's path only if that fails.
+
+use super::super::stored::Names;
+use super::super::{BindContext, view};
+use super::choose::typed;
+use super::variables::{Variables, takes_variables};
+use crate::catalog::acl::ObjectClass;
+use crate::catalog::routine::Routine;
+use crate::catalog::{Actor, CatalogView, SearchPath, Stored};
+use crate::parser::{self, Statement, StatementKind};
+use quorate_types::Type;
+use quorate_types::error::Result;
+use sqlparser::ast;
+use std::sync::Arc;
+
+/// The statements of a standard body with the meanings that their names have in `context`. None are kept of a body that
+/// PostgreSQL refuses: one with polymorphic parameters, or with other statements than queries, changes of rows and calls.
+pub fn resolve_body(routine: &Routine, context: BindContext<'_>) -> Result<Vec<Stored>> {
+    if !routine.is_standard || routine.is_polymorphic() {
+        return Ok(Vec::new());
+    }
+    let routine = Arc::new(Routine { statements: Vec::new(), ..routine.clone() });
+    let call = typed(context.catalog, &routine, &[Type::Unknown, Type::Unknown])?;
+    let (code, mut kept) = (call.code()?, Vec::new());
+    let types: Vec<Option<Type>> = call.given_types().into_iter().map(Some).collect();
+    let parse = |text: &str| parser::parse(text).map(|mut all| all.pop().unwrap_or_else(Statement::nothing));
+    for sql in &code.sql {
+        let statement = parse(&sql.text)?;
+        let creates =
+            matches!(&statement.kind, StatementKind::Sql(tree) if matches!(**tree, ast::Statement::CreateTable(_)));
+        if creates || !takes_variables(&statement.kind) {
+            return Ok(Vec::new());
+        }
+        let variables = Variables::new(&code, sql.scope, &[]);
+        let context = BindContext { sql: &sql.text, parameters: &types, literals: false, ..context };
+        kept.push(view::with_room(context, statement.room.max(context.catalog.room()), |mut binder| {
+            binder.views.only_defines = true;
+            let kept = binder.keep_statement(&sql.text, Names::Path, &|binder, text| {
+                (binder.variables, binder.changes) = (Some(&variables), Default::default());
+                binder.statement(&parse(text)?).map(drop)
+            });
+            let is_allowed =
+                context.actor.map_or(Ok(()), |actor| binder.needs.borrow().check_schemas(context.catalog, actor));
+            (is_allowed.and(kept), binder.views.most_room)
+        })?);
+    }
+    Ok(kept)
+}
+
+/// The statements of a standard body whose names were not kept, as its owner means them on the path that it is first bound on.
+pub(in crate::binder) fn statements_at_home(catalog: &CatalogView, routine: &Routine) -> Option<Vec<Stored>> {
+    let path = routine.home_path(catalog)?;
+    let owner = Actor::new(catalog, path.database, catalog.owner(ObjectClass::Function, routine.id)?);
+    let context = BindContext { catalog, path: &path, sql: "", parameters: &[], literals: false, actor: Some(&owner) };
+    resolve_body(routine, context).ok()
+}
+
+/// A standard body with today's names, as a session with this search path would write it.
+pub fn body_text(catalog: &CatalogView, path: &SearchPath, routine: &Routine) -> String {
+    let at_home = statements_at_home(catalog, routine);
+    let statements = at_home.as_ref().unwrap_or(&routine.statements);
+    let is_return = routine.body.get(.."return".len()).is_some_and(|word| word.eq_ignore_ascii_case("return"));
+    let shown = |statement: &Stored| view::statement_text(catalog, path, routine, statement, is_return);
+    match statements.as_slice() {
+        [] => routine.body.clone(),
+        [only] if is_return => format!("RETURN{}", shown(only).get("SELECT".len()..).unwrap_or_default()),
+        all => format!("BEGIN ATOMIC\n{}END", all.iter().map(|it| format!(" {};\n", shown(it))).collect::<String>()),
+    }
+}

@@ -1,0 +1,265 @@
+//! A function in SQL that returns the rows of one query is replaced by that query in FROM, so that the conditions around it reach
+//! its tables and their indexes.
+//!
+//! ```text
+//!   SELECT * FROM shown_items() WHERE id = 5     becomes     SELECT * FROM (SELECT * FROM item WHERE shown) WHERE id = 5
+//! ```
+//! The calls are replaced in the finished tree, and each body has a binder of its own. So the body is bound as the call would bind
+//! it: on the search path of the session, with the rights and policies of the current role, also below a view. Stored SQL and FOR
+//! UPDATE know the function only. The conditions are PostgreSQL's; a body that does not bind is left to the call, which reports it.
+
+use super::super::{BindContext, Binder, view};
+use super::variables::Variables;
+use crate::catalog::routine::Language;
+use crate::parser::{self, Statement, StatementKind};
+use crate::plan::bound::Bound;
+use crate::plan::logical::{Col, ColId, Query, Rel, Subquery, SubqueryKind};
+use crate::plan::walk::{parts_mut, queries_mut, rels_mut};
+use crate::plan::{Expr, Need, RoutineCall, TableFunction, Volatility};
+use quorate_types::error::Result;
+use quorate_types::stack::Room;
+use quorate_types::{CastKind, Type, interrupt, stack};
+use sqlparser::ast;
+use sqlparser::tokenizer::Span;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Calls of one statement that are tried, and bodies inside each other. Further calls stay.
+const MOST_CALLS: usize = 200;
+const MOST_LEVELS: usize = 8;
+/// The most nodes of an argument, which is copied to each of its uses.
+const MOST_NODES: usize = 64;
+
+/// The state of the replacing in one statement.
+#[derive(Default)]
+struct Inlining {
+    /// The functions whose bodies are being bound.
+    open: Vec<u32>,
+    tried: usize,
+    /// The tables of the bodies that have policies, by their first columns.
+    guarded: BTreeSet<ColId>,
+}
+
+impl Binder<'_> {
+    /// Replaces the calls of a statement. Returns the tables that their bodies have put behind policies.
+    pub(in crate::binder) fn inline_sets(&mut self, bound: &mut Bound) -> Result<BTreeSet<ColId>> {
+        let mut inlining = Inlining::default();
+        // The query of a definition may run with other rights than those that it is bound with.
+        if self.calls_routines() && !matches!(bound, Bound::Ddl(..)) {
+            self.inline_in(bound, 0, &mut inlining)?;
+        }
+        Ok(inlining.guarded)
+    }
+
+    fn calls_routines(&self) -> bool {
+        self.needs.borrow().iter().any(|need| matches!(need, Need::Call { .. }))
+    }
+
+    /// Replaces the calls in a statement, and in the WITH queries from `first_cte` on.
+    fn inline_in(&mut self, bound: &mut Bound, first_cte: usize, inlining: &mut Inlining) -> Result<()> {
+        for place in first_cte..self.cte_queries.len() {
+            let empty = Rel::Values { rows: Vec::new(), columns: Vec::new() };
+            let mut rel = std::mem::replace(&mut self.cte_queries[place].rel, empty);
+            rels_mut(&mut rel, &mut |rel| self.inline_call(rel, inlining))?;
+            self.cte_queries[place].rel = rel;
+        }
+        queries_mut(bound, &mut |query| rels_mut(&mut query.rel, &mut |rel| self.inline_call(rel, inlining)))
+    }
+
+    fn inline_call(&mut self, rel: &mut Rel, inlining: &mut Inlining) -> Result<()> {
+        let Rel::Function { function: TableFunction::Elements { .. }, args, ordinality: false, columns } = &*rel else {
+            return Ok(());
+        };
+        let [Expr::Routine { call, args, .. }] = args.as_slice() else { return Ok(()) };
+        let has_room = inlining.tried < MOST_CALLS && inlining.open.len() < MOST_LEVELS;
+        if !has_room || inlining.open.contains(&call.routine.id) || !is_plain(call) || !args.iter().all(may_be_copied) {
+            return Ok(());
+        }
+        interrupt::spend(call.routine.body.len())?;
+        inlining.tried += 1;
+        inlining.open.push(call.routine.id);
+        let body = stack::deeper(|| self.body_in_place(call, args, columns, inlining));
+        inlining.open.pop();
+        if let Some(body) = body {
+            *rel = body;
+        }
+        Ok(())
+    }
+
+    /// The body over the arguments, under the ids of the call's columns. Only if there is one does the statement change.
+    fn body_in_place(
+        &mut self,
+        call: &RoutineCall,
+        args: &[Expr],
+        columns: &[Col],
+        inlining: &mut Inlining,
+    ) -> Option<Rel> {
+        let code = call.code().ok()?;
+        let [sql] = code.sql.as_slice() else { return None };
+        let statement = parser::parse(&sql.text).ok()?.pop().filter(is_query)?;
+        let types: Vec<Option<Type>> = call.given_types().into_iter().map(Some).collect();
+        let variables = Variables::in_body(call, &code, 0);
+        let home = variables.home_path(self.context.catalog);
+        let path = home.as_ref().unwrap_or(self.context.path);
+        let context = BindContext { path, sql: &sql.text, parameters: &types, literals: false, ..self.context };
+        let (first_col, first_cte, mut ctes) =
+            (self.next_col, self.cte_queries.len(), std::mem::take(&mut self.cte_queries));
+        let outer_guarded = std::mem::take(&mut inlining.guarded);
+        let (inner, rel) = view::with_room(context, statement.room.max(context.catalog.room()), |mut inner| {
+            ctes.truncate(first_cte);
+            inlining.guarded.clear();
+            inner.enter_body(&variables);
+            (inner.next_col, inner.cte_queries) = (first_col, std::mem::take(&mut ctes));
+            let query = inner.body_query(&statement, first_cte, inlining);
+            let rel = query.and_then(|query| inner.as_result(query, call, columns, &mut inlining.guarded));
+            let rel = rel.and_then(|rel| inner.with_arguments(rel, first_cte, args));
+            ctes = std::mem::take(&mut inner.cte_queries);
+            let room = inner.views.most_room;
+            ((inner, rel), room)
+        });
+        let guarded = std::mem::replace(&mut inlining.guarded, outer_guarded);
+        ctes.truncate(if rel.is_some() { ctes.len() } else { first_cte });
+        self.cte_queries = ctes;
+        let rel = rel?;
+        inlining.guarded.extend(guarded);
+        // The statement's own stack has room for an ordinary query in addition.
+        let own = if statement.room > Room::new(8, 64) { statement.room } else { Room::default() };
+        self.views.most_room = self.views.most_room.max(own.plus(inner.views.most_room));
+        self.next_col = inner.next_col;
+        self.facts.extend(inner.facts);
+        self.needs.borrow_mut().add_of_body(inner.needs.into_inner());
+        Some(rel)
+    }
+
+    /// The query of a body, behind its policies and with the bodies that it calls in turn.
+    fn body_query(&mut self, statement: &Statement, first_cte: usize, inlining: &mut Inlining) -> Option<Query> {
+        let mut bound = self.statement(statement).ok()?;
+        // A call refuses to lock rows.
+        let mut locks = false;
+        let mut look =
+            |query: &Query| query.rel.walk(&mut |rel| locks |= matches!(rel, Rel::Table { lock: Some(_), .. }));
+        bound.queries(&mut look);
+        self.cte_queries[first_cte..].iter().for_each(look);
+        if locks || !matches!(bound, Bound::Query(_)) {
+            return None;
+        }
+        inlining.guarded = self.guard(&mut bound, first_cte).ok()?;
+        self.inline_in(&mut bound, first_cte, inlining).ok()?;
+        if let Bound::Query(query) = bound { Some(query) } else { None }
+    }
+
+    /// The rows of a query as those of the call. A column that needs no cast takes the call's id, as if it were a view's.
+    fn as_result(
+        &mut self,
+        query: Query,
+        call: &RoutineCall,
+        wanted: &[Col],
+        guarded: &mut BTreeSet<ColId>,
+    ) -> Option<Rel> {
+        let Query { mut rel, columns } = query;
+        let is_row = |ty: &Type| matches!(ty.base(), Type::Row(_) | Type::Record);
+        let is_whole_row = is_row(&call.result) && matches!(columns.as_slice(), [only] if is_row(&only.ty));
+        if columns.len() != wanted.len() || is_whole_row {
+            return None;
+        }
+        let (mut ids, mut computed) = (BTreeMap::new(), Vec::new());
+        for (own, wanted) in columns.iter().zip(wanted) {
+            if own.ty == wanted.ty && !ids.contains_key(&own.id) {
+                ids.insert(own.id, wanted.id);
+            } else {
+                computed.push((wanted.clone(), self.assign_named(own.expr(), &wanted.ty, None, Span::empty()).ok()?));
+            }
+        }
+        if !computed.is_empty() {
+            rel = Rel::Extend { input: Box::new(rel), columns: computed };
+        }
+        let new = |id| ids.get(&id).copied().unwrap_or(id);
+        rel.renumber(&new);
+        *guarded = guarded.iter().copied().map(new).collect();
+        Some(rel)
+    }
+
+    /// Puts the arguments in the place of the parameters; `None` if one cannot stand where its parameter does.
+    fn with_arguments(&mut self, mut rel: Rel, first_cte: usize, args: &[Expr]) -> Option<Rel> {
+        let reads_row = |arg: &Expr| arg.any(&mut |part| matches!(part, Expr::Column { .. }));
+        // The rows of a WITH query are kept for the whole statement.
+        if self.cte_queries.len() > first_cte && args.iter().any(reads_row) {
+            return None;
+        }
+        let (mut ctes, mut fits) = (self.cte_queries.split_off(first_cte), true);
+        for tree in ctes.iter_mut().map(|query| &mut query.rel).chain([&mut rel]) {
+            let mut substitute = |rel: &mut Rel| {
+                let takes_columns = !matches!(rel, Rel::Window { .. });
+                let takes_subqueries = matches!(rel, Rel::Filter { .. } | Rel::Extend { .. } | Rel::Limit { .. });
+                for expr in parts_mut(rel).1 {
+                    replace_parameters(expr, &mut |index, ty| {
+                        let arg = &args[index];
+                        fits &= (takes_columns || !reads_row(arg)) && (takes_subqueries || !arg.calls_routine());
+                        self.argument(arg, ty)
+                    });
+                }
+                Ok(())
+            };
+            rels_mut(tree, &mut substitute).ok()?;
+        }
+        self.cte_queries.extend(ctes);
+        fits.then_some(rel)
+    }
+
+    /// An argument at one use. One that calls a routine becomes a subquery, which is not evaluated for each row of the body.
+    fn argument(&mut self, arg: &Expr, ty: &Type) -> Expr {
+        let value = match arg.declared_ty() == ty {
+            true => arg.clone(),
+            false => Expr::Cast { input: Box::new(arg.clone()), to: ty.clone(), kind: CastKind::Explicit },
+        };
+        if !value.calls_routine() {
+            return value;
+        }
+        let columns = vec![self.new_col(ty.clone())];
+        let query = Query { rel: Rel::Values { rows: vec![vec![value]], columns: columns.clone() }, columns };
+        Expr::Subquery(Box::new(Subquery { kind: SubqueryKind::Scalar, query, ty: ty.clone() }))
+    }
+}
+
+/// Whether a call is nothing but the rows of its body.
+fn is_plain(call: &RoutineCall) -> bool {
+    let routine = &*call.routine;
+    let has_columns = match &call.result {
+        Type::Row(_) => true,
+        other => !matches!(other.base(), Type::Row(_) | Type::Record | Type::Void),
+    };
+    routine.language == Language::Sql
+        && routine.returns_set
+        && routine.volatility != Volatility::Volatile
+        && !routine.is_strict
+        && !routine.is_definer
+        && routine.settings.is_empty()
+        && has_columns
+}
+
+fn is_query(statement: &Statement) -> bool {
+    statement.as_of.is_none()
+        && matches!(&statement.kind, StatementKind::Sql(sql) if matches!(**sql, ast::Statement::Query(_)))
+}
+
+/// Whether an argument may be evaluated any number of times.
+fn may_be_copied(arg: &Expr) -> bool {
+    let (mut nodes, mut has_subquery) = (0, false);
+    arg.walk(&mut |part| {
+        nodes += 1;
+        has_subquery |= matches!(part, Expr::Subquery(_));
+    });
+    nodes <= MOST_NODES && !has_subquery && arg.volatility() != Volatility::Volatile
+}
+
+/// Replaces the parameters of an expression, but not those in the queries of its subqueries.
+fn replace_parameters(expr: &mut Expr, value: &mut dyn FnMut(usize, &Type) -> Expr) {
+    expr.transform(&mut |part| match part {
+        Expr::Parameter { index, ty } => *part = value(*index, ty),
+        Expr::Subquery(subquery) => {
+            if let SubqueryKind::Quantified { left, .. } = &mut subquery.kind {
+                left.iter_mut().for_each(|left| replace_parameters(left, value));
+            }
+        }
+        _ => {}
+    });
+}

@@ -1,0 +1,247 @@
+//! Stored SQL with today's names, such that it means the same when it is read without its places.
+//!
+//! ```text
+//!   kept          norm(name) <> 'm' AND lower(name) = (home).zip
+//!   for a dump    public.norm((name)::text) <> 'medium' AND lower(name) = (home).code
+//! ```
+//! Arguments get casts only if the routine has rivals of the same name.
+
+use super::names::spelled_name;
+use super::routine::{Mode, Routine};
+use super::stored::{Name, Place, quoted};
+use super::{
+    CatalogView, ColumnId, RoleId, SchemaId, SearchPath, Stored, Table, TableId, definition, quote_ident, system,
+};
+use crate::parser::Outline;
+use quorate_types::{ObjectKind, Type};
+use std::borrow::Cow;
+use std::ops::Range;
+
+/// New texts for some bytes of a text.
+pub type Edits = Vec<(Range<usize>, String)>;
+
+/// Stars inside each other multiply a text: beyond this many bytes they stay stars.
+const MAX_LISTED: usize = 16 << 20;
+
+impl Stored {
+    /// The text with today's names and their schemas. `table` is the one that keeps it.
+    pub fn sql(&self, catalog: &CatalogView, table: Option<&Table>) -> Cow<'_, str> {
+        if self.places().is_empty() {
+            return self.with_schemas(catalog, table);
+        }
+        let mut edits = self.respelling(catalog, None);
+        edits.extend(table.into_iter().flat_map(|table| self.own_names(table)));
+        edits.sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
+        Cow::Owned(self.edited(edits).written().to_owned())
+    }
+
+    /// The text for the binder, which takes all names from their places but those of the table that keeps it.
+    pub fn current(&self, catalog: &CatalogView, table: Option<&Table>) -> Cow<'_, Stored> {
+        if let Cow::Owned(text) = self.with_schemas(catalog, table) {
+            return Cow::Owned(Stored::bare(text));
+        }
+        let is_new = |(bytes, name): &(Range<usize>, String)| self.written()[bytes.clone()] != *name;
+        let edits: Edits = table.into_iter().flat_map(|table| self.own_names(table)).filter(is_new).collect();
+        if edits.is_empty() { Cow::Borrowed(self) } else { Cow::Owned(self.edited(edits)) }
+    }
+
+    fn with_schemas(&self, catalog: &CatalogView, table: Option<&Table>) -> Cow<'_, str> {
+        match table.filter(|_| self.is_bare()) {
+            Some(table) => definition::with_schemas(self.written(), catalog, table.schema),
+            None => Cow::Borrowed(self.written()),
+        }
+    }
+
+    fn own_names<'s>(&'s self, table: &'s Table) -> impl Iterator<Item = (Range<usize>, String)> + 's {
+        self.places().iter().filter_map(|place| match place.name {
+            Name::Column(id) => Some((place.bytes.clone(), quote_ident(&table.column(id)?.name))),
+            Name::OwnRow => Some((place.bytes.clone(), quote_ident(&table.name))),
+            _ => None,
+        })
+    }
+
+    /// The edits for its types, routines, attributes and constants, in no order. Schemas are left out where `path` needs none.
+    pub fn respelling(&self, catalog: &CatalogView, path: Option<&SearchPath>) -> Edits {
+        let (mut edits, mut outline) = (Edits::new(), None);
+        for Place { bytes, name } in self.places() {
+            edits.extend(name.spelled(catalog, path).map(|text| (bytes.clone(), text)));
+            if let Name::Routine(id) = name
+                && let Some(routine) = catalog.routine(*id).filter(|routine| catalog.has_rivals(path, routine))
+            {
+                let outline = outline.get_or_insert_with(|| Outline::of(self.written()));
+                edits.extend(casts(catalog, path, routine, outline, outline.at_byte(bytes.end)));
+            }
+        }
+        edits
+    }
+}
+
+impl Name {
+    /// Today's text for a name that means the same wherever it stands.
+    fn spelled(&self, catalog: &CatalogView, path: Option<&SearchPath>) -> Option<String> {
+        match self {
+            Name::Constant(oid) => spelled_name(catalog, path, ObjectKind::Relation, *oid).map(|name| quoted(&name)),
+            Name::Labels(ty, value) => catalog.spelled_labels(*ty, value).map(|text| quoted(&text)),
+            Name::Objects(ty, oids) => {
+                let ty = Type::from_oid(*ty, -1)?;
+                let names = oids.iter().map(|oid| catalog.spelled_object(path, ty.element().unwrap_or(&ty), *oid));
+                Some(quoted(&constant_of(&ty, names.collect::<Option<_>>()?)))
+            }
+            Name::Type(oid) | Name::Cast(oid) => spelled_name(catalog, path, ObjectKind::Type, *oid),
+            Name::Routine(id) => catalog.routine(*id).map(|routine| catalog.spelled_call(path, routine)),
+            Name::Attribute(holder, id) => catalog.attribute_name(*holder, *id).map(quote_ident),
+            Name::Column(_) | Name::OwnRow | Name::Source(_) | Name::Field(..) | Name::Attributes(..) => None,
+            Name::Variable(_) | Name::Target(..) | Name::Unsettled(_) => None,
+        }
+    }
+
+    /// Today's value of the string at this place, for the binder.
+    pub fn string(&self, catalog: &CatalogView) -> Option<String> {
+        match self {
+            Name::Constant(oid) => spelled_name(catalog, None, ObjectKind::Relation, *oid),
+            Name::Labels(ty, value) => catalog.spelled_labels(*ty, value),
+            Name::Objects(ty, oids) => {
+                Some(constant_of(&Type::from_oid(*ty, -1)?, oids.iter().map(u32::to_string).collect()))
+            }
+            _ => None,
+        }
+    }
+}
+
+/// The text of the only value, or of an array of all.
+fn constant_of(ty: &Type, values: Vec<String>) -> String {
+    if ty.element().is_none() {
+        return values.concat();
+    }
+    let element = |value: &String| format!("\"{}\"", value.replace('\\', "\\\\").replace('"', "\\\""));
+    format!("{{{}}}", values.iter().map(element).collect::<Vec<_>>().join(","))
+}
+
+/// The edits that cast each argument in the parentheses at `open` to the type of its parameter.
+fn casts(
+    catalog: &CatalogView,
+    path: Option<&SearchPath>,
+    routine: &Routine,
+    outline: &Outline<'_>,
+    open: usize,
+) -> Edits {
+    let taking: Vec<_> = routine.parameters.iter().filter(|it| it.mode.is_input() || routine.is_procedure).collect();
+    let mut edits = Edits::new();
+    for (place, mut pieces) in outline.arguments(open).into_iter().enumerate() {
+        let is_spread = outline.is(pieces.start, "variadic") && pieces.len() > 1;
+        pieces.start += usize::from(is_spread);
+        let is_named = matches!([1, 2].map(|ahead| outline.piece(pieces.start + ahead)), ["=", ">"] | [":", "="]);
+        let parameter = match is_named {
+            true => taking.iter().find(|it| outline.name(pieces.start).as_ref() == Some(&it.name)),
+            false => taking.get(place).or(taking.last()),
+        };
+        pieces.start += if is_named { 3 } else { 0 };
+        let Some(parameter) = parameter.filter(|_| !pieces.is_empty()) else { continue };
+        let Some(ty) = catalog.declared_type(parameter.ty).filter(|ty| *ty != Type::Record) else { continue };
+        let is_element = parameter.mode == Mode::Variadic && !is_spread && !is_named;
+        let (bytes, ty) =
+            (outline.bytes(pieces), catalog.spelled_type(path, ty.element().filter(|_| is_element).unwrap_or(&ty)));
+        if !outline.text[bytes.clone()].ends_with(&format!(")::{ty}")) || !outline.text[bytes.clone()].starts_with('(')
+        {
+            edits.extend([(bytes.start..bytes.start, "(".to_owned()), (bytes.end..bytes.end, format!(")::{ty}"))]);
+        }
+    }
+    edits
+}
+
+fn is_built_in(name: &str) -> bool {
+    quorate_function::signatures(name).is_some() || !system::functions_named(name).is_empty()
+}
+
+impl CatalogView {
+    /// The name of a routine in a call. That of a built-in function always gets its schema.
+    pub fn spelled_call(&self, path: Option<&SearchPath>, routine: &Routine) -> String {
+        self.spelled_routine(path.filter(|_| !is_built_in(&routine.name)), routine)
+    }
+
+    /// A text in which no routine on the path can take the place of a built-in function.
+    pub fn with_built_in_calls<'t>(&self, path: &SearchPath, text: &'t str) -> Cow<'t, str> {
+        let outline = Outline::of(text);
+        let is_taken = |at: &usize| {
+            // After these, the word is an alias, a type or syntax.
+            let is_call = outline.is(at + 1, "(") && ![".", ")", "as", ":"].iter().any(|it| outline.follows(*at, it));
+            let is_syntax = |name: &str| ["extract", "overlay", "position", "substring"].contains(&name);
+            let name =
+                is_call.then(|| outline.name(*at)).flatten().filter(|name| is_built_in(name) && !is_syntax(name));
+            name.is_some_and(|name| !self.routines_named(path, None, &name).is_empty())
+        };
+        let starts = (0..outline.pieces.len()).filter(is_taken).map(|at| outline.pieces[at].bytes.start);
+        let edits: Edits = starts.map(|start| (start..start, format!("{}.", system::PG_CATALOG))).collect();
+        if edits.is_empty() {
+            Cow::Borrowed(text)
+        } else {
+            Cow::Owned(Stored::bare(text).edited(edits).written().to_owned())
+        }
+    }
+
+    /// The text with each `(row).*` spelled out whose type has other attributes than it had.
+    pub fn with_stars_listed(&self, stored: &Stored) -> String {
+        let (mut text, mut grown) = (stored.written().to_owned(), 0);
+        for Place { bytes, name } in stored.places() {
+            let Name::Attributes(holder, kept) = name else { continue };
+            if self.attributes_of(*holder).into_iter().eq(kept.iter().map(|(id, name)| (*id, name.as_str()))) {
+                continue;
+            }
+            let outline = Outline::of(&text);
+            let star = outline.at_byte(bytes.start + grown);
+            let is_open = |at: &usize| outline.is(*at, "(") && outline.pieces[*at].depth == outline.pieces[star].depth;
+            let Some(open) = (0..star).rfind(is_open) else { continue };
+            let (whole, row) = (outline.bytes(open..star + 1), &text[outline.bytes(open..star)]);
+            let item = |(id, old): &(ColumnId, String)| {
+                let name = self.attribute_name(*holder, *id).unwrap_or(old);
+                let label = if name == old { String::new() } else { format!(" AS {}", quote_ident(old)) };
+                format!("{row}{}{label}", quote_ident(name))
+            };
+            if kept.is_empty() || row.len().saturating_mul(kept.len()) + text.len() > MAX_LISTED {
+                continue;
+            }
+            let items = kept.iter().map(item).collect::<Vec<_>>().join(", ");
+            grown += items.len().saturating_sub(whole.len());
+            text.replace_range(whole, &items);
+        }
+        text
+    }
+
+    fn has_rivals(&self, path: Option<&SearchPath>, routine: &Routine) -> bool {
+        self.overloads(routine.schema.0, &routine.name).len() > 1
+            || path.is_some_and(|path| self.routines_named(path, None, &routine.name).len() > 1)
+    }
+
+    /// The text of a value of a `reg*` type; `None` for a built-in function, which keeps the name that it was written with.
+    fn spelled_object(&self, path: Option<&SearchPath>, ty: &Type, oid: u32) -> Option<String> {
+        match ty {
+            Type::Regclass => spelled_name(self, path, ObjectKind::Relation, oid),
+            Type::Regtype => spelled_name(self, path, ObjectKind::Type, oid),
+            Type::Regnamespace => self.schema_name(SchemaId(oid)).map(quote_ident),
+            Type::Regrole => self.role(RoleId(oid)).map(|role| quote_ident(&role.name)),
+            Type::Regproc => self.routine(oid).map(|routine| self.spelled_routine(path, routine)),
+            _ => {
+                let routine = self.routine(oid)?;
+                let empty = SearchPath::new(self.schema(routine.schema)?.database, Vec::new());
+                Some(self.routine_signature(path.unwrap_or(&empty), routine))
+            }
+        }
+    }
+
+    /// The attributes of a composite type or the columns of a relation, in order.
+    pub fn attributes_of(&self, holder: u32) -> Vec<(ColumnId, &str)> {
+        if let Some(table) = self.table(TableId(holder)) {
+            return table.visible_columns().map(|(_, column)| (column.id, column.name.as_str())).collect();
+        }
+        let attributes = self.user_type(holder).and_then(|composite| composite.attributes()).unwrap_or_default();
+        attributes.iter().zip(1..).map(|((name, _), number)| (ColumnId(number), name.as_str())).collect()
+    }
+
+    /// Today's name of an attribute or column.
+    pub fn attribute_name(&self, holder: u32, id: ColumnId) -> Option<&str> {
+        match self.table(TableId(holder)) {
+            Some(table) => table.column(id).map(|column| column.name.as_str()),
+            None => Some(&self.user_type(holder)?.attributes()?.get((id.0 as usize).checked_sub(1)?)?.0),
+        }
+    }
+}
