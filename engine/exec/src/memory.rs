@@ -14,6 +14,7 @@
 //! Invariant: an operator whose state grows with its input has a reservation for it.
 
 use super::Row;
+use super::hold::Held;
 use super::profile::Gauges;
 use parking_lot::Mutex;
 use quorate_storage::spill::SpillArea;
@@ -76,7 +77,12 @@ impl QueryMemory {
 
     /// The share of a new session.
     pub fn session(self: &Arc<Self>) -> Arc<SessionMemory> {
-        Arc::new(SessionMemory { node: self.clone(), bytes: AtomicUsize::new(0), spilled: AtomicUsize::new(0) })
+        Arc::new(SessionMemory {
+            node: self.clone(),
+            bytes: AtomicUsize::new(0),
+            spilled: AtomicUsize::new(0),
+            held: Held::default(),
+        })
     }
 }
 
@@ -87,6 +93,7 @@ pub struct SessionMemory {
     bytes: AtomicUsize,
     /// Bytes of its spilled rows.
     pub(crate) spilled: AtomicUsize,
+    pub(crate) held: Held,
 }
 
 impl SessionMemory {
@@ -99,7 +106,7 @@ impl SessionMemory {
         self.node.spill_area()
     }
 
-    fn take(&self, bytes: usize, purpose: &str) -> Result<()> {
+    pub(crate) fn take(&self, bytes: usize, purpose: &str) -> Result<()> {
         let before = self.bytes.fetch_add(bytes, Relaxed);
         let own = (before + bytes) / STEP;
         let steps = own - before / STEP;
@@ -120,7 +127,7 @@ impl SessionMemory {
             .with_hint("Work on fewer rows or columns at a time, or start the node with a larger --query-memory."))
     }
 
-    fn give_back(&self, bytes: usize) {
+    pub(crate) fn give_back(&self, bytes: usize) {
         let before = self.bytes.fetch_sub(bytes, Relaxed);
         let steps = before / STEP - (before - bytes) / STEP;
         if steps > 0 {
@@ -130,8 +137,8 @@ impl SessionMemory {
 }
 
 impl Account for SessionMemory {
-    fn charge(&self, bytes: usize) -> Result<()> {
-        self.take(bytes, "computed values")
+    fn charge_for(&self, bytes: usize, purpose: &str) -> Result<()> {
+        self.take(bytes, purpose)
     }
 
     fn refund(&self, bytes: usize) {
@@ -258,9 +265,9 @@ impl Drop for MemoryCharge {
 }
 
 /// Where the contents of a value lie, if they may be large.
-fn address(value: &Value) -> Option<usize> {
+pub(crate) fn address(value: &Value) -> Option<usize> {
     match value {
-        Value::Bytea(bytes) => Some(bytes.as_ptr().addr()),
+        Value::Bytea(bytes) => (bytes.len() >= SHARED_BYTES).then(|| bytes.as_ptr().addr()),
         Value::Jsonb(json) => Some(Arc::as_ptr(json).addr()),
         Value::Array(array) => Some(Arc::as_ptr(array).addr()),
         Value::Record(fields) => Some(fields.as_ptr().addr()),

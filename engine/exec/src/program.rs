@@ -14,8 +14,9 @@ use quorate_planner::plan::{
     SetOperation, SortKey, TableFunction, Window, actual,
 };
 use quorate_txn::LockMode;
-use quorate_types::Type;
 use quorate_types::error::Result;
+use quorate_types::meter::{self, Footprint};
+use quorate_types::{Type, stack};
 use std::sync::Arc;
 
 /// A plan ready to run.
@@ -36,6 +37,8 @@ pub struct Program {
     /// The rows of an INSERT come from what it writes itself.
     pub reads_own_writes: bool,
     pub(crate) calls: Calls,
+    /// The memory of the plan and of its trees.
+    pub footprint: Footprint,
 }
 
 /// A node of a program.
@@ -150,7 +153,7 @@ pub enum Step {
 impl Program {
     /// Makes a program of a plan.
     pub fn new(plan: Arc<Plan>) -> Result<Program> {
-        plan.room.provide(|| Program::of(plan.clone()))
+        plan.room.provide(|| meter::run(|| Program::of(plan.clone())))
     }
 
     fn of(plan: Arc<Plan>) -> Result<Program> {
@@ -197,7 +200,10 @@ impl Program {
             PlanBody::With(parts) => parts.iter().map(|part| PartProgram::new(part, &ctes)).collect::<Result<_>>()?,
             _ => Vec::new(),
         };
-        Ok(Program { source, init, ctes, parts, target, reads_own_writes, calls, plan })
+        // The trees are copies of the plan's nodes, which take as much again.
+        meter::keep(meter::kept());
+        let footprint = meter::retain()?;
+        Ok(Program { source, init, ctes, parts, target, reads_own_writes, calls, footprint, plan })
     }
 
     /// The strongest lock that its reads take.
@@ -218,9 +224,10 @@ impl Drop for Program {
 impl Tree {
     /// Makes a tree of a node and all below it.
     pub fn new(node: &Node) -> Result<Arc<Tree>> {
+        meter::keep(size_of::<Tree>() + size_of_val(node.types.as_slice()));
         let mut inputs = Vec::new();
         for input in node.inputs() {
-            inputs.push(Tree::new(input)?);
+            inputs.push(stack::descend(|| Tree::new(input))?);
         }
         let (step, origin) = (step(&node.kind)?, actual::origin(node));
         let suitability = Suitability::of(&step, &inputs, node.rows);
@@ -246,7 +253,7 @@ impl Tree {
             Step::Scan(scan, _) | Step::LookupJoin { scan, .. } => scan.lock.map(|lock| lock.mode),
             _ => None,
         };
-        self.inputs.iter().filter_map(|input| input.lock()).chain(own).max()
+        self.inputs.iter().filter_map(|input| stack::deeper(|| input.lock())).chain(own).max()
     }
 
     /// Whether it reads the table that `insert` writes. Cascades reach others only when all rows are read.
@@ -257,7 +264,7 @@ impl Tree {
             }
             _ => false,
         };
-        read || self.inputs.iter().any(|input| input.reads_writes_of(insert))
+        read || self.inputs.iter().any(|input| stack::deeper(|| input.reads_writes_of(insert)))
     }
 }
 

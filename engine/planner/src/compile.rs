@@ -3,11 +3,12 @@
 use crate::binder::{self, BindContext};
 use crate::optimizer::{Options, optimize};
 use crate::parser::{ExplainOptions, Statement, StatementKind};
-use crate::plan::bound::Bound;
-use crate::plan::{DeclaredCursor, OutputColumn, Plan, PlanBody};
+use crate::plan::bound::{Bound, BoundStatement};
+use crate::plan::{DeclaredCursor, OutputColumn, Plan, PlanBody, height};
 use crate::statistics::Knowledge;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::{Type, Value};
+use quorate_types::stack::Room;
+use quorate_types::{Type, Value, meter};
 use std::sync::Arc;
 
 /// Binds and plans a statement that the catalog has a part in; `EXPLAIN` plans what it explains.
@@ -41,17 +42,49 @@ pub fn plan_with(
     values: &[Value],
     knowledge: &Knowledge,
 ) -> Result<Plan> {
+    metered(statement, context, || make_plan(statement, context, options, values, knowledge))
+}
+
+/// Runs the binder and the optimizer within the time and memory of the statement.
+fn metered<T>(statement: &Statement, context: BindContext<'_>, work: impl FnOnce() -> Result<T>) -> Result<T> {
+    let room = statement.room.max(context.catalog.room());
+    room.with_text(statement.end.saturating_sub(statement.start)).provide(|| meter::run(work))
+}
+
+/// Optimizes a statement with the stack that its bound trees need.
+fn optimized(
+    bound: BoundStatement,
+    least: Room,
+    options: Options,
+    values: &[Value],
+    knowledge: &Knowledge,
+) -> Result<Plan> {
+    let least = least.plus(bound.room);
+    least.provide(|| {
+        let room = height::room(&bound.bound, &bound.ctes)?.max(least);
+        room.descend(|| optimize(bound, options, values, knowledge, room))
+    })
+}
+
+fn make_plan(
+    statement: &Statement,
+    context: BindContext<'_>,
+    options: Options,
+    values: &[Value],
+    knowledge: &Knowledge,
+) -> Result<Plan> {
+    let least = statement.room.max(context.catalog.room());
     if let StatementKind::Explain { options: shown, statement } = &statement.kind {
-        return Ok(explained(plan_with(statement, context, options, values, knowledge)?, *shown));
+        return Ok(explained(make_plan(statement, context, options, values, knowledge)?, *shown));
     }
     if let StatementKind::Declare { name, hold, scroll, statement } = &statement.kind {
         let mut bound = binder::bind(statement, context)?;
-        let room = statement.room.max(context.catalog.room()).plus(bound.room);
-        let (plan, keys) = room.provide(|| {
-            let keys = if let Bound::Query(query) = &mut bound.bound { binder::add_keys(query) } else { Vec::new() };
-            optimize(bound, options, values, knowledge, room).map(|plan| (plan, keys))
-        })?;
-        let needs = plan.needs.clone();
+        let keys = match &mut bound.bound {
+            Bound::Query(query) => least.plus(bound.room).provide(|| binder::add_keys(query)),
+            _ => Vec::new(),
+        };
+        let plan = optimized(bound, least, options, values, knowledge)?;
+        let (needs, room) = (plan.needs.clone(), plan.room);
         if !matches!(plan.body, PlanBody::Query(_)) {
             return Err(Error::new(SqlState::INVALID_CURSOR_DEFINITION, "DECLARE CURSOR takes a query"));
         }
@@ -74,10 +107,7 @@ pub fn plan_with(
             choices,
         });
     }
-    let room = statement.room.max(context.catalog.room());
-    let bound = binder::bind(statement, context)?;
-    let room = room.plus(bound.room);
-    let mut plan = room.provide(|| optimize(bound, options, values, knowledge, room))?;
+    let mut plan = optimized(binder::bind(statement, context)?, least, options, values, knowledge)?;
     if let (PlanBody::CopyFrom(copy), StatementKind::Copy(source)) = (&mut plan.body, &statement.kind) {
         copy.format = source.format.clone();
     }
@@ -94,9 +124,9 @@ pub fn plan_arguments(execute: &Statement, types: &[Type], context: BindContext<
     } else {
         &[]
     };
-    let room = execute.room;
-    room.provide(|| {
-        optimize(binder::bind_arguments(args, types, context)?, Options::default(), &[], &Knowledge::default(), room)
+    metered(execute, context, || {
+        let bound = binder::bind_arguments(args, types, context)?;
+        optimized(bound, execute.room, Options::default(), &[], &Knowledge::default())
     })
 }
 
@@ -113,7 +143,8 @@ pub fn plan_in_routine<'a>(
         let (plan, _) = plan_in_routine(statement, purpose, context, variables, options, knowledge)?;
         return Ok((explained(plan, *shown), None));
     }
-    let (bound, value) = binder::bind_in_routine(statement, purpose, context, variables)?;
-    let room = statement.room.max(context.catalog.room()).plus(bound.room);
-    room.provide(|| Ok((optimize(bound, options, &[], knowledge, room)?, value)))
+    metered(statement, context, || {
+        let (bound, value) = binder::bind_in_routine(statement, purpose, context, variables)?;
+        Ok((optimized(bound, statement.room.max(context.catalog.room()), options, &[], knowledge)?, value))
+    })
 }

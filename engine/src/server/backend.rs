@@ -102,12 +102,18 @@ impl Output {
     }
 
     /// One CopyData per row, as PostgreSQL sends them. The session has encoded them.
-    pub(super) fn copy_rows(&mut self, rows: &CopyRows) {
+    pub(super) async fn copy_rows(&mut self, rows: &CopyRows) -> Flow<Result<(), Error>> {
         for row in rows.iter() {
             let at = self.begin(MESSAGE_TYPE_BYTE_COPY_DATA);
             self.buffer.extend_from_slice(row);
             self.finish(at);
+            if self.is_full()
+                && let Err(error) = self.relieve().await?
+            {
+                return Ok(Err(error));
+            }
         }
+        Ok(self.check_row())
     }
 
     /// `sql` is the text that the error's position counts in.

@@ -56,8 +56,9 @@ pub(super) struct Connection {
 }
 
 impl Connection {
-    pub(super) fn new(input: Input, output: Output, mut session: Session, seat: Arc<Seat>) -> Connection {
+    pub(super) fn new(input: Input, mut output: Output, mut session: Session, seat: Arc<Seat>) -> Connection {
         session.exchange_stored_values();
+        output.statement = session.cancel_handle();
         Connection {
             input,
             output,
@@ -90,7 +91,9 @@ impl Connection {
         self.ready()?;
         while let Next::Frame(frame) = self.next_frame(None).await? {
             self.dispatch(frame).await?;
-            self.output.relieve().await?;
+            if self.output.is_full() {
+                self.output.flush().await?;
+            }
         }
         Ok(())
     }
@@ -104,6 +107,7 @@ impl Connection {
                 let goodbye = frame.kind == terminate::MESSAGE_TYPE_BYTE_TERMINATE;
                 return Ok(if goodbye { Next::Goodbye } else { Next::Frame(translate(self.output.encoding, frame)) });
             }
+            self.session.release_statement();
             self.output.flush_wanted().await?;
             let outside = self.session.transaction_status() == TransactionStatus::Idle;
             let free = !self.pipelined && outside;
@@ -135,6 +139,14 @@ impl Connection {
     }
 
     async fn dispatch(&mut self, frame: Frame) -> Flow<()> {
+        if !matches!(
+            frame.kind,
+            extendedquery::MESSAGE_TYPE_BYTE_BIND
+                | extendedquery::MESSAGE_TYPE_BYTE_DESCRIBE
+                | extendedquery::MESSAGE_TYPE_BYTE_EXECUTE
+        ) {
+            self.session.release_statement();
+        }
         match frame.kind {
             extendedquery::MESSAGE_TYPE_BYTE_SYNC => return self.sync().await,
             _ if self.skipping => return Ok(()),

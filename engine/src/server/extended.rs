@@ -43,7 +43,12 @@ impl Connection {
             extendedquery::MESSAGE_TYPE_BYTE_PARSE => Ok(self.parse(body).await),
             extendedquery::MESSAGE_TYPE_BYTE_BIND => Ok(self.bind(body).await),
             extendedquery::MESSAGE_TYPE_BYTE_DESCRIBE => self.describe(body),
-            extendedquery::MESSAGE_TYPE_BYTE_EXECUTE => self.execute(body).await,
+            extendedquery::MESSAGE_TYPE_BYTE_EXECUTE => {
+                self.session.hold_statement();
+                let outcome = self.execute(body).await;
+                self.session.release_statement();
+                outcome
+            }
             extendedquery::MESSAGE_TYPE_BYTE_CLOSE => Ok(self.close(body).await),
             other => Err(unknown_message(other)),
         }
@@ -51,6 +56,7 @@ impl Connection {
 
     async fn parse(&mut self, body: &[u8]) -> Outcome {
         let Parse { name, sql, types } = frontend::parse(body)?;
+        self.session.hold_statement();
         if name.is_empty() {
             // It is gone even if the new one fails.
             self.names.remove_statement("");
@@ -77,6 +83,7 @@ impl Connection {
 
     async fn bind(&mut self, body: &[u8]) -> Outcome {
         let bind = frontend::bind(body)?;
+        self.session.hold_statement();
         let statement = self.names.statement(bind.statement, &self.session)?;
         if let Some(prepared) = statement.prepared.as_ref().filter(|prepared| self.session.is_outdated(prepared)) {
             self.session.revalidate(prepared).await?;
@@ -232,7 +239,6 @@ impl Connection {
         if self.session.transaction_status() == TransactionStatus::Failed {
             return Ok(Err(failed_transaction()));
         }
-        self.session.forget_cancel();
         let count = i64::try_from(message.max_rows).ok().filter(|count| *count > 0).unwrap_or(i64::MAX);
         let fetching = self.session.fetch_cursor(message.portal, Direction::Rows(count), false);
         let mut execution = match self.input.attended(&self.seat, fetching).await {
@@ -251,10 +257,7 @@ impl Connection {
     async fn run_portal(&mut self, run: Run<'_>, max_rows: usize) -> Flow<Result<()>> {
         let before = self.session.transaction_status();
         let (execution, resumed) = match run.progress {
-            Progress::Running(execution) => {
-                self.session.forget_cancel();
-                (*execution, true)
-            }
+            Progress::Running(execution) => (*execution, true),
             Progress::Done(tag) => {
                 self.finish(run.name, &tag, Some(0));
                 return Ok(Ok(()));
@@ -321,6 +324,7 @@ impl Connection {
         let mut sent = 0;
         loop {
             let wanted = if rows.max_rows == 0 { BATCH_ROWS } else { (rows.max_rows - sent).min(BATCH_ROWS) };
+            self.session.follow_deadline(execution);
             let fetch = match self.input.attended(&self.seat, self.session.fetch(execution, wanted)).await {
                 Ok(fetch) => fetch,
                 Err(error) => return Ok(Err(error)),
@@ -332,7 +336,11 @@ impl Connection {
                 if let Err(error) = self.output.check_row() {
                     return Ok(Err(error));
                 }
-                self.output.relieve().await?;
+                if self.output.is_full()
+                    && let Err(error) = self.output.relieve().await?
+                {
+                    return Ok(Err(error));
+                }
             }
             if fetch.done || sent == rows.max_rows && rows.max_rows > 0 {
                 return Ok(Ok((sent, fetch.done)));
@@ -377,15 +385,14 @@ impl Connection {
         loop {
             match Box::pin(self.session.fetch_copy(&mut execution)).await {
                 Ok(Some(rows)) => {
-                    self.output.copy_rows(&rows);
-                    if let Err(error) = self.output.check_row() {
+                    if let Err(error) = self.output.copy_rows(&rows).await? {
                         return Ok(Err(error));
                     }
                 }
                 Ok(None) => break,
                 Err(error) => return Ok(Err(error)),
             }
-            self.output.relieve().await?;
+            self.session.follow_deadline(&execution);
         }
         self.bare(Bare::CopyDone);
         self.output.complete(execution.tag());

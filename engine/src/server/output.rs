@@ -4,6 +4,7 @@ use super::encoding::Encoding;
 use super::ending::Flow;
 use super::socket::Writer;
 use crate::error::Error;
+use crate::session::CancelHandle;
 use tokio::io::AsyncWriteExt;
 
 /// A buffer that has grown to this is written although more follows.
@@ -22,6 +23,8 @@ pub(super) struct Output {
     pub(super) encoding: Encoding,
     /// A value that cannot be written so.
     pub(super) untranslatable: Option<Error>,
+    /// Tells whether the statement whose rows are written must end.
+    pub(super) statement: CancelHandle,
     wanted: bool,
 }
 
@@ -33,6 +36,7 @@ impl Output {
             scratch: String::new(),
             encoding: Encoding::default(),
             untranslatable: None,
+            statement: CancelHandle::default(),
             wanted: false,
         }
     }
@@ -67,9 +71,15 @@ impl Output {
         Ok(())
     }
 
-    /// Writes everything if there is much of it.
-    pub(super) async fn relieve(&mut self) -> Flow<()> {
-        if self.buffer.len() >= WRITE_BYTES { self.flush().await } else { Ok(()) }
+    /// Whether the buffer should be written although more follows.
+    pub(super) fn is_full(&self) -> bool {
+        self.buffer.len() >= WRITE_BYTES
+    }
+
+    /// Writes rows that fill the buffer. A slow reader takes the statement's time, so that may have to end then.
+    pub(super) async fn relieve(&mut self) -> Flow<Result<(), Error>> {
+        self.flush().await?;
+        Ok(self.statement.check_sending())
     }
 
     /// Says goodbye on the socket's level.

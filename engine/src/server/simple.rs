@@ -121,7 +121,7 @@ impl<'a> Sink<'a> {
     }
 
     /// Remembers why the connection ends, and stops the statement.
-    fn check(&mut self, flow: Flow<()>) -> Result<(), Error> {
+    fn check<T>(&mut self, flow: Flow<T>) -> Result<T, Error> {
         flow.map_err(|ending| {
             self.ending = Some(ending);
             Error::new(SqlState::CONNECTION_FAILURE, "connection to client lost")
@@ -151,8 +151,10 @@ impl ResultSink for Sink<'_> {
         for row in rows {
             self.output.data_row(&row, &columns, &self.declared, &TEXT, &self.context);
             self.output.check_row()?;
-            let flow = self.output.relieve().await;
-            self.check(flow)?;
+            if self.output.is_full() {
+                let flow = self.output.relieve().await;
+                self.check(flow)??;
+            }
         }
         Ok(())
     }
@@ -183,10 +185,8 @@ impl ResultSink for Sink<'_> {
     }
 
     async fn copy_data(&mut self, rows: CopyRows) -> Result<(), Error> {
-        self.output.copy_rows(&rows);
-        self.output.check_row()?;
-        let flow = self.output.relieve().await;
-        self.check(flow)
+        let flow = self.output.copy_rows(&rows).await;
+        self.check(flow)?
     }
 
     async fn notice(&mut self, notice: &Notice) -> Result<(), Error> {

@@ -9,6 +9,7 @@ use tokio_postgres::{Client, NoTls, SimpleQueryMessage};
 
 mod client;
 mod copy;
+mod deadline;
 mod messages;
 mod portals;
 mod psql;

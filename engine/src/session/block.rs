@@ -46,7 +46,7 @@ pub struct Block {
     /// The catalog that it sees.
     pub view: Option<Arc<CatalogView>>,
     /// The newest catalog, whose rights count, if the transaction sees an older one.
-    pub rights: Option<Arc<CatalogView>>,
+    pub rights: Option<super::rights::NewerRights>,
     /// When the newest catalog was asked for last.
     pub(super) rights_read: Option<Instant>,
     /// It changes roles or rights.
@@ -364,6 +364,7 @@ impl Session {
         };
         let changed = block.overlay && result.is_ok();
         if has_writes && result.is_ok() {
+            self.cancel.set_committed(true);
             self.note_commit();
         }
         self.end_block(result.is_ok());

@@ -3,7 +3,9 @@
 use super::Session;
 use crate::error::{Error, SqlState};
 use futures::future::OptionFuture;
+use parking_lot::Mutex;
 use quorate_net::Runtime;
+use quorate_net::runtime::Instant;
 use quorate_planner::catalog::DatabaseId;
 use quorate_types::interrupt::{Interrupt, Signals, canceled};
 use std::future::poll_fn;
@@ -29,6 +31,10 @@ struct Inner {
     database: OnceLock<DatabaseId>,
     /// The session must end even if it is idle.
     expelled: AtomicBool,
+    /// The deadline of the running statement, with its clock. The lock is held for one access, inside no other.
+    deadline: Mutex<Option<(Runtime, Instant)>>,
+    /// The running statement has committed changes.
+    has_committed: AtomicBool,
     wake: Notify,
 }
 
@@ -80,6 +86,30 @@ impl CancelHandle {
     /// A statement begins: an older request does not concern it.
     pub(super) fn reset(&self) {
         self.inner.signals.reset();
+        self.inner.has_committed.store(false, Ordering::Relaxed);
+    }
+
+    pub(super) fn stop_sending_at(&self, deadline: Option<(Runtime, Instant)>) {
+        *self.inner.deadline.lock() = deadline;
+    }
+
+    /// Notes whether the running statement has committed changes: an error would then tell its client that it had none.
+    pub(super) fn set_committed(&self, has_committed: bool) {
+        self.inner.has_committed.store(has_committed, Ordering::Relaxed);
+    }
+
+    /// Fails if no more rows of the running statement are to be sent.
+    pub(crate) fn check_sending(&self) -> Result<(), Error> {
+        if self.inner.has_committed.load(Ordering::Relaxed) {
+            return Ok(());
+        }
+        if self.is_requested() {
+            return Err(self.reason());
+        }
+        match &*self.inner.deadline.lock() {
+            Some((runtime, at)) if runtime.now() >= *at => Err(canceled("statement timeout")),
+            _ => Ok(()),
+        }
     }
 
     /// Waits until a request comes, and tells why.

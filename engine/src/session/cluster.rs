@@ -69,7 +69,9 @@ impl Session {
         let is_false = |gate: &quorate_planner::plan::Expr| {
             Evaluate::value(&evaluator, gate).is_some_and(|value| !value.is_true())
         };
-        let lines = explain::explain_run(plan, options, actuals.as_ref(), &measured, &is_false);
+        let lines = quorate_types::meter::run(|| {
+            Ok(explain::explain_run(plan, options, actuals.as_ref(), &measured, &is_false))
+        })?;
         let rows: Vec<Row> = lines
             .into_iter()
             .map(|line| vec![if options.json { Value::Json(line.into()) } else { Value::Text(line.into()) }])

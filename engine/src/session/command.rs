@@ -157,7 +157,8 @@ impl Session {
         let (start, end) = (prepared.statement.start, prepared.statement.end);
         let kind = StatementKind::Explain { options, statement: Box::new(prepared.statement.clone()) };
         let room = prepared.statement.room;
-        let statement = Statement { kind, start, end, as_of: None, delete_sets: Vec::new(), room };
+        let statement =
+            Statement { kind, start, end, as_of: None, delete_sets: Vec::new(), room, footprint: Default::default() };
         if matches!(prepared.statement.kind, StatementKind::Sql(_)) && prepared.statement.as_of.is_none() {
             let explained = Arc::new(Prepared::explaining(prepared.clone(), prepared.sql.clone(), statement));
             return self.execute_planned(&explained, params, mode).await;
@@ -196,10 +197,11 @@ impl Session {
         let actor = &self.identity.actor;
         let context =
             BindContext { catalog: &view, path: &self.path, sql, parameters: &[], literals: false, actor: Some(actor) };
-        let plan = compile::plan_arguments(execute, &self.parameter_types(prepared), context)?;
-        plan.needs.check(&view, actor)?;
+        let plan = self.watched(|| compile::plan_arguments(execute, &self.parameter_types(prepared), context))?;
+        self.permit_needs(&plan.needs)?;
         let mut run = Run::new(Arc::new(Program::new(Arc::new(plan))?), self.env(Vec::new())?);
-        match self.pull(&mut run).await? {
+        let (cancel, runtime, mut left) = (self.cancel.clone(), self.gateway.runtime.clone(), self.time_left());
+        match super::cancel::unless_stopped(&cancel, &runtime, &mut left, std::pin::pin!(self.pull(&mut run))).await? {
             Outcome::Rows(mut rows) => Ok(rows.pop().unwrap_or_default()),
             Outcome::Done => Ok(Vec::new()),
         }

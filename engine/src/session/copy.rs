@@ -262,7 +262,10 @@ impl Session {
         self.send_notices(sink).await?;
         sink.complete(tag).await?;
         match rest {
-            Some((sql, statements)) => Box::pin(self.run_statements(sql, statements, sink)).await,
+            Some((sql, statements)) => {
+                self.renew_deadline();
+                Box::pin(self.run_statements(sql, statements, sink)).await
+            }
             None => Ok(None),
         }
     }

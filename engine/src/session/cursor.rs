@@ -34,6 +34,9 @@ pub(crate) enum Progress {
     Taken,
 }
 
+/// The memory of a cursor with its run.
+const CURSOR_BYTES: usize = 4 << 10;
+
 /// A statement whose rows are fetched by name.
 pub(super) struct SqlCursor {
     /// Fetching has exclusive access and takes no lock. The mutex makes the session `Sync`, which expressions are not.
@@ -48,6 +51,8 @@ pub(super) struct SqlCursor {
     number: u64,
     statement: Arc<str>,
     created: i64,
+    /// For the cursor itself and its parameters. Its operators and its plan have charges of their own.
+    memory: quorate_exec::MemoryCharge,
 }
 
 enum Origin {
@@ -85,8 +90,11 @@ impl Session {
         if self.cursors.contains_key(name) {
             return Err(Error::new(SqlState::DUPLICATE_CURSOR, format!("cursor \"{name}\" already exists")));
         }
+        let mut memory = self.memory.reserve("cursors");
+        memory.grow(CURSOR_BYTES + name.len())?;
         self.streams += 1;
         Ok(SqlCursor {
+            memory,
             progress: Mutex::new(Progress::Taken),
             scroll: Scroll::new(self, Some(false)),
             origin,
@@ -106,8 +114,10 @@ impl Session {
             let text = "DECLARE CURSOR can only be used in transaction blocks";
             return Err(Error::new(SqlState::NO_ACTIVE_SQL_TRANSACTION, text));
         }
-        let cursor = self.new_cursor(name, if *hold { Origin::ToHold } else { Origin::Declared }, sql)?;
-        let mut run = Run::new(Arc::new(Program::new(plan.clone())?), self.env(params.to_vec())?);
+        let mut cursor = self.new_cursor(name, if *hold { Origin::ToHold } else { Origin::Declared }, sql)?;
+        let program = Arc::new(Program::new(plan.clone())?);
+        cursor.memory.charge(params, if program.footprint.is_charged() { 0 } else { program.footprint.bytes() })?;
+        let mut run = Run::new(program, self.env(params.to_vec())?);
         run.env_mut().row_by_row = true;
         let stream = self.keep_stream(Box::new(run), None);
         let cursor = SqlCursor {
@@ -131,6 +141,7 @@ impl Session {
     ) -> Result<(), Error> {
         let sql = prepared.as_ref().map(|prepared| prepared.sql.clone()).unwrap_or_default();
         let mut portal = self.new_cursor(name, Origin::Portal(prepared.clone()), sql)?;
+        portal.memory.charge(&params, 0)?;
         portal.progress = Mutex::new(Progress::Bound(params));
         if let Some(prepared) = prepared {
             (portal.columns, portal.declared) = (prepared.columns.clone(), prepared.declared.clone());
@@ -188,7 +199,7 @@ impl Session {
         Ok(fetched)
     }
 
-    /// Takes the statement out of a cursor, with a new `statement_timeout`. That of a portal may have to begin first.
+    /// Takes the statement out of a cursor, with the time that the running statement has left. That of a portal may have to begin first.
     async fn source_of(&mut self, name: &str, cursor: &mut SqlCursor) -> Result<Box<Execution>, Error> {
         let source = match (std::mem::replace(cursor.progress.get_mut(), Progress::Taken), &cursor.origin) {
             (Progress::Running(execution), _) => execution,
@@ -201,7 +212,7 @@ impl Session {
                 return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
             }
         };
-        self.renew_timeout(&source);
+        self.follow_deadline(&source);
         Ok(source)
     }
 
@@ -221,6 +232,7 @@ impl Session {
     #[crate::boxed]
     async fn hold_cursor(&mut self, name: String) -> Result<(), Error> {
         let Some(mut cursor) = self.cursors.remove(&name) else { return Ok(()) };
+        self.renew_deadline();
         let mut source = self.source_of(&name, &mut cursor).await?;
         cursor.scroll.read_all(self, &mut source).await.map_err(|error| match error.is(SqlState::OUT_OF_MEMORY) {
             true => error.with_hint("Declare it WITHOUT HOLD, in a transaction."),

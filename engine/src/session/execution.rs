@@ -140,7 +140,17 @@ impl Session {
         params: Vec<Value>,
         mode: ExecuteMode,
     ) -> BoxFuture<'s, Result<Execution, Error>> {
-        self.cancel.reset();
+        self.begin_statement();
+        self.execute_begun(prepared, params, mode)
+    }
+
+    /// The same for a statement whose deadline is running.
+    pub(super) fn execute_begun<'s>(
+        &'s mut self,
+        prepared: &'s Arc<Prepared>,
+        params: Vec<Value>,
+        mode: ExecuteMode,
+    ) -> BoxFuture<'s, Result<Execution, Error>> {
         let mode = match self.standalone_mode(&prepared.statement.kind, mode) {
             Ok(mode) => mode,
             Err(error) => {
@@ -199,8 +209,6 @@ impl Session {
         }
         self.end_left_statement().await?;
         let alone = mode == ExecuteMode::Autocommit && self.block.is_none();
-        let timeout = self.settings.derived().statement_timeout;
-        let mut left = (timeout > 0).then(|| Duration::from_millis(timeout));
         let (mut attempt, mut notices, is_call) = (0, self.notices.len(), prepared.statement.kind.is_call());
         if is_call {
             self.state.reset_call(alone);
@@ -211,7 +219,7 @@ impl Session {
             let now = began.take().unwrap_or_else(|| self.gateway.runtime.now());
             // The client hears only of the attempt that counts.
             self.notices.truncate(notices);
-            let attempted = self.attempt(prepared, &params, alone, now, &mut left).await;
+            let attempted = self.attempt(prepared, &params, alone, now).await;
             if matches!(attempted, Err(Failed { again: true, .. })) {
                 self.state.keeper.undo_statement();
             }
@@ -257,7 +265,6 @@ impl Session {
         params: &[Value],
         alone: bool,
         now: Instant,
-        left: &mut Option<Duration>,
     ) -> Result<Execution, Failed> {
         if let Err(error) = self.read_as_of(prepared.statement.as_of) {
             return Err(Box::pin(self.failed_attempt(None, error, false)).await);
@@ -287,7 +294,7 @@ impl Session {
                     {
                         txn.rely_on(&planned.relied);
                     }
-                    let attempted = self.guarded(&planned, params, left).await;
+                    let attempted = self.guarded(&planned, params).await;
                     attempted.map(|attempted| (planned, attempted))
                 }
                 Err(error) => Err(error),
@@ -325,7 +332,7 @@ impl Session {
             }
         }
         let mode = if alone { ExecuteMode::Autocommit } else { ExecuteMode::Pipelined };
-        Ok(self.execution(&planned, attempted, mode, *left))
+        Ok(self.execution(&planned, attempted, mode))
     }
 
     /// The error of a statement as its client may see it: another one, if it comes of rows that will never be committed.
@@ -381,15 +388,10 @@ impl Session {
     }
 
     /// Runs a statement until it is over or has first rows, unless it is cancelled or takes too long.
-    async fn guarded(
-        &mut self,
-        planned: &Planned,
-        params: &[Value],
-        left: &mut Option<Duration>,
-    ) -> Result<Attempted, Error> {
-        let (cancel, gateway) = (self.cancel.clone(), self.gateway.clone());
+    async fn guarded(&mut self, planned: &Planned, params: &[Value]) -> Result<Attempted, Error> {
+        let (cancel, gateway, mut left) = (self.cancel.clone(), self.gateway.clone(), self.time_left());
         let work = std::pin::pin!(self.run(planned, params));
-        unless_stopped(&cancel, &gateway.runtime, left, work).await
+        unless_stopped(&cancel, &gateway.runtime, &mut left, work).await
     }
 
     async fn run(&mut self, planned: &Planned, params: &[Value]) -> Result<Attempted, Error> {
@@ -455,24 +457,18 @@ impl Session {
         outcome
     }
 
-    fn execution(
-        &mut self,
-        planned: &Planned,
-        attempted: Attempted,
-        mode: ExecuteMode,
-        left: Option<Duration>,
-    ) -> Execution {
+    fn execution(&mut self, planned: &Planned, attempted: Attempted, mode: ExecuteMode) -> Execution {
         let columns = planned.columns.clone();
         let mut execution = match attempted {
             Attempted::Finished(tag, rows) => Execution::with_rows(tag, columns, rows),
             Attempted::Streaming(run, rows) => {
                 let tag = tag_of(&run);
-                let stream = Some(self.keep_stream(run, left));
+                let stream = Some(self.keep_stream(run, self.time_left()));
                 Execution { stream, mode, ..Execution::with_rows(tag, columns, rows) }
             }
             Attempted::CopyIn(run) => {
                 let tag = CommandTag::counted("COPY", 0);
-                let copy_in = self.begin_copy(run, mode, left).map(Box::new);
+                let copy_in = self.begin_copy(run, mode, self.time_left()).map(Box::new);
                 Execution { copy_in, ..Execution::done(tag) }
             }
         };

@@ -1,7 +1,7 @@
 //! The state that all sessions of a node share, and their access to the cluster.
 
 use super::backends::{Backends, gives_out};
-use super::prepared::PlanCache;
+use super::plan_cache::PlanCache;
 use crate::error::{Error, SqlState};
 use quorate_exec::catalog::CatalogCache;
 pub use quorate_exec::cluster::{ClusterInfo, NodeStatus, RangeStatus};

@@ -74,9 +74,7 @@ impl Session {
     #[crate::boxed]
     pub(super) async fn maintain(&mut self, statement: &Maintenance, text: &str) -> Result<Execution> {
         self.end_left_statement().await?;
-        let timeout = self.settings.derived().statement_timeout;
-        let mut stop =
-            Stop { cancel: self.cancel.clone(), left: (timeout > 0).then(|| Duration::from_millis(timeout)) };
+        let mut stop = Stop { cancel: self.cancel.clone(), left: self.time_left() };
         if !matches!(statement, Maintenance::Check(tables) if !tables.is_empty()) {
             self.may_maintain(statement).await?;
         }

@@ -16,7 +16,7 @@
 //!   the session    state.rs (the struct)   gateway.rs (shared by a node's sessions)   identity.rs, login.rs (roles)
 //!                  backends.rs (process ids)   cancel.rs   result.rs (columns, tags, notices)   temporary.rs
 //!                  activity.rs (its row of pg_stat_activity, and the counting of statements)
-//!   a statement    simple.rs (a text of several)   prepared.rs (plans and their cache)   named.rs (by name)
+//!   a statement    simple.rs (a text of several)   prepared.rs (plans)   plan_cache.rs   named.rs (by name)   deadline.rs
 //!                  execution.rs (attempts, rows)   stream.rs (unfetched rows)   closed.rs (waiting for DDL)
 //!                  effects.rs (notices, settings and the catalog that evaluation leaves)
 //!                  environment.rs (what its expressions see)
@@ -64,6 +64,7 @@ mod constraints;
 mod copy;
 mod copy_out;
 mod cursor;
+mod deadline;
 mod declared;
 mod effects;
 mod environment;
@@ -75,6 +76,7 @@ mod listen;
 mod login;
 mod maintenance;
 mod named;
+mod plan_cache;
 mod plans;
 mod prepared;
 mod restore;

@@ -4,13 +4,18 @@ use super::prepared::{Planned, writes};
 use super::{Prepared, Session};
 use crate::error::{Error, SqlState};
 use quorate_exec::{ListedStatement, SessionLists, wall_to_pg};
+use quorate_types::budget::UNIT;
 use std::sync::Arc;
+
+/// Small statements of a session that are not charged.
+const FREE_STATEMENTS: usize = 1_000;
 
 /// A statement that has a name.
 pub(super) struct NamedStatement {
     prepared: Arc<Prepared>,
     created: i64,
     from_sql: bool,
+    _memory: quorate_exec::MemoryCharge,
 }
 
 impl Session {
@@ -25,7 +30,12 @@ impl Session {
     pub(super) fn name_statement(&mut self, name: &str, prepared: Arc<Prepared>, from_sql: bool) -> Result<(), Error> {
         self.refuse_taken_name(name)?;
         let created = wall_to_pg(self.gateway.runtime.wall());
-        self.prepared.insert(name.to_owned(), NamedStatement { prepared, created, from_sql });
+        // Drivers keep some hundred small statements, which sessions share.
+        let is_counted = |bytes: &usize| *bytes >= UNIT || self.prepared.len() >= FREE_STATEMENTS;
+        let bytes = prepared.uncharged_bytes().map(|bytes| bytes + size_of::<Prepared>()).filter(is_counted);
+        let mut memory = self.memory.reserve("prepared statements");
+        memory.grow(name.len() + bytes.unwrap_or(0))?;
+        self.prepared.insert(name.to_owned(), NamedStatement { prepared, created, from_sql, _memory: memory });
         Ok(())
     }
 

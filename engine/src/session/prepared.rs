@@ -1,4 +1,4 @@
-//! Prepared statements and cached plans.
+//! Prepared statements and their plans.
 //!
 //! ```text
 //!   text ─► fingerprint ─► PlanCache ─► Prepared ─► Planned { basis in the catalog, search path, program }
@@ -10,32 +10,25 @@
 //!
 //! Invariant: a plan runs only with a catalog in which its [`Basis`] holds; uncommitted DDL is planned with afresh.
 
-use super::cancel::told_why;
 use super::declared::{Declared, declared};
 use super::plans::Values;
 use super::{ColumnDesc, Session, TransactionStatus};
 use crate::error::{Error, SqlState};
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
-use lru::LruCache;
 use parking_lot::Mutex;
 use quorate_exec::catalog::{closed_table, gates, relied_spans};
 use quorate_exec::{Program, SessionLists};
 use quorate_planner::binder::BindContext;
 use quorate_planner::catalog::{Basis, CatalogView, SearchPath, TableId};
-use quorate_planner::parser::{self, Fingerprint, Statement, StatementKind};
+use quorate_planner::parser::{Fingerprint, Statement, StatementKind};
 use quorate_planner::plan::{OutputColumn, Plan, PlanBody};
 use quorate_planner::{compile, optimizer};
 use quorate_storage::Span;
 use quorate_txn::{Gate, Isolation, LockMode};
-use quorate_types::interrupt::Interrupt;
 use quorate_types::{Type, Value, stable};
-use std::num::NonZeroUsize;
 use std::sync::{Arc, Weak};
-use std::time::Duration;
 
-/// Statements whose plans a node keeps.
-const KEPT: NonZeroUsize = NonZeroUsize::MIN.saturating_add(1_023);
 /// Longer texts are planned anew each time.
 const MAX_KEY: usize = 16 << 10;
 
@@ -88,33 +81,6 @@ pub(super) struct Planned {
     pub closed: Option<TableId>,
 }
 
-/// Prepared statements by key. The lock is held for one look-up, inside no other.
-pub(super) struct PlanCache {
-    entries: Mutex<LruCache<String, Arc<Prepared>, ahash::RandomState>>,
-}
-
-impl Default for PlanCache {
-    fn default() -> PlanCache {
-        let hasher = ahash::RandomState::with_seeds(1, 2, 3, 4);
-        PlanCache { entries: Mutex::new(LruCache::with_hasher(KEPT, hasher)) }
-    }
-}
-
-impl PlanCache {
-    pub(super) fn get(&self, key: &str) -> Option<Arc<Prepared>> {
-        self.entries.lock().get(key).cloned()
-    }
-
-    pub(super) fn put(&self, key: String, prepared: Arc<Prepared>) {
-        self.entries.lock().put(key, prepared);
-    }
-
-    /// Forgets everything (DISCARD PLANS).
-    pub(super) fn clear(&self) {
-        self.entries.lock().clear();
-    }
-}
-
 impl std::fmt::Debug for Prepared {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Prepared")
@@ -148,6 +114,13 @@ impl Prepared {
     pub(super) fn explaining(subject: Arc<Prepared>, sql: Arc<str>, statement: Statement) -> Prepared {
         let (param_types, parameters) = (subject.param_types.clone(), subject.parameters.clone());
         Prepared { param_types, parameters, explains: Some(subject), ..Prepared::of_session(sql, statement, None) }
+    }
+
+    /// The bytes of its trees and of its plans so far, unless they are charged already.
+    pub(super) fn uncharged_bytes(&self) -> Option<usize> {
+        let plans = self.plans.lock();
+        let mut parts = plans.iter().map(|planned| &planned.program.footprint).chain([&self.statement.footprint]);
+        parts.try_fold(0, |sum, part| (!part.is_charged()).then(|| sum + part.bytes()))
     }
 
     /// Whether a plan is made for it.
@@ -200,7 +173,7 @@ impl Session {
         sql: &'s str,
         param_types: Vec<Option<Type>>,
     ) -> BoxFuture<'s, Result<Arc<Prepared>, Error>> {
-        self.cancel.reset();
+        self.begin_statement();
         Box::pin(async move { self.find_or_prepare(sql, &param_types, |_| false).await })
     }
 
@@ -212,7 +185,7 @@ impl Session {
                 Some(SqlState::INDETERMINATE_DATATYPE | SqlState::AMBIGUOUS_FUNCTION | SqlState::UNDEFINED_FUNCTION)
             )
         };
-        self.cancel.reset();
+        self.begin_statement();
         match self.find_or_prepare(sql, &[], needs_types).boxed().await {
             Err(error) if needs_types(&error) => Ok(None),
             other => other.map(Some),
@@ -251,7 +224,7 @@ impl Session {
     }
 
     async fn prepare_anew(&mut self, sql: &str, param_types: &[Option<Type>]) -> Result<Arc<Prepared>, Error> {
-        let mut statements = parser::parse(sql)?;
+        let mut statements = self.parse(sql)?;
         let statement = match (statements.pop(), statements.is_empty()) {
             (Some(statement), true) => statement,
             (None, _) => Statement::nothing(),
@@ -331,21 +304,22 @@ impl Session {
         values: Values<'_>,
     ) -> Result<(Plan, Arc<Basis>), Error> {
         let knowledge = self.evaluator(values.typical())?.into_knowledge();
-        let (runtime, timeout) = (&self.gateway.runtime, self.settings.derived().statement_timeout);
-        let deadline = (timeout > 0).then(|| runtime.now() + Duration::from_millis(timeout));
-        let interrupt = Interrupt::new(runtime.clone(), self.cancel.signals(), deadline);
         let (plan, basis) = Basis::of(context.catalog, |catalog| {
-            interrupt.watch_sync(|| {
+            self.watched(|| {
                 let context = BindContext { catalog, ..context };
                 compile::plan_with(statement, context, self.planning(), values.exact(), &knowledge)
             })
         });
-        let plan = plan.map_err(|error| told_why(error, &self.cancel))?;
+        let plan = plan?;
         self.gateway.statistics.note_plan(&plan.choices, self.settings.derived().refreshes_statistics);
         Ok((plan, basis))
     }
 
     pub(super) fn planned(&self, plan: Plan, basis: Arc<Basis>) -> Result<Planned, Error> {
+        self.watched(|| plan.room.provide(|| self.compiled(plan, basis)))
+    }
+
+    fn compiled(&self, plan: Plan, basis: Arc<Basis>) -> Result<Planned, Error> {
         let (columns, relied, closed) =
             (plan.columns.as_deref().map(describe), relied_spans(&plan), closed_table(&plan.body));
         let declared = declared(plan.columns.as_deref());
@@ -400,6 +374,7 @@ impl Session {
         if !self.is_outdated(prepared) {
             return Ok(());
         }
+        self.begin_statement();
         let was_open = self.block.is_some();
         let result = match Box::pin(self.ensure_transaction()).await {
             Ok(()) => self.plan_of(prepared).map(drop),
@@ -493,7 +468,7 @@ impl Session {
             Some(known) => known,
             None => {
                 let text = fingerprint.sql();
-                let statement = parser::parse(text).ok()?.pop()?;
+                let statement = self.parse(text).ok()?.pop()?;
                 let given = fingerprint.literals.iter().map(|literal| literal.kind.ty()).collect();
                 // What fails is planned again as it was written, which gives errors their places.
                 let prepared = self.analyse(text.into(), statement, given, true).await.ok()?;

@@ -35,7 +35,7 @@ impl Session {
     }
 
     async fn run_text(&mut self, sql: &str, sink: &mut dyn ResultSink) -> Result<Option<CopyIn>, Error> {
-        self.cancel.reset();
+        self.begin_statement();
         self.show_text(sql);
         if let Some(fingerprint) = parser::fingerprint(sql)
             && self.block.as_ref().is_none_or(|block| !block.failed)
@@ -48,7 +48,7 @@ impl Session {
             let execution = Box::pin(self.execute_planned(&prepared, values, ExecuteMode::Autocommit)).await?;
             return self.send(execution, sink).await;
         }
-        let statements = match parser::parse(sql) {
+        let statements = match self.parse(sql) {
             Ok(statements) => statements,
             Err(error) => {
                 self.statement_failed(self.mark(), &error).await;
@@ -96,9 +96,23 @@ impl Session {
                 copy.rest = (!rest.is_empty() || mode == ExecuteMode::Text).then_some((sql, rest));
                 return Ok(Some(copy));
             }
+            if !statements.as_slice().is_empty() {
+                self.next_statement().await?;
+            }
         }
         self.sync().await?;
         Ok(None)
+    }
+
+    /// Between two statements of a text. Many of them may follow that never wait.
+    async fn next_statement(&mut self) -> Result<(), Error> {
+        tokio::task::coop::consume_budget().await;
+        if self.cancel.is_requested() {
+            return Err(self.cancel.reason());
+        }
+        self.cancel.set_committed(false);
+        self.renew_deadline();
+        Ok(())
     }
 
     async fn run_statement(
@@ -109,7 +123,7 @@ impl Session {
     ) -> Result<Execution, Error> {
         if !is_planned(&statement.kind) {
             let prepared = Arc::new(Prepared::of_session(sql.clone(), statement, None));
-            return self.execute(&prepared, Vec::new(), mode).await;
+            return self.execute_begun(&prepared, Vec::new(), mode).await;
         }
         self.refuse_in_failed(&statement.kind)?;
         let mode = self.standalone_mode(&statement.kind, mode)?;
@@ -138,6 +152,7 @@ impl Session {
             sink.copy_out(format, columns).await?;
             while let Some(data) = self.fetch_copy(&mut execution).await? {
                 sink.copy_data(data).await?;
+                self.follow_deadline(&execution);
             }
         } else if let Some(columns) = execution.columns().cloned() {
             let context = self.type_context();
@@ -151,6 +166,7 @@ impl Session {
                 if fetch.done {
                     break;
                 }
+                self.follow_deadline(&execution);
             }
         }
         self.send_notices(sink).await?;

@@ -96,6 +96,7 @@ pub struct Session {
     told: Option<Arc<Settings>>,
     /// The last transaction that committed.
     pub(super) last_commit: Option<LastCommit>,
+    pub(super) deadline: super::deadline::Deadline,
     /// The token that the client was told last.
     pub(super) told_token: Option<String>,
     /// Whether the last transaction block that ended was committed or prepared.
@@ -117,6 +118,7 @@ impl Session {
         let cancel = CancelHandle::default();
         let memory = gateway.memory.session();
         cancel.signals().charge_to(memory.clone());
+        settings.charge_to(memory.clone());
         let enters = params.process_id == 0;
         let backend = enters.then(|| gateway.backends.enter(cancel.clone())).flatten();
         Session {
@@ -151,6 +153,7 @@ impl Session {
             environment: Environment::default(),
             told: None,
             last_commit: None,
+            deadline: Default::default(),
             told_token: None,
             has_kept_block: false,
             serial: 0,
@@ -185,14 +188,12 @@ impl Session {
         self.may_connect(&view, &role, database.id)?;
         self.database_id = database.id;
         self.cancel.belongs_to(database.id);
-        self.identity = Identity::of(&role);
+        self.identity = Identity::of(&role, &view, database.id);
         let version = self.gateway.client.version().reached().to_string();
         Arc::make_mut(&mut self.settings).set_fixed("cluster_version", version);
         self.apply_settings(&view, &role, database.id);
-        for (name, value) in std::mem::take(&mut self.startup) {
-            self.may_become(&name.to_lowercase(), Some(std::slice::from_ref(&value))).await?;
-            Arc::make_mut(&mut self.settings).set_default(&name, &value)?;
-        }
+        let options = std::mem::take(&mut self.startup);
+        self.apply_options(&view, options)?;
         self.settings_changed();
         self.state.activity.enter(self.process_id, role.id.0, database.id.0, &self.state.keeper);
         Ok(())

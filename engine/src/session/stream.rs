@@ -21,7 +21,7 @@ use std::time::Duration;
 /// A statement under way. Its transaction owns it, and ends it.
 pub(super) struct Stream {
     pub(super) run: Box<Run>,
-    /// What `statement_timeout` leaves for the work to come; the client's own time between fetches does not count.
+    /// What `statement_timeout` leaves for the work to come; the time between an embedded program's fetches does not count.
     left: Option<Duration>,
     /// Rows that were read before they were asked for.
     ahead: Vec<Row>,
@@ -48,11 +48,12 @@ impl Session {
         }
     }
 
-    /// Another statement fetches from the stream of an execution, and has the whole `statement_timeout` for it.
-    pub(super) fn renew_timeout(&mut self, execution: &Execution) {
-        let timeout = self.settings.derived().statement_timeout;
-        if let Some(stream) = execution.stream.and_then(|number| self.block.as_mut()?.streams.get_mut(&number)) {
-            stream.get_mut().left = (timeout > 0).then(|| Duration::from_millis(timeout));
+    /// The stream of an execution has the time that the running statement has left, however long its rows took to send.
+    pub(crate) fn follow_deadline(&mut self, execution: &Execution) {
+        let Some(number) = execution.stream else { return };
+        let left = self.time_left();
+        if let Some(stream) = self.block.as_mut().and_then(|block| block.streams.get_mut(&number)) {
+            stream.get_mut().left = left;
         }
     }
 

@@ -28,7 +28,8 @@ const PIECE_BYTES: usize = 8 << 10;
 
 /// The memory of a session.
 pub trait Account: Debug + Send + Sync {
-    fn charge(&self, bytes: usize) -> Result<()>;
+    /// `purpose` completes "out of memory for ...".
+    fn charge_for(&self, bytes: usize, purpose: &str) -> Result<()>;
     fn refund(&self, bytes: usize);
 }
 
@@ -86,7 +87,7 @@ impl Budget {
             self.account = interrupt::account();
         }
         if let Some(account) = &self.account {
-            account.charge(used - self.charged)?;
+            account.charge_for(used - self.charged, "computed values")?;
         }
         self.charged = used;
         Ok(())

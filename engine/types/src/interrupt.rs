@@ -9,7 +9,7 @@
 //! ```
 //! Steps are counted where work is done: a node of an expression, a row passed on, a piece of a long text. Only now and then
 //! do they cost a look at the clock, so that a loop may ask for every row. [`Interrupt::watch`] says which statement it is
-//! that a thread works for.
+//! that a thread works for. The work on a statement's trees counts its steps through [`meter`](crate::meter).
 //!
 //! One expression may compute for long without a chance to yield. In the task of a client connection it then passes the thread's
 //! other tasks on to a new thread ([`share_thread`]).
@@ -46,6 +46,8 @@ tokio::task_local! {
 thread_local! {
     /// Steps left before this thread next checks for a cancel.
     static LEFT: Cell<usize> = const { Cell::new(STEPS) };
+    /// Steps counted up to the last check.
+    static SPENT: Cell<u64> = const { Cell::new(0) };
     /// Inside [`guarded`]: whether the work has been told to stop.
     static GUARD: Cell<Option<bool>> = const { Cell::new(None) };
 }
@@ -140,9 +142,17 @@ pub fn guarded<T>(work: impl FnOnce() -> T) -> Result<T> {
     let outer = GUARD.replace(Some(false));
     let result = work();
     if GUARD.replace(outer) == Some(true) {
-        return Err(look().err().unwrap_or_else(|| canceled("user request")));
+        return Err(look(0).err().unwrap_or_else(|| canceled("user request")));
     }
     Ok(result)
+}
+
+/// Runs work that may be abandoned inside [`guarded`].
+pub(crate) fn keeping_guard<T>(work: impl FnOnce() -> T) -> T {
+    let guard = GUARD.replace(None);
+    let result = work();
+    GUARD.set(guard);
+    result
 }
 
 /// Counts steps of code that cannot fail. If it answers true, the code may return any result: [`guarded`] drops it.
@@ -159,6 +169,17 @@ pub fn stopped(steps: usize) -> bool {
 
 pub fn canceled(why: &str) -> Error {
     Error::new(SqlState::QUERY_CANCELED, format!("canceling statement due to {why}"))
+}
+
+/// Fails if the statement must end, after so many steps that were counted elsewhere.
+pub(crate) fn check(steps: usize) -> Result<()> {
+    SPENT.set(SPENT.get().wrapping_add(steps as u64));
+    STATEMENT.try_with(Interrupt::look).unwrap_or(Ok(false)).map(drop)
+}
+
+/// The steps that this thread has counted, but for those since its last check: a measure of work that no clock disturbs.
+pub fn spent() -> u64 {
+    SPENT.get()
 }
 
 /// Counts steps of work; fails if the statement must end.
@@ -195,11 +216,13 @@ fn count(steps: usize) -> Result<bool> {
         LEFT.set(left - steps);
         return Ok(false);
     }
-    look()
+    look(steps)
 }
 
 #[cold]
-fn look() -> Result<bool> {
+fn look(steps: usize) -> Result<bool> {
+    let counted = if LEFT.get() == 0 { steps } else { steps.max(STEPS) };
+    SPENT.set(SPENT.get().wrapping_add(counted as u64));
     let is_over = STATEMENT.try_with(Interrupt::look).unwrap_or(Ok(false))?;
     // Code that cannot yield leaves that to the next check that can.
     LEFT.set(if is_over { 0 } else { STEPS });

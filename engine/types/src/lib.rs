@@ -40,6 +40,7 @@ pub mod json;
 pub mod json_text;
 pub mod jsonpath;
 pub mod like;
+pub mod meter;
 pub mod named;
 pub mod numeric;
 pub mod oid;

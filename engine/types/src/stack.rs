@@ -4,13 +4,17 @@
 //! client's future is polled: a tokio worker has 2 MiB, and an embedder's may have less. So the stack comes with the work:
 //!
 //! ```text
-//!   Room      what the trees of a statement may take, worked out from its tokens before there is a tree; code that walks a
-//!             whole tree does it inside `Room::provide`
-//!   deeper    one more level of a recursion of unknown depth: running operators, expressions over rows
+//!   Room            the stack that the trees of a statement may take: worked out from its tokens before there is a tree, and
+//!                   from the bound tree before it is optimized; derived Clone and Drop rely on it
+//!   deeper          one more level of a recursion of unknown depth: running operators, expressions over rows
+//!   descend         one more level of a walk over a query or a plan, counted as a step of the statement
+//!   Room::descend   a level with large frames, below which a whole tree may be copied or dropped
 //! ```
-//! Both run their work in place where the thread has enough, which costs a comparison, and on a stack of its own otherwise.
+//! All run their work in place where the thread has enough, which costs a comparison, and on a stack of its own otherwise.
 //!
 //! Invariant: the parser refuses statements that nest or chain beyond its limits, so that depth is an error and never a crash.
+
+use crate::meter;
 
 /// The stack needed by one level of a recursion of unknown depth, with all that it calls except the next level.
 const LEVEL_BYTES: usize = 256 << 10;
@@ -34,15 +38,43 @@ impl Room {
     /// For each link of a chain (`a + b + c`, joins, UNION), whose tree is as deep as the chain is long.
     const LINKED: usize = if cfg!(debug_assertions) { 32 << 10 } else { 8 << 10 };
 
+    /// For each operator of a plan above another, in the walks that have small frames.
+    const STACKED: usize = if cfg!(debug_assertions) { 6 << 10 } else { 2 << 10 };
+    /// For each byte of a statement's text: the items of a list may become levels of an expression, which have to be dropped.
+    const WRITTEN: usize = 128;
+    /// The stack that is charged for a level with large frames.
+    const FRAMES: usize = 1 << 10;
+
+    /// For a plan of so many operators above each other, with expressions of so many levels.
+    pub fn of_plan(operators: usize, levels: usize) -> Room {
+        Room(Room::new(0, levels).0 + operators * Room::STACKED)
+    }
+
+    /// With the room for the lists of a text of so many bytes.
+    #[must_use]
+    pub fn with_text(self, bytes: usize) -> Room {
+        Room(self.0.saturating_add(bytes.min(1 << 20) * Room::WRITTEN))
+    }
+
+    /// Runs one level of a recursion with large frames, which has this much stack however deep it is.
+    pub fn descend<T>(self, work: impl FnOnce() -> T) -> T {
+        meter::keep(Room::FRAMES);
+        let bytes = self.0.max(Room::LEAST);
+        stacker::maybe_grow(bytes, 2 * bytes + SEGMENT_BYTES, work)
+    }
+
     /// For trees of at most so many levels and links on the way from the root to a leaf.
     pub fn new(nested: usize, linked: usize) -> Room {
         Room(Room::LEAST + nested * Room::NESTED + linked * Room::LINKED)
     }
 
-    /// For one tree inside another.
+    /// For one tree inside another, which is one more level of nesting.
     #[must_use]
     pub fn plus(self, other: Room) -> Room {
-        Room(self.0.saturating_add(other.0))
+        match other.0.checked_sub(Room::LEAST) {
+            Some(nesting) => Room(self.0.max(Room::LEAST).saturating_add(nesting + Room::NESTED)),
+            None => self,
+        }
     }
 
     /// Runs `work` with this much stack.
@@ -56,4 +88,11 @@ impl Room {
 #[inline]
 pub fn deeper<T>(work: impl FnOnce() -> T) -> T {
     stacker::maybe_grow(LEVEL_BYTES, SEGMENT_BYTES, work)
+}
+
+/// Runs one level of a walk over a query or a plan. Inside [`meter::run`], a statement that must end does not return from here.
+#[inline]
+pub fn descend<T>(work: impl FnOnce() -> T) -> T {
+    meter::step(1);
+    deeper(work)
 }

@@ -3,21 +3,27 @@
 use super::super::run::Context;
 use super::super::sequence::{self, SequenceState};
 use super::grant::default_letter;
+use crate::Env;
 use crate::catalog::stamp;
 use crate::catalog::store::{self, NameKind};
+use crate::routine::{AsOwner, Authority, HasEnv, as_owner};
 use quorate_planner::catalog::acl::{Acl, ObjectClass};
 use quorate_planner::catalog::rights::record_id;
 use quorate_planner::catalog::{
-    Actor, CatalogView, DatabaseId, Descriptor, Object, Ownership, POSTGRES_ROLE, Record, RoleId, SchemaId, Sequence,
-    SequenceId, Shared, Table, TableId,
+    Actor, CatalogView, DatabaseId, Descriptor, Links, Object, Ownership, POSTGRES_ROLE, Record, RoleId, SchemaId,
+    Sequence, SequenceId, Shared, Table, TableId,
 };
-use quorate_storage::Span;
 use quorate_storage::mutation::planted;
+use quorate_storage::{Feature, Span};
 use quorate_txn::{LockMode, LockWait, TxnId};
 use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::interrupt;
 use quorate_types::row::TableKey;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+
+/// The work of writing a descriptor or a record. One statement may write thousands without a wait.
+const WRITE_STEPS: usize = 256;
 
 /// Changes the catalog.
 pub struct Writer<'w, 'a> {
@@ -33,6 +39,8 @@ pub struct Writer<'w, 'a> {
     pub began: TxnId,
     /// The temporary schema, if this statement has made it.
     pub temporary: Option<SchemaId>,
+    /// Whether tables are stored without their lists (see [`Links`]). It is decided once, since both ends must agree.
+    pub derives_lists: bool,
     changed: bool,
     /// The descriptors that this statement has locked and written.
     written: BTreeSet<u32>,
@@ -46,7 +54,9 @@ impl<'w, 'a> Writer<'w, 'a> {
     /// A writer that has changed nothing.
     pub fn new(context: &'w mut Context<'a>, view: Arc<CatalogView>, in_block: bool) -> Writer<'w, 'a> {
         let began = context.txn.read_id();
+        let derives_lists = context.client.version().has(Feature::DerivedLinks);
         Writer {
+            derives_lists,
             context,
             view,
             in_block,
@@ -64,14 +74,27 @@ impl<'w, 'a> Writer<'w, 'a> {
         self.changed.then_some(self.view)
     }
 
-    /// The ids of the descriptors that the statement has written.
-    pub fn written(&self) -> &BTreeSet<u32> {
-        &self.written
+    /// The ids of the descriptors that the statement has written, but for those that are the types that they were `before`. A table
+    /// that only got a partition or a reference may have thousands of users, none of which is concerned.
+    pub fn redefined(&self, before: &CatalogView) -> BTreeSet<u32> {
+        let differs = |id: &u32| match (before.descriptor(*id), self.view.descriptor(*id)) {
+            (Some(Shared::Table(old)), Some(Shared::Table(new))) => {
+                (old.schema, &old.name, &old.columns) != (new.schema, &new.name, &new.columns)
+            }
+            (old, new) => old != new,
+        };
+        self.written.iter().copied().filter(differs).collect()
     }
 
     /// The current role.
     pub fn actor(&self) -> Arc<Actor> {
         self.context.env.facts.actor.clone()
+    }
+
+    /// The writer, while it evaluates the expressions of a table or a domain as the owner of that.
+    pub fn as_owner(&mut self, class: ObjectClass, id: u32) -> Result<AsOwner<'_, Self>> {
+        let owner = self.view.owner(class, id);
+        as_owner(self, owner, Authority::Restricted)
     }
 
     /// The database of the session.
@@ -85,11 +108,12 @@ impl<'w, 'a> Writer<'w, 'a> {
             return known.as_ref().clone();
         }
         let acl = self.view.written_acl(class, id).map(std::borrow::Cow::into_owned);
-        Ownership { acl, ..Ownership::of(self.view.owner(class, id)) }
+        Ownership { acl, ..Ownership::of(self.view.owner(class, id).unwrap_or(self.actor().role)) }
     }
 
     /// Changes the record of an object.
     pub async fn put_ownership(&mut self, class: ObjectClass, id: u32, ownership: Ownership) -> Result<()> {
+        interrupt::turn(WRITE_STEPS).await?;
         let place = record_id(class, id);
         self.lock_key(store::record_key(place)).await?;
         self.put_record(place, Record::Object(ownership))
@@ -112,7 +136,7 @@ impl<'w, 'a> Writer<'w, 'a> {
             Descriptor::Sequence(Sequence { owned_by: Some((table, _)), .. }) => self.view.table(*table),
             _ => None,
         };
-        let of_table = of_table.map(|table| self.view.owner(ObjectClass::Table, table.id.0));
+        let of_table = of_table.and_then(|table| self.view.owner(ObjectClass::Table, table.id.0));
         let owner = of_table.or(self.owner).unwrap_or(self.context.env.facts.actor.role);
         let acl = self.acl_for_new(class, owner, descriptor.schema());
         let is_public = matches!(descriptor, Descriptor::Schema(schema) if schema.name == "public");
@@ -199,11 +223,18 @@ impl<'w, 'a> Writer<'w, 'a> {
     }
 
     /// Adds or replaces an object.
-    pub async fn put(&mut self, descriptor: Descriptor) -> Result<()> {
+    pub async fn put(&mut self, mut descriptor: Descriptor) -> Result<()> {
+        interrupt::turn(WRITE_STEPS).await?;
         let id = descriptor.id();
+        if let Descriptor::Table(table) = &mut descriptor {
+            self.settle_links(table);
+        }
         let known = self.current(id);
         let before = known.as_ref().map(store::names_of).unwrap_or_default();
         let after = store::names_of(&descriptor);
+        if after.iter().any(|name| !before.contains(name)) {
+            self.check_temporary(&descriptor, known.as_ref())?;
+        }
         self.store(&descriptor).await?;
         for (kind, parent, name) in before.iter().filter(|name| !after.contains(name)) {
             self.context.txn.delete(store::name_key(*kind, *parent, name));
@@ -235,6 +266,18 @@ impl<'w, 'a> Writer<'w, 'a> {
             self.rely_on(edge.used.id).await?;
         }
         made.map_or(Ok(()), |made| self.own(&made))
+    }
+
+    fn settle_links(&self, table: &mut Table) {
+        if table.partition_of.is_none() {
+            table.links.bound = None;
+        }
+        match self.view.table(table.id) {
+            // This node may be the last to hear of the cluster's version.
+            Some(before) if self.derives_lists || before.links != Links::default() => table.revise(before),
+            None if !self.derives_lists => table.links = Links::default(),
+            _ => {}
+        }
     }
 
     /// Rights on columns go with the columns.
@@ -369,6 +412,12 @@ impl<'w, 'a> Writer<'w, 'a> {
     fn mark_changed(&mut self, id: u32) {
         self.changed = true;
         stamp(self.context.client, self.context.txn, id);
+    }
+}
+
+impl HasEnv for Writer<'_, '_> {
+    fn env(&mut self) -> &mut Env {
+        self.context.env
     }
 }
 

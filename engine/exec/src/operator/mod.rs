@@ -44,6 +44,7 @@ mod window;
 use super::column::ColumnOperator;
 use super::program::{Step, Tree};
 use super::{Context, MemoryCharge, Row};
+use crate::hold::Hold;
 use pull::Pull;
 use quorate_net::runtime::boxed;
 use quorate_types::Value;
@@ -69,6 +70,8 @@ pub struct Operator {
     origin: usize,
     /// Under EXPLAIN ANALYZE: it has been pulled.
     is_begun: bool,
+    /// In a recursion of routines: the charges for the rows that it gave last.
+    given: Option<Box<[Hold]>>,
 }
 
 enum State {
@@ -107,18 +110,23 @@ impl Operator {
         if !tree.suitability.runs_in_columns() {
             return Operator::by_rows(tree);
         }
-        Operator { state: State::Columns(Box::new(ColumnOperator::new(tree))), origin: tree.origin, is_begun: false }
+        Operator {
+            state: State::Columns(Box::new(ColumnOperator::new(tree))),
+            origin: tree.origin,
+            is_begun: false,
+            given: None,
+        }
     }
 
     /// The same with a row operator at the root.
     pub fn by_rows(tree: &Arc<Tree>) -> Operator {
-        stack::deeper(|| Operator { state: State::new(tree), origin: tree.origin, is_begun: false })
+        stack::deeper(|| Operator { state: State::new(tree), origin: tree.origin, is_begun: false, given: None })
     }
 
     /// The next rows; `None` at the end.
     pub fn next<'s>(&'s mut self, context: &'s mut Context<'_>) -> Pull<'s> {
         if context.env.profile.is_none() {
-            return self.pull(context);
+            return if context.env.may_recurse() { self.pull_charged(context) } else { self.pull(context) };
         }
         Pull::new(Box::pin(async move {
             let entered = context.enter(self.origin, !std::mem::replace(&mut self.is_begun, true));
@@ -128,7 +136,17 @@ impl Operator {
         }))
     }
 
-    /// The same for a caller that does the measuring itself.
+    fn pull_charged<'s>(&'s mut self, context: &'s mut Context<'_>) -> Pull<'s> {
+        Pull::new(Box::pin(async move {
+            self.given = None;
+            let rows = self.pull(context).await?;
+            let holds = rows.iter().flatten().filter_map(|row| context.env.hold(row).transpose());
+            self.given = Some(holds.collect::<Result<_>>()?);
+            Ok(rows)
+        }))
+    }
+
+    /// The next rows for a caller that does the measuring itself.
     pub fn pull<'s>(&'s mut self, context: &'s mut Context<'_>) -> Pull<'s> {
         if self.is_exhausted() {
             return Pull::ended();
@@ -171,12 +189,12 @@ impl Operator {
     /// Tells an operator that has not begun which values in a place of its rows matter: others may be missing. Only
     /// scans of system tables listen.
     pub fn ask_for(&mut self, slot: usize, values: &[Value]) {
-        match &mut self.state {
+        stack::deeper(|| match &mut self.state {
             State::Leaf(leaf) => leaf.ask_for(slot, values),
             State::Rowwise(filter) => filter.ask_for(slot, values),
             State::HashJoin(join) => join.ask_for(slot, values),
             _ => {}
-        }
+        });
     }
 
     /// Tells an operator that has not begun that only so many of its first rows may be wanted, so that it reads little ahead.

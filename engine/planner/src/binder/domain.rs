@@ -15,6 +15,9 @@ use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::named::Form;
 use sqlparser::ast;
 
+/// Domains whose constraints are bound inside each other.
+const MAX_CHECKED: usize = 100;
+
 impl Binder<'_> {
     /// A value of the base type of `ty` as one of `ty`, which is or contains a domain.
     pub(super) fn checked(&mut self, input: Expr, ty: &Type) -> Result<Expr> {
@@ -50,6 +53,11 @@ impl Binder<'_> {
         });
         if self.domains.contains(&oid) {
             let message = format!("a constraint of domain {} casts to that domain", domain.ty);
+            return Err(Error::new(SqlState::STATEMENT_TOO_COMPLEX, message));
+        }
+        if self.domains.len() >= MAX_CHECKED {
+            let message =
+                format!("the constraints of domains may cast to other domains in at most {MAX_CHECKED} levels");
             return Err(Error::new(SqlState::STATEMENT_TOO_COMPLEX, message));
         }
         self.domains.push(oid);

@@ -8,9 +8,13 @@ use crate::catalog::{ColumnId, Relation, TableId, VirtualTable, system};
 use crate::plan::logical::{Col, Query, Rel};
 use crate::plan::{CompareOp, Expr, JoinKind};
 use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::{meter, stack};
 use sqlparser::ast::{self, Spanned, TableFactor};
 use sqlparser::tokenizer::Span;
 use std::sync::Arc;
+
+/// The memory of a column of a relation: its id and type, and its names in scopes and facts.
+const COLUMN_BYTES: usize = 256;
 
 /// A relation and its names.
 pub(super) type Source = (Rel, Scope);
@@ -22,13 +26,13 @@ impl Binder<'_> {
         for item in from {
             whole = Some(match whole {
                 None => self.joined(item, None)?,
-                Some(left) => {
-                    let right = self.joined(item, Some(&left.1))?;
+                Some(mut left) => {
+                    let right = self.joined(item, Some(&mut left.1))?;
                     let may_reach =
                         reaches_left(&item.relation) || item.joins.iter().any(|join| reaches_left(&join.relation));
                     let lateral =
                         is_lateral(&item.relation) && !is_one_value(&right) || may_reach && depends_on(&right, &left);
-                    self.unique_aliases(&left.1, &right.1, item.relation.span())?;
+                    self.distinct_aliases(&left.1, &right.1, &item.relation)?;
                     self.join_rels(left, right, JoinKind::Inner, Expr::bool(true), lateral)
                 }
             });
@@ -48,8 +52,13 @@ impl Binder<'_> {
             left.0 = self.routine_keys(left.0, &mut on);
             right.0 = self.routine_keys(right.0, &mut on);
         }
-        let optional =
-            |scope: &mut Scope| scope.optional = scope.tables.iter().map(|table| table.alias.clone()).collect();
+        let optional = |scope: &mut Scope| {
+            // In a chain of joins, the first tables are listed already.
+            let known =
+                scope.optional.iter().zip(&scope.tables).take_while(|(alias, table)| **alias == table.alias).count();
+            scope.optional.truncate(known);
+            scope.optional.extend(scope.tables[known..].iter().map(|table| table.alias.clone()));
+        };
         if matches!(kind, JoinKind::Right | JoinKind::Full) {
             optional(&mut left.1);
         }
@@ -60,8 +69,14 @@ impl Binder<'_> {
         (rel, left.1.join(right.1))
     }
 
+    /// As [`Binder::unique_aliases`], with the place of an item, which takes a walk through it.
+    fn distinct_aliases(&self, left: &Scope, right: &Scope, item: &TableFactor) -> Result<()> {
+        self.unique_aliases(left, right, Span::empty()).map_err(|error| self.at(error, item.span()))
+    }
+
     pub(super) fn unique_aliases(&self, left: &Scope, right: &Scope, span: Span) -> Result<()> {
         for table in &right.tables {
+            meter::step(left.tables.len() / 16);
             // Tables of two schemas may share a name.
             let twice = |other: &ScopeTable| {
                 other.alias == table.alias
@@ -76,28 +91,49 @@ impl Binder<'_> {
     }
 
     /// A table with its joins; `outside` are the names to its left, which lateral items may see, wherever they stand in it.
-    fn joined(&mut self, item: &ast::TableWithJoins, outside: Option<&Scope>) -> Result<Source> {
+    fn joined(&mut self, item: &ast::TableWithJoins, mut outside: Option<&mut Scope>) -> Result<Source> {
         let ast::TableWithJoins { relation, joins } = item;
-        let mut left = self.factor(relation, outside)?;
+        let mut left = self.factor(relation, outside.as_deref_mut())?;
         for join in joins {
-            left = self.join(left, join, outside)?;
+            left = self.join(left, join, outside.as_deref())?;
         }
         Ok(left)
     }
 
     /// Runs `bind` with the names of `outside` in sight.
-    fn visible<T>(&mut self, outside: Option<&Scope>, bind: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
+    fn visible<T>(&mut self, outside: Option<&mut Scope>, bind: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
         let Some(scope) = outside else { return bind(self) };
-        self.levels.push(Level::with_scope("FROM", scope.clone()));
+        self.lending("FROM", scope, bind)
+    }
+
+    /// Runs `bind` in a level that borrows a scope: a copy for each join would take quadratic time.
+    fn lending<T>(&mut self, clause: &'static str, scope: &mut Scope, bind: impl FnOnce(&mut Self) -> T) -> T {
+        let depth = self.levels.len();
+        self.levels.push(Level::with_scope(clause, std::mem::take(scope)));
         let bound = bind(self);
-        self.levels.pop();
+        *scope = self.levels.drain(depth..).next().map(|level| level.scope).unwrap_or_default();
         bound
     }
 
-    fn join(&mut self, left: Source, join: &ast::Join, outside: Option<&Scope>) -> Result<Source> {
+    /// Binds the condition of a join, which sees both sides.
+    fn join_condition(&mut self, left: &mut Scope, right: &Scope, on: &ast::Expr) -> Result<Expr> {
+        let own = (left.tables.len(), left.columns.len(), left.values.len(), left.optional.len());
+        *left = std::mem::take(left).join(copied(right));
+        let bound = self.lending("JOIN conditions", left, |binder| {
+            binder.expr(on).and_then(|bound| binder.clause_condition(bound, "JOIN/ON", on))
+        });
+        left.tables.truncate(own.0);
+        left.columns.truncate(own.1);
+        left.values.truncate(own.2);
+        left.optional.truncate(own.3);
+        bound
+    }
+
+    fn join(&mut self, mut left: Source, join: &ast::Join, outside: Option<&Scope>) -> Result<Source> {
         use ast::JoinOperator as J;
         let ast::Join { relation, global, join_operator } = join;
-        self.refuse(*global, "GLOBAL JOIN", "Leave GLOBAL out.", join.span())?;
+        self.refuse(*global, "GLOBAL JOIN", "Leave GLOBAL out.", Span::empty())
+            .map_err(|error| self.at(error, join.span()))?;
         let (kind, constraint) = match join_operator {
             J::Join(constraint) | J::Inner(constraint) | J::CrossJoin(constraint) => (JoinKind::Inner, constraint),
             J::Left(constraint) | J::LeftOuter(constraint) => (JoinKind::Left, constraint),
@@ -109,8 +145,8 @@ impl Binder<'_> {
             }
         };
         let may_reach = reaches_left(relation);
-        let to_the_left = outside.filter(|_| may_reach).map(|outside| outside.clone().join(left.1.clone()));
-        let right = self.factor(relation, Some(to_the_left.as_ref().unwrap_or(&left.1)))?;
+        let mut to_the_left = outside.filter(|_| may_reach).map(|outside| copied(outside).join(copied(&left.1)));
+        let right = self.factor(relation, Some(to_the_left.as_mut().unwrap_or(&mut left.1)))?;
         let can_be_lateral = matches!(kind, JoinKind::Inner | JoinKind::Left);
         // A function reads the left side without the word LATERAL, but need not.
         let lateral =
@@ -120,15 +156,12 @@ impl Binder<'_> {
             let error = Error::new(SqlState::INVALID_COLUMN_REFERENCE, "invalid reference to FROM-clause entry");
             return Err(self.at(error.with_detail(message), relation.span()));
         }
-        self.unique_aliases(&left.1, &right.1, relation.span())?;
+        self.distinct_aliases(&left.1, &right.1, relation)?;
         match constraint {
             ast::JoinConstraint::None => Ok(self.join_rels(left, right, kind, Expr::bool(true), lateral)),
             ast::JoinConstraint::On(on) => {
-                let scope = left.1.clone().join(right.1.clone());
-                self.levels.push(Level::with_scope("JOIN conditions", scope));
-                let bound = self.expr(on).and_then(|bound| self.condition(bound, "JOIN/ON", on.span()));
-                self.levels.pop();
-                Ok(self.join_rels(left, right, kind, bound?, lateral))
+                let bound = self.join_condition(&mut left.1, &right.1, on)?;
+                Ok(self.join_rels(left, right, kind, bound, lateral))
             }
             ast::JoinConstraint::Using(names) => self.using_names(left, right, kind, names, join.span(), lateral),
             ast::JoinConstraint::UsingAlias(names, alias) => {
@@ -218,7 +251,8 @@ impl Binder<'_> {
         if !computed.is_empty() {
             rel = Rel::Extend { input: Box::new(rel), columns: computed };
         }
-        let rest = scope.columns.iter().filter(|column| column.hidden || !names.contains(&column.name)).cloned();
+        meter::step(scope.columns.len() * (1 + names.len()) / 16);
+        let rest = scope.columns.into_iter().filter(|column| column.hidden || !names.contains(&column.name));
         scope.columns = merged.into_iter().chain(rest).collect();
         Ok((rel, scope))
     }
@@ -239,7 +273,15 @@ impl Binder<'_> {
     }
 
     /// An item of FROM, or several in parentheses; `outside` as in [`Binder::joined`].
-    pub(super) fn factor(&mut self, factor: &TableFactor, outside: Option<&Scope>) -> Result<Source> {
+    pub(super) fn factor(&mut self, factor: &TableFactor, outside: Option<&mut Scope>) -> Result<Source> {
+        let source = stack::descend(|| self.unweighed_factor(factor, outside))?;
+        if !matches!(factor, TableFactor::NestedJoin { table_with_joins: _, alias: _ }) {
+            meter::keep(size_of::<Rel>() + source.1.columns.len() * COLUMN_BYTES);
+        }
+        Ok(source)
+    }
+
+    fn unweighed_factor(&mut self, factor: &TableFactor, outside: Option<&mut Scope>) -> Result<Source> {
         self.refuse_factor(factor)?;
         let TableFactor::NestedJoin { table_with_joins, alias } = factor else {
             return self.visible(outside.filter(|_| is_lateral(factor)), |binder| binder.single(factor));
@@ -300,7 +342,9 @@ impl Binder<'_> {
             }
             TableFactor::Derived { lateral: _, subquery, alias, sample } => {
                 let alias = named(alias)?;
-                self.refuse(sample.is_some(), "TABLESAMPLE", "Use WHERE random() < fraction.", factor.span())?;
+                let refused =
+                    self.refuse(sample.is_some(), "TABLESAMPLE", "Use WHERE random() < fraction.", Span::empty());
+                refused.map_err(|error| self.at(error, factor.span()))?;
                 let (query, names) = self.subquery(subquery)?;
                 self.derived(query, names, alias.as_ref())
             }
@@ -347,7 +391,9 @@ impl Binder<'_> {
     ) -> Result<Source> {
         self.need_rows(relation.oid(), Rights::SELECT);
         match relation {
-            Relation::Table(table) if table.plain_view().is_some() => self.view_source(&table, alias),
+            Relation::Table(table) if table.plain_view().is_some() && !self.views.only_defines => {
+                self.view_source(&table, alias)
+            }
             Relation::Table(table) => {
                 self.refuse_unpopulated(&table)?;
                 let shown = alias.map_or(table.name.clone(), |alias| alias.name.clone());
@@ -468,7 +514,12 @@ fn is_one_value(item: &Source) -> bool {
 
 /// Whether an item reads columns of another one to its left.
 fn depends_on(right: &Source, left: &Source) -> bool {
-    !right.0.free().is_disjoint(&left.0.visible())
+    right.0.free().into_iter().any(|id| left.0.shows(id))
+}
+
+fn copied(scope: &Scope) -> Scope {
+    meter::step(4 * scope.columns.len());
+    scope.clone()
 }
 
 /// Whether an item may see those to its left: LATERAL, and functions always.

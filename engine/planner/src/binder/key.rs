@@ -5,6 +5,7 @@ use super::scope::{ident, name_parts, name_span};
 use crate::catalog::{ColumnId, IndexColumn, SchemaId, Table};
 use crate::plan::ddl::NewIndex;
 use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::meter;
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
 
@@ -169,6 +170,7 @@ impl Binder<'_> {
         taken: &[String],
     ) -> String {
         let is_taken = |name: &str| {
+            meter::step(1 + taken.len());
             taken.iter().any(|known| known == name) || self.context.catalog.relation_in(schema, name).is_some()
         };
         numbered(first, second, label, &is_taken)
@@ -184,6 +186,7 @@ impl Binder<'_> {
     ) -> String {
         let catalog = self.context.catalog;
         let is_taken = |name: &str| {
+            meter::step(1 + taken.len() + table.checks.len() + table.foreign_keys.len());
             taken.iter().any(|known| known == name)
                 || catalog.relation_in(table.schema, name).is_some()
                 || has_constraint(table, name)
@@ -242,7 +245,7 @@ pub(super) fn index_column_names(table: &Table, index: &NewIndex) -> String {
     let keys = index.keys().filter_map(|(key, expression)| expression.map(|it| &it.name).or(named(key.column)));
     let mut names: Vec<String> = Vec::with_capacity(index.columns.len());
     for column in keys.chain(index.include.iter().filter_map(|id| named(*id))) {
-        let numbers = (1..).map(|number| format!("{column}{number}"));
+        let numbers = (1..).inspect(|_| meter::step(names.len())).map(|number| format!("{column}{number}"));
         let name = std::iter::once(column.clone()).chain(numbers).find(|name| !names.contains(name));
         names.extend(name);
     }

@@ -13,6 +13,8 @@ use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Category, Type, Value, can_cast};
 use sqlparser::tokenizer::Span;
 
+const LONG_CHAIN: usize = 32;
+
 impl Binder<'_> {
     pub(super) fn compare(&mut self, op: CompareOp, left: Expr, right: Expr, span: Span) -> Result<Expr> {
         let (left, right) = self.comparable(op.symbol(), left, right, span)?;
@@ -339,4 +341,13 @@ fn containment(op: Operator, left: &Type, right: &Type) -> Option<Signature> {
         Operator::JsonExists if *left == T::Jsonb => Some((T::Jsonb, T::Text, T::Bool)),
         _ => None,
     }
+}
+
+/// Whether an operand is a long chain of operators. Its place would take a walk through all of it, at each link.
+pub(super) fn is_long_chain(operand: &sqlparser::ast::Expr) -> bool {
+    let lefts = std::iter::successors(Some(operand), |expr| match expr {
+        sqlparser::ast::Expr::BinaryOp { left, op: _, right: _ } => Some(left),
+        _ => None,
+    });
+    lefts.take(LONG_CHAIN).count() == LONG_CHAIN
 }

@@ -9,9 +9,12 @@ use crate::plan::logical::{Col, Query, Rel};
 use crate::plan::{Expr, Lock, SetOperation, SortKey};
 use quorate_txn::{LockMode, LockWait};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::{CastKind, Type, Value};
+use quorate_types::{CastKind, Type, Value, meter, stack};
 use sqlparser::ast::{self, SetExpr, Spanned};
 use sqlparser::tokenizer::Span;
+
+/// The memory of a query's relations, without their columns and expressions.
+const QUERY_BYTES: usize = 4 * size_of::<Rel>();
 
 impl Binder<'_> {
     /// Binds a query; columns may still be of unknown type.
@@ -21,12 +24,13 @@ impl Binder<'_> {
         if let Some(with) = clauses.with {
             self.with(with)?;
         }
-        let bound = self.query_body(&clauses, query.span());
+        meter::keep(QUERY_BYTES);
+        let bound = stack::deeper(|| self.query_body(&clauses, query));
         self.ctes.truncate(visible);
         bound
     }
 
-    fn query_body(&mut self, clauses: &QueryClauses<'_>, span: Span) -> Result<(Query, Vec<String>)> {
+    fn query_body(&mut self, clauses: &QueryClauses<'_>, whole: &ast::Query) -> Result<(Query, Vec<String>)> {
         let is_limited = !matches!(clauses.limit, Limit::All);
         let (bound, names) = match clauses.body {
             SetExpr::Select(select) => self.select(select, &clauses.order_by, is_limited)?,
@@ -35,6 +39,8 @@ impl Binder<'_> {
                 (self.sort_output(bound, &names, &clauses.order_by)?, names)
             }
         };
+        // The place takes a walk through the whole query, and only these clauses have errors that need it.
+        let span = if clauses.with_ties || !clauses.locks.is_empty() { whole.span() } else { Span::empty() };
         Ok((self.limit_and_lock(bound, clauses, span)?, names))
     }
 
@@ -69,11 +75,9 @@ impl Binder<'_> {
                     ast::SetOperator::Intersect => SetOperation::Intersect,
                 };
                 let (left, names) = self.set_body(left)?;
-                // The place of the whole would take a walk through all branches, at each of them.
-                let span = right.span();
-                let (right, _) = self.set_body(right)?;
-                let query = self.set_operation(operation, all, left, right, span)?;
-                Ok((query, names))
+                let (bound, _) = self.set_body(right)?;
+                let query = self.set_operation(operation, all, left, bound, Span::empty());
+                Ok((query.map_err(|error| self.at(error, right.span()))?, names))
             }
             SetExpr::Table(table) => self.table_query(table),
             SetExpr::Insert(_) | SetExpr::Update(_) | SetExpr::Delete(_) | SetExpr::Merge(_) => {
@@ -160,7 +164,7 @@ impl Binder<'_> {
         let mut columns = Vec::with_capacity(width);
         let mut cast: Vec<Vec<Expr>> = rows.iter().map(|_| Vec::with_capacity(width)).collect();
         for place in 0..width {
-            let column: Vec<Expr> = rows.iter().map(|row| row[place].clone()).collect();
+            let column = rows.iter_mut().map(|row| std::mem::replace(&mut row[place], Expr::bool(true))).collect();
             let (column, ty) = self.unify(column, "VALUES", Span::empty())?;
             columns.push(self.new_col(Derivation::of(&column).carried_by(&ty)));
             for (row, value) in cast.iter_mut().zip(column) {

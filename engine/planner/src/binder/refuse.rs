@@ -184,7 +184,13 @@ impl Binder<'_> {
         } = query;
         let foreign =
             for_clause.is_some() || settings.is_some() || format_clause.is_some() || !pipe_operators.is_empty();
-        self.refuse(foreign, "this clause of a query", NOT_POSTGRES, query.span())?;
+        // The place takes a walk through the whole query.
+        self.refuse(
+            foreign,
+            "this clause of a query",
+            NOT_POSTGRES,
+            if foreign { query.span() } else { Span::empty() },
+        )?;
         let (mut limit, offset) = self.limit_clause(limit_clause.as_ref())?;
         let mut with_ties = false;
         if let Some(ast::Fetch { with_ties: ties, percent, quantity }) = fetch {

@@ -115,6 +115,7 @@ impl Level {
 
 /// The name as PostgreSQL keeps it: lower case unless quoted.
 pub(super) fn ident(ident: &ast::Ident) -> String {
+    quorate_types::meter::step(4);
     if ident.quote_style.is_some() { ident.value.clone() } else { ident.value.to_lowercase() }
 }
 
@@ -159,7 +160,9 @@ impl Binder<'_> {
         if let Some(schema) = named {
             self.need_on_schema(schema, Rights::USAGE);
         }
-        let found = self.context.catalog.resolve(self.context.path, schema.as_deref(), &name);
+        let neutral = self.is_stored().then(|| self.neutral_path());
+        let found =
+            self.context.catalog.resolve(neutral.as_ref().unwrap_or(self.context.path), schema.as_deref(), &name);
         found.iter().try_for_each(|relation| self.refuse_of_other_session(relation))?;
         Ok(found)
     }
@@ -200,7 +203,7 @@ impl Binder<'_> {
 
     /// The column that a bare name means.
     pub(super) fn bare_column(&mut self, name: &ast::Ident) -> Result<Expr> {
-        let wanted = self.placed_attribute(name.span).map_or_else(|| ident(name), str::to_owned);
+        let wanted = self.attribute_named(name);
         for level in self.levels.iter().rev() {
             let mut found = level.scope.columns.iter().filter(|column| column.name == wanted && !column.hidden);
             if let Some(first) = found.next() {
@@ -228,8 +231,7 @@ impl Binder<'_> {
     /// The column of a qualified name: `table.column` or `schema.table.column`.
     pub(super) fn qualified_column(&mut self, parts: &[ast::Ident]) -> Result<Expr> {
         let span = Span::union_iter(parts.iter().map(|part| part.span));
-        let today = |part: &ast::Ident| self.placed_attribute(part.span).map_or_else(|| ident(part), str::to_owned);
-        let names: Vec<String> = parts.iter().map(today).collect();
+        let names: Vec<String> = parts.iter().map(|part| self.attribute_named(part)).collect();
         let (schema, table, column) = match names.as_slice() {
             [table, column] => (None, table, column),
             [schema, table, column] | [_, schema, table, column] => (Some(schema.as_str()), table, column),

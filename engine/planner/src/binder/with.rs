@@ -9,7 +9,7 @@ use super::refuse::Alias;
 use super::scope::ScopeColumn;
 use crate::plan::logical::{Col, Query, Rel};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::{Type, interrupt};
+use quorate_types::{Type, meter};
 use sqlparser::ast;
 use sqlparser::tokenizer::Span;
 
@@ -73,12 +73,12 @@ impl Binder<'_> {
 
     fn cte_definitions<'c>(&self, ctes: &'c [ast::Cte]) -> Result<Vec<Definition<'c>>> {
         let mut definitions: Vec<Definition<'c>> = Vec::with_capacity(ctes.len());
+        let mut names = std::collections::BTreeSet::new();
         for ast::Cte { alias, query, from, materialized, closing_paren_token: _ } in ctes {
-            interrupt::spend(definitions.len())?;
             let alias = self.alias(alias)?;
             self.refuse_types(&alias)?;
             self.refuse(from.is_some(), "FROM after a WITH query", "Leave it out.", alias.span)?;
-            if definitions.iter().any(|other| other.alias.name == alias.name) {
+            if !names.insert(alias.name.clone()) {
                 let message = format!("WITH query name \"{}\" specified more than once", alias.name);
                 return self.fail(SqlState::DUPLICATE_ALIAS, message, alias.span);
             }
@@ -98,7 +98,7 @@ impl Binder<'_> {
         let own = first..self.ctes.len();
         let mut pending: Vec<usize> = own.clone().rev().collect();
         while let Some(place) = pending.pop() {
-            interrupt::spend(own.len())?;
+            meter::spend(own.len() / 16)?;
             if matches!(self.ctes[place].meaning, Meaning::Query(_)) {
                 continue;
             }
@@ -158,6 +158,7 @@ impl Binder<'_> {
     /// A reference to a WITH query, if the name is one.
     pub(super) fn cte_source(&mut self, name: &str, alias: Option<&Alias>, span: Span) -> Result<Option<Source>> {
         let Some(place) = self.ctes.iter().rposition(|cte| cte.name == name) else { return Ok(None) };
+        meter::step((self.ctes.len() - place) / 4);
         let CteName { name, meaning, columns: shape } = self.ctes[place].clone();
         let shown = alias.map_or(&name, |alias| &alias.name);
         let mut columns = Vec::with_capacity(shape.len());

@@ -138,6 +138,7 @@ pub struct Table {
     pub partitioning: Option<Arc<super::Partitioning>>,
     /// The partitioned table that this one is a partition of.
     pub partition_of: Option<TableId>,
+    pub links: super::Links,
     /// Set for a view or materialized view.
     pub view: Option<Arc<View>>,
     pub triggers: Vec<super::trigger::Trigger>,
@@ -147,7 +148,7 @@ tagged! {
     struct Table {
         1 id, 2 schema, 3 name, 4 columns, 5 next_column, 6 primary,
         7 indexes, 8 checks, 9 foreign_keys, 10 referenced_by, 11 closed, 12 persistence,
-        40 partitioning, 41 partition_of, 42 security,
+        40 partitioning, 41 partition_of, 42 security, 43 links,
         20 view, 30 triggers,
     }
 }
@@ -496,6 +497,7 @@ impl Table {
 
     /// The place in `columns` of the column of this name.
     pub fn place_of_name(&self, name: &str) -> Option<usize> {
+        quorate_types::meter::step(self.columns.len() / 4);
         self.columns.iter().position(|column| column.name == name && !column.hidden)
     }
 

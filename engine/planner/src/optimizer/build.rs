@@ -11,7 +11,6 @@ use super::Options;
 use super::access::{self, Order};
 use super::cost;
 use super::estimate::Estimator;
-use super::limit::first_rows;
 use super::rewrite::conjuncts_of;
 use super::scan::{locking_scan, relaid};
 use crate::plan::choices::{Rule, RuleSet};
@@ -19,9 +18,14 @@ use crate::plan::logical::{Col, ColId, Query, Rel, collect_columns, columns_of};
 use crate::plan::node::SetOperation;
 use crate::plan::{Expr, InitPlan, JoinKind, Node, NodeKind, SortKey, TableFunction};
 use quorate_types::error::{Error, Result};
-use quorate_types::interrupt;
-use quorate_types::{Type, Value};
+use quorate_types::stack::Room;
+use quorate_types::{Type, Value, meter};
 use std::collections::BTreeSet;
+
+/// The most nodes of an expression that is put into another: each step would copy a larger one.
+const MOST_MERGED: usize = 64;
+/// Rows of joins keep columns that nothing reads any more, up to so many.
+const MOST_UNREAD: usize = 64;
 
 /// An operator and the columns of its rows.
 pub(super) struct Built {
@@ -58,6 +62,8 @@ impl Want {
 /// The state of planning one statement.
 pub(super) struct Planner {
     pub(super) options: Options,
+    /// The stack that any tree of the statement may take.
+    pub(super) room: Room,
     pub(super) next_col: ColId,
     /// Layouts of the rows outside, the nearest last.
     pub(super) outer: Vec<Vec<ColId>>,
@@ -81,10 +87,11 @@ pub(super) struct Planner {
 }
 
 impl Planner {
-    pub(super) fn new(next_col: ColId, ctes: Vec<Query>, options: Options) -> Planner {
+    pub(super) fn new(next_col: ColId, ctes: Vec<Query>, options: Options, room: Room) -> Planner {
         let cte_nodes = ctes.iter().map(|_| None).collect();
         Planner {
             options,
+            room,
             next_col,
             outer: Vec::new(),
             init: Vec::new(),
@@ -160,7 +167,7 @@ impl Planner {
         Ok(self.project(built, exprs, types, ids))
     }
 
-    fn project(&mut self, built: Built, exprs: Vec<Expr>, types: Vec<Type>, layout: Vec<ColId>) -> Built {
+    pub(super) fn project(&mut self, built: Built, exprs: Vec<Expr>, types: Vec<Type>, layout: Vec<ColId>) -> Built {
         let Built { mut node, order, .. } = built;
         let mut exprs = exprs;
         if let NodeKind::Project { input, exprs: inner } = &mut node.kind
@@ -178,6 +185,7 @@ impl Planner {
         let mut missing = None;
         expr.transform(&mut |part| {
             let Expr::Column { slot, ty } = part else { return };
+            meter::step(layout.len() / 16);
             if let Some(place) = layout.iter().position(|id| id == slot) {
                 *slot = place;
                 return;
@@ -202,7 +210,29 @@ impl Planner {
     }
 
     pub(super) fn build(&mut self, rel: Rel, conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
-        interrupt::spend(1 + conjuncts.len())?;
+        meter::spend(conjuncts.len())?;
+        meter::keep(want.columns.len() * size_of::<ColId>());
+        let built = self.room.descend(|| self.build_relation(rel, conjuncts, want))?;
+        meter::keep(built.layout.len() * size_of::<Type>());
+        Ok(built)
+    }
+
+    /// Drops the columns that are not wanted, if they are many: in a chain of joins, each operator would carry all of those below.
+    fn narrowed(&mut self, built: Built, want: &Want) -> Built {
+        if built.layout.len() <= MOST_UNREAD {
+            return built;
+        }
+        let wanted = built.layout.iter().enumerate().filter(|(_, id)| want.columns.contains(id));
+        let (slots, layout): (Vec<usize>, Vec<ColId>) = wanted.map(|(slot, id)| (slot, *id)).unzip();
+        if built.layout.len() - layout.len() <= MOST_UNREAD {
+            return built;
+        }
+        let types: Vec<Type> = slots.iter().map(|slot| built.node.types[*slot].clone()).collect();
+        let exprs = slots.into_iter().zip(&types).map(|(slot, ty)| Expr::column(slot, ty.clone())).collect();
+        self.project(built, exprs, types, layout)
+    }
+
+    fn build_relation(&mut self, rel: Rel, conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
         match rel {
             Rel::Filter { input, predicate } => {
                 let mut all = conjuncts_of(predicate);
@@ -217,7 +247,7 @@ impl Planner {
             Rel::Table { table, columns, alias, lock } => {
                 self.table(self.source(table, columns, alias, lock), conjuncts, want)
             }
-            Rel::Join { .. } => self.join(rel, conjuncts, want),
+            Rel::Join { .. } => self.join(rel, conjuncts, want).map(|built| self.narrowed(built, want)),
             Rel::Extend { input, columns } => self.extend(*input, columns, conjuncts, want),
             Rel::ExtendSet { input, functions } => self.extend_set(*input, functions, conjuncts, want),
             Rel::Aggregate { input, groups, aggregates, sets } => {
@@ -302,6 +332,7 @@ impl Planner {
                 continue;
             }
             let rows = (built.node.rows * share).max(1.0);
+            meter::keep(built.layout.len() * size_of::<Type>());
             let types = built.node.types.clone();
             built.node = Node { kind: NodeKind::Filter { input: Box::new(built.node), predicate }, types, rows };
         }
@@ -354,105 +385,6 @@ impl Planner {
         }
         let rows = self.cte_nodes.get(index).and_then(Option::as_ref).map_or(1.0, |node| node.rows);
         Ok(leaf(NodeKind::CteScan { cte: crate::plan::CteId(index), name }, &columns, rows))
-    }
-
-    /// Computed columns. Conditions over them are put over their definitions, if these are cheap to repeat.
-    fn extend(&mut self, input: Rel, columns: Vec<(Col, Expr)>, conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
-        let own: BTreeSet<ColId> = columns.iter().map(|(col, _)| col.id).collect();
-        let (mut down, mut here) = (Vec::new(), Vec::new());
-        for mut conjunct in conjuncts {
-            repeat_cheap(&mut conjunct, &columns);
-            if columns_of(&conjunct).is_disjoint(&own) { down.push(conjunct) } else { here.push(conjunct) }
-        }
-        let used = Want::columns(want.columns.clone()).and_exprs(&here).columns;
-        // What is volatile runs even if its value is not read.
-        let is_needed = |(col, expr): &(Col, Expr)| used.contains(&col.id) || expr.has_effects();
-        let columns: Vec<(Col, Expr)> = columns.into_iter().filter(is_needed).collect();
-        let mut below = Want {
-            columns: used.iter().filter(|id| !own.contains(id)).copied().collect(),
-            order: want.order.iter().map(|(id, descending)| (renamed(*id, &columns), *descending)).collect(),
-            limit: want.limit.clone().filter(|_| here.is_empty()),
-            expected: want.expected.filter(|_| here.is_empty()),
-            skipped: want.skipped,
-        };
-        below = below.and_exprs(columns.iter().map(|(_, expr)| expr));
-        if below.order.iter().any(|(id, _)| own.contains(id)) {
-            below.order.clear();
-            (below.limit, below.expected) = (None, None);
-        }
-        let mut built = self.build(input, down, &below)?;
-        if columns.is_empty() {
-            return self.filter(built, here);
-        }
-        if columns.iter().any(|(_, expr)| expr.is_volatile() || has_subquery(expr)) {
-            built = first_rows(built, &below, self.rows_read(&below));
-        }
-        // Rows in the order of a column are in the order of its copy.
-        for key in &mut built.order {
-            key.0 = want.order.iter().map(|(id, _)| *id).find(|id| renamed(*id, &columns) == key.0).unwrap_or(key.0);
-        }
-        let mut computed = Vec::with_capacity(columns.len());
-        for (col, expr) in columns {
-            self.estimator.note_copy(col.id, &expr);
-            let lifted = self.lift(expr, &mut built)?;
-            computed.push((col, lifted));
-        }
-        let mut exprs = Vec::new();
-        let mut types = Vec::new();
-        let mut layout = Vec::new();
-        for (slot, id) in built.layout.iter().enumerate() {
-            if used.contains(id) {
-                let ty = built.node.types[slot].clone();
-                exprs.push(Expr::Column { slot, ty: ty.clone() });
-                types.push(ty);
-                layout.push(*id);
-            }
-        }
-        for (col, expr) in computed {
-            exprs.push(self.slots(expr, &built.layout)?);
-            types.push(col.ty);
-            layout.push(col.id);
-        }
-        let built = self.project(built, exprs, types, layout);
-        self.filter(built, here)
-    }
-
-    fn extend_set(
-        &mut self,
-        input: Rel,
-        functions: Vec<(Col, TableFunction, Vec<Expr>)>,
-        conjuncts: Vec<Expr>,
-        want: &Want,
-    ) -> Result<Built> {
-        let own: BTreeSet<ColId> = functions.iter().map(|(col, _, _)| col.id).collect();
-        let (down, here): (Vec<Expr>, Vec<Expr>) = conjuncts
-            .into_iter()
-            .partition(|conjunct| columns_of(conjunct).is_disjoint(&own) && !conjunct.is_volatile());
-        let below = Want::columns(want.columns.clone())
-            .and_exprs(&here)
-            .and_exprs(functions.iter().flat_map(|(_, _, args)| args));
-        let mut built = self.build(input, down, &below)?;
-        let mut calls = Vec::with_capacity(functions.len());
-        let mut added = Vec::with_capacity(functions.len());
-        for (col, function, args) in functions {
-            let mut lifted = Vec::with_capacity(args.len());
-            for arg in args {
-                lifted.push(self.lift(arg, &mut built)?);
-            }
-            calls.push((function, lifted));
-            added.push(col);
-        }
-        let mut slotted = Vec::with_capacity(calls.len());
-        for (function, args) in calls {
-            slotted.push((function, self.all_slots(args, &built.layout)?));
-        }
-        let mut types = built.node.types.clone();
-        let mut layout = built.layout;
-        types.extend(added.iter().map(|col| col.ty.clone()));
-        layout.extend(added.iter().map(|col| col.id));
-        let rows = built.node.rows * cost::FUNCTION_ROWS;
-        let kind = NodeKind::ProjectSet { input: Box::new(built.node), functions: slotted };
-        self.filter(Built { node: Node { kind, types, rows }, layout, order: built.order }, here)
     }
 
     fn sort(&mut self, input: Rel, keys: Vec<SortKey>, conjuncts: Vec<Expr>, want: &Want) -> Result<Built> {
@@ -511,7 +443,10 @@ fn may_merge(exprs: &[Expr], inner: &[Expr]) -> bool {
         });
     }
     let is_free = |expr: &Expr| matches!(expr, Expr::Column { .. } | Expr::Literal { .. } | Expr::Parameter { .. });
-    inner.iter().zip(uses).all(|(expr, uses)| is_free(expr) || (uses <= 1 && !expr.is_volatile()))
+    inner
+        .iter()
+        .zip(uses)
+        .all(|(expr, uses)| is_free(expr) || (uses <= 1 && expr.has_at_most(MOST_MERGED) && !expr.is_volatile()))
 }
 
 /// Puts the expressions of a projection in the place of its slots.
@@ -521,28 +456,6 @@ pub(super) fn put_in(expr: &mut Expr, inner: &[Expr]) {
             && let Some(found) = inner.get(*slot)
         {
             *part = found.clone();
-        }
-    });
-}
-
-/// The column that a computed column is a copy of; the column itself if it is none.
-fn renamed(id: ColId, columns: &[(Col, Expr)]) -> ColId {
-    columns
-        .iter()
-        .find_map(|(col, expr)| match expr {
-            Expr::Column { slot, .. } if col.id == id => Some(*slot),
-            _ => None,
-        })
-        .unwrap_or(id)
-}
-
-/// Puts the definitions of computed columns into a condition where that costs nothing.
-fn repeat_cheap(conjunct: &mut Expr, columns: &[(Col, Expr)]) {
-    conjunct.transform(&mut |part| {
-        let Expr::Column { slot, .. } = part else { return };
-        let definition = columns.iter().find(|(col, _)| col.id == *slot).map(|(_, expr)| expr);
-        if let Some(definition @ (Expr::Column { .. } | Expr::Literal { .. } | Expr::Parameter { .. })) = definition {
-            *part = definition.clone();
         }
     });
 }

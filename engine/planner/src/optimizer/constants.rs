@@ -7,6 +7,7 @@ use crate::plan::choices::Rule;
 use crate::plan::{ApplyKind, Expr, InitPlan, Node, NodeKind};
 use quorate_function::{Body, syntax};
 use quorate_types::named::base::search::REGCONFIG;
+use quorate_types::stack::descend;
 use std::borrow::Cow;
 
 /// Fewer rows compute their constants themselves.
@@ -27,7 +28,7 @@ impl Planner {
         if sees_many {
             node.row_exprs_mut().into_iter().for_each(|expr| self.take_constants(expr));
         }
-        node.inputs_mut().into_iter().for_each(|input| self.compute_once(input));
+        descend(|| node.inputs_mut().into_iter().for_each(|input| self.compute_once(input)));
     }
 
     fn take_constants(&mut self, expr: &mut Expr) {

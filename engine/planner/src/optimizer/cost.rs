@@ -6,6 +6,7 @@ use crate::catalog::Index;
 use crate::plan::{CatalogFn, CompareOp, Expr, Function, Node, NodeKind};
 use quorate_function::hosted::Tag;
 use quorate_types::is_binary_coercible;
+use quorate_types::stack::descend;
 
 /// Rows that LIMIT asks for, where its value is unknown.
 pub const WANTED: f64 = 10.0;
@@ -118,6 +119,10 @@ impl Cost {
 
 /// The cost of one run of a node that runs `runs` times: the parts that are kept between runs are paid once.
 pub fn of(node: &Node, runs: f64) -> Cost {
+    descend(|| with_inputs(node, runs))
+}
+
+fn with_inputs(node: &Node, runs: f64) -> Cost {
     let passed = node.rows * ROW;
     match &node.kind {
         NodeKind::Scan(scan) => Cost::default().along(scan.cost),

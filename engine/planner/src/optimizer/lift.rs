@@ -13,7 +13,7 @@ use super::memoize::Shareable;
 use crate::plan::logical::{Subquery, SubqueryKind, subqueries_of};
 use crate::plan::{ApplyKind, Expr, InitPlan, Node, NodeKind};
 use quorate_types::error::{Error, Result};
-use quorate_types::{Type, Value, interrupt};
+use quorate_types::{Type, Value, meter};
 
 /// A guard of more conditions becomes a column, so that a long CASE does not repeat all of them for each branch.
 const LONG_GUARD: usize = 16;
@@ -43,10 +43,14 @@ impl Planner {
 
     /// Lifts the subqueries of an expression that is evaluated only where all of `guard` is true. Without `rows`, they must
     /// depend on nothing.
-    pub(super) fn lift_under(&mut self, expr: &mut Expr, guard: &[Expr], mut rows: Option<&mut Built>) -> Result<()> {
+    pub(super) fn lift_under(&mut self, expr: &mut Expr, guard: &[Expr], rows: Option<&mut Built>) -> Result<()> {
         if !has_subquery(expr) {
             return Ok(());
         }
+        self.room.descend(|| self.lift_parts(expr, guard, rows))
+    }
+
+    fn lift_parts(&mut self, expr: &mut Expr, guard: &[Expr], mut rows: Option<&mut Built>) -> Result<()> {
         match expr {
             Expr::Subquery(_) => {
                 if let Expr::Subquery(subquery) = std::mem::replace(expr, Expr::bool(true)) {
@@ -98,7 +102,7 @@ impl Planner {
         let (mut guard, count) = (guard.to_vec(), steps.len());
         let mut is_guarded = true;
         for (at, (test, result)) in steps.into_iter().enumerate() {
-            interrupt::spend(1 + guard.len())?;
+            meter::spend(1 + guard.len())?;
             is_guarded &= self.spare_projections > 1 || rows.is_none();
             if !is_guarded {
                 // The rest of a very long expression runs its subqueries for every row.
@@ -250,6 +254,7 @@ fn needs_apply(expr: &Expr) -> bool {
 /// Puts an operator over `built` that adds one column.
 fn append(built: &mut Built, id: usize, ty: Type, kind: impl FnOnce(Box<Node>) -> NodeKind) {
     let input = std::mem::replace(&mut built.node, nothing());
+    meter::keep(size_of_val(input.types.as_slice()));
     let (types, rows) = (input.types.iter().cloned().chain([ty]).collect(), input.rows);
     built.node = Node { kind: kind(Box::new(input)), types, rows };
     built.layout.push(id);

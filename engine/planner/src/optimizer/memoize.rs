@@ -149,7 +149,7 @@ impl Planner {
         }
         let rows_filtered = self.rows_filtered.take();
         self.open_passes += 1;
-        let planned = Room::new(2, 2 * MOST_RELATIONS).provide(|| {
+        let planned = self.room.plus(Room::new(2, 2 * MOST_RELATIONS)).provide(|| {
             let (query, conditions) = Pushdown::new(self, outer, values).run(query, one_is_enough);
             let (built, rules) = self.on_trial(|planner| planner.query(query, None))?;
             Ok(Pass { node: built.node, conditions, rules })

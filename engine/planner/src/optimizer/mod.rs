@@ -14,7 +14,7 @@
 //!             memoize      how often a subquery runs                  dependent  any subquery for all outer values
 //!             aggregate    groups (extremes: MIN and MAX)             set        DISTINCT, UNION and their like
 //!             partition    partitioned tables                         prune      which partitions can hold a row
-//!             search       inverted indexes
+//!             search       inverted indexes                           extend     computed columns
 //!        ─► constants expressions that read no row are computed once
 //!        ─► Node      columns become slots, unused ones are gone
 //! ```
@@ -38,6 +38,7 @@ mod decorrelate;
 mod dependent;
 mod derive;
 mod estimate;
+mod extend;
 mod extremes;
 mod fold;
 mod join;
@@ -111,12 +112,12 @@ pub(crate) fn optimize(
     bound.queries(&mut add_tables);
     ctes.iter().for_each(add_tables);
     let writes = !matches!(bound, Bound::Query(_) | Bound::CopyTo(..) | Bound::Ddl(..));
-    let mut planner = Planner::new(next_col, ctes, Options { may_write: options.may_write || writes, ..options });
+    let mut planner = Planner::new(next_col, ctes, Options { may_write: options.may_write || writes, ..options }, room);
     planner.estimator = estimate::Estimator::new(knowledge.clone(), options, &tables);
     planner.indexes = computed::Indexes::new(indexes, values);
     planner.splits = splits;
     planner.count_uses(&bound);
-    let body = planner.body(bound, room)?;
+    let body = planner.body(bound)?;
     let wants_values = planner.indexes.wants_values;
     let choices = std::sync::Arc::new(std::mem::take(&mut planner.estimator).into_choices(planner.fired));
     let (init, ctes) = planner.finish();
@@ -124,7 +125,7 @@ pub(crate) fn optimize(
 }
 
 impl Planner {
-    fn body(&mut self, bound: Bound, room: Room) -> Result<PlanBody> {
+    fn body(&mut self, bound: Bound) -> Result<PlanBody> {
         Ok(match bound {
             Bound::Query(query) => PlanBody::Query(self.plan(query)?),
             Bound::Insert(mut insert, query) => {
@@ -172,7 +173,7 @@ impl Planner {
                 self.plan_check_options(&mut merge.rules)?;
                 PlanBody::Merge(merge)
             }
-            Bound::With(main, changes) => PlanBody::With(self.parts(*main, changes, room)?),
+            Bound::With(main, changes) => PlanBody::With(self.parts(*main, changes)?),
             Bound::Body(body) => body,
         })
     }

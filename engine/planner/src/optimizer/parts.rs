@@ -6,11 +6,10 @@ use super::build::Planner;
 use crate::plan::bound::Bound;
 use crate::plan::{CteId, Needs, Part, Plan};
 use quorate_types::error::Result;
-use quorate_types::stack::Room;
 use std::sync::Arc;
 
 impl Planner {
-    pub(super) fn parts(&mut self, main: Bound, changes: Vec<(usize, Bound)>, room: Room) -> Result<Vec<Part>> {
+    pub(super) fn parts(&mut self, main: Bound, changes: Vec<(usize, Bound)>) -> Result<Vec<Part>> {
         changes.iter().for_each(|(index, _)| self.cte_queries[*index] = None);
         let changes = changes.into_iter().map(|(index, bound)| (Some(CteId(index)), bound));
         let (read, unread): (Vec<_>, Vec<_>) =
@@ -20,14 +19,14 @@ impl Planner {
             let plan = Plan {
                 wants_values: false,
                 choices: Arc::default(),
-                body: self.body(bound, room)?,
+                body: self.body(bound)?,
                 init: Vec::new(),
                 ctes: Vec::new(),
                 columns: None,
                 parameters: Vec::new(),
                 tag: "WITH",
                 notices: Vec::new(),
-                room,
+                room: self.room,
                 needs: Needs::default(),
             };
             parts.push(Part { plan: Arc::new(plan), cte, init: self.init.len() });

@@ -29,9 +29,7 @@ pub(super) fn conjuncts_of(predicate: Expr) -> Vec<Expr> {
 
 impl Planner {
     pub(super) fn rewrite(&mut self, query: Query) -> Query {
-        let uses = self.cte_uses.clone();
-        let rel = self.rewritten(query.rel, &uses);
-        Query { rel, columns: query.columns }
+        Query { rel: self.rewritten(query.rel), columns: query.columns }
     }
 
     /// Counts how often each WITH query is named by the statement and by the other WITH queries.
@@ -44,12 +42,16 @@ impl Planner {
         self.cte_uses = uses;
     }
 
-    fn rewritten(&mut self, rel: Rel, uses: &[usize]) -> Rel {
+    fn rewritten(&mut self, rel: Rel) -> Rel {
+        self.room.descend(|| self.rewritten_top(rel))
+    }
+
+    fn rewritten_top(&mut self, rel: Rel) -> Rel {
         let rel = match rel {
-            Rel::Cte { index, name, columns } => return self.inlined(index, name, columns, uses),
+            Rel::Cte { index, name, columns } => return self.inlined(index, name, columns),
             Rel::Filter { input, predicate } => {
-                let input = self.rewritten(*input, uses);
-                let mut predicate = self.rewritten_expr(predicate, uses);
+                let input = self.rewritten(*input);
+                let mut predicate = self.rewritten_expr(predicate);
                 fold_condition(&mut predicate);
                 return match self.options.optimizer {
                     true => {
@@ -61,50 +63,50 @@ impl Planner {
             }
             other => other,
         };
-        self.rewritten_inputs(rel, uses)
+        self.rewritten_inputs(rel)
     }
 
-    fn rewritten_inputs(&mut self, rel: Rel, uses: &[usize]) -> Rel {
+    fn rewritten_inputs(&mut self, rel: Rel) -> Rel {
         let mut rel = rel;
         match &mut rel {
             Rel::Extend { input, columns } => {
-                self.replace(input, uses);
-                columns.iter_mut().for_each(|(_, expr)| self.replace_expr(expr, uses));
+                self.replace(input);
+                columns.iter_mut().for_each(|(_, expr)| self.replace_expr(expr));
             }
             Rel::ExtendSet { input, functions } => {
-                self.replace(input, uses);
-                functions.iter_mut().flat_map(|(_, _, args)| args).for_each(|arg| self.replace_expr(arg, uses));
+                self.replace(input);
+                functions.iter_mut().flat_map(|(_, _, args)| args).for_each(|arg| self.replace_expr(arg));
             }
             Rel::Limit { input, limit, offset, .. } => {
-                self.replace(input, uses);
-                limit.iter_mut().chain(offset).for_each(|count| self.replace_expr(count, uses));
+                self.replace(input);
+                limit.iter_mut().chain(offset).for_each(|count| self.replace_expr(count));
             }
-            Rel::Distinct { input, .. } | Rel::Window { input, .. } => self.replace(input, uses),
-            Rel::Function { args, .. } => args.iter_mut().for_each(|arg| self.replace_expr(arg, uses)),
+            Rel::Distinct { input, .. } | Rel::Window { input, .. } => self.replace(input),
+            Rel::Function { args, .. } => args.iter_mut().for_each(|arg| self.replace_expr(arg)),
             Rel::Sort { input, keys } => {
-                self.replace(input, uses);
-                keys.iter_mut().for_each(|key| self.replace_expr(&mut key.expr, uses));
+                self.replace(input);
+                keys.iter_mut().for_each(|key| self.replace_expr(&mut key.expr));
             }
             Rel::Aggregate { input, groups, aggregates, .. } => {
-                self.replace(input, uses);
-                groups.iter_mut().for_each(|(_, expr)| self.replace_expr(expr, uses));
+                self.replace(input);
+                groups.iter_mut().for_each(|(_, expr)| self.replace_expr(expr));
                 for (_, call) in aggregates {
-                    call.args.iter_mut().chain(&mut call.filter).for_each(|expr| self.replace_expr(expr, uses));
+                    call.args.iter_mut().chain(&mut call.filter).for_each(|expr| self.replace_expr(expr));
                 }
             }
             Rel::Join { left, right, on, .. } => {
-                self.replace(left, uses);
-                self.replace(right, uses);
-                self.replace_expr(on, uses);
+                self.replace(left);
+                self.replace(right);
+                self.replace_expr(on);
                 fold_condition(on);
                 *on = self.with_derived(std::mem::replace(on, Expr::bool(true)));
             }
             Rel::SetOp { left, right, .. } | Rel::Recursive { start: left, step: right, .. } => {
-                self.replace(&mut left.rel, uses);
-                self.replace(&mut right.rel, uses);
+                self.replace(&mut left.rel);
+                self.replace(&mut right.rel);
             }
             Rel::Values { rows, .. } => {
-                rows.iter_mut().flatten().for_each(|expr| self.replace_expr(expr, uses));
+                rows.iter_mut().flatten().for_each(|expr| self.replace_expr(expr));
             }
             Rel::Filter { .. }
             | Rel::Table { .. }
@@ -157,32 +159,32 @@ impl Planner {
         }
     }
 
-    fn replace(&mut self, rel: &mut Rel, uses: &[usize]) {
+    fn replace(&mut self, rel: &mut Rel) {
         let taken = std::mem::replace(rel, nothing());
-        *rel = self.rewritten(taken, uses);
+        *rel = self.rewritten(taken);
     }
 
-    fn replace_expr(&mut self, expr: &mut Expr, uses: &[usize]) {
+    fn replace_expr(&mut self, expr: &mut Expr) {
         expr.transform(&mut |part| {
             if let Expr::Subquery(subquery) = part {
                 let taken = std::mem::replace(&mut subquery.query.rel, nothing());
-                subquery.query.rel = self.rewritten(taken, uses);
+                subquery.query.rel = self.rewritten(taken);
                 if let SubqueryKind::Quantified { left, .. } = &mut subquery.kind {
-                    left.iter_mut().for_each(|left| self.replace_expr(left, uses));
+                    left.iter_mut().for_each(|left| self.replace_expr(left));
                 }
             }
             fold(part);
         });
     }
 
-    fn rewritten_expr(&mut self, mut expr: Expr, uses: &[usize]) -> Expr {
-        self.replace_expr(&mut expr, uses);
+    fn rewritten_expr(&mut self, mut expr: Expr) -> Expr {
+        self.replace_expr(&mut expr);
         expr
     }
 
     /// A WITH query used once stands where it is used.
-    fn inlined(&mut self, index: usize, name: String, columns: Vec<Col>, uses: &[usize]) -> Rel {
-        let once = uses.get(index) == Some(&1);
+    fn inlined(&mut self, index: usize, name: String, columns: Vec<Col>) -> Rel {
+        let once = self.cte_uses.get(index) == Some(&1);
         let taken = match self.cte_queries.get_mut(index) {
             Some(query) if once && (self.options.optimizer || is_correlated(query)) => query.take(),
             _ => None,
@@ -192,7 +194,7 @@ impl Planner {
             if self.cte_rewritten.insert(index)
                 && let Some(mut query) = self.cte_queries.get_mut(index).and_then(Option::take)
             {
-                query.rel = self.rewritten(query.rel, uses);
+                query.rel = self.rewritten(query.rel);
                 self.cte_queries[index] = Some(query);
             }
             return match self.correlated_copy(index) {
@@ -200,7 +202,7 @@ impl Planner {
                 None => Rel::Cte { index, name, columns },
             };
         };
-        renamed(Query { rel: self.rewritten(query.rel, uses), columns: query.columns }, columns)
+        renamed(Query { rel: self.rewritten(query.rel), columns: query.columns }, columns)
     }
 
     /// A copy with new columns of a WITH query that reads rows outside: its rows cannot be kept for the whole statement.
@@ -322,7 +324,9 @@ fn restore(kind: SubqueryKind, query: Query, ty: Type) -> Expr {
 
 /// The right side and condition of a semi or anti join, if all references to the outside are in the top conditions.
 fn join_of(query: Query, mut on: Vec<Expr>, kind: JoinKind) -> Result<SemiJoin, Query> {
-    if !is_joinable(&query) || on.iter().any(super::build::has_subquery) {
+    // A join would read all rows of an EXISTS that is the same for every outer row; the first decides it.
+    let is_constant = on.is_empty() && query.free().is_empty();
+    if is_constant || !is_joinable(&query) || on.iter().any(super::build::has_subquery) {
         return Err(query);
     }
     let (rel, pulled) = pull_conditions(query.rel);

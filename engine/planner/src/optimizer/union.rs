@@ -15,10 +15,13 @@ use crate::plan::choices::Rule;
 use crate::plan::logical::{Col, ColId};
 use crate::plan::{Expr, NodeKind};
 use quorate_types::error::Result;
+use quorate_types::meter;
 use std::collections::BTreeSet;
 
 /// Each scan tests all alternatives before its own.
 const MOST_SCANS: usize = 16;
+/// Each OR that is tried is planned with all other conditions.
+const MOST_TRIED: usize = 8;
 
 impl Planner {
     /// The union for one of the conjuncts, if it is cheaper than the `best` single path.
@@ -42,8 +45,10 @@ impl Planner {
                 (false, first) => cost + cost::sort(rows, first),
             }
         };
-        let open = (0..conjuncts.len()).filter(|at| !best.used.contains(at));
-        let unions = open.filter_map(|at| self.scans_of(source, conjuncts, at, &want.columns));
+        let open = (0..conjuncts.len()).filter(|at| matches!(conjuncts[*at], Expr::Or(_)) && !best.used.contains(at));
+        let unions = open
+            .take(MOST_TRIED)
+            .filter_map(|at| meter::scratch(|| self.scans_of(source, conjuncts, at, &want.columns)));
         let cheapest = unions.map(|scans| (cost(&scans), scans)).min_by(|one, other| one.0.total_cmp(&other.0));
         let Some((_, scans)) = cheapest.filter(|(cost, _)| *cost < best.cost) else { return Ok(None) };
         self.fire(Rule::IndexUnion);

@@ -154,6 +154,7 @@ impl<'a> Cursor<'a> {
         rule: impl FnOnce(&mut Parser<'_>) -> Result<T, ParserError>,
     ) -> Result<T> {
         let (rest, dialect) = (self.rest(), Postgres::new(self.places.extents.map(|_| precedence)));
+        quorate_types::meter::spend(rest.len())?;
         let parser = Parser::new(&dialect).with_recursion_limit(self.depth.calls());
         let mut parser = parser.with_tokens_with_locations(rest.to_vec());
         let parsed = rule(&mut parser);

@@ -20,6 +20,8 @@ use sqlparser::tokenizer::{Token, TokenWithSpan};
 pub(super) const MAX_NESTED: usize = 1_000;
 /// Operators, joins and queries on the way to the innermost part.
 const MAX_LINKED: usize = 10_000;
+/// Links that take as much stack as one statement inside another.
+const STATEMENT_LINKS: usize = 8;
 /// Calls that sqlparser counts for one level: a query, an item of FROM, an expression and its operand, and one to spare.
 const CALLS: usize = 5;
 
@@ -42,7 +44,12 @@ impl Depth {
         let mut relations = 0;
         for token in tokens {
             match &token.token {
-                Token::LParen | Token::LBracket => levels.push(Level::default()),
+                Token::LParen => levels.push(Level::default()),
+                Token::LBracket => {
+                    // Each pair of `int[][]` is a level of the type.
+                    levels.last_mut().into_iter().for_each(|level| level.links += 1);
+                    levels.push(Level::default());
+                }
                 Token::RParen | Token::RBracket => while close(&mut levels) == Some(true) {},
                 Token::Word(word) if word.keyword == Keyword::CASE => {
                     levels.push(Level { is_case: true, ..Level::default() });
@@ -138,7 +145,8 @@ impl Level {
                 self.conditions += 1;
             }
             K::NOT | K::IS | K::IN | K::LIKE | K::ILIKE | K::SIMILAR | K::BETWEEN | K::OVERLAPS => self.links += 1,
-            K::AT | K::COLLATE | K::INTERVAL | K::NOTNULL | K::EXPLAIN | K::PREPARE => self.links += 1,
+            K::AT | K::COLLATE | K::INTERVAL | K::NOTNULL | K::OPERATOR => self.links += 1,
+            K::EXPLAIN | K::PREPARE => self.links += STATEMENT_LINKS,
             K::SELECT | K::FROM | K::WHERE | K::GROUP | K::HAVING | K::ORDER | K::LIMIT => {
                 self.end_part();
                 self.in_from = word == K::FROM;

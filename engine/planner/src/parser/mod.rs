@@ -81,6 +81,7 @@ pub use statement::{
     TableLock, TransactionModes,
 };
 pub use table::DeleteSets;
+pub use targets::parse_steps;
 pub use trigger::{CreateTrigger, TriggerEvents, TriggerTiming};
 pub use user_type::{Attribute, AttributeAction, DomainClause, TypeAction, TypeStatement};
 pub use view::{CreateView, Options, Refresh};

@@ -25,27 +25,45 @@ pub struct Statement {
     pub delete_sets: Vec<DeleteSets>,
     /// The stack that its trees may take.
     pub room: Room,
+    /// The memory of the statements of its text.
+    pub footprint: quorate_types::meter::Footprint,
 }
 
 impl Statement {
     /// The statement of an empty text.
     pub fn nothing() -> Statement {
         let kind = StatementKind::Nothing("");
-        Statement { kind, start: 0, end: 0, as_of: None, delete_sets: Vec::new(), room: Room::default() }
+        Statement {
+            kind,
+            start: 0,
+            end: 0,
+            as_of: None,
+            delete_sets: Vec::new(),
+            room: Room::default(),
+            footprint: Default::default(),
+        }
     }
 }
 
 impl Clone for Statement {
     fn clone(&self) -> Statement {
-        let Statement { kind, start, end, as_of, delete_sets, room } = self;
+        let Statement { kind, start, end, as_of, delete_sets, room, footprint } = self;
         let kind = room.provide(|| kind.clone());
-        Statement { kind, start: *start, end: *end, as_of: *as_of, delete_sets: delete_sets.clone(), room: *room }
+        Statement {
+            kind,
+            start: *start,
+            end: *end,
+            as_of: *as_of,
+            delete_sets: delete_sets.clone(),
+            room: *room,
+            footprint: footprint.clone(),
+        }
     }
 }
 
 impl std::fmt::Debug for Statement {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let Statement { kind, start, end, as_of, delete_sets, room } = self;
+        let Statement { kind, start, end, as_of, delete_sets, room, footprint: _ } = self;
         let mut shown = f.debug_struct("Statement");
         shown.field("place", &(start..end)).field("as_of", as_of).field("delete_sets", delete_sets);
         room.provide(|| shown.field("kind", kind).finish())

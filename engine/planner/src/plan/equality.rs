@@ -4,6 +4,7 @@
 
 use super::Expr;
 use super::logical::{ColId, Subquery};
+use quorate_types::stack::descend;
 use quorate_types::{Type, TypeContext, Value};
 use std::collections::BTreeMap;
 
@@ -22,6 +23,12 @@ macro_rules! match_fields {
 
 impl PartialEq for Expr {
     fn eq(&self, other: &Expr) -> bool {
+        descend(|| self.equals(other))
+    }
+}
+
+impl Expr {
+    fn equals(&self, other: &Expr) -> bool {
         match_fields!(self, other, [
             Column { slot, ty },
             Outer { depth, slot, ty },

@@ -17,6 +17,13 @@ use super::show::{Names, show, show_index_condition};
 use super::{Ddl, Delete, Expr, Insert, Node, NodeKind, Plan, PlanBody, Scan, SortKey, Update};
 use crate::parser::ExplainOptions;
 use quorate_txn::{LockMode, LockWait};
+use quorate_types::meter;
+use quorate_types::stack::descend;
+
+/// Blanks for each level.
+const INDENT: usize = 6;
+/// A text is held as an entry, as a line and as a row.
+const COPIES: usize = 3;
 
 /// One operator, or something that is said like one.
 pub(super) struct Entry {
@@ -71,12 +78,12 @@ pub fn explain_run(
     for entry in &entries {
         let indent = match entry.depth {
             0 => String::new(),
-            depth => format!("{}->  ", " ".repeat(6 * (depth - 1) + 2)),
+            depth => format!("{}->  ", " ".repeat(INDENT * (depth - 1) + 2)),
         };
         let rows = entry.rows.map(|rows| format!("  (rows={rows:.0})")).unwrap_or_default();
         let actual = entry.actual.as_ref().map(|actual| format!(" {}", actual.headline())).unwrap_or_default();
         lines.push(format!("{indent}{}{rows}{actual}", entry.name));
-        let indent = if entry.depth == 0 { 2 } else { 6 * entry.depth + 2 };
+        let indent = if entry.depth == 0 { 2 } else { INDENT * entry.depth + 2 };
         lines.extend(
             entry.facts.iter().map(|(name, texts)| format!("{}{name}: {}", " ".repeat(indent), texts.join(", "))),
         );
@@ -153,6 +160,7 @@ struct Text<'t> {
 impl Text<'_> {
     fn line(&mut self, depth: usize, name: impl Into<String>) {
         let name = name.into();
+        meter::keep(size_of::<Entry>() + COPIES * (name.len() + INDENT * depth));
         let parts = vec![("Node Type", name.clone())];
         self.entries.push(Entry { depth, name, parts, rows: None, facts: Vec::new(), origin: None, actual: None });
     }
@@ -164,6 +172,7 @@ impl Text<'_> {
 
     fn facts(&mut self, name: &'static str, texts: Vec<String>) {
         if let Some(entry) = self.entries.last_mut() {
+            meter::keep(COPIES * (texts.iter().map(String::len).sum::<usize>() + INDENT * entry.depth));
             entry.facts.push((name, texts));
         }
     }
@@ -208,6 +217,10 @@ impl Text<'_> {
     }
 
     fn node(&mut self, node: &Node, depth: usize, outer: &[Names]) {
+        descend(|| self.node_with_inputs(node, depth, outer));
+    }
+
+    fn node_with_inputs(&mut self, node: &Node, depth: usize, outer: &[Names]) {
         match &node.kind {
             NodeKind::Scan(scan) => self.scan(scan, None, node, depth, outer),
             NodeKind::LookupJoin { left, scan, kind, filter } => {
@@ -248,6 +261,7 @@ impl Text<'_> {
                     self.fact("Join Filter", show(filter, &lefts.join(&rights), outer));
                 }
                 self.node(left, depth + 1, outer);
+                meter::step(outer.len());
                 let mut inside = outer.to_vec();
                 if *lateral {
                     inside.push(lefts);

@@ -8,10 +8,11 @@
 use super::function::{AggregateFunction, Function};
 use super::operator::{CompareOp, Operator};
 use crate::plan::logical::Subquery;
+use quorate_types::stack::descend;
 use quorate_types::{CastKind, Type, Value};
 
 /// An expression over one row.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub enum Expr {
     /// A constant.
     Literal {
@@ -376,8 +377,16 @@ impl Expr {
     /// Whether any part satisfies `test`.
     pub fn any(&self, test: &mut dyn FnMut(&Expr) -> bool) -> bool {
         let mut found = false;
-        self.walk(&mut |expr| found = found || test(expr));
+        if test(self) {
+            return true;
+        }
+        self.children(&mut |child| found = found || child.any(test));
         found
+    }
+
+    /// Whether it has at most so many nodes. Subqueries are not entered.
+    pub fn has_at_most(&self, mut nodes: usize) -> bool {
+        !self.any(&mut |_| nodes.checked_sub(1).map(|rest| nodes = rest).is_none())
     }
 }
 
@@ -448,7 +457,7 @@ macro_rules! visit_children {
 impl Expr {
     /// Visits the direct parts.
     pub fn children(&self, visit: &mut dyn FnMut(&Expr)) {
-        visit_children!(self, &mut *visit, iter);
+        descend(|| visit_children!(self, &mut *visit, iter));
     }
 
     /// The direct parts.
@@ -461,6 +470,6 @@ impl Expr {
 
     /// Visits the direct parts for change.
     pub fn children_mut(&mut self, visit: &mut dyn FnMut(&mut Expr)) {
-        visit_children!(self, &mut *visit, iter_mut);
+        descend(|| visit_children!(self, &mut *visit, iter_mut));
     }
 }

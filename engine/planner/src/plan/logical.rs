@@ -12,6 +12,7 @@
 use crate::catalog::{Table, VirtualTable};
 use crate::plan::{AggregateCall, CompareOp, Expr, JoinKind, Lock, SetOperation, SortKey, TableFunction, Window};
 use quorate_types::Type;
+use quorate_types::stack::descend;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -265,7 +266,7 @@ impl Rel {
 
     /// Visits the inputs.
     pub fn inputs(&self, visit: &mut dyn FnMut(&Rel)) {
-        match self {
+        descend(|| match self {
             Rel::Filter { input, .. }
             | Rel::Extend { input, .. }
             | Rel::ExtendSet { input, .. }
@@ -289,11 +290,11 @@ impl Rel {
             | Rel::Values { .. }
             | Rel::OuterValues { .. }
             | Rel::WorkTable { .. } => {}
-        }
+        });
     }
 
     /// Columns that this relation makes itself.
-    fn own_columns(&self, visit: &mut dyn FnMut(&Col)) {
+    pub(super) fn own_columns(&self, visit: &mut dyn FnMut(&Col)) {
         match self {
             Rel::Table { columns, .. }
             | Rel::Virtual { columns, .. }
@@ -318,87 +319,32 @@ impl Rel {
     /// Changes the ids of all columns that are made or read here and below, in subqueries too.
     pub fn renumber(&mut self, new: &dyn Fn(ColId) -> ColId) {
         let col = |col: &mut Col| col.id = new(col.id);
-        let expr = |expr: &mut Expr| renumber(expr, new);
-        let keys = |keys: &mut [SortKey]| keys.iter_mut().for_each(|key| expr(&mut key.expr));
-        let computed = |columns: &mut [(Col, Expr)]| {
-            for (made, value) in columns {
-                col(made);
-                expr(value);
-            }
-        };
         match self {
-            Rel::Table { columns, .. } | Rel::Virtual { columns, .. } | Rel::Cte { columns, .. } => {
-                columns.iter_mut().for_each(col);
-            }
-            Rel::OuterValues { columns, .. } => columns.iter_mut().for_each(col),
-            Rel::Function { args, columns, .. } => {
-                args.iter_mut().for_each(expr);
-                columns.iter_mut().for_each(col);
-            }
-            Rel::Values { rows, columns } => {
-                rows.iter_mut().flatten().for_each(expr);
-                columns.iter_mut().for_each(col);
-            }
-            Rel::Filter { input, predicate } => {
-                input.renumber(new);
-                expr(predicate);
-            }
-            Rel::Extend { input, columns } => {
-                input.renumber(new);
-                computed(columns);
-            }
-            Rel::ExtendSet { input, functions } => {
-                input.renumber(new);
-                for (made, _, args) in functions {
-                    col(made);
-                    args.iter_mut().for_each(expr);
-                }
-            }
-            Rel::Join { left, right, on, .. } => {
-                left.renumber(new);
-                right.renumber(new);
-                expr(on);
-            }
-            Rel::Aggregate { input, groups, aggregates, .. } => {
-                input.renumber(new);
-                computed(groups);
-                for (made, call) in aggregates {
-                    col(made);
-                    call.args.iter_mut().chain(&mut call.filter).for_each(expr);
-                    keys(&mut call.order_by);
-                }
-            }
-            Rel::Window { input, window, columns } => {
-                input.renumber(new);
-                window.exprs_mut().into_iter().for_each(expr);
-                columns.iter_mut().for_each(col);
-            }
-            Rel::Sort { input, keys: by } => {
-                input.renumber(new);
-                keys(by);
-            }
-            Rel::Limit { input, limit, offset, ties } => {
-                input.renumber(new);
-                limit.iter_mut().chain(offset).for_each(expr);
-                keys(ties);
-            }
-            Rel::Distinct { input, columns, on } => {
-                input.renumber(new);
-                columns.iter_mut().for_each(col);
-                on.iter_mut().flatten().for_each(expr);
+            Rel::Table { columns, .. }
+            | Rel::Virtual { columns, .. }
+            | Rel::Cte { columns, .. }
+            | Rel::OuterValues { columns, .. }
+            | Rel::Function { columns, .. }
+            | Rel::Values { columns, .. }
+            | Rel::Window { columns, .. }
+            | Rel::Distinct { columns, .. } => columns.iter_mut().for_each(col),
+            Rel::Extend { columns, .. } => columns.iter_mut().for_each(|(made, _)| col(made)),
+            Rel::ExtendSet { functions, .. } => functions.iter_mut().for_each(|(made, _, _)| col(made)),
+            Rel::Aggregate { groups, aggregates, .. } => {
+                groups.iter_mut().map(|it| &mut it.0).chain(aggregates.iter_mut().map(|it| &mut it.0)).for_each(col);
             }
             Rel::Recursive { start, step, work, columns, .. } => {
-                start.renumber(new);
-                step.renumber(new);
-                columns.iter_mut().chain([work]).for_each(col);
+                start.columns.iter_mut().chain(&mut step.columns).chain(columns).chain([work]).for_each(col);
             }
             Rel::WorkTable { work, columns, .. } => columns.iter_mut().chain([work]).for_each(col),
             Rel::SetOp { left, right, columns, .. } => {
-                left.renumber(new);
-                right.renumber(new);
-                columns.iter_mut().for_each(col);
+                left.columns.iter_mut().chain(&mut right.columns).chain(columns).for_each(col);
             }
+            Rel::Filter { .. } | Rel::Join { .. } | Rel::Sort { .. } | Rel::Limit { .. } => {}
         }
+        let (inputs, exprs) = super::walk::parts_mut(self);
+        descend(|| inputs.into_iter().for_each(|input| input.renumber(new)));
+        exprs.into_iter().for_each(|expr| renumber(expr, new));
     }
 
     /// The same rows, made as if they were asked for alone: no condition from above goes below, and what is volatile runs
@@ -453,17 +399,33 @@ impl Rel {
 
     /// Columns that rows of this relation hold.
     pub fn visible(&self) -> BTreeSet<ColId> {
-        let mut visible = BTreeSet::new();
-        self.own_columns(&mut |col| {
-            visible.insert(col.id);
+        let mut visible = Vec::new();
+        self.any_visible(&mut |id| {
+            visible.push(id);
+            false
         });
+        visible.into_iter().collect()
+    }
+
+    /// Whether rows of this relation hold a column. The newest are found first.
+    pub fn shows(&self, id: ColId) -> bool {
+        self.any_visible(&mut |visible| visible == id)
+    }
+
+    fn any_visible(&self, test: &mut dyn FnMut(ColId) -> bool) -> bool {
+        let mut found = false;
+        self.own_columns(&mut |col| found = found || test(col.id));
         match self {
+            _ if found => {}
             Rel::Aggregate { .. } | Rel::SetOp { .. } | Rel::Recursive { .. } => {}
-            Rel::Distinct { columns, on: None, .. } => visible.extend(columns.iter().map(|col| col.id)),
-            Rel::Join { left, kind: JoinKind::Semi | JoinKind::Anti, .. } => visible.extend(left.visible()),
-            _ => self.inputs(&mut |input| visible.extend(input.visible())),
+            Rel::Distinct { columns, on: None, .. } => found = columns.iter().any(|col| test(col.id)),
+            Rel::Join { left, right, kind, .. } => {
+                let shows_right = !matches!(kind, JoinKind::Semi | JoinKind::Anti);
+                found = descend(|| shows_right && right.any_visible(test) || left.any_visible(test));
+            }
+            _ => self.inputs(&mut |input| found = input.any_visible(test)),
         }
-        visible
+        found
     }
 
     /// Columns read here or below that are made elsewhere.
@@ -493,9 +455,10 @@ impl Query {
 
     /// Columns read in the query that are made outside of it.
     pub fn free(&self) -> BTreeSet<ColId> {
-        let mut free = self.rel.free();
+        let mut free = self.columns.iter().map(|col| col.id).collect();
+        self.rel.collect_used(&mut free);
         let made = self.rel.made();
-        free.extend(self.columns.iter().map(|col| col.id).filter(|id| !made.contains(id)));
+        free.retain(|id| !made.contains(id));
         free
     }
 }

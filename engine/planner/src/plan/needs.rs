@@ -6,14 +6,18 @@
 //!   SELECT count(*) FROM t          SELECT on t, or on any of its columns
 //!   DROP TABLE s.t                  USAGE on s; to be the owner of t, or of s
 //! ```
-//! Foreign keys and checks need nothing: they are the owner's. The relations below a view are checked for the view's owner.
+//! Foreign keys need nothing, and the expressions that the catalog keeps only EXECUTE on their functions. The relations below a
+//! view are checked for the view's owner. `past` has the rules for a plan whose catalog is not the newest.
 //!
 //! Invariant: a role that has passed its check is checked again under each other version of the catalog.
 
-use super::security::{Secured, refuse_outdated};
+mod past;
+
+use super::security::Secured;
 use crate::catalog::acl::{ObjectClass, Rights};
 use crate::catalog::{Actor, CatalogView, ColumnId, DatabaseId, Relation, RoleId, SchemaId, TableId, VirtualTable};
 use quorate_types::error::{Error, Result, SqlState};
+use std::borrow::Cow;
 use std::sync::{Mutex, PoisonError};
 
 /// One of the things that a role must be allowed.
@@ -56,6 +60,8 @@ pub enum Need {
     CreateDatabases(&'static str),
     /// To comment on a role.
     Comment(RoleId),
+    /// EXECUTE on a function that an expression of the catalog calls, such as a default or a check.
+    StoredCall(u32),
     /// No right: the plan calls a routine.
     Call { is_volatile: bool },
 }
@@ -112,12 +118,24 @@ impl Needs {
         for need in inner.list {
             match need {
                 Need::Rows { .. } => self.add_in_view((view, need)),
-                Need::Object { class: ObjectClass::Function, .. } | Need::Call { .. } => self.add(need),
+                Need::Call { .. } => self.add(need),
+                _ if need.executed().is_some() => self.add(need),
                 _ => {}
             }
         }
-        inner.in_views.into_iter().for_each(|need| self.add_in_view(need));
+        // These differ from each other, and a chain of views has many.
+        let mut deeper = inner.in_views;
+        deeper.retain(|need| !self.in_views.contains(need));
+        self.in_views.append(&mut deeper);
         inner.secured.into_iter().for_each(|secured| self.secure(secured));
+    }
+
+    /// Adds the needs of the body of a function that stands in place of its call. They stay apart from the statement's own on the
+    /// same relations, as they are in a call.
+    pub fn add_of_body(&mut self, body: Needs) {
+        body.list.into_iter().for_each(|need| self.add(need));
+        body.in_views.into_iter().for_each(|need| self.add_in_view(need));
+        body.secured.into_iter().for_each(|secured| self.secure(secured));
     }
 
     /// Adds a right on a relation below a view, or on one of its columns.
@@ -132,25 +150,31 @@ impl Needs {
         other.in_views.iter().filter(|_| read).for_each(|need| self.add_in_view(need.clone()));
     }
 
-    /// Removes the needs on rows: the statement defines a query, and does not run it.
+    /// Removes the needs on rows and functions: the statement defines a query, and does not run it.
     pub fn forget_rows(&mut self) {
-        self.list.retain(|need| !matches!(need, Need::Rows { .. }));
+        self.list.retain(|need| !matches!(need, Need::Rows { .. }) && need.executed().is_none());
         self.in_views.clear();
     }
 
-    /// Lets the owner of a materialized view stand for the current role in the views below it.
-    pub fn give_to_owner(&mut self, view: TableId) {
-        self.in_views.iter_mut().for_each(|(owner, _)| *owner = owner.or(Some(view)));
+    /// Removes the needs on the functions of expressions that the catalog keeps, and unless `keeps_own` on all others too.
+    pub fn forget_calls(&mut self, keeps_own: bool) {
+        self.list.retain(|need| need.executed().is_none() || keeps_own && !matches!(need, Need::StoredCall(_)));
     }
 
-    /// Checks the needs of views, with the catalog that `catalog_of` gives for each.
-    fn check_views<'c>(&self, actor: &Actor, catalog_of: impl Fn(&Need) -> &'c CatalogView) -> Result<()> {
-        self.in_views.iter().try_for_each(|(view, need)| {
-            let catalog = catalog_of(need);
-            let owner = view.map(|view| catalog.owner_of_relation(view));
-            let actor = owner.as_ref().unwrap_or(actor);
-            if actor.superuser { Ok(()) } else { need.check(catalog, actor) }
-        })
+    /// Lets the owner of a materialized view stand for the current role in its query.
+    pub fn give_to_owner(&mut self, view: TableId) {
+        self.in_views.iter_mut().for_each(|(owner, _)| *owner = owner.or(Some(view)));
+        let calls = self.list.extract_if(.., |need| need.executed().is_some());
+        self.in_views.extend(calls.map(|need| (Some(view), need)));
+    }
+
+    /// Each need with the view whose owner has it; `None` is the current role.
+    fn with_readers(&self) -> impl Iterator<Item = (Option<TableId>, &Need)> {
+        self.list.iter().map(|need| (None, need)).chain(self.in_views.iter().map(|(view, need)| (*view, need)))
+    }
+
+    fn check_rights(&self, catalog: &CatalogView, actor: &Actor) -> Result<()> {
+        self.with_readers().try_for_each(|(view, need)| need.check_for(catalog, &reader(catalog, view, actor)))
     }
 
     /// Adds rights on a relation whose rows are read or changed.
@@ -189,36 +213,9 @@ impl Needs {
         if (actor.superuser || self.list.is_empty()) && self.in_views.is_empty() || *allowed() == asking {
             return Ok(());
         }
-        self.list.iter().filter(|_| !actor.superuser).try_for_each(|need| need.check(view, actor))?;
-        self.check_views(actor, |_| view)?;
+        self.check_rights(view, actor)?;
         *allowed() = asking;
         Ok(())
-    }
-
-    /// The same of a statement that reads the past: rights are those of `now`, but for what has gone since `then`.
-    ///
-    /// # Errors
-    /// As for [`Needs::check`].
-    pub fn check_past(&self, now: &CatalogView, then: &CatalogView, actor: &Actor) -> Result<()> {
-        self.check_secured(then, actor)?;
-        self.check_policies(now, then, actor)?;
-        let check = |need: &Need| need.check(if need.is_about_object_of(now) { now } else { then }, actor);
-        self.list.iter().filter(|_| !actor.superuser).try_for_each(check)?;
-        self.check_views(actor, |need| if need.is_about_object_of(now) { now } else { then })
-    }
-
-    /// For a transaction with changes of its own to the catalog of `then`: fails if others have revoked a right since.
-    ///
-    /// # Errors
-    /// As for [`Needs::check`].
-    pub fn check_kept(&self, now: &CatalogView, then: &CatalogView, actor: &Actor) -> Result<()> {
-        self.check_policies(now, then, actor)?;
-        let had = |need: &&Need| need.is_about_object_of(now) && need.check(then, actor).is_ok();
-        self.list.iter().filter(had).try_for_each(|need| need.check(now, actor))?;
-        if self.check_views(actor, |_| then).is_err() {
-            return Ok(());
-        }
-        self.check_views(actor, |need| if need.is_about_object_of(now) { now } else { then })
     }
 
     /// What counts when a statement is analysed already: names in schemas that a role may not use mean nothing to it.
@@ -226,8 +223,7 @@ impl Needs {
     /// # Errors
     /// As for [`Needs::check`].
     pub fn check_schemas(&self, view: &CatalogView, actor: &Actor) -> Result<()> {
-        let is_name =
-            |need: &&Need| matches!(need, Need::Object { class: ObjectClass::Schema, rights: Rights::USAGE, .. });
+        let is_name = |need: &&Need| need.used_schema().is_some();
         if actor.superuser { Ok(()) } else { self.list.iter().filter(is_name).try_for_each(|it| it.check(view, actor)) }
     }
 
@@ -237,7 +233,7 @@ impl Needs {
     /// # Errors
     /// As for [`Needs::check`].
     pub fn check_names(&self, view: &CatalogView, actor: &Actor) -> Result<()> {
-        let early = self.list.iter().filter(|need| !matches!(need, Need::Rows { .. }));
+        let early = self.list.iter().filter(|need| !matches!(need, Need::Rows { .. } | Need::StoredCall(_)));
         if actor.superuser { Ok(()) } else { early.into_iter().try_for_each(|need| need.check(view, actor)) }
     }
 }
@@ -271,32 +267,32 @@ impl Needs {
             denied("the statement was planned with the policies of another role")
         }
     }
+}
 
-    fn check_policies(&self, now: &CatalogView, then: &CatalogView, actor: &Actor) -> Result<()> {
-        let own = self.list.iter().map(|need| (None, need));
-        own.chain(self.in_views.iter().map(|(view, need)| (*view, need))).try_for_each(|(view, need)| {
-            let Need::Rows { relation, .. } = need else { return Ok(()) };
-            let owner = view.map(|view| now.owner_of_relation(view));
-            refuse_outdated(now, then, owner.as_ref().unwrap_or(actor), TableId(*relation))
-        })
-    }
+/// The owner of a view, or else the current role.
+fn reader<'a>(catalog: &CatalogView, view: Option<TableId>, actor: &'a Actor) -> Cow<'a, Actor> {
+    view.map_or(Cow::Borrowed(actor), |view| Cow::Owned(catalog.owner_of_relation(view)))
 }
 
 impl Need {
-    fn is_about_object_of(&self, view: &CatalogView) -> bool {
+    /// The function on which it asks for EXECUTE.
+    pub fn executed(&self) -> Option<u32> {
         match self {
-            Need::Rows { relation: id, .. }
-            | Need::Relation { id, .. }
-            | Need::Column(id)
-            | Need::Object { class: ObjectClass::Table | ObjectClass::Sequence, id, .. } => {
-                view.relation(*id).is_some()
-            }
-            Need::Object { class: ObjectClass::Schema, id, .. } => view.schema(SchemaId(*id)).is_some(),
-            Need::Object { class: ObjectClass::Function, id, .. } | Need::Owner(ObjectClass::Function, id) => {
-                *id < crate::catalog::FIRST_USER_OID || view.routine(*id).is_some()
-            }
-            _ => true,
+            Need::Object { class: ObjectClass::Function, id, .. } | Need::StoredCall(id) => Some(*id),
+            _ => None,
         }
+    }
+
+    /// The schema on which it asks for USAGE.
+    pub fn used_schema(&self) -> Option<u32> {
+        match self {
+            Need::Object { class: ObjectClass::Schema, id, rights: Rights::USAGE, .. } => Some(*id),
+            _ => None,
+        }
+    }
+
+    fn check_for(&self, view: &CatalogView, actor: &Actor) -> Result<()> {
+        if actor.superuser { Ok(()) } else { self.check(view, actor) }
     }
 
     fn check(&self, view: &CatalogView, actor: &Actor) -> Result<()> {
@@ -333,6 +329,7 @@ impl Need {
             Need::Owner(class, id) if actor.owns(view, *class, *id) => Ok(()),
             Need::Owner(class, id) => denied_owner(view, *class, *id),
             Need::CreateDatabases(_) if view.role(actor.role).is_some_and(|role| role.record.create_db) => Ok(()),
+            Need::StoredCall(id) => may_execute(view, actor, *id),
             Need::Call { .. } => Ok(()),
             Need::CreateDatabases(message) => denied(*message),
             Need::Comment(role) if view.role(*role).is_some_and(|role| role.superuser) => denied("must be superuser"),
@@ -340,6 +337,17 @@ impl Need {
             Need::Comment(_) => denied("must have CREATEROLE privilege"),
         }
     }
+}
+
+/// Fails unless the role may call a function.
+///
+/// # Errors
+/// 42501 as PostgreSQL words it.
+pub fn may_execute(view: &CatalogView, actor: &Actor, function: u32) -> Result<()> {
+    if actor.rights_on(view, ObjectClass::Function, function).has(Rights::EXECUTE) {
+        return Ok(());
+    }
+    denied_object(view, ObjectClass::Function, function)
 }
 
 /// Whether rights that a role lacks on a table are made up for by those on its columns.
@@ -396,7 +404,7 @@ pub fn object_name(view: &CatalogView, class: ObjectClass, id: u32) -> String {
     found.unwrap_or_else(|| id.to_string())
 }
 
-fn denied<T>(message: impl Into<std::borrow::Cow<'static, str>>) -> Result<T> {
+fn denied<T>(message: impl Into<Cow<'static, str>>) -> Result<T> {
     Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message))
 }
 

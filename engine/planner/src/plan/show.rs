@@ -1,7 +1,11 @@
 //! Bound expressions as SQL text, for EXPLAIN.
 
 use super::{Bound, Expr, IndexSpan, JoinKind, Node, NodeKind, Scan};
-use quorate_types::{Type, TypeContext, Value};
+use quorate_types::stack::descend;
+use quorate_types::{Type, TypeContext, Value, meter};
+
+/// The longest name of a computed column. It holds the names of the columns below, so it could double with each operator.
+const MAX_NAME: usize = 2_000;
 
 /// The names of the values of a row.
 #[derive(Clone, Debug, Default)]
@@ -10,6 +14,11 @@ pub(super) struct Names(Vec<String>);
 impl Names {
     /// The names of the rows of an operator.
     pub(super) fn of(node: &Node) -> Names {
+        meter::step(node.types.len());
+        descend(|| Names::made_by(node))
+    }
+
+    fn made_by(node: &Node) -> Names {
         let names = match &node.kind {
             NodeKind::Scan(scan) => return Names::of_scan(scan),
             NodeKind::VirtualScan { table, columns, .. } => {
@@ -23,7 +32,7 @@ impl Names {
             | NodeKind::Probe { input, .. } => return Names::of(input),
             NodeKind::Project { input, exprs } => {
                 let below = Names::of(input);
-                exprs.iter().map(|expr| show(expr, &below, &[])).collect()
+                exprs.iter().map(|expr| name_of(expr, &below)).collect()
             }
             NodeKind::ProjectSet { input, functions } => {
                 let mut names = Names::of(input).0;
@@ -48,8 +57,8 @@ impl Names {
             }
             NodeKind::Aggregate { input, groups, aggregates, .. } => {
                 let below = Names::of(input);
-                let groups = groups.iter().map(|expr| show(expr, &below, &[]));
-                groups.chain(aggregates.iter().map(|call| show_aggregate(call, &below))).collect()
+                let groups = groups.iter().map(|expr| name_of(expr, &below));
+                groups.chain(aggregates.iter().map(|call| shortened(show_aggregate(call, &below)))).collect()
             }
             NodeKind::SetOp { left, .. } | NodeKind::Recursive { start: left, .. } => return Names::of(left),
             NodeKind::Append { inputs } => return inputs.first().map(Names::of).unwrap_or_default(),
@@ -86,6 +95,19 @@ impl Names {
     fn get(&self, slot: usize) -> String {
         self.0.get(slot).cloned().unwrap_or_else(|| format!("column{}", slot + 1))
     }
+}
+
+fn name_of(expr: &Expr, below: &Names) -> String {
+    shortened(show(expr, below, &[]))
+}
+
+fn shortened(mut name: String) -> String {
+    meter::step(name.len() / 16);
+    if name.len() > MAX_NAME {
+        name.truncate(name.floor_char_boundary(MAX_NAME));
+        name.push_str("...");
+    }
+    name
 }
 
 fn show_aggregate(call: &super::AggregateCall, names: &Names) -> String {

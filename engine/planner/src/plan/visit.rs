@@ -2,7 +2,7 @@
 
 use super::{Bound, Expr, Node, NodeKind, Plan, PlanBody, Scan};
 use crate::statistics::{Evaluate, constant};
-use quorate_types::Value;
+use quorate_types::{Value, meter};
 use std::sync::Arc;
 
 macro_rules! inputs_of {
@@ -35,10 +35,12 @@ macro_rules! inputs_of {
 impl Node {
     /// The operators right below it.
     pub fn inputs(&self) -> Vec<&Node> {
+        meter::step(1);
         inputs_of!(&self.kind, iter)
     }
 
     pub fn inputs_mut(&mut self) -> Vec<&mut Node> {
+        meter::step(1);
         inputs_of!(&mut self.kind, iter_mut, mut)
     }
 

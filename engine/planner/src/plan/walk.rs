@@ -5,6 +5,7 @@ use super::bound::Bound;
 use super::logical::{Query, Rel, SubqueryKind};
 use super::rules::{ViewCondition, WriteRules};
 use quorate_types::error::Result;
+use quorate_types::stack::descend;
 use std::sync::Arc;
 
 /// Visits the queries of a statement, those of its check options included, but not its WITH queries.
@@ -36,7 +37,7 @@ pub fn queries_mut(bound: &mut Bound, visit: &mut dyn FnMut(&mut Query) -> Resul
 /// Visits a relation after all below it, those of its subqueries too. A replacement is not visited again.
 pub fn rels_mut(rel: &mut Rel, visit: &mut dyn FnMut(&mut Rel) -> Result<()>) -> Result<()> {
     let (inputs, exprs) = parts_mut(rel);
-    inputs.into_iter().try_for_each(|input| rels_mut(input, visit))?;
+    descend(|| inputs.into_iter().try_for_each(|input| rels_mut(input, visit)))?;
     exprs.into_iter().try_for_each(|expr| subquery_rels_mut(expr, visit))?;
     visit(rel)
 }

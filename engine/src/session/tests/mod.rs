@@ -32,6 +32,7 @@ mod notifications;
 mod pushdown;
 mod rights;
 mod sequences;
+mod shapes;
 mod spilling;
 mod statistics;
 mod timeout;

@@ -111,11 +111,17 @@ impl<M: From<Method>> Parser<M> {
         if expr.is_predicate() { Err(self.unexpected()) } else { Ok(expr) }
     }
 
-    fn or(&mut self) -> Result<Expr<M>> {
+    /// Begins one more level of nesting.
+    fn enter(&mut self) -> Result<()> {
         self.depth += 1;
         if self.depth > MAX_DEPTH {
             return Err(Error::new(SqlState::STATEMENT_TOO_COMPLEX, "jsonpath is nested too deeply"));
         }
+        Ok(())
+    }
+
+    fn or(&mut self) -> Result<Expr<M>> {
+        self.enter()?;
         let mut left = self.and()?;
         while self.eat("||") {
             let (first, second) = (self.condition(left)?, self.and()?);
@@ -221,10 +227,7 @@ impl<M: From<Method>> Parser<M> {
             return self.primary();
         }
         self.at += 1;
-        self.depth += 1;
-        if self.depth > MAX_DEPTH {
-            return Err(Error::new(SqlState::STATEMENT_TOO_COMPLEX, "jsonpath is nested too deeply"));
-        }
+        self.enter()?;
         let input = self.signed()?;
         self.depth -= 1;
         // A sign before a number belongs to it.
@@ -266,7 +269,9 @@ impl<M: From<Method>> Parser<M> {
                 _ if word.eq_ignore_ascii_case("exists") => {
                     self.at += 1;
                     self.expect("(")?;
+                    self.enter()?;
                     let inner = self.sum()?;
+                    self.depth -= 1;
                     let inner = self.value(inner)?;
                     if !self.is_mark(0, ")") {
                         return Err(self.unexpected());
@@ -333,6 +338,7 @@ impl<M: From<Method>> Parser<M> {
     }
 
     fn subscripts(&mut self) -> Result<Accessor<M>> {
+        self.enter()?;
         self.subscripts += 1;
         let mut list = Vec::new();
         loop {
@@ -350,6 +356,7 @@ impl<M: From<Method>> Parser<M> {
             }
         }
         self.subscripts -= 1;
+        self.depth -= 1;
         Ok(Accessor::Elements(list))
     }
 

@@ -3,17 +3,17 @@
 //! Invariant: an edge is applied by the one join that first has all its leaves. An edge that reads the right side of a LEFT join
 //! also names the leaves which that side needs, so that it sees the rows without partner.
 
-use super::{derived, shares};
+use super::{derived, drops_lonely_rows, shares};
 use crate::optimizer::access::{self, Order};
 use crate::optimizer::build::{Built, Planner, Want, has_subquery};
 use crate::optimizer::cost::{self, Cost};
-use crate::optimizer::rewrite::{conjuncts_of, rejects_null};
+use crate::optimizer::rewrite::conjuncts_of;
 use crate::optimizer::scan::TableSource;
 use crate::plan::choices::{Rule, RuleSet};
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
 use crate::plan::{CompareOp, Expr, JoinKind, Node, NodeKind, SortKey};
 use quorate_types::error::Result;
-use quorate_types::interrupt;
+use quorate_types::meter;
 use std::collections::BTreeSet;
 
 /// Leaves of a graph, one bit for each.
@@ -128,11 +128,7 @@ fn add_parts(rel: Rel, parts: &mut Vec<Part>, conjuncts: &mut Vec<Expr>, joins: 
                 JoinKind::Right => (right, left, JoinKind::Left),
                 kind => (left, right, kind),
             };
-            let drops_lonely_rows = || {
-                let nullable = right.visible();
-                conjuncts.iter().any(|conjunct| rejects_null(conjunct, &nullable))
-            };
-            if kind == JoinKind::Inner || kind == JoinKind::Left && drops_lonely_rows() {
+            if kind == JoinKind::Inner || kind == JoinKind::Left && drops_lonely_rows(conjuncts, &right) {
                 conjuncts.extend(conjuncts_of(on));
                 add_parts(*left, parts, conjuncts, joins);
                 add_parts(*right, parts, conjuncts, joins);
@@ -233,7 +229,7 @@ impl Planner {
             }
         }
         for conjunct in conjuncts {
-            interrupt::spend(graph.leaves.len())?;
+            meter::spend(graph.leaves.len())?;
             let read = graph.leaves_of(&conjunct);
             let is_last = read == 0 || has_subquery(&conjunct);
             match single(read).filter(|at| graph.leaves[*at].kind == JoinKind::Inner) {
@@ -328,8 +324,8 @@ impl Planner {
         want: &Want,
         limit: &Option<Expr>,
     ) -> Result<()> {
-        let mut below = Want::columns(graph.needed.clone());
         let leaf = &mut graph.leaves[at];
+        let mut below = Want::columns(&graph.needed & &leaf.columns);
         if input.is_some() && self.may_lead(leaf, &want.order) {
             (below.order, below.limit) = (want.order.clone(), limit.clone());
         }

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!   pull_up.rs      computed columns of views move above the join, so that their tables take part
+//!   lateral.rs      lateral joins become plain ones where that lets an equality be a key
 //!   graph.rs        the relations that are joined together, and the conditions between them
 //!   derived.rs      conditions that follow from these: equalities, constants, the parts of an OR
 //!   shares.rs       the share of pairs that each condition leaves
@@ -14,6 +15,7 @@
 
 mod derived;
 mod graph;
+mod lateral;
 mod operators;
 mod pairs;
 mod pull_up;
@@ -29,7 +31,9 @@ use crate::plan::choices::Rule;
 use crate::plan::logical::{Col, ColId, Query, Rel, columns_of};
 use crate::plan::{CompareOp, Expr, JoinKind};
 use graph::{Input, Part};
+use lateral::Lateral;
 use quorate_types::error::{Error, Result};
+use quorate_types::meter;
 use std::collections::BTreeSet;
 
 impl Planner {
@@ -41,13 +45,20 @@ impl Planner {
                 self.join(swapped, conjuncts, want)
             }
             Rel::Join { left, right, kind: JoinKind::Left, on, lateral }
-                if optimizes && conjuncts.iter().any(|conjunct| rejects_null(conjunct, &right.visible())) =>
+                if optimizes && drops_lonely_rows(&conjuncts, &right) =>
             {
                 let inner = Rel::Join { left, right, kind: JoinKind::Inner, on, lateral };
                 self.join(inner, conjuncts, want)
             }
             Rel::Join { left, right, kind, on, lateral: true } => {
-                self.lateral(*left, *right, kind, on, conjuncts, want)
+                let join = Lateral { left: *left, right: *right, kind, on };
+                match self.allows(Rule::PullUp).then(|| join.change(&conjuncts)).flatten() {
+                    Some(change) => {
+                        self.fire(Rule::PullUp);
+                        self.build(join.changed(change), conjuncts, want)
+                    }
+                    None => self.lateral(join.left, join.right, kind, join.on, conjuncts, want),
+                }
             }
             rel if optimizes && graph::is_flat(&rel) => self.together(rel, conjuncts, want),
             Rel::Join { left, right, kind: JoinKind::Inner, on, .. } => {
@@ -92,7 +103,7 @@ impl Planner {
         conjuncts: Vec<Expr>,
         want: &Want,
     ) -> Result<Built> {
-        let (left_set, right_set) = (left.visible(), right.visible());
+        let right_set = right.visible();
         let moves = self.options.optimizer && kind != JoinKind::Full;
         // Above: what reads the left side only may go there, unless left rows are made up (FULL).
         let (down, above): (Vec<Expr>, Vec<Expr>) = conjuncts
@@ -101,7 +112,7 @@ impl Planner {
         // In the condition: what reads the right side only restricts it, unless right rows must show (FULL).
         let (mut right_own, on): (Vec<Expr>, Vec<Expr>) = conjuncts_of(on).into_iter().partition(|conjunct| {
             let used = columns_of(conjunct);
-            moves && used.is_disjoint(&left_set) && !used.is_disjoint(&right_set)
+            moves && !used.is_disjoint(&right_set) && !used.difference(&right_set).any(|id| left.shows(*id))
         });
         let reads_right = |on: &Expr| has_subquery(on) && !columns_of(on).is_disjoint(&right_set);
         if kind != JoinKind::Full && on.iter().any(reads_right) {
@@ -113,8 +124,12 @@ impl Planner {
         }
         let needed = Want::columns(want.columns.clone()).and_exprs(on.iter().chain(&above)).columns;
         let order = if kind == JoinKind::Full { Order::new() } else { want.order.clone() };
-        let mut left = self.build(left, down, &Want { order, ..Want::columns(needed.clone()) })?;
         let (of_right, on): (Vec<Expr>, Vec<Expr>) = on.into_iter().partition(reads_right);
+        if of_right.iter().flat_map(columns_of).any(|id| left.shows(id)) {
+            let hint = "Compare columns of both sides, and put the subquery on one side.";
+            return Err(Error::unsupported("FULL JOIN with a subquery that reads both sides is not supported", hint));
+        }
+        let mut left = self.build(left, down, &Want { order, ..Want::columns(&needed - &right_set) })?;
         let mut plain = Vec::with_capacity(on.len() + of_right.len());
         for conjunct in on {
             plain.push(self.lift(conjunct, &mut left)?);
@@ -127,11 +142,6 @@ impl Planner {
         let mut right = self.build(right, right_own, &Want::columns(needed))?;
         // FULL keeps the right rows that fail the condition, so that its subqueries are values beside them.
         for conjunct in of_right {
-            if !columns_of(&conjunct).is_disjoint(&left_set) {
-                let hint = "Compare columns of both sides, and put the subquery on one side.";
-                let what = "FULL JOIN with a subquery that reads both sides is not supported";
-                return Err(Error::unsupported(what, hint));
-            }
             plain.push(self.lift(conjunct, &mut right)?);
         }
         let rows = match kind {
@@ -165,10 +175,11 @@ impl Planner {
             false => Rel::Filter { input: Box::new(right), predicate: Expr::and(inside) },
         };
         let mut needed = Want::columns(want.columns.clone()).and_exprs(on.iter().chain(&above)).columns;
-        needed.extend(right.free());
+        let free = right.free();
+        needed.extend(&free);
         let (order, expected) = (want.order.clone(), self.rows_read(want));
-        let mut left = self.build(left, down, &Want { order, expected, ..Want::columns(needed.clone()) })?;
-        let depends = !right.free().is_disjoint(&left.layout.iter().copied().collect());
+        let mut left = self.build(left, down, &Want { order, expected, ..Want::columns(&needed - &right_set) })?;
+        let depends = left.layout.iter().any(|id| free.contains(id));
         let first = expected.filter(|_| access::satisfied(&left.order, &want.order));
         let runs = first.map_or(left.node.rows, |first| first.min(left.node.rows));
         let copy = (depends && self.may_share(&right, runs)).then(|| right.clone());
@@ -191,6 +202,15 @@ impl Planner {
         };
         let built = self.nested(left, right, kind, on, rows.max(1.0), depends)?;
         self.filter(built, above)
+    }
+}
+
+/// Whether a condition above a LEFT join fails for the rows without partner.
+fn drops_lonely_rows(conjuncts: &[Expr], right: &Rel) -> bool {
+    !conjuncts.is_empty() && {
+        let nullable = right.visible();
+        meter::step(conjuncts.len());
+        conjuncts.iter().any(|conjunct| rejects_null(conjunct, &nullable))
     }
 }
 

@@ -12,6 +12,7 @@ use crate::plan::choices::Rule;
 use crate::plan::logical::{Col, ColId};
 use crate::plan::{Expr, JoinKind, Node, NodeKind};
 use quorate_types::error::{Error, Result};
+use quorate_types::meter;
 use std::collections::BTreeSet;
 
 /// The result that a join has to give, by whichever method.
@@ -226,6 +227,7 @@ impl Planner {
 }
 
 fn joined_row(left: &Built, right: &Built, kind: JoinKind) -> (Vec<quorate_types::Type>, Vec<ColId>) {
+    meter::keep((left.layout.len() + right.layout.len()) * size_of::<quorate_types::Type>());
     let mut types = left.node.types.clone();
     let mut layout = left.layout.clone();
     if !matches!(kind, JoinKind::Semi | JoinKind::Anti) {

@@ -4,6 +4,7 @@
 use crate::optimizer::build::has_subquery;
 use crate::plan::logical::{Col, ColId, Rel, collect_columns, renumber};
 use crate::plan::{Expr, JoinKind};
+use quorate_types::stack::descend;
 use std::collections::{BTreeMap, BTreeSet};
 
 type Layer = Vec<(Col, Expr)>;
@@ -30,7 +31,7 @@ pub(super) fn computed_columns(rel: &mut Rel, conjuncts: &mut [Expr]) -> Vec<Lay
 
 /// `read` has the columns of the conditions above. Where an outer join may make them NULL, only copies stay the same.
 fn take(rel: &mut Rel, read: &mut BTreeSet<ColId>, is_nullable: bool, layers: &mut Vec<Layer>) {
-    match rel {
+    descend(|| match rel {
         Rel::Filter { input, predicate } => {
             collect_columns(predicate, read);
             take(input, read, is_nullable, layers);
@@ -43,9 +44,8 @@ fn take(rel: &mut Rel, read: &mut BTreeSet<ColId>, is_nullable: bool, layers: &m
             }
         }
         Rel::Extend { input, columns } if is_worth(input) => {
-            let below = input.visible();
             let moves = |(col, expr): &(Col, Expr)| match expr {
-                Expr::Column { slot, ty } => below.contains(slot) && *ty == col.ty,
+                Expr::Column { slot, ty } => *ty == col.ty && input.shows(*slot),
                 _ => !is_nullable && !read.contains(&col.id) && !expr.has_effects() && !has_subquery(expr),
             };
             if !columns.iter().all(moves) {
@@ -61,13 +61,13 @@ fn take(rel: &mut Rel, read: &mut BTreeSet<ColId>, is_nullable: bool, layers: &m
             *rel = std::mem::replace(&mut **input, Rel::Values { rows: Vec::new(), columns: Vec::new() });
         }
         _ => {}
-    }
+    });
 }
 
 /// Whether the join gains from seeing the relation itself.
 fn is_worth(rel: &Rel) -> bool {
     match rel {
-        Rel::Filter { input, .. } | Rel::Extend { input, .. } => is_worth(input),
+        Rel::Filter { input, .. } | Rel::Extend { input, .. } => descend(|| is_worth(input)),
         other => matches!(other, Rel::Table { .. } | Rel::Join { lateral: false, .. }),
     }
 }

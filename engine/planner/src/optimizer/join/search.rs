@@ -11,7 +11,7 @@ use crate::optimizer::cost::{self, Cost};
 use crate::plan::choices::Rule;
 use crate::plan::{Expr, JoinKind, Node, NodeKind, Scan};
 use quorate_types::error::{Error, Result};
-use quorate_types::interrupt;
+use quorate_types::meter;
 use std::collections::HashMap;
 
 /// The left side of a hash join filters the scan of the right one if it has so few rows, and a quarter of the right ones at most.
@@ -75,7 +75,7 @@ pub(super) fn cheapest(planner: &Planner, graph: &Graph, want: &Want, fraction: 
     if planner.allows(Rule::JoinOrder) {
         let adjacent = adjacency(graph);
         for (left, right) in connected_pairs(&adjacent).unwrap_or_default() {
-            interrupt::spend(1)?;
+            meter::spend(1 + graph.edges.len())?;
             search.try_both(left, right);
         }
         if !search.entries.contains_key(&all) {
@@ -138,7 +138,7 @@ impl Search<'_> {
         for (at, left) in sets.iter().enumerate() {
             let near = adjacent.map_or(Set::MAX, |adjacent| neighbours(adjacent, *left));
             for right in sets[at + 1..].iter().filter(|right| near & **right != 0) {
-                interrupt::spend(1)?;
+                meter::spend(1 + self.graph.edges.len() / 8)?;
                 if !self.entries.contains_key(&(left | right)) {
                     self.try_both(*left, *right);
                 }
@@ -254,7 +254,10 @@ impl Search<'_> {
         };
         let indexed = single(right).filter(|_| edges != 0).and_then(|at| {
             let planner = self.planner;
-            *self.indexed.entry((at, edges)).or_insert_with(|| planner.indexed_method(graph, left, at))
+            *self
+                .indexed
+                .entry((at, edges))
+                .or_insert_with(|| meter::scratch(|| planner.indexed_method(graph, left, at)))
         });
         // Guesses cannot tell how many rows of a span the keys of a shorter side find, but it is not more than all of them.
         let is_narrowed = |each: f64| {

@@ -12,6 +12,13 @@ const MAX_DEPTH: usize = 1_000;
 
 /// Reads a body in PL/pgSQL.
 pub fn parse(body: &str, heading: &Heading<'_>) -> Result<Code> {
+    quorate_types::meter::run(|| {
+        crate::parser::weight::charge(body);
+        read(body, heading)
+    })
+}
+
+fn read(body: &str, heading: &Heading<'_>) -> Result<Code> {
     let (code, scope) = Code::begin(heading);
     let (open, cursors, pieces) = (Vec::new(), Default::default(), pieces(body)?);
     let mut reader = Reader { heading, body, pieces, at: 0, code, scope, open, cursors, depth: 0, place: (1, "") };

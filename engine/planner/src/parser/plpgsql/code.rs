@@ -296,7 +296,7 @@ impl Code {
 
     fn in_sight(&self, scope: Scope) -> impl Iterator<Item = &Name> {
         let name = |scope: Scope| scope.map(|at| &self.names[at]);
-        std::iter::successors(name(scope), move |last| name(last.before))
+        std::iter::successors(name(scope), move |last| name(last.before)).inspect(|_| quorate_types::meter::step(1))
     }
 
     /// Whether the innermost block has a variable of this name.

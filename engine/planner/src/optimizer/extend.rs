@@ -1,0 +1,141 @@
+//! Computed columns and set-returning functions of the select list.
+
+use super::build::{Built, Planner, Want, has_subquery};
+use super::cost;
+use super::limit::first_rows;
+use crate::plan::logical::{Col, ColId, Rel, columns_of};
+use crate::plan::{Expr, Node, NodeKind, TableFunction};
+use quorate_types::error::Result;
+use quorate_types::meter;
+use std::collections::BTreeSet;
+
+impl Planner {
+    /// Computed columns. Conditions over them are put over their definitions, if these are cheap to repeat.
+    pub(super) fn extend(
+        &mut self,
+        input: Rel,
+        columns: Vec<(Col, Expr)>,
+        conjuncts: Vec<Expr>,
+        want: &Want,
+    ) -> Result<Built> {
+        let own: BTreeSet<ColId> = columns.iter().map(|(col, _)| col.id).collect();
+        let (mut down, mut here) = (Vec::new(), Vec::new());
+        for mut conjunct in conjuncts {
+            repeat_cheap(&mut conjunct, &columns);
+            if columns_of(&conjunct).is_disjoint(&own) { down.push(conjunct) } else { here.push(conjunct) }
+        }
+        let used = Want::columns(want.columns.clone()).and_exprs(&here).columns;
+        // What is volatile runs even if its value is not read.
+        let is_needed = |(col, expr): &(Col, Expr)| used.contains(&col.id) || expr.has_effects();
+        let columns: Vec<(Col, Expr)> = columns.into_iter().filter(is_needed).collect();
+        let mut below = Want {
+            columns: used.iter().filter(|id| !own.contains(id)).copied().collect(),
+            order: want.order.iter().map(|(id, descending)| (renamed(*id, &columns), *descending)).collect(),
+            limit: want.limit.clone().filter(|_| here.is_empty()),
+            expected: want.expected.filter(|_| here.is_empty()),
+            skipped: want.skipped,
+        };
+        below = below.and_exprs(columns.iter().map(|(_, expr)| expr));
+        if below.order.iter().any(|(id, _)| own.contains(id)) {
+            below.order.clear();
+            (below.limit, below.expected) = (None, None);
+        }
+        let mut built = self.build(input, down, &below)?;
+        if columns.is_empty() {
+            return self.filter(built, here);
+        }
+        if columns.iter().any(|(_, expr)| expr.is_volatile() || has_subquery(expr)) {
+            built = first_rows(built, &below, self.rows_read(&below));
+        }
+        // Rows in the order of a column are in the order of its copy.
+        for key in &mut built.order {
+            key.0 = want.order.iter().map(|(id, _)| *id).find(|id| renamed(*id, &columns) == key.0).unwrap_or(key.0);
+        }
+        let mut computed = Vec::with_capacity(columns.len());
+        for (col, expr) in columns {
+            self.estimator.note_copy(col.id, &expr);
+            let lifted = self.lift(expr, &mut built)?;
+            computed.push((col, lifted));
+        }
+        let mut exprs = Vec::new();
+        let mut types = Vec::new();
+        let mut layout = Vec::new();
+        for (slot, id) in built.layout.iter().enumerate() {
+            if used.contains(id) {
+                let ty = built.node.types[slot].clone();
+                exprs.push(Expr::Column { slot, ty: ty.clone() });
+                types.push(ty);
+                layout.push(*id);
+            }
+        }
+        for (col, expr) in computed {
+            exprs.push(self.slots(expr, &built.layout)?);
+            types.push(col.ty);
+            layout.push(col.id);
+        }
+        let built = self.project(built, exprs, types, layout);
+        self.filter(built, here)
+    }
+
+    pub(super) fn extend_set(
+        &mut self,
+        input: Rel,
+        functions: Vec<(Col, TableFunction, Vec<Expr>)>,
+        conjuncts: Vec<Expr>,
+        want: &Want,
+    ) -> Result<Built> {
+        let own: BTreeSet<ColId> = functions.iter().map(|(col, _, _)| col.id).collect();
+        let (down, here): (Vec<Expr>, Vec<Expr>) = conjuncts
+            .into_iter()
+            .partition(|conjunct| columns_of(conjunct).is_disjoint(&own) && !conjunct.is_volatile());
+        let below = Want::columns(want.columns.clone())
+            .and_exprs(&here)
+            .and_exprs(functions.iter().flat_map(|(_, _, args)| args));
+        let mut built = self.build(input, down, &below)?;
+        let mut calls = Vec::with_capacity(functions.len());
+        let mut added = Vec::with_capacity(functions.len());
+        for (col, function, args) in functions {
+            let mut lifted = Vec::with_capacity(args.len());
+            for arg in args {
+                lifted.push(self.lift(arg, &mut built)?);
+            }
+            calls.push((function, lifted));
+            added.push(col);
+        }
+        let mut slotted = Vec::with_capacity(calls.len());
+        for (function, args) in calls {
+            slotted.push((function, self.all_slots(args, &built.layout)?));
+        }
+        let mut types = built.node.types.clone();
+        let mut layout = built.layout;
+        types.extend(added.iter().map(|col| col.ty.clone()));
+        layout.extend(added.iter().map(|col| col.id));
+        let rows = built.node.rows * cost::FUNCTION_ROWS;
+        let kind = NodeKind::ProjectSet { input: Box::new(built.node), functions: slotted };
+        self.filter(Built { node: Node { kind, types, rows }, layout, order: built.order }, here)
+    }
+}
+
+/// The column that a computed column is a copy of; the column itself if it is none.
+fn renamed(id: ColId, columns: &[(Col, Expr)]) -> ColId {
+    meter::step(columns.len() / 16);
+    columns
+        .iter()
+        .find_map(|(col, expr)| match expr {
+            Expr::Column { slot, .. } if col.id == id => Some(*slot),
+            _ => None,
+        })
+        .unwrap_or(id)
+}
+
+/// Puts the definitions of computed columns into a condition where that costs nothing.
+fn repeat_cheap(conjunct: &mut Expr, columns: &[(Col, Expr)]) {
+    conjunct.transform(&mut |part| {
+        let Expr::Column { slot, .. } = part else { return };
+        meter::step(columns.len() / 16);
+        let definition = columns.iter().find(|(col, _)| col.id == *slot).map(|(_, expr)| expr);
+        if let Some(definition @ (Expr::Column { .. } | Expr::Literal { .. } | Expr::Parameter { .. })) = definition {
+            *part = definition.clone();
+        }
+    });
+}

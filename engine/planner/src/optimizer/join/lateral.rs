@@ -1,0 +1,179 @@
+//! Lateral joins that hide an equality. A lateral side runs for each left row, so a condition on its columns can be no key of a
+//! join. Each rule here takes one step towards a form in which it can:
+//!
+//! ```text
+//!   l, LATERAL (VALUES (l.n))                    l with a computed column
+//!   l, LATERAL (SELECT ... FROM r WHERE p)       the computed columns and p, above l JOIN r
+//!   l, LATERAL (a JOIN b)                        (l, LATERAL a), LATERAL b
+//!   (a JOIN b), LATERAL f(a.n)                   (a, LATERAL f(a.n)) JOIN b
+//!   l, LATERAL r, where r reads nothing of l     l JOIN r
+//! ```
+//! Invariant: a column is computed only for rows that pass the conditions below it, which may keep it from failing.
+//! Invariant: a side that locks, is volatile or calls a routine stays as it is.
+
+use crate::optimizer::build::has_subquery;
+use crate::optimizer::rewrite::conjuncts_of;
+use crate::plan::logical::{ColId, Rel, columns_of};
+use crate::plan::{CompareOp, Expr, JoinKind};
+use std::collections::BTreeSet;
+
+/// A lateral join, taken apart.
+pub(super) struct Lateral {
+    pub left: Rel,
+    pub right: Rel,
+    pub kind: JoinKind,
+    pub on: Expr,
+}
+
+/// The rule that applies to a lateral join.
+#[derive(Clone, Copy)]
+pub(super) enum Change {
+    /// The right side reads nothing of the left one.
+    Plain,
+    /// The top of the right side moves out of it.
+    Open,
+    /// The right side is joined to one input of the left side, first: to its left one, or else to its right one.
+    Sink { to_left: bool },
+}
+
+impl Lateral {
+    /// The next step, if `conjuncts` above the join or its own condition gain from one.
+    pub(super) fn change(&self, conjuncts: &[Expr]) -> Option<Change> {
+        let on = terms(&self.on);
+        let equalities: Vec<BTreeSet<ColId>> = on.iter().chain(conjuncts).filter_map(equated).collect();
+        if equalities.is_empty() && !holds_lateral(&self.right) || !is_movable(&self.right) {
+            return None;
+        }
+        let made = self.right.visible();
+        let mut keys = equalities.iter().filter(|read| !read.is_disjoint(&made)).peekable();
+        if keys.peek().is_none() && !holds_lateral(&self.right) {
+            return None;
+        }
+        let free = self.right.free();
+        let reads = |rel: &Rel| free.iter().any(|id| rel.shows(*id));
+        let mut is_key_of = |rel: &Rel| keys.any(|read| read.difference(&made).any(|id| rel.shows(*id)));
+        if !reads(&self.left) {
+            return is_key_of(&self.left).then_some(Change::Plain);
+        }
+        if self.kind == JoinKind::Left {
+            let has_always_one_row = is_one_row(&self.right) && self.on == Expr::bool(true);
+            return has_always_one_row.then_some(Change::Open);
+        }
+        if self.kind != JoinKind::Inner {
+            return None;
+        }
+        if let Rel::Join { left, right, kind: JoinKind::Inner, lateral, on: own } = &self.left {
+            let is_tied = *lateral && (!is_movable(right) || right.free().iter().any(|id| left.shows(*id)));
+            // Inputs that have a key of their own may leave few rows for the lateral side, and only those that it can take.
+            let joins_inputs =
+                |read: BTreeSet<ColId>| read.iter().any(|id| right.shows(*id)) && read.iter().any(|id| left.shows(*id));
+            let has_key = terms(own).iter().chain(on).chain(conjuncts).filter_map(equated).any(joins_inputs);
+            let to_left = !reads(right);
+            if !is_tied && !has_key && (to_left || !reads(left)) && is_key_of(&self.left) {
+                return Some(Change::Sink { to_left });
+            }
+        }
+        can_open(&self.right).then_some(Change::Open)
+    }
+
+    /// The same rows after a step.
+    pub(super) fn changed(self, change: Change) -> Rel {
+        let Lateral { left, right, kind, on } = self;
+        let lateral = !matches!(change, Change::Plain);
+        match (change, left, right) {
+            (Change::Open, left, Rel::Values { mut rows, columns }) if rows.len() == 1 => filtered(
+                Rel::Extend { input: Box::new(left), columns: columns.into_iter().zip(rows.remove(0)).collect() },
+                on,
+            ),
+            (Change::Open, left, Rel::Extend { input, columns }) if is_one_row(&input) => {
+                let below = Lateral { left, right: *input, kind, on: Expr::bool(true) }.changed(Change::Open);
+                filtered(Rel::Extend { input: Box::new(below), columns }, on)
+            }
+            (Change::Open, left, Rel::Extend { input, columns }) => {
+                filtered(Rel::Extend { input: Box::new(joined(left, *input, Expr::bool(true), true)), columns }, on)
+            }
+            (Change::Open, left, Rel::Filter { input, predicate }) => joined(left, *input, both(predicate, on), true),
+            (Change::Open, left, Rel::Join { left: first, right: second, on: own, .. }) => {
+                joined(joined(left, *first, Expr::bool(true), true), *second, both(own, on), true)
+            }
+            (Change::Sink { to_left }, Rel::Join { left: first, right: second, on: own, .. }, right) => {
+                let beside = |input: Box<Rel>| joined(*input, right, Expr::bool(true), true);
+                let (first, second) = if to_left { (beside(first), *second) } else { (*first, beside(second)) };
+                joined(first, second, both(own, on), false)
+            }
+            (_, left, right) => Rel::Join { left: Box::new(left), right: Box::new(right), kind, on, lateral },
+        }
+    }
+}
+
+fn terms(condition: &Expr) -> &[Expr] {
+    if let Expr::And(parts) = condition { parts } else { std::slice::from_ref(condition) }
+}
+
+/// The columns of an equality that could be the key of a join.
+fn equated(conjunct: &Expr) -> Option<BTreeSet<ColId>> {
+    let Expr::Compare { op: CompareOp::Eq, left, right } = conjunct else { return None };
+    let (mut read, other) = (columns_of(left), columns_of(right));
+    let is_key = !read.is_empty() && !other.is_empty() && !has_subquery(conjunct);
+    read.extend(other);
+    is_key.then_some(read)
+}
+
+fn is_movable(rel: &Rel) -> bool {
+    let mut movable = !rel.is_volatile();
+    rel.walk(&mut |rel| {
+        movable &= !matches!(rel, Rel::Table { lock: Some(_), .. } | Rel::WorkTable { .. } | Rel::OuterValues { .. });
+        rel.own_exprs(&mut |expr| movable &= !expr.calls_routine());
+    });
+    movable
+}
+
+/// Whether the top of a lateral side means the same outside of it.
+fn can_open(rel: &Rel) -> bool {
+    let mut is_plain = true;
+    rel.own_exprs(&mut |expr| is_plain &= !has_subquery(expr));
+    match rel {
+        Rel::Values { rows, .. } => is_plain && rows.len() == 1,
+        Rel::Filter { .. } | Rel::Extend { .. } | Rel::Join { kind: JoinKind::Inner, .. } => is_plain,
+        _ => false,
+    }
+}
+
+/// Whether a relation is one row of computed values.
+fn is_one_row(rel: &Rel) -> bool {
+    match rel {
+        Rel::Extend { input, .. } => can_open(rel) && is_one_row(input),
+        Rel::Values { .. } => can_open(rel),
+        _ => false,
+    }
+}
+
+/// Whether the inner joins at the top of a relation have an equality, and a side that is lateral or has no table.
+fn holds_lateral(rel: &Rel) -> bool {
+    fn look(rel: &Rel, has_key: &mut bool) -> bool {
+        rel.own_exprs(&mut |expr| {
+            *has_key |= expr.any(&mut |part| matches!(part, Expr::Compare { op: CompareOp::Eq, .. }))
+        });
+        match rel {
+            Rel::Filter { input, .. } | Rel::Extend { input, .. } => look(input, has_key),
+            Rel::Join { left, right, kind: JoinKind::Inner, lateral, .. } => {
+                *lateral || is_one_row(left) || is_one_row(right) || look(left, has_key) || look(right, has_key)
+            }
+            _ => false,
+        }
+    }
+    let mut has_key = false;
+    look(rel, &mut has_key) && has_key
+}
+
+fn joined(left: Rel, right: Rel, on: Expr, lateral: bool) -> Rel {
+    Rel::Join { left: Box::new(left), right: Box::new(right), kind: JoinKind::Inner, on, lateral }
+}
+
+fn filtered(input: Rel, predicate: Expr) -> Rel {
+    Rel::Filter { input: Box::new(input), predicate }
+}
+
+fn both(one: Expr, other: Expr) -> Expr {
+    Expr::and(conjuncts_of(Expr::And(vec![one, other])))
+}

@@ -1,0 +1,54 @@
+//! The prepared statements that the sessions of a node share, bounded in number and in bytes.
+//!
+//! Invariant: a statement whose memory is charged to a session is not kept, so the charge ends with its use.
+
+use super::Prepared;
+use lru::LruCache;
+use parking_lot::Mutex;
+use std::sync::Arc;
+
+const MAX_STATEMENTS: usize = 1_024;
+const MAX_BYTES: usize = 64 << 20;
+
+/// Prepared statements by key. The lock is held for one look-up, inside no other.
+pub(super) struct PlanCache {
+    entries: Mutex<Entries>,
+}
+
+struct Entries {
+    /// Each with its bytes.
+    by_key: LruCache<String, (Arc<Prepared>, usize), ahash::RandomState>,
+    bytes: usize,
+}
+
+impl Default for PlanCache {
+    fn default() -> PlanCache {
+        let by_key = LruCache::unbounded_with_hasher(ahash::RandomState::with_seeds(1, 2, 3, 4));
+        PlanCache { entries: Mutex::new(Entries { by_key, bytes: 0 }) }
+    }
+}
+
+impl PlanCache {
+    pub(super) fn get(&self, key: &str) -> Option<Arc<Prepared>> {
+        Some(self.entries.lock().by_key.get(key)?.0.clone())
+    }
+
+    pub(super) fn put(&self, key: String, prepared: Arc<Prepared>) {
+        let Some(bytes) = prepared.uncharged_bytes() else { return };
+        let mut entries = self.entries.lock();
+        let replaced = entries.by_key.put(key, (prepared, bytes));
+        entries.bytes = entries.bytes + bytes - replaced.map_or(0, |(_, bytes)| bytes);
+        while (entries.by_key.len() > MAX_STATEMENTS || entries.bytes > MAX_BYTES)
+            && let Some((_, (_, bytes))) = entries.by_key.pop_lru()
+        {
+            entries.bytes -= bytes;
+        }
+    }
+
+    /// Forgets everything (DISCARD PLANS).
+    pub(super) fn clear(&self) {
+        let mut entries = self.entries.lock();
+        entries.by_key.clear();
+        entries.bytes = 0;
+    }
+}

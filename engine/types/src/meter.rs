@@ -1,0 +1,225 @@
+//! Time and memory of the work on a statement's trees: parsing, binding, optimizing, compiling and printing.
+//!
+//! ```text
+//!   run(work)        the statement's deadline, cancel requests and memory apply to all of `work`
+//!     step(n)        counts work; the walkers of the trees call it for each node
+//!     keep(bytes)    counts memory, which stays counted until `run` ends
+//!     scratch(work)  `work` keeps nothing of what it counts
+//!     retain()       the memory counted so far belongs to the result
+//! ```
+//! These trees are walked, compared and copied by hundreds of functions that cannot fail. So `step` and `keep` return no error:
+//! they unwind the stack to `run`, which returns it. That is no panic, and calls no panic hook. Where unwinding is compiled out,
+//! and outside of `run`, the work goes on to the next [`spend`], which returns the error.
+//!
+//! Invariant: work inside `run` changes only what it owns, so it can be abandoned at any step.
+
+use crate::budget::{Account, UNIT};
+use crate::error::{Error, Result};
+use crate::interrupt;
+use std::cell::{Cell, RefCell};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::sync::Arc;
+
+/// Steps between two checks.
+const STEPS: usize = 1024;
+/// Bytes that count as one step, so that a check comes with each [`UNIT`].
+const STEP_BYTES: usize = UNIT / STEPS;
+/// A result from this size on stays charged for as long as it lives.
+const LARGE_BYTES: usize = 2 << 20;
+
+thread_local! {
+    /// Steps left before the next check.
+    static LEFT: Cell<usize> = const { Cell::new(STEPS) };
+    /// Bytes counted in the innermost [`run`].
+    static KEPT: Cell<usize> = const { Cell::new(0) };
+    /// The charge for them; `None` outside of `run`.
+    static CHARGE: RefCell<Option<Charge>> = const { RefCell::new(None) };
+}
+
+/// Bytes that are charged to a session until this is dropped.
+#[derive(Debug, Default)]
+struct Charge {
+    bytes: usize,
+    account: Option<Arc<dyn Account>>,
+}
+
+impl Charge {
+    fn set(&mut self, bytes: usize) -> Result<()> {
+        if self.account.is_none() && bytes >= UNIT {
+            self.account = interrupt::account();
+        }
+        let Some(account) = &self.account else { return Ok(()) };
+        match bytes.checked_sub(self.bytes) {
+            Some(more) => account.charge_for(more, "the text and plan of a statement")?,
+            None => account.refund(self.bytes - bytes),
+        }
+        self.bytes = bytes;
+        Ok(())
+    }
+}
+
+impl Drop for Charge {
+    fn drop(&mut self) {
+        self.account.iter().for_each(|account| account.refund(self.bytes));
+    }
+}
+
+/// The memory of a tree that outlives the work on it.
+#[derive(Clone, Debug, Default)]
+pub struct Footprint {
+    bytes: usize,
+    charge: Option<Arc<Charge>>,
+}
+
+impl Footprint {
+    pub fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// Whether the tree is so large that it stays charged to the session that made it. The holder of smaller ones bounds their sum.
+    pub fn is_charged(&self) -> bool {
+        self.charge.is_some()
+    }
+}
+
+/// The payload that unwinds to [`run`].
+struct Stopped(Error);
+
+/// Runs `work` until it ends, or until the statement is cancelled, late or out of memory.
+pub fn run<T>(work: impl FnOnce() -> Result<T>) -> Result<T> {
+    let outer = (KEPT.replace(0), CHARGE.replace(Some(Charge::default())));
+    let result = interrupt::keeping_guard(|| catch_unwind(AssertUnwindSafe(work)));
+    KEPT.set(outer.0);
+    CHARGE.set(outer.1);
+    result.unwrap_or_else(|payload| match payload.downcast::<Stopped>() {
+        Ok(stopped) => Err(stopped.0),
+        Err(panic) => resume_unwind(panic),
+    })
+}
+
+/// Counts steps; fails if the statement must end.
+#[inline]
+pub fn spend(steps: usize) -> Result<()> {
+    let left = LEFT.get();
+    if steps < left {
+        LEFT.set(left - steps);
+        return Ok(());
+    }
+    check(steps)
+}
+
+/// Counts steps; unwinds to [`run`] if the statement must end.
+#[inline]
+pub fn step(steps: usize) {
+    if let Err(error) = spend(steps) {
+        stop(error);
+    }
+}
+
+/// Counts bytes that the work is about to allocate.
+#[inline]
+pub fn keep(bytes: usize) {
+    KEPT.set(KEPT.get().saturating_add(bytes));
+    step(1 + bytes / STEP_BYTES);
+}
+
+/// The bytes that the innermost [`run`] has counted.
+pub fn kept() -> usize {
+    KEPT.get()
+}
+
+/// Runs work whose memory is free again when it ends.
+pub fn scratch<T>(work: impl FnOnce() -> T) -> T {
+    let before = KEPT.get();
+    let result = work();
+    KEPT.set(before);
+    result
+}
+
+/// Hands the memory that the innermost [`run`] has counted over to its result.
+pub fn retain() -> Result<Footprint> {
+    let bytes = KEPT.get();
+    if bytes < LARGE_BYTES {
+        return Ok(Footprint { bytes, charge: None });
+    }
+    check(0)?;
+    KEPT.set(0);
+    Ok(Footprint { bytes, charge: CHARGE.with_borrow_mut(|charge| charge.as_mut().map(std::mem::take)).map(Arc::new) })
+}
+
+#[cold]
+fn check(steps: usize) -> Result<()> {
+    // After a failure the next step checks again: the caller may have been unable to stop.
+    LEFT.set(0);
+    interrupt::check(steps.max(STEPS))?;
+    CHARGE.with_borrow_mut(|charge| charge.as_mut().map_or(Ok(()), |charge| charge.set(KEPT.get())))?;
+    LEFT.set(STEPS);
+    Ok(())
+}
+
+#[cold]
+fn stop(error: Error) {
+    if cfg!(panic = "unwind") && !std::thread::panicking() && CHARGE.with_borrow(Option::is_some) {
+        resume_unwind(Box::new(Stopped(error)));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::error::SqlState;
+    use crate::interrupt::{Interrupt, Signals};
+    use quorate_net::runtime::Runtime;
+    use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+
+    const LIMIT: usize = 8 << 20;
+
+    #[derive(Debug, Default)]
+    struct Limited(AtomicUsize);
+
+    impl Account for Limited {
+        fn charge_for(&self, bytes: usize, _purpose: &str) -> Result<()> {
+            let add = |used: usize| Some(used + bytes).filter(|sum| *sum <= LIMIT);
+            self.0
+                .fetch_update(Relaxed, Relaxed, add)
+                .map(drop)
+                .map_err(|_| Error::new(SqlState::OUT_OF_MEMORY, "full"))
+        }
+
+        fn refund(&self, bytes: usize) {
+            self.0.fetch_sub(bytes, Relaxed);
+        }
+    }
+
+    #[tokio::test]
+    async fn work_that_cannot_fail_is_stopped_and_its_memory_returned() {
+        let (signals, account) = (Arc::new(Signals::default()), Arc::new(Limited::default()));
+        signals.charge_to(account.clone());
+        Interrupt::new(Runtime::real(), signals.clone(), None).watch_sync(|| {
+            let endless = |each: fn()| {
+                run::<()>(|| {
+                    loop {
+                        each()
+                    }
+                })
+                .unwrap_err()
+            };
+            assert!(endless(|| keep(100)).is(SqlState::OUT_OF_MEMORY));
+            assert_eq!(account.0.load(Relaxed), 0);
+
+            let footprint = run(|| {
+                (0..100).for_each(|_| scratch(|| keep(LIMIT / 2)));
+                keep(LARGE_BYTES);
+                retain()
+            });
+            assert_eq!(account.0.load(Relaxed), LARGE_BYTES);
+            drop(footprint);
+            assert_eq!(account.0.load(Relaxed), 0);
+
+            signals.requested.store(true, Relaxed);
+            assert!(endless(|| step(1)).is(SqlState::QUERY_CANCELED));
+            step(STEPS);
+            assert!(spend(1).is_err());
+        });
+    }
+}
