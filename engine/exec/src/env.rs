@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 use quorate_function::regexes::Regexes;
 use quorate_net::runtime::Runtime;
 use quorate_planner::catalog::{Actor, CatalogView, DatabaseId, RoleId, SearchPath, SequenceId};
+use quorate_planner::plan::Needs;
 use quorate_txn::jobs::{Job, Running};
 use quorate_types::error::SqlState;
 use quorate_types::{TypeContext, Value};
@@ -58,14 +59,24 @@ pub struct Facts {
     pub read_only: bool,
     /// The transaction's isolation level, as SHOW prints it.
     pub isolation: &'static str,
-    /// The catalog whose rights count; it may be newer than `catalog`.
+    /// The catalog whose rights count: the newest one, with the transaction's own changes and with the last state of the objects
+    /// that have been dropped from `catalog`.
     pub rights: Arc<CatalogView>,
+    /// The transaction reads AS OF a moment of the past.
+    pub is_as_of: bool,
     /// The locks of the session, and the ID of its transaction.
     pub state: Arc<SessionState>,
     /// The cursors and prepared statements of the session, if the statement may look at them.
     pub lists: Option<Arc<crate::SessionLists>>,
     /// When the node started, in microseconds since 2000.
     pub started: i64,
+}
+
+impl Facts {
+    /// Fails unless the current role may run a plan that was made with its catalog.
+    pub(crate) fn permit(&self, needs: &Needs) -> quorate_types::error::Result<()> {
+        needs.check_past(&self.rights, &self.catalog, &self.actor, self.is_as_of)
+    }
 }
 
 /// The last values that a session took from sequences. The lock is held for one look-up, inside no other.
@@ -149,6 +160,7 @@ pub struct Effects {
     /// An advisory lock was granted.
     pub has_locked: bool,
     pub notices: Vec<Notice>,
+    pub(crate) notice_memory: super::notice::NoticeMemory,
     /// Left by routines.
     pub nested: super::routine::Nested,
 }
@@ -227,11 +239,6 @@ impl Env {
     /// The time now, in microseconds since 2000.
     pub fn clock(&self) -> i64 {
         wall_to_pg(self.facts.runtime.wall())
-    }
-
-    /// Adds a message.
-    pub fn notice(&self, notice: Notice) {
-        self.effects.borrow_mut().notices.push(notice);
     }
 
     /// The value of a setting that belongs to the open transaction.

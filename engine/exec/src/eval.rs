@@ -11,9 +11,11 @@
 
 use super::env::Env;
 use super::{function, operator_kernel};
+use quorate_function::json;
 use quorate_function::regexes::Flags;
+use quorate_function::syntax::ROW_FIELD;
 pub use quorate_function::value::{as_array, quantify, same};
-use quorate_planner::plan::{CompareOp, Expr};
+use quorate_planner::plan::{CompareOp, Expr, Operator};
 use quorate_types::error::{Error, Result};
 use quorate_types::interrupt;
 use quorate_types::stack;
@@ -56,6 +58,7 @@ impl Env {
                 let outer = self.outer.len().checked_sub(*depth).and_then(|at| self.outer.get(at));
                 outer.and_then(|row| row.get(*slot)).map(Cow::Borrowed).ok_or_else(|| missing("outer column", *slot))
             }
+            Expr::Call { .. } if let Some(field) = self.field(expr, row) => Ok(Cow::Borrowed(field)),
             awaited if let Some(value) = self.nesting.value_of(awaited) => Ok(Cow::Borrowed(value)),
             computed => {
                 let value = self.operands.around(|| stack::deeper(|| self.compute(computed, row)))?;
@@ -63,6 +66,17 @@ impl Env {
                 Ok(Cow::Owned(value))
             }
         }
+    }
+
+    /// The value of a field of a column or parameter. It is not weighed like a computed value, since it may be a long array.
+    fn field<'a>(&'a self, expr: &Expr, row: &'a [Value]) -> Option<&'a Value> {
+        let (whole, at) = field_of(expr)?;
+        let whole = match whole {
+            Expr::Parameter { index, .. } => self.params.get(*index),
+            Expr::Column { slot, .. } => row.get(*slot),
+            inner => stack::deeper(|| self.field(inner, row)),
+        };
+        if let Value::Record(fields) = whole? { fields.get(at) } else { None }
     }
 
     fn compute(&self, expr: &Expr, row: &[Value]) -> Result<Value> {
@@ -109,6 +123,11 @@ impl Env {
                 let value = self.look(input, row)?;
                 quorate_types::cast(&value, input.ty(), to, *kind, &self.types)
             }
+            Expr::Binary { op: op @ (Operator::JsonGet | Operator::JsonGetText), left, right, .. }
+                if matches!(**left, Expr::Binary { op: Operator::JsonGet, ty: quorate_types::Type::Jsonb, .. }) =>
+            {
+                self.json_chain(left, right, *op == Operator::JsonGetText, row)
+            }
             Expr::Binary { op, left, right, .. } => {
                 let (left, right) = (self.look(left, row)?, self.look(right, row)?);
                 if left.is_null() || right.is_null() {
@@ -133,6 +152,18 @@ impl Env {
             Expr::Subquery(_) => Err(Error::internal("a subquery was left in a plan")),
             other => Err(Error::internal(format!("{other:?} is not computed here"))),
         }
+    }
+
+    /// `doc -> 'items' -> i` without a copy of all items.
+    fn json_chain(&self, mut root: &Expr, last: &Expr, as_text: bool, row: &[Value]) -> Result<Value> {
+        let mut steps = vec![last];
+        while let Expr::Binary { op: Operator::JsonGet, left, right, .. } = root {
+            steps.push(right);
+            root = left;
+        }
+        let root = self.look(root, row)?;
+        let steps = steps.into_iter().rev().map(|step| self.eval(step, row)).collect::<Result<Vec<Value>>>()?;
+        if let Value::Jsonb(json) = &*root { json::get_each(json, &steps, as_text) } else { Ok(Value::Null) }
     }
 
     /// AND and OR: `decides` is the value that settles the result.
@@ -296,6 +327,17 @@ impl Env {
         };
         let matched = quorate_types::like::like(text, pattern, escape, case_insensitive)?;
         Ok(Value::Bool(matched != negated))
+    }
+}
+
+/// The row and the place, if `expr` reads a field.
+pub(crate) fn field_of(expr: &Expr) -> Option<(&Expr, usize)> {
+    match expr {
+        Expr::Call { function, args, .. } if std::ptr::eq(*function, &ROW_FIELD) => match args.as_slice() {
+            [row, Expr::Literal { value: Value::Int4(at), .. }] => Some((row, usize::try_from(*at).ok()?)),
+            _ => None,
+        },
+        _ => None,
     }
 }
 

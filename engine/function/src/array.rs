@@ -64,6 +64,11 @@ pub(crate) static BUILTINS: &[Builtin] = &[
 /// Arrays up to this length are searched without being sorted.
 const SHORT: usize = 16;
 
+/// Whether a function takes the same time for an array of any length.
+pub fn reads_shape_only(function: &Builtin) -> bool {
+    matches!(function.name(), "array_length" | "array_upper" | "array_lower" | "array_ndims" | "cardinality")
+}
+
 /// None for NULL.
 fn elements(array: &Value) -> &[Value] {
     as_array(array).map_or(&[], Array::values)
@@ -176,11 +181,19 @@ fn element_type(array: Option<&Array>, ty: &Type, element: &Value) -> Type {
         .unwrap_or_else(|| Type::of(element))
 }
 
-/// The subscript of the first element; elements are added to arrays of one dimension only.
+/// Refuses a dimension whose subscripts would not all be integers.
+fn check_bounds(lower: i32, length: usize) -> Result<()> {
+    if i64::from(lower) + length as i64 <= i64::from(i32::MAX) {
+        return Ok(());
+    }
+    Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, format!("array lower bound is too large: {lower}")))
+}
+
+/// The subscript of the first element of an array that is to get one more; it must have one dimension only.
 fn first_subscript(array: Option<&Array>) -> Result<i32> {
     match array.map_or(&[][..], |array| array.dimensions()) {
         [] => Ok(1),
-        [only] => Ok(only.lower),
+        [only] => check_bounds(only.lower, only.length as usize + 1).map(|()| only.lower),
         _ => Err(Error::new(SqlState::DATA_EXCEPTION, "argument must be empty or one-dimensional array")),
     }
 }
@@ -226,6 +239,7 @@ pub fn concat(left: &Value, right: &Value) -> Result<Value> {
     if let Some(first) = dimensions.first_mut() {
         let of_row: usize = row(a, depth).iter().map(|length| *length as usize).product();
         first.length = (values.len() / of_row.max(1)) as u32;
+        check_bounds(first.lower, first.length as usize)?;
     }
     let array = Array::with_dimensions(left.element_type().clone(), dimensions, values)
         .map_err(|_| Error::new(SqlState::ARRAY_SUBSCRIPT_ERROR, "cannot concatenate incompatible arrays"))?;

@@ -203,16 +203,23 @@ pub fn get(value: &Value, path: &[Value], as_text: bool) -> Result<Value> {
 
 /// `->` and `->>`: text is a key, a number a place, and neither is taken for the other.
 pub fn get_one(value: &Value, step: &Value, as_text: bool) -> Result<Value> {
-    let ty = match value {
-        Value::Jsonb(json) => json.type_name(),
-        value => json_text::type_name(value.as_str().unwrap_or_default()),
-    };
-    if let (Value::Jsonb(_), Some(0 | -1), false) = (value, step.as_i64(), matches!(ty, "object" | "array")) {
-        // A scalar of jsonb is stored as an array of one.
-        return get(value, &[], as_text);
+    if let Value::Jsonb(json) = value {
+        return get_each(json, std::slice::from_ref(step), as_text);
     }
+    let ty = json_text::type_name(value.as_str().unwrap_or_default());
     let fits = if matches!(step, Value::Text(_)) { ty == "object" } else { ty == "array" };
     if fits { get(value, std::slice::from_ref(step), as_text) } else { Ok(Value::Null) }
+}
+
+/// A chain of `->` on a jsonb, whose last link may be `->>`. Only its result is copied.
+pub fn get_each(root: &Json, steps: &[Value], as_text: bool) -> Result<Value> {
+    let found = steps.iter().try_fold(root, |json, step| match (json, step) {
+        (_, Value::Text(key)) => json.get(key),
+        (Json::Array(_) | Json::Object(_), _) => json.at(step.as_i64()?),
+        // A scalar of jsonb is stored as an array of one.
+        _ => matches!(step.as_i64()?, 0 | -1).then_some(json),
+    });
+    found.map_or(Ok(Value::Null), |json| get_tree(json, &[], as_text))
 }
 
 /// A step into an object takes text, one into an array a number; each may be written as the other only in a path.

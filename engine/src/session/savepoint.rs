@@ -2,6 +2,7 @@
 
 use super::{CommandTag, Session};
 use crate::error::{Error, SqlState};
+use quorate_exec::MemoryCharge;
 use quorate_exec::settings::Settings;
 use quorate_planner::catalog::CatalogView;
 use quorate_txn::Mark;
@@ -23,6 +24,7 @@ pub(super) struct Savepoint {
     settings: Arc<Settings>,
     /// What SET TRANSACTION changes after it lasts until the savepoint is released or gone back to.
     read_only: bool,
+    _memory: MemoryCharge,
 }
 
 impl Session {
@@ -30,7 +32,8 @@ impl Session {
     pub(super) async fn savepoint(&mut self, name: &str) -> Result<CommandTag, Error> {
         self.in_block("SAVEPOINT")?;
         self.ensure_transaction().await?;
-        let settings = self.settings.clone();
+        let (settings, mut memory) = (self.settings.clone(), self.memory.reserve("savepoints"));
+        memory.grow(2 * size_of::<Savepoint>() + name.len())?;
         if let Some(block) = &mut self.block
             && let Some(txn) = &block.txn
         {
@@ -45,6 +48,7 @@ impl Session {
                 changed: block.view.clone().filter(|_| block.overlay),
                 settings,
                 read_only: block.read_only,
+                _memory: memory,
             });
         }
         Ok(CommandTag::new("SAVEPOINT"))

@@ -102,6 +102,12 @@ impl Array {
 
     /// The element at `subscripts`; `None` outside, or if their number is not that of the dimensions.
     pub fn get(&self, subscripts: &[i64]) -> Option<&Value> {
+        self.values.get(self.place(subscripts)?)
+    }
+
+    /// The place of the element at `subscripts` among the values, under the conditions of [`Array::get`].
+    #[doc(hidden)]
+    pub fn place(&self, subscripts: &[i64]) -> Option<usize> {
         if subscripts.len() != self.dimensions.len() || self.values.is_empty() {
             return None;
         }
@@ -111,7 +117,25 @@ impl Array {
             let inside = (0..i64::from(dimension.length)).contains(&offset);
             at = at * dimension.length as usize + inside.then_some(offset as usize)?;
         }
-        self.values.get(at)
+        Some(at)
+    }
+
+    /// The elements, to be replaced by others of their type.
+    #[doc(hidden)]
+    pub fn values_mut(&mut self) -> &mut [Value] {
+        &mut self.values
+    }
+
+    /// Lengthens the first dimension by NULLs at both ends, and counts it from `lower`. An empty array stays empty.
+    #[doc(hidden)]
+    pub fn pad(&mut self, before: usize, after: usize, lower: i32) {
+        let Some(first) = self.dimensions.first_mut() else { return };
+        let stride = self.values.len() / (first.length as usize).max(1);
+        *first = Dimension { length: first.length + (before + after) as u32, lower };
+        if before > 0 {
+            self.values.splice(0..0, std::iter::repeat_n(Value::Null, before * stride));
+        }
+        self.values.resize(self.values.len() + after * stride, Value::Null);
     }
 
     /// The array with each element changed by `change`, and the type of the new elements.

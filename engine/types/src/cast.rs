@@ -87,7 +87,8 @@ fn cast_other(value: &Value, from: &Type, to: &Type, ctx: &TypeContext) -> Resul
 }
 
 fn cast_array(array: &Array, from: &Type, element: &Type, kind: CastKind, ctx: &TypeContext) -> Result<Value> {
-    let own = Type::from(array.element_type());
+    // An element that was appended need not have the modifier of the others.
+    let own = Type::from(array.element_type()).without_modifiers();
     let from = from.element().filter(|from| from.has_named()).unwrap_or(&own);
     let cast = array.map(element.clone(), |value| cast(value, from, element, kind, ctx))?;
     Ok(Value::Array(Arc::new(cast)))

@@ -41,6 +41,11 @@ pub struct Cluster {
 
 impl Cluster {
     pub async fn start(count: u64) -> Cluster {
+        Cluster::of_release(count, NEWEST).await
+    }
+
+    /// A cluster of the release that knows this cluster version.
+    pub async fn of_release(count: u64, release: u16) -> Cluster {
         let (directory, process) = (tempfile::tempdir().unwrap(), Process::start());
         let hub = Hub::new(Runtime::simulated(0, process.clone()));
         let mut nodes: Vec<Node> = Vec::new();
@@ -53,7 +58,7 @@ impl Cluster {
             let simulated = Simulated {
                 node: id,
                 founds: id == 1,
-                release: NEWEST,
+                release,
                 files: Arc::default(),
                 runtime: Runtime::simulated(id, process.clone()),
                 engine: Arc::new(engine),

@@ -4,6 +4,7 @@
 //!   cluster.rs     nodes in this thread, on a clock that stands still while they work
 //!   wire.rs        a client of the PostgreSQL protocol that allocates nothing
 //!   cases.rs       the statements
+//!   growth.rs      work that must be linear, at two sizes
 //!   allocations.txt, instructions.txt     the mean of one run of each; 5 % more fails
 //! ```
 //! The counts cover the whole way: listener, session, transaction, Raft and the engine of a data directory. They do not depend on
@@ -14,6 +15,7 @@
 
 mod cases;
 mod cluster;
+mod growth;
 mod wire;
 
 use cases::{CASES, Case, Clients};
@@ -67,30 +69,45 @@ fn mean(total: u64) -> f64 {
 
 /// Runs the test of allocations under callgrind, and returns the instructions of each case.
 fn count_instructions() -> Costs {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("costs");
-    if folder.exists() {
-        fs::remove_dir_all(&folder).unwrap();
+    let names: Vec<&str> = CASES.iter().map(|case| case.name).collect();
+    let totals = profiles("allocations_stay_within_their_records", "costs::counted_runs", &names);
+    names.into_iter().zip(totals).map(|(name, total)| (name, mean(total).round())).collect()
+}
+
+/// Whether instructions can be counted.
+fn has_callgrind() -> bool {
+    let is_recorded_build =
+        cfg!(all(debug_assertions, target_arch = "x86_64", target_os = "linux", target_env = "gnu"));
+    let has_callgrind = is_recorded_build && Command::new("valgrind").arg("--version").output().is_ok();
+    if !has_callgrind {
+        eprintln!("skipped: instructions are counted by valgrind, in the debug build for Linux on x86-64");
     }
+    has_callgrind
+}
+
+/// Runs a test under callgrind, and returns the instructions of each call of `function`. Their profiles are kept under `names`.
+fn profiles(test: &str, function: &str, names: &[&str]) -> Vec<u64> {
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("costs");
     fs::create_dir_all(&folder).unwrap();
+    let parts = tempfile::tempdir_in(&folder).unwrap();
     let output = Command::new("valgrind")
-        .args(["--tool=callgrind", "--zero-before=costs::counted_runs", "--dump-after=costs::counted_runs"])
-        .arg(format!("--callgrind-out-file={}", folder.join("part").display()))
+        .args(["--tool=callgrind", &format!("--zero-before={function}"), &format!("--dump-after={function}")])
+        .arg(format!("--callgrind-out-file={}", parts.path().join("part").display()))
         .arg(std::env::current_exe().unwrap())
-        .args(["--exact", "allocations_stay_within_their_records"])
+        .args(["--exact", test])
         .env_remove("UPDATE_GOLDEN")
         .output()
         .unwrap();
-    let of_case = |(case, number): (&Case, usize)| {
-        let profile = folder.join(format!("{}.out", case.name));
-        if fs::rename(folder.join(format!("part.{number}")), &profile).is_err() {
+    let of_call = |(name, number): (&&str, usize)| {
+        let profile = folder.join(format!("{name}.out"));
+        if fs::rename(parts.path().join(format!("part.{number}")), &profile).is_err() {
             let [out, err] = [&output.stdout, &output.stderr].map(|text| String::from_utf8_lossy(text));
-            panic!("callgrind wrote no profile of {}:\n{out}\n{err}", case.name);
+            panic!("callgrind wrote no profile of {name}:\n{out}\n{err}");
         }
         let text = fs::read_to_string(profile).unwrap();
-        let total = text.lines().find_map(|line| line.strip_prefix("totals:")).unwrap();
-        (case.name, mean(total.trim().parse().unwrap()).round())
+        text.lines().find_map(|line| line.strip_prefix("totals:")).unwrap().trim().parse().unwrap()
     };
-    CASES.iter().zip(1..).map(of_case).collect()
+    names.iter().zip(1..).map(of_call).collect()
 }
 
 fn record_path(unit: &str) -> PathBuf {
@@ -136,12 +153,9 @@ fn allocations_stay_within_their_records() {
 
 #[test]
 fn instructions_stay_within_their_records() {
-    let is_recorded_build =
-        cfg!(all(debug_assertions, target_arch = "x86_64", target_os = "linux", target_env = "gnu"));
-    if !is_recorded_build || Command::new("valgrind").arg("--version").output().is_err() {
-        return eprintln!("skipped: instructions are counted by valgrind, in the debug build for Linux on x86-64");
+    if has_callgrind() {
+        compare("instructions", &count_instructions());
     }
-    compare("instructions", &count_instructions());
 }
 
 #[test]

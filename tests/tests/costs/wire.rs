@@ -77,6 +77,9 @@ impl Wire {
     }
 
     async fn receive(&mut self, at: usize) -> usize {
+        if at == self.answer.len() {
+            self.answer.resize(2 * at, 0);
+        }
         loop {
             for _ in 0..PATIENCE {
                 tokio::task::yield_now().await;

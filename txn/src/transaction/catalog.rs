@@ -16,11 +16,11 @@ use crate::oracle::{CommitIds, Reading};
 use crate::{Columns, DEFINITION, ReadSpan, TxnId};
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, Span};
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Lists of spans that are kept apart; more become one.
+/// Lists of spans that are kept as they came; more are merged into a set.
 const MOST_LISTS: usize = 32;
 
 /// The catalog of a transaction.
@@ -31,16 +31,19 @@ pub(super) struct Catalog {
     /// An S at which the transaction has looked, and up to which all that it relies on holds.
     pub seen: TxnId,
     relied: SmallVec<[Arc<[Span]>; 2]>,
+    /// Most transactions have none, and pay nothing for it.
+    merged: Option<BTreeSet<Span>>,
 }
 
 impl Catalog {
     pub fn of(reading: Reading) -> Catalog {
-        Catalog { id: reading.catalog_id, seen: reading.read_id, relied: SmallVec::new() }
+        Catalog { id: reading.catalog_id, seen: reading.read_id, relied: SmallVec::new(), merged: None }
     }
 
     /// Nothing of what was planned before counts any more.
     pub fn forget(&mut self) {
         self.relied.clear();
+        self.merged = None;
     }
 
     fn rely_on(&mut self, spans: &Arc<[Span]>) {
@@ -49,15 +52,15 @@ impl Catalog {
         }
         self.relied.push(Arc::clone(spans));
         if self.relied.len() > MOST_LISTS {
-            let all = self.distinct().cloned().collect();
-            self.relied = smallvec![all];
+            for spans in self.relied.drain(..) {
+                self.merged.get_or_insert_default().extend(spans.iter().cloned());
+            }
         }
     }
 
     fn distinct(&self) -> impl Iterator<Item = &Span> {
         let all = self.relied.iter().flat_map(|spans| spans.iter());
-        let distinct: BTreeSet<_> = all.map(|span| (&span.start, &span.end, span)).collect();
-        distinct.into_iter().map(|(_, _, span)| span)
+        all.chain(self.merged.iter().flatten()).collect::<BTreeSet<&Span>>().into_iter()
     }
 
     /// Its dependencies on the catalog, as reads of a definition's meaning or of its whole value.

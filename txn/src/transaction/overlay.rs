@@ -17,10 +17,13 @@ use crate::api::{Base, Blob};
 use crate::error::Result;
 use bytes::Bytes;
 use quorate_storage::Span;
+use quorate_storage::sorted::directed;
 use std::cmp::Ordering;
 
 /// Own writes that one page of a scan shows at most, in bytes: what is stored may be little beside them.
 const PAGE_BYTES: usize = 1 << 20;
+/// Own writes beyond its limit among which a scan counts deletions.
+const LOOK_AHEAD: usize = 32;
 
 /// The write of one key.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -116,35 +119,49 @@ impl Overlay {
         self.spilled.add(batch, |_| base);
     }
 
-    /// How many stored pairs of `span` the overlay hides, as far as memory tells: what a limited read asks for in addition.
-    pub fn deletes_in(&self, span: &Span) -> usize {
-        self.journal.range(span).filter(|write| write.value.is_none()).count()
+    /// The deletions in memory that a scan of `span` for `wanted` pairs meets first: it asks for so many stored pairs in addition.
+    /// Writes further on are not looked at, so that a short scan costs little however much is written.
+    pub fn deletes_ahead(&self, span: &Span, reverse: bool, wanted: usize) -> usize {
+        let near = directed(self.journal.range(span), reverse).take(wanted.saturating_add(LOOK_AHEAD));
+        near.filter(|write| write.value.is_none()).count()
     }
 
-    /// What a scan of `span` sees when the ranges returned `stored` for it, in the order of the scan; and how much of the
-    /// span that is, when there are too many own writes for one page.
+    /// The pairs that a scan of `span` sees when the ranges returned `stored` for it, in the order of the scan, and the part of the
+    /// span that they cover. Own writes are added until there are `limit` pairs or a page is full; stored pairs may exceed the limit.
     ///
     /// # Errors
     /// As [`Overlay::get`].
-    pub fn merge(&self, span: Span, reverse: bool, stored: Vec<(Blob, Blob)>) -> Result<(Vec<(Bytes, Bytes)>, Span)> {
+    pub fn merge(
+        &self,
+        span: Span,
+        reverse: bool,
+        limit: usize,
+        stored: Vec<(Blob, Blob)>,
+    ) -> Result<(Vec<(Bytes, Bytes)>, Span)> {
         let stored = stored.into_iter().map(|(key, value)| (Bytes::from(key), Bytes::from(value)));
         if self.is_empty() {
             return Ok((stored.collect(), span));
         }
         let mut seen = Vec::with_capacity(stored.size_hint().0);
         let (mut stored, mut bytes) = (stored.peekable(), 0);
-        for write in self.iter(&span, reverse) {
-            let (key, Buffered { value, .. }) = write?;
-            while let Some(pair) = stored.next_if(|(other, _)| (*other < key) != reverse && *other != key) {
+        let mut written = self.iter(&span, reverse);
+        while let Some(WriteRef { key, value, .. }) = written.advance()? {
+            while let Some(pair) = stored.next_if(|(other, _)| (**other < *key) != reverse && **other != *key) {
                 seen.push(pair);
             }
-            stored.next_if(|(other, _)| *other == key);
-            bytes += key.len() + value.as_ref().map_or(0, Bytes::len);
+            if seen.len() >= limit {
+                // Only a further write shows that the span goes on, so a scan that ends at its limit needs no second page.
+                let at = Span::point(key);
+                let covered = if reverse { Span::new(at.end, span.end) } else { Span::new(span.start, at.start) };
+                return Ok((seen, covered));
+            }
+            stored.next_if(|(other, _)| **other == *key);
+            bytes += key.len() + value.map_or(0, <[u8]>::len);
             if let Some(value) = value {
-                seen.push((key.clone(), value));
+                seen.push((Bytes::copy_from_slice(key), Bytes::copy_from_slice(value)));
             }
             if bytes > PAGE_BYTES {
-                let rest = Span::point(&key);
+                let rest = Span::point(key);
                 let covered = if reverse { Span::new(rest.start, span.end) } else { Span::new(span.start, rest.end) };
                 return Ok((seen, covered));
             }
@@ -298,6 +315,7 @@ mod tests {
             start in small_key(),
             end in small_key(),
             reverse: bool,
+            limit in 1usize..4,
         ) {
             let (overlay, model) = run(steps);
             let span = Span::new(start, end);
@@ -339,7 +357,11 @@ mod tests {
                 seen.reverse();
             }
             prop_assert_eq!(overlay.iter(&span, reverse).collect::<Result<Vec<_>>>().unwrap(), written);
-            prop_assert_eq!(overlay.merge(span.clone(), reverse, pairs).unwrap(), (seen, span));
+            let (first, covered) = overlay.merge(span.clone(), reverse, limit, pairs.clone()).unwrap();
+            prop_assert!(first.len() >= limit || covered == span);
+            prop_assert!(first.len() <= limit + pairs.len());
+            prop_assert_eq!(first, Vec::from_iter(seen.iter().filter(|(key, _)| covered.contains(key)).cloned()));
+            prop_assert_eq!(overlay.merge(span.clone(), reverse, usize::MAX, pairs).unwrap(), (seen, span));
         }
     }
 
@@ -354,9 +376,9 @@ mod tests {
         let keys = |(pairs, covered): (Vec<(Bytes, Bytes)>, Span)| -> (Vec<u8>, Span) {
             (pairs.iter().map(|(key, _)| key[0]).collect(), covered)
         };
-        let page = overlay.merge(Span::new([1], [9]), false, stored([2, 3, 4, 8])).unwrap();
+        let page = overlay.merge(Span::new([1], [9]), false, usize::MAX, stored([2, 3, 4, 8])).unwrap();
         assert_eq!(keys(page), (vec![1, 2, 3], Span::new([1], [3, 0])));
-        let page = overlay.merge(Span::new([1], [9]), true, stored([8, 4, 3, 2])).unwrap();
+        let page = overlay.merge(Span::new([1], [9]), true, usize::MAX, stored([8, 4, 3, 2])).unwrap();
         assert_eq!(keys(page), (vec![8, 7, 5], Span::new([5], [9])));
     }
 }

@@ -130,7 +130,7 @@ impl Transaction {
         self.bound_reads();
         let span = Span::new(first.to_vec(), Span::point(last).end);
         let look = Scan { looks_only: true, ..Scan::all(span.clone()) };
-        let stored = self.scan_range(&span, Some(1), &look, &None).await?;
+        let stored = self.scan_range(&span, Some((1, 0)), &look, &None).await?;
         if !stored.is_some_and(|(covered, pairs)| covered == span && pairs.is_empty()) {
             return Ok(false);
         }
@@ -275,15 +275,19 @@ impl Transaction {
         let limit = scan.limit.map(|limit| usize::try_from(limit).unwrap_or(usize::MAX));
         // Deletions on disk are not counted: a scan that meets many asks for growing pages.
         let mut hidden = 0usize;
+        // A scan that has stepped over many deletions in memory looks further ahead for more.
+        let mut passed = 0usize;
         if limit == Some(0) {
             return Ok(Page { pairs, resume: (rest.start < rest.end).then_some(rest) });
         }
         while rest.start < rest.end {
             let left = limit.map(|limit| limit - pairs.len());
-            let wanted = left.map(|left| left.saturating_add(hidden));
+            let wanted = left.map(|left| (left.saturating_add(hidden), passed.saturating_mul(4)));
             let Some((covered, stored)) = self.scan_range(&rest, wanted, &scan, columns).await? else { continue };
             let count = stored.len();
-            let (mut merged, covered) = self.visible().merge(covered, scan.reverse, stored)?;
+            let (mut merged, covered) =
+                self.visible().merge(covered, scan.reverse, left.unwrap_or(usize::MAX), stored)?;
+            passed += count.saturating_sub(merged.len());
             if !self.overlay.spilled.is_empty() {
                 hidden = 2 * count.saturating_sub(merged.len());
             }
@@ -307,11 +311,11 @@ impl Transaction {
     }
 
     /// Scans the first range of `rest`: what part of it was covered, and the stored pairs there. `None`: the range has
-    /// moved, or S has; come again.
+    /// moved, or S has; come again. `left` has the pairs wanted, and the own writes beyond them in which to count deletions.
     async fn scan_range(
         &mut self,
         rest: &Span,
-        left: Option<usize>,
+        left: Option<(usize, usize)>,
         scan: &Scan,
         columns: &Columns,
     ) -> Result<Option<(Span, Vec<(Blob, Blob)>)>> {
@@ -319,7 +323,9 @@ impl Transaction {
         let route =
             if scan.reverse { router.locate_below(&rest.end).await? } else { router.locate(&rest.start).await? };
         let Some(part) = rest.intersect(&route.descriptor.span) else { return Ok(None) };
-        let limit = left.map_or(0, |left| left.saturating_add(self.visible().deletes_in(&part)) as u64);
+        let limit = left.map_or(0, |(left, further)| {
+            left.saturating_add(self.visible().deletes_ahead(&part, scan.reverse, left.saturating_add(further))) as u64
+        });
         let make = || vec![Read::Scan { span: part.clone(), limit, reverse: scan.reverse }];
         self.note_lock(route.descriptor.id, || part.clone(), scan.lock);
         let Some(rows) = self.send_read(&route, &make, scan.lock, false).await? else { return Ok(None) };

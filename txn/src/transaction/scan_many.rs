@@ -143,7 +143,9 @@ impl Transaction {
                 continue;
             }
             let left = scan.limit.map(|limit| limit - pages[at].pairs.len() as u64);
-            let limit = left.map_or(0, |left| left.saturating_add(self.visible().deletes_in(&span) as u64));
+            let deletes =
+                |left| self.visible().deletes_ahead(&span, scan.reverse, usize::try_from(left).unwrap_or(usize::MAX));
+            let limit = left.map_or(0, |left| left.saturating_add(deletes(left) as u64));
             let (_, parts) = by_range.entry(route.descriptor.id).or_insert_with(|| (route, Vec::new()));
             if parts.len() < SPANS_PER_REQUEST {
                 parts.push(Part { at, span, limit });
@@ -198,9 +200,9 @@ impl Transaction {
         if !(at > 0 && planted("batch-unnoted")) {
             self.note_span(&covered, &stored, part, columns);
         }
-        let (merged, covered) = self.visible().merge(covered, part.reverse, stored)?;
-        page.pairs.extend(merged);
         let limit = part.limit.map_or(usize::MAX, |limit| usize::try_from(limit).unwrap_or(usize::MAX));
+        let (merged, covered) = self.visible().merge(covered, part.reverse, limit - page.pairs.len(), stored)?;
+        page.pairs.extend(merged);
         if page.pairs.len() > limit {
             page.pairs.truncate(limit);
             page.resume = unless_empty(after_last(&Scan { span: rest, ..*part }, &page.pairs));

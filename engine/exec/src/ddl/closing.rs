@@ -94,7 +94,7 @@ pub async fn keep_out(context: &mut Context<'_>, tables: &[Arc<Table>]) -> Resul
     for table in tables {
         let now = context.txn.get(&descriptor_key(table.id.0), Some((LockMode::Update, LockWait::Wait))).await?;
         match now.map(|bytes| Descriptor::from_bytes(&bytes)).transpose()? {
-            Some(Descriptor::Table(now)) if now == **table => {}
+            Some(Descriptor::Table(now)) if now == table.without_lists() => {}
             // Another change closed it and has finished.
             _ => return Err(TxnError::Retry(RetryReason::Aborted).into()),
         }

@@ -94,7 +94,7 @@ async fn unready(context: &mut Context<'_>, index: &NewIndex) -> Result<Index> {
 /// Step 1.
 async fn announce(client: &Client, table: &Table, index: &Index) -> Result<()> {
     change_table(client, table.id, LockWait::Wait, |now| {
-        if *now != *table {
+        if *now != table.without_lists() {
             return Err(TxnError::Retry(RetryReason::CatalogChanged).into());
         }
         now.indexes.push(index.clone());

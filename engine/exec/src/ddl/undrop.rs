@@ -11,8 +11,8 @@ use crate::history::{descriptors, need_changes};
 use quorate_planner::catalog::acl::{ObjectClass, PUBLIC, Rights};
 use quorate_planner::catalog::definition::{for_all, retold_where_known};
 use quorate_planner::catalog::{
-    CatalogView, Described, Descriptor, ForeignKey, NameKind, Object, Ownership, Partitioning, Reference, RoleId,
-    SchemaId, Sequence, SequenceId, Shared, Stored, Table, TableId, Tie, quote_ident,
+    CatalogView, Described, Descriptor, ForeignKey, NameKind, Object, Ownership, Reference, RoleId, SchemaId, Sequence,
+    SequenceId, Shared, Stored, Table, TableId, Tie, quote_ident,
 };
 use quorate_planner::plan::ForeignKeyLink;
 use quorate_planner::plan::needs::{denied_object, denied_owner};
@@ -81,12 +81,7 @@ fn tables_to_restore(view: &CatalogView, dropped: &Dropped) -> Vec<Table> {
     while let Some(table) = tables.get_mut(next) {
         next += 1;
         let Some(partitioning) = table.partitioning.take() else { continue };
-        let gone = partitioning.partitions().iter().filter(|partition| view.table(partition.table).is_none());
-        table.partitioning = Some(Arc::new(Partitioning::new(
-            partitioning.strategy,
-            partitioning.keys.clone(),
-            gone.cloned().collect(),
-        )));
+        table.partitioning = Some(Arc::new(partitioning.retained(|partition| view.table(partition).is_none())));
         for partition in dropped.then.partitions_of(table) {
             let schema = view.schema(partition.schema).map_or(dropped.schema, |schema| schema.id);
             tables.push(Table { schema, ..Table::clone(&partition) });
@@ -144,6 +139,8 @@ async fn find(writer: &mut Writer<'_, '_>, schemas: &[SchemaId], name: &str) -> 
             writer.view.schema(own.id).map(|same| same.id).or_else(|| writer.view.schema_named(own.database, &own.name))
         });
         if let Some(schema) = now.filter(|schema| schemas.contains(schema)) {
+            // Only a whole catalog has the lists of a table.
+            let table = then.table(table.id).map_or(table, |whole| Table::clone(whole));
             return Ok(Dropped { table, schema, by, txn, then });
         }
     }

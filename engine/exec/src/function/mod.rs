@@ -66,7 +66,10 @@ pub fn call(env: &Env, function: Function, exprs: &[Expr], ty: &Type, row: &[Val
         Some(_) if function.name() != "format" => return Ok(Value::Null),
         _ => {}
     }
-    interrupt::spend(args.iter().map(length).sum::<usize>() / 64)?;
+    let steps = args.iter().map(length).sum::<usize>() / 64;
+    if steps > 0 && !quorate_function::array::reads_shape_only(function) {
+        interrupt::spend(steps)?;
+    }
     let arg_types = &|index: usize| fixed.get(index).map(Expr::ty).or(spread);
     let values = quorate_function::Call { args: &args, arg_types, ty, types: &env.types, regexes: &env.regexes };
     let call = &Call { values, exprs, env };

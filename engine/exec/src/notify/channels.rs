@@ -179,6 +179,9 @@ impl Channels {
                 let message = format!("a session can listen on at most {MAX_CHANNELS} channels");
                 return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
             }
+        } else if state.changes.len() >= 2 * MAX_CHANNELS {
+            let message = format!("a transaction can run LISTEN and UNLISTEN at most {} times", 2 * MAX_CHANNELS);
+            return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
         }
         state.changes.push((database, change));
         Ok(())

@@ -82,10 +82,16 @@ impl Leaf {
 
     async fn values(&mut self, rows: &[Vec<Expr>], context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let mut out = Vec::with_capacity(BATCH.min(rows.len() - self.place.min(rows.len())));
+        let mut memory = (rows.len() > 1).then(|| context.reserve("computed values"));
         while let Some(exprs) = rows.get(self.place)
             && out.len() < BATCH
         {
-            out.push(context.evaluate(exprs, &[]).await?);
+            let row = context.evaluate(exprs, &[]).await?;
+            if let Some(memory) = &mut memory {
+                let is_given = |expr: &Expr| matches!(expr, Expr::Literal { .. } | Expr::Parameter { .. });
+                memory.charge(row.iter().zip(exprs).filter(|(_, expr)| !is_given(expr)).map(|(value, _)| value), 0)?;
+            }
+            out.push(row);
             self.place += 1;
             if context.env.row_by_row && context.env.nesting.calls.may_write() {
                 break;

@@ -33,6 +33,7 @@ use quorate_planner::plan::{Lock, Scan};
 use quorate_storage::Span;
 use quorate_txn::{Columns, LockMode, LockWait};
 use quorate_types::Value;
+use quorate_types::budget::Budget;
 use quorate_types::error::{Error, Result, SqlState};
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -307,6 +308,8 @@ impl ScanOperator {
         if let Some(resume) = page.resume {
             self.spans.push_front(resume);
         }
+        // The filter may call the routine that this scan is in, while the page waits decoded and as it came.
+        let _page = if context.env.may_recurse() { Some(Budget::of(2 * bytes)?) } else { None };
         if !locks || scan.filter.is_none() {
             return read_entries(scan, layout, page.pairs, context).await;
         }

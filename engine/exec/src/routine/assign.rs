@@ -75,24 +75,24 @@ impl Machine<'_, '_> {
             let message = format!("null value cannot be assigned to variable \"{}\" declared NOT NULL", variable.name);
             return Err(Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, message));
         }
-        self.env.params[slot] = match (&target.field, declared) {
+        let value = match (&target.field, declared) {
             (Some(field), _) => self.with_field(slot, field, value, from)?,
             (None, Type::Record) => {
-                self.frame.types[slot] = match variable.ty {
+                let ty = match variable.ty {
                     VariableType::Any => from.clone(),
                     _ if is_row(from) => row_type_of(&value, from),
                     _ if value.is_null() => Type::Record,
                     _ => return Err(mismatch("cannot assign non-composite value to a record variable")),
                 };
-                value
+                return self.set(slot, value).map(|()| self.frame.types[slot] = ty);
             }
             (None, _) => self.converted(value, from, declared)?,
         };
-        Ok(())
+        self.set(slot, value)
     }
 
     /// The place and type of a field of a variable.
-    fn field(&self, slot: usize, field: &str) -> Result<(usize, &Type)> {
+    pub(super) fn field(&self, slot: usize, field: &str) -> Result<(usize, &Type)> {
         let (name, ty) = (&self.instance.code.variables[slot].name, &self.frame.types[slot]);
         let found = fields_of(ty).iter().enumerate().find(|(_, (known, _))| known == field);
         found.map(|(at, (_, ty))| (at, ty)).ok_or_else(|| match ty {

@@ -41,8 +41,13 @@ impl<T> Drop for Deeper<'_, T> {
 /// The values of `exprs` over `row`.
 pub fn values<'a>(context: &'a mut Context<'_>, exprs: &'a [Expr], row: &'a [Value]) -> BoxFuture<'a, Result<Row>> {
     Box::pin(async move {
-        let mut values = Vec::with_capacity(exprs.len());
+        let (mut values, mut holds) = (Vec::with_capacity(exprs.len()), Vec::new());
+        let mut held = 0;
         for expr in exprs {
+            if held < values.len() && expr.calls_routine() {
+                holds.extend(context.env.hold(&values[held..])?);
+                held = values.len();
+            }
             values.push(value(context, expr, row).await?);
         }
         Ok(values)
@@ -61,9 +66,16 @@ fn value<'a>(context: &'a mut Context<'_>, expr: &'a Expr, row: &'a [Value]) -> 
         }
         let (mut parts, known) = (Vec::new(), context.env.nesting.awaited.len());
         waiting_parts(expr, &mut parts);
-        let mut result = Ok(Value::Null);
-        for part in parts {
-            match value(context, part, row).await {
+        let (mut result, mut holds) = (Ok(Value::Null), Vec::new());
+        let mut parts = parts.into_iter().peekable();
+        while let Some(part) = parts.next() {
+            let found = value(context, part, row).await.and_then(|found| {
+                if parts.peek().is_some() {
+                    holds.extend(context.env.hold(std::slice::from_ref(&found))?);
+                }
+                Ok(found)
+            });
+            match found {
                 Ok(found) => context.env.nesting.awaited.push((std::ptr::from_ref(part).addr(), found)),
                 Err(error) => {
                     result = Err(error);
@@ -112,7 +124,6 @@ async fn walk(context: &mut Context<'_>, expr: &Expr, row: &[Value]) -> Result<V
                 }
             };
             let txn = (!context.env.nesting.is_detached).then_some(&mut *context.txn);
-
             invocation.run(Host { txn, client: context.client }, context.env).await
         }
         Expr::And(parts) | Expr::Or(parts) => {
@@ -145,6 +156,7 @@ async fn walk(context: &mut Context<'_>, expr: &Expr, row: &[Value]) -> Result<V
         }
         Expr::Share { value: shared, body } => {
             let shared = value(context, shared, row).await?;
+            let _hold = context.env.hold(std::slice::from_ref(&shared))?;
             context.env.shared.get_mut().push(shared);
             let result = value(context, body, row).await;
             context.env.shared.get_mut().pop();
@@ -173,6 +185,6 @@ pub fn call_detached(env: &Env, call: &Arc<RoutineCall>, args: &[Expr], row: &[V
             }
         }
     };
-    env.effects.borrow_mut().notices.append(&mut caller.effects.get_mut().notices);
+    std::mem::take(&mut caller.effects.get_mut().notices).into_iter().for_each(|notice| env.notice(notice));
     result
 }

@@ -3,6 +3,7 @@
 
 use super::assign::fields_of;
 use super::machine::Machine;
+use crate::memory::LISTED;
 use crate::{MemoryCharge, Row, SessionState};
 use quorate_planner::parser::Direction;
 use quorate_planner::parser::plpgsql::{Source, SqlId, Target};
@@ -10,6 +11,9 @@ use quorate_planner::plan::OutputColumn;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value};
 use std::collections::BTreeMap;
+
+/// Bytes of a cursor beside its name, columns and rows.
+const CURSOR_BYTES: usize = 512;
 
 /// The open cursors, by name.
 #[derive(Default)]
@@ -34,7 +38,9 @@ impl Cursors {
     }
 
     pub(super) fn close_since(&mut self, mark: u64) {
-        self.open.retain(|_, cursor| cursor.number <= mark);
+        if mark < self.opened {
+            self.open.retain(|_, cursor| cursor.number <= mark);
+        }
     }
 }
 
@@ -108,7 +114,7 @@ impl Machine<'_, '_> {
                 format!("variable \"{}\" must be of type cursor or refcursor", self.instance.code.variables[slot].name);
             return Err(Error::new(SqlState::DATATYPE_MISMATCH, message));
         }
-        let (ty, done) = self.all_rows(source).await?;
+        let (ty, mut done) = self.all_rows(source).await?;
         let state = self.env.facts.state.clone();
         let mut cursors = state.routines.cursors();
         let number = cursors.opened + 1;
@@ -116,7 +122,8 @@ impl Machine<'_, '_> {
         if cursors.open.contains_key(&name) {
             return Err(Error::new(SqlState::DUPLICATE_CURSOR, format!("cursor \"{name}\" already in use")));
         }
-        self.env.params[slot] = Value::text(name.as_str());
+        done.memory.grow(CURSOR_BYTES + name.len() + fields_of(&ty).len() * LISTED)?;
+        self.set(slot, Value::text(name.as_str()))?;
         cursors.opened = number;
         cursors.open.insert(name, Cursor { number, ty, rows: done.rows, position: 0, _memory: done.memory });
         Ok(())

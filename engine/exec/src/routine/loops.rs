@@ -3,6 +3,7 @@
 use super::assign::{is_row, row_type_of};
 use super::machine::Machine;
 use super::statement::Done;
+use crate::hold::Hold;
 use quorate_planner::parser::plpgsql::{Iteration, SqlId, Target};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Type, Value};
@@ -13,6 +14,8 @@ use std::sync::Arc;
 pub(super) struct Loop {
     items: Items,
     rounds: usize,
+    /// The charge for the array of FOREACH.
+    _hold: Option<Arc<Hold>>,
 }
 
 #[derive(Clone)]
@@ -36,6 +39,7 @@ enum Items {
 
 impl Machine<'_, '_> {
     pub(super) async fn begin_loop(&mut self, number: usize, iteration: &Iteration) -> Result<()> {
+        let mut hold = None;
         let items = match iteration {
             Iteration::Range { from, to, by, reverse } => {
                 let (next, last) = (self.bound(*from, "lower bound").await?, self.bound(*to, "upper bound").await?);
@@ -54,10 +58,11 @@ impl Machine<'_, '_> {
             }
             Iteration::Elements(array, slice) => {
                 let (value, ty) = self.value(*array).await?;
+                hold = self.env.hold(std::slice::from_ref(&value))?.map(Arc::new);
                 elements(value, &ty, *slice)?
             }
         };
-        self.frame.loops[number] = Some(Loop { items, rounds: 0 });
+        self.frame.loops[number] = Some(Loop { items, rounds: 0, _hold: hold });
         Ok(())
     }
 
@@ -68,7 +73,7 @@ impl Machine<'_, '_> {
 
     /// Assigns the next number of a loop over integers: false after the last, and `None` for another kind of loop.
     pub(super) fn next_number(&mut self, number: usize, targets: &[Target]) -> Option<bool> {
-        let Some(Loop { items: Items::Range { next, last, step }, rounds }) = &mut self.frame.loops[number] else {
+        let Some(Loop { items: Items::Range { next, last, step }, rounds, .. }) = &mut self.frame.loops[number] else {
             return None;
         };
         if (*last - *next) * step.signum() < 0 {
@@ -81,7 +86,7 @@ impl Machine<'_, '_> {
 
     /// Assigns the next item; false after the last.
     pub(super) fn next_item(&mut self, number: usize, targets: &[Target]) -> Result<bool> {
-        let Some(Loop { items, rounds }) = &mut self.frame.loops[number] else { return Ok(false) };
+        let Some(Loop { items, rounds, .. }) = &mut self.frame.loops[number] else { return Ok(false) };
         let round = *rounds;
         match items {
             Items::Range { .. } => return Ok(self.next_number(number, targets) == Some(true)),

@@ -1,12 +1,14 @@
 //! The interpreter: it takes the steps of a body in turn, and hands an error to the innermost handler that names it.
 
+use super::array_edit::has_long_array;
 use super::instance::Instance;
 use super::invocation::Host;
 use super::loops::Loop;
 use super::nesting::{self, Checkpoint};
 use super::query::Looped;
+use super::variables::Variables;
 use crate::settings::Settings;
-use crate::{Env, Facts};
+use crate::{Env, Facts, MemoryCharge};
 use quorate_net::runtime::boxed;
 use quorate_planner::catalog::routine::{Language, TRIGGER};
 use quorate_planner::catalog::{CatalogView, SchemaId};
@@ -21,6 +23,7 @@ use std::sync::Arc;
 pub(super) struct Frame {
     /// The type of each variable; of a `record`, that of its present value.
     pub types: Vec<Type>,
+    pub variables: Variables,
     pub loops: Vec<Option<Loop>>,
     /// The rows that the last statement returned or changed.
     pub row_count: u64,
@@ -39,7 +42,7 @@ pub(super) struct Frame {
 enum Guard {
     Trying(Box<Savepoint>),
     /// A handler runs for this error.
-    Handling(Arc<Error>),
+    Handling(Arc<(Error, MemoryCharge)>),
 }
 
 /// The state at the start of a block with handlers.
@@ -58,6 +61,7 @@ impl Frame {
         let loops = (0..instance.code.loops).map(|_| None).collect();
         Frame {
             types: instance.types.clone(),
+            variables: Variables::default(),
             loops,
             row_count: 0,
             rows: Vec::new(),
@@ -76,7 +80,16 @@ impl Frame {
         };
         let (types, loops, guards) =
             (self.types.clone(), self.loops.clone(), self.guards.iter().filter_map(handling).collect());
-        Frame { types, loops, guards, rows: Vec::new(), start: None, has_ended_transaction: false, ..*self }
+        Frame {
+            types,
+            variables: Variables::default(),
+            loops,
+            guards,
+            rows: Vec::new(),
+            start: None,
+            has_ended_transaction: false,
+            ..*self
+        }
     }
 
     /// Whether the step is in a block with handlers.
@@ -89,7 +102,7 @@ impl Frame {
         self.guards
             .iter()
             .rev()
-            .find_map(|(_, guard)| if let Guard::Handling(error) = guard { Some(&**error) } else { None })
+            .find_map(|(_, guard)| if let Guard::Handling(error) = guard { Some(&error.0) } else { None })
     }
 }
 
@@ -110,6 +123,7 @@ impl Machine<'_, '_> {
     /// Runs to the result; `None` after a pause.
     pub(super) async fn run(&mut self) -> Result<Option<Value>> {
         let instance = self.instance;
+        self.hold_arguments()?;
         if instance.call.routine.is_called_alone()
             && instance.code.steps.iter().any(|step| matches!(step.op, Op::EndTransaction(false)))
         {
@@ -157,6 +171,9 @@ impl Machine<'_, '_> {
                 }
             }
             Op::Assign(target, value) => {
+                if has_long_array(&self.env.params[target.slot]) && boxed(|| self.edit_array(target, *value)).await? {
+                    return Ok(None);
+                }
                 let (value, ty) = self.value(*value).await?;
                 self.store(target, value, &ty)?;
             }
@@ -274,9 +291,11 @@ impl Machine<'_, '_> {
                 continue;
             };
             self.roll_back(*savepoint).await?;
-            self.env.params[*variables] = Value::text(state.as_str());
-            self.env.params[*variables + 1] = Value::text(error.message());
-            self.frame.guards.push((handler.start..*end, Guard::Handling(Arc::new(error))));
+            let mut memory = self.env.facts.memory.reserve("the error that a routine handles");
+            memory.grow(super::report::size_of_error(&error))?;
+            self.set(*variables, Value::text(state.as_str()))?;
+            self.set(*variables + 1, Value::text(error.message()))?;
+            self.frame.guards.push((handler.start..*end, Guard::Handling(Arc::new((error, memory)))));
             self.frame.next = handler.start;
             return Ok(());
         }

@@ -6,6 +6,8 @@
 //!   statement   a statement inside another               assign, query, loops, report, cursor   the kinds of steps
 //!   nesting     what a call inherits, and what it hands back: settings, notices, a changed catalog
 //!   commit      COMMIT and ROLLBACK in a procedure        integer     the fast path of loops
+//!   variables   their values and memory                   array_edit  assignments that change an array in place
+//!   authority   the role that code runs as
 //! ```
 //! A call gets an `Env` of its own, whose parameters are its variables. An expression without subqueries is evaluated over
 //! these directly; any other SQL is a `Run`.
@@ -13,7 +15,9 @@
 //! Invariant: a body has no effects outside its transaction but notices, so a statement that is run again has run it once.
 //! Invariant: EXCEPTION never catches a conflict, a cancel or a time-out: those belong to the statement as a whole.
 
+mod array_edit;
 mod assign;
+mod authority;
 mod awaited;
 mod check;
 mod commit;
@@ -27,9 +31,11 @@ mod nesting;
 mod query;
 mod report;
 mod statement;
+mod variables;
 
+pub use authority::{AsOwner, Authority, HasEnv, as_owner};
 pub use awaited::{call_detached, holds, values};
 pub use check::check_body;
 pub use instance::Routines;
 pub use invocation::{Host, Invocation};
-pub use nesting::{Calls, Nested, Nesting, abandon, adopt, finish, set};
+pub use nesting::{Calls, Nested, Nesting, abandon, adopt, finish};

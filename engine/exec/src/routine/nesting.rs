@@ -3,11 +3,12 @@
 //! Only one of them runs at a time, so they share one `Effects`, which moves to the innermost. Changes of settings and of the
 //! catalog travel in it; each level [follows](follow) them when it goes on, and the session adopts them at the end.
 
+use super::authority::Authority;
 use crate::dml::DeferredMark;
-use crate::settings::{Settings, may_set};
+use crate::settings::Settings;
 use crate::{CatalogChange, Env, Facts, Outcome, Run};
 use quorate_planner::catalog::acl::Rights;
-use quorate_planner::catalog::{Actor, CatalogNames, CatalogView, RoleId, SchemaId, SearchPath, TableId};
+use quorate_planner::catalog::{Actor, CatalogNames, CatalogView, SchemaId, SearchPath, TableId};
 use quorate_planner::plan::{Ddl, Need, Plan, PlanBody};
 use quorate_txn::{Client, Transaction};
 use quorate_types::Value;
@@ -57,8 +58,11 @@ pub struct Nesting {
     pub depth: u32,
     /// It is evaluated where nothing can wait, and so has no transaction.
     pub is_detached: bool,
-    /// The owner of the innermost SECURITY DEFINER routine around it.
-    pub(super) definer: Option<RoleId>,
+    pub authority: Authority,
+    /// The authority and role of its statement, while a step of that runs as an owner.
+    pub(super) issuer: Option<(Authority, Arc<Actor>)>,
+    /// The routines that it calls itself need no EXECUTE.
+    pub(super) skips_execute: bool,
     /// A statement around it is still reading.
     pub(super) is_beside_scan: bool,
     /// Values of parts of the expression under evaluation, by the addresses of the parts.
@@ -73,11 +77,6 @@ impl Nesting {
     pub fn value_of(&self, part: &quorate_planner::plan::Expr) -> Option<&Value> {
         let address = std::ptr::from_ref(part).addr();
         self.awaited.iter().find(|(known, _)| *known == address).map(|(_, value)| value)
-    }
-
-    /// The routines that it calls have the rights of this role, like those inside a SECURITY DEFINER routine.
-    pub fn call_as(&mut self, role: RoleId) {
-        self.definer = Some(role);
     }
 
     /// Whether this is the outermost statement, and it has called a routine.
@@ -102,7 +101,7 @@ pub struct Nested {
     /// The tables of which rows were changed or deleted.
     pub(crate) written: BTreeSet<TableId>,
     /// The size of the notices that were raised.
-    pub(super) notice_bytes: usize,
+    pub(crate) notice_bytes: usize,
 }
 
 /// The work that waits for the end of the transaction, at one moment.
@@ -134,10 +133,12 @@ impl Env {
     pub(super) fn inner(&self, params: Vec<Value>) -> Env {
         let mut inner =
             Env::new(params, self.types.clone(), self.statement_time, self.facts.clone(), self.settings.clone());
-        let Nesting { calls, triggers, depth, is_detached, definer, is_beside_scan, .. } = self.nesting;
+        let Nesting { calls, triggers, depth, is_detached, authority, skips_execute, is_beside_scan, .. } =
+            self.nesting;
         let is_query = || self.nesting.plan.as_ref().is_some_and(|plan| matches!(plan.body, PlanBody::Query(_)));
         let is_beside_scan = is_beside_scan || self.frozen.is_some() || calls == Calls::Stable && is_query();
-        inner.nesting = Nesting { triggers, depth, is_detached, definer, is_beside_scan, ..Nesting::default() };
+        inner.nesting =
+            Nesting { triggers, depth, is_detached, authority, skips_execute, is_beside_scan, ..Nesting::default() };
         inner
     }
 
@@ -171,7 +172,8 @@ pub(super) fn follow(env: &mut Env) -> Result<()> {
         refuse_in_use(plan, &env.facts.catalog, new)?;
     }
     if let Some(settings) = settings {
-        env.settings = settings;
+        let before = std::mem::replace(&mut env.settings, settings);
+        env.follow_role(&before);
     }
     derive(env, catalog);
     Ok(())
@@ -200,21 +202,17 @@ fn refuse_in_use(plan: &Plan, old: &CatalogView, new: &CatalogView) -> Result<()
     Ok(())
 }
 
-/// Works out what depends on the settings, the catalog and the definer.
+/// Works out what depends on the settings, the catalog and the authority.
 pub(super) fn derive(env: &mut Env, catalog: Option<Arc<CatalogView>>) {
     let mut facts = Facts::clone(&env.facts);
     if let Some(catalog) = catalog {
-        if Arc::ptr_eq(&facts.rights, &facts.catalog) {
-            facts.rights = catalog.clone();
-        }
+        facts.rights = match Arc::ptr_eq(&facts.rights, &facts.catalog) {
+            true => catalog.clone(),
+            false => Arc::new(facts.rights.with_changes(&facts.catalog, &catalog)),
+        };
         facts.catalog = catalog;
     }
-    let named = |setting| env.settings.get(setting).and_then(|name| facts.rights.role_named(name)).map(|role| role.id);
-    let role = match env.settings.get("role") {
-        Some("none") => named("session_authorization").or(Some(facts.session)),
-        _ => named("role"),
-    };
-    let role = env.nesting.definer.or(role).unwrap_or(facts.actor.role);
+    let role = env.nesting.authority.role().unwrap_or(facts.actor.role);
     facts.actor = Arc::new(Actor::new(&facts.rights, facts.database_id, role));
     let derived = env.settings.derived();
     let path = SearchPath {
@@ -237,30 +235,6 @@ pub fn adopt(env: &mut Env, change: &mut CatalogChange) {
     let nested = &mut env.effects.get_mut().nested;
     (nested.catalog, nested.temporary) = (Some(catalog.clone()), change.temporary.take().or(nested.temporary));
     derive(env, Some(catalog));
-}
-
-/// SET on `settings`, with the checks that the session makes; without a value, RESET.
-pub fn set(env: &Env, settings: &mut Settings, name: &str, value: Option<&str>, local: bool) -> Result<()> {
-    let (facts, names_role) = (&env.facts, matches!(name, "role" | "session_authorization"));
-    if names_role && env.nesting.definer.is_some() {
-        let message = format!("cannot set parameter \"{name}\" within security-definer function");
-        return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message));
-    }
-    match value {
-        Some(value) => {
-            may_set(&facts.actor, name, value)?;
-            if names_role && value != "none" {
-                facts.rights.role_to_become(name, value, (facts.login, facts.session), facts.database_id)?;
-            }
-            settings.set(name, value, local, true)?;
-        }
-        None if local => {
-            let default = settings.default_of(name)?.to_owned();
-            settings.set(name, &default, true, true)?;
-        }
-        None => settings.reset(name, true)?,
-    }
-    if name == "session_authorization" { settings.set("role", "none", local, true) } else { Ok(()) }
 }
 
 /// Undoes what the calls of a statement that has failed have left beside their writes.

@@ -12,7 +12,7 @@ use quorate_planner::binder::Variables;
 use quorate_planner::catalog::routine::Language;
 use quorate_planner::parser::plpgsql::{Code, Purpose, Source, SqlId, Target, Usage};
 use quorate_planner::parser::{self, Statement};
-use quorate_planner::plan::{PlanBody, Volatility};
+use quorate_planner::plan::{Expr, PlanBody, Volatility};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value};
 use std::sync::Arc;
@@ -81,17 +81,12 @@ impl Machine<'_, '_> {
     }
 
     async fn awaited_value(&mut self, id: SqlId, planned: &Planned) -> Result<(Value, Type)> {
-        if let (Some(expr), Work::Program(compiled)) = (&planned.value, &planned.work) {
+        if let Some(expr) = &planned.value {
             if expr.calls_routine() {
                 self.may_go_on()?;
             }
-            let Some(txn) = &mut self.host.txn else {
-                return Ok((self.env.eval(expr, &[])?, expr.declared_ty().clone()));
-            };
-            let (client, program) = (self.host.client, &*compiled.program);
-            let mut context = Context { txn, client, env: self.env, ctes: &mut Vec::new(), program };
-            let value = context.evaluate(std::slice::from_ref(expr), &[]).await?.pop().unwrap_or_default();
-            return nesting::follow(self.env).map(|()| (value, expr.declared_ty().clone()));
+            let value = self.awaited_values(planned, std::slice::from_ref(expr)).await?.pop().unwrap_or_default();
+            return Ok((value, expr.declared_ty().clone()));
         }
         let [(_, ty)] = planned.row.as_ref().map_or(&[][..], fields_of) else {
             let count = planned.row.as_ref().map_or(0, |row| fields_of(row).len());
@@ -107,7 +102,25 @@ impl Machine<'_, '_> {
         Ok((rows.pop().and_then(|mut row| row.pop()).unwrap_or_default(), ty.clone()))
     }
 
-    fn planned(&self, id: SqlId) -> Result<Arc<Planned>> {
+    /// The values of parts of the expression of a plan.
+    pub(super) async fn values_of(&mut self, planned: &Planned, parts: &[Expr]) -> Result<Row> {
+        match compute(self.env, planned, |env| env.eval_all(parts, &[])) {
+            Some(values) => values,
+            None => self.awaited_values(planned, parts).await,
+        }
+    }
+
+    async fn awaited_values(&mut self, planned: &Planned, exprs: &[Expr]) -> Result<Row> {
+        let (Some(txn), Work::Program(compiled)) = (&mut self.host.txn, &planned.work) else {
+            return self.env.eval_all(exprs, &[]);
+        };
+        let (client, program) = (self.host.client, &*compiled.program);
+        let mut context = Context { txn, client, env: self.env, ctes: &mut Vec::new(), program };
+        let values = context.evaluate(exprs, &[]).await?;
+        nesting::follow(self.env).map(|()| values)
+    }
+
+    pub(super) fn planned(&self, id: SqlId) -> Result<Arc<Planned>> {
         self.instance.plan(self.env, id, &self.frame.types).map_err(|error| self.in_sql(error, id))
     }
 
@@ -153,6 +166,7 @@ impl Machine<'_, '_> {
         most: fn(&Planned) -> usize,
     ) -> Result<(Arc<Planned>, Done)> {
         let text = self.value_as(text, &Type::Text).await?;
+        let mut holds = Vec::from_iter(self.env.hold(std::slice::from_ref(&text))?);
         let Some(text) = text.as_str() else {
             return Err(Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, "query string argument of EXECUTE is null"));
         };
@@ -160,6 +174,7 @@ impl Machine<'_, '_> {
         for id in using {
             let (value, ty) = self.value(*id).await?;
             types.push(super::assign::row_type_of(&value, &ty));
+            holds.extend(self.env.hold(std::slice::from_ref(&value))?);
             values.push(value);
         }
         let tables = instance.code.variables.len();
@@ -302,14 +317,22 @@ impl Machine<'_, '_> {
 
 /// The value of an expression, if it needs no wait.
 fn computed(env: &mut Env, planned: &Planned) -> Option<Result<(Value, Type)>> {
+    let expr = planned.value.as_ref();
+    compute(env, planned, |env| {
+        let expr = expr.ok_or_else(|| Error::internal("a plain statement has no expression"))?;
+        Ok((env.eval(expr, &[])?, expr.declared_ty().clone()))
+    })
+}
+
+/// Evaluates the expression of a plan, or parts of it, unless that has to wait.
+fn compute<T>(env: &mut Env, planned: &Planned, evaluate: impl FnOnce(&Env) -> Result<T>) -> Option<Result<T>> {
     // Its sets are known by their addresses, and were made of other values of the variables.
     if !env.kept.is_empty() {
         env.kept = Kept::default();
     }
-    let expr = planned.value.as_ref().filter(|_| planned.is_plain)?;
-    match env.eval(expr, &[]) {
+    match planned.is_plain.then(|| evaluate(env))? {
         Err(_) if env.effects.get_mut().wanted_call.take().is_some() => None,
-        value => Some(value.map(|value| (value, expr.declared_ty().clone()))),
+        value => Some(value),
     }
 }
 

@@ -1,15 +1,11 @@
 //! RAISE, ASSERT and GET DIAGNOSTICS.
 
 use super::machine::Machine;
-use crate::memory::LISTED;
 use crate::{Notice, Severity};
 use quorate_planner::parser::plpgsql::{Diagnostic as D, Level, Raise, SqlId, Target, condition_named};
-use quorate_types::budget::text_of;
+use quorate_types::budget::{Budget, TextBuilder, text_of};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value};
-
-/// Bytes of notices that a statement may gather. They are sent when it ends, since it may be run again.
-const MOST_NOTICE_BYTES: usize = 64 << 20;
 
 /// The fields of an error beside its code and message.
 const FIELDS: [D; 8] =
@@ -28,6 +24,11 @@ fn field(error: &Error, field: D) -> Option<&str> {
         D::Schema => error.schema(),
         D::State | D::RowCount | D::Context => None,
     }
+}
+
+/// The bytes of an error's texts.
+pub(super) fn size_of_error(error: &Error) -> usize {
+    FIELDS.into_iter().chain([D::Message]).filter_map(|it| field(error, it)).map(str::len).sum()
 }
 
 fn with_field(error: Error, field: D, text: String) -> Error {
@@ -57,19 +58,19 @@ impl Machine<'_, '_> {
 
     /// The format with an argument in place of each `%`.
     async fn formatted(&mut self, format: &str, arguments: &[SqlId]) -> Result<String> {
-        let (mut message, mut arguments) = (String::new(), arguments.iter());
+        let (mut message, mut arguments) = (TextBuilder::default(), arguments.iter());
         let mut letters = format.chars().peekable();
         while let Some(letter) = letters.next() {
             if letter == '%'
                 && letters.next_if_eq(&'%').is_none()
                 && let Some(id) = arguments.next()
             {
-                message.push_str(self.text(*id).await?.as_deref().unwrap_or("<NULL>"));
+                message.push(self.text(*id).await?.as_deref().unwrap_or("<NULL>"))?;
             } else {
-                message.push(letter);
+                message.push(letter.encode_utf8(&mut [0; 4]))?;
             }
         }
-        Ok(message)
+        Ok(message.into_string())
     }
 
     pub(super) async fn raise(&mut self, raise: &Raise) -> Result<()> {
@@ -77,7 +78,10 @@ impl Machine<'_, '_> {
         if let Some(format) = &raise.format {
             fields.push((D::Message, self.formatted(format, &raise.arguments).await?));
         }
+        let mut budget = Budget::default();
         for (option, id) in &raise.options {
+            // The texts so far wait for an option that may call routines.
+            budget.reach(fields.iter().map(|(_, text)| text.len()).sum())?;
             let null = || Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, "RAISE statement option cannot be null");
             let text = self.text(*id).await?.ok_or_else(null)?;
             if fields.iter().any(|(known, _)| known == option) || *option == D::State && condition.is_some() {
@@ -116,16 +120,8 @@ impl Machine<'_, '_> {
         if !severity.is_told(self.env.settings.derived().least_severity) {
             return Ok(());
         }
-        let effects = self.env.effects.get_mut();
         let [message, detail, hint] = [D::Message, D::Detail, D::Hint].map(|it| field(report, it).map(str::to_owned));
-        effects.nested.notice_bytes +=
-            2 * LISTED + [&message, &detail, &hint].into_iter().flatten().map(String::len).sum::<usize>();
-        if effects.nested.notice_bytes > MOST_NOTICE_BYTES {
-            let message = format!("the notices of a statement are limited to {} MiB", MOST_NOTICE_BYTES >> 20);
-            return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message).with_hint("Raise client_min_messages."));
-        }
-        effects.notices.push(Notice { severity, sqlstate, message: message.unwrap_or_default(), detail, hint });
-        Ok(())
+        self.env.try_notice(Notice { severity, sqlstate, message: message.unwrap_or_default(), detail, hint })
     }
 
     /// A copy of the error that is being handled.

@@ -108,7 +108,7 @@ pub(super) fn plan(
         let knowledge = Evaluator::beside(env).into_knowledge();
         let (plan, value) = compile::plan_in_routine(statement, purpose, context, variables, options, &knowledge)?;
         env.facts.state.statistics.node.note_plan(&plan.choices, env.settings.derived().refreshes_statistics);
-        plan.needs.check_past(&env.facts.rights, &env.facts.catalog, &env.facts.actor)?;
+        env.facts.permit(&plan.needs)?;
         if env.settings.derived().refuses_policies {
             plan.needs.refuse_policies(&env.facts.catalog)?;
         }
@@ -185,8 +185,7 @@ impl Planned {
         let is_allowed = || match &self.work {
             Work::Program(Compiled { program, .. }) => {
                 let needs = &program.plan.needs;
-                needs.suits(&facts.rights, &facts.actor)
-                    && needs.check_past(&facts.rights, &facts.catalog, &facts.actor).is_ok()
+                needs.suits(&facts.rights, &facts.actor) && facts.permit(needs).is_ok()
             }
             _ => true,
         };
@@ -259,7 +258,10 @@ pub(super) async fn run(
 async fn run_unplanned(host: &mut Host<'_>, env: &mut Env, work: &Work) -> Result<()> {
     let mut settings = Settings::clone(&env.settings);
     match work {
-        Work::Listen(change) => return env.facts.state.channels.change(env.facts.database_id, change.clone()),
+        Work::Listen(change) => {
+            env.nesting.authority.refuse_restricted("execute LISTEN or UNLISTEN")?;
+            return env.facts.state.channels.change(env.facts.database_id, change.clone());
+        }
         Work::SetConstraints { names, deferred } => {
             let constraints = Deferred::named(env, names, *deferred)?;
             if !deferred {
@@ -268,7 +270,7 @@ async fn run_unplanned(host: &mut Host<'_>, env: &mut Env, work: &Work) -> Resul
             }
             return Deferred::set(env, constraints, *deferred);
         }
-        Work::Set { name, value, local } => nesting::set(env, &mut settings, name, value.as_deref(), *local)?,
+        Work::Set { name, value, local } => env.setter().set(&mut settings, name, value.as_deref(), *local)?,
         _ => settings.reset_all(true)?,
     }
     env.effects.get_mut().settings = Some(settings);
@@ -304,7 +306,7 @@ async fn admit(txn: &mut Transaction, env: &mut Env, compiled: &Compiled) -> Res
         return Err(TxnError::RestartStatement.into());
     }
     for (sqlstate, message) in &compiled.program.plan.notices {
-        effects.notices.push(crate::Notice { sqlstate: *sqlstate, ..crate::Notice::new(message.clone()) });
+        env.notice(crate::Notice { sqlstate: *sqlstate, ..crate::Notice::new(message.clone()) });
     }
     Ok(())
 }

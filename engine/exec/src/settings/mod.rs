@@ -14,13 +14,15 @@
 //! Invariant: a stored value has passed its kind's check; what SHOW prints is what a later SET accepts.
 
 mod kinds;
+mod memory;
 mod privilege;
 pub mod table;
 mod value;
 
 use crate::Severity;
 use kinds::{changeable, changed_date_style, check, date_style, interval_style, zone};
-pub use privilege::may_set;
+use memory::{Kept, Memory};
+pub use privilege::{Setter, is_of_superusers, may_set, needs_rights};
 use quorate_planner::catalog::closest;
 use quorate_planner::optimizer;
 use quorate_txn::{CommitProtocol, Isolation};
@@ -91,13 +93,14 @@ enum Key {
 /// The settings of one session.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    values: BTreeMap<Key, String>,
-    local: BTreeMap<Key, String>,
-    before_transaction: Option<BTreeMap<Key, String>>,
-    defaults: BTreeMap<Key, String>,
+    values: BTreeMap<Key, Kept>,
+    local: BTreeMap<Key, Kept>,
+    before_transaction: Option<BTreeMap<Key, Kept>>,
+    defaults: BTreeMap<Key, Kept>,
     /// Names of the application that were ever set.
     own: BTreeSet<Arc<str>>,
     derived: Derived,
+    memory: Memory,
 }
 
 impl Default for Settings {
@@ -120,6 +123,7 @@ impl Settings {
             before_transaction: None,
             defaults: BTreeMap::new(),
             own: BTreeSet::new(),
+            memory: Memory::default(),
             derived: Derived {
                 zone: Zone::utc(),
                 style: TextStyle::default(),
@@ -179,29 +183,29 @@ impl Settings {
             () if default.is_some() && definition.context() != "internal" => "client",
             () => "default",
         };
-        (default.map_or(definition.default, String::as_str), source)
+        (default.map_or(definition.default, Kept::as_str), source)
     }
 
     /// The value that RESET goes back to.
     pub fn default_of(&self, name: &str) -> Result<&str, Error> {
         match find(name)? {
             Key::Defined(index) => Ok(self.origin(&DEFINITIONS[index]).0),
-            key => Ok(self.defaults.get(&key).map_or("", String::as_str)),
+            key => Ok(self.defaults.get(&key).map_or("", Kept::as_str)),
         }
     }
 
     /// Startup parameters become the value that RESET goes back to.
     pub fn set_default(&mut self, name: &str, value: &str) -> Result<(), Error> {
         let (key, value) = self.check(name, value)?;
-        self.know(&key);
-        self.defaults.insert(key.clone(), value);
+        self.begin_version(Some(&key))?;
+        self.defaults.insert(key.clone(), Kept::free(value));
         self.derive(&key)
     }
 
     /// Sets what the session itself decides (`is_superuser`, ...).
     pub fn set_fixed(&mut self, name: &str, value: impl Into<String>) {
         if let Ok(key) = find(name) {
-            self.defaults.insert(key, value.into());
+            self.defaults.insert(key, Kept::free(value.into()));
         }
     }
 
@@ -209,7 +213,8 @@ impl Settings {
     /// is checked and gone at once.
     pub fn set(&mut self, name: &str, value: &str, local: bool, in_transaction: bool) -> Result<(), Error> {
         let (key, value) = self.check(name, value)?;
-        self.know(&key);
+        let value = self.keep(value)?;
+        self.begin_version(Some(&key))?;
         self.remember(in_transaction);
         match (local, in_transaction) {
             (true, false) => return Ok(()),
@@ -228,7 +233,7 @@ impl Settings {
         if let Key::Defined(index) = key {
             changeable(&DEFINITIONS[index])?;
         }
-        self.know(&key);
+        self.begin_version(Some(&key))?;
         self.remember(in_transaction);
         self.local.remove(&key);
         self.values.remove(&key);
@@ -237,6 +242,7 @@ impl Settings {
 
     /// RESET ALL, which keeps the session's roles.
     pub fn reset_all(&mut self, in_transaction: bool) -> Result<(), Error> {
+        self.begin_version(None)?;
         self.remember(in_transaction);
         let stays = |key: &Key| matches!(key, Key::Defined(index) if matches!(DEFINITIONS[*index].kind, Kind::Role));
         let keys: BTreeSet<Key> = self.values.keys().chain(self.local.keys()).cloned().collect();
@@ -269,15 +275,9 @@ impl Settings {
     fn value(&self, key: &Key) -> &str {
         let set = self.local.get(key).or_else(|| self.values.get(key)).or_else(|| self.defaults.get(key));
         match (set, key) {
-            (Some(value), _) => value,
+            (Some(value), _) => value.as_str(),
             (None, Key::Defined(index)) => DEFINITIONS[*index].default,
             (None, Key::Own(_)) => "",
-        }
-    }
-
-    fn know(&mut self, key: &Key) {
-        if let Key::Own(name) = key {
-            self.own.insert(name.clone());
         }
     }
 

@@ -4,7 +4,7 @@
 //!   events   RANGE (day)  ─┬─ events_2025   FROM ('2025-01-01') TO ('2026-01-01')
 //!                          └─ events_rest   DEFAULT, itself partitioned or not
 //! ```
-//! The parent's descriptor lists the partitions with their bounds, so a plan over it is outdated when one comes or goes. A
+//! The parent lists the partitions with their bounds (see `links`), so a plan over it is outdated when one comes or goes. A
 //! partition has the parent's columns, checks and foreign keys under the same names, and an index for each of the parent's.
 //!
 //! Invariant: the bounds of one table do not overlap, and are sorted, with the default last.
@@ -17,6 +17,7 @@ use crate::parser::PartitionStrategy;
 use quorate_function::partition::hash_of_key;
 use quorate_types::error::Result;
 use quorate_types::{Type, Value, row};
+use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 
 tagged! { enum PartitionStrategy { 0 Range, 1 List, 2 Hash } }
@@ -26,7 +27,8 @@ tagged! { enum PartitionStrategy { 0 Range, 1 List, 2 Hash } }
 pub struct Partitioning {
     pub strategy: PartitionStrategy,
     pub keys: Vec<PartitionKey>,
-    partitions: Vec<Partition>,
+    /// Versions of a table share its partitions.
+    partitions: Vec<Arc<Partition>>,
     listed: Listed,
 }
 tagged! { struct Partitioning { 1 strategy, 2 keys, 3 partitions } without listed }
@@ -77,7 +79,7 @@ pub enum PartitionBound {
 tagged! { enum PartitionBound { 0 Default, 1 List(values), 2 Range(from, to), 3 Hash { modulus, remainder } } }
 
 /// A value in a bound, or MINVALUE or MAXVALUE.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Datum {
     /// Its bytes in a key, by which it is compared.
     key: Vec<u8>,
@@ -126,12 +128,11 @@ impl PartitionBound {
         matches!(self, PartitionBound::Range(from, to) if bytes(from).ge(bytes(to)))
     }
 
-    /// Whether a key could belong to both.
-    pub fn overlaps(&self, other: &PartitionBound) -> bool {
+    /// Whether a key could belong to both, unless they are lists.
+    fn overlaps(&self, other: &PartitionBound) -> bool {
         use PartitionBound as B;
         match (self, other) {
             (B::Default, B::Default) => true,
-            (B::List(own), B::List(other)) => own.iter().any(|own| other.iter().any(|other| own.key == other.key)),
             (B::Range(from, to), B::Range(begin, end)) => bytes(from).lt(bytes(end)) && bytes(begin).lt(bytes(to)),
             (B::Hash { modulus, remainder }, B::Hash { modulus: second, remainder: rest }) => {
                 let least = *modulus.min(second);
@@ -155,15 +156,49 @@ impl PartitionBound {
 }
 
 impl Partitioning {
-    /// A key, and these partitions in any order.
-    pub fn new(strategy: PartitionStrategy, keys: Vec<PartitionKey>, mut partitions: Vec<Partition>) -> Partitioning {
-        partitions.sort_by_cached_key(|partition| partition.bound.rank());
-        Partitioning { strategy, keys, partitions, listed: Listed::default() }
+    /// A key without partitions.
+    pub fn new(strategy: PartitionStrategy, keys: Vec<PartitionKey>) -> Partitioning {
+        Partitioning { strategy, keys, partitions: Vec::new(), listed: Listed::default() }
+    }
+
+    /// Its key with other partitions, which are in order.
+    pub(super) fn with_partitions(&self, partitions: Vec<Arc<Partition>>) -> Partitioning {
+        Partitioning { partitions, ..Partitioning::new(self.strategy, self.keys.clone()) }
+    }
+
+    /// A copy with the partitions for which `stays` holds.
+    pub fn retained(&self, stays: impl Fn(TableId) -> bool) -> Partitioning {
+        self.with_partitions(self.partitions.iter().filter(|partition| stays(partition.table)).cloned().collect())
+    }
+
+    /// Adds a partition whose bound overlaps no other.
+    pub fn add(&mut self, partition: Arc<Partition>) {
+        let rank = partition.bound.rank();
+        self.partitions.insert(self.partitions.partition_point(|other| other.bound.rank() < rank), partition);
+        self.listed = Listed::default();
     }
 
     /// Its partitions, in the order of their bounds.
-    pub fn partitions(&self) -> &[Partition] {
+    pub fn partitions(&self) -> &[Arc<Partition>] {
         &self.partitions
+    }
+
+    /// The first partition to which a key of `bound` could belong.
+    pub fn overlapping(&self, bound: &PartitionBound) -> Option<&Arc<Partition>> {
+        let PartitionBound::List(values) = bound else {
+            // Ranges that end before this one begins come first.
+            let is_before = |other: &Arc<Partition>| match (&other.bound, bound) {
+                (PartitionBound::Range(_, end), PartitionBound::Range(from, _)) => bytes(end).le(bytes(from)),
+                _ => false,
+            };
+            let rest = &self.partitions[self.partitions.partition_point(is_before)..];
+            let is_range = matches!(bound, PartitionBound::Range(..));
+            return rest.iter().take(if is_range { 1 } else { rest.len() }).find(|other| other.bound.overlaps(bound));
+        };
+        let keys: BTreeSet<&Vec<u8>> = values.iter().map(|value| &value.key).collect();
+        self.partitions.iter().find(|other| {
+            matches!(&other.bound, PartitionBound::List(values) if values.iter().any(|it| keys.contains(&it.key)))
+        })
     }
 
     /// The partition for the keys that no other has.
@@ -190,13 +225,7 @@ impl Partitioning {
                     .filter(|it| matches!(&it.bound, PartitionBound::Range(from, _) if reaches(from)))
                     .map(|_| at)
             }
-            PartitionStrategy::Hash => {
-                let hash = hash_of_key(key);
-                bounded.iter().position(|it| match it.bound {
-                    PartitionBound::Hash { modulus, remainder } => hash.checked_rem(modulus) == Some(remainder),
-                    _ => false,
-                })
-            }
+            PartitionStrategy::Hash => place_of_hash(bounded, hash_of_key(key)),
         };
         found.or((bounded.len() < self.partitions.len()).then_some(bounded.len()))
     }
@@ -223,6 +252,22 @@ impl Partitioning {
             .iter()
             .flat_map(|key| key.expression.as_ref().map_or_else(|| vec![key.column], Stored::columns))
             .collect()
+    }
+}
+
+/// The place of the partition with this hash. Partitions are sorted by modulus and remainder, so each modulus takes one search.
+fn place_of_hash(partitions: &[Arc<Partition>], hash: u64) -> Option<usize> {
+    let numbers = |partition: &Arc<Partition>| match partition.bound {
+        PartitionBound::Hash { modulus, remainder } => (modulus, remainder),
+        _ => (u64::MAX, u64::MAX),
+    };
+    let mut first = 0;
+    loop {
+        let (modulus, _) = numbers(partitions.get(first)?);
+        if let Ok(place) = partitions.binary_search_by_key(&(modulus, hash.checked_rem(modulus)?), numbers) {
+            return Some(place);
+        }
+        first = partitions.partition_point(|partition| numbers(partition).0 <= modulus);
     }
 }
 
@@ -284,7 +329,8 @@ impl CatalogView {
     /// The bound of a partition.
     pub fn bound_of(&self, table: &Table) -> Option<(&Partitioning, &PartitionBound)> {
         let partitioning = self.parent_of(table)?.partitioning.as_deref()?;
-        Some((partitioning, &partitioning.partitions.iter().find(|it| it.table == table.id)?.bound))
+        let listed = || Some(&partitioning.partitions.iter().find(|it| it.table == table.id)?.bound);
+        Some((partitioning, self.table(table.id)?.links.bound.as_deref().or_else(listed)?))
     }
 
     /// The foreign keys that point to the tables above a partition, and so to its rows.

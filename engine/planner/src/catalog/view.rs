@@ -2,6 +2,8 @@
 //!
 //! Tables, views, indexes and sequences of a schema share one set of names.
 
+mod changes;
+
 use super::basis::{Lookup, Trace};
 use super::depend::Graph;
 use super::descriptor::{
@@ -10,7 +12,7 @@ use super::descriptor::{
 use super::kind::{Described, Kind, NameKind, Shared};
 use super::object::{Dependency, Object, Part};
 use super::role::{Ownership, Role};
-use super::{Descriptor, Record, SearchPath, VirtualTable, system};
+use super::{Descriptor, Record, SearchPath, VirtualTable, links, system};
 use crate::parser;
 use imbl::{OrdMap, OrdSet};
 use quorate_types::stack::Room;
@@ -85,6 +87,8 @@ pub struct CatalogView {
     /// The names of constraints that are no indexes, with their schema and id.
     constraint_names: OrdSet<(SchemaId, String, u32)>,
     graph: Graph,
+    /// The sequences that belong to columns, behind the ids of their tables.
+    owned_sequences: OrdSet<(u32, u32)>,
     /// Takes the look-ups while a plan is made (see `basis`).
     trace: Option<Arc<Trace>>,
     room: Room,
@@ -115,13 +119,16 @@ impl CatalogView {
     /// Another version, in which `entries` are all that is stored under the `changed` ids.
     pub fn updated(&self, version: u64, changed: &[RangeInclusive<u32>], entries: Entries) -> CatalogView {
         let Entries { mut descriptors, records, comments } = entries;
-        let mut view = CatalogView { version, ..self.clone() };
+        let (mut view, mut gone) = (CatalogView { version, ..self.clone() }, Vec::new());
         for role in system::roles().filter(|role| changed.iter().any(|ids| ids.contains(&role.id.0))) {
             descriptors.entry(role.id.0).or_insert(Descriptor::Role(role));
         }
         for (first, last) in changed.iter().map(|ids| (*ids.start(), *ids.end())) {
             let known = Shared::TAGS.iter().flat_map(|tag| self.descriptors.range((*tag, first)..=(*tag, last)));
-            known.for_each(|((_, id), _)| view.remove(*id));
+            for ((_, id), descriptor) in known {
+                view.remove(*id);
+                gone.extend(Table::within(descriptor).map(Arc::as_ref));
+            }
             for (id, _) in self.ownerships.range(first..=last) {
                 view.ownerships.remove(id);
             }
@@ -131,6 +138,14 @@ impl CatalogView {
         }
         let ids: Vec<u32> = descriptors.keys().copied().collect();
         descriptors.into_values().for_each(|descriptor| view.put(descriptor));
+        let read = ids.iter().filter_map(|id| view.table(TableId(*id))).map(Arc::as_ref);
+        let was_read = |table: TableId| changed.iter().any(|ids| ids.contains(&table.0));
+        for (id, additions) in links::additions(gone.into_iter(), read) {
+            let before = self.table(id).map(Arc::as_ref);
+            if let Some(table) = view.table(id).and_then(|table| additions.complete(table, before, was_read)) {
+                view.descriptors.insert((Table::TAG, id.0), Shared::Table(Arc::new(table)));
+            }
+        }
         ids.into_iter().for_each(|id| view.link(id));
         records.into_iter().for_each(|(id, record)| view.set_record(id, record));
         comments.iter().for_each(|(id, column, text)| view.set_comment(*id, *column, Some(text)));
@@ -231,6 +246,7 @@ impl CatalogView {
         self.holders.extend(descriptor.members().into_iter().map(|member| (member, id)));
         self.constraint_names.extend(constraint_names(&*descriptor));
         let shared = Shared::new(descriptor);
+        self.owned_sequences.extend(owned_sequence(&shared));
         self.descriptors.insert((shared.tag(), id), shared);
     }
 
@@ -250,6 +266,9 @@ impl CatalogView {
         }
         for name in constraint_names(&*descriptor) {
             self.constraint_names.remove(&name);
+        }
+        if let Some(owned) = owned_sequence(&descriptor) {
+            self.owned_sequences.remove(&owned);
         }
         self.graph.set(id, Vec::new());
     }
@@ -292,6 +311,11 @@ impl CatalogView {
         self.note(|| Lookup::Everything);
         self.constraint_names.range((schema, name.to_owned(), 0)..=(schema, name.to_owned(), u32::MAX)).next().is_some()
     }
+}
+
+fn owned_sequence(descriptor: &Shared) -> Option<(u32, u32)> {
+    let sequence = Sequence::within(descriptor)?;
+    Some((sequence.owned_by?.0.0, sequence.id.0))
 }
 
 fn constraint_names(descriptor: &dyn Described) -> Vec<(SchemaId, String, u32)> {
@@ -370,6 +394,15 @@ impl CatalogView {
     pub fn table_of_constraint(&self, oid: u32) -> Option<&Arc<Table>> {
         self.note(|| Lookup::Id(oid));
         self.get(*self.holders.get(&oid)?)
+    }
+
+    /// The sequences that belong to the columns of a table, in the order of the columns' ids.
+    pub fn sequences_owned_by(&self, table: u32) -> impl Iterator<Item = &Arc<Sequence>> {
+        self.note(|| Lookup::Everything);
+        let owned = self.owned_sequences.range((table, 0)..=(table, u32::MAX));
+        let mut sequences: Vec<&Arc<Sequence>> = owned.filter_map(|(_, id)| self.get(*id)).collect();
+        sequences.sort_by_key(|sequence| sequence.owned_by);
+        sequences.into_iter()
     }
 
     /// The sequence that belongs to a column.

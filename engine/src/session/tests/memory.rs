@@ -76,3 +76,70 @@ async fn an_update_writes_more_than_fits_in_parts() {
     let changed = answer(&mut session, "select count(*) from t where length(x) = 20000").await;
     assert!(changed.lines().any(|line| line.trim() == "300"), "{changed}");
 }
+
+/// Routines and sessions that keep ever more. `BIG` is a new text of 100 kB.
+const KEEPERS: &[&str] = &[
+    "select by_variable(0)",
+    "select by_argument('', 0)",
+    "select by_operand(0)",
+    "select by_row(0)",
+    "select by_batch(0)",
+    "select by_values(0)",
+    "select by_loop(0)",
+    "select by_using(0)",
+    "select by_handler(0)",
+    "do $$ declare a text[]; n int := 0; begin loop n := n + 1; a[n] := BIG; end loop; end $$",
+    "do $$ declare a int[]; begin loop a := a || array_fill(1, '{1000}'); end loop; end $$",
+    "do $$ declare c refcursor; n int := 0; begin loop n := n + 1; c := BIG; open c for select; end loop; end $$",
+    "do $$ declare n int := 0; begin loop raise notice '%', left(BIG, 20000); end loop; end $$",
+    "select count(set_config('my.v' || n, left(BIG, 20000), false)) from generate_series(1, 1000) n",
+    "select by_setting(0)",
+];
+
+const RECURSIONS: &str = "
+    create function by_variable(n int) returns int language plpgsql as $$ declare s text := BIG; begin return by_variable(n + 1); end $$;
+    create function by_argument(s text, n int) returns int language sql as $$ select by_argument(BIG, n + 1) $$;
+    create function big(n int) returns text language plpgsql as $$ begin return BIG; end $$;
+    create function by_operand(n int) returns text language plpgsql as $$ begin return big(n) || by_operand(n + 1); end $$;
+    create function by_row(n int) returns text language sql as $$ select by_row(n + 1) || s from (select BIG offset 0) t (s) $$;
+    create function by_batch(n int) returns int language sql as $$ select max(case when g = 1 then by_batch(n + 1) else length(s) end)
+        from (select g, case when g > 1 then BIG end from generate_series(1, 3) g offset 0) t (g, s) $$;
+    create function by_values(n int) returns text language sql as $$ select max(v) from (values (BIG), (by_values(n + 1))) t (v) $$;
+    create function by_loop(n int) returns void language plpgsql as $$ declare s text;
+        begin foreach s in array array['', BIG] loop perform by_loop(n + 1); end loop; end $$;
+    create function by_using(n int) returns void language plpgsql as $$ begin execute 'select by_using($1)' using n + 1, BIG; end $$;
+    create function by_handler(n int) returns void language plpgsql as $$
+        begin raise using detail = left(BIG, 20000); exception when raise_exception then perform by_handler(n + 1); end $$;
+    create function by_setting(n int) returns void language plpgsql set my.word = '' as $$
+        begin perform set_config('my.word', left(BIG, 20000), true); perform by_setting(n + 1); end $$;
+    create function shares(s text, n int) returns int language plpgsql as $$ declare own text := s;
+        begin return case when n = 100 then length(own) else shares(own, n + 1) end; end $$";
+
+#[tokio::test]
+async fn routines_and_settings_are_bounded() {
+    let node = Node::start(NodeOptions { query_memory: Some(2 << 20), ..NodeOptions::memory() }).await.unwrap();
+    let mut session = connect(node.gateway(), "postgres").await.unwrap();
+    let big = |sql: &str| sql.replace("BIG", "(repeat('x', 100000) || n)");
+    run_all(&mut session, &[&big(RECURSIONS)]).await;
+    for sql in KEEPERS {
+        let told = answer(&mut session, &big(sql)).await;
+        assert!(told.contains("ERROR 53200: out of memory for "), "{sql}: {}", &told[..told.len().min(500)]);
+        // Nothing stays charged, and a value that many variables share counts once.
+        let shared = answer(&mut session, "select shares(repeat('x', 1000000), 0)").await;
+        assert!(shared.contains("1000000"), "after {sql}: {shared}");
+    }
+    let grows = "do $$ declare a text[] := array_fill(''::text, '{20}'); n int := 20; begin
+        begin loop a := a || BIG; n := n + 1; end loop; exception when out_of_memory then a[n] := ''; end;
+        assert cardinality(a) = n and n > 30; end $$";
+    run_all(&mut session, &[&big(grows), "begin"]).await;
+    let mut told = String::new();
+    for number in 0..100 {
+        told =
+            answer(&mut session, &format!("savepoint s; set local my.word = '{}{number}'", "x".repeat(40_000))).await;
+        if told.contains("ERROR") {
+            break;
+        }
+    }
+    assert!(told.contains("ERROR 53200: out of memory for "), "{told}");
+    node.shutdown().await.unwrap();
+}

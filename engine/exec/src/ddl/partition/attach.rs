@@ -8,14 +8,16 @@ use crate::Env;
 use crate::dml::{TableLayout, belongs};
 use crate::function::shown_stored;
 use quorate_planner::binder::splits_above;
+use quorate_planner::catalog::acl::ObjectClass;
 use quorate_planner::catalog::{
     Column, Datum, IndexId, Object, Partition, PartitionBound, Partitioning, Table, TableId,
 };
 use quorate_planner::plan::partition::{NewBound, NewDatum};
 use quorate_types::error::{Error, Result, SqlState};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Partitions of one table: its descriptor lists them, and each plan over it looks at all.
+/// Partitions of one table: each plan over it looks at all.
 const MAX_PARTITIONS: usize = 4_096;
 /// Levels of partitions below a table.
 const MAX_DEPTH: usize = 16;
@@ -38,9 +40,7 @@ pub async fn attach(
     refuse_columns(writer.context.env, &parent, &child, is_new)?;
     let bound = computed(writer.context.env, bound)?;
     refuse_bound(writer, &partitioning, &child, &bound)?;
-    let partitions = partitioning.partitions().iter().cloned().chain([Partition { table: child.id, bound }]).collect();
-    set_partitions(writer, parent.id, partitions).await?;
-    writer.put_table(Table { partition_of: Some(parent.id), ..child.as_ref().clone() }).await?;
+    enter(writer, &parent, &child, bound).await?;
     if let Some(leaf) = first_misplaced(writer, child.id).await? {
         let message = format!("partition constraint of relation \"{leaf}\" is violated by some row");
         return fail(SqlState::CHECK_VIOLATION, message);
@@ -55,11 +55,19 @@ pub async fn attach(
     Box::pin(inherit::into_tree(writer, child.id, true)).await
 }
 
-async fn set_partitions(writer: &mut Writer<'_, '_>, parent: TableId, partitions: Vec<Partition>) -> Result<()> {
-    let mut table = writer.table(parent)?.as_ref().clone();
-    table.partitioning =
-        table.partitioning.take().map(|old| Arc::new(Partitioning::new(old.strategy, old.keys.clone(), partitions)));
-    writer.put_table(table).await
+/// Puts a table into the list of its new parent.
+async fn enter(writer: &mut Writer<'_, '_>, parent: &Table, child: &Table, bound: PartitionBound) -> Result<()> {
+    let (mut above, mut below) = (parent.clone(), Table { partition_of: Some(parent.id), ..child.clone() });
+    if let Some(partitioning) = &mut above.partitioning {
+        // A table whose bounds an earlier release has stored keeps them.
+        above.links.has_bounds_below |= partitioning.partitions().is_empty() && writer.derives_lists;
+        below.links.bound = above.links.has_bounds_below.then(|| Arc::new(bound.clone()));
+        let mut more = partitioning.retained(|_| true);
+        more.add(Arc::new(Partition { table: child.id, bound }));
+        *partitioning = Arc::new(more);
+    }
+    writer.put_table(above).await?;
+    writer.put_table(below).await
 }
 
 fn refuse_place(writer: &Writer<'_, '_>, parent: &Arc<Table>, child: &Arc<Table>) -> Result<()> {
@@ -131,14 +139,8 @@ fn computed(env: &Env, bound: &NewBound) -> Result<PartitionBound> {
         NewBound::Hash { modulus, remainder } => PartitionBound::Hash { modulus: *modulus, remainder: *remainder },
         NewBound::Range(from, to) => PartitionBound::Range(end(from)?, end(to)?),
         NewBound::List(exprs) => {
-            let mut values: Vec<Datum> = Vec::with_capacity(exprs.len());
-            for value in env.eval_all(exprs, &[])?.iter().map(Datum::new) {
-                quorate_types::interrupt::spend(values.len() / 16)?;
-                if !values.contains(&value) {
-                    values.push(value);
-                }
-            }
-            PartitionBound::List(values)
+            let (values, mut seen) = (env.eval_all(exprs, &[])?, BTreeSet::new());
+            PartitionBound::List(values.iter().map(Datum::new).filter(|value| seen.insert(value.clone())).collect())
         }
     })
 }
@@ -158,7 +160,7 @@ fn refuse_bound(writer: &Writer<'_, '_>, parent: &Partitioning, child: &Table, b
             return invalid("every hash partition modulus must be a factor of the next larger modulus".to_owned());
         }
     }
-    let Some(other) = parent.partitions().iter().find(|other| other.bound.overlaps(bound)) else { return Ok(()) };
+    let Some(other) = parent.overlapping(bound) else { return Ok(()) };
     let other = &writer.table(other.table)?.name;
     invalid(match bound {
         PartitionBound::Default => {
@@ -170,7 +172,10 @@ fn refuse_bound(writer: &Writer<'_, '_>, parent: &Partitioning, child: &Table, b
 
 /// The name of the first table at or below this one that has a row which belongs elsewhere.
 async fn first_misplaced(writer: &mut Writer<'_, '_>, id: TableId) -> Result<Option<String>> {
-    for leaf in writer.view.leaves_of(&writer.table(id)?) {
+    let table = writer.table(id)?;
+    // The key is code of the parent's owner.
+    let writer = &mut *writer.as_owner(ObjectClass::Table, table.partition_of.unwrap_or(id).0)?;
+    for leaf in writer.view.leaves_of(&table) {
         let (above, layout) = (splits_above(&writer.view, &leaf)?, TableLayout::new(leaf.clone()));
         let mut rows = Rows::new(writer, &layout);
         while let Some(page) = rows.next(writer).await? {
@@ -204,10 +209,9 @@ pub async fn detach(writer: &mut Writer<'_, '_>, child: &Table) -> Result<()> {
 
 /// Takes a partition from the list of its parent.
 pub async fn leave_parent(writer: &mut Writer<'_, '_>, child: &Table) -> Result<()> {
-    let Some(parent) = writer.view.parent_of(child).cloned() else { return Ok(()) };
-    let all = parent.partitioning.iter().flat_map(|partitioning| partitioning.partitions());
-    let others = all.filter(|partition| partition.table != child.id).cloned().collect();
-    set_partitions(writer, parent.id, others).await
+    let Some(parent) = writer.view.parent_of(child) else { return Ok(()) };
+    let partitioning = parent.partitioning.as_ref().map(|all| Arc::new(all.retained(|table| table != child.id)));
+    writer.put_table(Table { partitioning, ..Table::clone(parent) }).await
 }
 
 /// The index of a partition goes only with the partitioned index that it is a part of.

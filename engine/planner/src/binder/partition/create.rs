@@ -151,7 +151,7 @@ impl Binder<'_> {
             return Err(Error::new(SqlState::TOO_MANY_COLUMNS, message));
         }
         let keys = trees.iter().map(|tree| self.partition_key(table, tree)).collect::<Result<_>>()?;
-        let partitioning = Partitioning::new(strategy, keys, Vec::new());
+        let partitioning = Partitioning::new(strategy, keys);
         if partitioning.columns().iter().any(|id| table.column(*id).is_some_and(|column| column.generated)) {
             return invalid("cannot use generated column in partition key");
         }

@@ -59,19 +59,31 @@ impl Binder<'_> {
         for place in first_cte..self.cte_queries.len() {
             let empty = Rel::Values { rows: Vec::new(), columns: Vec::new() };
             let mut rel = std::mem::replace(&mut self.cte_queries[place].rel, empty);
-            rels_mut(&mut rel, &mut |rel| self.inline_call(rel, inlining))?;
+            self.inline_below(&mut rel, inlining)?;
             self.cte_queries[place].rel = rel;
         }
-        queries_mut(bound, &mut |query| rels_mut(&mut query.rel, &mut |rel| self.inline_call(rel, inlining)))
+        queries_mut(bound, &mut |query| self.inline_below(&mut query.rel, inlining))
+    }
+
+    fn inline_below(&mut self, rel: &mut Rel, inlining: &mut Inlining) -> Result<()> {
+        // A function may always read the items to its left. If it does not, its query can take any place in the join.
+        rels_mut(rel, &mut |rel| {
+            if let Rel::Join { right, lateral: lateral @ true, .. } = rel
+                && let Some((_, args)) = plain_call(right)
+            {
+                *lateral = args.iter().any(reads_row);
+            }
+            Ok(())
+        })?;
+        rels_mut(rel, &mut |rel| self.inline_call(rel, inlining))
     }
 
     fn inline_call(&mut self, rel: &mut Rel, inlining: &mut Inlining) -> Result<()> {
-        let Rel::Function { function: TableFunction::Elements { .. }, args, ordinality: false, columns } = &*rel else {
-            return Ok(());
-        };
-        let [Expr::Routine { call, args, .. }] = args.as_slice() else { return Ok(()) };
-        let has_room = inlining.tried < MOST_CALLS && inlining.open.len() < MOST_LEVELS;
-        if !has_room || inlining.open.contains(&call.routine.id) || !is_plain(call) || !args.iter().all(may_be_copied) {
+        let (Some((call, args)), Rel::Function { columns, .. }) = (plain_call(rel), &*rel) else { return Ok(()) };
+        if inlining.tried >= MOST_CALLS
+            || inlining.open.len() >= MOST_LEVELS
+            || inlining.open.contains(&call.routine.id)
+        {
             return Ok(());
         }
         interrupt::spend(call.routine.body.len())?;
@@ -180,7 +192,6 @@ impl Binder<'_> {
 
     /// Puts the arguments in the place of the parameters; `None` if one cannot stand where its parameter does.
     fn with_arguments(&mut self, mut rel: Rel, first_cte: usize, args: &[Expr]) -> Option<Rel> {
-        let reads_row = |arg: &Expr| arg.any(&mut |part| matches!(part, Expr::Column { .. }));
         // The rows of a WITH query are kept for the whole statement.
         if self.cte_queries.len() > first_cte && args.iter().any(reads_row) {
             return None;
@@ -218,6 +229,19 @@ impl Binder<'_> {
         let query = Query { rel: Rel::Values { rows: vec![vec![value]], columns: columns.clone() }, columns };
         Expr::Subquery(Box::new(Subquery { kind: SubqueryKind::Scalar, query, ty: ty.clone() }))
     }
+}
+
+/// The call that a relation is, with its arguments, if its query can stand for it.
+fn plain_call(rel: &Rel) -> Option<(&RoutineCall, &[Expr])> {
+    let Rel::Function { function: TableFunction::Elements { .. }, args, ordinality: false, .. } = rel else {
+        return None;
+    };
+    let [Expr::Routine { call, args, .. }] = args.as_slice() else { return None };
+    (is_plain(call) && args.iter().all(may_be_copied)).then_some((&**call, args.as_slice()))
+}
+
+fn reads_row(arg: &Expr) -> bool {
+    arg.any(&mut |part| matches!(part, Expr::Column { .. }))
 }
 
 /// Whether a call is nothing but the rows of its body.

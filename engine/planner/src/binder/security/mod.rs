@@ -17,10 +17,10 @@ mod ddl;
 
 use super::{Binder, Bound};
 use crate::catalog::{Actor, Policy, PolicyCommand, Table, TableId};
-use crate::plan::Expr;
 use crate::plan::logical::{Col, ColId, Rel};
 use crate::plan::security::Secured;
 use crate::plan::walk::{queries_mut, rels_mut};
+use crate::plan::{Ddl, Expr};
 use quorate_types::error::{Error, Result, SqlState};
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -38,6 +38,10 @@ pub(super) struct Security {
     guarded: BTreeSet<ColId>,
     /// The tables whose policies are being bound, each with its reader.
     open: Vec<(TableId, Option<TableId>)>,
+    /// The materialized view that the statement refreshes. Its owner stands for the current role.
+    refreshed: Option<TableId>,
+    /// The expressions of the catalog that are being bound are not evaluated for the current role.
+    pub(super) skips_calls: bool,
 }
 
 /// A statement that has its policies. Only this module makes one, and only one of these becomes a plan.
@@ -60,14 +64,27 @@ struct Conditions {
 impl Binder<'_> {
     /// The statement with the policies of all tables that it reads.
     pub(super) fn secured(&mut self, mut bound: Bound) -> Result<Guarded> {
+        if let Bound::Ddl(ddl, _) = &bound
+            && let Ddl::Refresh { table, .. } = &**ddl
+        {
+            self.security.refreshed = Some(table.id);
+        }
+        let mut guarded = self.guard(&mut bound, 0)?;
+        guarded.append(&mut self.inline_sets(&mut bound)?);
+        if !guarded.is_empty() {
+            barrier::lower(&mut bound, &mut self.cte_queries, &guarded)?;
+        }
+        self.end_needs(&bound);
+        Ok(Guarded(bound))
+    }
+
+    /// Puts the tables of a statement, and of the WITH queries from `first_cte` on, behind their policies; returns their first columns.
+    pub(super) fn guard(&mut self, bound: &mut Bound, first_cte: usize) -> Result<BTreeSet<ColId>> {
         // No variable of a routine may stand for a name in a policy.
         self.variables = None;
-        queries_mut(&mut bound, &mut |query| self.guard_tables(&mut query.rel))?;
-        self.guard_ctes(0)?;
-        if !self.security.guarded.is_empty() {
-            barrier::lower(&mut bound, &mut self.cte_queries, &self.security.guarded)?;
-        }
-        Ok(Guarded(bound))
+        queries_mut(bound, &mut |query| self.guard_tables(&mut query.rel))?;
+        self.guard_ctes(first_cte)?;
+        Ok(std::mem::take(&mut self.security.guarded))
     }
 
     /// Notes the columns under which a statement names the table that it changes.
@@ -134,7 +151,8 @@ impl Binder<'_> {
 
     /// The view whose owner reads the table with this column; `None` if the current role does.
     fn reader_of(&self, column: ColId) -> Option<TableId> {
-        self.view_reading(column).unwrap_or_else(|| self.security.open.last().and_then(|(_, reader)| *reader))
+        let of_policy = || self.security.open.last().and_then(|(_, reader)| *reader);
+        self.view_reading(column).unwrap_or_else(of_policy).or(self.security.refreshed)
     }
 
     /// The policies that bind the reader of a table, if any do. The plan is valid for these alone.

@@ -1,0 +1,114 @@
+//! The values of variables, and the memory that they are charged for.
+//!
+//! Invariant: an assignment that fails leaves the old value.
+//! Invariant: only values of fixed size are written to `Env::params` past this file.
+
+use super::machine::Machine;
+use crate::Env;
+use crate::hold::{Hold, LIGHT, Origin, is_shared};
+use quorate_types::budget::Budget;
+use quorate_types::error::{Error, Result};
+use quorate_types::{Array, Value};
+use std::sync::Arc;
+
+/// The charges for the variables of a call, whose values are the parameters of its `Env`.
+#[derive(Default)]
+pub(super) struct Variables {
+    /// By slot; those behind the last are light.
+    holds: Vec<Option<Hold>>,
+    has_begun: bool,
+}
+
+/// The bytes that a change adds to a value and takes from it.
+pub(super) struct Growth {
+    pub added: usize,
+    pub removed: usize,
+}
+
+impl Variables {
+    fn keep(&mut self, slot: usize, hold: Option<Hold>) {
+        if hold.is_some() && slot >= self.holds.len() {
+            self.holds.resize_with(slot + 1, || None);
+        }
+        if let Some(known) = self.holds.get_mut(slot) {
+            *known = hold;
+        }
+    }
+
+    /// Replaces the value of a variable.
+    pub(super) fn set(&mut self, env: &mut Env, slot: usize, value: Value) -> Result<()> {
+        self.keep(slot, env.facts.memory.hold(&value, Origin::Routine)?);
+        env.params[slot] = value;
+        Ok(())
+    }
+
+    /// Changes an array in place: the variable itself, or the field that `path` leads to. An array that another value shares is
+    /// copied first.
+    pub(super) fn change(
+        &mut self,
+        env: &mut Env,
+        (slot, path): (usize, &[usize]),
+        growth: Growth,
+        edit: impl FnOnce(&mut Array),
+    ) -> Result<()> {
+        if (0..=path.len()).any(|depth| part(&env.params[slot], &path[..depth]).is_some_and(is_shared)) {
+            let copy = unshared(&env.params[slot], path)?;
+            self.set(env, slot, copy)?;
+        }
+        let lost = || Error::internal("a variable has lost its array");
+        let held = part(&env.params[slot], &path[..path.len().min(1)]).ok_or_else(lost)?;
+        env.facts.memory.resize(held, growth.added, growth.removed)?;
+        array_mut(&mut env.params[slot], path).map(edit).ok_or_else(lost)
+    }
+}
+
+/// The field that `path` leads to, by the places of the fields on the way.
+pub(super) fn part<'v>(value: &'v Value, path: &[usize]) -> Option<&'v Value> {
+    path.iter().try_fold(value, |value, at| if let Value::Record(fields) = value { fields.get(*at) } else { None })
+}
+
+fn array_mut<'v>(value: &'v mut Value, path: &[usize]) -> Option<&'v mut Array> {
+    match (value, path) {
+        (Value::Array(array), []) => Arc::get_mut(array),
+        (Value::Record(fields), [at, rest @ ..]) => array_mut(Arc::get_mut(fields)?.get_mut(*at)?, rest),
+        _ => None,
+    }
+}
+
+/// A copy that shares nothing on the way to the array at `path`.
+fn unshared(value: &Value, path: &[usize]) -> Result<Value> {
+    Ok(match (value, path) {
+        (Value::Array(array), []) => {
+            let _copy = Budget::of(size_of_val(array.values()))?;
+            Value::Array(Arc::new(Array::clone(array)))
+        }
+        (Value::Record(fields), [at, rest @ ..]) => {
+            let field =
+                |(place, field): (usize, &Value)| if place == *at { unshared(field, rest) } else { Ok(field.clone()) };
+            Value::Record(fields.iter().enumerate().map(field).collect::<Result<_>>()?)
+        }
+        _ => value.clone(),
+    })
+}
+
+impl Machine<'_, '_> {
+    pub(super) fn set(&mut self, slot: usize, value: Value) -> Result<()> {
+        self.frame.variables.set(self.env, slot, value)
+    }
+
+    /// Charges the values that the call begins with, and a mean size for each light one.
+    pub(super) fn hold_arguments(&mut self) -> Result<()> {
+        if std::mem::replace(&mut self.frame.variables.has_begun, true) {
+            return Ok(());
+        }
+        let count = self.instance.code.variables.len();
+        self.env.memory.grow(count * LIGHT / 2)?;
+        // A procedure that goes on after COMMIT has values of its own.
+        let origin =
+            if self.env.nesting.depth == 1 && self.frame.next == 0 { Origin::Statement } else { Origin::Routine };
+        for (slot, value) in self.env.params.iter().enumerate().take(count).filter(|(_, value)| !value.is_null()) {
+            self.frame.variables.keep(slot, self.env.facts.memory.hold(value, origin)?);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,71 @@
+//! The memory of settings, which belongs to the session's share of `--query-memory`.
+//!
+//! Savepoints, exception blocks and routines with SET keep versions of the settings. Versions share their values; each value is
+//! charged while any version has it, and each version for its own maps.
+
+use super::{Key, Settings};
+use crate::{MemoryCharge, SessionMemory};
+use quorate_types::error::Result;
+use std::sync::Arc;
+
+/// Bytes of an entry in a map, or of a name in a list, beside its text.
+const ENTRY: usize = 64;
+
+/// The value of a setting.
+#[derive(Clone, Debug)]
+pub(super) struct Kept(Arc<(String, Option<MemoryCharge>)>);
+
+impl Kept {
+    /// A value that the session itself has decided, or that came with its connection.
+    pub(super) fn free(text: String) -> Kept {
+        Kept(Arc::new((text, None)))
+    }
+
+    pub(super) fn as_str(&self) -> &str {
+        &self.0.0
+    }
+}
+
+/// The account of some settings, and the charge for this version of them.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Memory {
+    session: Option<Arc<SessionMemory>>,
+    version: Option<Arc<MemoryCharge>>,
+    /// The length of all names of the application.
+    names: usize,
+}
+
+impl Memory {
+    fn charge(&self, bytes: usize) -> Result<Option<MemoryCharge>> {
+        let Some(session) = &self.session else { return Ok(None) };
+        let mut charge = session.reserve("the settings of a session");
+        charge.grow(bytes).map(|()| Some(charge))
+    }
+}
+
+impl Settings {
+    /// From now on, changes are charged to a session and may fail with 53200.
+    pub fn charge_to(&mut self, session: Arc<SessionMemory>) {
+        self.memory.session = Some(session);
+    }
+
+    pub(super) fn keep(&self, text: String) -> Result<Kept> {
+        let charge = self.memory.charge(text.len() + 2 * ENTRY)?;
+        Ok(Kept(Arc::new((text, charge))))
+    }
+
+    /// Begins the version in which `key` changes.
+    pub(super) fn begin_version(&mut self, key: Option<&Key>) -> Result<()> {
+        let new = match key {
+            Some(Key::Own(name)) if !self.own.contains(name) => Some(name),
+            _ => None,
+        };
+        let names = self.memory.names + new.map_or(0, |name| name.len());
+        let entries = 2 * self.values.len() + self.local.len() + self.defaults.len() + self.own.len();
+        let path: usize = self.derived.search_path.iter().map(|name| ENTRY + name.len()).sum();
+        self.memory.version = self.memory.charge(size_of::<Settings>() + entries * ENTRY + names + path)?.map(Arc::new);
+        self.memory.names = names;
+        self.own.extend(new.cloned());
+        Ok(())
+    }
+}
